@@ -1,4 +1,4 @@
-import { acquire, type PermitOptions, permitRules, type TakeOptions, takeRules } from './acquire';
+import { type PermitOptions, permitRules, type TakeOptions, takeRules } from './acquire';
 import { check, checkOptions, either, is, required } from './check';
 import { Cluster } from './cluster';
 import { Credentials, type SecurityOptions } from './credentials';
@@ -8,6 +8,7 @@ import type { PublishResult, ScheduleResult } from './generated';
 import { Keeper } from './keeper';
 import type { Grant, Permit } from './lease';
 import { type Entry, schedule } from './schedule';
+import { Acquirer } from './wait/acquirer';
 import { type Claim, Worker, type WorkOptions, workRules } from './worker';
 
 export interface ClientOptions extends SecurityOptions {
@@ -23,6 +24,7 @@ export interface ClientOptions extends SecurityOptions {
 export class Client {
   /** @internal */
   readonly keeper: Keeper;
+  private readonly acquirer: Acquirer;
   private readonly workers = new Set<Worker>();
   private readonly watches = new Set<Watch>();
 
@@ -39,6 +41,7 @@ export class Client {
     }
     const { onError = console.warn, retryForMs = 15_000, session = true } = options;
     this.keeper = new Keeper(new Cluster(nodes, new Credentials(options, onError), retryForMs, session), onError);
+    this.acquirer = new Acquirer(this.keeper);
   }
 
   /** Waits for a permit, renews it while `work` runs, and releases it with the outcome. */
@@ -51,7 +54,7 @@ export class Client {
     check('pool', pool, is.string);
     checkOptions(options, permitRules);
     check('work', work, is.work);
-    const lease = await acquire(this.keeper, { pool, settle: options.rateOnly, ...options }, withinMs);
+    const lease = await this.acquirer.acquire({ pool, settle: options.rateOnly, ...options }, withinMs);
     if (!lease.permit.token) return await work(lease.permit);
     return (await this.keeper.hold([lease], () => work(lease.permit))).value;
   }
@@ -60,7 +63,7 @@ export class Client {
   async take(pool: string, options: TakeOptions): Promise<Grant> {
     check('pool', pool, is.string);
     checkOptions(options, takeRules);
-    return (await acquire(this.keeper, { pool, rateOnly: true, ...options })).permit;
+    return (await this.acquirer.acquire({ pool, rateOnly: true, ...options })).permit;
   }
 
   /** Adds or updates an entry. Throws ShedError if the index is full. */
@@ -128,11 +131,12 @@ export class Client {
     await worker.done.finally(() => this.workers.delete(worker));
   }
 
-  /** Stops workers and event loops, waits for the workers' handlers and disconnects. Running `permit` calls lose their leases. */
+  /** Stops workers and event loops, waits for the workers' handlers, cancels waits and disconnects. Running `permit` calls lose their leases. */
   async close(): Promise<void> {
     this.workers.forEach((worker) => worker.stop());
     await Promise.allSettled([...this.workers].map((worker) => worker.done));
     await Promise.all([...this.watches].map((watch) => watch.close()));
+    await this.acquirer.close();
     this.keeper.close();
     this.keeper.cluster.close();
   }

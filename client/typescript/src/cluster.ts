@@ -1,13 +1,20 @@
+import { PROBE_TIMEOUT_MS } from './channel';
 import { type Stub, stubs } from './codec';
-import { ATTEMPT_MS, Connection } from './connection';
+import { ATTEMPT_MS, Connection, MAX_UNARY_WAITS } from './connection';
 import type { Credentials } from './credentials';
 import { AdmitError, RpcError } from './errors';
 import type { Methods } from './generated';
 import { HealthChecker } from './health';
 import { isSessionMethod } from './session/message';
 import { now, sleep, timeOrderedId } from './time';
+import { Limiter } from './wait/limiter';
+import type { CallWait, LongWait } from './wait/long-wait';
 
 const MAX_DISCOVERED = 8;
+/** How many waiting calls a client has open, by whether sessions work. */
+const PLACES = { yes: 4096, no: MAX_UNARY_WAITS, unknown: 32 };
+/** Failures that are further apart belong to different outages. */
+const OUTAGE_GAP_MS = 2 * ATTEMPT_MS;
 
 export type Input<T> = { [K in keyof T]?: T[K] extends (infer E)[] ? Partial<E>[] : T[K] };
 
@@ -19,9 +26,15 @@ const LONGEST_RETRY_MS = 600_000;
 /** A timeout that is noticed this late says nothing about the node. */
 const STALL_MS = 20;
 
+export const closedError = () => new AdmitError('the client is closed');
+
 interface CallOptions {
   /** The request's max_wait. A retry sends what is left of it. */
   waitMs?: number;
+  /** Sets each attempt's wait instead. waitMs then only limits the retries of attempts that were queued. */
+  wait?: LongWait;
+  /** Since when the request has waited in the client. An outage in that time counts against its retries. */
+  heldSince?: number;
   attemptMs?: number;
   retryForMs?: number;
   /** How much longer than waitMs the whole call may take. Retries also end this long after the first failure. */
@@ -36,7 +49,12 @@ export class Cluster {
   private readonly health: HealthChecker;
   /** The Acquire, Renew and Release calls in flight. */
   private inFlight = 0;
+  /** The failures of all calls since the last response. */
+  private outage?: { since: number; until: number; error: RpcError };
+  private waitsEnded = false;
   closed = false;
+  /** Decides which requests wait in the cluster. The others wait in the client. */
+  readonly places = new Limiter(() => PLACES[this.useSessions ? this.current.sessions.support : 'no']);
 
   constructor(
     private readonly addresses: string[],
@@ -47,7 +65,7 @@ export class Cluster {
     this.nodes = addresses.map((address) => this.connect(address));
     this.current = this.nodes[0];
     const move = (from: Connection, to: Connection) => {
-      if (this.current === from) this.current = to;
+      if (this.current === from) this.use(to);
     };
     this.health = new HealthChecker(this.nodes, retryForMs > 0 ? move : undefined);
   }
@@ -62,23 +80,26 @@ export class Cluster {
   async call<M extends keyof Methods>(
     method: M,
     request: Input<Methods[M]['request']>,
-    { waitMs = 0, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, signal }: CallOptions = {},
+    { waitMs = 0, wait, heldSince, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, signal }: CallOptions = {},
   ): Promise<[response: Methods[M]['response'], sent: number]> {
     const waitUntil = now() + waitMs;
-    let deadline = waitUntil + withinMs;
+    let deadline = (wait?.until ?? waitUntil) + withinMs;
     let giveUp: number | undefined;
     for (let attempt = 0, reloaded = false; ; attempt++) {
       signal?.throwIfAborted();
-      if (this.closed) throw new AdmitError('the client is closed');
+      if (this.closed || (wait && this.waitsEnded)) throw closedError();
+      if (heldSince !== undefined) this.throwIfDownFor(Math.min(retryForMs, withinMs), heldSince);
       const node = this.current;
       const sent = now();
-      const maxWaitMs = Math.max(Math.floor(waitUntil - sent), 0);
+      const { maxWaitMs, totalWaitMs }: CallWait = wait?.nextCall() ?? { maxWaitMs: Math.max(Math.floor(waitUntil - sent), 0) };
       const timeoutMs = Math.min(maxWaitMs + attemptMs, deadline - sent);
       try {
-        const response = await this.send(node, stubs[method], maxWaitMs ? { ...request, maxWaitMs } : request, timeoutMs, signal);
+        const response = await this.send(node, stubs[method], maxWaitMs ? { ...request, maxWaitMs, totalWaitMs } : request, timeoutMs, signal);
+        this.outage = undefined;
         return [response as Methods[M]['response'], sent];
       } catch (error) {
         signal?.throwIfAborted();
+        if (wait && this.waitsEnded) throw closedError();
         if (!reloaded && (reloaded = this.credentials.mayFix(error))) continue;
         if (!(error instanceof RpcError && error.transient)) throw error;
         if (attempt === 0 && now() > deadline + STALL_MS) { // the event loop was blocked, and the node may have answered
@@ -105,7 +126,7 @@ export class Cluster {
   ): AsyncGenerator<Methods[M]['response'], void, undefined> {
     let giveUp = now() + this.retryForMs;
     for (let attempt = 0, reloaded = false; !signal.aborted; attempt++) {
-      if (this.closed) throw new AdmitError('the client is closed');
+      if (this.closed) throw closedError();
       const node = this.current;
       try {
         for await (const response of node.stream(stubs[method], request(), signal)) {
@@ -128,6 +149,16 @@ export class Cluster {
     return this.current.address.startsWith('unix:');
   }
 
+  get hasSessions(): boolean {
+    return this.current.sessions.support === 'yes';
+  }
+
+  /** Ends the calls that have a `wait`. Others still work. */
+  endWaits(): void {
+    this.waitsEnded = true;
+    this.nodes.forEach((node) => node.endWaits());
+  }
+
   close(): void {
     this.closed = true;
     this.health.close();
@@ -145,18 +176,28 @@ export class Cluster {
   }
 
   private connect(address: string): Connection {
-    return new Connection(address, this.credentials, (leader) => this.prefer(leader));
+    return new Connection(address, this.credentials, (leader) => this.prefer(leader), () => this.places.dispatch());
+  }
+
+  /** Without this, a backlog would fail a few requests at a time, each after its own retries. */
+  private throwIfDownFor(ms: number, since: number): void {
+    const { outage } = this;
+    if (outage && outage.until - Math.max(outage.since, since) > ms) throw outage.error;
   }
 
   /** Chooses the node for the next attempt, and returns the delay before it. */
   private failed(node: Connection, error: RpcError, attempt: number): number {
+    const [{ outage }, at] = [this, now()];
+    this.outage = { since: outage && at - outage.until < OUTAGE_GAP_MS ? outage.since : at, until: at, error };
+    // The call's timeout may be too short for the health checker to notice it.
+    if (error.code === 'DEADLINE_EXCEEDED') void node.channels[0].examine(PROBE_TIMEOUT_MS);
     if (error.reason !== 'OVERLOADED') this.avoid(node);
     if (error.metadata.leader_addr) this.prefer(error.metadata.leader_addr);
     return (error.retryAfterMs ?? 0) + Math.random() * Math.min(50 * 2 ** attempt, 1000);
   }
 
   private avoid(node: Connection): void {
-    if (node === this.current) this.current = this.nodes[(this.nodes.indexOf(node) + 1) % this.nodes.length];
+    if (node === this.current) this.use(this.nodes[(this.nodes.indexOf(node) + 1) % this.nodes.length]);
   }
 
   private prefer(address: string): void {
@@ -167,6 +208,11 @@ export class Cluster {
       this.nodes.push(node);
     }
     // The advertised address may be unreachable from here.
-    if (node?.ready()) this.current = node;
+    if (node?.ready()) this.use(node);
+  }
+
+  private use(node: Connection): void {
+    this.current = node;
+    this.places.dispatch();
   }
 }

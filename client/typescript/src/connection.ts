@@ -1,7 +1,8 @@
-import { type ChannelCredentials, Client, connectivityState, type ServiceError } from '@grpc/grpc-js';
-import type { Stub } from './codec';
+import { connectivityState, type ServiceError } from '@grpc/grpc-js';
+import { offAbort, onAbort } from './abort';
+import { Channel } from './channel';
+import { type Stub, stubs } from './codec';
 import type { Credentials } from './credentials';
-import type { RpcError } from './errors';
 import { cancelled, NOT_SENT } from './session/call';
 import { Sessions } from './session/sessions';
 import { toRpcError } from './status';
@@ -12,87 +13,87 @@ export const ATTEMPT_MS = 3000;
 /** How long a stream may be silent. Nodes respond at least every 10 s. */
 const SILENCE_MS = 15_000;
 
-/** An encoded HealthCheckResponse. */
-const SERVING = Buffer.from([8, 1]);
-const health: Stub = { path: '/grpc.health.v1.Health/Check', encode: () => Buffer.alloc(0), decode: (bytes) => ({ serving: SERVING.equals(bytes) }) };
+/** Leaves streams for releases and renewals: HAProxy allows 100 on a connection, and nginx 128. */
+const LONG_CALLS_PER_CHANNEL = 64;
+/** Further long calls share the last one. */
+const MAX_CHANNELS = 64;
+/** Each takes a connection from nginx, which has 512 by default. */
+export const MAX_UNARY_WAITS = 256;
 
-/** 'unknown' is a response with an error, for example from overload. */
-export type Health = 'serving' | 'down' | 'silent' | 'unknown';
+/** The rejection of a waiting Acquire that was not sent, because it has no session and too many others are unary. */
+export const NO_ROOM = Symbol('no room');
 
-const LOCAL = /^(unix:|(127(\.\d+){3}|\[::1\]|(.+\.)?localhost):\d+$)/i;
-
-const channelOptions = {
-  'grpc.keepalive_time_ms': 12_000, // nodes allow one ping in 10 s
-  'grpc.keepalive_timeout_ms': 3000,
-  'grpc.initial_reconnect_backoff_ms': 50,
-  'grpc.max_reconnect_backoff_ms': 1000,
-  'grpc.max_receive_message_length': 64 << 20, // level 1 servers do not trim responses
-  'grpc.enable_retries': 0,
-  'grpc.enable_channelz': 0,
-  // A sidecar releases a connection's permits when it closes, so it is neither shared nor closed when idle.
-  'grpc.use_local_subchannel_pool': 1,
-  'grpc.client_idle_timeout_ms': 2 ** 31 - 1,
-};
+const isWait = (stub: Stub, request: object) => stub === stubs.Acquire && 'maxWaitMs' in request;
 
 interface Call {
   cancel(): void;
+  /** Cancels without suspecting the node. */
+  abort?(): void;
 }
 
 /** The connection to one node. */
 export class Connection {
-  private channel?: { client: Client; credentials: ChannelCredentials };
+  /** The first takes all short calls. The others stay open, because a sidecar releases the permits of one that closes. */
+  readonly channels: Channel[];
   /** The calls in flight, oldest first. A long one may be queued, or is a stream. */
-  private readonly calls = new Map<Call, { sent: number; long: boolean }>();
-  private readonly sessions = new Sessions({ onLeader: (address) => this.onLeader(address), hasCalls: () => this.calls.size > 0 });
+  private readonly calls = new Map<Call, { sent: number; long: boolean; waits?: boolean }>();
+  readonly sessions: Sessions;
+  private unaryWaits = 0;
+  private waitsEnded = false;
   private closed = false;
 
   constructor(
     readonly address: string,
     private readonly credentials: Credentials,
     private readonly onLeader: (address: string) => void,
-  ) {}
+    onSupport: () => void,
+  ) {
+    this.channels = [new Channel(address, credentials)];
+    this.sessions = new Sessions({ onLeader, onSupport, hasCalls: () => this.calls.size > 0, channel: () => this.channelForLongCall() });
+  }
 
-  /** A channel keeps its certificates, so new ones need another. Closing the old one lets its calls finish. */
-  private get client(): Client {
-    this.credentials.refresh();
-    const credentials = this.credentials.channel;
-    if (this.channel?.credentials !== credentials) {
-      this.channel?.client.close();
-      const options = { ...channelOptions, 'grpc.enable_http_proxy': LOCAL.test(this.address) ? 0 : 1 };
-      this.channel = { client: new Client(this.address, credentials, options), credentials };
-    }
-    return this.channel.client;
+  private channelForLongCall(): Channel {
+    const { channels } = this;
+    const free = channels.find(({ longCalls }) => longCalls < LONG_CALLS_PER_CHANNEL);
+    if (!free && channels.length < MAX_CHANNELS) channels.push(new Channel(this.address, this.credentials));
+    return free ?? channels.at(-1)!;
   }
 
   /** Reports whether the node is connected, and starts connecting if not. */
   ready(): boolean {
-    return this.client.getChannel().getConnectivityState(true) === connectivityState.READY;
+    return this.channels[0].client.getChannel().getConnectivityState(true) === connectivityState.READY;
   }
 
-  send({ path, encode, decode }: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+  send(stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
     return new Promise((resolve, reject) => {
+      const [long, waits] = ['maxWaitMs' in request, isWait(stub, request)];
+      if (waits && this.unaryWaits >= MAX_UNARY_WAITS) return reject(NO_ROOM);
+      const channel = long ? this.channelForLongCall() : this.channels[0];
       const options = { deadline: Date.now() + Math.ceil(timeoutMs) };
       const cancel = () => call.cancel();
-      const call = this.client.makeUnaryRequest(path, encode, decode, request, this.credentials.metadata, options, (error, response) => {
+      const call = channel.client.makeUnaryRequest(stub.path, stub.encode, stub.decode, request, this.credentials.metadata, options, (error, response) => {
         this.calls.delete(call);
-        signal?.removeEventListener('abort', cancel);
+        if (waits) this.unaryWaits--;
+        offAbort(signal, cancel);
         if (error) reject(toRpcError(error));
         else resolve(response);
       });
-      call.on('status', ({ code, metadata }) => {
+      channel.track(call, long).on('status', ({ code, metadata }) => {
         const [leader] = metadata.get('admit-leader');
         if (leader && code === 0) this.onLeader(String(leader));
       });
-      signal?.addEventListener('abort', cancel);
-      this.calls.set(call, { sent: now(), long: timeoutMs > ATTEMPT_MS });
+      if (waits) this.unaryWaits++;
+      onAbort(signal, cancel);
+      this.calls.set(call, { sent: now(), long: timeoutMs > ATTEMPT_MS, waits });
     });
   }
 
   /** Like `send`, but on a session if one can take the call. */
   async sendShared(stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
-    const call = this.sessions.start(this.client, this.credentials.metadata, stub, request, timeoutMs, signal);
+    const call = this.sessions.start(this.channels[0].client, this.credentials.metadata, stub, request, timeoutMs, signal);
     if (!call) return await this.send(stub, request, timeoutMs, signal);
-    this.calls.set(call, { sent: call.started, long: timeoutMs > ATTEMPT_MS });
+    const waits = isWait(stub, request);
+    this.calls.set(call, { sent: call.started, long: timeoutMs > ATTEMPT_MS, waits });
     try {
       return await call.response;
     } catch (error) {
@@ -100,13 +101,14 @@ export class Connection {
     } finally {
       this.calls.delete(call);
     }
-    if (this.closed || signal?.aborted) throw cancelled();
+    if (this.closed || (waits && this.waitsEnded) || signal?.aborted) throw cancelled();
     return await this.send(stub, request, call.deadline - now(), signal);
   }
 
   /** Yields the responses of a server stream. It fails with CANCELLED if the node goes silent. */
   async *stream({ path, encode, decode }: Stub, request: object, signal: AbortSignal): AsyncGenerator<unknown, void, undefined> {
-    const call = this.client.makeServerStreamRequest(path, encode, decode, request, this.credentials.metadata);
+    const channel = this.channelForLongCall();
+    const call = channel.track(channel.client.makeServerStreamRequest(path, encode, decode, request, this.credentials.metadata), true);
     call.on('error', () => {}); // cancelling emits one after the loop has ended
     const cancel = () => call.cancel();
     let silence = setTimeout(cancel, ATTEMPT_MS);
@@ -134,13 +136,10 @@ export class Connection {
     return oldest !== undefined && now() - oldest.sent >= ms;
   }
 
-  async checkHealth(timeoutMs: number): Promise<Health> {
-    try {
-      return ((await this.send(health, {}, timeoutMs)) as { serving: boolean }).serving ? 'serving' : 'down';
-    } catch (error) {
-      const { code } = error as RpcError;
-      return code === 'DEADLINE_EXCEEDED' ? 'silent' : code === 'UNAVAILABLE' ? 'down' : 'unknown';
-    }
+  /** Fails waiting Acquires with CANCELLED. */
+  endWaits(): void {
+    this.waitsEnded = true;
+    for (const [call, { waits }] of this.calls) if (waits) (call.abort ?? call.cancel).call(call);
   }
 
   /** Fails calls with CANCELLED. */
@@ -152,6 +151,6 @@ export class Connection {
     this.closed = true;
     this.cancelCalls('long');
     this.sessions.close();
-    this.channel?.client.close();
+    this.channels.forEach((channel) => channel.close());
   }
 }

@@ -13,6 +13,8 @@ export class RpcError extends AdmitError {
   reason = '';
   metadata: Record<string, string> = {};
   retryAfterMs?: number;
+  /** @internal */
+  declare invalidFields?: string[];
 
   constructor(readonly code: keyof typeof status, message: string) {
     super(`${code}: ${message}`);

@@ -1,3 +1,4 @@
+import { offAbort, onAbort } from './abort';
 import { checkOptions, is, required, type Rules } from './check';
 import type { Cluster } from './cluster';
 import { ATTEMPT_MS } from './connection';
@@ -73,7 +74,7 @@ export class Watch {
     const { signal } = this.options;
     const stop = () => this.stopping.abort();
     if (signal?.aborted) return;
-    signal?.addEventListener('abort', stop);
+    onAbort(signal, stop);
     running.add(this);
     try {
       yield* this.deliver();
@@ -81,7 +82,7 @@ export class Watch {
     } catch (error) {
       throw error instanceof RpcError && error.reason === 'EVENTS_EXPIRED' ? new EventsExpired(error) : error;
     } finally {
-      signal?.removeEventListener('abort', stop);
+      offAbort(signal, stop);
       await this.close();
       running.delete(this);
     }

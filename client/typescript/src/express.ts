@@ -27,6 +27,19 @@ const MAX_TEXT = 1024;
 const oversized = (options: NonNullable<Options>) =>
   [...Object.values(options), ...Object.values(options.keys ?? {})].some((value) => typeof value === 'string' && value.length > MAX_TEXT);
 
+const tooLong = ({ tenant }: NonNullable<Options>) => Object.assign(
+  new RpcError('INVALID_ARGUMENT', 'the tenant or a key is too long'),
+  { reason: 'INVALID_FIELD', invalidFields: String(tenant).length > MAX_TEXT ? ['tenant'] : [] },
+);
+
+const TENANT_RULE = ': the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | =';
+
+function badRequest(error: RpcError): Error {
+  const message = error.invalidFields?.includes('tenant') ? error.message + TENANT_RULE : error.message;
+  // Express's own error handler shows the stack.
+  return Object.assign(error, { status: 400, message, stack: error.stack?.replace(error.message, () => message) });
+}
+
 export interface MiddlewareOptions {
   /** Adds RateLimit, RateLimit-Policy and the older RateLimit-* headers to responses. Default: true. */
   rateLimitHeaders?: boolean;
@@ -55,7 +68,7 @@ export function admission<Request extends IncomingMessage>(
   checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout });
   const { rateLimitHeaders = true, failOpen = false, timeoutMs = failOpen ? FAIL_OPEN_TIMEOUT_MS : undefined } = settings;
   const stats: Stats = { failedOpen: 0, failedClosed: 0, breakerOpen: false };
-  const [breaker, outageLog] = [new Breaker(stats), new OutageLog()];
+  const [breaker, outageLog, invalidLog] = [new Breaker(stats), new OutageLog(), new OutageLog()];
 
   const responds = (tenant: string) => client.keeper.cluster
     .call('Acquire', { pool, tenant, dryRun: true }, { withinMs: timeoutMs ?? ATTEMPT_MS })
@@ -77,7 +90,7 @@ export function admission<Request extends IncomingMessage>(
     try {
       const options = await describe(request);
       if (options === null) return next();
-      if (oversized(options)) throw Object.assign(new RpcError('INVALID_ARGUMENT', 'the tenant or a key is too long'), { reason: 'INVALID_FIELD' });
+      if (oversized(options)) throw tooLong(options);
       if (breaker.cause) return serveUndecided(breaker.cause, response, next);
       tenant = options.tenant;
       const reportLimits = rateLimitHeaders || options.reportLimits;
@@ -105,7 +118,11 @@ export function admission<Request extends IncomingMessage>(
           return serveUndecided(error, response, next);
         }
         if (error.transient) return refuse(response, 503, 'UNAVAILABLE', 1000); // from `describe`
-        if (error.reason === 'INVALID_FIELD') return next(Object.assign(error, { status: 400 }));
+        if (error.reason === 'INVALID_FIELD') {
+          const requests = invalidLog.due();
+          if (requests) client.keeper.report(`rejected ${requests} with an invalid tenant, key or cost for pool "${pool}"`, error);
+          return next(badRequest(error));
+        }
         if (error.reason === 'UNKNOWN_TENANT') return next(Object.assign(error, { status: 403 }));
       }
       next(error);

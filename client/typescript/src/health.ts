@@ -1,10 +1,10 @@
+import { PROBE_TIMEOUT_MS } from './channel';
 import type { Connection } from './connection';
 import { now } from './time';
 
 // A frozen or cut-off leader is noticed within two of the default election timeouts.
 const SLOW_CALL_MS = 500;
 const PROBE_INTERVAL_MS = 1000;
-const PROBE_TIMEOUT_MS = 700;
 /** With no other node to go to, the check can be patient. */
 const LAST_PROBE_TIMEOUT_MS = 2000;
 const TICK_MS = 100;
@@ -37,13 +37,16 @@ export class HealthChecker {
 
   private async check(node: Connection): Promise<void> {
     const others = this.move ? this.nodes.filter((other) => other !== node) : [];
-    const health = await node.checkHealth(PROBE_TIMEOUT_MS);
+    const [main, ...further] = node.channels;
+    for (const channel of further) void channel.examine(PROBE_TIMEOUT_MS); // a load balancer may have given each another node
+    const health = await main.checkHealth(PROBE_TIMEOUT_MS);
     if (health === 'serving' || health === 'unknown') return;
+    if (health === 'silent') void main.examine(0);
     for (const other of others) {
-      if (this.closed || (await other.checkHealth(PROBE_TIMEOUT_MS)) !== 'serving') continue;
+      if (this.closed || (await other.channels[0].checkHealth(PROBE_TIMEOUT_MS)) !== 'serving') continue;
       this.move?.(node, other);
       return node.cancelCalls('all');
     }
-    if (health === 'silent' && !this.closed && (await node.checkHealth(LAST_PROBE_TIMEOUT_MS)) === 'silent') node.cancelCalls('long');
+    if (health === 'silent' && !this.closed && (await main.checkHealth(LAST_PROBE_TIMEOUT_MS)) === 'silent') node.cancelCalls('long');
   }
 }

@@ -103,7 +103,7 @@ export class Keeper {
         else this.report('no bucket could be paused; releasing as FAILED', error); // feature level 1
         return this.release(lease, outcome.bucket ? { ...outcome, bucket: undefined } : { outcome: 'FAILED' });
       }
-      this.report('releasing a permit failed; it will expire', error);
+      if (!this.cluster.closed) this.report('releasing a permit failed; it will expire', error);
       return lease.lost ? 'LEASE_LOST' : undefined;
     }
   }

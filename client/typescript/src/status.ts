@@ -10,6 +10,8 @@ const { root } = parse(`
   message Status { repeated Detail details = 3; }
   message Detail { string type_url = 1; bytes value = 2; }
   message ErrorInfo { string reason = 1; map<string, string> metadata = 3; }
+  message BadRequest { repeated Violation violations = 1; }
+  message Violation { string field = 1; }
   message RetryInfo { Delay delay = 1; }
   message Delay { int64 seconds = 1; int32 nanos = 2; }
 `, { keepCase: true });
@@ -24,6 +26,7 @@ function newError(code: number, message: string, details: () => Any[]): RpcError
   try {
     for (const { type_url: url, value } of details()) {
       if (url.endsWith('/google.rpc.ErrorInfo')) Object.assign(error, decode('ErrorInfo', value));
+      if (url.endsWith('/google.rpc.BadRequest')) error.invalidFields = decode('BadRequest', value).violations.map(({ field }: { field: string }) => field);
       if (url.endsWith('/google.rpc.RetryInfo')) error.retryAfterMs = toMs(decode('RetryInfo', value).delay);
     }
   } catch {

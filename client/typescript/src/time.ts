@@ -1,11 +1,23 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout } from 'node:timers/promises';
+import { offAbort, onAbort } from './abort';
 
 /** Monotonic milliseconds. */
 export const now = () => performance.now();
 
 /** Resolves after `ms`, or as soon as the signal aborts. */
-export const sleep = (ms: number, signal?: AbortSignal) => setTimeout(ms, undefined, { signal }).catch(() => {});
+export function sleep(ms: number, signal?: AbortSignal, { ref = true } = {}): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
+    const end = () => {
+      clearTimeout(timer);
+      offAbort(signal, end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    if (!ref) timer.unref();
+    onAbort(signal, end);
+  });
+}
 
 /** Time ordering keeps recent IDs close together in the cluster's index. */
 export const timeOrderedId = () => `${Date.now().toString(36)}-${randomUUID()}`;

@@ -1,11 +1,12 @@
+import { offAbort, onAbort } from './abort';
 import { is, type Rules } from './check';
 import { ATTEMPT_MS } from './connection';
 import { Drained, type LeaseLost, RpcError } from './errors';
 import { type Keeper, MAX_BATCH, outcomeOf } from './keeper';
 import { Lease, type Permit } from './lease';
-import { sleep } from './time';
+import { now, sleep } from './time';
+import { CALL_MS } from './wait/long-wait';
 
-const POLL_MS = 30_000;
 const POLL_PAUSE_MS = 200;
 /** How long a handler may take to stop before it is reported. */
 const HUNG_AFTER_MS = 5000;
@@ -68,7 +69,7 @@ export class Worker {
     private readonly handler: (claims: Claim[], stopping: AbortSignal) => unknown,
   ) {
     if (options.signal?.aborted) this.stop();
-    options.signal?.addEventListener('abort', this.stop);
+    onAbort(options.signal, this.stop);
     this.done = this.poll().finally(() => this.drain());
   }
 
@@ -84,21 +85,22 @@ export class Worker {
         await this.released();
         continue;
       }
+      const started = now();
       const batches = await this.claim(Math.min(free, MAX_BATCH)).catch((error) => {
         if (!(error instanceof RpcError && (error.transient || error.code === 'INTERNAL'))) throw error;
         this.keeper.report(`claiming work from pool "${this.options.pool}" failed`, error);
         return [];
       });
       for (const batch of batches) void this.handle(batch);
-      if (batches.length === 0) await sleep(POLL_PAUSE_MS, signal);
+      if (batches.length === 0 && now() - started < CALL_MS / 2) await sleep(POLL_PAUSE_MS, signal);
     }
   }
 
   private async claim(maxItems: number): Promise<Batch[]> {
     const { cluster } = this.keeper;
     const { signal } = this.stopping;
-    const request = { ...this.options, maxItems, requestId: cluster.retryId(POLL_MS) };
-    const [{ claims, shedding }, sent] = await cluster.call('NextDue', request, { waitMs: POLL_MS, signal }).catch((error) => {
+    const request = { ...this.options, maxItems, requestId: cluster.retryId(CALL_MS) };
+    const [{ claims, shedding }, sent] = await cluster.call('NextDue', request, { waitMs: CALL_MS, signal }).catch((error) => {
       if (!signal.aborted) throw error;
       // The cancelled poll may have claimed entries. The same request ID finds them.
       return cluster.call('NextDue', request, { retryForMs: ATTEMPT_MS });
@@ -146,7 +148,7 @@ export class Worker {
 
   private async drain(): Promise<void> {
     const { signal, drainTimeoutMs } = this.options;
-    signal?.removeEventListener('abort', this.stop);
+    offAbort(signal, this.stop);
     this.stop();
     const interrupt = () => this.held.forEach((lease) => lease.stop(new Drained('the worker is stopping')));
     const timer = drainTimeoutMs === undefined ? undefined : setTimeout(interrupt, drainTimeoutMs);

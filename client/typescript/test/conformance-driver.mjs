@@ -7,7 +7,7 @@ import { admission } from '../dist/express.js';
 import { Client, EventsExpired, LeaseLost, ShedError, Throttled } from '../dist/index.js';
 
 const [pool, tenant] = [process.argv[2], 'acme'];
-const client = new Client();
+const client = new Client(undefined, { session: !process.env.DRIVER_UNARY });
 const stop = new AbortController();
 const outcomes = new Map();
 const finishes = new EventEmitter();
@@ -28,12 +28,17 @@ async function watch(options) {
   for await (const { key, offset } of client.events(pool, options)) await job(`${key}@${offset}`, new AbortController());
 }
 
-function call({ op, id, ttl, wait, at, concurrency, type, from, consumer }) {
+const burst = ({ id, count, tenants, pool: other }) =>
+  Promise.all(Array.from({ length: count }, (_, i) => client.permit(other || pool, { tenant: `${id}-${i % tenants}` }, () => sleep(1))));
+
+function call(command) {
+  const { op, id, ttl, wait, at, concurrency, type, from, consumer } = command;
   const [ttlMs, maxWaitMs] = [ttl && ttl * 1000, wait * 1000];
   const worker = { concurrency, ttlMs, signal: stop.signal };
   switch (op) {
     case 'take': return client.take(pool, { tenant, maxWaitMs });
     case 'permit': return client.permit(pool, { tenant, maxWaitMs, ttlMs, dedupeKey: id }, (permit) => job(id, permit));
+    case 'burst': return burst(command);
     case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000) });
     case 'work': return client.work(pool, (claim) => handle([claim]), worker);
     case 'batch': return client.workBatches(pool, handle, worker);

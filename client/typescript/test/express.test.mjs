@@ -9,10 +9,11 @@ import { startNode, until } from './servers.mjs';
 
 test('Express middleware', async (t) => {
   const node = await startNode([{ name: 'api', max_active: 1, permit_ttl: '600s' }]);
-  const client = new Client(node.address, { retryForMs: 0, onError() {} });
+  const errors = [];
+  const client = new Client(node.address, { retryForMs: 0, onError: (error) => errors.push(error) });
   const server = express()
     .set('env', 'test')
-    .use(admission(client, 'api', (req) => (req.path === '/health' ? null : { tenant: req.get('X-Tenant') })))
+    .use(admission(client, 'api', (req) => (req.path === '/health' ? null : { tenant: req.get('X-Tenant'), lockKey: req.query.lock })))
     .get('/health', (_, res) => res.end())
     .get('/', (_, res) => res.send(res.locals.permit.tenant))
     .get('/stream', (_, res) => res.write('started'))
@@ -39,6 +40,14 @@ test('Express middleware', async (t) => {
     await until(admitted);
   });
   await t.test('responds with 400 to an invalid tenant', async () => assert.equal((await get('/', '')).status, 400));
+  await t.test('says what a tenant name must be, and reports it at a limited rate', async () => {
+    for (const tenant of ['Acme Inc', 'a'.repeat(2000)]) assert.match(await (await get('/', tenant)).text(), /: the tenant must be 1 to 128 bytes of letters/);
+    for (const length of [1000, 2000]) {
+      const response = await get(`/?lock=${'a'.repeat(length)}`);
+      assert.deepEqual([response.status, (await response.text()).includes('the tenant must')], [400, false]);
+    }
+    assert.deepEqual(errors.map(({ cause }) => cause.reason), ['INVALID_FIELD']);
+  });
   await t.test('responds with 503 when admit is down', async () => {
     await until(async () => (await get('/stream')).ok);
     node.child.kill('SIGKILL');

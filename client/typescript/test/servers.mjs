@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
@@ -127,6 +128,21 @@ export async function startNginx(upstream, session = `grpc_pass ${upstream};`) {
   /** The HTTP status of each Session stream that has ended. */
   const sessions = () => readFileSync(join(home, 'sessions.log'), 'utf8').split('\n').slice(0, -1);
   return { address, sessions };
+}
+
+/** Forwards TCP connections. `choose` gets the number of each, from 0, and returns its upstream. */
+export async function startBalancer(t, choose) {
+  const sockets = [];
+  const server = createServer({ noDelay: true }, (socket) => {
+    const [host, port] = choose(sockets.push(socket) - 1).split(':');
+    pipeline(socket, connect({ host, port, noDelay: true }), socket, () => {});
+  }).listen(0, '127.0.0.1');
+  t.after(() => {
+    server.close();
+    sockets.forEach((socket) => socket.destroy());
+  });
+  await once(server, 'listening');
+  return { address: `127.0.0.1:${server.address().port}`, sockets };
 }
 
 export async function startSidecar(upstream) {

@@ -8,7 +8,8 @@ import { encodeMessage } from '../dist/session/message.js';
 import { admitctl, dir, startNode, until } from './servers.mjs';
 import { burst, concurrently, connect, sessionCalls, streams, tenant, times, useSession } from './session-site.mjs';
 
-const node = await startNode([{ name: 'open' }, { name: 'locks' }, { name: 'many', limits: { waiting: 5000, waiting_per_tenant: 5000 } }]);
+const many = Array.from({ length: 10 }, (_, i) => ({ name: `many${i}` }));
+const node = await startNode([{ name: 'open' }, { name: 'locks' }, ...many]);
 const connected = (t, options) => useSession(connect(t, node.address, options), node);
 const waiting = (count) => until(async () => (await node.metric('admit_acquires_open')) === count);
 
@@ -118,13 +119,15 @@ test('a grant that races with an abort is released', async (t) => {
   }
 });
 
-test('waiters beyond 3,072 are unary, and close() ends them all', async (t) => {
+test('a full stream is followed by another, and close() ends all waiters', async (t) => {
   const [holder, client] = [connect(t, node.address), await connected(t)];
   const lock = { tenant, lockKey: 'full' };
-  await holder.permit('many', lock, async () => {
-    const waiters = times(3100, () => client.permit('many', lock, assert.fail).catch((error) => error.message));
+  const holdAll = (work, i = 0) => (many[i] ? holder.permit(many[i].name, lock, () => holdAll(work, i + 1)) : work());
+  await holdAll(async () => {
+    const waiters = times(3100, (i) => client.permit(many[i % 10].name, lock, assert.fail).catch((error) => error.message));
     await waiting(3100);
-    assert.equal(await node.metric('admit_session_calls_open'), 3072);
+    await until(async () => (await node.metric('admit_session_calls_open')) >= 3099); // the first is a lone call
+    assert((await node.metric('admit_sessions_open')) > 1);
     await client.close();
     assert.deepEqual(new Set(await waiters), new Set(['the client is closed']));
     await until(async () => (await node.metric('admit_sessions_open')) === 0);

@@ -1,3 +1,4 @@
+import { offAbort, onAbort } from '../abort';
 import type { Stub } from '../codec';
 import { RpcError } from '../errors';
 import { now } from '../time';
@@ -14,8 +15,6 @@ export const cancelled = () => new RpcError('CANCELLED', 'Cancelled on client');
 export interface CallRequest {
   stub: Stub;
   body: Uint8Array;
-  /** The request has a max_wait. */
-  waits: boolean;
   timeoutMs: number;
   signal?: AbortSignal;
 }
@@ -33,7 +32,6 @@ export class SessionCall implements EncodedCall {
   readonly response: Promise<unknown>;
   readonly stub: Stub;
   readonly body: Uint8Array;
-  readonly waits: boolean;
   readonly started = now();
   readonly deadline: number;
   state: 'unsent' | 'sent' | 'abandoned' | 'ended' = 'unsent';
@@ -42,10 +40,9 @@ export class SessionCall implements EncodedCall {
   private onResponse!: (response: unknown) => void;
   private onError!: (error: unknown) => void;
 
-  constructor(private readonly owner: CallOwner, readonly id: number, { stub, body, waits, timeoutMs, signal }: CallRequest) {
+  constructor(private readonly owner: CallOwner, readonly id: number, { stub, body, timeoutMs, signal }: CallRequest) {
     this.stub = stub;
     this.body = body;
-    this.waits = waits;
     this.deadline = this.started + timeoutMs;
     this.signal = signal;
     this.response = new Promise((resolve, reject) => {
@@ -53,19 +50,19 @@ export class SessionCall implements EncodedCall {
       this.onError = reject;
     });
     this.timer = setTimeout(() => this.expire(), Math.ceil(timeoutMs));
-    signal?.addEventListener('abort', this);
+    onAbort(signal, this.abort);
   }
 
   /**
    * Handles an abort. The caller goes on to repeat the request, to find a grant that raced with the abort.
    * That may be a unary call, which must not overtake this one, so the server gets a moment to respond.
    */
-  handleEvent(): void {
-    if (this.state === 'unsent') return this.cancel();
+  readonly abort = (): void => {
+    if (this.state === 'unsent' || this.state === 'ended') return this.cancel();
     this.owner.abandon(this);
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.cancel(), ABORT_MS);
-  }
+  };
 
   cancel(): void {
     this.giveUp(cancelled());
@@ -95,6 +92,6 @@ export class SessionCall implements EncodedCall {
   private end(): void {
     this.state = 'ended';
     clearTimeout(this.timer);
-    this.signal?.removeEventListener('abort', this);
+    offAbort(this.signal, this.abort);
   }
 }

@@ -1,4 +1,5 @@
 import type { Client, Metadata } from '@grpc/grpc-js';
+import type { Channel } from '../channel';
 import type { Stub } from '../codec';
 import { now } from '../time';
 import type { SessionCall } from './call';
@@ -15,7 +16,11 @@ const CONFIRMED_FOR_MS = 10_000;
 /** The connection, as its sessions see it. */
 export interface SessionHost {
   onLeader(address: string): void;
+  /** `support` has changed. */
+  onSupport(): void;
   hasCalls(): boolean;
+  /** Returns the channel for a new stream. */
+  channel(): Channel;
 }
 
 /** OpenTelemetry wraps this method to trace each call and to send its trace context as metadata. */
@@ -23,36 +28,42 @@ const isInstrumented = (client: Client) => (client.makeUnaryRequest as { __wrapp
 
 /** Finds out whether a node supports sessions, and keeps the stream that takes new calls. */
 export class Sessions implements StreamListener {
+  /** Whether sessions work. */
+  support: 'yes' | 'no' | 'unknown' = 'unknown';
   private current?: SessionStream;
-  /** A ping got a response, and no stream has failed since. */
-  private confirmed = false;
   private pingAt = 0;
   private pingTimer?: NodeJS.Timeout;
   private usedAt = 0;
 
   constructor(private readonly host: SessionHost) {}
 
+  /** A ping got a response, and no stream has failed since. */
+  private get confirmed(): boolean {
+    return this.support === 'yes';
+  }
+
   /** Returns undefined if the call must be unary. */
   start(client: Client, metadata: Metadata, stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): SessionCall | undefined {
     const at = now();
-    if (at < this.pingAt || timeoutMs <= 0 || isInstrumented(client)) return undefined;
-    if (this.current?.retired && at - this.usedAt > CONFIRMED_FOR_MS) this.confirmed = false;
+    if (isInstrumented(client)) this.pause(RETRY_BROKEN_MS);
+    if (at < this.pingAt || timeoutMs <= 0) return undefined;
+    if (this.current?.retired && at - this.usedAt > CONFIRMED_FOR_MS) this.support = 'unknown';
     const body = this.confirmed ? encodeRequest(stub, request) : undefined;
     if (this.confirmed && !body) return undefined;
     this.usedAt = at;
     const stream = this.current?.isCurrent(client, metadata, at) ? this.current : this.open(client, metadata);
-    return body && stream.start({ stub, body, waits: 'maxWaitMs' in request, timeoutMs, signal });
+    return body && stream.start({ stub, body, timeoutMs, signal });
   }
 
   onResponse(stream: SessionStream, leader: string): void {
     if (leader) this.host.onLeader(leader);
     if (stream !== this.current || this.confirmed) return;
-    this.confirmed = true;
+    this.setSupport('yes');
     clearInterval(this.pingTimer);
   }
 
   onFailure(stream: SessionStream, refused: boolean): void {
-    if (stream === this.current) this.pause(refused || !this.confirmed ? RETRY_UNSUPPORTED_MS : RETRY_BROKEN_MS);
+    if (stream === this.current) this.pause(refused ? RETRY_UNSUPPORTED_MS : RETRY_BROKEN_MS);
   }
 
   /** Calls in flight finish, as unary calls do. */
@@ -62,20 +73,20 @@ export class Sessions implements StreamListener {
 
   private open(client: Client, metadata: Metadata): SessionStream {
     this.current?.retire();
-    this.current = new SessionStream(client, metadata, this);
+    this.current = new SessionStream(this.host.channel(), client, metadata, this);
     if (!this.confirmed) this.ping(this.current);
     return this.current;
   }
 
   /** Gives up early if the connection stays idle, because the ping alone must not keep the process alive. */
   private ping(stream: SessionStream): void {
-    const deadline = now() + PING_TIMEOUT_MS;
+    let checksLeft = PING_TIMEOUT_MS / PING_CHECK_MS; // not a deadline, which a blocked event loop would miss
     let idleChecks = 0;
     stream.ping();
     clearInterval(this.pingTimer);
     this.pingTimer = setInterval(() => {
       idleChecks = this.host.hasCalls() ? 0 : idleChecks + 1;
-      if (idleChecks > 2 || now() >= deadline) this.pause(RETRY_UNSUPPORTED_MS);
+      if (idleChecks > 2 || --checksLeft === 0) this.pause(RETRY_UNSUPPORTED_MS);
     }, PING_CHECK_MS).unref();
   }
 
@@ -83,7 +94,12 @@ export class Sessions implements StreamListener {
     clearInterval(this.pingTimer);
     this.current?.retire();
     this.current = undefined;
-    this.confirmed = false;
     this.pingAt = now() + ms;
+    this.setSupport('no');
+  }
+
+  private setSupport(support: 'yes' | 'no'): void {
+    this.support = support;
+    this.host.onSupport();
   }
 }

@@ -1,4 +1,5 @@
 import { type Client, type ClientDuplexStream, type Metadata, status, type StatusObject } from '@grpc/grpc-js';
+import type { Channel } from '../channel';
 import { stubs } from '../codec';
 import { RpcError } from '../errors';
 import type { SessionAnswer, SessionResponse } from '../generated';
@@ -8,13 +9,12 @@ import { type CallOwner, type CallRequest, NOT_SENT, SessionCall } from './call'
 import { CALL_OVERHEAD_BYTES } from './message';
 import { Outbox } from './outbox';
 
-const MAX_CALLS = 4096;
-/** Leaves room for the Releases that queued calls wait for. */
-const MAX_WAITING = 3072;
+/** Below the 4,096 open calls at which a server stops reading. */
+const MAX_CALLS = 3072;
 /** nginx applies client_max_body_size, 1 MB by default, to a whole stream. */
 const MAX_BYTES = 512 << 10;
-/** Credentials are checked only when a stream opens. */
-const MAX_AGE_MS = 30_000;
+/** Credentials are checked only when a stream opens, and its last call must end within a load balancer's 60 s. */
+const MAX_AGE_MS = 10_000;
 /** Short, because an open stream keeps the process alive and grpc-js cannot unref it. */
 const IDLE_MS = 100;
 /** How long the server may take to end a drained stream. */
@@ -35,14 +35,14 @@ export class SessionStream implements CallOwner {
   private readonly calls = new Map<number, SessionCall>();
   private readonly opened = now();
   private lastId = 0;
-  private waiting = 0;
   private bytes = 0;
   private heardAt?: number;
   private closing = false;
   private timer?: NodeJS.Timeout;
 
-  constructor(private readonly client: Client, private readonly metadata: Metadata, private readonly listener: StreamListener) {
-    this.stream = client.makeBidiStreamRequest(stubs.Session.path, (bytes: Buffer) => bytes, stubs.Session.decode, metadata);
+  /** @param client The connection's first client, which changes with the certificates. */
+  constructor(channel: Channel, private readonly client: Client, private readonly metadata: Metadata, private readonly listener: StreamListener) {
+    this.stream = channel.track(channel.client.makeBidiStreamRequest(stubs.Session.path, (bytes: Buffer) => bytes, stubs.Session.decode, metadata), true);
     this.outbox = new Outbox(this.stream);
     this.stream.on('data', (response: SessionResponse) => this.receive(response));
     this.stream.on('error', () => {}); // the status has the same information
@@ -52,19 +52,17 @@ export class SessionStream implements CallOwner {
 
   /** Whether new calls with these credentials belong on this stream. */
   isCurrent(client: Client, metadata: Metadata, at: number): boolean {
-    return !this.retired && this.bytes < MAX_BYTES && at - this.opened < MAX_AGE_MS && client === this.client && metadata === this.metadata;
+    const full = this.calls.size >= MAX_CALLS || this.bytes >= MAX_BYTES;
+    return !this.retired && !full && at - this.opened < MAX_AGE_MS && client === this.client && metadata === this.metadata;
   }
 
   ping(): void {
     this.outbox.ping();
   }
 
-  /** Returns undefined if the stream is full. */
-  start(request: CallRequest): SessionCall | undefined {
-    if (this.calls.size >= MAX_CALLS || (request.waits && this.waiting >= MAX_WAITING)) return undefined;
+  start(request: CallRequest): SessionCall {
     const call = new SessionCall(this, ++this.lastId, request);
     this.calls.set(call.id, call);
-    if (call.waits) this.waiting++;
     this.bytes += call.body.length + CALL_OVERHEAD_BYTES;
     this.outbox.add(call);
     return call;
@@ -77,10 +75,10 @@ export class SessionStream implements CallOwner {
   }
 
   drop(call: SessionCall): void {
-    // Behind a proxy, only a new stream can reach another node.
-    const silent = call.state !== 'unsent' && (this.heardAt ?? 0) < call.started;
+    // Behind a proxy, only a new stream can reach another node. An aborted call waits too briefly to tell.
+    const silent = call.state === 'sent' && (this.heardAt ?? 0) < call.started;
     this.abandon(call);
-    this.remove(call);
+    this.calls.delete(call.id);
     if (silent) this.listener.onFailure(this, false);
     this.closeIfDrained();
   }
@@ -88,11 +86,6 @@ export class SessionStream implements CallOwner {
   retire(): void {
     this.retired = true;
     this.closeIfDrained();
-  }
-
-  private remove(call: SessionCall): void {
-    this.calls.delete(call.id);
-    if (call.waits) this.waiting--;
   }
 
   private receive({ answers, leaderAddr }: SessionResponse): void {
@@ -105,7 +98,7 @@ export class SessionStream implements CallOwner {
   private settle({ id, acquire, renew, release, failure }: SessionAnswer): void {
     const call = this.calls.get(id);
     if (!call) return; // it timed out or was cancelled
-    this.remove(call);
+    this.calls.delete(id);
     const response = acquire ?? renew ?? release;
     if (response) return call.resolve(response);
     call.reject(failure ? fromCallStatus(failure) : new RpcError('INTERNAL', 'unknown response type'));
@@ -131,7 +124,8 @@ export class SessionStream implements CallOwner {
     clearTimeout(this.timer);
     // A proxy may deny only this method. If the caller is denied, the unary call reports that.
     const refused = this.heardAt === undefined && (result.code === status.UNIMPLEMENTED || result.code === status.PERMISSION_DENIED);
-    if (!expected) this.listener.onFailure(this, refused);
+    const pingRejected = this.lastId === 0 && this.heardAt === undefined && result.code !== status.UNAVAILABLE && result.code !== status.CANCELLED;
+    if (!expected) this.listener.onFailure(this, refused || pingRejected);
     for (const call of this.calls.values()) call.reject(refused || call.state === 'unsent' ? NOT_SENT : brokenStream(result));
     this.calls.clear();
   }

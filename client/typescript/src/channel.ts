@@ -1,0 +1,119 @@
+import type { EventEmitter } from 'node:events';
+import { type Client, status, type StatusObject } from '@grpc/grpc-js';
+import { offAbort, onAbort } from './abort';
+import type { Stub } from './codec';
+import type { Credentials } from './credentials';
+import { Dialed } from './dialed';
+import { now, sleep } from './time';
+
+export const PROBE_TIMEOUT_MS = 700;
+const EXAMINE_MS = 10_000;
+/** Longer than the pause between two attempts of a call. */
+const IN_USE_MS = 1100;
+
+/** An encoded HealthCheckResponse. */
+const SERVING = Buffer.from([8, 1]);
+const health: Stub = { path: '/grpc.health.v1.Health/Check', encode: () => Buffer.alloc(0), decode: (bytes) => ({ serving: SERVING.equals(bytes) }) };
+
+/** 'unknown' is a response with an error, for example from overload. */
+export type Health = 'serving' | 'down' | 'silent' | 'unknown';
+
+type GrpcCall = EventEmitter & { cancel(): void };
+
+/** One HTTP/2 connection to an address. */
+export class Channel {
+  /** The waits, polls and streams in flight. */
+  longCalls = 0;
+  private dialed?: Dialed;
+  private readonly calls = new Set<GrpcCall>();
+  private readonly probes = new Set<GrpcCall>();
+  private usedAt = -Infinity;
+  /** Aborts on any sign of life. */
+  private examining?: AbortController;
+  private closed = false;
+
+  constructor(private readonly address: string, private readonly credentials: Credentials) {}
+
+  /** A client keeps its certificates, so new ones need another. Closing the old one lets its calls finish. */
+  get client(): Client {
+    this.credentials.refresh();
+    const credentials = this.credentials.channel;
+    if (this.dialed?.credentials !== credentials) {
+      this.dialed?.close();
+      this.dialed = new Dialed(this.address, credentials);
+    }
+    return this.dialed.client;
+  }
+
+  /** Counts a call of this channel's client until it ends. */
+  track<Call extends GrpcCall>(call: Call, long: boolean): Call {
+    this.calls.add(call);
+    if (long) this.longCalls++;
+    return call.on('status', ({ code }: StatusObject) => {
+      this.calls.delete(call);
+      if (long) this.longCalls--;
+      this.usedAt = now();
+      if (code === status.OK) this.responded();
+    });
+  }
+
+  checkHealth(timeoutMs: number, signal?: AbortSignal): Promise<Health> {
+    return new Promise((resolve) => {
+      if (this.closed || signal?.aborted) return resolve('unknown');
+      const options = { deadline: Date.now() + timeoutMs };
+      const cancel = () => call.cancel();
+      const call = this.client.makeUnaryRequest(health.path, health.encode, health.decode, {}, this.credentials.metadata, options, (error, response) => {
+        this.probes.delete(call);
+        offAbort(signal, cancel);
+        if (error) return resolve(error.code === status.DEADLINE_EXCEEDED ? 'silent' : error.code === status.UNAVAILABLE ? 'down' : 'unknown');
+        this.responded();
+        resolve((response as { serving: boolean }).serving ? 'serving' : 'down');
+      });
+      this.probes.add(call);
+      onAbort(signal, cancel);
+    });
+  }
+
+  /**
+   * Leaves a frozen node behind a load balancer. The connection is replaced only if it stays silent while a new one
+   * to the same address is served, because a sidecar releases the permits of a connection that closes.
+   */
+  async examine(patienceMs: number): Promise<void> {
+    if (this.examining || !this.inUse) return;
+    const examining = (this.examining = new AbortController());
+    const { signal } = examining;
+    void this.checkHealth(EXAMINE_MS, signal).then(() => examining.abort());
+    await sleep(patienceMs, signal);
+    while (!signal.aborted && this.inUse) await Promise.all([sleep(PROBE_TIMEOUT_MS, signal), this.tryAnother(signal)]);
+    examining.abort();
+    this.examining = undefined;
+  }
+
+  /** Calls in flight finish. */
+  close(): void {
+    this.closed = true;
+    this.probes.forEach((probe) => probe.cancel());
+    this.dialed?.close();
+  }
+
+  private get inUse(): boolean {
+    return this.calls.size > 0 || now() - this.usedAt < IN_USE_MS;
+  }
+
+  private responded(): void {
+    this.examining?.abort();
+  }
+
+  private async tryAnother(signal: AbortSignal): Promise<void> {
+    const fresh = new Channel(this.address, this.credentials);
+    const serves = async () => (await fresh.checkHealth(PROBE_TIMEOUT_MS, signal)) === 'serving' && !signal.aborted && !this.closed;
+    // The second response shows that a blocked event loop is not why the old connection seems silent.
+    if ((await serves()) && (await sleep(PROBE_TIMEOUT_MS, signal).then(serves))) {
+      // It keeps the connection that was served, since the next one could reach the frozen node again.
+      [this.dialed, fresh.dialed] = [fresh.dialed, this.dialed];
+      this.responded();
+      for (const call of [...this.calls, ...this.probes]) call.cancel();
+    }
+    fresh.close();
+  }
+}

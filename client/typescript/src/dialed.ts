@@ -1,0 +1,46 @@
+import type { Socket } from 'node:net';
+import { type ChannelCredentials, Client } from '@grpc/grpc-js';
+
+const LOCAL = /^(unix:|(127(\.\d+){3}|\[::1\]|(.+\.)?localhost):\d+$)/i;
+
+const channelOptions = {
+  'grpc.keepalive_time_ms': 12_000, // nodes allow one ping in 10 s
+  'grpc.keepalive_timeout_ms': 3000,
+  'grpc.initial_reconnect_backoff_ms': 50,
+  'grpc.max_reconnect_backoff_ms': 1000,
+  'grpc.max_receive_message_length': 64 << 20, // level 1 servers do not trim responses
+  'grpc.enable_retries': 0,
+  'grpc.enable_channelz': 0,
+  // A sidecar releases a connection's permits when it closes, so it is neither shared nor closed when idle.
+  'grpc.use_local_subchannel_pool': 1,
+  'grpc.client_idle_timeout_ms': 2 ** 31 - 1,
+};
+
+/**
+ * A gRPC client that can be closed while it connects. grpc-js would leave the socket open, and a TLS handshake with
+ * a frozen node would keep the process alive. Only the credentials get to see that socket.
+ */
+export class Dialed {
+  readonly client: Client;
+  private socket?: Socket;
+  private closed = false;
+
+  constructor(address: string, readonly credentials: ChannelCredentials) {
+    const watched: ChannelCredentials = Object.create(credentials);
+    watched._createSecureConnector = (...args) => {
+      const connector = credentials._createSecureConnector(...args);
+      const connect = connector.connect.bind(connector);
+      connector.connect = (socket) => (this.closed ? Promise.reject(new Error('the channel is closed')) : connect((this.socket = socket)));
+      return connector;
+    };
+    this.client = new Client(address, watched, { ...channelOptions, 'grpc.enable_http_proxy': LOCAL.test(address) ? 0 : 1 });
+  }
+
+  /** Calls that were sent finish. */
+  close(): void {
+    this.closed = true;
+    if (this.socket) this.client.close();
+    else setImmediate(() => this.client.close()); // closed before its address is resolved, it would connect all the same
+    if (this.socket?.bytesRead === 0) this.socket.destroy();
+  }
+}

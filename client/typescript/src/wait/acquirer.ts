@@ -1,0 +1,43 @@
+import { ATTEMPT_MS } from '../connection';
+import type { Keeper } from '../keeper';
+import type { Lease } from '../lease';
+import { now, sleep } from '../time';
+import { Acquisition, type Options, type Shared } from './acquisition';
+import { Limiter } from './limiter';
+import { Orphans } from './orphans';
+
+const MAX_POLLS = 32;
+const CLOSE_WITHIN_MS = 10_000;
+const CLOSE_CHECK_MS = 10;
+
+/** Runs a client's requests for permits, and ends them when it closes. */
+export class Acquirer {
+  private readonly closing = new AbortController();
+  private readonly shared: Shared;
+  private running = 0;
+
+  constructor(keeper: Keeper) {
+    const closing = this.closing.signal;
+    this.shared = { keeper, closing, orphans: new Orphans(keeper.cluster, closing), polls: new Limiter(() => MAX_POLLS), polling: 0 };
+  }
+
+  /** Each call may take `withinMs` longer than its wait. */
+  async acquire(options: Options, withinMs?: number): Promise<Lease> {
+    this.running++;
+    try {
+      return await new Acquisition(this.shared, options, withinMs).run();
+    } finally {
+      this.running--;
+    }
+  }
+
+  /** Cancels the waits, and releases what cancelled requests were granted. It gives up early on a silent cluster. */
+  async close(): Promise<void> {
+    const { keeper, orphans } = this.shared;
+    this.closing.abort();
+    keeper.cluster.endWaits();
+    const started = now();
+    const deadline = () => Math.min(Math.max(started, orphans.heardAt) + ATTEMPT_MS, started + CLOSE_WITHIN_MS);
+    while (this.running + orphans.searches > 0 && now() < deadline()) await sleep(CLOSE_CHECK_MS);
+  }
+}

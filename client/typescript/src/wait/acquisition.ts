@@ -1,0 +1,179 @@
+import { offAbort, onAbort } from '../abort';
+import type { TakeOptions } from '../acquire';
+import { closedError, type Cluster } from '../cluster';
+import { NO_ROOM } from '../connection';
+import { LeaseLost, ShedError } from '../errors';
+import type { AcquireRequest, AcquireResponse } from '../generated';
+import type { Keeper } from '../keeper';
+import { Lease } from '../lease';
+import { now } from '../time';
+import type { Key, Limiter, Ticket } from './limiter';
+import { LongWait } from './long-wait';
+import type { Orphans } from './orphans';
+
+/** The longest backoff, and how long calls that fail after they were queued are retried. */
+const ROUND_MS = 60_000;
+// Each replacement costs tokens, and a TTL below the latency would never succeed.
+const MAX_EXPIRED_IN_TRANSIT = 3;
+/** Limits the rate at which all requests without a place repeat their polls. */
+const [MIN_POLL_SPACING_MS, MAX_POLL_SPACING_MS] = [10, 100];
+/** How often a request looks for a new session before it gives up its place. */
+const [NO_ROOM_PAUSE_MS, MAX_NO_ROOM_PAUSES] = [500, 20];
+
+export type Options = Partial<AcquireRequest> & TakeOptions;
+
+/** What a client's requests have in common. */
+export interface Shared {
+  readonly keeper: Keeper;
+  readonly orphans: Orphans;
+  readonly closing: AbortSignal;
+  /** Limits the calls of requests that have no place. */
+  readonly polls: Limiter;
+  /** The requests that are between two polls. */
+  polling: number;
+}
+
+const keyOf = ({ pool, category = '', tenant, lockKey = '', rateOnly, keys }: Options): Key =>
+  ({ group: `${pool} ${category}`, tenant, limits: `${rateOnly ? 'rate' : 'slot'} ${lockKey} ${keys ? JSON.stringify(keys) : ''}` });
+
+/** One request for a permit, through all the calls that it takes. */
+export class Acquisition {
+  private readonly cluster: Cluster;
+  private readonly request: Options;
+  private readonly signal?: AbortSignal;
+  private readonly wait: LongWait;
+  private readonly tokensOnly: boolean;
+  /** Unset if the request does not wait. */
+  private ticket?: Ticket;
+  private turnToPoll?: Ticket;
+  /** Since when the client has held it back. */
+  private heldSince?: number;
+  /** The cluster may have queued or granted it. */
+  private undecided = false;
+  private noRoomPauses = 0;
+  private resume?: () => void;
+  private readonly wake = () => this.resume?.();
+
+  constructor(private readonly shared: Shared, { maxWaitMs = Infinity, signal, ...request }: Options, private readonly withinMs?: number) {
+    this.cluster = shared.keeper.cluster;
+    this.request = request;
+    this.signal = signal;
+    this.wait = new LongWait(now() + maxWaitMs);
+    this.tokensOnly = !!request.rateOnly && !request.settle;
+  }
+
+  async run(): Promise<Lease> {
+    if (this.wait.leftMs > 0) this.ticket = this.cluster.places.enter(keyOf(this.request), this.wake);
+    let search: Promise<void> | undefined;
+    try {
+      return await this.decide();
+    } catch (error) {
+      if (this.cancelled && this.undecided && !this.tokensOnly) search = this.shared.orphans.search(this.request);
+      throw error;
+    } finally {
+      this.endPoll();
+      if (this.ticket) this.cluster.places.leave(this.ticket);
+      if (search) await search;
+    }
+  }
+
+  private get cancelled(): boolean {
+    return this.signal?.aborted || this.shared.closing.aborted;
+  }
+
+  private async decide(): Promise<Lease> {
+    const { wait, request } = this;
+    // A sidecar grants tokens locally only to a request with no ID and no wait, so try that first.
+    for (let local = this.tokensOnly && this.cluster.viaSidecar, expired = 0; ; local = false) {
+      while (!this.cancelled && !this.mayAsk()) await this.pause(wait.leftMs || Infinity);
+      this.signal?.throwIfAborted();
+      if (this.cancelled) throw closedError();
+      const waits = !local && !!this.ticket?.placed && wait.leftMs > 0;
+      if (!local) request.requestId ??= this.cluster.retryId(Math.min(wait.leftMs, ROUND_MS));
+      const reply = await this.ask(waits);
+      if (!reply) continue;
+      const [{ decision, shedding, limits }, sent] = reply;
+      if (decision?.permit) {
+        const lease = new Lease(decision.permit, sent, shedding, limits);
+        if (this.tokensOnly || decision.permit.state === 'SPENT') return lease;
+        await this.shared.keeper.confirm([lease], this.withinMs);
+        if (decision.permit.state === 'LIVE' && lease.usable) return lease;
+        if (++expired > MAX_EXPIRED_IN_TRANSIT) throw new LeaseLost();
+        [request.requestId, this.undecided] = [undefined, false];
+        continue;
+      }
+      const shed = decision?.shed;
+      const meaning = waits ? wait.classify(shed ?? {}, now() - sent) : 'refused';
+      if (meaning === 'continues') continue;
+      this.undecided = false;
+      const delayMs = shed?.retryAfterMs ?? shed?.pollAfterMs;
+      if (delayMs === undefined || meaning === 'ended' || wait.leftMs === 0) throw new ShedError(shed ?? {}, shedding);
+      if (waits && shed?.reason === 'QUEUE_FULL') await this.cluster.places.whileRefused(this.ticket!, this.backOff(delayMs));
+      else if (waits) await this.backOff(delayMs);
+      else if (!this.ticket!.placed) await this.betweenPolls(delayMs, now() - sent);
+    }
+  }
+
+  /**
+   * Without a place, the first request of each key polls, because what blocks the others may not block it.
+   * Each asks once more when its time is up.
+   */
+  private mayAsk(): boolean {
+    const { ticket } = this;
+    if (!ticket || ticket.placed) return true;
+    this.heldSince ??= now();
+    const timeUp = this.wait.leftMs === 0;
+    // Otherwise it takes turns: thousands of unary calls at once would hold up releases.
+    if (timeUp && (this.cluster.hasSessions || this.withinMs !== undefined)) return true;
+    return (timeUp || ticket.first) && (this.turnToPoll ??= this.shared.polls.enter(ticket.key, this.wake)).placed;
+  }
+
+  private endPoll(): void {
+    if (this.turnToPoll) this.shared.polls.leave(this.turnToPoll);
+    this.turnToPoll = undefined;
+  }
+
+  /** Makes one call, with retries. Returns undefined if it could not be sent yet. */
+  private async ask(waits: boolean): Promise<[AcquireResponse, sent: number] | undefined> {
+    const { withinMs, signal, heldSince } = this;
+    const [wait, waitMs] = waits ? [this.wait, Math.min(this.wait.leftMs, ROUND_MS)] : [];
+    if (waits) this.endPoll();
+    this.undecided = true;
+    try {
+      const reply = await this.cluster.call('Acquire', this.request, { wait, waitMs, heldSince, withinMs, signal });
+      this.noRoomPauses = 0;
+      this.endPoll();
+      return reply;
+    } catch (error) {
+      if (error !== NO_ROOM) throw error;
+    }
+    this.heldSince ??= now();
+    await this.pause(Math.min(NO_ROOM_PAUSE_MS, this.wait.leftMs));
+    if (++this.noRoomPauses >= MAX_NO_ROOM_PAUSES) { // sessions are gone, so the fewer places are shared out again
+      this.cluster.places.leave(this.ticket!);
+      this.ticket = this.cluster.places.enter(this.ticket!.key, this.wake);
+    }
+  }
+
+  /** Slow polls are spaced further apart, or they would take all of a starved client's time. */
+  private async betweenPolls(delayMs: number, tookMs: number): Promise<void> {
+    const spacingMs = Math.min(Math.max(tookMs, MIN_POLL_SPACING_MS), MAX_POLL_SPACING_MS);
+    await this.backOff(Math.max(delayMs, ++this.shared.polling * spacingMs));
+    this.shared.polling--;
+  }
+
+  private backOff(delayMs: number): Promise<void> {
+    return this.pause(Math.min(delayMs * (1 + Math.random() / 10), this.wait.leftMs + 1, ROUND_MS));
+  }
+
+  /** Ends early if a ticket changes or the request is cancelled. */
+  private async pause(ms: number): Promise<void> {
+    if (this.cancelled) return;
+    const signals = [this.signal, this.shared.closing];
+    const timer = ms === Infinity ? undefined : setTimeout(this.wake, Math.min(ms, ROUND_MS));
+    for (const signal of signals) onAbort(signal, this.wake);
+    await new Promise<void>((resolve) => (this.resume = resolve));
+    for (const signal of signals) offAbort(signal, this.wake);
+    clearTimeout(timer);
+  }
+}

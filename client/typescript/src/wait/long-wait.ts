@@ -1,0 +1,42 @@
+import type { Shed } from '../generated';
+import { now } from '../time';
+
+/** How long one call waits. Envoy's default route timeout of 15 s is the shortest in common use. */
+export const CALL_MS = 10_000;
+/** For a server without total_wait, where each call joins the queue at the back. */
+const OLD_SERVER_CALL_MS = 45_000;
+/** A shorter remainder is added to the call before, so that a wait does not end between two calls. */
+const SHORTEST_CALL_MS = 2000;
+const LONGEST_MS = 366 * 86_400_000;
+
+export interface CallWait {
+  maxWaitMs: number;
+  totalWaitMs?: number;
+}
+
+/** Splits a wait into calls that are short enough for any load balancer. The request stays queued between them. */
+export class LongWait {
+  private callMs = CALL_MS;
+  private last: CallWait = { maxWaitMs: 0 };
+
+  constructor(readonly until: number) {}
+
+  get leftMs(): number {
+    return Math.max(Math.floor(this.until - now()), 0);
+  }
+
+  nextCall(): CallWait {
+    const { leftMs, callMs } = this;
+    this.last = leftMs <= callMs + SHORTEST_CALL_MS ? { maxWaitMs: leftMs } : { maxWaitMs: callMs, totalWaitMs: Math.min(leftMs, LONGEST_MS) };
+    return this.last;
+  }
+
+  /** What a denial of the last call means: only that call has ended, the whole wait has, or it was not queued. */
+  classify({ queued, retryAfterMs, pollAfterMs }: Partial<Shed>, tookMs: number): 'continues' | 'ended' | 'refused' {
+    const { maxWaitMs, totalWaitMs } = this.last;
+    if (!totalWaitMs) return tookMs >= maxWaitMs / 2 ? 'ended' : 'refused';
+    if (!queued && (tookMs < maxWaitMs * 0.9 || (retryAfterMs ?? pollAfterMs) === undefined)) return 'refused';
+    this.callMs = queued ? CALL_MS : OLD_SERVER_CALL_MS;
+    return 'continues';
+  }
+}
