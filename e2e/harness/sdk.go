@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,9 +25,15 @@ func BuildTypeScriptSDK(t testing.TB) {
 	makeSDK(t, "typescript", "build", "npm", "--version")
 }
 
+// madeSDKs has the directories of the SDKs that this process has made, by language.
+var madeSDKs sync.Map
+
 // makeSDK makes a target and returns the SDK's directory. It skips the test if probe fails.
 func makeSDK(t testing.TB, language, target string, probe ...string) string {
 	t.Helper()
+	if dir, made := madeSDKs.Load(language); made {
+		return dir.(string)
+	}
 	if err := exec.Command(probe[0], probe[1:]...).Run(); err != nil {
 		Missing(t, "%q: %v", probe, err)
 	}
@@ -43,6 +50,7 @@ func makeSDK(t testing.TB, language, target string, probe ...string) string {
 	if out, err := exec.Command("make", "-C", dir, target).CombinedOutput(); err != nil {
 		t.Fatalf("make -C %s %s: %v\n%s", dir, target, err, out)
 	}
+	madeSDKs.Store(language, dir)
 	return dir
 }
 
