@@ -166,7 +166,8 @@ func (c *Client) reconnect() {
 	}
 }
 
-// Close closes the connection. Permits that are still held are no longer renewed, so
+// Close ends the waits, releases what cancelled calls were granted, and closes the connection.
+// Permits that are still held are no longer renewed, so
 // wait for every Do and Worker.Run to return first.
 func (c *Client) Close() error {
 	c.lifetime.end()

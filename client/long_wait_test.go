@@ -126,3 +126,22 @@ func TestBacklogFailsTogetherInAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseReleasesAGrantInFlight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fake{onAcquire: func(n int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+			hold(context.Background(), r.GetMaxWait().AsDuration())
+			d := granted(permit("p", time.Minute))
+			d.Replayed = n > 0
+			return d, nil
+		}}
+		node := serve(f)
+		defer node.stop()
+		c := dialled(t, "passthrough:///fake", map[string]*fakeNode{"fake": node})
+		go func() { _ = c.TryDo(t.Context(), client.Work{MaxWait: time.Hour}, nothing) }()
+		synctest.Wait()
+		if err := c.Close(); err != nil || len(noted(f, &f.releases)) != 1 {
+			t.Errorf("got %v and the releases %v, want one", err, noted(f, &f.releases))
+		}
+	})
+}

@@ -36,6 +36,9 @@ type orphans struct {
 	mu       sync.Mutex
 	searches int
 	running  sync.WaitGroup
+	// waiting counts the requests that may yet start a search. None is added once closing is set.
+	waiting sync.WaitGroup
+	closing bool
 }
 
 func newOrphans(calls PermitCalls) *orphans {
@@ -49,6 +52,17 @@ func newOrphans(calls PermitCalls) *orphans {
 // before the context does.
 func gaveUp(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded
+}
+
+// expect makes close wait for a request, which must end when the client closes.
+func (o *orphans) expect() (done func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.closing {
+		return func() {}
+	}
+	o.waiting.Add(1)
+	return o.waiting.Done
 }
 
 // search starts looking for a permit of the request.
@@ -102,6 +116,10 @@ func (o *orphans) release(req *admitv1.AcquireRequest) bool {
 
 // close lets the searches take their first looks, and waits until they have ended.
 func (o *orphans) close() {
+	o.mu.Lock()
+	o.closing = true
+	o.mu.Unlock()
+	o.waiting.Wait()
 	o.mu.Lock()
 	o.refuse()
 	o.mu.Unlock()

@@ -76,6 +76,10 @@ func (w *Work) waitKey() waitlimit.Key {
 
 // waitFor asks for a decision until a time has passed. With an error, a.last is the latest denial.
 func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
+	defer a.client.orphans.expect()()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(a.client.lifetime, cancel)()
 	a.wait.Until = time.Now().Add(longwait.Within(ctx, total))
 	ticket := a.client.limiterFor(ctx).Enter(a.work.waitKey())
 	defer ticket.Leave()
@@ -90,7 +94,7 @@ func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
 	}
 	for {
 		if err := a.ask(ctx, a.wait.NextCall()); errors.Is(err, errManyWaits) {
-			if err := a.awaitChange(ctx, ticket, nil, min(withJitter(afterBreak/2), time.Until(a.wait.Until))); err != nil {
+			if err := awaitChange(ctx, ticket, nil, min(withJitter(afterBreak/2), time.Until(a.wait.Until))); err != nil {
 				a.abandon()
 				return err
 			}
@@ -133,7 +137,7 @@ func (a *acquisition) awaitPlace(ctx context.Context, ticket *waitlimit.Ticket) 
 	for at := ticket.Status(); at != waitlimit.Placed && err == nil; at = ticket.Status() {
 		a.heldSince = cmp.Or(a.heldSince, time.Now())
 		if left := time.Until(a.wait.Until); at == waitlimit.Behind && left > 0 {
-			err = a.awaitChange(ctx, ticket, nil, left)
+			err = awaitChange(ctx, ticket, nil, left)
 			continue
 		}
 		if asked, err := a.poll(ctx, ticket); err != nil || !asked || !a.worthRetrying() {
@@ -141,7 +145,7 @@ func (a *acquisition) awaitPlace(ctx context.Context, ticket *waitlimit.Ticket) 
 		}
 		delay, _ := comeBack(a.last.Shed)
 		delay = max(delay, time.Duration(a.client.waits.polling.Add(1))*pollSpacing)
-		err = a.awaitChange(ctx, ticket, nil, min(withJitter(delay), time.Until(a.wait.Until)))
+		err = awaitChange(ctx, ticket, nil, min(withJitter(delay), time.Until(a.wait.Until)))
 		a.client.waits.polling.Add(-1)
 	}
 	return false, err
@@ -153,7 +157,7 @@ func (a *acquisition) poll(ctx context.Context, ticket *waitlimit.Ticket) (asked
 	turn := a.client.waits.polls.Enter(a.work.waitKey())
 	defer turn.Leave()
 	for turn.Status() != waitlimit.Placed && time.Now().Before(a.wait.Until) {
-		if err := a.awaitChange(ctx, ticket, turn.Changed(), time.Until(a.wait.Until)); err != nil || ticket.Status() == waitlimit.Placed {
+		if err := awaitChange(ctx, ticket, turn.Changed(), time.Until(a.wait.Until)); err != nil || ticket.Status() == waitlimit.Placed {
 			return false, err
 		}
 	}
@@ -161,15 +165,13 @@ func (a *acquisition) poll(ctx context.Context, ticket *waitlimit.Ticket) (asked
 }
 
 // awaitChange blocks until the ticket changes, other receives or a time has passed.
-func (a *acquisition) awaitChange(ctx context.Context, ticket *waitlimit.Ticket, other <-chan struct{}, d time.Duration) error {
+func awaitChange(ctx context.Context, ticket *waitlimit.Ticket, other <-chan struct{}, d time.Duration) error {
 	select {
 	case <-ticket.Changed():
 	case <-other:
 	case <-time.After(d):
 	case <-ctx.Done():
 		return status.FromContextError(ctx.Err()).Err()
-	case <-a.client.lifetime.Done():
-		return errClosed
 	}
 	return nil
 }
