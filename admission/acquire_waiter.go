@@ -129,6 +129,7 @@ func (w *waiter) ends() Instant {
 
 // activate adds a waiter to its flow's queue, its lock or the parked waiters, whichever applies.
 func (wl *waitList) activate(w *waiter) {
+	w.indexOutsideQueue(true)
 	if w.row.parked() {
 		wl.countParked(w, 1)
 		return
@@ -145,6 +146,7 @@ func (wl *waitList) activate(w *waiter) {
 
 // deactivate undoes activate.
 func (wl *waitList) deactivate(w *waiter) {
+	w.indexOutsideQueue(false)
 	if w.row.parked() {
 		wl.countParked(w, -1)
 		return
@@ -163,6 +165,28 @@ func (wl *waitList) deactivate(w *waiter) {
 	}
 	wl.balanceLock(w.lock)
 	wl.fair.markDirty(w.flow)
+}
+
+func (w *waiter) indexOutsideQueue(add bool) {
+	if w.row.parked() || w.lock != nil {
+		setOrDelete(w.flow.tenant.pool.outsideQueues, waiterQueueKey{flow: w.flow.num, seq: w.seq, waiter: w}, add)
+	}
+}
+
+// firstWaiter returns the flow's earliest attached waiter, whatever holds it, or nil.
+func (f *flow) firstWaiter() (first *waiter) {
+	if f.locked+f.parked > 0 {
+		collection.Ascend(f.tenant.pool.outsideQueues, waiterQueueKey{flow: f.num}, func(key waiterQueueKey) bool {
+			first = key.waiter
+			return false
+		})
+	}
+	for _, w := range f.firstQueued {
+		if w != nil && (first == nil || w.seq < first.seq) {
+			first = w
+		}
+	}
+	return first
 }
 
 func (wl *waitList) enqueue(w *waiter) {

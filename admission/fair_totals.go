@@ -36,6 +36,8 @@ type flowTotals struct {
 	// no other due entries to serve.
 	due, waiting int64
 	oldest       Wall
+	// asked is when the first of those waiters arrived.
+	asked Wall
 	// paused is the first of flow.pausedQueues, or nil. A View reads its group.
 	paused *queue
 	// listed is its key in lane.oldest while it has a queued waiter or due entry.
@@ -112,6 +114,9 @@ func (tr *track) count(totals *flowTotals, n int64) {
 func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 	now.wants = f.locked+f.parked > 0
 	now.due, now.waiting = f.due+f.parkedDue, f.queued[0]+f.queued[1]+f.locked+f.parked
+	if now.waiting > 0 {
+		now.asked = f.firstWaiter().askedAt
+	}
 	oldest, found := f.oldestDue()
 	if len(f.parkedQueues) > 0 && (!found || f.parkedQueues[0].head.first < oldest) {
 		oldest, found = f.parkedQueues[0].head.first, true

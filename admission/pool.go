@@ -116,6 +116,8 @@ type poolWaiters struct {
 	// parked are the parked waiters, by when they are checked again.
 	parked         collection.Tree[deadline]
 	parkedByTenant collection.Tree[waiterCost]
+	// outsideQueues has the attached waiters that are parked or need a lock, by flow and arrival.
+	outsideQueues collection.Tree[waiterQueueKey]
 	// waiterCosts indexes the waiters by cost; nil unless a bucket can be exhausted. charged are
 	// the tenants that endExhausted has yet to check.
 	waiterCosts collection.Tree[waiterCost]
@@ -161,7 +163,8 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		},
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
-			keyWaiters: collection.NewTree(keyWaiterLess),
+			outsideQueues: collection.NewTree(waiterQueueKeyLess),
+			keyWaiters:    collection.NewTree(keyWaiterLess),
 		},
 		poolEntries: poolEntries{
 			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),

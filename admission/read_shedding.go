@@ -350,6 +350,9 @@ func (row *flowRow) held(w Wall) HeldTenant {
 	if at.due > 0 {
 		h.OldestAge = max(w.Sub(at.oldest), 0)
 	}
+	if at.waiting > 0 {
+		h.OldestAge = max(h.OldestAge, w.Sub(at.asked))
+	}
 	return h
 }
 

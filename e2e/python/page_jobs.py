@@ -243,11 +243,11 @@ def shows_waits(page: Page) -> None:
     expect(page.locator(".limits [data-key=entries]")).to_be_visible()  # 9 of 10
     shoot(page, "waiting")
 
-    # The API has no age for a caller that its tenant's own limit holds.
+    # A caller that its tenant's own limit holds is not ready, but has an age.
     api.call("PolicyService/UpdateTenant", tenant={"id": "shop", "max_active": 1})
     threading.Thread(target=wait, args=("jobs", "shop", "otp"), daemon=True).start()
     page.goto(url + "#jobs")
-    expect(page.locator("[data-lane=urgent] dd")).to_have_text(["0", "unknown", "0", "1"])
+    expect(page.locator("[data-lane=urgent] dd")).to_have_text(["0", re.compile(r"^\d"), "0", "1"])
 
 
 def charts_follow_the_period(page: Page) -> None:

@@ -30,6 +30,9 @@ func (n *naive) heldRows(
 				ripe = p.allRipe(d)
 			}
 			row.Due, row.OldestAge = int64(len(ripe)), age(ripe, w)
+			if len(lined) > 0 {
+				row.OldestAge = max(row.OldestAge, w.Sub(lined[0].askedAt))
+			}
 			if paused := deleteIf(p.allRipe(d), func(e *naiveEntry) bool { return !p.groupPaused(t.id, e.spec.Group) }); len(paused) > 0 {
 				row.PausedGroup = paused[0].spec.Group
 			}

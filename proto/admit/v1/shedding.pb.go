@@ -390,7 +390,7 @@ type HeldTenant struct {
 	Due int64 `protobuf:"varint,4,opt,name=due,proto3" json:"due,omitempty"`
 	// Queued requests.
 	Waiting int64 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// How long the oldest of the due entries has been due. 0 if none is.
+	// How long the oldest due entry or queued request has waited. 0 if there is none.
 	OldestAge *durationpb.Duration `protobuf:"bytes,6,opt,name=oldest_age,json=oldestAge,proto3" json:"oldest_age,omitempty"`
 	// The minimum delay until one more could be served, without competition.
 	// Unset if waiting alone is not enough.

@@ -1,20 +1,16 @@
 // Each lane's backlog, and how long it has waited.
 
 import { fact, h, part } from "./dom.js";
-import { count, number, plural, reason, seconds, span } from "./words.js";
+import { count, number, plural, seconds, span } from "./words.js";
 import { past } from "./history.js";
 import { chart } from "./chart.js";
 import { pauseButton } from "./actions.js";
 
-// Work that is held for these reasons counts as ready, so the lane's oldest_age covers it.
-const poolReasons = new Set(["POOL_RATE", "POOL_CAP", "PROVIDER_PAUSED", "RECLAIM_WAIT", "FAIR_SHARE", "LANE_YIELD"]);
-
-// longestWait also covers the due jobs that a tenant's own limit holds. The API has no age
-// for callers that are held so, which makes the figure a lower bound.
+// longestWait also covers held work, for the tenants that were fetched. If callers are missing, it is a lower bound.
 function longestWait(lane, seen) {
   const held = seen.backlog.flatMap((t) => t.held).filter((row) => row.lane === lane.lane);
   const age = Math.max(0, ...[lane, ...held].map((row) => seconds(row.oldest_age)));
-  const partial = held.some((row) => number(row.waiting) > 0 && !poolReasons.has(reason(row.reason))) || number(lane.waiting) > number(lane.depth);
+  const partial = number(lane.waiting) > held.reduce((n, row) => n + number(row.waiting), number(lane.depth));
   return { lane: lane.lane, age, text: age ? (partial ? "≥ " : "") + span(age) : partial ? "unknown" : "–" };
 }
 
