@@ -73,15 +73,19 @@ func (s *State) retryWaiter(w *waiter, op *Acquire, res *AcquireResult) {
 // detachedFor is how long a waiter keeps its position without a caller attached.
 const detachedFor = 5 * time.Second
 
+// detachedInFailover applies instead when a term starts. Behind a proxy, a caller leaves a frozen leader only when its
+// call times out, and the next call may go there again.
+const detachedInFailover = time.Minute
+
 // detach records that the waiter's caller is gone. A waiter without a request ID ends immediately, because
 // no retry can find it.
-func (s *State) detach(w *waiter) {
+func (s *State) detach(w *waiter, keepFor time.Duration) {
 	if w.requestID == "" {
 		s.endWait(w, s.refusalOf(w))
 		return
 	}
 	if w.attached() {
-		s.waiters.setDeadline(w, w.row.until, s.lease().Add(detachedFor))
+		s.waiters.setDeadline(w, w.row.until, s.lease().Add(keepFor))
 		s.waiters.deactivate(w)
 	}
 }
@@ -93,8 +97,12 @@ func (s *State) detachAll() {
 		all = append(all, row.waiter)
 		return true
 	})
+	keepFor := detachedFor
+	if s.featureLevel.has(waitersOutlastFailover) {
+		keepFor = detachedInFailover
+	}
 	for _, w := range all {
-		s.detach(w)
+		s.detach(w, keepFor)
 	}
 }
 

@@ -101,7 +101,7 @@ func (s *State) applyAdminOp(op Op) Result {
 		return s.pause(op)
 	case Detach:
 		if w := s.waiters.get(op.Waiter); w != nil {
-			s.detach(w)
+			s.detach(w, detachedFor)
 		}
 	}
 	return nil

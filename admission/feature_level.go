@@ -113,6 +113,8 @@ const (
 	surviveClockJumps
 	// followTimeZones: a bucket whose time zone changes keeps its window and usage.
 	followTimeZones
+	// waitersOutlastFailover: after a leader change, a waiter keeps its position for a minute without a caller.
+	waitersOutlastFailover
 
 	ruleCount
 )
@@ -158,8 +160,9 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	cappedWorkKeepsTurns: Level3,
 	eventsNameWorkers:    Level3,
 
-	surviveClockJumps: Level4,
-	followTimeZones:   Level4,
+	surviveClockJumps:      Level4,
+	followTimeZones:        Level4,
+	waitersOutlastFailover: Level4,
 }
 
 // has reports whether a rule applies at this level.

@@ -193,7 +193,7 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		case admission.Pause:
 			results[i] = n.pause(op)
 		case admission.Detach:
-			n.detach(op.Waiter)
+			n.detach(op.Waiter, naiveAbsence)
 		}
 	}
 	for i, op := range e.Ops {

@@ -129,18 +129,18 @@ func (n *naive) endGlances(ops []admission.Op, results []admission.Result) {
 // detachAll is for a new term: whoever listened asked another leader.
 func (n *naive) detachAll() {
 	for _, w := range n.waiters {
-		n.detach(w.key)
+		n.detach(w.key, time.Minute)
 	}
 }
 
-func (n *naive) detach(key admission.WaiterKey) {
+func (n *naive) detach(key admission.WaiterKey, absence time.Duration) {
 	for _, w := range n.waiters {
 		switch {
 		case w.key != key || w.detached != 0:
 		case w.op.RequestID == "":
 			n.endShed(w)
 		default:
-			w.detached, w.d.tenant.changed = n.leaseNow().Add(naiveAbsence), true
+			w.detached, w.d.tenant.changed = n.leaseNow().Add(absence), true
 		}
 	}
 }
