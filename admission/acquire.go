@@ -267,14 +267,3 @@ func (w *waiter) need() need {
 	}
 	return n
 }
-
-// capReason returns the tenant cap that denies the flow another slot, or ReasonNone.
-func (f *flow) capReason() Reason {
-	if f.tenant.atCap() {
-		return TenantCap
-	}
-	if f.tenant.laneFull(f.lane) {
-		return LaneCap
-	}
-	return ReasonNone
-}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/slots"
 )
 
 // limitCheck collects the limits that block one permit, from which a Shed is built. passes is the quick test
@@ -242,51 +243,45 @@ func (c *limitCheck) slots() {
 	if c.need.rateOnly {
 		return
 	}
-	if most := t.config.maxActive; most > 0 {
-		c.tenantCap(TenantCap, slotLimit("max_active", ScopeTenant, most, t.active), 0)
+	for _, own := range c.flow.tenantCaps() {
+		limit, room := capLimit(own, ScopeTenant, &t.active), own.Room(&t.active)
+		limit.Reserve = min(c.flow.capAside(&c.need, own.Rank, c.now), max(room, 0))
+		c.consultHeld(onlyIf(room <= limit.Reserve, tenantCapReason(own)), limit, t.firstExpiry(own.Rank))
 	}
-	for rank, most := range t.config.laneMax {
-		if most > 0 && rank <= l.rank {
-			c.tenantCap(LaneCap, slotLimit("lane_max_active", ScopeTenant, most, t.activeFrom(rank)), rank)
-		}
+	for _, shared := range p.caps.For(l.rank) {
+		c.consultHeld(onlyIf(shared.Room(&p.active) <= 0, PoolCap), capLimit(shared, ScopePool, &p.active), p.firstExpiry(shared.Rank))
 	}
-	if p.maxActive == 0 {
-		return
-	}
-	c.consultHeld(onlyIf(p.active >= p.maxActive, PoolCap), slotLimit("max_active", ScopePool, p.maxActive, p.active), p.firstExpiry(0))
-	for _, above := range p.lanes[:l.rank+1] {
-		if above.leaveSlots > 0 {
-			limit := slotLimit("leave_slots", ScopeLane, p.maxActive, p.activeFrom(above.rank))
-			limit.Reserve = above.leaveSlots
-			c.consultHeld(onlyIf(limit.Used >= p.maxActive-above.leaveSlots, PoolCap), limit, p.firstExpiry(above.rank))
-		}
-	}
-	if c.need.noWait && c.flow.slotReserve() > 0 && p.active < p.maxActive {
-		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
-		limit.Reserve = c.flow.slotReserve()
-		c.consultHeld(onlyIf(c.flow.slotsReserved(), FairShare), limit, p.firstExpiry(0))
-	}
-	if kept := c.asides.slotsFrom(0, c.rank); kept > 0 && l.slotFor(c.flow.kind()) {
-		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
-		limit.Reserve = kept
-		c.consultHeld(onlyIf(!c.asides.slotFor(c.rank), PoolCap), limit, p.firstExpiry(0))
-	}
-	if k := c.flow.kind(); p.keptFor(l, k) > 0 {
-		limit := slotLimit("preferred_active", ScopePool, p.maxActive, p.active)
-		limit.Reserve = p.keptFor(l, k)
-		c.consultHeld(onlyIf(l.reclaimed(k), ReclaimWait), limit, p.firstExpiry(0))
+	if p.caps.Max() > 0 {
+		c.slotReserves()
 	}
 }
 
-// tenantCap checks a cap on the tenant's slots in the lanes from a rank down.
-func (c *limitCheck) tenantCap(why Reason, l Limit, rank int) {
-	l.Reserve = min(c.flow.capAside(&c.need, rank, c.now), max(l.Capacity-l.Used, 0))
-	c.consultHeld(onlyIf(l.Used+l.Reserve >= l.Capacity, why), l, c.flow.tenant.firstExpiry(rank))
+// slotReserves checks the pool's free slots that are kept for others: by protect, by set-asides and for reported demand.
+func (c *limitCheck) slotReserves() {
+	p, l, k := c.pool, c.flow.lane, c.flow.kind()
+	consult := func(name string, kept int64, why Reason) {
+		limit := capLimit(slots.Cap{Capacity: p.caps.Max(), Reserve: kept}, ScopePool, &p.active)
+		limit.Name = name
+		c.consultHeld(why, limit, p.firstExpiry(0))
+	}
+	if c.need.noWait && c.flow.slotReserve() > 0 && p.freeSlots() > 0 {
+		consult("max_active", c.flow.slotReserve(), onlyIf(c.flow.slotsReserved(), FairShare))
+	}
+	if kept := c.asides.slotsFrom(0, c.rank); kept > 0 && l.slotFor(k) {
+		consult("max_active", kept, onlyIf(!c.asides.slotFor(c.rank), PoolCap))
+	}
+	if kept := p.keptFor(l, k); kept > 0 {
+		consult("preferred_active", kept, onlyIf(l.reclaimed(k), ReclaimWait))
+	}
 }
 
-// slotLimit describes a cap on permits, for a request of one more.
-func slotLimit(name string, scope Scope, capacity, used int64) Limit {
-	return Limit{Name: name, Scope: scope, Capacity: capacity, Used: used, Asked: 1, Holders: used}
+// capLimit describes a cap of a pool or a tenant, for a request of one more slot.
+func capLimit(c slots.Cap, scope Scope, active *slots.Counts) Limit {
+	if c.Kind == slots.LeaveSlots {
+		scope = ScopeLane
+	}
+	used := active.From(c.Rank)
+	return Limit{Name: string(c.Kind), Scope: scope, Capacity: c.Capacity, Reserve: c.Reserve, Used: used, Asked: 1, Holders: used}
 }
 
 // shed returns the result of the check as a Shed.

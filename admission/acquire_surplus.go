@@ -108,7 +108,7 @@ func (a *pendingAcquire) crowdedOut(ofPool, ofTenant usageTotal, freed int64, no
 	t, l := a.flow.tenant, a.flow.lane
 	ofPool, ofTenant = ofPool.with(a.op), ofTenant.with(a.op)
 	over := func(active, most int64) bool { return !a.op.RateOnly && most > 0 && active-freed > most }
-	if over(t.pool.active+ofPool.slots, t.pool.maxActive) || over(t.active+ofTenant.slots, t.config.maxActive) {
+	if over(t.pool.active.Total()+ofPool.slots, t.pool.caps.Max()) || over(t.active.Total()+ofTenant.slots, t.config.caps.Max()) {
 		return true
 	}
 	for b := range t.buckets(now).All(limit.AllScopes) {

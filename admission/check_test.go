@@ -256,7 +256,7 @@ func (c *census) checkPermits() {
 		c.equal("permits of "+key.tenant.id+" on node "+key.node, now.held, n)
 	}
 	for _, p := range c.pools.list {
-		c.equal("pool "+p.name+" active", p.active, pools[p])
+		c.equal("pool "+p.name+" active", p.active.Total(), pools[p])
 		debt := int64(0)
 		for _, t := range p.tenants.Unordered() {
 			debt += t.debt()
@@ -265,18 +265,23 @@ func (c *census) checkPermits() {
 		c.equal("pool "+p.name+" expiries", p.expiries.Len(), expiries[p])
 		c.equal("pool "+p.name+" shares", p.shares.Len(), shares[p])
 		for _, l := range p.lanes {
-			c.equal("lane "+l.name+" active", l.active, lanes[l])
+			c.equal("lane "+l.name+" active", p.active.In(l.rank), lanes[l])
 			c.equal("lane "+l.name+" borrowed", l.borrowed, borrowed[l])
 			c.equal("lane "+l.name+" claims", l.claims, claims[l])
 			c.equal("lane "+l.name+" slots", int64(l.slots.Len()), lanes[l])
 		}
 		for _, t := range p.tenants.Unordered() {
-			c.equal("tenant "+t.id+" active", t.active, tenants[t])
+			c.equal("tenant "+t.id+" active", t.active.Total(), tenants[t])
 			if c.equal("tenant "+t.id+" has shares", t.shares != nil, tenantShares[t] > 0); t.shares != nil {
 				c.equal("tenant "+t.id+" shares", t.shares.Len(), tenantShares[t])
 			}
 			for _, f := range t.flows {
 				c.equal("flow "+t.id+"/"+f.lane.name+" active", f.active, c.active[f])
+				inLane := int64(0)
+				for other := range t.flowsIn(f.lane) {
+					inLane += other.active
+				}
+				c.equal("tenant "+t.id+" active in "+f.lane.name, t.active.In(f.lane.rank), inLane)
 				c.equal("flow "+t.id+"/"+f.lane.name+" slots", int64(len(f.slots)), f.active)
 			}
 		}

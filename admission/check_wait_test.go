@@ -201,7 +201,7 @@ func (c *census) checkQuotas(p *pool) {
 	where := "pool " + p.name
 	var weight, parked, costly int64
 	for _, t := range p.tenants.Unordered() {
-		if t.active > 0 && p.protectsSlots() {
+		if t.active.Total() > 0 && p.protectsSlots() {
 			weight += t.config.weight
 		}
 		for _, f := range t.flows {

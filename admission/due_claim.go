@@ -212,7 +212,7 @@ func (t *tenant) nodeCap(n Node) int64 {
 	if n.ID == "" || n.Total <= 0 {
 		return 0
 	}
-	return (t.config.maxActive*n.Owned + n.Total - 1) / n.Total
+	return (t.config.caps.Max()*n.Owned + n.Total - 1) / n.Total
 }
 
 // nodeFull reports whether the node has reached its cap for the tenant.

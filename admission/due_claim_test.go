@@ -33,7 +33,7 @@ func (s *story) scheduleNow(tenant string, from, n int) {
 // used formats the pool's active permits and the tokens used of its first two buckets.
 func (s *story) used() string {
 	b := s.pools.byName("p").buckets
-	return fmt.Sprint(s.pools.byName("p").active, " ", b.Row().Pool[0].Used, " ", b.Row().Pool[1].Used)
+	return fmt.Sprint(s.pools.byName("p").active.Total(), " ", b.Row().Pool[0].Used, " ", b.Row().Pool[1].Used)
 }
 
 // A batch takes one slot, one per-permit token and one fair turn, plus a token for each entry.

@@ -237,17 +237,13 @@ func (a *setAsides) leave(at rank, b *limit.Bucket, n int64, noWait bool) int64 
 
 // slotFor reports whether work at a rank can take a slot, beyond those that are set aside ahead of it.
 func (a *setAsides) slotFor(at rank) bool {
-	l, p := at.Flow.lane, at.Flow.lane.pool
-	k := classKind(at.turn % int(classCount))
-	if free := l.slotFor(k); !free || p.maxActive == 0 || len(a.ahead) == 0 {
-		return free
-	}
-	for _, above := range p.lanes[:l.rank+1] {
-		if above.leaveSlots > 0 && p.activeFrom(above.rank)+a.slotsFrom(above.rank, at) >= p.maxActive-above.leaveSlots {
+	l, k := at.Flow.lane, classKind(at.turn%int(classCount))
+	for _, shared := range l.pool.caps.For(l.rank) {
+		if room := l.roomUnder(shared, k); room <= 0 || room <= a.slotsFrom(shared.Rank, at) {
 			return false
 		}
 	}
-	return p.active+p.keptFor(l, k)+a.slotsFrom(0, at) < p.maxActive
+	return true
 }
 
 // slotsFrom counts the slots that the lanes from a rank down keep from the work at a place.

@@ -45,15 +45,10 @@ func (f *flow) scanOwnSlots(n *need, rank int, now Instant, visit func(ownHead))
 // capAsideReason returns the cap whose free slots are all set aside for the tenant's earlier work, or ReasonNone.
 func (f *flow) capAsideReason(n *need, now Instant) Reason {
 	t := f.tenant
-	taken := func(rank int, free int64) bool { // each flow keeps at most two
-		return free <= 2*int64(len(t.flows)) && free <= f.capAside(n, rank, now)
-	}
-	if most := t.config.maxActive; most > 0 && taken(0, most-t.active) {
-		return TenantCap
-	}
-	for rank, most := range t.config.laneMax {
-		if most > 0 && rank <= f.lane.rank && taken(rank, most-t.activeFrom(rank)) {
-			return LaneCap
+	for _, own := range f.tenantCaps() {
+		// Each flow keeps at most two.
+		if room := own.Room(&t.active); room <= 2*int64(len(t.flows)) && room <= f.capAside(n, own.Rank, now) {
+			return tenantCapReason(own)
 		}
 	}
 	return ReasonNone

@@ -257,7 +257,7 @@ func (s *scheduler) writeFlow(f *flow) *flowRow {
 // kind returns the class in which the flow would be served now.
 func (f *flow) kind() classKind {
 	t := f.tenant
-	if t.config.preferred > t.activeUpTo(f.lane.rank) {
+	if t.config.preferred > t.active.UpTo(f.lane.rank) {
 		return entitled
 	}
 	return borrowing

@@ -78,7 +78,7 @@ func (h *holders) heavyReserve(free int64) int64 {
 func within(n, most int64) int64 { return min(max(n, -most), most) }
 
 // protectsSlots reports whether the pool counts its holders.
-func (p *pool) protectsSlots() bool { return p.fairness.Protect && p.maxActive >= minProtectedSlots }
+func (p *pool) protectsSlots() bool { return p.fairness.Protect && p.caps.Max() >= minProtectedSlots }
 
 // slotReserve returns how many of the pool's free slots a call that does not wait must leave.
 func (f *flow) slotReserve() int64 {
@@ -90,7 +90,7 @@ func (f *flow) slotReserve() int64 {
 		return t.legacySlotReserve()
 	}
 	kind := f.kind()
-	free, usable := p.maxActive-p.active, f.lane.usableSlots(kind)
+	free, usable := p.freeSlots(), f.lane.usableSlots(kind)
 	if usable <= 0 {
 		return 0
 	}
@@ -122,25 +122,13 @@ func (f *flow) slotReserve() int64 {
 // slotsReserved reports whether the free slots are all reserved for other tenants.
 func (f *flow) slotsReserved() bool {
 	p, reserve := f.lane.pool, f.slotReserve()
-	return reserve > 0 && p.maxActive-p.active <= reserve
-}
-
-// usableSlots counts the free slots that leave_slots and reported demand let the lane's class take.
-func (l *lane) usableSlots(k classKind) int64 {
-	p := l.pool
-	usable := p.maxActive - p.active - p.keptFor(l, k)
-	for _, above := range p.lanes[:l.rank+1] {
-		if above.leaveSlots > 0 {
-			usable = min(usable, p.maxActive-above.leaveSlots-p.activeFrom(above.rank))
-		}
-	}
-	return usable
+	return reserve > 0 && p.freeSlots() <= reserve
 }
 
 // slotsIn counts the tenant's slots in a lane, by class. Higher lanes use up its entitlement first.
 func (t *tenant) slotsIn(l *lane) (held [classCount]int64) {
-	above := t.activeUpTo(l.rank - 1)
-	all := t.activeUpTo(l.rank) - above
+	above := t.active.UpTo(l.rank - 1)
+	all := t.active.In(l.rank)
 	held[entitled] = min(max(t.config.preferred-above, 0), all)
 	held[borrowing] = all - held[entitled]
 	return held
@@ -148,7 +136,7 @@ func (t *tenant) slotsIn(l *lane) (held [classCount]int64) {
 
 // countAsHolder adds the tenant to the holders of each lane and class, or with n = -1 removes it.
 func (t *tenant) countAsHolder(n int64) {
-	if t.active == 0 || !t.pool.protectsSlots() {
+	if t.active.Total() == 0 || !t.pool.protectsSlots() {
 		return
 	}
 	t.pool.holderWeight += n * t.config.weight
@@ -193,7 +181,7 @@ func (s *State) noteSlotEnd(p *permitRow) {
 	if p.slotless || !t.pool.protectsSlots() || !s.featureLevel.has(protectSlotsByLane) {
 		return
 	}
-	held := t.activeUpTo(l.rank) - t.activeUpTo(l.rank-1)
+	held := t.active.UpTo(l.rank) - t.active.UpTo(l.rank-1)
 	average, ok := t.averageSlots(l)
 	if !ok {
 		average = held * wholeSlot

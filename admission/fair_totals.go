@@ -151,7 +151,7 @@ func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 		now.pressing = f.pressingKey(now.listed)
 	}
 	if f.row.sources[fromReports].state == queuedEntitled {
-		now.kept = min(f.tenant.config.preferred-f.tenant.activeUpTo(f.lane.rank), f.row.backlog)
+		now.kept = min(f.tenant.config.preferred-f.tenant.active.UpTo(f.lane.rank), f.row.backlog)
 	}
 	if len(f.pausedQueues) > 0 {
 		now.paused = f.pausedQueues[0]

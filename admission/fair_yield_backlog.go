@@ -137,20 +137,6 @@ func (f *flow) headroom(n need, now Instant) int64 {
 	return min(permits, items, room)
 }
 
-// freeSlots returns how many more permits the tenant's caps allow in the lane.
-func (f *flow) freeSlots() int64 {
-	t, free := f.tenant, int64(MaxSlots)
-	if t.config.maxActive > 0 {
-		free = t.config.maxActive - t.active
-	}
-	for rank, limit := range t.config.laneMax {
-		if limit > 0 && rank <= f.lane.rank {
-			free = min(free, limit-t.activeFrom(rank))
-		}
-	}
-	return free
-}
-
 // uncappedAge returns the longest time that work of the lane has waited since its tenant's own limits last
 // held it. Work that poolRoom holds does not count.
 func (l *lane) uncappedAge(now Instant, w Wall) (age time.Duration) {

@@ -5,8 +5,8 @@ package admission
 // weighted share of the slots in use, and in proportion up to half the pool.
 func (t *tenant) legacySlotReserve() int64 {
 	p := t.pool
-	if t.active == 0 {
+	if t.active.Total() == 0 {
 		return 0
 	}
-	return mulDiv(max(p.maxActive/8, 2)*t.active, p.holderWeight, 2*p.active*t.config.weight, p.maxActive/2)
+	return mulDiv(max(p.caps.Max()/8, 2)*t.active.Total(), p.holderWeight, 2*p.active.Total()*t.config.weight, p.caps.Max()/2)
 }

@@ -133,9 +133,7 @@ func (p *permitRow) count(n int64) {
 	debt := f.tenant.debt()
 	f.tenant.countAsHolder(-1)
 	f.active += n
-	f.lane.active += n
-	f.tenant.active += n
-	f.tenant.pool.active += n
+	f.countSlots(n)
 	f.tenant.pool.debt += f.tenant.debt() - debt
 	f.tenant.countAsHolder(1)
 }

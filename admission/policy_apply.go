@@ -7,6 +7,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/admission/internal/slots"
 )
 
 // This file applies a policy to the pools, and keeps the policy history.
@@ -113,7 +114,7 @@ func (s *State) addPool(p *pool) {
 func (s *State) configurePool(p *pool) {
 	own, cfg := policy.FindPool(&s.policy, p.name), policy.WithDefaults(s.effectivePolicy(p))
 	p.draining, p.refuseUnknown, p.shadow = own == nil, cfg.RefuseUnknown, cfg.Shadow
-	p.maxActive, p.lockMax, p.limits, p.retry = cfg.MaxActive, cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
+	p.lockMax, p.limits, p.retry = cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
 	p.permitTTL, p.maxHold, p.maxPause = cfg.PermitTTL, cfg.MaxHold, cfg.MaxPause
 	p.doneRetention, p.deadRetention = cfg.DoneRetention, cfg.DeadRetention
 	p.newTenants.SetRate("limits.new_tenants_per_second", cfg.Limits.NewTenantsPerSecond, s.t)
@@ -146,14 +147,14 @@ func (s *State) configurePool(p *pool) {
 }
 
 func (p *pool) configureLanes(cfg *PoolPolicy) {
-	lanes := make([]*lane, 0, len(cfg.Lanes))
+	lanes, leaveSlots := make([]*lane, 0, len(cfg.Lanes)), make([]int64, len(cfg.Lanes))
 	p.yields = false
 	for rank, lc := range cfg.Lanes {
 		l := p.lane(lc.Name)
 		if l == nil {
 			l = newLane(p, lc.Name)
 		}
-		l.rank, l.leaveSlots, l.cycleLimit, l.batch = rank, lc.LeaveSlots, lc.TenantCycleLimit, lc.Batch
+		l.rank, leaveSlots[rank], l.cycleLimit, l.batch = rank, lc.LeaveSlots, lc.TenantCycleLimit, lc.Batch
 		l.setYield(lc.Yield)
 		p.yields = p.yields || l.yield != nil
 		l.leaveTokens = l.leaveTokens[:0]
@@ -168,7 +169,10 @@ func (p *pool) configureLanes(cfg *PoolPolicy) {
 		}
 		lanes = append(lanes, l)
 	}
-	p.lanes = lanes
+	if !slices.Equal(lanes, p.lanes) {
+		p.recountSlots()
+	}
+	p.lanes, p.caps = lanes, slots.OfPool(cfg.MaxActive, leaveSlots)
 	p.categories = make(map[string]*lane, len(cfg.Categories))
 	for _, category := range collection.SortedKeys(cfg.Categories) {
 		p.categories[category] = p.lane(cfg.Categories[category])

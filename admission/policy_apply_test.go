@@ -88,7 +88,7 @@ func TestPolicyCannotRemoveWhatIsInUse(t *testing.T) {
 			want(t, "permits", meta["permits"], c.permits)
 			want(t, "entries", meta["entries"], c.entries)
 			want(t, "revision", s.revision, before)
-			want(t, "cap in force", s.pools.byName("p").maxActive, 0)
+			want(t, "cap in force", s.pools.byName("p").caps.Max(), 0)
 			c.finished(s)
 			want(t, "error once it is not in use", s.policyError(AnyRevision, c.next...), "")
 		})

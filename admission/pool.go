@@ -7,6 +7,7 @@ import (
 	"github.com/admitd/admit/admission/internal/eventlog"
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slots"
 )
 
 // pool is an independent capacity domain. It has everything that a decision reads.
@@ -39,7 +40,7 @@ type pool struct {
 
 // poolConfig is a pool's policy with its defaults, resolved for lookup.
 type poolConfig struct {
-	maxActive int64 // 0: no cap
+	caps slots.Caps
 	// lockMax is how many permits may hold one lock key.
 	lockMax                      int64
 	permitTTL, maxHold, maxPause time.Duration
@@ -77,7 +78,7 @@ type poolTenants struct {
 
 // poolPermits indexes and counts a pool's permits.
 type poolPermits struct {
-	active int64
+	active slots.Counts
 	// debt is the total of tenant.debt.
 	debt int64
 	// expired counts the permits that have expired so far.
@@ -184,14 +185,5 @@ func (p *pool) lane(name string) *lane {
 	return nil
 }
 
-// activeFrom counts the live permits of the lanes from rank down.
-func (p *pool) activeFrom(rank int) int64 {
-	n := int64(0)
-	for _, l := range p.lanes[rank:] {
-		n += l.active
-	}
-	return n
-}
-
 // sharesCapacity reports whether the pool has slots or tokens that tenants compete for.
-func (p *pool) sharesCapacity() bool { return p.maxActive > 0 || p.buckets.Len(ScopePool) > 0 }
+func (p *pool) sharesCapacity() bool { return p.caps.Max() > 0 || p.buckets.Len(ScopePool) > 0 }

@@ -8,15 +8,13 @@ type lane struct {
 	pool        *pool
 	name        string
 	rank        int
-	leaveSlots  int64
 	leaveTokens []int64 // for each POOL bucket
 	cycleLimit  int64   // 0: none
 	batch       BatchPolicy
 	paused      bool
-	draining    bool // see poolConfig.draining
-	active      int64
-	borrowed    int64 // the part of active that is borrowed
-	claims      int64 // the part of active that polls were granted
+	draining    bool  // see poolConfig.draining
+	borrowed    int64 // the slots that are borrowed
+	claims      int64 // the slots that polls were granted
 	permits     int64 // including those that hold no slot
 	entries     int64 // including dead letters
 	waiters     int64
@@ -61,50 +59,6 @@ func newLane(p *pool, name string) *lane {
 	}
 	l.init(l, "")
 	return l
-}
-
-// slotFor reports whether the lane's class can take a slot: one is free, and it is not reserved for the
-// reported demand of a higher lane or, for a borrower, of this lane.
-func (l *lane) slotFor(k classKind) bool { return l.slotFree() && !l.reclaimed(k) }
-
-// reclaimed reports whether all free slots are reserved for reported demand of entitled tenants.
-func (l *lane) reclaimed(k classKind) bool {
-	p := l.pool
-	if p.maxActive == 0 {
-		return false
-	}
-	kept := p.keptFor(l, k)
-	return kept > 0 && p.maxActive-p.active <= kept
-}
-
-// keptFor counts the reserved slots that the lane's class cannot use.
-func (p *pool) keptFor(l *lane, k classKind) int64 {
-	kept := int64(0)
-	for _, above := range p.lanes[:l.rank] {
-		kept += above.kept
-	}
-	if k == borrowing {
-		kept += l.kept
-	}
-	return kept
-}
-
-// slotFree reports whether max_active and leave_slots allow one more permit in the lane. A lane's
-// leave_slots applies to it and all lower lanes together.
-func (l *lane) slotFree() bool {
-	p := l.pool
-	if p.maxActive == 0 {
-		return true
-	}
-	if p.active >= p.maxActive {
-		return false
-	}
-	for _, above := range p.lanes[:l.rank+1] {
-		if above.leaveSlots > 0 && p.activeFrom(above.rank) >= p.maxActive-above.leaveSlots {
-			return false
-		}
-	}
-	return true
 }
 
 // allowance returns how much of a pool's memory limit the lane may use: all of it for the top lane and 90%

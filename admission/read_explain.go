@@ -171,7 +171,7 @@ func (e *Explanation) describe(f *flow) {
 	e.PausedGroup = t.oldestPausedGroup(f.lane)
 	e.Share = TenantState{
 		Entitled: f.kind() == entitled, Weight: t.config.weight, Preferred: t.config.preferred,
-		Counted: t.activeUpTo(f.lane.rank), Active: t.active, MaxActive: t.config.maxActive, Paused: t.paused(),
+		Counted: t.active.UpTo(f.lane.rank), Active: t.active.Total(), MaxActive: t.config.caps.Max(), Paused: t.paused(),
 	}
 }
 

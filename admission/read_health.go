@@ -89,16 +89,14 @@ func (s *State) Health(at Instant, w Wall, pool string) []PoolHealth {
 func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 	v := s.shedView(p, at, w)
 	h := PoolHealth{
-		Pool: p.name, MaxActive: p.maxActive, Active: p.active, Waiting: p.waiting, Tenants: int64(p.tenants.Len()),
+		Pool: p.name, MaxActive: p.caps.Max(), Active: p.active.Total(), Waiting: p.waiting, Tenants: int64(p.tenants.Len()),
 		Entries: p.entries - int64(p.deadLetters.Len()), Dead: int64(p.deadLetters.Len()), Swept: p.swept, Skipped: p.skipped, Held: v.totals(),
 		Expired: p.expired, TenantDebt: p.debt, Draining: p.draining,
 	}
-	if p.maxActive > 0 {
-		h.Debt = max(p.active-p.maxActive, 0)
-	}
+	h.Debt = p.caps.Debt(&p.active)
 	for _, l := range p.lanes {
 		lh := LaneHealth{
-			LaneState: l.state(w), Active: l.active, Borrowed: l.borrowed, Waiting: l.waiters, Paused: l.paused, Draining: l.draining,
+			LaneState: l.state(w), Active: p.active.In(l.rank), Borrowed: l.borrowed, Waiting: l.waiters, Paused: l.paused, Draining: l.draining,
 		}
 		if !l.slotFree() {
 			lh.ReclaimAge = oldestAge(l.entitled, w)

@@ -51,21 +51,16 @@ func (c *limitCheck) ownTokensAhead() (r *Reservation) {
 }
 
 func (c *limitCheck) ownSlotAhead() (r *Reservation) {
-	t := c.flow.tenant
-	find := func(name string, most int64, rank int) {
-		if r != nil || most == 0 || c.need.rateOnly || t.activeFrom(rank)+c.flow.capAside(&c.need, rank, c.now) < most {
-			return
+	for _, own := range c.flow.tenantCaps() {
+		if r != nil || c.need.rateOnly || c.flow.capAside(&c.need, own.Rank, c.now) < own.Room(&c.flow.tenant.active) {
+			continue
 		}
-		c.flow.scanOwnSlots(&c.need, rank, c.now, func(h ownHead) {
+		c.flow.scanOwnSlots(&c.need, own.Rank, c.now, func(h ownHead) {
 			if r == nil || h.flow.lane.rank < c.pool.lane(r.Lane).rank {
 				at, _ := h.flow.narrowTokensAt(&h.usage, c.now)
-				r = c.describeAside(h.flow, &h.usage, Limit{Name: name, Scope: ScopeTenant, Asked: h.amount}, at)
+				r = c.describeAside(h.flow, &h.usage, Limit{Name: string(own.Kind), Scope: ScopeTenant, Asked: h.amount}, at)
 			}
 		})
-	}
-	find("max_active", t.config.maxActive, 0)
-	for rank, most := range t.config.laneMax[:min(c.flow.lane.rank+1, len(t.config.laneMax))] {
-		find("lane_max_active", most, rank)
 	}
 	return r
 }

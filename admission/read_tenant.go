@@ -77,18 +77,16 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 func (s *State) statusOf(t *tenant, now Instant) TenantStatus {
 	cfg := t.config
 	st := TenantStatus{
-		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.maxActive, Lane: cfg.lane.name},
-		Source: cfg.source, Paused: t.paused(), Active: t.active, Debt: t.debt(), Entries: t.entries,
+		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.caps.Max(), Lane: cfg.lane.name},
+		Source: cfg.source, Paused: t.paused(), Active: t.active.Total(), Debt: t.debt(), Entries: t.entries,
 		Unknown: !t.registered() && t.unconfigured(),
 	}
 	st.PausedGroups, st.MorePausedGroups = s.due.largestPausedGroups(t)
-	for rank, most := range cfg.laneMax {
-		if most > 0 {
-			if st.Share.LaneMaxActive == nil {
-				st.Share.LaneMaxActive = map[string]int64{}
-			}
-			st.Share.LaneMaxActive[t.pool.lanes[rank].name] = most
+	for _, own := range cfg.caps.OnLanes() {
+		if st.Share.LaneMaxActive == nil {
+			st.Share.LaneMaxActive = map[string]int64{}
 		}
+		st.Share.LaneMaxActive[t.pool.lanes[own.Rank].name] = own.Capacity
 	}
 	if n := t.pool.buckets.Len(ScopeTenant); n > 0 {
 		st.Share.Buckets = make(map[string]BucketOverride, n)
@@ -122,7 +120,7 @@ func (s *State) Tenant(at Instant, pool, tenant string) TenantHealth {
 		return TenantHealth{}
 	}
 	t := p.tenant(tenant)
-	h := TenantHealth{Active: t.active, Debt: t.debt()}
+	h := TenantHealth{Active: t.active.Total(), Debt: t.debt()}
 	for b := range t.buckets(max(at, s.t)).All(limit.TenantScope) {
 		h.Levels = append(h.Levels, BucketLevel{b.Name(), b.Available()})
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slots"
 )
 
 // tenant is the unit of fairness in a pool. The pointer is stable while the tenant is registered. Its
@@ -18,7 +19,7 @@ type tenant struct {
 
 	config  *tenantConfig
 	flows   []*flow // sorted by lane name, then category
-	active  int64
+	active  slots.Counts
 	permits int64 // including those that hold no slot
 	entries int64 // including dead letters
 	// highestCost is at least any cost of its queued entries that have costs. It only saves scans, so
@@ -135,61 +136,6 @@ func (s *State) writeTenant(t *tenant) *tenantRow {
 
 // paused reports whether an operator paused the tenant.
 func (t *tenant) paused() bool { return t.registered() && t.row.paused }
-
-// activeUpTo counts the tenant's slots in the lane of that rank and all higher lanes.
-func (t *tenant) activeUpTo(rank int) int64 {
-	n := int64(0)
-	for _, f := range t.flows {
-		if f.lane.rank <= rank {
-			n += f.active
-		}
-	}
-	return n
-}
-
-// hasCaps reports whether the tenant has a max_active or a lane_max_active.
-func (t *tenant) hasCaps() bool { return t.config.maxActive > 0 || t.config.laneMax != nil }
-
-// atCap reports whether the tenant has reached its max_active.
-func (t *tenant) atCap() bool {
-	return t.config.maxActive > 0 && t.active >= t.config.maxActive
-}
-
-// debt returns by how much the tenant exceeds its max_active, as it can after the cap is lowered.
-func (t *tenant) debt() int64 {
-	if t.config.maxActive == 0 {
-		return 0
-	}
-	return max(t.active-t.config.maxActive, 0)
-}
-
-// activeFrom counts the tenant's slots in the lane of that rank and all lower lanes.
-func (t *tenant) activeFrom(rank int) int64 {
-	n := int64(0)
-	for _, f := range t.flows {
-		if f.lane.rank >= rank {
-			n += f.active
-		}
-	}
-	return n
-}
-
-// laneFull reports whether the tenant has reached its lane_max_active for this lane or a higher one, whose
-// cap covers the lanes below it too.
-func (t *tenant) laneFull(l *lane) bool {
-	for rank := range t.config.laneMax[:min(l.rank+1, len(t.config.laneMax))] {
-		if t.laneCapped(rank) {
-			return true
-		}
-	}
-	return false
-}
-
-// laneCapped reports whether the tenant has reached its cap on the lanes from rank down.
-func (t *tenant) laneCapped(rank int) bool {
-	limit := t.config.laneMax[rank]
-	return limit > 0 && t.activeFrom(rank) >= limit
-}
 
 // refused returns the error with which the pool rejects all new work of the tenant, or nil.
 func (t *tenant) refused() *Error {

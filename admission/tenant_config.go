@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slots"
 )
 
 // tenantConfig is a tenant's effective settings: the pool's defaults with its override applied. Tenants
@@ -13,9 +14,10 @@ type tenantConfig struct {
 	source    ConfigSource
 	weight    int64
 	preferred int64
-	maxActive int64 // 0: no cap
 	lane      *lane
-	laneMax   []int64 // by rank, 0: no cap; nil if none has one
+	caps      slots.Caps
+	// capped is also set by a cap on a lane that is gone, which logged decisions depend on.
+	capped bool
 	// plan is the TENANT buckets with the overrides in buckets applied.
 	plan    limit.Plan
 	buckets map[string]BucketOverride
@@ -49,7 +51,7 @@ func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigS
 	cfg := *base
 	cfg.source = source
 	cfg.weight = cmp.Or(t.Weight, base.weight)
-	cfg.maxActive = cmp.Or(t.MaxActive, base.maxActive)
+	cfg.caps, cfg.capped = base.caps.WithMax(t.MaxActive), base.capped || t.MaxActive > 0 || len(t.LaneMaxActive) > 0
 	if t.PreferredActive != nil {
 		cfg.preferred = *t.PreferredActive
 	}
@@ -57,10 +59,11 @@ func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigS
 		cfg.lane = l
 	}
 	if len(t.LaneMaxActive) > 0 {
-		cfg.laneMax = make([]int64, len(p.lanes))
+		laneMax := make([]int64, len(p.lanes))
 		for _, l := range p.lanes {
-			cfg.laneMax[l.rank] = t.LaneMaxActive[l.name]
+			laneMax[l.rank] = t.LaneMaxActive[l.name]
 		}
+		cfg.caps = cfg.caps.WithLanes(laneMax)
 	}
 	if len(t.Buckets) > 0 {
 		cfg.buckets, cfg.plan = t.Buckets, p.buckets.Plan(t.Buckets)

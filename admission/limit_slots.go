@@ -1,0 +1,101 @@
+package admission
+
+import "github.com/admitd/admit/admission/internal/slots"
+
+// This file is the engine's use of package slots: who may take a slot, before any set-aside.
+
+// capReason returns the tenant cap that denies the flow another slot, or ReasonNone.
+func (f *flow) capReason() Reason {
+	for _, limit := range f.tenantCaps() {
+		if limit.Room(&f.tenant.active) <= 0 {
+			return tenantCapReason(limit)
+		}
+	}
+	return ReasonNone
+}
+
+func (f *flow) tenantCaps() []slots.Cap { return f.tenant.config.caps.For(f.lane.rank) }
+
+func tenantCapReason(limit slots.Cap) Reason {
+	if limit.Kind == slots.MaxActive {
+		return TenantCap
+	}
+	return LaneCap
+}
+
+// freeSlots returns how many more permits the tenant's caps allow in the lane.
+func (f *flow) freeSlots() int64 {
+	return min(f.tenant.config.caps.Room(&f.tenant.active, f.lane.rank), MaxSlots)
+}
+
+// hasCaps reports whether the tenant sets a max_active or a lane_max_active.
+func (t *tenant) hasCaps() bool { return t.config.capped }
+
+// debt returns by how much the tenant exceeds its max_active.
+func (t *tenant) debt() int64 { return t.config.caps.Debt(&t.active) }
+
+// freeSlots returns the unused slots of a pool that has a max_active.
+func (p *pool) freeSlots() int64 { return p.caps.Max() - p.active.Total() }
+
+// slotFree reports whether max_active and leave_slots allow one more permit in the lane.
+func (l *lane) slotFree() bool { return l.pool.caps.Room(&l.pool.active, l.rank) > 0 }
+
+// slotFor reports whether the lane's class can take a slot: one is free, and it is not reserved for the
+// reported demand of a higher lane or, for a borrower, of this lane.
+func (l *lane) slotFor(k classKind) bool { return l.usableSlots(k) > 0 }
+
+// usableSlots counts the slots that the lane's class can take.
+func (l *lane) usableSlots(k classKind) int64 {
+	usable := int64(slots.Unlimited)
+	for _, limit := range l.pool.caps.For(l.rank) {
+		usable = min(usable, l.roomUnder(limit, k))
+	}
+	return usable
+}
+
+// roomUnder returns how many slots one of the pool's caps leaves for the lane's class.
+func (l *lane) roomUnder(limit slots.Cap, k classKind) int64 {
+	room := limit.Room(&l.pool.active)
+	if limit.Kind == slots.MaxActive {
+		room -= l.pool.keptFor(l, k)
+	}
+	return room
+}
+
+// reclaimed reports whether all free slots are reserved for reported demand of entitled tenants.
+func (l *lane) reclaimed(k classKind) bool {
+	kept := l.pool.keptFor(l, k)
+	return kept > 0 && l.pool.caps.Max() > 0 && l.pool.freeSlots() <= kept
+}
+
+// keptFor counts the reserved slots that the lane's class cannot use.
+func (p *pool) keptFor(l *lane, k classKind) int64 {
+	kept := int64(0)
+	for _, above := range p.lanes[:l.rank] {
+		kept += above.kept
+	}
+	if k == borrowing {
+		kept += l.kept
+	}
+	return kept
+}
+
+// countSlots adds n of the flow's slots to its tenant and its pool.
+func (f *flow) countSlots(n int64) {
+	f.tenant.active.Add(f.lane.rank, n)
+	f.lane.pool.active.Add(f.lane.rank, n)
+}
+
+// recountSlots follows a change of the lanes' ranks.
+func (p *pool) recountSlots() {
+	p.active = slots.Counts{}
+	//unordered: the counts are sums
+	for _, t := range p.tenants.Unordered() {
+		t.active = slots.Counts{}
+		for _, f := range t.flows {
+			if f.active > 0 {
+				f.countSlots(f.active)
+			}
+		}
+	}
+}
