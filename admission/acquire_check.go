@@ -88,7 +88,7 @@ func (c *limitCheck) passes() bool {
 	if !n.rateOnly && (f.capReason() != ReasonNone || !c.asides.slotFor(c.rank) || n.noWait && f.slotsReserved()) {
 		return false
 	}
-	if !n.rateOnly && t.entries+t.waiting > 0 && f.capAsideReason(n, c.now) != ReasonNone {
+	if !n.rateOnly && t.entries+t.waiting > 0 && f.capAsideReason(n, nil, c.now) != ReasonNone {
 		return false
 	}
 	for b := range t.buckets(c.now).Buckets(limit.AllScopes, &n.Usage) {

@@ -243,11 +243,11 @@ func (d *dispatch) shedExhausted(p *pool) {
 	for _, t := range tenants {
 		for _, f := range t.flows { // a freed lock can admit a waiter of another lane
 			if f.live() {
-				d.fair.reclassify(f)
+				d.fair.reclassify(f, nil)
 			}
 		}
 	}
-	d.fair.enqueueEntrants()
+	d.fair.enqueueEntrants(nil)
 	for _, t := range tenants {
 		d.moved(t)
 	}

@@ -51,7 +51,7 @@ var ownAsideReasons = []Reason{TenantRate, TenantCap, LaneCap}
 func (c *census) checkQueueState(where string, f *flow) {
 	for src := range sourceCount {
 		own, where := f.row.sources[src], fmt.Sprintf("%s source %d", where, src)
-		to, wakeAt := c.fair.classify(f, src)
+		to, wakeAt := c.fair.classify(f, src, nil)
 		if wakeAt == logtime.Never {
 			wakeAt = 0
 		}

@@ -277,6 +277,7 @@ func (c *census) checkPermits() {
 			}
 			for _, f := range t.flows {
 				c.equal("flow "+t.id+"/"+f.lane.name+" active", f.active, c.active[f])
+				c.checkOwnSums(f)
 				inLane := int64(0)
 				for other := range t.flowsIn(f.lane) {
 					inLane += other.active

@@ -271,6 +271,7 @@ func (a *setAsides) readyAt(h *head, now Instant) Instant {
 // ahead of its head.
 func (s *State) walk(p *pool, polls []*poll, now Instant, visit func(head, setAsides) bool) {
 	var a setAsides
+	var sums ownSums
 	var room [4]head
 	var last head // added only when it is needed, since most walks meet one head
 	for _, l := range p.lanes {
@@ -279,7 +280,7 @@ func (s *State) walk(p *pool, polls []*poll, now Instant, visit func(head, setAs
 		}
 		for k := range classCount {
 			for _, h := range s.appendHeads(room[:0], l, k, polls, now) {
-				if h.Flow.dirty && !s.fair.queueable(h.Flow, h.Source) { // this log entry has just ended or held it
+				if h.Flow.dirty && !s.fair.queueable(h.Flow, h.Source, &sums) { // this log entry has just ended or held it
 					continue
 				}
 				a.add(&last)
@@ -296,10 +297,11 @@ func (s *State) walk(p *pool, polls []*poll, now Instant, visit func(head, setAs
 
 // asidesBefore returns what is set aside ahead of a rank.
 func (s *State) asidesBefore(at rank, polls []*poll, now Instant) (a setAsides) {
+	var sums ownSums
 	s.walk(at.Flow.lane.pool, polls, now, func(h head, _ setAsides) bool {
 		if h.before(at) {
 			a.add(&h)
-			a.stale = a.stale || (h.keeps.Any() || h.slots > 0) && h.Flow.behindOwnWork(h.Source, now)
+			a.stale = a.stale || (h.keeps.Any() || h.slots > 0) && h.Flow.behindOwnWork(h.Source, &sums, now)
 		}
 		return h.before(at)
 	})
@@ -332,9 +334,10 @@ func (s *State) waitersChangeAt(p *pool) Instant {
 	if !s.featureLevel.has(setAside) {
 		return p.legacyWaitersChangeAt(s.t)
 	}
+	var sums ownSums
 	s.walk(p, nil, s.t, func(h head, ahead setAsides) bool {
 		switch {
-		case h.Flow.behindOwnWork(h.Source, s.t):
+		case h.Flow.behindOwnWork(h.Source, &sums, s.t):
 			at = s.t
 		case h.entries():
 			at = min(at, h.lease.until)

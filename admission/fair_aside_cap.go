@@ -33,9 +33,10 @@ func (f *flow) scanOwnSlots(n *need, rank int, now Instant, visit func(ownHead))
 	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
 		return
 	}
+	var sums ownSums
 	for _, other := range t.flows {
 		for src := fromEntries; src <= fromWaiters && rank <= other.lane.rank && other.lane.rank <= f.lane.rank; src++ {
-			if other.hasHead(src) && other.precedes(src, other.arrival(src), f, n) && other.keepsSlot(src, f.lane, now) {
+			if other.hasHead(src) && other.precedes(src, other.arrival(src), f, n) && other.keepsSlot(src, other.lane != f.lane, &sums, now) {
 				visit(ownHead{other, other.headUsage(src), 1})
 			}
 		}
@@ -43,33 +44,33 @@ func (f *flow) scanOwnSlots(n *need, rank int, now Instant, visit func(ownHead))
 }
 
 // capAsideReason returns the cap whose free slots are all set aside for the tenant's earlier work, or ReasonNone.
-func (f *flow) capAsideReason(n *need, now Instant) Reason {
+func (f *flow) capAsideReason(n *need, sums *ownSums, now Instant) Reason {
 	t := f.tenant
 	for _, own := range f.tenantCaps() {
 		// Each flow keeps at most two.
-		if room := own.Room(&t.active); room <= 2*int64(len(t.flows)) && room <= f.capAside(n, own.Rank, now) {
+		if room := own.Room(&t.active); room <= 2*int64(len(t.flows)) && room <= sums.slots(f, n, own.Rank, now) {
 			return tenantCapReason(own)
 		}
 	}
 	return ReasonNone
 }
 
-// keepsSlot reports whether a source's first work keeps one of its tenant's slots from later work in a lane. Once
+// keepsSlot reports whether a source's first work keeps one of its tenant's slots from later work in its lane or below. Once
 // the tenant has taken a slot, it does if its tokens are near or overdue. Entries that have their tokens keep one
 // for the next poll. A busy worker may not come for long, so only lower lanes wait for one.
-func (f *flow) keepsSlot(src source, from *lane, now Instant) bool {
+func (f *flow) keepsSlot(src source, fromBelow bool, sums *ownSums, now Instant) bool {
 	due, lease := f.row.sources[src].tokensDue, f.leaseFor(src, now)
-	awaited := lease.live(now) || from != f.lane && f.hasWorker(now)
+	awaited := lease.live(now) || fromBelow && f.hasWorker(now)
 	if src == fromEntries && !awaited || src != fromEntries && due == 0 {
 		return false
 	}
 	n := f.headNeed(src)
-	if !f.accumulates(src, &n.Usage, now) || !f.hasOwnTokens(&n, now) {
+	if !f.accumulates(src, &n.Usage, now) || !f.hasOwnTokens(&n, sums, now) {
 		return false
 	}
 	at, _ := f.narrowTokensAt(&n.Usage, now)
 	if src == fromEntries && at == now {
-		return from != f.lane || lease.spare
+		return fromBelow || lease.spare
 	}
 	near := shortWait
 	if at > due {

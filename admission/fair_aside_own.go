@@ -64,11 +64,19 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 			if !ok || !other.precedes(src, seq, f, n) {
 				continue
 			}
-			if cost, applies := b.ChargeFor(&u); applies && cost > 0 && other.accumulates(src, &u, now) {
+			if cost := other.keptTokens(src, &u, b, now); cost > 0 {
 				visit(ownHead{other, u, cost})
 			}
 		}
 	}
+}
+
+// keptTokens returns what a source's first work keeps in one of its tenant's buckets.
+func (f *flow) keptTokens(src source, u *limit.Usage, b *limit.Bucket, now Instant) int64 {
+	if cost, applies := b.ChargeFor(u); applies && cost > 0 && f.accumulates(src, u, now) {
+		return cost
+	}
+	return 0
 }
 
 // firstIn returns the usage and arrival of a source's first work that competes with a need for a bucket.
@@ -106,9 +114,9 @@ func (f *flow) accumulates(src source, u *limit.Usage, now Instant) bool {
 }
 
 // hasOwnTokens reports whether the tenant's buckets have a need's tokens, above what its earlier work keeps.
-func (f *flow) hasOwnTokens(n *need, now Instant) bool {
+func (f *flow) hasOwnTokens(n *need, sums *ownSums, now Instant) bool {
 	for b := range f.tenant.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
-		if b.Charge() > 0 && !b.Gives(b.Charge(), f.ownAside(n, &b, now)) {
+		if b.Charge() > 0 && !b.Gives(b.Charge(), sums.tokens(f, n, &b, now)) {
 			return false
 		}
 	}
@@ -116,18 +124,18 @@ func (f *flow) hasOwnTokens(n *need, now Instant) bool {
 }
 
 // behindOwnWork reports whether a queued source would be held for its tenant's earlier work at its next turn.
-func (f *flow) behindOwnWork(src source, now Instant) bool {
+func (f *flow) behindOwnWork(src source, sums *ownSums, now Instant) bool {
 	if !f.tenant.competesWithItself() {
 		return false
 	}
 	n := f.headNeed(src)
-	return !f.hasOwnTokens(&n, now) || src == fromEntries && f.keyReason(now) != ReasonNone ||
-		src != fromRateWaiters && f.capAsideReason(&n, now) != ReasonNone
+	return !f.hasOwnTokens(&n, sums, now) || src == fromEntries && f.keyReason(now) != ReasonNone ||
+		src != fromRateWaiters && f.capAsideReason(&n, sums, now) != ReasonNone
 }
 
 // ownShortage returns why the tenant's buckets refuse a source's first work, and when to check again. That
 // is parkNow if the work must be parked.
-func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage) (Reason, Instant) {
+func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage, sums *ownSums) (Reason, Instant) {
 	if !s.featureLevel.has(setAside) {
 		return s.legacyOwnShortage(f, src, u)
 	}
@@ -142,7 +150,7 @@ func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage) (Reason, In
 		case r != ReasonNone:
 			ready, misfit = b.ReadyAt(n, 0), misfit || src != fromReports && parksOn(&b, 0, src == fromEntries)
 		case src != fromReports && f.tenant.competesWithItself():
-			aside := f.ownAside(new(f.headNeed(src)), &b, s.t)
+			aside := sums.tokens(f, new(f.headNeed(src)), &b, s.t)
 			r, ready = onlyIf(!b.Gives(n, aside), TenantRate), min(b.ReadyAt(n, aside), s.t.Add(recheckAfter))
 		}
 		if r != ReasonNone && firstReason(why, r) == r {

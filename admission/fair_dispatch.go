@@ -11,8 +11,9 @@ type dispatch struct {
 	*State
 	pool  *pool
 	polls []*poll
-	// asides are those of the work that the current pass has gone by.
+	// asides are those of the work that the current pass has gone by, and sums those within its tenants.
 	asides setAsides
+	sums   ownSums
 	// skipped has the first leased head of each fair queue that has reached a poll's cycle limit.
 	skipped []head
 	// pollsDone means that a waiter is next, and must wait until the skipped entries are back in their queue.
@@ -67,7 +68,7 @@ func (d *dispatch) run() {
 // can unblock work whose turn has passed, so the next pass starts from the top.
 func (d *dispatch) pass() bool {
 	d.fair.passed = d.fair.passed[:0]
-	d.asides, d.carriesOver = setAsides{ahead: d.fair.passed}, false
+	d.asides, d.sums, d.carriesOver = setAsides{ahead: d.fair.passed}, ownSums{}, false
 	for _, l := range d.pool.lanes {
 		if l.rank == d.ordered {
 			d.pool.pending[l.rank].init()
@@ -174,7 +175,7 @@ func (d *dispatch) noteSkipped(h *head) {
 // has begun that sets its tenant's tokens or slots aside, or another grant took its lock or dedupe key.
 func (d *dispatch) reclassified(h *head) bool {
 	f := h.Flow
-	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.fair.queueable(f, h.Source)) {
+	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.fair.queueable(f, h.Source, &d.sums)) {
 		return false
 	}
 	d.fair.requeueTenant(f.tenant)

@@ -64,13 +64,13 @@ func (s *scheduler) markPoolDirty(p *pool) {
 
 // classify returns the queue state that a source should have. If the source waits for tokens or behind
 // a set-aside, it also returns when to check it again; otherwise Never.
-func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
+func (s *scheduler) classify(f *flow, src source, sums *ownSums) (queueState, Instant) {
 	if !f.has(src) {
 		return notQueued, logtime.Never
 	}
 	t := f.tenant
 	u := f.headUsage(src)
-	why, at := s.ownShortage(f, src, &u)
+	why, at := s.ownShortage(f, src, &u, sums)
 	switch {
 	case t.paused() || f.lane.paused:
 		return heldFor(Paused), logtime.Never
@@ -87,7 +87,7 @@ func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	case why != ReasonNone:
 		return heldFor(why), at
 	case src <= fromWaiters && t.competesWithItself():
-		if why = f.capAsideReason(new(f.headNeed(src)), s.t); why != ReasonNone {
+		if why = f.capAsideReason(new(f.headNeed(src)), sums, s.t); why != ReasonNone {
 			return heldFor(why), s.t.Add(recheckAfter)
 		}
 	}
@@ -95,8 +95,8 @@ func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 }
 
 // queueable reports whether a source belongs in a fair queue.
-func (s *scheduler) queueable(f *flow, src source) bool {
-	to, _ := s.classify(f, src)
+func (s *scheduler) queueable(f *flow, src source, sums *ownSums) bool {
+	to, _ := s.classify(f, src, sums)
 	return to.queued()
 }
 
@@ -108,12 +108,13 @@ func (s *scheduler) requeueTenant(t *tenant) {
 		return
 	}
 	s.updateLingers(t)
+	var sums ownSums
 	for _, f := range t.flows {
 		if f.live() {
-			s.reclassify(f)
+			s.reclassify(f, &sums)
 		}
 	}
-	s.enqueueEntrants()
+	s.enqueueEntrants(&sums)
 }
 
 // updateLingers comes before any of the tenant's flows is reclassified, because entries that wait for a full
@@ -152,8 +153,11 @@ func (s *scheduler) requeueDirty() {
 	if len(s.dirty) == 0 {
 		return
 	}
+	var sums ownSums
+	var last *tenant // a tenant's flows are mostly marked together
 	for _, f := range s.dirty {
-		if f.dirty && f.tenant.competesWithItself() {
+		if f.dirty && f.tenant != last && f.tenant.competesWithItself() {
+			last = f.tenant
 			s.markTenantDirty(f.tenant)
 			s.updateLingers(f.tenant)
 		}
@@ -163,22 +167,22 @@ func (s *scheduler) requeueDirty() {
 			continue
 		}
 		f.dirty, f.skipped = false, false
-		s.reclassify(f)
+		s.reclassify(f, &sums)
 	}
-	s.enqueueEntrants()
+	s.enqueueEntrants(&sums)
 	clear(s.dirty)
 	s.dirty = s.dirty[:0]
 }
 
 // requeue requeues the flow immediately. Within a dispatch, the order of grants therefore breaks ties.
 func (s *scheduler) requeue(f *flow) {
-	s.reclassify(f)
-	s.enqueueEntrants()
+	s.reclassify(f, nil)
+	s.enqueueEntrants(nil)
 }
 
 // reclassify updates the queue states of the flow's sources. Those that enter a fair queue are only
 // collected; the caller must then call enqueueEntrants.
-func (s *scheduler) reclassify(f *flow) {
+func (s *scheduler) reclassify(f *flow, sums *ownSums) {
 	s.updateLinger(f)
 	for src := range sourceCount {
 		if f.row.sources[src].tokensDue != 0 && !f.hasHead(src) {
@@ -187,7 +191,7 @@ func (s *scheduler) reclassify(f *flow) {
 		if src == fromEntries && f.skipped {
 			continue
 		}
-		to, wakeAt := s.classify(f, src)
+		to, wakeAt := s.classify(f, src, sums)
 		if to.queued() && f.row.sources[src].state != to && src < queuedSources {
 			s.noteUncapped(f, src)
 			s.entering = append(s.entering, entrant{f.headPlace(src), src, f, f.row.sources[src].state.capped()})
@@ -204,10 +208,10 @@ func (s *scheduler) reclassify(f *flow) {
 }
 
 // enqueueEntrants adds the collected sources to their fair queues, oldest first.
-func (s *scheduler) enqueueEntrants() {
+func (s *scheduler) enqueueEntrants(sums *ownSums) {
 	slices.SortFunc(s.entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), cmp.Compare(b.source, a.source)) })
 	for _, e := range s.entering {
-		to, wakeAt := s.classify(e.flow, e.source)
+		to, wakeAt := s.classify(e.flow, e.source, sums)
 		if e.resumes && to.queued() {
 			s.resume(e.flow, e.source, to)
 		}

@@ -44,7 +44,7 @@ func (s *scheduler) legacyRequeueTenant(t *tenant) {
 			s.requeue(f)
 		}
 	}
-	s.enqueueEntrants()
+	s.enqueueEntrants(nil)
 }
 
 // backfillRefunds gives refund layers to the permits that were granted without boundedRefunds.

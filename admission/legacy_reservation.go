@@ -72,7 +72,7 @@ func (s *scheduler) outdated(p position) bool {
 	if !p.Flow.dirty {
 		return false
 	}
-	to, _ := s.classify(p.Flow, p.Source)
+	to, _ := s.classify(p.Flow, p.Source, nil)
 	return to != p.Flow.row.sources[p.Source].state
 }
 

@@ -105,7 +105,7 @@ func TestViewsDoNotChange(t *testing.T) {
 			want(t, "lanes and totals", fmt.Sprint(view.Lanes, view.Totals, view.At, view.Index), fmt.Sprint(all.Lanes, all.Totals, all.At, all.Index))
 			for i, row := range all.Held { // a View does not see what a tenant's other work keeps from a queued entry
 				f := h.pools.byName(p.Name).tenant(row.Tenant).flow(h.pools.byName(p.Name).lane(row.Lane))
-				if f.row.sources[fromEntries].state.queued() && f.behindOwnWork(fromEntries, h.t) {
+				if f.row.sources[fromEntries].state.queued() && f.behindOwnWork(fromEntries, nil, h.t) {
 					for seen := range view.All(HeldFilter{Tenant: row.Tenant, Lane: row.Lane}) {
 						all.Held[i].RetryAfter = seen.RetryAfter
 					}

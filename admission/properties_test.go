@@ -211,7 +211,7 @@ func (s *State) awaitsDispatch(p *pool) bool { return s.hasHeadBehind(p) || p.yi
 // hasHeadBehind reports whether the next dispatch will hold a head behind its tenant's earlier work, or park entries.
 func (s *State) hasHeadBehind(p *pool) (behind bool) {
 	s.walk(p, nil, s.t, func(h head, _ setAsides) bool {
-		behind = h.Flow.behindOwnWork(h.Source, s.t) || h.entries() && h.misfit
+		behind = h.Flow.behindOwnWork(h.Source, nil, s.t) || h.entries() && h.misfit
 		return !behind
 	})
 	return behind

@@ -62,15 +62,17 @@ func (s *State) queuedEntriesAt(q *poll, now Instant, w Wall) Instant {
 	if !s.featureLevel.has(setAside) {
 		return s.legacyEntriesAt(q, now, w)
 	}
-	p, soonest := q.pool, logtime.Never
+	p, soonest, checked := q.pool, logtime.Never, 0
+	var sums ownSums
 	found := s.blockages(q, now, func(h head, ahead setAsides) {
-		if h.misfit || h.Flow.behindOwnWork(h.Source, now) {
+		if h.misfit || h.Flow.behindOwnWork(h.Source, &sums, now) {
 			soonest = now
 		} else if !h.lacksSlot {
 			soonest = min(soonest, ahead.readyAt(&h, now))
 		}
-		for _, other := range ahead.ahead {
-			if other.Flow.behindOwnWork(other.Source, now) { // only a dispatch takes it out of the way
+		for _, other := range ahead.ahead[checked:] { // the walk only appends
+			checked++
+			if other.Flow.behindOwnWork(other.Source, &sums, now) { // only a dispatch takes it out of the way
 				soonest = now
 			} else if other.entries() && !other.polled {
 				soonest = min(soonest, other.lease.until)
