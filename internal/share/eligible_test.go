@@ -28,6 +28,7 @@ func TestEligibleCoversEveryAcquireField(t *testing.T) {
 		"worker_id":     {&request{WorkerId: "w"}, &request{WorkerId: strings.Repeat("w", 129)}},
 		"ttl":           {forwarded: &request{Ttl: durationpb.New(time.Second)}},
 		"max_hold":      {forwarded: &request{MaxHold: durationpb.New(time.Second)}},
+		"total_wait":    {forwarded: &request{TotalWait: durationpb.New(time.Hour)}},
 		"lock_key":      {forwarded: &request{LockKey: "l"}},
 		"dedupe_key":    {forwarded: &request{DedupeKey: "d"}},
 		"request_id":    {forwarded: &request{RequestId: "r"}},

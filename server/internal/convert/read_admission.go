@@ -20,7 +20,7 @@ func ReadAcquire(in *admitv1.AcquireRequest) (raftstore.Request, error) {
 func (c Checker) acquireRequest(in *admitv1.AcquireRequest) raftstore.Request {
 	op := c.acquire(in)
 	req := raftstore.Request{Op: op, DryRun: in.GetDryRun(), ReportLimits: in.GetReportLimits()}
-	if total := c.duration("total_wait", in.GetTotalWait(), 0, MaxDelay, 0); total > op.MaxWait {
+	if total := c.duration("total_wait", in.GetTotalWait(), 0, MaxDelay, 0); total > max(op.MaxWait, 0) {
 		if op.RequestID == "" {
 			c.Fail("total_wait", "requires request_id, by which the next call finds the request; set request_id or omit total_wait")
 		}
