@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/e2e/harness"
 )
@@ -15,6 +16,7 @@ var burstCases = []testCase{
 	{"Envoy", behind(envoy), fiftySlots, burst(20_000)},
 	{"sidecar", sidecarSocket, fiftySlots, burst(5000)},
 	{"nginx without sessions", unary(behind(nginx)), fiftySlots, burst(2000)},
+	{"many workers", behind(haproxy), oneSlot, manyWorkers},
 	{"blocked pool", behind(haproxy), oneSlot, blockedPool},
 	{"blocked pool without sessions", unary(behind(haproxy)), oneSlot, blockedPool},
 }
@@ -58,4 +60,18 @@ func blockedPool(f *fixture) {
 	harness.WaitFor(f.t, hangLimit, "more waiters than streams", func() bool { return f.health().GetWaiting() > 100 })
 	f.do(command{Op: "burst", ID: "other", Count: 100, Tenants: 2, Pool: otherPool}, "other ok")
 	f.finish("held", "done", "held ok", "blocked ok")
+}
+
+// More idle workers than a connection has streams keep no other call from being sent.
+func manyWorkers(f *fixture) {
+	const ttl = 8 // ends before the first polls do
+	stopped := []string{"stopping"}
+	f.do(command{Op: "permit", ID: "held", TTL: ttl}, "held started")
+	for range 250 {
+		f.do(command{Op: "work", ID: "worker", Concurrency: 1})
+		stopped = append(stopped, "worker ok")
+	}
+	time.Sleep(ttl * time.Second) // the permit needs its renewals
+	f.finish("held", "done", "held ok")
+	f.do(command{Op: "stop"}, stopped...)
 }

@@ -35,7 +35,6 @@ var cases = []testCase{
 	{"frozen node behind a load balancer", frozenBehindBalancer, oneSlot, leavesFrozenNode},
 	{"long wait keeps its place", behind(envoy), oneSlot, keepsItsPlace},
 	{"long wait by socket", sidecarSocket, oneSlot, keepsItsPlace},
-	{"many workers", behind(haproxy), oneSlot, manyWorkers},
 	{"rotated credentials", rotatingNode, longLeases + "events: {}", survivesFault},
 	{"middleware fails open", singleNode, twoTokens, middlewareOutage(true)},
 	{"middleware fails closed", singleNode, twoTokens, middlewareOutage(false)},

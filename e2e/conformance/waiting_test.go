@@ -40,19 +40,6 @@ func keepsItsPlace(f *fixture) {
 	f.finish("second", "done", "second ok")
 }
 
-// More idle workers than a connection has streams keep no other call from being sent.
-func manyWorkers(f *fixture) {
-	stopped := []string{"stopping"}
-	f.do(command{Op: "permit", ID: "held", TTL: shortTTL}, "held started")
-	for range 250 {
-		f.do(command{Op: "work", ID: "worker", Concurrency: 1})
-		stopped = append(stopped, "worker ok")
-	}
-	time.Sleep(2 * shortTTL * time.Second) // the permit needs its renewals
-	f.finish("held", "done", "held ok")
-	f.do(command{Op: "stop"}, stopped...)
-}
-
 // frozenBehindBalancer deploys two single nodes, so that an SDK cannot learn a second address. The fault freezes the
 // first, and sends new connections to the second.
 func frozenBehindBalancer(t *testing.T) deployment {
