@@ -112,6 +112,7 @@ func TestLongWaitKeepsItsSetAside(t *testing.T) {
 	policy.Pools[0].Buckets = []admission.BucketPolicy{{Name: "slow", Scope: admission.ScopePool, Capacity: 100, Refill: 1, Period: time.Second}}
 	n.applyPolicy(policy)
 	take := func(cost int64) bool {
+		n.release(admission.Token{}) // follows any detachment through the log
 		return told(t, n.ask(t.Context(), &admission.Acquire{Pool: "mail", Tenant: "small", Cost: cost, RateOnly: true})).Decision.Granted()
 	}
 	take(100)
