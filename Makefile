@@ -124,12 +124,13 @@ test-typescript:
 	$(call typescript-sdk,test)
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
-# those for its concurrent commands run with the race detector.
+# those for its concurrent commands run with the race detector. Replaying the level 3 logs starts no
+# goroutine and would take minutes, so it is left to `make test`.
 RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/policy ./internal/proxy ./internal/share ./internal/sidecar ./raftstore/... ./server/...
 
 .PHONY: race
 race: ## test the concurrent packages with the race detector
-	go test -race -timeout 20m $(RACED)
+	go test -race -timeout 20m -skip '^TestFrozenLogsReplay$$/^level3$$' $(RACED)
 	go test -race -run '^TestScripts$$/^(exec|progress|signal|wait|work)' ./cmd/admitctl
 	go test -race -run '^TestImagesAreReadBesideApply$$' ./admission
 
