@@ -124,7 +124,7 @@ func (m *membership) info() peer.Info {
 	in := peer.Info{
 		NodeID: id.NodeID, ClusterID: id.ClusterID, PeerAddr: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr,
 		Founded: id.Standing == disk.Member, Expect: m.cfg.Expect,
-		Wall: m.s.clk.Now().Wall.UnixNano(), MaxLevel: int(m.s.cfg.maxLevel), NotReady: true, ClockSkew: int64(m.s.clockSkew()),
+		Wall: m.s.clk.Now().Wall.UnixNano(), MaxLevel: int(m.s.cfg.maxLevel), NotReady: true, ClockSkew: int64(m.guard.skew(m.s.clk.Now())),
 	}
 	in.Applied, in.Digest = m.s.fsm.decided()
 	if r := m.s.running(); r != nil {

@@ -74,7 +74,7 @@ func (m *membership) checkClock() voterClocks {
 	if len(clocks) > len(s.voters())/2 {
 		g.agreed.Store(int64(clocks.median(s.logEpoch())))
 	}
-	skew := s.clockSkew()
+	skew := g.skew(s.clk.Now())
 	s.metrics.clockSkew.Set(skew.Seconds())
 	switch wrong := skew != 0; {
 	case g.wrong.Swap(wrong) == wrong:
