@@ -92,12 +92,12 @@ func (d *dispatch) decideAcquire(a *pendingAcquire) bool {
 	}
 	var c limitCheck
 	c.begin(d.State, a.flow, a.op.need(), d.t)
-	c.rank, c.asides, c.carriesOver = a.flow.arrivalRank(), d.asides, d.carriesOver
-	if !d.carriesOver && a.hasRoom(d.t) && a.flow.tenant.mayRegister(a.flow.lane, d.t) && c.passes() {
+	c.rank, c.asides, c.carriesOver = a.flow.arrivalRank(), d.fair.passed, d.carriesOver
+	if c.run(); c.reason == ReasonNone && a.hasRoom(d.t) && a.flow.tenant.mayRegister(a.flow.lane, d.t) {
 		d.grantAcquire(a)
 		return true
 	}
-	c.runAcquire(a)
+	c.checkTables(a)
 	return d.refuse(a, &c)
 }
 
@@ -195,11 +195,11 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	}
 	var c limitCheck
 	c.begin(s, a.flow, op.need(), at)
-	c.findAhead(nil)
-	if c.asides.stale || t.pool.leaseEnded(at) || t.mayEnter(a.flow.lane, at) && a.hasRoom(at) && c.passes() {
+	c.evaluate()
+	if c.asides.stale || t.pool.leaseEnded(at) || c.reason == ReasonNone && t.mayEnter(a.flow.lane, at) && a.hasRoom(at) {
 		return a.result
 	}
-	c.runAcquire(a)
+	c.checkTables(a)
 	if c.reason == Cardinality && t.pool.makesRoomFor(op, at) {
 		return a.result
 	}

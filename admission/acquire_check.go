@@ -8,8 +8,7 @@ import (
 	"github.com/admitd/admit/admission/internal/slots"
 )
 
-// limitCheck collects the limits that block one permit, from which a Shed is built. passes is the quick test
-// for whether there is any.
+// limitCheck collects the limits that block one permit, from which a Shed is built.
 type limitCheck struct {
 	state *State
 	pool  *pool
@@ -19,6 +18,8 @@ type limitCheck struct {
 	// rank is its place in the fair order, and asides what the work ahead keeps from it.
 	rank   rank
 	asides setAsides
+	// sums may be set if the need is the first work of a source.
+	sums *ownSums
 	// carriesOver means that a waiter ahead is served in the next log entry.
 	carriesOver bool
 	legacy      legacyCheck
@@ -62,55 +63,34 @@ func (c *limitCheck) begin(s *State, f *flow, n need, now Instant) {
 // findAhead finds what the work ahead keeps from the need. The due entries that the polls request count as
 // awaited.
 func (c *limitCheck) findAhead(polls []*poll) {
-	if !c.pool.featureLevel.has(setAside) {
-		c.legacyFindReserver()
-		return
-	}
 	c.rank.turn, c.rank.Flow = c.flow.lane.turn(c.flow.kind()), c.flow
 	for _, l := range c.pool.lanes[:c.flow.lane.rank+1] {
 		if l.hasHeads(polls, c.now) { // most pools have none, and the exact rank then does not matter
 			c.rank = c.flow.rankOf(&c.need)
-			c.asides = c.state.asidesBefore(c.rank, polls, c.now)
+			c.asides = c.state.asidesBefore(c.pool, c.rank, polls, c.now)
 			return
 		}
 	}
 }
 
-// passes reports whether the need can be granted now. It checks slots, reserves, buckets, caps, keys and pauses.
-func (c *limitCheck) passes() bool {
-	f, n, t, l := c.flow, &c.need, c.flow.tenant, c.flow.lane
-	if !c.pool.featureLevel.has(setAside) {
-		return c.legacy.reserver == nil && c.state.legacyFits(f, *n, c.now)
-	}
-	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
-		return false
-	}
-	if !n.rateOnly && (f.capReason() != ReasonNone || !c.asides.slotFor(c.rank) || n.noWait && f.slotsReserved()) {
-		return false
-	}
-	if !n.rateOnly && t.entries+t.waiting > 0 && f.capAsideReason(n, nil, c.now) != ReasonNone {
-		return false
-	}
-	for b := range t.buckets(c.now).Buckets(limit.AllScopes, &n.Usage) {
-		if (b.Charge() > 0 || n.seesPause(&b)) && (!b.Gives(b.Charge(), c.leave(&b, b.Charge())) || c.pool.keysFull(&b)) {
-			return false
-		}
-	}
-	live, done := t.duplicate(n.dedupeKey, c.now)
-	return !live && !done && !f.lockBusy(n, c.now)
-}
+// evaluate runs a check outside a dispatch.
+func (c *limitCheck) evaluate() { *c = c.pool.reservation().check(*c) }
 
-// checkLimits checks one permit against every limit.
-func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
-	c := s.newLimitCheck(f, n, now)
+func (setAsideRule) check(c limitCheck) limitCheck {
 	c.findAhead(nil)
 	c.run()
 	return c
 }
 
-// runAcquire checks the request against every limit, including the pool's memory limits.
-func (c *limitCheck) runAcquire(a *pendingAcquire) {
-	c.run()
+// checkLimits checks one permit against every limit.
+func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
+	c := s.newLimitCheck(f, n, now)
+	c.evaluate()
+	return c
+}
+
+// checkTables completes the check of a request with the pool's memory limits.
+func (c *limitCheck) checkTables(a *pendingAcquire) {
 	t, l, limits, now := a.flow.tenant, a.flow.lane, &c.pool.limits, c.now
 	for _, full := range t.fullLimits(l, now) {
 		c.add(Cardinality, full.limit, full.opensAt)
@@ -147,30 +127,76 @@ func (c *limitCheck) waitsUntil(end Instant) {
 	}
 }
 
+// run checks every limit, above what is set aside.
 func (c *limitCheck) run() {
-	c.duplicate()
-	c.pauses()
-	if rules := c.flow.lane.batch; rules.Only {
-		c.consult(onlyIf(c.need.single, BatchOnly), Limit{Name: "batch.only", Scope: ScopeLane, Capacity: rules.Size, Asked: 1}, logtime.Never)
-	}
-	c.slots()
-	c.lockBusy()
-	if l := c.flow.lane; l.yield != nil || l.yielding {
-		c.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, logtime.Never)
-	}
-	if !c.pool.featureLevel.has(setAside) {
-		c.legacyFindShort()
-	}
 	if c.part == nil {
-		c.buckets(limit.AllScopes)
+		c.checkKinds(allLimits)
 	} else {
-		c.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
+		c.checkKinds(allLimits &^ allTokens)
+		c.takeBuckets()
 	}
-	if !c.pool.featureLevel.has(setAside) {
-		c.legacyFinish()
-	} else if c.carriesOver && c.reason == ReasonNone {
+	if c.carriesOver && c.reason == ReasonNone {
 		c.behindWaiters()
 	}
+}
+
+func (c *limitCheck) checkKinds(kinds limitKinds) {
+	var l limitList
+	for l.start(c.flow, &c.need, kinds, c.now); l.next(); {
+		switch b := l.bucket(); {
+		case b != nil:
+			c.bucket(b, b.Charge())
+			c.checkKeyRoom(b)
+		case l.kind == tenantSlots:
+			c.tenantCap(&l)
+		case l.kind == usableSlots:
+			c.keptSlots(&l)
+		case c.full || l.room() <= 0:
+			described, ends := c.describe(&l)
+			c.consultHeld(l.reason(), described, ends)
+		}
+	}
+}
+
+// tenantCap checks one of the tenant's caps, above what its earlier work keeps.
+func (c *limitCheck) tenantCap(l *limitList) {
+	f := c.flow
+	if taken := f.capTaken(l.cap, &c.need, c.sums, c.now); taken || c.full {
+		own := capLimit(l.cap, ScopeTenant, &f.tenant.active)
+		if room := l.room(); room > 0 {
+			own.Reserve = min(c.sums.slots(f, &c.need, l.cap.Rank, c.now), room)
+		}
+		c.consultHeld(onlyIf(taken, l.shortReason()), own, f.tenant.firstExpiry(l.cap.Rank))
+	}
+}
+
+// keptSlots checks the pool's slots that are set aside.
+func (c *limitCheck) keptSlots(l *limitList) {
+	if p, kept := c.pool, c.asides.slotsFrom(0, c.rank); kept > 0 && l.room() > 0 {
+		shared := capLimit(p.caps.Keeping(slots.MaxActive, kept), ScopePool, &p.active)
+		c.consultHeld(onlyIf(!c.asides.slotFor(c.rank), l.shortReason()), shared, p.firstExpiry(0))
+	}
+}
+
+// describe returns a gate or a cap of the pool as a Shed lists it, and when the first of its holders expires.
+func (c *limitCheck) describe(l *limitList) (Limit, Instant) {
+	t, p := c.flow.tenant, c.pool
+	switch l.kind {
+	case dedupeGate:
+		return c.describeDedupeKey(), c.state.permits.dedupeKeyFreeAt(t, c.need.dedupeKey)
+	case tenantPause:
+		return Limit{Name: "paused", Scope: ScopeTenant, Asked: 1}, logtime.Never
+	case lanePause:
+		return Limit{Name: "paused", Scope: ScopeLane, Asked: 1}, logtime.Never
+	case batchGate:
+		return Limit{Name: "batch.only", Scope: ScopeLane, Capacity: l.lane.batch.Size, Asked: 1}, logtime.Never
+	case lockGate:
+		holders := t.lockHolders(c.need.lock)
+		return Limit{Name: "lock_key", Scope: ScopeTenant, Capacity: p.lockMax, Used: holders, Asked: 1, Holders: holders}, t.lockEnds(c.need.lock)
+	case laneYield:
+		return Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, logtime.Never
+	}
+	return capLimit(l.cap, ScopePool, &p.active), p.firstExpiry(l.cap.Rank)
 }
 
 // behindWaiters records that the waiters ahead are more than one log entry serves.
@@ -178,10 +204,8 @@ func (c *limitCheck) behindWaiters() {
 	c.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
 }
 
-func (c *limitCheck) duplicate() {
-	if c.need.dedupeKey == "" {
-		return
-	}
+// describeDedupeKey also makes the refusal permanent if the key is done.
+func (c *limitCheck) describeDedupeKey() Limit {
 	live, done := c.flow.tenant.duplicate(c.need.dedupeKey, c.now)
 	l := Limit{Name: "dedupe_key", Scope: ScopeTenant, Capacity: 1, Asked: 1}
 	if live || done {
@@ -190,19 +214,8 @@ func (c *limitCheck) duplicate() {
 	if live {
 		l.Holders = 1
 	}
-	c.consultHeld(onlyIf(live || done, Duplicate), l, c.state.permits.dedupeKeyFreeAt(c.flow.tenant, c.need.dedupeKey))
 	c.permanent = c.permanent || done && !live
-}
-
-func (c *limitCheck) lockBusy() {
-	t, key := c.flow.tenant, c.need.lock
-	if key == "" {
-		return
-	}
-	holders := t.lockHolders(key)
-	c.consultHeld(onlyIf(c.flow.lockBusy(&c.need, c.now), LockBusy), Limit{
-		Name: "lock_key", Scope: ScopeTenant, Capacity: c.pool.lockMax, Used: holders, Asked: 1, Holders: holders,
-	}, t.lockEnds(key))
+	return l
 }
 
 // consult records a limit that was checked. why is ReasonNone if the limit does not block.
@@ -226,52 +239,6 @@ func (c *limitCheck) add(why Reason, l Limit, readyAt Instant) {
 	c.blocking = append(c.blocking, l)
 	if c.full {
 		c.consulted = append(c.consulted, Consulted{l, why})
-	}
-}
-
-func (c *limitCheck) pauses() {
-	if c.flow.tenant.paused() {
-		c.add(Paused, Limit{Name: "paused", Scope: ScopeTenant, Asked: 1}, logtime.Never)
-	}
-	if c.flow.lane.paused {
-		c.add(Paused, Limit{Name: "paused", Scope: ScopeLane, Asked: 1}, logtime.Never)
-	}
-}
-
-func (c *limitCheck) slots() {
-	t, p, l := c.flow.tenant, c.pool, c.flow.lane
-	if c.need.rateOnly {
-		return
-	}
-	for _, own := range c.flow.tenantCaps() {
-		limit, room := capLimit(own, ScopeTenant, &t.active), own.Room(&t.active)
-		limit.Reserve = min(c.flow.capAside(&c.need, own.Rank, c.now), max(room, 0))
-		c.consultHeld(onlyIf(room <= limit.Reserve, tenantCapReason(own)), limit, t.firstExpiry(own.Rank))
-	}
-	for _, shared := range p.caps.For(l.rank) {
-		c.consultHeld(onlyIf(shared.Room(&p.active) <= 0, PoolCap), capLimit(shared, ScopePool, &p.active), p.firstExpiry(shared.Rank))
-	}
-	if p.caps.Max() > 0 {
-		c.slotReserves()
-	}
-}
-
-// slotReserves checks the pool's free slots that are kept for others: by protect, by set-asides and for reported demand.
-func (c *limitCheck) slotReserves() {
-	p, l, k := c.pool, c.flow.lane, c.flow.kind()
-	consult := func(name string, kept int64, why Reason) {
-		limit := capLimit(slots.Cap{Capacity: p.caps.Max(), Reserve: kept}, ScopePool, &p.active)
-		limit.Name = name
-		c.consultHeld(why, limit, p.firstExpiry(0))
-	}
-	if c.need.noWait && c.flow.slotReserve() > 0 && p.freeSlots() > 0 {
-		consult("max_active", c.flow.slotReserve(), onlyIf(c.flow.slotsReserved(), FairShare))
-	}
-	if kept := c.asides.slotsFrom(0, c.rank); kept > 0 && l.slotFor(k) {
-		consult("max_active", kept, onlyIf(!c.asides.slotFor(c.rank), PoolCap))
-	}
-	if kept := p.keptFor(l, k); kept > 0 {
-		consult("preferred_active", kept, onlyIf(l.reclaimed(k), ReclaimWait))
 	}
 }
 

@@ -213,7 +213,7 @@ func (s *State) holdDedupeKey(p *permitRow) {
 		return
 	}
 	k.live, k.permit = true, p.token.key()
-	if len(k.waiters) > 0 && s.featureLevel.has(setAside) { // the sheds must not name work that this grant has capped
+	if len(k.waiters) > 0 && s.featureLevel.has(orderWithinTenant) { // the sheds must not name work that this grant has capped
 		s.fair.markTenantDirty(p.flow.tenant)
 	}
 	for _, w := range slices.Clone(k.waiters) {

@@ -7,6 +7,7 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/packed"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // This file keeps waiters that a bucket cannot serve from blocking others. It parks those that lack a KEY
@@ -16,10 +17,11 @@ import (
 func (r *waiterRow) parked() bool { return r.parking.parked() }
 
 // parkingOf returns why the waiter must be parked, or zero.
-func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
-	if !wl.featureLevel.has(setAside) {
-		return w.legacyParking(now)
-	}
+func (wl *waitList) parkingOf(w *waiter, now Instant) parking {
+	return wl.featureLevel.reservation().parking(w, now)
+}
+
+func (setAsideRule) parking(w *waiter, now Instant) (to parking) {
 	f, need, keysAt := w.flow, w.need(), Instant(0)
 	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
 		switch n, leave := b.Charge(), f.lane.leave(&b); {
@@ -32,7 +34,7 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
 		case b.Scope() != ScopeKey:
 		default:
 			if aside := f.ownAside(&need, &b, now); !b.Gives(n, aside) {
-				keysAt = max(keysAt, b.ReadyAt(n, 0), min(b.ReadyAt(n, aside), now.Add(recheckAfter)))
+				keysAt = max(keysAt, b.ReadyAt(n, 0), min(b.ReadyAt(n, aside), now.Add(reserve.RecheckAfter)))
 			}
 		}
 	}
@@ -40,7 +42,7 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
 		to.until = keysAt
 	}
 	if !to.parked() && f.lockKeptForEntries(&need, now) {
-		to.until, to.Reason = now.Add(recheckAfter), uint8(LockBusy)
+		to.until, to.Reason = now.Add(reserve.RecheckAfter), uint8(LockBusy)
 	}
 	return to
 }
@@ -95,16 +97,14 @@ func (f *flow) parkedReason() Reason {
 func (s *State) unparkDue(p *pool) {
 	for range wakeLimit {
 		next, ok := p.parked.Min()
-		switch {
-		case !ok || next.at > s.t:
+		if !ok || next.at > s.t {
 			return
-		case s.featureLevel.has(setAside):
-			s.parkWaiter(next.waiter)
-		default:
-			s.waiters.park(next.waiter, parking{})
 		}
+		p.reservation().unpark(s, next.waiter)
 	}
 }
+
+func (setAsideRule) unpark(s *State, w *waiter) { s.parkWaiter(w) }
 
 // unparkAll requeues all parked waiters. Those that still do not fit are parked again at their turn.
 func (wl *waitList) unparkAll(p *pool) {

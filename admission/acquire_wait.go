@@ -110,7 +110,7 @@ func (s *State) detachAll() {
 func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	t := w.flow.tenant
 	s.removeWaiter(w)
-	if s.featureLevel.has(setAside) {
+	if s.featureLevel.has(orderWithinTenant) {
 		s.waiters.wakeNextOnKeys(w)
 	}
 	s.noteIdle(t)
@@ -141,14 +141,15 @@ func (s *State) removeWaiter(w *waiter) {
 
 // refusalOf returns a shed that explains why the waiter is not granted now.
 func (s *State) refusalOf(w *waiter) Decision {
+	return Decision{Shed: s.featureLevel.reservation().refusal(s, w)}
+}
+
+func (setAsideRule) refusal(s *State, w *waiter) *Shed {
 	c := s.checkLimits(w.flow, w.need(), s.t)
-	if !s.featureLevel.has(setAside) {
-		return Decision{Shed: s.legacyRefusal(w, c)}
-	}
 	if c.waitsUntil(w.row.until.Add(s.leaseOffset)); c.reason == ReasonNone { // its turn comes in the next log entry
 		c.add(cmp.Or(onlyIf(w.row.parked(), w.row.parking.reason()), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
 	}
-	return Decision{Shed: c.shed()}
+	return c.shed()
 }
 
 // reviewWaiters sheds the selected tenants' waiters that can no longer be granted after a change of
@@ -189,12 +190,11 @@ const endLimit = 500
 
 // endWaits sheds up to endLimit waiters that have timed out and that this log entry could not grant. The
 // starting pool rotates with the log index, so that no pool starves.
-func (s *State) endWaits() {
+func (setAsideRule) endWaits(s *State) {
 	budget, n := endLimit, len(s.pools.list)
 	for i := range n {
 		p := s.pools.list[(int(s.index%uint64(n))+i)%n]
 		budget = s.endWaitsOf(p, budget)
-		p.legacy.reserved, p.legacy.reserver = false, position{}
 	}
 	s.fair.requeueDirty()
 }

@@ -37,12 +37,10 @@ func (s *State) Apply(e Entry) []Result {
 	}
 	s.fair.requeueDirty()
 	s.decide(e.Ops, results)
-	s.endWaits()
+	s.featureLevel.reservation().endWaits(s)
 	s.applyStage(e.Ops, results, s.applyTokenOp)
-	s.parkHeld()
-	s.fair.endRounds()
+	s.featureLevel.reservation().endEntry(s)
 	for _, p := range s.pools.list {
-		s.paceMissedBursts(p)
 		s.evictExcess(p)
 	}
 	return results
@@ -209,7 +207,7 @@ func (s *State) decide(ops []Op, results []Result) {
 	}
 	for i := range s.batches {
 		b := &s.batches[i]
-		s.dispatch(b.pool, b.acquires, b.polls)
+		b.pool.reservation().dispatch(s, b.pool, b.acquires, b.polls)
 		for _, q := range b.duplicates {
 			s.replayPoll(q)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/occupancy"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // This file is the part of check that verifies the indexes of flows, lanes and tenants.
@@ -60,7 +61,7 @@ func (c *census) checkQueueState(where string, f *flow) {
 		behind := func(state queueState, wakeAt Instant) bool {
 			return wakeAt != 0 && slices.Contains(ownAsideReasons, state.reason())
 		}
-		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= max(wakeAt, c.t.Add(recheckAfter)) ||
+		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= max(wakeAt, c.t.Add(reserve.RecheckAfter)) ||
 			src == fromEntries && wakeAt == parkNow && c.keyIsKept(f)
 		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || !behind(to, wakeAt)) {
 			c.equal(where+" queue state", own.state, to)
@@ -125,7 +126,7 @@ func (c *census) checkLanes(p *pool) {
 		for _, t := range p.tenants.Unordered() {
 			for f := range t.flowsIn(l) {
 				counted.depth += f.row.totals.depth
-				if f.row.lease.pins() {
+				if f.row.lease.Pins() {
 					counted.pinned++
 				}
 				counted.kept += f.row.totals.kept

@@ -23,6 +23,15 @@ func (d *dispatch) skips(f *flow) bool {
 	return true
 }
 
+// skipSiblings follows skips. It saves a pass for each of the tenant's other tracks that no poll accepts either.
+func (d *dispatch) skipSiblings(skipped *flow) {
+	for f := range skipped.tenant.flowsIn(skipped.lane) {
+		if f.row.sources[fromEntries].state.queued() && f.hasServableEntries() {
+			d.skips(f)
+		}
+	}
+}
+
 // serveDue grants the flow's next entry to the first poll that accepts it. checked is the usage that the pool
 // is known to have tokens for.
 func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
@@ -127,7 +136,7 @@ func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
 		switch {
 		case b.PerPermit():
 		case b.Scope() == ScopePool:
-			n = min(n, b.Available()-d.asides.leave(f.arrivalRank(), &b, 1, false))
+			n = min(n, b.Available()-d.fair.passed.leave(f.arrivalRank(), &b, 1, false))
 		default:
 			n = min(n, b.Available()-f.ownAside(&need{Usage: u, seq: f.arrival(fromEntries)}, &b, d.t))
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // Entries with the same lock key and the same keys share a queue of their route. When the lock or a KEY bucket
@@ -151,7 +152,7 @@ func (q *queue) keyParking(now Instant) (to parking) {
 	if n.lock != "" && f.tenant.lockHolders(n.lock) >= f.lane.pool.lockMax {
 		wait("", LockBusy, 0, logtime.Never)
 	} else if f.lockBusy(&n, now) {
-		wait("", LockBusy, 0, now.Add(recheckAfter))
+		wait("", LockBusy, 0, now.Add(reserve.RecheckAfter))
 	}
 	for b := range f.tenant.buckets(now).Buckets(limit.KeyScope, &n.Usage) {
 		switch cost, least := b.Charge(), q.size.leastIn(&b); {
@@ -162,10 +163,10 @@ func (q *queue) keyParking(now Instant) (to parking) {
 			wait(b.Key(), KeyRate, least, max(b.ReadyAt(least, 0), now+1))
 		case parksOn(&b, 0, true): // parkFirst moves the entry to a queue of its size
 		case f.lane.pool.keysFull(&b):
-			wait(b.Key(), Cardinality, 0, now.Add(recheckAfter))
+			wait(b.Key(), Cardinality, 0, now.Add(reserve.RecheckAfter))
 		default:
 			if aside := f.ownAside(&n, &b, now); !b.Gives(cost, aside) {
-				wait(b.Key(), KeyRate, 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(recheckAfter))))
+				wait(b.Key(), KeyRate, 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(reserve.RecheckAfter))))
 			}
 		}
 	}
@@ -287,7 +288,7 @@ func (f *flow) entriesBeforeLock(n *need, now Instant) (ahead int64) {
 		if q == nil || other.lane.rank > f.lane.rank || other.lane == f.lane && q.row.arrival >= n.keyOrder() {
 			continue
 		}
-		awaited := other == f && !n.single || other.leaseFor(fromEntries, now).live(now)
+		awaited := other == f && !n.single || other.leaseFor(fromEntries, now).Live(now)
 		if awaited && other.accumulates(fromEntries, new(q.first.usage()), now) {
 			ahead++
 		}

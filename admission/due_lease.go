@@ -1,12 +1,11 @@
 package admission
 
 import (
-	"time"
-
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/fairqueue"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // A poll that waits is not in the log, so the engine cannot see that due entries have a worker. A poll that
@@ -14,116 +13,39 @@ import (
 // have their cost set aside, as waiters do. Entries that nobody polls have no lease and cost the others
 // nothing. PollDelay has the leader log a waiting poll when its lease needs renewing.
 
-// pollLease is the lease of the polls for one lane, or of the polls for one tenant on one of its flows.
-type pollLease struct {
-	// renewed is when a poll last changed the lease, and until is when it ends.
-	renewed, until Instant
-	// blocked means that a limit held those entries. lacked are the POOL buckets among the limits, and slots
-	// is the poll's remaining room if slots were.
-	blocked bool
-	lacked  limit.Mask
-	slots   int64
-	// spare means that the last poll had room left, so its worker is not what the entries wait for.
-	spare bool
-	// polled is when the last poll was logged, even if it left no lease.
-	polled Instant
-}
-
-// A lease lasts three times the interval between its polls, within these bounds. So it suits a worker that
-// polls on a timer, and ends soon after a busy one stops.
-const (
-	shortestLease = 2 * time.Second
-	longestLease  = time.Minute
-	// promptLease is the longest that keeps more than one slot. Unlike tokens, idle slots are lost.
-	promptLease = 3 * time.Second
-)
-
-func (l pollLease) live(now Instant) bool { return now < l.until }
-
-// pins reports whether a flow with this lease is stored as fairqueue.Pinned. endLeases clears until.
-func (l pollLease) pins() bool { return l.until != 0 }
-
-// waitsForPool reports whether the lease's entries compete with waiters now, and so hold the virtual time back.
-func (l pollLease) waitsForPool(now Instant) bool {
-	return l.live(now) && (l.lacked.Any() || l.slots > 0)
-}
-
-// renewAt returns when a poll that finds this blockage should be logged to keep the lease.
-func (l pollLease) renewAt(found pollLease) Instant {
-	if found.lacked.AndNot(l.lacked).Any() || found.slots > 0 && l.slots == 0 {
-		return 0
-	}
-	return min(l.renewed.Add(l.until.Sub(l.renewed)/2), l.until)
-}
-
-// after returns the lease after a poll that found this blockage. A poll without room left may come from a
-// worker that is now busy, so it extends the lease by the least. One that claimed nothing never shortens it:
-// two workers on slow timers can poll close together.
-func (l pollLease) after(found pollLease, hasRoom, claimed bool, now Instant) pollLease {
-	length := shortestLease
-	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= longestLease {
-		length = min(max(3*gap, shortestLease), longestLease)
-	}
-	found.polled, found.spare = max(now, 1), hasRoom
-	if found.renewed, found.until = found.polled, l.until; claimed {
-		found.until = min(l.until, now.Add(length))
-	}
-	switch {
-	case found.blocked && hasRoom:
-		found.until = max(found.until, now.Add(length))
-	case found.blocked || l.blocked && l.live(now): // the set-aside itself may be why this one was not blocked
-		found.until = max(found.until, now.Add(shortestLease))
-	case !l.live(now):
-		return pollLease{polled: found.polled}
-	}
-	if found.until.Sub(now) > promptLease {
-		found.slots = min(found.slots, 1)
-	}
-	return found
-}
-
 // leaseFor returns the live leases that cover a source of the flow, merged.
-func (f *flow) leaseFor(src source, now Instant) (merged pollLease) {
+func (f *flow) leaseFor(src source, now Instant) (merged reserve.Lease) {
 	if src != fromEntries {
 		return merged
 	}
-	if f.lane.lease.live(now) {
+	if f.lane.lease.Live(now) {
 		merged = f.lane.lease
 	}
-	if own := f.row.lease; own.pins() {
-		merged.until, merged.lacked, merged.slots = max(merged.until, own.until), merged.lacked.Or(own.lacked), max(merged.slots, own.slots)
-		merged.spare = merged.spare || own.spare
+	if own := f.row.lease; own.Pins() {
+		merged = merged.Merge(own)
 	}
 	return merged
 }
 
-// hasWorker reports whether a worker will come for the flow's due entries, even if it is too busy to keep a lease:
-// one has polled for them within the longest lease, or is still running a job.
+// hasWorker reports whether a worker will come for the flow's due entries.
 func (f *flow) hasWorker(now Instant) bool {
-	comes := func(l pollLease, running int64) bool {
-		return l.polled != 0 && (now < l.polled.Add(longestLease) || running > 0)
-	}
-	return comes(f.lane.lease, f.lane.claims) || comes(f.row.lease, f.active)
+	return f.lane.lease.HasWorker(f.lane.claims, now) || f.row.lease.HasWorker(f.active, now)
 }
 
 // limitSavedTurns keeps leased entries from lagging behind a tag that was served by more turns than can be set
 // aside for them. Otherwise a slow worker would hold the virtual time back without bound, and whoever took the
 // rest meanwhile would be that far behind every arrival.
 func (s *scheduler) limitSavedTurns(c *class, served int64) {
-	for moved := 0; moved < movedPerGrant && s.limitFirstPinned(c, served); {
+	for moved := 0; moved < reserve.MovedPerGrant && s.limitFirstPinned(c, served); {
 		moved++
 	}
-	if !c.lane.lease.waitsForPool(s.t) {
+	if !c.lane.lease.WaitsForPool(s.t) {
 		return
 	}
 	if first, ok := c.First(fromEntries); ok && first.Tag < served {
 		c.Serve(served-first.Flow.savedTurns(c.kind, c.lane.lease, s.t), false)
 	}
 }
-
-// movedPerGrant bounds the pinned flows that one grant moves. If it moved only one, that one would go behind a
-// flow that lags more, each time that its turn has come.
-const movedPerGrant = 8
 
 // limitFirstPinned moves the first pinned flow up to the turns that it may save, and reports whether it had more.
 func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
@@ -137,8 +59,8 @@ func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
 			least = min(least, waiter.Tag)
 		}
 	}
-	for i := range s.passed { // also in another track
-		if h := &s.passed[i]; !h.entries() && h.turn == c.lane.turn(c.kind) && h.lacks.And(h.keeps).Overlaps(f.track.takes) {
+	for i := range s.passed.ahead { // also in another track
+		if h := &s.passed.ahead[i]; !h.entries() && h.turn == c.lane.turn(c.kind) && h.lacks.And(h.keeps).Overlaps(f.track.takes) {
 			least = min(least, c.Local(h.Tag))
 		}
 	}
@@ -152,10 +74,10 @@ func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
 }
 
 // savedTurns returns how far the flow's tag would advance with all the entries that a lease can set aside.
-func (f *flow) savedTurns(k classKind, lease pollLease, now Instant) int64 {
-	turns, spec := lease.slots, grantSpec{Usage: f.headUsage(fromEntries)}
+func (f *flow) savedTurns(k classKind, lease reserve.Lease, now Instant) int64 {
+	turns, spec := lease.Slots, grantSpec{Usage: f.headUsage(fromEntries)}
 	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &spec.Usage) {
-		if lease.lacked.Has(&b) && b.Charge() > 0 {
+		if lease.Lacked.Has(&b) && b.Charge() > 0 {
 			turns = max(turns, b.Capacity()/b.Charge())
 		}
 	}
@@ -163,26 +85,24 @@ func (f *flow) savedTurns(k classKind, lease pollLease, now Instant) int64 {
 }
 
 // awaited reports whether any of the lane's due entries may have a lease.
-func (l *lane) awaited(now Instant) bool { return l.lease.live(now) || l.pinned > 0 }
+func (l *lane) awaited(now Instant) bool { return l.lease.Live(now) || l.pinned > 0 }
 
 // blockages returns, by lane rank, what holds the due entries that the poll requests, whether or not it has
-// room left. Only blocked, lacked and slots (0 or 1) are set. visit is called for each head that it could take.
-func (s *State) blockages(q *poll, now Instant, visit func(head, setAsides)) (found [2 * MaxLanes]pollLease) {
+// room left. Only Blocked, Lacked and Slots (0 or 1) are set. visit is called as in walk, for each head that it
+// could take.
+func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) bool) (found [2 * MaxLanes]reserve.Lease) {
 	p := q.pool
 	if q.ignoresRoom = true; p.sharesCapacity() || visit != nil {
-		s.walk(p, []*poll{q}, now, func(h head, ahead setAsides) bool {
+		s.walk(p, []*poll{q}, a, now, func(h head) bool {
 			if !h.polled {
 				return true
 			}
 			own := &found[h.Flow.lane.rank]
-			own.blocked, own.lacked = own.blocked || !h.ready(), own.lacked.Or(h.stuck).Or(h.lacks)
+			own.Blocked, own.Lacked = own.Blocked || !h.ready(), own.Lacked.Or(h.stuck).Or(h.lacks)
 			if h.lacksSlot {
-				own.slots = 1
+				own.Slots = 1
 			}
-			if visit != nil {
-				visit(h, ahead)
-			}
-			return true
+			return visit == nil || visit(h)
 		})
 	}
 	for _, l := range p.lanes {
@@ -192,9 +112,9 @@ func (s *State) blockages(q *poll, now Instant, visit func(head, setAsides)) (fo
 		own := &found[l.rank]
 		for _, tr := range l.busy {
 			if q.held(tr, PoolRate) { // parked until a window ends
-				own.blocked, own.lacked = true, own.lacked.Or(p.buckets.Fixed())
+				own.Blocked, own.Lacked = true, own.Lacked.Or(p.buckets.Fixed())
 			}
-			own.blocked = own.blocked || q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
+			own.Blocked = own.Blocked || q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
 				p.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate))
 		}
 	}
@@ -202,67 +122,46 @@ func (s *State) blockages(q *poll, now Instant, visit func(head, setAsides)) (fo
 }
 
 // renewLeases updates the leases of a poll that has been served.
-func (s *State) renewLeases(q *poll) {
-	all := s.blockages(q, s.t, nil)
+func (s *State) renewLeases(q *poll, next func(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease) {
+	all := s.blockages(q, &s.fair.passed, s.t, nil)
+	s.fair.passed.clear()
 	for _, l := range q.pool.lanes {
 		if !q.requests(l) {
 			continue
 		}
 		found, room := all[l.rank], min(int64(q.op.MaxItems-len(q.result.Claims)), q.left[l.rank])
-		found.slots *= max(room, 1)
+		found.Slots *= max(room, 1)
 		if q.tenant == nil {
-			q.result.leased = q.result.leased || found.blocked && l.lease.renewAt(found) <= s.t
-			l.lease = q.nextLease(l.lease, found, room > 0, s.t)
+			q.result.leased = q.result.leased || found.Blocked && l.lease.RenewAt(found) <= s.t
+			l.lease = next(l.lease, found, room > 0, s.t)
 			continue
 		}
 		for f := range q.tenant.flowsIn(l) {
 			if f.has(fromEntries) {
-				q.result.leased = q.result.leased || found.blocked && f.row.lease.renewAt(found) <= s.t
-				s.fair.setLease(f, q.nextLease(f.row.lease, found, room > 0, s.t))
+				q.result.leased = q.result.leased || found.Blocked && f.row.lease.RenewAt(found) <= s.t
+				s.fair.setLease(f, next(f.row.lease, found, room > 0, s.t))
 			}
 		}
 	}
 }
 
-// nextLease returns the lease after the poll. A burst can bring more tokens than one poll claims, and the rest
-// would go to later work. So a bucket that bursts stays lacked while the polls keep up with its rate: each claim
-// extends the lease by the time that its tokens stand for, and a worker may be an eighth of a period late.
-func (q *poll) nextLease(was, found pollLease, hasRoom bool, now Instant) pollLease {
-	next := was.after(found, hasRoom, len(q.result.Claims) > 0, now)
-	dropped := was.lacked.AndNot(found.lacked)
-	if !dropped.Any() || !was.live(now) {
-		return next
-	}
-	var earned, grace time.Duration
-	for i := range q.result.Claims {
-		c, longest := &q.result.Claims[i], time.Duration(0)
-		for b := range q.pool.buckets.View(now).Buckets(limit.PoolScope, &limit.Usage{Cost: max(c.Cost, 1), Costs: c.Costs, Category: c.Category}) {
-			if period := b.Numbers().Period; b.Bursts() && dropped.Has(&b) && b.Charge() > 0 {
-				next.lacked.Add(&b)
-				longest = max(longest, time.Duration(mulDiv(b.Charge(), int64(period), b.Capacity(), int64(shortestLease))))
-				grace = max(grace, period/8)
-			}
-		}
-		earned += longest
-	}
-	if grace > 0 {
-		next.until = min(was.until.Add(earned), now.Add(min(earned+grace, shortestLease)))
-	}
-	return next
+// nextLease returns the lease after the poll, which found a blockage.
+func (q *poll) nextLease(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease {
+	return was.After(found, hasRoom, len(q.result.Claims) > 0, now)
 }
 
 // leaseDue returns when a poll that finds this blockage in a lane should be logged to renew its leases.
-func (q *poll) leaseDue(l *lane, found pollLease) Instant {
-	if !found.blocked {
+func (q *poll) leaseDue(l *lane, found reserve.Lease) Instant {
+	if !found.Blocked {
 		return logtime.Never
 	}
 	if q.tenant == nil {
-		return l.lease.renewAt(found)
+		return l.lease.RenewAt(found)
 	}
 	at := logtime.Never
 	for f := range q.tenant.flowsIn(l) {
 		if f.has(fromEntries) {
-			at = min(at, f.row.lease.renewAt(found))
+			at = min(at, f.row.lease.RenewAt(found))
 		}
 	}
 	return at
@@ -273,13 +172,13 @@ func (q *poll) leaseDue(l *lane, found pollLease) Instant {
 func (r *NextDueResult) Leased() bool { return r.leased }
 
 // setLease replaces the flow's lease. Its due entries keep their position.
-func (s *scheduler) setLease(f *flow, to pollLease) {
+func (s *scheduler) setLease(f *flow, to reserve.Lease) {
 	was := f.row.lease
 	if was == to {
 		return
 	}
 	own := f.row.sources[fromEntries]
-	moves, tag := own.state.queued() && was.pins() != to.pins(), int64(0)
+	moves, tag := own.state.queued() && was.Pins() != to.Pins(), int64(0)
 	if moves {
 		c := f.class(own.state.class())
 		tag = c.Tag(f.storedAs(fromEntries), own.key)
@@ -298,26 +197,26 @@ func (s *scheduler) setLease(f *flow, to pollLease) {
 
 // inheritLease lets a tenant's lease follow its entries to another flow of the same lane.
 func (s *scheduler) inheritLease(to, from *flow) {
-	if to.lane == from.lane && to.row.lease.until < from.row.lease.until {
+	if to.lane == from.lane && to.row.lease.Until < from.row.lease.Until {
 		s.setLease(to, from.row.lease)
 	}
 }
 
 // indexLease adds the flow's lease to pool.leases if n is 1, and removes it if n is -1.
 func (f *flow) indexLease(n int64) {
-	if !f.row.lease.pins() {
+	if !f.row.lease.Pins() {
 		return
 	}
 	if f.lane.pinned += n; n > 0 {
-		f.lane.pool.leases.Set(flowTimer{f.row.lease.until, f})
+		f.lane.pool.leases.Set(flowTimer{f.row.lease.Until, f})
 	} else {
-		f.lane.pool.leases.Delete(flowTimer{f.row.lease.until, f})
+		f.lane.pool.leases.Delete(flowTimer{f.row.lease.Until, f})
 	}
 }
 
 // storedAs returns the source under which the fair queue stores a source of the flow.
 func (f *flow) storedAs(src source) source {
-	if src == fromEntries && f.row.lease.pins() {
+	if src == fromEntries && f.row.lease.Pins() {
 		return fairqueue.Pinned
 	}
 	return src
@@ -330,7 +229,7 @@ func (s *scheduler) endLeases(p *pool) {
 		if !ok || next.at > s.t {
 			return
 		}
-		s.setLease(next.flow, pollLease{renewed: next.flow.row.lease.renewed, polled: next.flow.row.lease.polled})
+		s.setLease(next.flow, reserve.Lease{Renewed: next.flow.row.lease.Renewed, Polled: next.flow.row.lease.Polled})
 		s.markDirty(next.flow)
 	}
 }
@@ -338,10 +237,10 @@ func (s *scheduler) endLeases(p *pool) {
 // forgetLacked clears the leases' buckets, whose indexes a new policy may change.
 func (s *scheduler) forgetLacked(p *pool) {
 	for _, l := range p.lanes {
-		l.lease.lacked = limit.Mask{}
+		l.lease.Lacked = limit.Mask{}
 	}
 	collection.Scan(p.leases, func(at flowTimer) bool {
-		s.writeFlow(at.flow).lease.lacked = limit.Mask{}
+		s.writeFlow(at.flow).lease.Lacked = limit.Mask{}
 		return true
 	})
 }

@@ -1,82 +1,101 @@
 package admission
 
 import (
-	"time"
-
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/reserve"
+	"github.com/admitd/admit/admission/internal/slots"
 )
 
 // This file is the reservation rule for a tenant's own slots: max_active and lane_max_active.
 //
 // Work at its tenant's cap leaves the fair queue, and loses what it had set aside in the pool. If the tenant's
-// later work took each slot that is freed, it would never be served. So the first work of a source keeps one of
-// the tenant's slots, but only if that helps: an idle slot is lost, and tokens that nobody else takes accumulate
-// without one.
+// later work took each slot that is freed, it would never be served. So work that its tenant passes over notes when its
+// tokens are due. It is late once that time has come, or others have taken some of them. An idle slot is lost, so only
+// the tenant's first late work keeps one.
 
-// How far away tokens may be for a slot to be kept. A job that took the slot meanwhile could hold it far longer.
-const (
-	shortWait = 5 * time.Second
-	// contestedWait applies once others have taken some of the tokens.
-	contestedWait = time.Minute
-)
-
-// capAside returns how many slots the tenant's earlier work, in the lanes from a rank down, keeps from a need.
-func (f *flow) capAside(n *need, rank int, now Instant) (aside int64) {
-	f.scanOwnSlots(n, rank, now, func(h ownHead) { aside += h.amount })
-	return aside
+// slotKeeper is a source whose first work keeps one of its tenant's slots from the lanes below. ownLane means that it
+// does from the later work of its own lane too.
+type slotKeeper struct {
+	flow    *flow
+	source  source
+	ownLane bool
 }
 
-// scanOwnSlots calls visit for the work that capAside counts.
-func (f *flow) scanOwnSlots(n *need, rank int, now Instant, visit func(ownHead)) {
-	t := f.tenant
-	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
-		return
+func (k slotKeeper) place() reserve.Place { return k.flow.ownPlace(k.source) }
+
+// holds reports whether it keeps a slot from a need of a flow, under a cap on the lanes from a rank down.
+func (k slotKeeper) holds(f *flow, n *need, rank int) bool {
+	return k.flow.lane.rank >= rank && (k.ownLane || k.flow.lane != f.lane) && k.place().Compare(f.placeOf(n)) < 0
+}
+
+func (t *tenant) slotKeepers(now Instant) []slotKeeper {
+	if t.entries+t.waiting == 0 {
+		return nil
 	}
+	return t.pool.reservation().slotKeepers(t, now)
+}
+
+func (setAsideRule) slotKeepers(t *tenant, now Instant) (first []slotKeeper) {
 	var sums ownSums
-	for _, other := range t.flows {
-		for src := fromEntries; src <= fromWaiters && rank <= other.lane.rank && other.lane.rank <= f.lane.rank; src++ {
-			if other.hasHead(src) && other.precedes(src, other.arrival(src), f, n) && other.keepsSlot(src, other.lane != f.lane, &sums, now) {
-				visit(ownHead{other, other.headUsage(src), 1})
+	for _, f := range t.flows {
+		for src := fromEntries; src <= fromWaiters; src++ {
+			if f.row.sources[src].tokensDue == 0 || !f.hasHead(src) || first != nil && first[0].place().Compare(f.ownPlace(src)) <= 0 {
+				continue
+			}
+			if k, ok := f.lateKeeper(src, &sums, now); ok {
+				first = append(first[:0], k)
 			}
 		}
 	}
+	return first
 }
+
+// lateKeeper reports whether a source's first work is late, and lacks only the pool's tokens or a worker.
+func (f *flow) lateKeeper(src source, sums *ownSums, now Instant) (k slotKeeper, ok bool) {
+	n := f.headNeed(src)
+	at, takes := f.narrowTokensAt(&n.Usage, now)
+	k, ok = slotKeeper{f, src, true}, takes.Any()
+	if src == fromEntries { // a busy worker may not come for long, so only lower lanes wait for one
+		lease := f.leaseFor(src, now)
+		k.ownLane, ok = lease.Live(now) && (at > now || lease.Spare), lease.Live(now) || f.hasWorker(now)
+	}
+	return k, ok && f.late(src, at, now) && f.accumulates(src, &n.Usage, now) && f.hasOwnTokens(&n, sums, now)
+}
+
+// late reports whether a source's first work is late, if its tokens are now expected at an instant.
+func (f *flow) late(src source, expected, now Instant) bool {
+	due := f.row.sources[src].tokensDue
+	return due != 0 && (due <= now || due < expected)
+}
+
+// capAside returns how many slots the tenant's earlier work, in the lanes from a rank down, keeps from a need.
+func (f *flow) capAside(n *need, rank int, now Instant) (aside int64) {
+	for _, k := range f.tenant.slotKeepers(now) {
+		if k.holds(f, n, rank) {
+			aside++
+		}
+	}
+	return aside
+}
+
+// capTaken reports whether a cap of the tenant has no free slot that is not kept from a need.
+func (f *flow) capTaken(own slots.Cap, n *need, sums *ownSums, now Instant) bool {
+	t := f.tenant
+	room := own.Room(&t.active)
+	return room <= 0 || room <= t.pool.reservation().mostKeepers(t) && room <= sums.slots(f, n, own.Rank, now)
+}
+
+func (setAsideRule) mostKeepers(*tenant) int64 { return 1 }
 
 // capAsideReason returns the cap whose free slots are all set aside for the tenant's earlier work, or ReasonNone.
 func (f *flow) capAsideReason(n *need, sums *ownSums, now Instant) Reason {
-	t := f.tenant
 	for _, own := range f.tenantCaps() {
-		// Each flow keeps at most two.
-		if room := own.Room(&t.active); room <= 2*int64(len(t.flows)) && room <= sums.slots(f, n, own.Rank, now) {
+		if f.capTaken(own, n, sums, now) {
 			return tenantCapReason(own)
 		}
 	}
 	return ReasonNone
-}
-
-// keepsSlot reports whether a source's first work keeps one of its tenant's slots from later work in its lane or below. Once
-// the tenant has taken a slot, it does if its tokens are near or overdue. Entries that have their tokens keep one
-// for the next poll. A busy worker may not come for long, so only lower lanes wait for one.
-func (f *flow) keepsSlot(src source, fromBelow bool, sums *ownSums, now Instant) bool {
-	due, lease := f.row.sources[src].tokensDue, f.leaseFor(src, now)
-	awaited := lease.live(now) || fromBelow && f.hasWorker(now)
-	if src == fromEntries && !awaited || src != fromEntries && due == 0 {
-		return false
-	}
-	n := f.headNeed(src)
-	if !f.accumulates(src, &n.Usage, now) || !f.hasOwnTokens(&n, sums, now) {
-		return false
-	}
-	at, _ := f.narrowTokensAt(&n.Usage, now)
-	if src == fromEntries && at == now {
-		return fromBelow || lease.spare
-	}
-	near := shortWait
-	if at > due {
-		near = contestedWait
-	}
-	return due != 0 && (at <= now.Add(near) || due <= now)
 }
 
 // narrowTokensAt returns when the refilling POOL buckets with a category or a meter will have a usage's tokens,
@@ -92,20 +111,23 @@ func (f *flow) narrowTokensAt(u *limit.Usage, now Instant) (at Instant, takes li
 	return at, takes
 }
 
-// noteTokensDue follows a grant of a slot to a flow. It records when the tokens are due for the tenant's work in
-// that lane and above. Work whose tokens go to a higher lane is left out, since a slot would not help it.
-func (s *scheduler) noteTokensDue(granted *flow) {
+// slotGranted records when the tokens are due for the work that the tenant has passed over in that lane and above.
+// Work whose tokens go to a higher lane is left out, since a slot would not help it.
+func (setAsideRule) slotGranted(s *scheduler, granted *flow) {
 	t := granted.tenant
-	if !t.pool.narrow.Any() || t.entries+t.waiting == 0 || !t.hasCaps() || !s.featureLevel.has(setAside) {
+	if t.entries+t.waiting == 0 || !t.hasCaps() {
 		return
 	}
-	for _, f := range t.flows {
-		for src := fromEntries; src <= fromWaiters && f.lane.rank <= granted.lane.rank; src++ {
-			if f.row.sources[src].tokensDue != 0 || !f.hasHead(src) {
-				continue
-			}
-			if at, takes := f.narrowTokensAt(new(f.headUsage(src)), s.t); takes.Any() && !takes.Overlaps(s.keptAbove(f.lane)) {
-				s.setTokensDue(f, src, max(at, 1))
+	for _, l := range t.pool.lanes[:granted.lane.rank+1] {
+		keptAbove := s.keptAbove(l)
+		for f := range t.flowsIn(l) {
+			for src := fromEntries; src <= fromWaiters; src++ {
+				if f.row.sources[src].tokensDue != 0 || !f.hasHead(src) {
+					continue
+				}
+				if at, takes := f.narrowTokensAt(new(f.headUsage(src)), s.t); !takes.Overlaps(keptAbove) {
+					s.setTokensDue(f, src, max(at, 1))
+				}
 			}
 		}
 	}
@@ -113,8 +135,8 @@ func (s *scheduler) noteTokensDue(granted *flow) {
 
 // keptAbove returns the POOL buckets in which the current dispatch has set tokens aside for a higher lane.
 func (s *scheduler) keptAbove(l *lane) (kept limit.Mask) {
-	for i := range s.passed {
-		if h := &s.passed[i]; h.Flow.lane.rank < l.rank {
+	for i := range s.passed.ahead {
+		if h := &s.passed.ahead[i]; h.Flow.lane.rank < l.rank {
 			kept = kept.Or(h.keeps)
 		}
 	}

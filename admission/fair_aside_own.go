@@ -2,19 +2,15 @@ package admission
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // This file is the reservation rule for a tenant's own TENANT and KEY buckets. Its work goes by lane and then
 // by arrival. The first work of each source has its cost set aside, and keeps it while it waits for the pool.
-
-// recheckAfter bounds how long work waits behind its tenant's set-aside before it is checked again. The work
-// ahead can lose its set-aside through another tenant's grant or a pause, which do not requeue this tenant.
-const recheckAfter = time.Second
 
 // arrival returns the order of a source's first work within its tenant. A due entry arrives when it becomes
 // the first, so a tenant's backlog and its waiters do not starve each other.
@@ -33,7 +29,7 @@ func (f *flow) precedes(src source, seq uint64, later *flow, n *need) bool {
 
 // headNeed returns what a source's first work requires of its tenant's limits.
 func (f *flow) headNeed(src source) need {
-	return need{Usage: f.headUsage(src), single: src != fromEntries, seq: f.arrival(src)}
+	return need{Usage: f.headUsage(src), single: src != fromEntries, rateOnly: src == fromRateWaiters, seq: f.arrival(src)}
 }
 
 // ownHead is a tenant's earlier work that keeps an amount of one of the tenant's limits.
@@ -52,7 +48,7 @@ func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) (aside int64) {
 // scanOwnTokens calls visit for the work that ownAside adds up.
 func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(ownHead)) {
 	t := f.tenant
-	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
+	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(orderWithinTenant) {
 		return
 	}
 	if b.Scope() == ScopeKey && !n.single {
@@ -83,7 +79,7 @@ func (f *flow) keptTokens(src source, u *limit.Usage, b *limit.Bucket, now Insta
 // own means that the need is of the same flow.
 func (f *flow) firstIn(src source, own bool, n *need, b *limit.Bucket, now Instant) (u limit.Usage, seq uint64, ok bool) {
 	w := f.headWaiter(src)
-	awaited := src == fromEntries && (own && !n.single || f.leaseFor(src, now).live(now))
+	awaited := src == fromEntries && (own && !n.single || f.leaseFor(src, now).Live(now))
 	if b.Scope() == ScopeKey {
 		value, _ := n.Keys.Get(b.Key())
 		if q := f.firstContender(keyID{b.Key(), value}); awaited && q != nil {
@@ -102,11 +98,9 @@ func (f *flow) firstIn(src source, own bool, n *need, b *limit.Bucket, now Insta
 // accumulates reports whether holding the tenant's later work back helps a source's first work. It does not
 // if a pause, a cap or a bucket that does not accumulate holds that work.
 func (f *flow) accumulates(src source, u *limit.Usage, now Instant) bool {
-	if f.lane.paused || f.lane.yielding || src != fromRateWaiters && f.capReason() != ReasonNone {
-		return false
-	}
-	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
-		if n, leave := b.Charge(), f.lane.leave(&b); n > 0 && (b.TooSmall(n, leave) || !b.Accumulates() && !b.Gives(n, leave)) {
+	var l limitList
+	for l.start(f, &need{Usage: *u, rateOnly: src == fromRateWaiters}, lanePause|laneYield|tenantSlots|allTokens, now); l.next(); {
+		if l.stuck() {
 			return false
 		}
 	}
@@ -133,38 +127,35 @@ func (f *flow) behindOwnWork(src source, sums *ownSums, now Instant) bool {
 		src != fromRateWaiters && f.capAsideReason(&n, sums, now) != ReasonNone
 }
 
-// ownShortage returns why the tenant's buckets refuse a source's first work, and when to check again. That
-// is parkNow if the work must be parked.
-func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage, sums *ownSums) (Reason, Instant) {
-	if !s.featureLevel.has(setAside) {
-		return s.legacyOwnShortage(f, src, u)
-	}
-	why, at, misfit := ReasonNone, s.t, false
-	for b := range f.tenant.buckets(s.t).Buckets(limit.TenantScope, u) {
-		n := b.Charge()
-		if n == 0 {
-			continue
-		}
-		r, ready := refusal(&b, n, 0, TenantRate), s.t
-		switch {
+// ownHold returns the time parkNow if the work must be parked.
+func (setAsideRule) ownHold(f *flow, src source, sums *ownSums, now Instant) (why Reason, at Instant) {
+	n, queued := f.headNeed(src), src < queuedSources
+	competes, misfit, capped := queued && f.tenant.competesWithItself(), false, ReasonNone
+	var l limitList
+	for l.start(f, &n, tenantPause|lanePause|tenantSlots|tenantTokens, now); l.next(); {
+		r, ready := l.reason(), logtime.Never
+		switch b := l.bucket(); {
+		case b == nil:
+			capped = firstReason(capped, r)
 		case r != ReasonNone:
-			ready, misfit = b.ReadyAt(n, 0), misfit || src != fromReports && parksOn(&b, 0, src == fromEntries)
-		case src != fromReports && f.tenant.competesWithItself():
-			aside := sums.tokens(f, new(f.headNeed(src)), &b, s.t)
-			r, ready = onlyIf(!b.Gives(n, aside), TenantRate), min(b.ReadyAt(n, aside), s.t.Add(recheckAfter))
-		}
-		if r != ReasonNone && firstReason(why, r) == r {
-			if r != why {
-				at = s.t
+			ready, misfit = l.readyAt(), misfit || queued && parksOn(b, 0, src == fromEntries)
+		case competes && capped == ReasonNone && l.asked() > 0:
+			if aside := sums.tokens(f, &n, b, now); l.room()-aside < l.asked() {
+				r, ready = l.shortReason(), min(b.ReadyAt(l.asked(), aside), now.Add(reserve.RecheckAfter))
 			}
-			why, at = r, max(at, ready)
+		}
+		if firstReason(why, r) != why {
+			why, at = r, now
+		}
+		if r == why {
+			at = max(at, ready)
 		}
 	}
 	switch {
-	case misfit:
+	case misfit && why != capped:
 		return why, parkNow
-	case why == ReasonNone:
-		return why, logtime.Never
+	case why == ReasonNone && competes && !n.rateOnly:
+		return f.capAsideReason(&n, sums, now), now.Add(reserve.RecheckAfter)
 	}
 	return why, at
 }
@@ -227,13 +218,13 @@ func (wl *waitList) wakeNextOnKeys(left *waiter) {
 // competesWithItself reports whether one source of the tenant can hold another, in a TENANT bucket, under a cap or
 // at a key.
 func (t *tenant) competesWithItself() bool {
-	return (len(t.flows) > 1 || t.waiting > 0) && (t.hasCaps() || t.pool.buckets.Len(ScopeTenant) > 0) && t.pool.featureLevel.has(setAside) ||
+	return (len(t.flows) > 1 || t.waiting > 0) && (t.hasCaps() || t.pool.buckets.Len(ScopeTenant) > 0) && t.pool.featureLevel.has(orderWithinTenant) ||
 		t.keyedEntries > 0
 }
 
 // noteArrival records that a new due entry has become the flow's first.
 func (s *scheduler) noteArrival(f *flow) {
-	if s.featureLevel.has(setAside) {
+	if s.featureLevel.has(orderWithinTenant) {
 		s.seq++
 		row := s.writeFlow(f)
 		row.entryArrival, row.passedOver = s.seq, false
@@ -242,7 +233,7 @@ func (s *scheduler) noteArrival(f *flow) {
 
 // notePassedOver records that one of the flow's waiters is served while it has due entries.
 func (s *scheduler) notePassedOver(f *flow) {
-	if f.hasServableEntries() && !f.row.passedOver && s.featureLevel.has(setAside) {
+	if f.hasServableEntries() && !f.row.passedOver && s.featureLevel.has(orderWithinTenant) {
 		s.noteArrival(f)
 		f.row.passedOver = true
 	}

@@ -30,21 +30,29 @@ const fewFlows = 8
 
 func (o *ownSums) scans(t *tenant) bool { return o == nil || len(t.flows) <= fewFlows }
 
-// tokens is flow.ownAside for a TENANT bucket.
+// tokens is flow.ownAside.
 func (o *ownSums) tokens(f *flow, n *need, b *limit.Bucket, now Instant) int64 {
-	if o.scans(f.tenant) {
+	if o.scans(f.tenant) || b.Scope() == ScopeKey {
 		return f.ownAside(n, b, now)
 	}
 	return o.summedTokens(f, n, b, now)
 }
 
 func (o *ownSums) summedTokens(f *flow, n *need, b *limit.Bucket, now Instant) int64 {
-	return o.ledger(ledgerKey{f.tenant, b.Index()}, func(other *flow, src source) int64 {
-		if u, _, ok := other.firstIn(src, false, n, b, now); ok {
-			return other.keptTokens(src, &u, b, now)
+	return o.ledger(ledgerKey{f.tenant, b.Index()}, func() []reserve.SetAside {
+		all := make([]reserve.SetAside, 0, len(f.tenant.flows))
+		for _, other := range f.tenant.flows {
+			for src := range queuedSources {
+				if !other.hasHead(src) {
+					continue
+				}
+				if u, _, ok := other.firstIn(src, false, n, b, now); ok {
+					all = append(all, reserve.SetAside{Place: other.ownPlace(src), Amount: other.keptTokens(src, &u, b, now)})
+				}
+			}
 		}
-		return 0
-	}).Before(f.placeOf(n))
+		return all
+	}).Before(f.placeOf(n)).Total
 }
 
 // slots is flow.capAside.
@@ -56,43 +64,40 @@ func (o *ownSums) slots(f *flow, n *need, rank int, now Instant) int64 {
 }
 
 func (o *ownSums) summedSlots(f *flow, n *need, rank int, now Instant) int64 {
-	kept := func(from int) *reserve.Ledger {
-		return o.ledger(ledgerKey{f.tenant, from}, func(other *flow, src source) int64 {
-			if src <= fromWaiters && other.keepsSlot(src, from == slotsFromLowerLanes, o, now) {
-				return 1
+	between := func(which int, from, to reserve.Place) int64 {
+		l := o.ledger(ledgerKey{f.tenant, which}, func() (all []reserve.SetAside) {
+			for _, k := range f.tenant.slotKeepers(now) {
+				if k.ownLane || which == slotsFromLowerLanes {
+					all = append(all, reserve.SetAside{Place: k.place(), Amount: 1})
+				}
 			}
-			return 0
+			return all
 		})
+		return l.Before(to).Total - l.Before(from).Total
 	}
 	front := reserve.Place{Rank: f.lane.rank}
-	sum := kept(slotsFromOwnLane).Between(front, f.placeOf(n))
+	sum := between(slotsFromOwnLane, front, f.placeOf(n))
 	if rank < f.lane.rank {
-		sum += kept(slotsFromLowerLanes).Between(reserve.Place{Rank: rank}, front)
+		sum += between(slotsFromLowerLanes, reserve.Place{Rank: rank}, front)
 	}
 	return sum
 }
 
-// ledger builds a ledger on first use, from the amount that each source's first work keeps.
-func (o *ownSums) ledger(key ledgerKey, keeps func(*flow, source) int64) *reserve.Ledger {
-	if l := o.ledgers[key]; l != nil {
-		return l
-	}
-	var all []reserve.SetAside
-	for _, f := range key.tenant.flows {
-		for src := range queuedSources {
-			if !f.hasHead(src) {
-				continue
-			}
-			if amount := keeps(f, src); amount > 0 {
-				all = append(all, reserve.SetAside{Place: f.placeOf(new(f.headNeed(src))), Amount: amount})
-			}
+// ledger builds a ledger on first use.
+func (o *ownSums) ledger(key ledgerKey, asides func() []reserve.SetAside) *reserve.Ledger {
+	l := o.ledgers[key]
+	if l == nil {
+		if l = reserve.NewLedger(asides()); o.ledgers == nil {
+			o.ledgers = map[ledgerKey]*reserve.Ledger{}
 		}
+		o.ledgers[key] = l
 	}
-	if o.ledgers == nil {
-		o.ledgers = map[ledgerKey]*reserve.Ledger{}
-	}
-	o.ledgers[key] = reserve.NewLedger(all, maxAsked)
-	return o.ledgers[key]
+	return l
+}
+
+// ownPlace returns the place of a source's first work in its tenant's order.
+func (f *flow) ownPlace(src source) reserve.Place {
+	return reserve.Place{Rank: f.lane.rank, Arrival: f.arrival(src), Entry: src == fromEntries}
 }
 
 func (f *flow) placeOf(n *need) reserve.Place {

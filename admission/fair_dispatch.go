@@ -11,13 +11,6 @@ type dispatch struct {
 	*State
 	pool  *pool
 	polls []*poll
-	// asides are those of the work that the current pass has gone by, and sums those within its tenants.
-	asides setAsides
-	sums   ownSums
-	// skipped has the first leased head of each fair queue that has reached a poll's cycle limit.
-	skipped []head
-	// pollsDone means that a waiter is next, and must wait until the skipped entries are back in their queue.
-	pollsDone bool
 	// ordered counts the lanes whose pending Acquires have been put in order.
 	ordered int
 	// served counts the waiters that were granted, and parked the waiters and due entries that were parked.
@@ -32,65 +25,63 @@ type dispatch struct {
 // can become eligible at once, for example when a provider's pause ends.
 const serveLimit = 250
 
-// dispatch decides the pending Acquires and serves the waiters and polls of one pool.
-func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
-	if !s.featureLevel.has(setAside) {
-		s.legacyDispatch(p, acquires, polls)
-		return
-	}
-	s.updateYields(p, acquires)
+func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
 	d := dispatch{State: s, pool: p, polls: polls}
-	p.groupPending(acquires, s.seq)
-	for d.parkHeld(); d.parkMisfit(); {
-		d.parkHeld()
+	for d.prepare(acquires); d.pass(); d.parkHeld() {
+		d.shedExhausted(p)
 	}
-	d.run()
+	d.fair.passed.clear()
+	d.fair.requeueDirty() // the skipped flows
 	for _, q := range polls {
 		s.finishPoll(q)
-		s.renewLeases(q)
-	}
-	if d.skipped != nil { // the work behind them gets what is not set aside for the next poll
-		d.polls, d.skipped, d.pollsDone = nil, nil, false
-		d.run()
+		s.renewLeases(q, q.nextLease)
 	}
 }
 
-// run makes passes until one changes nothing.
-func (d *dispatch) run() {
-	for ; !d.pollsDone && d.pass(); d.parkHeld() {
-		d.shedExhausted(d.pool)
+// prepare comes before the first pass.
+func (d *dispatch) prepare(acquires []*pendingAcquire) {
+	d.updateYields(d.pool, acquires)
+	d.pool.groupPending(acquires, d.seq)
+	for d.parkHeld(); d.parkMisfit(); {
+		d.parkHeld()
 	}
-	d.fair.passed = d.fair.passed[:0]
-	d.fair.requeueDirty() // the skipped flows
 }
 
 // pass goes through the fair order until it has changed something, and reports whether it has. Any change
 // can unblock work whose turn has passed, so the next pass starts from the top.
 func (d *dispatch) pass() bool {
-	d.fair.passed = d.fair.passed[:0]
-	d.asides, d.sums, d.carriesOver = setAsides{ahead: d.fair.passed}, ownSums{}, false
+	d.beginPass()
 	for _, l := range d.pool.lanes {
-		if l.rank == d.ordered {
-			d.pool.pending[l.rank].init()
-			d.ordered++
-		}
-		pending := len(d.pool.pending[l.rank]) > 0
-		if !pending && d.skipped == nil && !l.hasHeads(d.polls, d.t) {
+		pending := d.orderPending(l)
+		if !pending && !l.hasHeads(d.polls, d.t) {
 			continue
 		}
-		d.fair.polled = l.lease.waitsForPool(d.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.requests(l) })
+		d.notePolled(l)
 		for k := range classCount {
 			if (pending || l.positions[k] > 0) && d.serve(l, k) {
 				return true
 			}
-			for i := range d.skipped {
-				if d.skipped[i].turn == l.turn(k) {
-					d.passBy(&d.skipped[i])
-				}
-			}
 		}
 	}
 	return false
+}
+
+func (d *dispatch) beginPass() {
+	d.fair.passed.clear()
+	d.fair.sums, d.carriesOver = ownSums{}, false
+}
+
+// orderPending sorts a lane's pending Acquires when a pass first reaches it, and reports whether any are left.
+func (d *dispatch) orderPending(l *lane) bool {
+	if l.rank == d.ordered {
+		d.pool.pending[l.rank].init()
+		d.ordered++
+	}
+	return len(d.pool.pending[l.rank]) > 0
+}
+
+func (d *dispatch) notePolled(l *lane) {
+	d.fair.polled = l.lease.WaitsForPool(d.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.requests(l) })
 }
 
 // serve goes through one class of a lane, merging its heads with its pending Acquires. It reports whether it
@@ -110,7 +101,7 @@ func (d *dispatch) serve(l *lane, k classKind) bool {
 			}
 		case len(heads) == 0:
 			return false
-		case d.serveHead(&heads[0]):
+		case d.serveHead(new(heads[0].head(d.t))):
 			return true
 		default:
 			heads = heads[1:]
@@ -122,20 +113,17 @@ func (d *dispatch) serve(l *lane, k classKind) bool {
 func (d *dispatch) serveHead(h *head) bool {
 	f := h.Flow
 	if h.polled && d.skips(f) {
-		d.noteSkipped(h)
+		d.skipSiblings(f)
 		return true
 	}
 	if d.reclassified(h) {
 		return true
 	}
-	switch d.examine(h, &d.asides, d.t); {
+	switch d.examine(h, &d.fair.passed, d.t); {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
 	case !h.ready() || h.entries() && !h.polled || d.carriesOver:
-	case d.awaitsSkipped(h):
-		d.pollsDone = true
-		return true
 	case h.entries():
 		d.serveDue(f, &h.usage)
 		return true
@@ -145,37 +133,15 @@ func (d *dispatch) serveHead(h *head) bool {
 	default:
 		d.carriesOver = true
 	}
-	d.passBy(h)
+	d.fair.passed.add(h, d.t)
 	return false
-}
-
-func (d *dispatch) passBy(h *head) {
-	d.asides.add(h)
-	d.fair.passed = d.asides.ahead
-}
-
-// awaitsSkipped reports whether a head is a waiter behind skipped entries of its class.
-func (d *dispatch) awaitsSkipped(h *head) bool {
-	return !h.entries() && slices.ContainsFunc(d.skipped, func(o head) bool { return o.turn == h.turn && o.before(h.rank) })
-}
-
-// noteSkipped keeps a leased head's set-aside for the next poll. A cycle limit lets the other entries of the
-// head's class pass, but not its waiters, nor later classes and lanes.
-func (d *dispatch) noteSkipped(h *head) {
-	sameQueue := func(o head) bool { return o.turn == h.turn && o.Flow.track == h.Flow.track }
-	cycled := slices.ContainsFunc(d.polls, func(q *poll) bool { return q.capped(h.Flow) })
-	if cycled && h.lease.until != 0 && !slices.ContainsFunc(d.skipped, sameQueue) {
-		d.examine(h, &d.asides, d.t)
-		d.skipped = append(d.skipped, *h)
-		d.paceForSkipped(h)
-	}
 }
 
 // reclassified requeues the head's tenant and reports true if the head should not be queued any more: a lease
 // has begun that sets its tenant's tokens or slots aside, or another grant took its lock or dedupe key.
 func (d *dispatch) reclassified(h *head) bool {
 	f := h.Flow
-	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.fair.queueable(f, h.Source, &d.sums)) {
+	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.fair.queueable(f, h.Source, &d.fair.sums)) {
 		return false
 	}
 	d.fair.requeueTenant(f.tenant)

@@ -7,6 +7,7 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/fairqueue"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // flow is one tenant's work in one track of a lane, and the unit of fair queueing. The pointer is stable
@@ -83,7 +84,7 @@ func (f *flow) headPlace(src source) place {
 // givesWay reports whether the flow's due entries go behind one of its waiters. A caller is waiting, so they
 // do. But once a waiter has been served ahead of an entry, later ones no longer pass it.
 func (f *flow) givesWay(w *waiter) bool {
-	return f.lane.pool.featureLevel.has(setAside) && (!f.row.passedOver || w.seq <= f.row.entryArrival)
+	return f.lane.pool.featureLevel.has(orderWithinTenant) && (!f.row.passedOver || w.seq <= f.row.entryArrival)
 }
 
 // headUsage returns the usage of the source's next waiter or due entry.
@@ -129,7 +130,7 @@ type flowRow struct {
 	entryArrival uint64
 	passedOver   bool
 	// lease is that of the polls for its tenant.
-	lease pollLease
+	lease reserve.Lease
 	// laneTags is FlowRow.Totals; credit, estimate and marks are also described there. Snapshots share
 	// marks, so it is replaced, never modified.
 	laneTags         [classCount]int64
@@ -201,12 +202,23 @@ func (t *tenant) flow(l *lane) *flow { return t.flowOn(&l.track) }
 // flowOn returns the tenant's flow in a track. If there is none, it returns a temporary flow, which leaves
 // no trace unless it is registered.
 func (t *tenant) flowOn(tr *track) *flow {
-	for _, f := range t.flows {
+	flows := t.flows
+	if len(flows) > fewFlows {
+		i := t.flowIndex(tr)
+		flows = flows[i:min(i+1, len(flows))]
+	}
+	for _, f := range flows {
 		if f.track == tr {
 			return f
 		}
 	}
 	return &flow{tenant: t, lane: tr.lane, track: tr}
+}
+
+// flowIndex returns where the flow of a track is in tenant.flows, or would be.
+func (t *tenant) flowIndex(tr *track) int {
+	i, _ := slices.BinarySearchFunc(t.flows, tr, func(f *flow, tr *track) int { return f.track.compare(tr) })
+	return i
 }
 
 // registerFlow adds a temporary flow, and its tenant, to the state.
@@ -236,9 +248,8 @@ func (s *scheduler) addFlow(f *flow, row *flowRow) {
 	s.locals++
 	f.num, f.row = s.locals, row
 	t := f.tenant // its flows are sorted so that positions do not depend on registration order
-	i, _ := slices.BinarySearchFunc(t.flows, f.track, func(other *flow, tr *track) int { return other.track.compare(tr) })
 	f.track.flows++
-	t.flows = slices.Insert(t.flows, i, f)
+	t.flows = slices.Insert(t.flows, t.flowIndex(f.track), f)
 	f.indexLease(1)
 	s.flows.Set(row.item())
 }

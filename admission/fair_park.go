@@ -159,9 +159,9 @@ func (d *dispatch) parkMisfit() bool {
 	for _, l := range d.pool.lanes {
 		for k := range classCount {
 			d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
-			for i := range d.fair.heads {
-				h := &d.fair.heads[i]
-				if d.examine(h, &setAsides{}, d.t); h.entries() && h.misfit {
+			for _, at := range d.fair.heads {
+				h := at.head(d.t)
+				if d.examine(&h, &setAsides{}, d.t); h.entries() && h.misfit {
 					d.park(h.Flow, fromEntries)
 					return true
 				}
@@ -189,13 +189,11 @@ func (d *dispatch) parkHeld() {
 	}
 }
 
-// parkHeld is dispatch.parkHeld for every pool, after the last tokens of a log entry have been taken.
-func (s *State) parkHeld() {
-	if !s.featureLevel.has(setAside) {
-		return
-	}
+// endEntry parks the work whose tokens the Takes and token shares have used up.
+func (setAsideRule) endEntry(s *State) {
 	for _, p := range s.pools.list {
 		(&dispatch{State: s, pool: p}).parkHeld()
 	}
 	s.fair.requeueDirty()
+	s.fair.endRounds()
 }

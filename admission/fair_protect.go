@@ -133,7 +133,7 @@ func (f *flow) reserveWith(b *limit.Bucket, n, dip int64) int64 {
 // entries stand between it and the head. Only the head's cost is set aside, so between two polls that work would
 // pass them, and catch up in tokens while they cannot.
 func (h *head) guardsReserve(at rank, b *limit.Bucket) bool {
-	if h.turn != at.turn || h.lease.until == 0 || h.Flow.row.lease.pins() || !h.Flow.lane.pool.protected.Has(b) {
+	if h.turn != at.turn || h.lease.Until == 0 || h.Flow.row.lease.Pins() || !h.Flow.lane.pool.protected.Has(b) {
 		return false
 	}
 	c := h.Flow.class(h.class())

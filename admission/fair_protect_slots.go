@@ -119,12 +119,6 @@ func (f *flow) slotReserve() int64 {
 	return ahead
 }
 
-// slotsReserved reports whether the free slots are all reserved for other tenants.
-func (f *flow) slotsReserved() bool {
-	p, reserve := f.lane.pool, f.slotReserve()
-	return reserve > 0 && p.freeSlots() <= reserve
-}
-
 // slotsIn counts the tenant's slots in a lane, by class. Higher lanes use up its entitlement first.
 func (t *tenant) slotsIn(l *lane) (held [classCount]int64) {
 	above := t.active.UpTo(l.rank - 1)

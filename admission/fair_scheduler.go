@@ -24,9 +24,10 @@ type scheduler struct {
 	inRound []*class
 	// polled means that the due entries of the lane that is being served have a poll, or a lease for one.
 	polled bool
-	// passed are the heads ahead of the work that is being served, which have something set aside. heads is
-	// room for those of one class.
-	passed, heads []head
+	// passed is what is set aside ahead of the work that is being served. heads and sums are reusable memory.
+	passed setAsides
+	heads  []headAt
+	sums   ownSums
 	// turn is the lane and class that a legacyDispatch serves. overtaken means that a flow has entered an
 	// earlier turn.
 	turn      int
@@ -35,6 +36,12 @@ type scheduler struct {
 
 func newScheduler(c *counters) scheduler {
 	return scheduler{counters: c, flows: collection.NewTree(flowItemLess)}
+}
+
+// newSums returns empty sums, in place of those that it returned before.
+func (s *scheduler) newSums() *ownSums {
+	s.sums = ownSums{}
+	return &s.sums
 }
 
 // markDirty marks the flow for requeueDirty.
@@ -68,28 +75,18 @@ func (s *scheduler) classify(f *flow, src source, sums *ownSums) (queueState, In
 	if !f.has(src) {
 		return notQueued, logtime.Never
 	}
-	t := f.tenant
-	u := f.headUsage(src)
-	why, at := s.ownShortage(f, src, &u, sums)
-	switch {
-	case t.paused() || f.lane.paused:
+	p := f.lane.pool
+	switch why, at := p.reservation().ownHold(f, src, sums, s.t); {
+	case why == Paused:
 		return heldFor(Paused), logtime.Never
 	case src == fromEntries && !f.hasServableEntries():
 		return heldFor(cmp.Or(f.parkedEntriesReason(), Paused)), logtime.Never // or only paused groups have entries
-	case src == fromEntries && t.pool.costlyEntries > 0 && !f.grantable(&u, s.t): // it would block all behind it
+	case src == fromEntries && p.costlyEntries > 0 && !f.grantable(new(f.headUsage(src)), s.t): // it would block all behind it
 		return heldFor(NeverGrantable), logtime.Never
 	case src == fromEntries && f.keyReason(s.t) != ReasonNone:
 		return heldFor(f.keyReason(s.t)), parkNow
-	case why == Blocked || why == Exhausted:
-		return heldFor(why), at
-	case src != fromRateWaiters && f.capReason() != ReasonNone:
-		return heldFor(f.capReason()), logtime.Never
 	case why != ReasonNone:
 		return heldFor(why), at
-	case src <= fromWaiters && t.competesWithItself():
-		if why = f.capAsideReason(new(f.headNeed(src)), sums, s.t); why != ReasonNone {
-			return heldFor(why), s.t.Add(recheckAfter)
-		}
 	}
 	return queuedAs(f.kind()), logtime.Never
 }
@@ -108,13 +105,13 @@ func (s *scheduler) requeueTenant(t *tenant) {
 		return
 	}
 	s.updateLingers(t)
-	var sums ownSums
+	sums := s.newSums()
 	for _, f := range t.flows {
 		if f.live() {
-			s.reclassify(f, &sums)
+			s.reclassify(f, sums)
 		}
 	}
-	s.enqueueEntrants(&sums)
+	s.enqueueEntrants(sums)
 }
 
 // updateLingers comes before any of the tenant's flows is reclassified, because entries that wait for a full
@@ -153,7 +150,7 @@ func (s *scheduler) requeueDirty() {
 	if len(s.dirty) == 0 {
 		return
 	}
-	var sums ownSums
+	sums := s.newSums()
 	var last *tenant // a tenant's flows are mostly marked together
 	for _, f := range s.dirty {
 		if f.dirty && f.tenant != last && f.tenant.competesWithItself() {
@@ -167,9 +164,9 @@ func (s *scheduler) requeueDirty() {
 			continue
 		}
 		f.dirty, f.skipped = false, false
-		s.reclassify(f, &sums)
+		s.reclassify(f, sums)
 	}
-	s.enqueueEntrants(&sums)
+	s.enqueueEntrants(sums)
 	clear(s.dirty)
 	s.dirty = s.dirty[:0]
 }

@@ -161,7 +161,7 @@ const trackMeters = 4
 
 // use puts a category's track in use, and creates its variants.
 func (tr *track) use(buckets []BucketPolicy) {
-	if tr.inUse = true; !tr.lane.pool.featureLevel.has(setAside) {
+	if tr.inUse = true; !tr.lane.pool.featureLevel.has(zeroSkipsBucket) {
 		return
 	}
 	for _, b := range buckets {
@@ -211,8 +211,8 @@ func (tr *track) oneItem() *limit.Usage {
 func (s *scheduler) sharedTime(served *class) int64 {
 	now := served.Shared(served.Floor())
 	held := now
-	for i := range s.passed {
-		if h := &s.passed[i]; h.turn == served.lane.turn(served.kind) && h.ready() && h.lease.waitsForPool(s.t) {
+	for i := range s.passed.ahead {
+		if h := &s.passed.ahead[i]; h.turn == served.lane.turn(served.kind) && h.ready() && h.lease.WaitsForPool(s.t) {
 			held = min(held, max(h.Tag, now-h.Flow.savedTurns(served.kind, h.lease, s.t)))
 		}
 	}
@@ -223,7 +223,7 @@ func (s *scheduler) sharedTime(served *class) int64 {
 // for the same bucket advance together, so that their tenants keep their order and share it by weight.
 func (s *scheduler) advanceSiblings(served *class) {
 	l, k := served.lane, served.kind
-	back := served.Back(l.clocks[k])
+	back, lags := served.Back(l.clocks[k]), s.lagsIn(l, k)
 	for _, tr := range l.tracks {
 		c := &tr.classes[k]
 		if c == served {
@@ -234,16 +234,30 @@ func (s *scheduler) advanceSiblings(served *class) {
 			continue
 		}
 		lag := int64(0)
-		for i := range s.passed {
-			if h := &s.passed[i]; h.turn == l.turn(k) && h.lacks.And(h.keeps).Overlaps(tr.takes) {
-				lag = max(lag, l.clocks[k]-h.Tag)
-			}
+		for i := range tr.takes.Indexes() {
+			lag = max(lag, lags[i])
 		}
 		c.Delay(lag)
 		// Leased entries can stay first for long. The waiters behind them must still get their turn.
-		passed := l.lease.waitsForPool(s.t) && tr.queued[k] > c.Len(fromEntries)
+		passed := l.lease.WaitsForPool(s.t) && tr.queued[k] > c.Len(fromEntries)
 		c.KeepUp(&served.Queue, l.clocks[k], s.polled && !passed)
 	}
+}
+
+// lagsIn returns, by the index of a POOL bucket, how far a class's first head that waits for it lags the virtual time.
+func (s *scheduler) lagsIn(l *lane, k classKind) (lags map[int]int64) {
+	for i := range s.passed.ahead {
+		h := &s.passed.ahead[i]
+		for bucket := range h.lacks.And(h.keeps).Indexes() {
+			if lag := l.clocks[k] - h.Tag; h.turn == l.turn(k) && lag > lags[bucket] {
+				if lags == nil {
+					lags = map[int]int64{}
+				}
+				lags[bucket] = lag
+			}
+		}
+	}
+	return lags
 }
 
 // resumesAt returns the shared tag at which a track with an empty queue starts. That is the back, unless a tenant's
@@ -258,7 +272,7 @@ func (tr *track) resumesAt(sharedTime, back int64) int64 {
 // keepOrder keeps a tenant's work of one category first in, first out, although zero costs spread it over
 // several tracks. After a grant, the flows whose work is newer than the served flow's go behind that.
 func (s *scheduler) keepOrder(served *flow, k classKind) {
-	if len(served.tenant.flows) == 1 || !s.featureLevel.has(setAside) {
+	if len(served.tenant.flows) == 1 || !s.featureLevel.has(zeroSkipsBucket) {
 		return
 	}
 	s.updateLinger(served)

@@ -88,7 +88,7 @@ func (l *lane) setYield(y *YieldPolicy) {
 func (s *State) serviceable(f *flow, op *Acquire) bool {
 	t, u := f.tenant, op.usage()
 	for b := range t.buckets(s.t).Buckets(limit.TenantScope|limit.KeyScope, &u) {
-		if !b.Gives(b.Charge(), 0) && (b.Charge() > 0 || !s.featureLevel.has(setAside)) {
+		if !b.Gives(b.Charge(), 0) && (b.Charge() > 0 || !s.featureLevel.has(zeroSkipsBucket)) {
 			return false
 		}
 	}

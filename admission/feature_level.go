@@ -56,8 +56,12 @@ const (
 
 	// Level 3.
 
-	// setAside: blocked work is parked or has its cost set aside, and a charge of 0 consults no bucket.
+	// setAside: blocked work is parked or has its cost set aside. It selects the reservation.
 	setAside
+	// orderWithinTenant: a tenant's own work goes by lane and then by arrival, in whichever flow it is.
+	orderWithinTenant
+	// zeroSkipsBucket: a charge of 0 consults no bucket, and such work has its own track.
+	zeroSkipsBucket
 	// queuesFollowPolicy: queued work moves to the lane and track that the current policy gives it.
 	queuesFollowPolicy
 	// protectWithinClass: fairness.protect divides tokens only within one lane and class.
@@ -138,6 +142,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	eventStreams:           Level2,
 
 	setAside:             Level3,
+	orderWithinTenant:    Level3,
+	zeroSkipsBucket:      Level3,
 	queuesFollowPolicy:   Level3,
 	protectWithinClass:   Level3,
 	yieldToRunnable:      Level3,

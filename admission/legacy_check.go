@@ -24,8 +24,7 @@ type legacyCheck struct {
 	onlyPoolTokens bool
 }
 
-// legacyFindReserver is findAhead.
-func (c *limitCheck) legacyFindReserver() {
+func (level2Rule) check(c limitCheck) limitCheck {
 	f := c.flow
 	reserver, behind := c.state.fair.reservation(c.pool, c.now)
 	switch {
@@ -36,14 +35,45 @@ func (c *limitCheck) legacyFindReserver() {
 		behind = f.goesAfter(c.need, reserver)
 	}
 	if behind && !f.exempt(c.need.noWait, reserver, c.now) {
-		c.legacy.reserver = &reserver
+		c.legacy.reserver = new(reserver)
 	}
+	c.legacyRun()
+	return c
 }
 
-// legacyShareReserver is findAhead for a token share, which does not overtake under fairness.protect.
-func (c *limitCheck) legacyShareReserver() {
+// checkShare does not overtake under fairness.protect.
+func (level2Rule) checkShare(c limitCheck) limitCheck {
 	if reserver, ok := c.state.fair.reservation(c.pool, c.now); ok && c.flow.goesAfter(c.need, reserver) {
-		c.legacy.reserver = &reserver
+		c.legacy.reserver = new(reserver)
+	}
+	c.legacyRun()
+	return c
+}
+
+func (level2Rule) shareRoom(c limitCheck, b limit.Bucket) int64 {
+	return b.Available() - c.flow.lane.leave(&b)
+}
+
+// legacyRun is limitCheck.run.
+func (c *limitCheck) legacyRun() {
+	c.checkKinds(allLimits &^ allTokens)
+	if c.legacyFindShort(); c.part != nil {
+		c.legacyTakeBuckets(limit.PoolScope | limit.TenantScope)
+		c.legacyFinish()
+		c.legacyTakeBuckets(limit.KeyScope)
+		return
+	}
+	for b := range c.flow.tenant.buckets(c.now).Buckets(limit.AllScopes, &c.need.Usage) {
+		c.legacyBucket(&b, b.Charge())
+		c.checkKeyRoom(&b)
+	}
+	c.legacyFinish()
+}
+
+func (c *limitCheck) legacyTakeBuckets(scopes limit.Scopes) {
+	for b := range c.flow.tenant.buckets(c.now).Named(scopes&c.part.scopes(), &c.need.Usage, c.part.Buckets, c.part.Key) {
+		c.legacyBucket(&b, c.takeAsks(&b))
+		c.checkTakeKeyRoom(&b)
 	}
 }
 
@@ -55,7 +85,7 @@ func (c *limitCheck) legacyFindShort() {
 	c.legacy.ownShort = c.flow.shortWaiter(c.need.seq, c.now)
 }
 
-// legacyFinish completes limitCheck.run.
+// legacyFinish completes legacyRun.
 func (c *limitCheck) legacyFinish() {
 	c.legacy.onlyPoolTokens = c.legacy.commonShort > 0 && c.legacy.commonShort == len(c.blocking)
 	if h := c.legacy.reserver; h != nil && c.reason == ReasonNone && !shortageAt(*h, c.now).Any() {
@@ -176,16 +206,17 @@ func (f *flow) shortWaiter(seq uint64, now Instant) *waiter {
 	return nil
 }
 
-// legacyRefusal completes refusalOf's check. If no limit blocks the waiter, the reason is the reservation
+// refusal checks the limits. If no limit blocks the waiter, the reason is the reservation
 // that this log entry's dispatch ended with. That happens when a poll moved another waiter ahead together
 // with its flow's due entries, or when this waiter is itself the reserver because its turn comes in the
 // next log entry.
-func (s *State) legacyRefusal(w *waiter, c *limitCheck) *Shed {
+func (level2Rule) refusal(s *State, w *waiter) *Shed {
+	c := s.checkLimits(w.flow, w.need(), s.t)
 	if end := &c.pool.legacy; c.reason == ReasonNone && end.reserved &&
 		(w.flow.goesAfter(w.need(), end.reserver) || end.reserver.Flow.headWaiter(end.reserver.Source) == w) {
 		c = s.newLimitCheck(w.flow, w.need(), s.t)
 		c.legacy.reserver = &end.reserver
-		c.run()
+		c.legacyRun()
 	}
 	if c.reason == ReasonNone && (w.row.parked() || c.pool.hasTracks()) { // it has only just been unblocked
 		c.add(cmp.Or(onlyIf(w.row.parked(), KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
@@ -193,8 +224,8 @@ func (s *State) legacyRefusal(w *waiter, c *limitCheck) *Shed {
 	return c.shed()
 }
 
-// legacyParking is parkingOf. Only a KEY bucket parks a waiter, and it reserves nothing there.
-func (w *waiter) legacyParking(now Instant) (to parking) {
+// parking parks a waiter only for a KEY bucket, in which it reserves nothing.
+func (level2Rule) parking(w *waiter, now Instant) (to parking) {
 	if w.Keys == "" {
 		return to
 	}
@@ -202,4 +233,10 @@ func (w *waiter) legacyParking(now Instant) (to parking) {
 		to.until = at
 	}
 	return to
+}
+
+// slotsReserved reports whether the free slots are all reserved for other tenants.
+func (f *flow) slotsReserved() bool {
+	p, reserve := f.lane.pool, f.slotReserve()
+	return reserve > 0 && p.freeSlots() <= reserve
 }

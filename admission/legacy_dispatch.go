@@ -16,7 +16,7 @@ type legacyDispatch struct {
 	gate       entryGate
 }
 
-func (s *State) legacyDispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
+func (level2Rule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
 	s.updateYields(p, acquires)
 	d := legacyDispatch{dispatch: dispatch{State: s, pool: p, polls: polls}}
 	s.fair.polled = len(polls) > 0
@@ -169,7 +169,8 @@ func (d *legacyDispatch) decideAcquire(a *pendingAcquire) {
 	if reserved {
 		c.legacy.reserver = new(d.reserver)
 	}
-	c.runAcquire(a)
+	c.legacyRun()
+	c.checkTables(a)
 	if d.refuse(a, &c); a.result.Decision.Waiter != (WaiterKey{}) && !d.reserved && c.legacy.onlyPoolTokens {
 		d.reserved = true
 		d.reserver = position{Flow: a.flow, Source: d.waiters.get(a.result.Decision.Waiter).source()}

@@ -9,8 +9,7 @@ import (
 
 // This file has the reads that depend on the reservations of legacy_reservation.go.
 
-// legacyEntriesAt is queuedEntriesAt.
-func (s *State) legacyEntriesAt(q *poll, at Instant, w Wall) Instant {
+func (level2Rule) entriesAt(s *State, q *poll, at Instant, w Wall) Instant {
 	var reserver *position
 	if first, reserved := s.fair.reservation(q.pool, at); reserved {
 		reserver = &first
@@ -27,8 +26,7 @@ func (s *State) legacyEntriesAt(q *poll, at Instant, w Wall) Instant {
 	return soonest
 }
 
-// legacyReserved reports whether a waiter reserves the pool's tokens.
-func (s *State) legacyReserved(p *pool, at Instant) bool {
+func (level2Rule) stopsPolls(s *State, p *pool, at Instant) bool {
 	_, reserved := s.fair.reservation(p, at)
 	return reserved
 }
@@ -92,16 +90,27 @@ type legacyShedView struct {
 	heads []queueHead
 }
 
-func (v *shedView) legacyFindReservers() {
+func (level2Rule) findHeld(v *shedView) {
 	v.legacy.reserver, v.legacy.reserved = v.fair.reservation(v.pool, v.at)
 	if v.pool.buckets.Selective().Any() {
 		v.legacy.heads = v.pool.heads(v.at)
 	}
+	v.addTracks(v.legacyReason)
 }
 
-// legacyTokenReason completes laneReason, which has found why so far.
-func (v *shedView) legacyTokenReason(tr *track, k classKind, rateOnly bool, why Reason) Reason {
-	l := tr.lane
+func (level2Rule) checkHeld(v *shedView, c limitCheck) limitCheck {
+	if v.legacyBehind(c.flow.lane, c.flow.kind()) && v.legacy.reserver.Flow != c.flow {
+		c.legacy.reserver = &v.legacy.reserver
+	}
+	c.legacyRun()
+	return c
+}
+
+func (level2Rule) behind(v *shedView, l *lane, k classKind) bool { return v.legacyBehind(l, k) }
+
+// legacyReason returns why the pool admits nothing from this track and class, whatever the tenant.
+func (v *shedView) legacyReason(tr *track, k classKind, rateOnly bool) Reason {
+	l, why := tr.lane, tr.sharedReason(k, rateOnly, sharedLimits&^allTokens, v.at)
 	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
 	if !rateOnly && (l.pool.weighsEntries() || l.pool.protected.Any()) { // the first entry blocks the others
 		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
@@ -136,17 +145,19 @@ func (v *shedView) legacyBehind(l *lane, k classKind) bool {
 	return l.rank > by.lane.rank || l == by.lane && k >= by.kind()
 }
 
-// legacyExplainReserver records the waiter that reserves the pool's tokens in a check and its explanation.
-func (s *State) legacyExplainReserver(e *Explanation, c *limitCheck, src source) {
+// explain names the waiter that reserves the pool's tokens.
+func (level2Rule) explain(c limitCheck, src source) (_ limitCheck, r *Reservation) {
 	f, n := c.flow, c.need
-	if reserver, ok := s.fair.reservation(c.pool, e.At); ok {
-		before := f.wouldBeBehind(reserver) && (src == sourceCount || reserver.Flow != f) && !f.exempt(n.noWait, reserver, e.At)
+	if reserver, ok := c.state.fair.reservation(c.pool, c.now); ok {
+		before := f.wouldBeBehind(reserver) && (src == sourceCount || reserver.Flow != f) && !f.exempt(n.noWait, reserver, c.now)
 		if before {
 			c.legacy.reserver = &reserver
 		}
-		e.Reserved = &Reservation{
+		r = &Reservation{
 			Tenant: reserver.Flow.tenant.id, Lane: reserver.Flow.lane.name, Cost: usageAt(reserver).Cost, Before: before,
-			TokensIn: untilMillis(e.At, tokensReadyAt(reserver, e.At)),
+			TokensIn: untilMillis(c.now, tokensReadyAt(reserver, c.now)),
 		}
 	}
+	c.legacyRun()
+	return c, r
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // This file has the token reservations of the levels without setAside. The first waiter in fair order that lacks only the pool's tokens
@@ -13,7 +14,28 @@ import (
 // requests from starving a large one. Only waiters keep a reservation from one log entry to the next. It is
 // derived from the queue, not stored.
 
-// legacyPool is the part of a pool that only these levels use.
+// level2Rule is the reservation of levels 1 and 2.
+type level2Rule struct{}
+
+// These levels keep no slots and have no leases.
+func (level2Rule) slotGranted(*scheduler, *flow)             {}
+func (level2Rule) releasing(*State, permitRef)               {}
+func (level2Rule) slotKeepers(*tenant, Instant) []slotKeeper { return nil }
+func (level2Rule) mostKeepers(*tenant) int64                 { return 0 }
+func (level2Rule) laneSlots(reserve.Kept) int64              { return 0 }
+func (level2Rule) pinnedHeads() int                          { return 0 }
+
+func (level2Rule) unpark(s *State, w *waiter) { s.waiters.park(w, parking{}) }
+func (level2Rule) endEntry(s *State)          { s.fair.endRounds() }
+
+func (level2Rule) endWaits(s *State) {
+	setAsideRule{}.endWaits(s)
+	for _, p := range s.pools.list {
+		p.legacy.reserved, p.legacy.reserver = false, position{}
+	}
+}
+
+// legacyPool is the part of a pool that only earlier levels use.
 type legacyPool struct {
 	// reserved means, from a dispatch to the end of its log entry, that reserver held the pool's
 	// tokens when the dispatch ended.
@@ -21,6 +43,8 @@ type legacyPool struct {
 	reserver position
 	// fronts has one item for each POOL bucket, which all lanes share.
 	fronts []front
+	// missedBursts is for level3Rule, and empty between log entries.
+	missedBursts limit.Mask
 }
 
 // legacyShareFronts gives all lanes and classes the same fronts, as the levels without protectWithinClass do.
@@ -31,8 +55,8 @@ func (p *pool) legacyShareFronts(now Instant) {
 	}
 }
 
-// legacyWaitersChangeAt is waitersChangeAt.
-func (p *pool) legacyWaitersChangeAt(now Instant) Instant {
+func (level2Rule) waitersChangeAt(s *State, p *pool) Instant {
+	now := s.t
 	at := p.categoryTokensAt(now)
 	if first, waits := p.firstWaiter(now); waits { // the waiter ahead of it may have ended
 		at = min(at, tokensReadyAt(first, now))
@@ -40,12 +64,23 @@ func (p *pool) legacyWaitersChangeAt(now Instant) Instant {
 	return at
 }
 
-// legacyOwnShortage is ownShortage. A waiter that lacks its tenant's tokens blocks the later ones of its flow.
-func (s *scheduler) legacyOwnShortage(f *flow, src source, u *limit.Usage) (Reason, Instant) {
-	why, at := f.tenant.rateReason(u, s.t)
+func (level2Rule) ownHold(f *flow, src source, _ *ownSums, now Instant) (Reason, Instant) {
+	var l limitList
+	n := f.headNeed(src)
+	l.start(f, &n, tenantPause|lanePause|tenantSlots, now)
+	why, at := f.legacyOwnShortage(src, &n.Usage, now)
+	if first := firstReason(why, l.firstReason()); first != why {
+		return first, logtime.Never
+	}
+	return why, at
+}
+
+// legacyOwnShortage is ownHold for buckets. A waiter that lacks its tenant's tokens blocks the later ones of its flow.
+func (f *flow) legacyOwnShortage(src source, u *limit.Usage, now Instant) (Reason, Instant) {
+	why, at := f.tenant.rateReason(u, now)
 	if own := f.headWaiter(src); why == ReasonNone && own != nil && (src == fromRateWaiters || f.capReason() == ReasonNone) {
-		if before := f.shortWaiter(own.seq, s.t); before != nil {
-			return f.tenant.rateReason(&before.Usage, s.t)
+		if before := f.shortWaiter(own.seq, now); before != nil {
+			return f.tenant.rateReason(&before.Usage, now)
 		}
 	}
 	if why == Blocked || why == Exhausted {

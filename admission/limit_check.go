@@ -7,20 +7,10 @@ import (
 
 // This file is the token-bucket part of a limitCheck. acquire_check.go has the rest.
 
-// buckets checks the buckets of the given scopes.
-func (c *limitCheck) buckets(scopes limit.Scopes) {
-	view := c.flow.tenant.buckets(c.now)
-	if part := c.part; part != nil {
-		for b := range view.Named(scopes&part.scopes(), &c.need.Usage, part.Buckets, part.Key) {
-			c.takeBucket(&b)
-		}
-		return
-	}
-	for b := range view.Buckets(scopes, &c.need.Usage) {
-		c.bucket(&b, b.Charge())
-		if c.need.seq == notWaiting && c.pool.keysFull(&b) { // limits.waiting bounds the waiters instead
-			c.noRoomForKey(&b)
-		}
+// checkKeyRoom checks limits.keys for a request or a due entry. limits.waiting bounds the waiters instead.
+func (c *limitCheck) checkKeyRoom(b *limit.Bucket) {
+	if c.need.seq == notWaiting && c.pool.keysFull(b) {
+		c.noRoomForKey(b)
 	}
 }
 
@@ -32,7 +22,7 @@ func (c *limitCheck) leave(b *limit.Bucket, n int64) int64 {
 	case !c.contested(b):
 		return 0
 	}
-	return c.flow.ownAside(&c.need, b, c.now)
+	return c.sums.tokens(c.flow, &c.need, b, c.now)
 }
 
 // contested reports whether anything may be set aside in a bucket. A Take's keys belong to no tenant.
@@ -46,15 +36,15 @@ func (c *limitCheck) contested(b *limit.Bucket) bool {
 // bucket checks one bucket. The request must leave the lane's reserve, the tenant's fair-share reserve, and
 // what is set aside for the work ahead.
 func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
-	if !c.pool.featureLevel.has(setAside) {
-		c.legacyBucket(b, asked)
-		return
-	}
 	if asked == 0 && c.part == nil && !c.need.seesPause(b) {
 		return
 	}
 	leave, rate := c.flow.lane.leave(b), rateReasonOf(b)
 	own := leave + c.flow.reserve(b, asked)
+	behind := c.contested(b) && c.behindAside(b, asked)
+	if !behind && !c.full && b.Gives(asked, own) {
+		return
+	}
 	why, readyAt := NeverGrantable, logtime.Never
 	if b.TooSmall(asked, leave) {
 		c.noteTooSmall(b.Capacity() - leave)
@@ -67,7 +57,7 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 		}
 		if b.Windowed() && b.Shortage(asked, leave) == limit.Temporary {
 			c.windowAt = max(c.windowAt, readyAt) // whatever is set aside now will be gone by then
-		} else if c.contested(b) && c.behindAside(b, asked, own) {
+		} else if behind {
 			why, readyAt = firstReason(why, rate), logtime.Never // it depends on when the work ahead is served
 			c.behind.Add(b)
 			if b.Scope() != ScopePool { // in the pool it would show another tenant's cost
@@ -79,10 +69,13 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 	c.consult(why, bucketLimit(b, asked, own), readyAt)
 }
 
-// behindAside reports whether more than own is set aside in a bucket, and it has too little above that.
-func (c *limitCheck) behindAside(b *limit.Bucket, asked, own int64) bool {
-	all := c.leave(b, asked)
-	return all > own && b.Shortage(asked, all) != limit.None
+// behindAside reports whether a bucket has too little above what is set aside in it.
+func (c *limitCheck) behindAside(b *limit.Bucket, asked int64) bool {
+	if b.Scope() == ScopePool {
+		return c.asides.holdBack(c.rank, b, asked, c.need.noWait)
+	}
+	aside := c.leave(b, asked)
+	return aside > 0 && b.Shortage(asked, aside) != limit.None
 }
 
 // seesPause reports whether a paused or blocked bucket refuses the need although it takes nothing of it. A
@@ -109,15 +102,26 @@ func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
 	return Limit{Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve}
 }
 
-// takeBucket checks a bucket for one part of a Take, on top of what earlier parts take.
-func (c *limitCheck) takeBucket(b *limit.Bucket) {
-	asked, before := b.Charge(), c.take.before(c.flow.tenant, c.part, b)
-	if c.part.Overdraw && c.part.Tokens == 0 {
-		asked = 0
+// takeBuckets checks the buckets that a part of a Take names.
+func (c *limitCheck) takeBuckets() {
+	for b := range c.flow.tenant.buckets(c.now).Named(c.part.scopes(), &c.need.Usage, c.part.Buckets, c.part.Key) {
+		c.bucket(&b, c.takeAsks(&b))
+		c.checkTakeKeyRoom(&b)
 	}
-	c.bucket(b, asked+before)
+}
+
+// takeAsks returns what a part of a Take asks of a bucket, on top of what earlier parts take.
+func (c *limitCheck) takeAsks(b *limit.Bucket) int64 {
+	before := c.take.before(c.flow.tenant, c.part, b)
+	if c.part.Overdraw && c.part.Tokens == 0 {
+		return before
+	}
+	return before + b.Charge()
+}
+
+func (c *limitCheck) checkTakeKeyRoom(b *limit.Bucket) {
 	_, isNew := b.NewKey()
-	if isNew && c.part.WhenFull == FullDeny && before == 0 && !c.pool.roomFor(c.part, b, c.take.newKeys[b.Name()]) {
+	if isNew && c.part.WhenFull == FullDeny && c.take.before(c.flow.tenant, c.part, b) == 0 && !c.pool.roomFor(c.part, b, c.take.newKeys[b.Name()]) {
 		c.noRoomForKey(b)
 	}
 }

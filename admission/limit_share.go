@@ -110,13 +110,9 @@ func (s *State) checkTokens(op *LeaseShare, f *flow, tokens int64, at Instant) *
 	p, n := f.tenant.pool, one.need()
 	n.Only = op.Buckets
 	var c limitCheck
-	if c.begin(s, f, n, at); s.featureLevel.has(setAside) {
-		c.need.turnless = true
-		c.findAhead(nil)
-	} else {
-		c.legacyShareReserver()
-	}
-	c.runAcquire(&pendingAcquire{op: one, flow: f})
+	c.begin(s, f, n, at)
+	c = p.reservation().checkShare(c)
+	c.checkTables(&pendingAcquire{op: one, flow: f})
 	shares := f.lane.memoryLimit("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
 	first := logtime.Never
 	if next, ok := p.shares.Min(); ok {
@@ -136,7 +132,7 @@ func (s *State) shareSize(c *limitCheck, op *LeaseShare, buckets []limit.Bucket)
 	for i := range buckets {
 		b := &buckets[i]
 		part := s.permits.shareAllowance(op.Node, op.asked(), b, t.sharesOf(b))
-		if n = min(n, c.spare(b), part); part < 1 {
+		if n = min(n, c.pool.reservation().shareRoom(*c, *b), part); part < 1 {
 			c.reason, c.readyAt = firstReason(c.reason, rateReasonOf(b)), logtime.Never
 			c.expires = min(c.expires, s.permits.firstShare(t, b))
 		}
@@ -144,12 +140,13 @@ func (s *State) shareSize(c *limitCheck, op *LeaseShare, buckets []limit.Bucket)
 	return n
 }
 
-// spare returns how many of a bucket's tokens a token share may take.
-func (c *limitCheck) spare(b *limit.Bucket) int64 {
-	if c.pool.featureLevel.has(setAside) {
-		return b.Available() - c.leave(b, 1)
-	}
-	return b.Available() - c.flow.lane.leave(b)
+func (r setAsideRule) checkShare(c limitCheck) limitCheck {
+	c.need.turnless = true
+	return r.check(c)
+}
+
+func (setAsideRule) shareRoom(c limitCheck, b limit.Bucket) int64 {
+	return b.Available() - c.leave(&b, 1)
 }
 
 // termsOf returns the strictest of the buckets' share settings.

@@ -62,12 +62,6 @@ func (l *lane) roomUnder(limit slots.Cap, k classKind) int64 {
 	return room
 }
 
-// reclaimed reports whether all free slots are reserved for reported demand of entitled tenants.
-func (l *lane) reclaimed(k classKind) bool {
-	kept := l.pool.keptFor(l, k)
-	return kept > 0 && l.pool.caps.Max() > 0 && l.pool.freeSlots() <= kept
-}
-
 // keptFor counts the reserved slots that the lane's class cannot use.
 func (p *pool) keptFor(l *lane, k classKind) int64 {
 	kept := int64(0)

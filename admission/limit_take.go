@@ -74,12 +74,10 @@ func (k *takeCheck) checkPart(part *TakePart) *Shed {
 		turnless: true, seq: notWaiting,
 	}, k.at)
 	c.take, c.part = k, part
-	c.findAhead(nil)
 	if !known {
 		c.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 	}
-	c.run()
-	c.buckets(limit.KeyScope)
+	c.evaluate()
 	if part.Tokens > 0 && t.charged(part, k.at) {
 		k.checkNewTenant(c, t, l)
 	}

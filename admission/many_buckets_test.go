@@ -60,8 +60,8 @@ func TestEveryModelIsServedAtItsOwnRate(t *testing.T) {
 	want(t, "claims without tokens", len(s.apply(0, poll)[0].(*NextDueResult).Claims), 0)
 	want(t, "held", fmt.Sprint(s.Shedding(s.t, s.w, SheddingQuery{Pool: "p"}).Totals), fmt.Sprint([]HeldTotal{{PoolRate, 2 * models}}))
 	lease := s.pools.byName("p").lanes[0].lease
-	want(t, "buckets that the poll lacked", lease.lacked.Len(), 3*models)
-	want(t, "the lease after a restore", restoreLease(lease.row()), lease)
+	want(t, "buckets that the poll lacked", lease.Lacked.Len(), 3*models)
+	want(t, "the lease after a restore", restoreLease(exportLease(lease)), lease)
 
 	var claimed []string
 	for range 4 {

@@ -49,7 +49,7 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	}
 	s.insertPermit(p)
 	if !p.slotless {
-		s.fair.noteTokensDue(f)
+		s.featureLevel.reservation().slotGranted(&s.fair, f)
 	}
 	if s.featureLevel.has(boundedRefunds) {
 		s.writeBuckets(f.tenant).OpenRefund(&p.Usage, p.fence)

@@ -62,7 +62,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 			return res
 		}
 	}
-	s.noteMissedBurst(ref)
+	s.featureLevel.reservation().releasing(s, ref)
 	s.endLoan(p)
 	res.BucketIgnored = s.settle(ref, op) || res.BucketIgnored
 	if op.Observed != "" {

@@ -26,8 +26,6 @@ type pool struct {
 	seen    *idempotency.Store
 	// narrow is buckets.Narrow.
 	narrow limit.Mask
-	// missedBursts is empty between log entries; see fair_pace.go.
-	missedBursts limit.Mask
 	protection
 	legacy legacyPool
 

@@ -1,6 +1,9 @@
 package admission
 
-import "github.com/admitd/admit/admission/internal/collection"
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/reserve"
+)
 
 // lane is a strict priority class of a pool. The pointer is stable across policy changes, but its rank can
 // change.
@@ -36,7 +39,7 @@ type lane struct {
 	oldest, entitled collection.Tree[flowAge]
 
 	// lease is that of the polls for any tenant, and pinned counts the flows that have their own.
-	lease  pollLease
+	lease  reserve.Lease
 	pinned int64
 	// fronts has one item for each POOL bucket, by class.
 	fronts [classCount][]front

@@ -12,6 +12,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // These tests check properties of random histories. -v logs a tally of what they tried, and
@@ -210,7 +211,7 @@ func (s *State) awaitsDispatch(p *pool) bool { return s.hasHeadBehind(p) || p.yi
 
 // hasHeadBehind reports whether the next dispatch will hold a head behind its tenant's earlier work, or park entries.
 func (s *State) hasHeadBehind(p *pool) (behind bool) {
-	s.walk(p, nil, s.t, func(h head, _ setAsides) bool {
+	s.walk(p, nil, &setAsides{}, s.t, func(h head) bool {
 		behind = h.Flow.behindOwnWork(h.Source, nil, s.t) || h.entries() && h.misfit
 		return !behind
 	})
@@ -330,7 +331,7 @@ func TestNothingIsStranded(t *testing.T) {
 }
 
 // leased reports whether a poll may have due entries keep tokens or slots in the pool. Work that they held is
-// checked again within recheckAfter.
+// checked again within reserve.RecheckAfter.
 func (p *pool) leased(now Instant) bool {
 	keepsSlot := func(f *flow) bool {
 		rechecked := func(own sourceState) bool {
@@ -339,6 +340,6 @@ func (p *pool) leased(now Instant) bool {
 		return slices.ContainsFunc(f.row.sources[:], rechecked) || f.tenant.entries > 0 && f.lane.rank < len(p.lanes)-1 && f.hasWorker(now)
 	}
 	return slices.ContainsFunc(p.lanes, func(l *lane) bool {
-		return l.pinned > 0 || l.lease.until != 0 && now < l.lease.until.Add(recheckAfter)
+		return l.pinned > 0 || l.lease.Until != 0 && now < l.lease.Until.Add(reserve.RecheckAfter)
 	}) || slices.ContainsFunc(p.named.Items(), func(t *tenant) bool { return t.hasCaps() && slices.ContainsFunc(t.flows, keepsSlot) })
 }

@@ -118,7 +118,8 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	op = &fresh
 	a := &pendingAcquire{op: op, flow: p.tenant(op.Tenant).flowOn(lane.trackFor(new(op.usage())))}
 	c := s.fullLimitCheck(e, a.flow, op.need(), sourceCount)
-	c.runAcquire(a)
+	e.run(c, sourceCount)
+	c.checkTables(a)
 	e.conclude(c)
 	if d := s.Decide(e.At, op); d.Decision.Shed == nil && !p.shadow && !c.asides.stale {
 		e.Shed = nil // a log entry would free room first
@@ -129,24 +130,15 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 // explainNeed explains a need at the queue position of one of the flow's sources.
 func (s *State) explainNeed(e *Explanation, f *flow, n need, src source) {
 	c := s.fullLimitCheck(e, f, n, src)
-	c.run()
+	e.run(c, src)
 	e.conclude(c)
 }
 
 // fullLimitCheck starts a limit check that also records the limits that pass. It fills in the explanation's
-// tenant, reservation and queue position.
+// tenant and queue position.
 func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *limitCheck {
 	c := s.newLimitCheck(f, n, e.At)
 	c.full = true
-	if !s.featureLevel.has(setAside) {
-		s.legacyExplainReserver(e, c, src)
-	} else if src == fromEntries { // as a poll for its lane would find it
-		q := c.pool.anyPoll()
-		q.lanes, _ = c.pool.lanesNamed([]string{f.lane.name})
-		c.findAhead([]*poll{q})
-	} else {
-		c.findAhead(nil)
-	}
 	e.describe(f)
 	e.Line = s.lineOf(f, f.seqOf(src))
 	if f.row != nil && src != fromEntries {
@@ -155,13 +147,14 @@ func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *lim
 	return c
 }
 
+func (e *Explanation) run(c *limitCheck, src source) {
+	*c, e.Reserved = c.pool.reservation().explain(*c, src)
+}
+
 func (e *Explanation) conclude(c *limitCheck) {
 	e.Limits = c.consulted
 	if c.reason != ReasonNone {
 		e.Shed = c.shed()
-	}
-	if c.pool.featureLevel.has(setAside) {
-		e.Reserved = c.reservation()
 	}
 }
 
@@ -302,7 +295,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 			e.Entry.WaitsFor, e.Entry.Ahead = row.predecessors()
 			c.add(LockBusy, Limit{Name: "ordered", Scope: ScopeTenant, Capacity: 1, Used: e.Entry.Ahead, Asked: 1}, logtime.Never)
 		}
-		c.run()
+		e.run(c, fromEntries)
 		e.conclude(c)
 		return nil
 	case entryClaimed:
@@ -316,7 +309,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 func (e *dueEntry) need() need {
 	f := e.flow()
 	n := need{Usage: e.usage(), lock: e.terms().lock, seq: f.row.entryArrival}
-	if f.lane.pool.featureLevel.has(setAside) && (f.ring.empty() || f.firstEntry().seq != e.seq) {
+	if f.lane.pool.featureLevel.has(orderWithinTenant) && (f.ring.empty() || f.firstEntry().seq != e.seq) {
 		n.seq = notWaiting
 	}
 	if q := e.queue; q.row != nil && q.first.seq == e.seq {

@@ -50,34 +50,32 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 			soonest = min(soonest, at.Add(max(due.Sub(w), 0)))
 		}
 	}
-	soonest = min(soonest, s.queuedEntriesAt(q, at, w))
+	soonest = min(soonest, q.pool.reservation().entriesAt(s, q, at, w))
 	if soonest == logtime.Never {
 		return 0, false
 	}
 	return max(soonest.Sub(at), 0), true
 }
 
-// queuedEntriesAt returns when the poll should be logged for the entries that are due already.
-func (s *State) queuedEntriesAt(q *poll, now Instant, w Wall) Instant {
-	if !s.featureLevel.has(setAside) {
-		return s.legacyEntriesAt(q, now, w)
-	}
+func (setAsideRule) entriesAt(s *State, q *poll, now Instant, w Wall) Instant {
+	var ahead setAsides
 	p, soonest, checked := q.pool, logtime.Never, 0
 	var sums ownSums
-	found := s.blockages(q, now, func(h head, ahead setAsides) {
+	found := s.blockages(q, &ahead, now, func(h head) bool {
 		if h.misfit || h.Flow.behindOwnWork(h.Source, &sums, now) {
 			soonest = now
 		} else if !h.lacksSlot {
-			soonest = min(soonest, ahead.readyAt(&h, now))
+			soonest = ahead.readyAt(&h, now, soonest)
 		}
 		for _, other := range ahead.ahead[checked:] { // the walk only appends
 			checked++
 			if other.Flow.behindOwnWork(other.Source, &sums, now) { // only a dispatch takes it out of the way
 				soonest = now
 			} else if other.entries() && !other.polled {
-				soonest = min(soonest, other.lease.until)
+				soonest = min(soonest, other.lease.Until)
 			}
 		}
+		return soonest > now
 	})
 	for _, l := range p.lanes {
 		if !q.requests(l) {
@@ -133,11 +131,11 @@ func (s *State) HasRoom(at Instant, op *NextDue) bool {
 	if q == nil {
 		return false
 	}
-	if at = max(at, s.t); !s.featureLevel.has(setAside) && s.legacyReserved(q.pool, at) {
+	if at = max(at, s.t); q.pool.reservation().stopsPolls(s, q.pool, at) {
 		return false
 	}
 	for _, tr := range q.pool.tracks {
-		if l := tr.lane; q.wants(l) && !l.yielding && l.slotFor(entitled) && tr.oneItemReason(at) == ReasonNone {
+		if q.wants(tr.lane) && tr.sharedReason(entitled, false, sharedLimits, at) == ReasonNone {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // This file finds the work that an Explanation names as having tokens or a slot set aside.
@@ -23,6 +24,17 @@ type Reservation struct {
 	Amount int64
 }
 
+func (setAsideRule) explain(c limitCheck, src source) (limitCheck, *Reservation) {
+	var polls []*poll
+	if src == fromEntries { // as a poll for its lane would find it
+		polls = append(polls, c.pool.anyPoll())
+		polls[0].lanes, _ = c.pool.lanesNamed([]string{c.flow.lane.name})
+	}
+	c.findAhead(polls)
+	c.run()
+	return c, c.reservation()
+}
+
 // reservation returns the work whose set-aside blocks the need, in the narrowest such limit. If there is none, it
 // returns the first work that accumulates tokens in a POOL bucket that the need takes from.
 func (c *limitCheck) reservation() *Reservation {
@@ -37,7 +49,7 @@ func (c *limitCheck) reservation() *Reservation {
 
 func (c *limitCheck) ownTokensAhead() (r *Reservation) {
 	for b := range c.flow.tenant.buckets(c.now).Buckets(limit.AllScopes&^limit.PoolScope, &c.need.Usage) {
-		if b.Charge() == 0 || !c.behindAside(&b, b.Charge(), 0) {
+		if b.Charge() == 0 || !c.behindAside(&b, b.Charge()) {
 			continue
 		}
 		c.flow.scanOwnTokens(&c.need, &b, c.now, func(h ownHead) {
@@ -55,25 +67,27 @@ func (c *limitCheck) ownSlotAhead() (r *Reservation) {
 		if r != nil || c.need.rateOnly || c.flow.capAside(&c.need, own.Rank, c.now) < own.Room(&c.flow.tenant.active) {
 			continue
 		}
-		c.flow.scanOwnSlots(&c.need, own.Rank, c.now, func(h ownHead) {
-			if r == nil || h.flow.lane.rank < c.pool.lane(r.Lane).rank {
-				at, _ := h.flow.narrowTokensAt(&h.usage, c.now)
-				r = c.describeAside(h.flow, &h.usage, Limit{Name: string(own.Kind), Scope: ScopeTenant, Asked: h.amount}, at)
+		for _, k := range c.flow.tenant.slotKeepers(c.now) {
+			if k.holds(c.flow, &c.need, own.Rank) && (r == nil || k.flow.lane.rank < c.pool.lane(r.Lane).rank) {
+				u := k.flow.headUsage(k.source)
+				at, _ := k.flow.narrowTokensAt(&u, c.now)
+				r = c.describeAside(k.flow, &u, Limit{Name: string(own.Kind), Scope: ScopeTenant, Asked: 1}, at)
 			}
-		})
+		}
 	}
 	return r
 }
 
 func (c *limitCheck) poolAhead() *Reservation {
-	for i, h := range c.asides.ahead {
-		ahead := setAsides{ahead: c.asides.ahead[:i], buckets: c.asides.buckets}
+	lacksSlot := !c.need.rateOnly && !c.asides.slotFor(c.rank)
+	for _, h := range c.asides.ahead {
+		ahead := c.asides.before(h.rank)
 		if h.keeps.Overlaps(c.behind) {
 			return c.describeHead(&h, &ahead, h.keeps.And(c.behind))
 		}
-		if h.slots > 0 && !c.need.rateOnly && !c.asides.slotFor(c.rank) {
+		if h.slots > 0 && lacksSlot {
 			slots := Limit{Name: "max_active", Scope: ScopePool, Asked: min(h.slots, h.backlogBefore(c.rank))}
-			return c.describeAside(h.Flow, &h.usage, slots, ahead.readyAt(&h, c.now))
+			return c.describeAside(h.Flow, &h.usage, slots, ahead.readyAt(&h, c.now, logtime.Never))
 		}
 	}
 	return nil
@@ -86,7 +100,8 @@ func (c *limitCheck) firstAccumulating() (r *Reservation) {
 			takes.Add(&b)
 		}
 	}
-	c.state.walk(c.pool, nil, c.now, func(h head, ahead setAsides) bool {
+	var ahead setAsides
+	c.state.walk(c.pool, nil, &ahead, c.now, func(h head) bool {
 		r = c.describeHead(&h, &ahead, h.lacks.And(h.keeps).And(takes))
 		return r == nil
 	})
@@ -97,7 +112,7 @@ func (c *limitCheck) firstAccumulating() (r *Reservation) {
 func (c *limitCheck) describeHead(h *head, ahead *setAsides, in limit.Mask) *Reservation {
 	for b := range c.pool.buckets.View(c.now).Buckets(limit.PoolScope, &h.usage) {
 		if in.Has(&b) {
-			return c.describeAside(h.Flow, &h.usage, bucketLimit(&b, b.Charge(), 0), ahead.readyAt(h, c.now))
+			return c.describeAside(h.Flow, &h.usage, bucketLimit(&b, b.Charge(), 0), ahead.readyAt(h, c.now, logtime.Never))
 		}
 	}
 	return nil

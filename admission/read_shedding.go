@@ -1,14 +1,12 @@
 package admission
 
 import (
-	"cmp"
 	"hash/fnv"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // This file builds the shedding report: which demand in a pool is held back, and why.
@@ -100,86 +98,18 @@ type shedView struct {
 	at   Instant
 	w    Wall
 	call *NextDueResult
-	// blocked are the heads that the pool's tokens or slots hold.
-	blocked []blockedHead
-	legacy  legacyShedView
+	// asides are all that the pool has, once a row has needed them, and sums those within its tenants.
+	asides *setAsides
+	sums   ownSums
+	legacy legacyShedView
 	// tracks has the busy tracks, in the order of pool.tracks.
 	tracks []trackReasons
 }
 
-// blockedHead is a head with the reason for which it is held.
-type blockedHead struct {
-	head
-	why Reason
-}
-
-// trackReasons are the reasons that hold every tenant in a track. all applies to any demand. slot and tokens
-// are by class, for demand that needs a slot and for rate-only demand.
-type trackReasons struct {
-	index  int // the track's
-	all    Reason
-	slot   [classCount]Reason
-	tokens [classCount]Reason
-}
-
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
-	if !s.featureLevel.has(setAside) {
-		v.legacyFindReservers()
-	} else if p.sharesCapacity() && p.wanting.Len() > 0 {
-		v.findBlocked()
-	}
-	for _, l := range p.lanes {
-		for _, tr := range l.busy {
-			own := trackReasons{index: tr.index}
-			for k := range classCount {
-				own.slot[k], own.tokens[k] = v.laneReason(tr, k, false), v.laneReason(tr, k, true)
-			}
-			own.all = own.tokens[entitled]
-			v.tracks = append(v.tracks, own)
-		}
-	}
+	p.reservation().findHeld(v)
 	return v
-}
-
-// reasonsOf returns what holds a track's work. A track that is not busy has none to hold.
-func (v *shedView) reasonsOf(tr *track) trackReasons {
-	if i, found := slices.BinarySearchFunc(v.tracks, tr.index, func(r trackReasons, index int) int { return r.index - index }); found {
-		return v.tracks[i]
-	}
-	return trackReasons{}
-}
-
-// findBlocked examines the first work of every fair queue, whether or not it is polled.
-func (v *shedView) findBlocked() {
-	all := v.pool.anyPoll()
-	all.observes = true
-	v.walk(v.pool, []*poll{all}, v.at, func(h head, _ setAsides) bool {
-		why := onlyIf(h.lacksSlot && h.Flow.lane.slotFor(h.class()), PoolCap)
-		for b := range v.pool.buckets.View(v.at).Buckets(limit.PoolScope, &h.usage) {
-			if n, l := b.Charge(), h.Flow.lane; h.stuck.Or(h.lacks).Has(&b) {
-				why = firstReason(why, cmp.Or(refusal(&b, n, l.leave(&b), PoolRate), refusal(&b, n, l.leaveFor(h.Flow, &b, n), FairShare), PoolRate))
-			}
-		}
-		if why != ReasonNone {
-			v.blocked = append(v.blocked, blockedHead{h, why})
-		}
-		return true
-	})
-}
-
-// of returns why a flow with these totals is held. A track-wide reason can take precedence over the
-// tenant's own.
-func (r *trackReasons) of(at *flowTotals) Reason {
-	switch {
-	case at.held != ReasonNone:
-		return firstReason(at.held, r.all)
-	case at.queued && at.slot:
-		return r.slot[at.class]
-	case at.queued:
-		return r.tokens[at.class]
-	}
-	return ReasonNone
 }
 
 func (v *shedView) laneStates() []LaneState {
@@ -240,42 +170,6 @@ func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
 	}
 	v.callTotals(l, &n)
 	return n
-}
-
-// laneReason returns why the pool admits nothing from this track and class, whatever the tenant.
-func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
-	l, why := tr.lane, ReasonNone
-	switch {
-	case l.yielding:
-		why = LaneYield
-	case rateOnly:
-	case !l.slotFree():
-		why = PoolCap
-	case l.reclaimed(k):
-		why = ReclaimWait
-	}
-	if !v.featureLevel.has(setAside) {
-		return v.legacyTokenReason(tr, k, rateOnly, why)
-	}
-	why = firstReason(why, tr.oneItemReason(v.at))
-	for i := range v.blocked {
-		h := &v.blocked[i]
-		own := h.Flow.track == tr && h.class() == k && (h.Source == fromRateWaiters) == rateOnly
-		if own || h.turn <= l.turn(k) && h.lacks.And(h.keeps).Overlaps(tr.takes) && (!h.entries() || h.lease.until != 0) {
-			why = firstReason(why, h.why)
-		}
-	}
-	return why
-}
-
-// oneItemReason returns why the POOL buckets refuse even the smallest work of the track, or ReasonNone.
-func (tr *track) oneItemReason(now Instant) (why Reason) {
-	for b := range tr.lane.pool.buckets.View(now).Buckets(limit.PoolScope, tr.oneItem()) {
-		if b.Charge() > 0 {
-			why = firstReason(why, refusal(&b, b.Charge(), tr.lane.leave(&b), PoolRate))
-		}
-	}
-	return why
 }
 
 // tenants returns the rows of up to limit tenants. The starting point changes every second, so that all
@@ -375,15 +269,12 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 			}
 		}
 	}
-	c := v.newLimitCheck(f, n, v.at)
-	if v.featureLevel.has(setAside) {
-		c.findAhead(nil)
-		// The time is that of the queue's next claim, whichever tenant gets it.
-		c.asides.ahead = slices.DeleteFunc(c.asides.ahead, func(h head) bool { return h.entries() && h.Flow.track == f.track && h.turn == c.rank.turn })
-	} else if v.legacyBehind(f.lane, f.kind()) && v.legacy.reserver.Flow != f {
-		c.legacy.reserver = &v.legacy.reserver
+	if !n.rateOnly && f.capReason() != ReasonNone {
+		return Absent
 	}
-	c.run()
+	var c limitCheck
+	c.begin(v.State, f, n, v.at)
+	c = v.pool.reservation().checkHeld(v, c)
 	if c.reason == ReasonNone || f.queued == [2]int64{} && !f.has(fromEntries) {
 		return Absent
 	}

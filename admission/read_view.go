@@ -65,18 +65,14 @@ func (v *shedView) trackView(tr *track) trackView {
 	alike := !l.pool.weighsEntries() && !l.pool.protected.Any() // otherwise the time depends on the entry
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
-		if alike && !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) {
+		if alike && !l.yielding && !l.paused && l.slotFor(k) && !l.pool.reservation().behind(v, l, k) {
 			view.readyAt[k] = tr.oneItemAt(v.at)
 		}
 	}
 	return view
 }
 
-// behind reports whether tokens may be set aside for work ahead of the due entries of a lane's class.
-func (v *shedView) behind(l *lane, k classKind) bool {
-	if !v.featureLevel.has(setAside) {
-		return v.legacyBehind(l, k)
-	}
+func (setAsideRule) behind(v *shedView, l *lane, k classKind) bool {
 	awaited := func(up *lane) bool { return up.awaited(v.at) }
 	return v.pool.waiting > 0 || slices.ContainsFunc(v.pool.lanes[:l.rank], awaited) || k == borrowing && l.queued[entitled] > 0 && awaited(l)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/admitd/admit/admission/internal/eventlog"
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // This file converts the engine's internal rows to the exported ones in snapshot_row.go.
@@ -22,7 +23,7 @@ func (p *pool) row() PoolRow {
 		r.Lanes = append(r.Lanes, LaneRow{
 			Name: l.name, Paused: l.paused, Yielding: l.yielding,
 			Floors: own.Floors, Tops: own.Tops, Shifts: own.Shifts, Offsets: own.Offsets, Steps: own.Steps, Clocks: l.clocks,
-			Lease: l.lease.row(),
+			Lease: exportLease(l.lease),
 		})
 		if p.featureLevel.has(protectWithinClass) {
 			r.ClassFronts = append(r.ClassFronts, p.exportFronts(slices.Concat(l.fronts[:]...))...)
@@ -44,17 +45,17 @@ func (p *pool) exportFronts(fronts []front) (rows []FrontRow) {
 	return rows
 }
 
-func (l pollLease) row() PollLeaseRow {
+func exportLease(l reserve.Lease) PollLeaseRow {
 	var first uint32
 	var beyond []string
-	for i := range l.lacked.Indexes() {
+	for i := range l.Lacked.Indexes() {
 		if i < 32 {
 			first |= 1 << i
 		} else {
 			beyond = append(beyond, strconv.Itoa(i))
 		}
 	}
-	return PollLeaseRow{l.renewed, l.until, l.blocked, first, l.slots, l.spare, l.polled, NewNames(beyond)}
+	return PollLeaseRow{l.Renewed, l.Until, l.Blocked, first, l.Slots, l.Spare, l.Polled, NewNames(beyond)}
 }
 
 func (i tenantItem) export() TenantRow {
@@ -68,7 +69,7 @@ func (i flowItem) export() FlowRow {
 		Tenant: row.tenant.num, Lane: row.lane.name, Tags: row.tags, Rems: row.rems, Weight: row.weight, Lingers: row.lingersUntil,
 		Backlog: row.backlog, Reported: row.reportedUntil, UncappedAt: row.uncappedAt,
 		Track: row.track.name, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
-		EntryArrival: row.entryArrival, PassedOver: row.passedOver, Lease: row.lease.row(),
+		EntryArrival: row.entryArrival, PassedOver: row.passedOver, Lease: exportLease(row.lease),
 		EntryTokensDue: row.sources[fromEntries].tokensDue, WaiterTokensDue: row.sources[fromWaiters].tokensDue,
 	}
 	for src, at := range row.sources {

@@ -8,6 +8,7 @@ import (
 	"github.com/admitd/admit/admission/internal/eventlog"
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // This file converts each exported row back to the engine's internal form, and checks its references.
@@ -266,7 +267,7 @@ func (r *restorer) addRequest(row RequestRow) error {
 	return nil
 }
 
-func restoreLease(r PollLeaseRow) pollLease {
+func restoreLease(r PollLeaseRow) reserve.Lease {
 	var lacked limit.Mask
 	for rest := r.Lacked; rest != 0; rest &= rest - 1 {
 		lacked = lacked.Or(limit.MaskOf(bits.TrailingZeros32(rest)))
@@ -276,7 +277,7 @@ func restoreLease(r PollLeaseRow) pollLease {
 			lacked = lacked.Or(limit.MaskOf(i))
 		}
 	}
-	return pollLease{r.Renewed, r.Until, r.Blocked, lacked, r.Slots, r.Spare, r.Polled}
+	return reserve.Lease{Renewed: r.Renewed, Until: r.Until, Blocked: r.Blocked, Lacked: lacked, Slots: r.Slots, Spare: r.Spare, Polled: r.Polled}
 }
 
 func restoreMarks(amounts Amounts) (marks []mark) {

@@ -140,7 +140,10 @@ func (s *State) deadline(p *pool) Instant {
 	if _, wakes := p.firstFitting(p.buckets.View(s.t), 0); wakes || p.sweep.Running {
 		return s.t
 	}
-	return min(at, s.waitersChangeAt(p))
+	if p.waiting == 0 {
+		return at
+	}
+	return min(at, p.reservation().waitersChangeAt(s, p))
 }
 
 // Due returns the next wall time at which an uncounted entry comes due, a batch stops lingering, a bucket's

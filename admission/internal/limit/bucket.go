@@ -252,3 +252,11 @@ func (b *Bucket) store() {
 		b.spec.keys.store(b)
 	}
 }
+
+// Brim returns the most that can be kept from a charge of n tokens without losing any to a full bucket.
+func (b *Bucket) Brim(n int64) int64 {
+	if b.Bursts() {
+		return b.spec.capacity
+	}
+	return b.spec.capacity - n
+}

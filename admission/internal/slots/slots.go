@@ -52,9 +52,10 @@ type Kind string
 
 // The kinds of caps.
 const (
-	MaxActive     Kind = "max_active"
-	LaneMaxActive Kind = "lane_max_active"
-	LeaveSlots    Kind = "leave_slots"
+	MaxActive       Kind = "max_active"
+	LaneMaxActive   Kind = "lane_max_active"
+	LeaveSlots      Kind = "leave_slots"
+	PreferredActive Kind = "preferred_active"
 )
 
 // Cap limits the lanes from Rank down to Capacity less Reserve.
@@ -106,6 +107,9 @@ func (c Caps) WithLanes(laneMax []int64) Caps {
 
 // Max returns max_active, or 0 if there is none.
 func (c *Caps) Max() int64 { return c.max }
+
+// Keeping returns max_active less some slots that are kept for others.
+func (c *Caps) Keeping(kind Kind, n int64) Cap { return Cap{Kind: kind, Capacity: c.max, Reserve: n} }
 
 // OnLanes returns the caps other than max_active. The caller must not modify them.
 func (c *Caps) OnLanes() []Cap { return c.list[min(c.max, 1):] }

@@ -1,0 +1,181 @@
+package admission
+
+import (
+	"sort"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/reserve"
+)
+
+// setAsides is what the work ahead of some place in a pool's fair order keeps from the work at that place.
+type setAsides struct {
+	// ahead are the heads that keep something, in fair order. A head's Place in a ledger is its index here.
+	ahead []head
+	// tokens has a ledger for each POOL bucket by index, and slots one for each lane by rank.
+	tokens, slots []reserve.Ledger
+	// buckets are those with a set-aside, and lacked those of them in which a lease keeps a backlog too.
+	buckets, lacked limit.Mask
+	// ignored is a fair queue whose due entries do not count, or nil.
+	ignored *class
+	// stale means that a log entry would grant a waiter or park work ahead, or find a head behind its tenant's other work.
+	stale bool
+}
+
+func (a *setAsides) end() reserve.Place { return reserve.Place{Arrival: uint64(len(a.ahead))} }
+
+// add records what an examined head keeps from the work behind it.
+func (a *setAsides) add(h *head, now Instant) {
+	if !h.keeps.Any() && h.slots == 0 {
+		return
+	}
+	l := h.Flow.lane
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, &h.usage) {
+		if h.keeps.Has(&b) {
+			a.tokens = extended(a.tokens, b.Index())
+			a.tokens[b.Index()].Append(reserve.SetAside{Place: a.end(), Amount: b.Charge(), Floor: l.leaveFor(h.Flow, &b, b.Charge())})
+		}
+	}
+	if h.slots > 0 {
+		a.slots = extended(a.slots, l.rank)
+		a.slots[l.rank].Append(reserve.SetAside{Place: a.end(), Amount: h.slots})
+	}
+	a.ahead, a.buckets, a.lacked = append(a.ahead, *h), a.buckets.Or(h.keeps), a.lacked.Or(h.keeps.And(h.lease.Lacked))
+}
+
+func extended(ledgers []reserve.Ledger, index int) []reserve.Ledger {
+	return append(ledgers, make([]reserve.Ledger, max(index+1-len(ledgers), 0))...)
+}
+
+// clear removes all set-asides, and keeps the memory.
+func (a *setAsides) clear() {
+	if len(a.ahead) == 0 {
+		return
+	}
+	for i := range a.buckets.Indexes() {
+		a.tokens[i].Clear()
+	}
+	for i := range a.slots {
+		a.slots[i].Clear()
+	}
+	*a = setAsides{ahead: a.ahead[:0], tokens: a.tokens, slots: a.slots}
+}
+
+// before returns those that are ahead of a rank, for reading.
+func (a setAsides) before(at rank) setAsides {
+	a.ahead = a.ahead[:sort.Search(len(a.ahead), func(i int) bool { return !a.ahead[i].before(at) })]
+	return a
+}
+
+// holder returns the head that has a set-aside, or nil if it is ignored.
+func (a *setAsides) holder(aside reserve.SetAside) *head {
+	if h := &a.ahead[aside.Arrival]; !h.entries() || h.Flow.class(h.class()) != a.ignored {
+		return h
+	}
+	return nil
+}
+
+// headsKeep returns what the heads keep of a POOL bucket, without their backlogs.
+func (a *setAsides) headsKeep(b *limit.Bucket) int64 {
+	if !a.buckets.Has(b) {
+		return 0
+	}
+	return a.tokens[b.Index()].Before(a.end()).Total
+}
+
+// leave returns the tokens that work at a rank must leave in a POOL bucket when it takes n: its lane's and
+// its tenant's reserves, or what is set aside ahead of it if that is more.
+func (a *setAsides) leave(at rank, b *limit.Bucket, n int64, noWait bool) int64 {
+	return a.leaveUpTo(maxAsked, at, b, n, noWait)
+}
+
+// leaveUpTo is leave, but exact only up to a mark.
+func (a *setAsides) leaveUpTo(mark int64, at rank, b *limit.Bucket, n int64, noWait bool) int64 {
+	f := at.Flow
+	own := f.lane.leaveFor(f, b, n)
+	if !a.buckets.Has(b) {
+		return own
+	}
+	var first reserve.Kept
+	var backlog int64
+	for aside := range a.tokens[b.Index()].Ahead(a.end()) {
+		h := a.holder(aside)
+		if h == nil || noWait && h.turn == at.turn && f.lagsMore(h.Flow, b) {
+			continue
+		}
+		if !noWait && h.guardsReserve(at, b) {
+			own = max(own, f.lane.leave(b)+f.reserveWith(b, n, 0))
+		}
+		if first = first.With(aside); h.lease.Lacked.Has(b) {
+			backlog += mulDiv(aside.Amount, h.backlogBefore(at)-1, 1, b.Capacity())
+		}
+		// A poll that lacked tokens comes back for more than one entry. What would overflow is not kept for it.
+		if own = max(own, first.Total, min(first.Total+backlog, b.Brim(n))); own > mark {
+			break
+		}
+	}
+	return own
+}
+
+// holdBack reports whether the set-asides keep more of a POOL bucket from work at a rank than its own reserves do, and
+// leave it less than n. It seldom has to visit them.
+func (a *setAsides) holdBack(at rank, b *limit.Bucket, n int64, noWait bool) bool {
+	if !a.buckets.Has(b) {
+		return false
+	}
+	f, least := at.Flow, a.headsKeep(b)
+	spare, most := max(b.Available()-n, f.lane.leaveFor(f, b, n)), least
+	if f.lane.pool.protected.Has(b) {
+		most = max(most, f.lane.leave(b)+f.reserveWith(b, n, 0))
+	}
+	if a.lacked.Has(b) {
+		most = max(most, b.Brim(n))
+	}
+	return least > spare && !noWait && a.ignored == nil || most > spare && a.leaveUpTo(spare, at, b, n, noWait) > spare
+}
+
+// readyAt returns when the POOL buckets will have a head's tokens above these set-asides, or latest if that is sooner.
+func (a *setAsides) readyAt(h *head, now, latest Instant) Instant {
+	at := now
+	for b := range h.Flow.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &h.usage) {
+		switch n := b.Charge(); {
+		case n == 0:
+		case a.buckets.Has(&b) && b.ReadyAt(n, a.headsKeep(&b)) >= latest:
+			return latest
+		case a.holdBack(h.rank, &b, n, false):
+			at = max(at, b.ReadyAt(n, a.leave(h.rank, &b, n, false)))
+		default:
+			at = max(at, b.ReadyAt(n, h.Flow.lane.leaveFor(h.Flow, &b, n)))
+		}
+	}
+	return min(at, latest)
+}
+
+// slotFor reports whether work at a rank can take a slot, beyond those that are set aside ahead of it.
+func (a *setAsides) slotFor(at rank) bool {
+	l := at.Flow.lane
+	for _, shared := range l.pool.caps.For(l.rank) {
+		if room := l.roomUnder(shared, at.class()); room <= 0 || room <= a.slotsFrom(shared.Rank, at) {
+			return false
+		}
+	}
+	return true
+}
+
+// slotsFrom counts the slots that the lanes from a rank down keep from the work at a place.
+func (a *setAsides) slotsFrom(lane int, at rank) (n int64) {
+	for ; lane < len(a.slots); lane++ {
+		most := n + at.Flow.lane.pool.reservation().laneSlots(a.slots[lane].Before(a.end()))
+		for aside := range a.slots[lane].Ahead(a.end()) {
+			if h := a.holder(aside); h != nil {
+				n = min(n+min(aside.Amount, h.backlogBefore(at)), most)
+			}
+			if n == most {
+				break
+			}
+		}
+	}
+	return n
+}
+
+// laneSlots keeps one poll's slots, however many tracks the lane has.
+func (setAsideRule) laneSlots(leases reserve.Kept) int64 { return leases.Largest }

@@ -1,0 +1,147 @@
+package admission
+
+import (
+	"math"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/reserve"
+)
+
+// This file finds the heads: the first work of each fair queue, which is all that dispatch and reads examine.
+
+// rank is a place in a pool's fair order: the turn of a lane and class, then a position in it.
+type rank struct {
+	turn int
+	position
+}
+
+func (r rank) before(o rank) bool { return r.turn < o.turn || r.turn == o.turn && r.Before(o.position) }
+
+// arrivalRank returns where a new request of the flow would be.
+func (f *flow) arrivalRank() rank {
+	k := f.kind()
+	return rank{f.lane.turn(k), position{Tag: f.laneTag(k), Seq: math.MaxUint64, Flow: f}}
+}
+
+// headAt is the place of a head. polled means that a poll of this log entry has room for it.
+type headAt struct {
+	rank
+	polled bool
+}
+
+func (at headAt) head(now Instant) head {
+	return head{headAt: at, usage: at.Flow.headUsage(at.Source), lease: at.Flow.leaseFor(at.Source, now)}
+}
+
+// A head is the first work of one fair queue: a waiter or a due entry.
+type head struct {
+	headAt
+	usage limit.Usage
+	// lease is that of a poll that waits for it.
+	lease reserve.Lease
+	// unqueued counts its flow's due entries while a level3Dispatch has taken them out of the queue.
+	unqueued int64
+
+	// stuck are the POOL buckets that refuse it and do not accumulate, and lacks the others that refuse it.
+	stuck, lacks limit.Mask
+	lacksSlot    bool
+	// misfit means that it must be parked, because work behind it in the same queue may fit.
+	misfit bool
+	// keeps are the POOL buckets in which its cost is set aside, and slots how many slots are.
+	keeps limit.Mask
+	slots int64
+}
+
+func (h *head) entries() bool   { return h.Source == fromEntries }
+func (r rank) class() classKind { return classKind(r.turn % int(classCount)) }
+
+// ready reports whether nothing in the pool blocks it.
+func (h *head) ready() bool { return !h.stuck.Any() && !h.lacks.Any() && !h.lacksSlot && !h.misfit }
+
+// backlogBefore returns how many of the due entries behind the head, itself included, would be served
+// before a rank.
+func (h *head) backlogBefore(at rank) int64 {
+	f := h.Flow
+	due := f.track.dueDepth + h.unqueued
+	if f.row.lease.Pins() {
+		due = f.due
+	}
+	if at.turn == h.turn {
+		spec := grantSpec{Usage: h.usage}
+		due = min(due, 1+mulDiv(max(at.Tag-h.Tag, 0), f.tenant.config.weight, f.amountOf(&spec, h.class()), MaxSlots))
+	}
+	return max(due, 1)
+}
+
+// hasHeads reports whether appendHeads may find any in the lane.
+func (l *lane) hasHeads(polls []*poll, now Instant) bool {
+	return l.positions != [classCount]int{} && (l.waiters > 0 || len(polls) > 0 || l.awaited(now))
+}
+
+// appendHeads appends the heads of a lane's class in fair order. Due entries count only if one of the polls
+// has room for them, or a poll waits for them.
+func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll, now Instant) []headAt {
+	if l.yielding || l.positions[k] == 0 {
+		return heads
+	}
+	from, ofTrack, pinnedHeads := len(heads), 0, l.pool.reservation().pinnedHeads()
+	add := func(at position, polled bool) {
+		own := rank{l.turn(k), at}
+		for i := ofTrack; i < len(heads); i++ {
+			if heads[i].rank == own {
+				return
+			}
+		}
+		heads = append(heads, headAt{own, polled})
+	}
+	for _, tr := range l.busy {
+		if ofTrack = len(heads); tr.queued[k] == 0 {
+			continue
+		}
+		for src := fromWaiters; src <= fromRateWaiters && l.waiters > 0; src++ {
+			if at, ok := tr.classes[k].Front(src); ok {
+				add(at, false)
+			}
+		}
+		leased := l.lease.Live(now)
+		for _, q := range polls {
+			if at, ok := s.offered(q, tr, k); ok {
+				add(at, true)
+			}
+			leased = leased && (q.tenant != nil || !q.wants(l))
+		}
+		if leased {
+			if at, ok := tr.classes[k].Front(fromEntries); ok {
+				add(at, false)
+			}
+		}
+		for i := range min(tr.classes[k].Len(fairqueue.Pinned), pinnedHeads) {
+			add(tr.classes[k].PinnedAt(i), false)
+		}
+	}
+	if len(heads)-from > 1 {
+		slices.SortFunc(heads[from:], func(a, b headAt) int { return a.Compare(b.position) })
+	}
+	return heads
+}
+
+func (setAsideRule) pinnedHeads() int { return 1 }
+
+// rankOf returns the place of a request or due entry of the flow. Work that is not in a fair queue ranks as
+// an arrival.
+func (f *flow) rankOf(n *need) rank {
+	if n.turnless {
+		return rank{f.lane.turn(f.kind()), position{Tag: math.MaxInt64, Flow: f}}
+	}
+	src := n.source()
+	if n.single && n.seq == notWaiting || f.row == nil || !f.row.sources[src].state.queued() {
+		return f.arrivalRank()
+	}
+	at := rank{f.lane.turn(f.row.sources[src].state.class()), f.front(src)}
+	if n.seq != f.arrival(src) {
+		at.Seq++ // just behind its source's head
+	}
+	return at
+}

@@ -1,0 +1,106 @@
+// Package reserve has the arithmetic of set-asides: the ledger of what earlier work keeps of a limit, the poll
+// leases that give due entries a set-aside, and the constants that were tuned for both.
+package reserve
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Place is a position in the order of a pool's or a tenant's work. The zero Arrival is the front of a Rank.
+type Place struct {
+	Rank    int
+	Arrival uint64
+	// Entry puts a due entry behind a waiter with the same Arrival.
+	Entry bool
+}
+
+// Compare orders places from the front.
+func (p Place) Compare(o Place) int {
+	switch {
+	case p.Rank != o.Rank:
+		return cmp.Compare(p.Rank, o.Rank)
+	case p.Arrival != o.Arrival || p.Entry == o.Entry:
+		return cmp.Compare(p.Arrival, o.Arrival)
+	case p.Entry:
+		return 1
+	}
+	return -1
+}
+
+// SetAside is the Amount that the work at a place keeps from later work. It lies above the Floor, which that work
+// may not take itself.
+type SetAside struct {
+	Place
+	Amount, Floor int64
+}
+
+// Kept sums up some set-asides.
+type Kept struct {
+	// Total is the level from which all of them can be served. It stops above the highest capacity.
+	Total int64
+	// Largest is the largest Amount.
+	Largest int64
+}
+
+// With returns the sum with one more set-aside, which is behind the others.
+func (k Kept) With(s SetAside) Kept {
+	return Kept{min(max(k.Total, s.Floor)+s.Amount, 2*policy.MaxTokens), max(k.Largest, s.Amount)}
+}
+
+// Ledger has the set-asides in one limit, of tokens or of slots, and sums those before any place in logarithmic
+// time. The zero value is empty.
+type Ledger struct{ rows []row }
+
+type row struct {
+	SetAside
+	sum Kept
+}
+
+// NewLedger returns the ledger of set-asides that are in any order. It sorts the slice.
+func NewLedger(all []SetAside) *Ledger {
+	slices.SortFunc(all, func(a, b SetAside) int { return a.Compare(b.Place) })
+	l := &Ledger{make([]row, 0, len(all))}
+	for _, s := range all {
+		l.Append(s)
+	}
+	return l
+}
+
+// Append adds a set-aside that is behind all others.
+func (l *Ledger) Append(s SetAside) { l.rows = append(l.rows, row{s, l.sumOf(len(l.rows)).With(s)}) }
+
+// Clear empties the ledger and keeps its memory.
+func (l *Ledger) Clear() { l.rows = l.rows[:0] }
+
+// Before sums the set-asides ahead of a place.
+func (l *Ledger) Before(at Place) Kept { return l.sumOf(l.countBefore(at)) }
+
+// Ahead yields the set-asides ahead of a place, from the front.
+func (l *Ledger) Ahead(at Place) iter.Seq[SetAside] {
+	return func(yield func(SetAside) bool) {
+		for i := range l.countBefore(at) {
+			if !yield(l.rows[i].SetAside) {
+				return
+			}
+		}
+	}
+}
+
+func (l *Ledger) sumOf(first int) Kept {
+	if first == 0 {
+		return Kept{}
+	}
+	return l.rows[first-1].sum
+}
+
+func (l *Ledger) countBefore(at Place) int {
+	if n := len(l.rows); n == 0 || l.rows[n-1].Compare(at) < 0 { // a walk asks about the end
+		return n
+	}
+	n, _ := slices.BinarySearchFunc(l.rows, at, row.Compare)
+	return n
+}

@@ -1,0 +1,164 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/reserve"
+)
+
+// level3Rule is the reservation of level 3. Each source keeps slots for itself, and a sliding bucket is paced only
+// after a missed burst.
+type level3Rule struct{ setAsideRule }
+
+func (level3Rule) pinnedHeads() int                    { return 4 }
+func (level3Rule) laneSlots(leases reserve.Kept) int64 { return leases.Total }
+func (level3Rule) mostKeepers(t *tenant) int64         { return 2 * int64(len(t.flows)) }
+
+func (r level3Rule) endEntry(s *State) {
+	r.setAsideRule.endEntry(s)
+	for _, p := range s.pools.list {
+		s.paceMissedBursts(p)
+	}
+}
+
+func (level3Rule) slotKeepers(t *tenant, now Instant) (all []slotKeeper) {
+	var sums ownSums
+	for _, f := range t.flows {
+		for src := fromEntries; src <= fromWaiters; src++ {
+			if f.hasHead(src) && f.keepsSlot(src, true, &sums, now) {
+				all = append(all, slotKeeper{f, src, f.keepsSlot(src, false, &sums, now)})
+			}
+		}
+	}
+	return all
+}
+
+// How far away tokens may be for a slot to be kept. A job that took the slot meanwhile could hold it far longer.
+const (
+	shortWait = 5 * time.Second
+	// contestedWait applies once others have taken some of the tokens.
+	contestedWait = time.Minute
+)
+
+// keepsSlot reports whether a source's first work keeps one of its tenant's slots from later work in its lane or below. Once
+// the tenant has taken a slot, it does if its tokens are near or overdue. Entries that have their tokens keep one
+// for the next poll. A busy worker may not come for long, so only lower lanes wait for one.
+func (f *flow) keepsSlot(src source, fromBelow bool, sums *ownSums, now Instant) bool {
+	due, lease := f.row.sources[src].tokensDue, f.leaseFor(src, now)
+	awaited := lease.Live(now) || fromBelow && f.hasWorker(now)
+	if src == fromEntries && !awaited || src != fromEntries && due == 0 {
+		return false
+	}
+	n := f.headNeed(src)
+	if !f.accumulates(src, &n.Usage, now) || !f.hasOwnTokens(&n, sums, now) {
+		return false
+	}
+	at, _ := f.narrowTokensAt(&n.Usage, now)
+	if src == fromEntries && at == now {
+		return fromBelow || lease.Spare
+	}
+	near := shortWait
+	if at > due {
+		near = contestedWait
+	}
+	return due != 0 && (at <= now.Add(near) || due <= now)
+}
+
+// slotGranted records when the tokens are due for the tenant's work in
+// that lane and above. Work whose tokens go to a higher lane is left out, since a slot would not help it.
+func (level3Rule) slotGranted(s *scheduler, granted *flow) {
+	t := granted.tenant
+	if !t.pool.narrow.Any() || t.entries+t.waiting == 0 || !t.hasCaps() {
+		return
+	}
+	for _, f := range t.flows {
+		for src := fromEntries; src <= fromWaiters && f.lane.rank <= granted.lane.rank; src++ {
+			if f.row.sources[src].tokensDue != 0 || !f.hasHead(src) {
+				continue
+			}
+			if at, takes := f.narrowTokensAt(new(f.headUsage(src)), s.t); takes.Any() && !takes.Overlaps(s.keptAbove(f.lane)) {
+				s.setTokensDue(f, src, max(at, 1))
+			}
+		}
+	}
+}
+
+// level3Lease returns the lease after the poll. A burst can bring more tokens than one poll claims, and the rest
+// would go to later work. So a bucket that bursts stays lacked while the polls keep up with its rate: each claim
+// extends the lease by the time that its tokens stand for, and a worker may be an eighth of a period late.
+func (q *poll) level3Lease(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease {
+	next := q.nextLease(was, found, hasRoom, now)
+	dropped := was.Lacked.AndNot(found.Lacked)
+	if !dropped.Any() || !was.Live(now) {
+		return next
+	}
+	var earned, grace time.Duration
+	for i := range q.result.Claims {
+		c, longest := &q.result.Claims[i], time.Duration(0)
+		for b := range q.pool.buckets.View(now).Buckets(limit.PoolScope, &limit.Usage{Cost: max(c.Cost, 1), Costs: c.Costs, Category: c.Category}) {
+			if period := b.Numbers().Period; b.Bursts() && dropped.Has(&b) && b.Charge() > 0 {
+				next.Lacked.Add(&b)
+				longest = max(longest, time.Duration(mulDiv(b.Charge(), int64(period), b.Capacity(), int64(reserve.ShortestLease))))
+				grace = max(grace, period/8)
+			}
+		}
+		earned += longest
+	}
+	if grace > 0 {
+		next.Until = min(was.Until.Add(earned), now.Add(min(earned+grace, reserve.ShortestLease)))
+	}
+	return next
+}
+
+// A tenant at its cap leaves the fair queue until a slot is free. If others take a burst of a sliding POOL bucket
+// meanwhile, it misses each return of that burst too. So the bucket is then paced, unless it has tokens for everybody.
+
+// releasing records, for the work that its tenant's caps hold, the buckets that gave
+// a burst to others during the permit.
+func (level3Rule) releasing(s *State, ref permitRef) {
+	p, t := ref.permit, ref.permit.flow.tenant
+	if p.slotless || t.entries+t.waiting == 0 || !t.hasCaps() || !s.permits.isLast(ref) {
+		return
+	}
+	for _, f := range t.flows {
+		for src := fromEntries; src <= fromWaiters && f.capReason() != ReasonNone; src++ {
+			if !f.hasHead(src) {
+				continue
+			}
+			for b := range t.pool.buckets.View(s.t).Buckets(limit.PoolScope, new(f.headUsage(src))) {
+				if b.Charge() > 0 && b.BurstSince(p.granted, mulDiv(b.Charge(), f.active, 1, maxAsked)) {
+					t.pool.legacy.missedBursts.Add(&b)
+				}
+			}
+		}
+	}
+}
+
+// paceForSkipped paces the sliding buckets that a head's poll had waited for, when a cycle limit lets other tenants'
+// entries pass it in the burst.
+func (d *level3Dispatch) paceForSkipped(h *head) {
+	for b := range d.pool.buckets.View(d.t).Buckets(limit.PoolScope, &h.usage) {
+		if b.Charge() > 0 && b.Bursts() && h.lease.Lacked.Has(&b) && d.pool.wanting.Len() > 1 {
+			b.Pace()
+		}
+	}
+}
+
+// paceMissedBursts ends a log entry. It paces those of the recorded buckets that queued work lacks.
+func (s *State) paceMissedBursts(p *pool) {
+	if !p.legacy.missedBursts.Any() {
+		return
+	}
+	var lacked limit.Mask
+	s.walk(p, nil, &setAsides{}, s.t, func(h head) bool {
+		lacked = lacked.Or(h.lacks)
+		return true
+	})
+	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
+		if p.legacy.missedBursts.Has(&b) && lacked.Has(&b) {
+			b.Pace()
+		}
+	}
+	p.legacy.missedBursts = limit.Mask{}
+}

@@ -1,0 +1,139 @@
+package admission
+
+import "slices"
+
+// level3Dispatch is dispatch at level 3, where entries at a poll's cycle limit keep their set-aside.
+type level3Dispatch struct {
+	dispatch
+	// skipped has the first leased head of each fair queue that has reached a poll's cycle limit.
+	skipped []head
+	// pollsDone means that a waiter is next, and must wait until the skipped entries are back in their queue.
+	pollsDone bool
+}
+
+func (level3Rule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
+	d := level3Dispatch{dispatch: dispatch{State: s, pool: p, polls: polls}}
+	d.prepare(acquires)
+	d.run()
+	for _, q := range polls {
+		s.finishPoll(q)
+		s.renewLeases(q, q.level3Lease)
+	}
+	if d.skipped != nil { // the work behind them gets what is not set aside for the next poll
+		d.polls, d.skipped, d.pollsDone = nil, nil, false
+		d.run()
+	}
+}
+
+// run makes passes until one changes nothing.
+func (d *level3Dispatch) run() {
+	for ; !d.pollsDone && d.pass(); d.parkHeld() {
+		d.shedExhausted(d.pool)
+	}
+	d.fair.passed.clear()
+	d.fair.requeueDirty() // the skipped flows
+}
+
+// pass goes through the fair order until it has changed something, and reports whether it has. Any change
+// can unblock work whose turn has passed, so the next pass starts from the top.
+func (d *level3Dispatch) pass() bool {
+	d.beginPass()
+	for _, l := range d.pool.lanes {
+		pending := d.orderPending(l)
+		if !pending && d.skipped == nil && !l.hasHeads(d.polls, d.t) {
+			continue
+		}
+		d.notePolled(l)
+		for k := range classCount {
+			if (pending || l.positions[k] > 0) && d.serve(l, k) {
+				return true
+			}
+			for i := range d.skipped {
+				if d.skipped[i].turn == l.turn(k) {
+					d.passSkipped(&d.skipped[i])
+				}
+			}
+		}
+	}
+	return false
+}
+
+// serve goes through one class of a lane, merging its heads with its pending Acquires. It reports whether it
+// changed something.
+func (d *level3Dispatch) serve(l *lane, k classKind) bool {
+	queues := &d.pool.pending[l.rank]
+	d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
+	heads := d.fair.heads
+	for {
+		switch pq := queues.first(k); {
+		case pq != nil && (len(heads) == 0 || pq.before(heads[0].position)):
+			a := pq.first
+			a.flow = pq.flow
+			changed := d.decideAcquire(a)
+			if queues.advance(); changed {
+				return true
+			}
+		case len(heads) == 0:
+			return false
+		case d.serveHead(new(heads[0].head(d.t))):
+			return true
+		default:
+			heads = heads[1:]
+		}
+	}
+}
+
+// serveHead grants or parks a head and reports true, or else sets its cost aside.
+func (d *level3Dispatch) serveHead(h *head) bool {
+	f := h.Flow
+	if h.polled && d.skips(f) {
+		d.noteSkipped(h)
+		return true
+	}
+	if d.reclassified(h) {
+		return true
+	}
+	switch d.examine(h, &d.fair.passed, d.t); {
+	case h.misfit && d.parked < parkLimit:
+		d.park(f, h.Source)
+		return true
+	case !h.ready() || h.entries() && !h.polled || d.carriesOver:
+	case d.awaitsSkipped(h):
+		d.pollsDone = true
+		return true
+	case h.entries():
+		d.serveDue(f, &h.usage)
+		return true
+	case d.served < serveLimit:
+		d.serveWaiter(h.position)
+		return true
+	default:
+		d.carriesOver = true
+	}
+	d.fair.passed.add(h, d.t)
+	return false
+}
+
+// awaitsSkipped reports whether a head is a waiter behind skipped entries of its class.
+func (d *level3Dispatch) awaitsSkipped(h *head) bool {
+	return !h.entries() && slices.ContainsFunc(d.skipped, func(o head) bool { return o.turn == h.turn && o.before(h.rank) })
+}
+
+// noteSkipped keeps a leased head's set-aside for the next poll. A cycle limit lets the other entries of the
+// head's class pass, but not its waiters, nor later classes and lanes.
+func (d *level3Dispatch) noteSkipped(h *head) {
+	sameQueue := func(o head) bool { return o.turn == h.turn && o.Flow.track == h.Flow.track }
+	cycled := slices.ContainsFunc(d.polls, func(q *poll) bool { return q.capped(h.Flow) })
+	if cycled && h.lease.Until != 0 && !slices.ContainsFunc(d.skipped, sameQueue) {
+		d.examine(h, &d.fair.passed, d.t)
+		d.skipped = append(d.skipped, *h)
+		d.paceForSkipped(h)
+	}
+}
+
+func (d *level3Dispatch) passSkipped(h *head) {
+	if h.unqueued = 0; h.Flow.skipped {
+		h.unqueued = h.Flow.due
+	}
+	d.fair.passed.add(h, d.t)
+}
