@@ -109,7 +109,7 @@ func (d *dispatch) serve(l *lane, k classKind) bool {
 	}
 }
 
-// serveHead grants or parks a head and reports true, or else sets its cost aside.
+// serveHead grants or parks a head and reports true, or else sets its cost aside and paces the buckets that it lacks.
 func (d *dispatch) serveHead(h *head) bool {
 	f := h.Flow
 	if h.polled && d.skips(f) {
@@ -133,6 +133,7 @@ func (d *dispatch) serveHead(h *head) bool {
 	default:
 		d.carriesOver = true
 	}
+	d.pool.buckets.Pace(h.lacks, d.t)
 	d.fair.passed.add(h, d.t)
 	return false
 }

@@ -64,6 +64,8 @@ func (setAsideRule) stopsPolls(*State, *pool, Instant) bool { return false }
 
 func (l FeatureLevel) reservation() reservation {
 	switch {
+	case l.has(boundedSetAsides):
+		return setAsideRule{}
 	case l.has(setAside):
 		return level3Rule{}
 	}

@@ -113,6 +113,9 @@ const (
 
 	// Level 4.
 
+	// boundedSetAsides: a tenant keeps one slot and a lane one poll's, and a sliding or MINUTE bucket is paced while
+	// queued work lacks it. It selects the reservation.
+	boundedSetAsides
 	// surviveClockJumps: a jump of the wall clock skips no windows at once, and due times return after it.
 	surviveClockJumps
 	// followTimeZones: a bucket whose time zone changes keeps its window and usage.
@@ -166,6 +169,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	cappedWorkKeepsTurns: Level3,
 	eventsNameWorkers:    Level3,
 
+	boundedSetAsides:       Level4,
 	surviveClockJumps:      Level4,
 	followTimeZones:        Level4,
 	waitersOutlastFailover: Level4,
@@ -182,6 +186,7 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		BackOffWithoutPeriod: l.has(backOffWithoutPeriod),
 		CorrectFarBoundaries: l.has(correctFarBoundaries),
 		RememberBlocked:      l.has(guardUsage),
+		PaceWhenLacked:       l.has(boundedSetAsides),
 		FollowZones:          l.has(followTimeZones),
 	}
 }
@@ -241,6 +246,12 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	if gains(setAside) {
 		for _, p := range s.pools.list {
 			s.adoptSetAside(p)
+		}
+	}
+	if gains(boundedSetAsides) {
+		for _, p := range s.pools.list {
+			s.wakeAll(p) // nothing parks on a MINUTE POOL bucket any more
+			s.fair.markPoolDirty(p)
 		}
 	}
 	return &UpgradeResult{From: from, To: s.featureLevel}

@@ -56,8 +56,10 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 			readyAt = b.ReadyAt(asked, own)
 		}
 		if b.Windowed() && b.Shortage(asked, leave) == limit.Temporary {
-			c.windowAt = max(c.windowAt, readyAt) // whatever is set aside now will be gone by then
-		} else if behind {
+			c.windowAt = max(c.windowAt, readyAt)
+			behind = behind && b.Refills() // otherwise, what is set aside now will be gone by then
+		}
+		if behind {
 			why, readyAt = firstReason(why, rate), logtime.Never // it depends on when the work ahead is served
 			c.behind.Add(b)
 			if b.Scope() != ScopePool { // in the pool it would show another tenant's cost

@@ -44,6 +44,9 @@ func (b *Bucket) Accumulates() bool { return b.Refills() && !b.spec.blocked && !
 // RefillsBefore reports whether the bucket would give n tokens above leave before an instant even if
 // others emptied it now.
 func (b *Bucket) RefillsBefore(n, leave int64, at logtime.Instant) bool {
+	if c := b.spec.calendar; c != nil {
+		return b.Accumulates() && c.endsAt < at && max(c.endsAt.Add(b.spec.timeFor(n+leave)), b.ReadyAt(n, leave)) < at
+	}
 	if b.spec.sliding {
 		freed := b.state.freedAt(b.spec.period, n+leave+max(b.state.used-b.spec.capacity, 0))
 		return b.Accumulates() && max(min(freed, b.now.Add(b.spec.period)), b.ReadyAt(n, leave)) < at
@@ -158,14 +161,11 @@ func (b *Bucket) Key() string { return b.spec.key }
 func (b *Bucket) Capacity() int64 { return b.spec.capacity }
 
 // Refills reports whether tokens come back bit by bit, and not at a boundary: the bucket has a refill or slides.
-func (b *Bucket) Refills() bool { return b.spec.refill > 0 || b.spec.sliding }
+func (b *Bucket) Refills() bool { return b.spec.refill > 0 || b.spec.sliding || b.spec.paceable() }
 
 // Protectable reports whether the bucket delivers its whole rate while half of it is kept in reserve.
 // A sliding bucket would deliver half.
 func (b *Bucket) Protectable() bool { return b.spec.refill > 0 }
-
-// Bursts reports whether tokens come back as they were taken, many at one instant, and not at a steady rate.
-func (b *Bucket) Bursts() bool { return b.spec.sliding }
 
 // Rate returns the tokens that come back in each period while the bucket is in full use, or 0.
 func (b *Bucket) Rate() int64 {
@@ -194,6 +194,9 @@ func (b *Bucket) Overdraw(n int64) {
 // Credit returns n tokens that belong to no grant, at most until the bucket is full.
 func (b *Bucket) Credit(n int64) {
 	b.open()
+	if spent := b.state.used - b.state.lent; n > spent {
+		b.releaseWithheld(n - spent)
+	}
 	if b.spec.sliding {
 		b.creditSliding(n)
 	} else {

@@ -122,9 +122,10 @@ func (c *calendar) absorb(jump time.Duration, at Moment) bool {
 func (s *Set) Advance(at Moment, jump time.Duration) (reset, tenantReset bool) {
 	for _, c := range s.calendars {
 		moved := jump != 0 && c.absorb(jump, at)
-		if window := c.Window; c.advance(at) || moved {
+		if window, endsAt := c.Window, c.endsAt; c.advance(at) || moved {
 			if c.Window != window {
 				s.noteReset(c)
+				s.startPacedWindows(c, min(endsAt, at.T))
 			}
 			reset = true
 			tenantReset = tenantReset || slices.ContainsFunc(s.tenant, func(b *spec) bool { return b.calendar == c })

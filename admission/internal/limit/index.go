@@ -14,6 +14,7 @@ type index struct {
 	byName               map[string]*spec
 	meters               map[string]bool
 	fixed, selective     Mask
+	paceable             Mask
 	// since is the first generation for whose grants byCategory is right.
 	since Generation
 }
@@ -47,7 +48,8 @@ func with(set []uint16, index int) []uint16 {
 func (s *Set) reindex() {
 	x := index{
 		byCategory: map[string]*selection{}, byName: map[string]*spec{}, meters: map[string]bool{},
-		fixed: s.maskOf((*spec).fixed), selective: s.maskOf(func(b *spec) bool { return b.categories != "" }),
+		paceable: s.maskOf((*spec).paceable),
+		fixed:    s.maskOf((*spec).fixed), selective: s.maskOf(func(b *spec) bool { return b.categories != "" }),
 	}
 	specs := slices.Concat(s.pool, s.tenant, s.keyed)
 	for _, b := range specs {

@@ -60,3 +60,20 @@ func legacyReshapeKeys(was, next *spec, now logtime.Instant) {
 		return true
 	})
 }
+
+// Bursts reports whether tokens come back many at one instant although work waits for them, as in a sliding bucket
+// without Rules.PaceWhenLacked.
+func (b *Bucket) Bursts() bool { return b.spec.sliding && !b.spec.rules.PaceWhenLacked }
+
+// BurstSince reports whether a sliding bucket has granted more than n tokens above its rate since an instant in
+// the last period.
+func (b *Bucket) BurstSince(since logtime.Instant, n int64) bool {
+	if !b.spec.sliding || since.Add(b.spec.period) <= b.now {
+		return false
+	}
+	log, above := b.state.records(), -b.spec.tokensIn(b.now.Sub(since))
+	for _, r := range log[recordFrom(log, since):] {
+		above += r.tokens
+	}
+	return above > n
+}

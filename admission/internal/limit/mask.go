@@ -64,8 +64,8 @@ func (s *Set) Narrow() Mask {
 	return s.maskOf(func(b *spec) bool { return b.categories != "" || b.meter != "" })
 }
 
-// Fixed returns the POOL buckets that have a fixed allowance instead of a refill.
-func (s *Set) Fixed() Mask { return s.index.fixed }
+// Fixed returns the POOL buckets that have a fixed allowance and are never paced.
+func (s *Set) Fixed() Mask { return s.index.fixed.AndNot(s.index.paceable) }
 
 // Selective returns the POOL buckets that apply only to some categories.
 func (s *Set) Selective() Mask { return s.index.selective }

@@ -36,6 +36,8 @@ type Rules struct {
 	CorrectFarBoundaries bool
 	// RememberBlocked records the window or one_shot that a bucket had before it was blocked.
 	RememberBlocked bool
+	// PaceWhenLacked lets MINUTE windows be paced as sliding buckets are, and counts on the caller to pace both.
+	PaceWhenLacked bool
 	// FollowZones continues a window when its time zone changes.
 	FollowZones bool
 }
@@ -44,7 +46,10 @@ type Rules struct {
 func NewSet(rules Rules) *Set { return &Set{layers: collection.NewTree(layerLess), rules: &rules} }
 
 // SetRules replaces the rules after an upgrade.
-func (s *Set) SetRules(rules Rules) { *s.rules = rules }
+func (s *Set) SetRules(rules Rules) {
+	*s.rules = rules
+	s.reindex()
+}
 
 // Moment is the time of a log entry, with the window boundaries that it carries.
 type Moment struct {

@@ -169,9 +169,6 @@ func (b *Bucket) settleSliding(actual, fence int64, granted logtime.Instant) {
 // creditSliding is Credit for a sliding bucket. It returns the oldest tokens, since any others may be in use
 // for longer. If it returns the last one, no grant has anything left to refund.
 func (b *Bucket) creditSliding(n int64) {
-	if logged := b.state.used - b.state.lent; n > logged {
-		b.releaseWithheld(n - logged)
-	}
 	if b.state.removeFrom(0, n); n > 0 && b.state.log == nil {
 		layers := b.stack()
 		layers.clear()

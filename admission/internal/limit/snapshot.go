@@ -25,7 +25,7 @@ type BucketRow struct {
 	Window uint64
 	// Log is the packed log of a sliding bucket, or empty.
 	Log string
-	// PacedUntil and DrainsAt are set while a sliding bucket is paced.
+	// PacedUntil and DrainsAt are set while a bucket is paced.
 	PacedUntil, DrainsAt logtime.Instant
 }
 

@@ -39,6 +39,7 @@ type state struct {
 // last fraction of a token.
 func (b *state) advance(s *spec, now logtime.Instant) {
 	if c := s.calendar; c != nil && c.windowAt(now) != b.window {
+		b.pace = b.nextWindowPace(s, min(c.endsAt, now))
 		b.window, b.used, b.rem, b.usedLimit = c.windowAt(now), b.lent, 0, 0
 	}
 	if s.sliding { // also during a pause, as the provider's span moves on
@@ -83,9 +84,9 @@ func (b *state) readyAt(s *spec, n, leave int64) logtime.Instant {
 	case short > b.used-b.lent: // a lease must end first
 		return logtime.Never
 	case c != nil && b.window == c.Window:
-		return max(c.endsAt, b.pausedUntil)
+		return max(b.windowReadyAt(s, short), b.pausedUntil)
 	case c != nil: // not advanced since its window ended
-		return max(b.pausedUntil, 0)
+		return max(b.pace.downTo(s, -short), b.pausedUntil, 0)
 	case s.sliding:
 		return max(b.slidingReadyAt(s, short), b.pausedUntil)
 	case s.refill == 0:

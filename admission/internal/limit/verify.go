@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // Verify recomputes what the view's buckets keep twice and checks their invariants. It is for
@@ -50,7 +49,7 @@ func (c *verifier) state(s *spec, b *state) {
 		logged += r.tokens
 	}
 	c.require(s, s.sliding && logged == b.used || !s.sliding && b.log == nil, "a sliding bucket logs what it has used, and no other has a log")
-	c.require(s, s.sliding && s.scope == policy.ScopePool || b.pace == pace{}, "only a sliding POOL bucket is paced")
+	c.require(s, s.paceable() || b.pace == pace{}, "only a sliding or MINUTE POOL bucket is paced")
 	c.require(s, int(b.expired)+len(log) <= maxRecords, "a log is bounded")
 }
 

@@ -1,0 +1,151 @@
+package limit
+
+import (
+	"cmp"
+	"math/bits"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Tokens that a sliding or MINUTE bucket grants together come back together, period after period, and whoever is busy
+// or at a cap at that instant misses them all. Pacing breaks the burst up: the returning tokens are withheld, and given
+// out one by one at the bucket's rate.
+
+// pace is the pacing of a POOL bucket. It is zero if the bucket is not paced.
+type pace struct {
+	// until is the last instant at which returning tokens are withheld. A window withholds them at its end unless this is 0.
+	until logtime.Instant
+	// drainsAt is when the tokens that have returned so far are used up at the bucket's rate.
+	drainsAt logtime.Instant
+}
+
+// after returns the pace after n tokens have left the log at an instant, which leaves free of them unused.
+// Tokens that only pay a debt are not withheld.
+func (p pace) after(s *spec, at logtime.Instant, n, free int64) pace {
+	if at <= p.until {
+		p.drainsAt = min(max(p.drainsAt, at).Add(s.timeFor(n)), at.Add(s.timeFor(free)))
+	}
+	return p
+}
+
+// withheld returns the tokens that have left the log and are not given out yet. The first of a burst never is.
+func (p pace) withheld(s *spec, now logtime.Instant) int64 {
+	if p.drainsAt <= now {
+		return 0
+	}
+	return s.tokensIn(p.drainsAt.Sub(now) - 1)
+}
+
+// downTo returns when at most n tokens are withheld.
+func (p pace) downTo(s *spec, n int64) logtime.Instant {
+	if n >= s.capacity {
+		return 0
+	}
+	// Round up, as the inverse of withheld.
+	wait := s.timeFor(n + 1)
+	if s.tokensIn(wait) <= n {
+		wait++
+	}
+	return p.drainsAt.Add(-wait)
+}
+
+// timeFor returns the time that n tokens stand for at the bucket's rate, rounded down and at most a period.
+func (s *spec) timeFor(n int64) time.Duration {
+	return time.Duration(scale(int64(s.span()), n, s.capacity))
+}
+
+// tokensIn is the inverse of timeFor.
+func (s *spec) tokensIn(d time.Duration) int64 { return scale(s.capacity, int64(d), int64(s.span())) }
+
+// scale returns whole · part/of, between 0 and whole.
+func scale(whole, part, of int64) int64 {
+	if part >= of {
+		return whole
+	}
+	hi, lo := bits.Mul64(uint64(whole), uint64(max(part, 0)))
+	q, _ := bits.Div64(hi, lo, uint64(of))
+	return int64(q)
+}
+
+// slidingReadyAt returns when a sliding bucket will have gained short tokens, or have at most -short withheld.
+// Its log must hold that many.
+func (b *state) slidingReadyAt(s *spec, short int64) (at logtime.Instant) {
+	p, free := b.pace, s.capacity-b.used
+	for _, r := range b.records() {
+		back := r.last.Add(s.period)
+		if short <= 0 && p.downTo(s, -short) < back {
+			break
+		}
+		short, free, at = short-r.tokens, free+r.tokens, back
+		p = p.after(s, back, r.tokens, free)
+	}
+	return max(at, p.downTo(s, -short))
+}
+
+// paceable reports whether the bucket is a POOL bucket whose tokens come back in bursts, and soon enough to wait for.
+func (s *spec) paceable() bool {
+	return s.scope == policy.ScopePool && (s.sliding || s.calendar != nil && s.calendar.paceable())
+}
+
+func (c *calendar) paceable() bool {
+	return c.Calendar.Window == policy.WindowMinute && c.rules.PaceWhenLacked
+}
+
+// span returns the time in which a paceable bucket gives its capacity.
+func (s *spec) span() time.Duration { return cmp.Or(s.period, time.Minute) }
+
+// Pace makes the tokens that a paceable bucket has granted so far come back at its rate.
+func (b *Bucket) Pace() {
+	b.open()
+	b.state.pace.until = b.now.Add(b.spec.span())
+	b.store()
+}
+
+// Pace paces those of the POOL buckets that are paceable.
+func (s *Set) Pace(lacked Mask, now logtime.Instant) {
+	for i := range lacked.And(s.index.paceable).Indexes() {
+		b := Bucket{spec: s.pool[i], now: now}
+		b.load(&s.states[i])
+		b.Pace()
+	}
+}
+
+// nextWindowPace returns the pace of the window that starts at an instant.
+func (b *state) nextWindowPace(s *spec, start logtime.Instant) pace {
+	if b.pace.until == 0 {
+		return pace{}
+	}
+	return pace{drainsAt: start.Add(s.timeFor(b.used - b.lent))}
+}
+
+// windowReadyAt is slidingReadyAt for a bucket in its calendar's current window.
+func (b *state) windowReadyAt(s *spec, short int64) logtime.Instant {
+	end := s.calendar.endsAt
+	if short <= 0 && b.pace.downTo(s, -short) < end {
+		return max(b.pace.downTo(s, -short), 0)
+	}
+	if b.pace.until == 0 || end == logtime.Never {
+		return end
+	}
+	return max(end, b.nextWindowPace(s, end).downTo(s, b.used-b.lent-short))
+}
+
+// startPacedWindows stores when a calendar's new window started in its paced buckets. The calendar forgets that.
+func (s *Set) startPacedWindows(c *calendar, start logtime.Instant) {
+	for i := range s.index.paceable.Indexes() {
+		if st := &s.states[i]; s.pool[i].calendar == c && st.pace.until != 0 {
+			st.advance(s.pool[i], start)
+		}
+	}
+}
+
+// releaseWithheld gives out up to n withheld tokens at once.
+func (b *Bucket) releaseWithheld(n int64) {
+	if p := &b.state.pace; n >= p.withheld(b.spec, b.now) {
+		p.drainsAt = 0
+	} else {
+		p.drainsAt = p.drainsAt.Add(-b.spec.timeFor(n))
+	}
+}
