@@ -11,6 +11,8 @@
 //	obstacles_test.go  the limits that stop one stream
 //	leader_test.go     drives the engine as the leader does
 //	run_test.go        plays a world's streams against the leader
+//	workload_test.go   backlogs whose workers have finite capacity; workload_run_test.go plays them
+//	resource_test.go   the kinds of scarce resource in a workload, and what each may lose
 //	script_test.go     plays one grant and its release
 //	tolerance_test.go  derives the fair shares and every tolerance
 //	budget_test.go     spends a budget, and tries to get it back by editing the policy

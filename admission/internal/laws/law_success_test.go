@@ -67,7 +67,7 @@ func successMeansThatItWillRun(t *trial) error {
 		p.claimed(claims)
 		p.after(time.Second, func() { p.releaseAll(admission.OutcomeDone) })
 	}
-	p.park(w.polls[0])
+	p.park(w.polls[0], nil)
 	p.runUntil(p.now + time.Minute) // enough to refill the bucket for this entry and those ahead
 	if p.runs == 0 {
 		after, _ := p.state.GetEntry(poolName, entry.Tenant, jobKey)

@@ -45,6 +45,8 @@ type parkedPoll struct {
 	op admission.NextDue
 	// lookAt is when to ask PollDelay again, and restUntil the earliest time for that.
 	lookAt, restUntil time.Duration
+	// returned, if set, gets the poll's first claims instead of onClaims, and the poll is not sent again.
+	returned func([]admission.Claim)
 }
 
 func newLeader(t *trial, pool admission.PoolPolicy) *leader {
@@ -154,9 +156,14 @@ func (l *leader) apply(ops []admission.Op, polls []*parkedPoll) []admission.Resu
 			delete(l.waiters, end.Waiter)
 		}
 	}
-	for _, result := range results[len(ops):] {
-		l.must(result.(*admission.NextDueResult).Err)
-		l.onClaims(result.(*admission.NextDueResult).Claims)
+	for i, p := range polls {
+		result := results[len(ops)+i].(*admission.NextDueResult)
+		if l.must(result.Err); p.returned == nil {
+			l.onClaims(result.Claims)
+		} else if len(result.Claims) > 0 {
+			l.polls = slices.DeleteFunc(l.polls, func(o *parkedPoll) bool { return o == p })
+			p.returned(result.Claims)
+		}
 	}
 	for _, p := range l.polls {
 		p.lookAt = max(l.now, p.restUntil)

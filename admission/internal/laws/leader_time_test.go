@@ -19,9 +19,9 @@ func (l *leader) after(d time.Duration, fire func()) {
 func (l *leader) atOnce(fire func()) { l.timers = slices.Insert(l.timers, 0, timer{l.now, fire}) }
 
 // park adds a waiting poll.
-func (l *leader) park(op admission.NextDue) {
+func (l *leader) park(op admission.NextDue, returned func([]admission.Claim)) {
 	op.Pool = poolName
-	l.polls = append(l.polls, &parkedPoll{op: op, lookAt: l.now})
+	l.polls = append(l.polls, &parkedPoll{op: op, lookAt: l.now, returned: returned})
 }
 
 // runUntil passes time. At any one instant the polls come last, since the leader has to wake them.

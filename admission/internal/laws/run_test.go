@@ -49,7 +49,7 @@ func (w *world) start() *run {
 	r := &run{leader: newLeader(w.trial, w.pool), world: w, served: service{}, queue: map[*stream][]string{}, spans: spanCount{}}
 	r.onClaims = r.claimed
 	for _, op := range w.polls {
-		r.park(op)
+		r.park(op, nil)
 	}
 	for _, p := range w.timerPolls {
 		r.keepPolling(p)

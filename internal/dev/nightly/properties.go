@@ -51,7 +51,7 @@ func (p property) flags(histories int, seed uint64) []string {
 // properties are the tests, with the invariants that each holds.
 var properties = []property{
 	{"TestHistories", byLaws, 100, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
-	{"TestQuotaLaws", byLaws, 120, "meters, categories, keys, windows, deadlines and fairness together"},
+	{"TestQuotaLaws", byLaws, 110, "meters, categories, keys, windows, deadlines and fairness together"},
 	{"TestAgree", byNaive, 155, "all, by a second implementation"},
 	{"TestEntryKeysInAnyHistory", byTest, 20, "I4 I13, with the locks, keys and order of due entries"},
 	{"TestCorrectionInAnyHistory", byTest, 10, "due times return after a wrong clock"},
@@ -90,5 +90,10 @@ var properties = []property{
 	{"TestFeedbackBelongsToItsGrant", byWorlds, 10, "settlement, observed and THROTTLED"},
 	{"TestSuccessMeansThatItWillRun", byWorlds, 10, "Schedule's statuses"},
 	{"TestSlidingLimitHolds", byWorlds, 10, "at most the capacity in any span"},
+	{"TestUrgentWorkBesideABacklog", byWorlds, 2, "priority and utilization with busy workers"},
+	{"TestTwoLimitsThatBind", byWorlds, 2, "utilization of a narrow and a wide limit"},
+	{"TestBusyLaneLeavesItsSlots", byWorlds, 2, "the slots that may stand idle"},
+	{"TestBacklogsShareByWeight", byWorlds, 2, "shares and utilization with large backlogs"},
+	{"TestIdleLimitsChangeNoWorkload", byWorlds, 2, "limits that are never reached, with busy workers"},
 	{"TestTrueExplanations", byWorlds, 10, "explain and shedding"},
 }
