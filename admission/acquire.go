@@ -168,7 +168,7 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 		return
 	}
 	s.registerFlow(f)
-	p := s.permits.newPermit(f, grantSpec{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
+	p := s.permits.newPermit(f, grantSpec{Usage: limit.Usage{Cost: op.Cost, Slotless: true}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
 	p.slotless = true
 	s.permits.limitHold(p, op.MaxHold)
 	s.insertPermit(p)

@@ -23,6 +23,7 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) parking {
 
 func (setAsideRule) parking(w *waiter, now Instant) (to parking) {
 	f, need, keysAt := w.flow, w.need(), Instant(0)
+	var line parking
 	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
 		switch n, leave := b.Charge(), f.lane.leave(&b); {
 		case n == 0:
@@ -34,13 +35,15 @@ func (setAsideRule) parking(w *waiter, now Instant) (to parking) {
 		case b.Scope() != ScopeKey:
 		default:
 			if aside := f.ownAside(&need, &b, now); !b.Gives(n, aside) {
-				keysAt = max(keysAt, b.ReadyAt(n, 0), min(b.ReadyAt(n, aside), now.Add(reserve.RecheckAfter)))
+				if at := max(b.ReadyAt(n, 0), min(b.ReadyAt(n, aside), now.Add(reserve.RecheckAfter))); !b.Concurrent() {
+					keysAt = max(keysAt, at)
+				} else if !line.parked() {
+					line = parking{until: at, key: b.Key(), ParkingRow: ParkingRow{Reason: uint8(KeyCap)}}
+				}
 			}
 		}
 	}
-	if !to.parked() {
-		to.until = keysAt
-	}
+	to = cmp.Or(to, parking{until: keysAt}, line)
 	if !to.parked() && f.lockKeptForEntries(&need, now) {
 		to.until, to.Reason = now.Add(reserve.RecheckAfter), uint8(LockBusy)
 	}
@@ -50,7 +53,9 @@ func (setAsideRule) parking(w *waiter, now Instant) (to parking) {
 // parkWaiter parks a waiter that a bucket cannot serve now, or sheds it if a window ends only after its wait.
 func (s *State) parkWaiter(w *waiter) {
 	if to := s.waiters.parkingOf(w, s.t); to.Bucket == "" || to.until <= w.row.until.Add(s.leaseOffset) {
-		s.waiters.park(w, to)
+		if s.waiters.park(w, to); !w.queued {
+			s.waiters.advanceCapLines(w.flow.tenant, w.Keys)
+		}
 		return
 	}
 	s.endWait(w, s.refusalOf(w))
@@ -66,12 +71,12 @@ func (wl *waitList) park(w *waiter, to parking) {
 // countParked adds a parked waiter to the indexes if n is 1, and removes it if n is -1.
 func (wl *waitList) countParked(w *waiter, n int64) {
 	f, at := w.flow, w.row.parking
-	if f.parked += n; n > 0 {
-		f.lane.pool.parked.Set(deadline{at.until, w})
-		f.lane.pool.parkedByTenant.Set(waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w})
+	f.parked += n
+	setOrDelete(f.lane.pool.parked, deadline{at.until, w}, n > 0)
+	if at.inCapLine() {
+		wl.countInCapLine(w, n)
 	} else {
-		f.lane.pool.parked.Delete(deadline{at.until, w})
-		f.lane.pool.parkedByTenant.Delete(waiterCost{tenant: f.tenant.num, seq: w.seq})
+		setOrDelete(f.lane.pool.parkedByTenant, waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w}, n > 0)
 	}
 	switch at.index(f.tenant, nil, w, n > 0); {
 	case at.reason() == LockBusy:
@@ -89,7 +94,8 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 // parkedReason returns why the flow's waiters are parked, or ReasonNone.
 func (f *flow) parkedReason() Reason {
 	return cmp.Or(
-		onlyIf(f.parkedOnLock > 0, LockBusy), onlyIf(f.parkedOnTenant > 0, TenantRate), onlyIf(f.parkedOnPool > 0, PoolRate), onlyIf(f.parked > 0, KeyRate),
+		onlyIf(f.parkedOnLock > 0, LockBusy), onlyIf(f.parkedOnTenant > 0, TenantRate), onlyIf(f.parkedOnPool > 0, PoolRate),
+		onlyIf(f.parked > f.inCapLines, KeyRate), onlyIf(f.parked > 0, KeyCap),
 	)
 }
 
@@ -133,6 +139,7 @@ func (wl *waitList) unparkSharing(t *tenant, lock string, keys Keys) {
 	for _, w := range sharing {
 		wl.park(w, wl.parkingOf(w, wl.t))
 	}
+	wl.advanceCapLines(t, keys)
 }
 
 // A request for more than a one_shot bucket has left is shed on arrival. A waiter is shed as soon as the

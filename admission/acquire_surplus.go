@@ -82,20 +82,24 @@ func (s *State) predictable(p *pool, at Instant) bool {
 	return !p.shadow && uniform && (!ok || first.at > at.Add(-s.leaseOffset))
 }
 
-// usageTotal is the combined usage of several Acquires.
-type usageTotal struct{ permits, slots, cost int64 }
+// usageTotal is the combined usage of several Acquires. slotCost is the cost of those that take a slot.
+type usageTotal struct{ permits, slots, cost, slotCost int64 }
 
 func (u usageTotal) with(op *Acquire) usageTotal {
 	u.permits++
 	u.cost += op.Cost
 	if !op.RateOnly {
 		u.slots++
+		u.slotCost += op.Cost
 	}
 	return u
 }
 
 // tokens returns the total charge in a bucket.
 func (u usageTotal) tokens(b *limit.Bucket) int64 {
+	if b.Concurrent() {
+		u.permits, u.cost = u.slots, u.slotCost
+	}
 	if b.PerPermit() {
 		return u.permits
 	}
@@ -112,6 +116,9 @@ func (a *pendingAcquire) crowdedOut(ofPool, ofTenant usageTotal, freed int64, no
 		return true
 	}
 	for b := range t.buckets(now).All(limit.AllScopes) {
+		if b.Concurrent() && (a.op.RateOnly || freed > 0) { // a release may return any amount
+			continue
+		}
 		taken := ofPool
 		if b.Scope() == ScopeTenant {
 			taken = ofTenant

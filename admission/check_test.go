@@ -40,6 +40,8 @@ func check(t tester, s *State) {
 		c.checkMemory(p)
 		c.checkQuotas(p)
 		c.checkEntryKeys(p)
+		c.checkHeld(p)
+		c.checkCapLines(p)
 	}
 	c.checkAtRest()
 }

@@ -108,7 +108,7 @@ func (q *queue) indexKeys(add bool) {
 		own.keyID = keyID{value: q.keys.lock}
 		setOrDelete(p.keyContenders, own, add)
 	}
-	if !at.parked() || at.onKey() && at.reason() == KeyRate && at.Need == 0 {
+	if !at.parked() || at.onKey() && (at.reason() == KeyRate || at.reason() == KeyCap) && at.Need == 0 {
 		for own.name, own.value = range q.keys.keys.All() {
 			setOrDelete(p.keyContenders, own, add)
 		}
@@ -166,7 +166,7 @@ func (q *queue) keyParking(now Instant) (to parking) {
 			wait(b.Key(), Cardinality, 0, now.Add(reserve.RecheckAfter))
 		default:
 			if aside := f.ownAside(&n, &b, now); !b.Gives(cost, aside) {
-				wait(b.Key(), KeyRate, 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(reserve.RecheckAfter))))
+				wait(b.Key(), rateReasonOf(&b), 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(reserve.RecheckAfter))))
 			}
 		}
 	}

@@ -115,7 +115,7 @@ func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) b
 				own.Blocked, own.Lacked = true, own.Lacked.Or(p.buckets.Fixed())
 			}
 			own.Blocked = own.Blocked || q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
-				p.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate))
+				p.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate) || q.held(tr, KeyCap))
 		}
 	}
 	return found

@@ -204,6 +204,7 @@ func (f *flow) firstOnKey(src source, key, value string) (first *waiter) {
 // wakeNextOnKeys rechecks the parked waiters that are next for the keys of a waiter that has left.
 func (wl *waitList) wakeNextOnKeys(left *waiter) {
 	left.flow.tenant.signalKeys(left.Keys)
+	wl.advanceCapLines(left.flow.tenant, left.Keys)
 	for key, value := range left.Keys.All() {
 		for _, f := range left.flow.tenant.flows {
 			for src := fromWaiters; src <= fromRateWaiters; src++ {

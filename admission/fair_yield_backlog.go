@@ -64,7 +64,7 @@ func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
 			continue
 		}
 		leave := l.leave(&b)
-		if b.Accumulates() && !p.bypassed(&b) && b.ReadyAt(b.Charge(), leave) <= now.Add(longestYieldWait) {
+		if b.Accumulates() && !p.bypassed(&b) && (b.Concurrent() || b.ReadyAt(b.Charge(), leave) <= now.Add(longestYieldWait)) {
 			continue
 		}
 		fit := (b.Available() - leave) / b.Charge()

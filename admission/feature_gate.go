@@ -56,6 +56,9 @@ func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
 }
 
 func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
+	if field := policy.Level4Field(op.Policy); field != "" {
+		return Level4, field
+	}
 	if field := policy.Level3Field(op.Policy); field != "" {
 		return Level3, field
 	}

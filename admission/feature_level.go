@@ -118,6 +118,8 @@ const (
 	boundedSetAsides
 	// surviveClockJumps: a jump of the wall clock skips no windows at once, and due times return after it.
 	surviveClockJumps
+	// permitsKeepCategory: a permit remembers a category that no bucket names, for a later concurrent bucket.
+	permitsKeepCategory
 	// followTimeZones: a bucket whose time zone changes keeps its window and usage.
 	followTimeZones
 	// waitersOutlastFailover: after a leader change, a waiter keeps its position for a minute without a caller.
@@ -171,6 +173,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	boundedSetAsides:       Level4,
 	surviveClockJumps:      Level4,
+	permitsKeepCategory:    Level4,
 	followTimeZones:        Level4,
 	waitersOutlastFailover: Level4,
 }

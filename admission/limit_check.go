@@ -67,6 +67,9 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 			}
 		}
 		c.noteLoan(b, why, asked, leave)
+		if _, first := b.Holders(); why == rate {
+			c.expires = min(c.expires, first)
+		}
 	}
 	c.consult(why, bucketLimit(b, asked, own), readyAt)
 }
@@ -101,7 +104,8 @@ func (c *limitCheck) noteLoan(b *limit.Bucket, why Reason, asked, leave int64) {
 }
 
 func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
-	return Limit{Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve}
+	holders, _ := b.Holders()
+	return Limit{Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve, Holders: holders}
 }
 
 // takeBuckets checks the buckets that a part of a Take names.

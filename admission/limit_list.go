@@ -85,6 +85,7 @@ func (l *limitList) start(f *flow, n *need, kinds limitKinds, now Instant) {
 // startTrack is start for the sharedLimits of a track's smallest work, whoever its tenant is.
 func (l *limitList) startTrack(tr *track, k classKind, rateOnly bool, kinds limitKinds, now Instant) {
 	n := need{Usage: *tr.oneItem(), rateOnly: rateOnly}
+	n.Slotless = rateOnly
 	l.startShared(tr.lane, k, &n, kinds)
 	l.buckets.Start(tr.lane.pool.buckets.View(now), kinds.scopes(), &n.Usage)
 }

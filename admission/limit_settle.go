@@ -135,7 +135,7 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 	for name, level := range op.Observed.All() {
 		found := false
 		for b := range s.writeBuckets(t).Charged(limit.AllScopes, &p.Usage, p.generation) {
-			if b.Name() != name || b.Scope() == ScopePool && s.tenantOnly(op) {
+			if b.Name() != name || b.Concurrent() || b.Scope() == ScopePool && s.tenantOnly(op) {
 				b.Skip()
 				continue
 			}
@@ -180,12 +180,12 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 	return op.Bucket != "" && !found, nil
 }
 
-// pauseCharged pauses the named bucket, or every POOL bucket if name is empty, among those that the
-// permit charged. It reports whether there was one, and whether one was still in the permit's window.
+// pauseCharged pauses the named bucket, or every POOL bucket but concurrent ones if name is empty, among those that
+// the permit charged. It reports whether there was one, and whether one was still in the permit's window.
 func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration) (found, paused bool) {
 	t := p.flow.tenant
 	for b := range s.writeBuckets(t).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
-		if b.Name() != name && (name != "" || b.Scope() != ScopePool) {
+		if b.Name() != name && (name != "" || b.Scope() != ScopePool || b.Concurrent()) {
 			continue
 		}
 		if found = true; !p.outlivedWindow(&b) {

@@ -63,7 +63,7 @@ func (s *State) shareBuckets(op *LeaseShare, at Instant) (f *flow, buckets []lim
 }
 
 func (op *LeaseShare) usage(tokens int64) *limit.Usage {
-	return &limit.Usage{Cost: tokens, Category: op.Category, Only: op.Buckets}
+	return &limit.Usage{Cost: tokens, Category: op.Category, Only: op.Buckets, Slotless: true}
 }
 
 // ShareRevoked reports whether a holder must stop granting from the shares that op leased, as during a pause.

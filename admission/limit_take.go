@@ -70,7 +70,7 @@ func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
 	c := k.newLimitCheck(t.flowOn(l.categoryTrack(part.Category)), need{
-		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, rateOnly: true, single: true,
+		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category, Slotless: true}, noWait: true, rateOnly: true, single: true,
 		turnless: true, seq: notWaiting,
 	}, k.at)
 	c.take, c.part = k, part
@@ -180,7 +180,7 @@ func (p *TakePart) scopes() limit.Scopes {
 
 // usage returns what the part takes, or returns if its tokens are negative.
 func (p *TakePart) usage() *limit.Usage {
-	return &limit.Usage{Cost: max(p.Tokens, -p.Tokens), Category: p.Category}
+	return &limit.Usage{Cost: max(p.Tokens, -p.Tokens), Category: p.Category, Slotless: true}
 }
 
 // roomFor reports whether the part may add a key to a bucket, after earlier parts have added that many.

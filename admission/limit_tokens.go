@@ -29,7 +29,7 @@ func (s *State) writeBuckets(t *tenant) limit.View {
 }
 
 func (a *Acquire) usage() limit.Usage {
-	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys}
+	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys, Slotless: a.RateOnly}
 }
 
 // leave returns the tokens that the lane must leave in a bucket for higher lanes.
@@ -92,13 +92,17 @@ func refusal(b *limit.Bucket, n, leave int64, rate Reason) Reason {
 
 // rateReasonOf returns the reason for a temporary shortage of the bucket.
 func rateReasonOf(b *limit.Bucket) Reason {
+	rate, held := PoolRate, PoolCap
 	switch b.Scope() {
 	case ScopeTenant:
-		return TenantRate
+		rate, held = TenantRate, TenantCap
 	case ScopeKey:
-		return KeyRate
+		rate, held = KeyRate, KeyCap
 	}
-	return PoolRate
+	if b.Concurrent() {
+		return held
+	}
+	return rate
 }
 
 // A bucket with a calendar resets at the boundaries of its windows. The engine has no time

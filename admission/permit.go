@@ -136,6 +136,7 @@ func (pt *permitTable) writePermit(p *permitRow) *permitRow {
 // sorts last, as most new expiries do.
 func (pt *permitTable) addExpiry(p *permitRow) {
 	p.flow.tenant.pool.expiries.Load(p.expiry())
+	pt.indexHolder(p, true)
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Set(p.expiry())
 	}
@@ -151,6 +152,7 @@ func (pt *permitTable) addExpiry(p *permitRow) {
 
 func (pt *permitTable) removeExpiry(p *permitRow) {
 	p.flow.tenant.pool.expiries.Delete(p.expiry())
+	pt.indexHolder(p, false)
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Delete(p.expiry())
 	}

@@ -61,7 +61,9 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 	pt.grants++
 	pt.positions++
-	spec.Category = f.lane.pool.namedCategory(spec.Category)
+	if !pt.featureLevel.has(permitsKeepCategory) {
+		spec.Category = f.lane.pool.namedCategory(spec.Category)
+	}
 	ttl := cmp.Or(spec.ttl, f.tenant.pool.permitTTL)
 	return &permitRow{
 		version: pt.version,
@@ -112,6 +114,7 @@ func (s *State) removePermit(p *permitRow, done bool) {
 	s.permits.countOnNode(p, -1)
 	t := p.flow.tenant
 	s.waiters.freeLock(t, p.lock)
+	s.returnHeld(p, true)
 	s.freeDedupeKey(t, p.dedupeKey, done)
 	s.fair.markTenantDirty(t)
 	s.noteIdle(t)

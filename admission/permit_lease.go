@@ -108,6 +108,7 @@ func (s *State) endRef(ref permitRef, done bool) {
 	if ref.part != nil {
 		s.permits.parts.Delete(partItem{permitKey: ref.part.token.key()})
 		if s.permits.firstPart(ref.permit) != nil {
+			s.returnHeld(ref.permit, false)
 			s.fair.markTenantDirty(ref.permit.flow.tenant) // the release may have changed its buckets
 			return
 		}

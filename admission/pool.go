@@ -115,6 +115,8 @@ type poolWaiters struct {
 	// parked are the parked waiters, by when they are checked again.
 	parked         collection.Tree[deadline]
 	parkedByTenant collection.Tree[waiterCost]
+	// capLines has those that wait for a concurrent key, instead of parkedByTenant; see acquire_line.go.
+	capLines collection.Tree[keyWaiter]
 	// outsideQueues has the attached waiters that are parked or need a lock, by flow and arrival.
 	outsideQueues collection.Tree[waiterQueueKey]
 	// waiterCosts indexes the waiters by cost; nil unless a bucket can be exhausted. charged are
@@ -163,7 +165,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
 			outsideQueues: collection.NewTree(waiterQueueKeyLess),
-			keyWaiters:    collection.NewTree(keyWaiterLess),
+			keyWaiters:    collection.NewTree(keyWaiterLess), capLines: collection.NewTree(keyWaiterLess),
 		},
 		poolEntries: poolEntries{
 			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),

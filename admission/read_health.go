@@ -61,11 +61,13 @@ type BucketHealth struct {
 	Lent int64
 	// Blocked means that the policy or an override blocks it. Paused is then true as well.
 	Blocked bool
+	// Concurrent means that live permits hold the tokens that it lacks.
+	Concurrent bool
 }
 
 func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {
 	h := BucketHealth{
-		Bucket: b.Name(), Level: b.Available(), Capacity: b.Capacity(), Lent: b.Lent(),
+		Bucket: b.Name(), Level: b.Available(), Capacity: b.Capacity(), Lent: b.Lent(), Concurrent: b.Concurrent(),
 		Paused: b.Numbers().Blocked || b.Paused(), PausedFor: Absent, Blocked: b.Numbers().Blocked,
 	}
 	if b.Paused() {

@@ -115,14 +115,14 @@ func (q *poll) awaitsRoom(tr *track) bool {
 		}
 	}
 	if q.tenant == nil {
-		return tr.held[TenantCap].entries+tr.held[LaneCap].entries > 0
+		return tr.held[TenantCap].entries+tr.held[LaneCap].entries+tr.held[KeyCap].entries > 0
 	}
 	f := q.tenant.flowOn(tr)
 	if f.row == nil {
 		return false
 	}
 	at := f.row.sources[fromEntries].state
-	return at == heldFor(TenantCap) || at == heldFor(LaneCap)
+	return at == heldFor(TenantCap) || at == heldFor(LaneCap) || at == heldFor(KeyCap)
 }
 
 // HasRoom reports whether a NextDue could be served at that moment if work were due.

@@ -119,7 +119,11 @@ func (setAsideRule) findHeld(v *shedView) {
 	}
 	v.addTracks(func(tr *track, k classKind, rateOnly bool) Reason {
 		why := firstReason(tr.sharedReason(k, rateOnly, sharedLimits, v.at), blocked.byQueue[blockedQueue{tr, k, rateOnly}])
-		for i := range tr.takes.Indexes() {
+		takes := tr.takes
+		if rateOnly {
+			takes = takes.AndNot(v.pool.buckets.Concurrent())
+		}
+		for i := range takes.Indexes() {
 			why = firstReason(why, blocked.inBucket(i, tr.lane.turn(k)))
 		}
 		return why

@@ -366,6 +366,8 @@ type WaiterRow struct {
 	ParkedUntil Instant
 	Parking     ParkingRow
 	MaxHold     time.Duration
+	// ParkedOn names the concurrent key in whose line it waits, or is empty.
+	ParkedOn string
 }
 
 // DoneRow is a dedupe key whose job is done.

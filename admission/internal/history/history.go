@@ -37,6 +37,7 @@ const (
 	Sliding                               // sliding buckets, in a history that begins at level 3 or later
 	Holds                                 // max_hold, Revoke, failure codes and catch_up, likewise
 	EntryKeys                             // locks, keys and order of due entries, likewise
+	Concurrent                            // concurrent buckets, in a history that begins at level 4
 
 	Events          // event streams, Publish and consumers
 	ScheduleOptions // request IDs, dedupe and rerun in a Schedule
@@ -54,7 +55,7 @@ const (
 	All Features = 1<<iota - 1
 	// Quotas are used only by histories that begin at level 2 or later. Each history draws a subset, so that
 	// one feature's refusals do not hide the others.
-	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention | Sliding | Holds | EntryKeys
+	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention | Sliding | Holds | EntryKeys | Concurrent
 )
 
 // The names in a history. They are few, so that operations collide.

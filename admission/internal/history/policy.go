@@ -188,6 +188,9 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 			b.Calendar = tokyoDay
 		}
 	}
+	if !b.Blocked && g.level >= admission.Level4 && g.sometimes(Concurrent, 2, "concurrent") {
+		b.Refill, b.Period, b.Calendar, b.Concurrent = 0, 0, admission.Calendar{}, true
+	}
 	if b.Refill > 0 && g.level >= admission.Level3 && g.sometimes(Sliding, 2, "sliding") {
 		b.Refill, b.Sliding = 0, true
 	}
@@ -329,7 +332,7 @@ func (g *Generator) bucketOverride(b admission.BucketPolicy) admission.BucketOve
 		return admission.BucketOverride{Blocked: true}
 	}
 	o := admission.BucketOverride{Capacity: g.number("own capacity", 1, 12)}
-	if !b.OneShot && b.Calendar.Window == 0 {
+	if !b.OneShot && !b.Concurrent && b.Calendar.Window == 0 {
 		o.Refill, o.Period = g.number("own refill", 1, 5), pick(g, "own period", time.Second, 3*time.Second)
 	}
 	if b.Sliding {

@@ -38,7 +38,7 @@ func (b *Bucket) ReadyAt(n, leave int64) logtime.Instant {
 }
 
 // Accumulates reports whether holding others back brings ReadyAt nearer. That is true of a
-// refilling or sliding bucket, but not of a window, a one_shot bucket or one that is paused or blocked.
+// refilling, sliding or concurrent bucket, but not of a window, a one_shot bucket or one that is paused or blocked.
 func (b *Bucket) Accumulates() bool { return b.Refills() && !b.spec.blocked && !b.Paused() }
 
 // RefillsBefore reports whether the bucket would give n tokens above leave before an instant even if
@@ -65,9 +65,12 @@ func (b *Bucket) Take(n int64) {
 
 // add charges n tokens that were spent at an instant.
 func (b *Bucket) add(n int64, at logtime.Instant) {
-	if b.spec.sliding {
+	switch {
+	case b.spec.sliding:
 		b.state.book(b.spec, n, at, b.now)
-	} else {
+	case b.spec.concurrent:
+		b.state.hold(n)
+	default:
 		b.state.used += n
 	}
 }
@@ -81,6 +84,7 @@ const Untracked = 0
 func (b *Bucket) Settle(actual, fence int64, granted logtime.Instant) {
 	b.open()
 	switch {
+	case b.spec.concurrent:
 	case b.spec.sliding:
 		b.settleSliding(actual, fence, granted)
 	case actual > b.charge:
@@ -99,7 +103,7 @@ type Shortage uint8
 // The shortages.
 const (
 	None Shortage = iota
-	// Temporary ends with time or with a sidecar's lease, if the amount fits the capacity.
+	// Temporary ends with time, a permit or a sidecar's lease, if the amount fits the capacity.
 	Temporary
 	// Exhausted and Blocked last until the policy changes.
 	Exhausted
@@ -160,8 +164,11 @@ func (b *Bucket) Key() string { return b.spec.key }
 // Capacity returns the tokens that it holds when it is full.
 func (b *Bucket) Capacity() int64 { return b.spec.capacity }
 
-// Refills reports whether tokens come back bit by bit, and not at a boundary: the bucket has a refill or slides.
-func (b *Bucket) Refills() bool { return b.spec.refill > 0 || b.spec.sliding || b.spec.paceable() }
+// Refills reports whether tokens come back bit by bit, at least while work waits for them. They do not in a
+// one_shot bucket, or a window that cannot be paced.
+func (b *Bucket) Refills() bool {
+	return b.spec.refill > 0 || b.spec.sliding || b.spec.concurrent || b.spec.paceable()
+}
 
 // Protectable reports whether the bucket delivers its whole rate while half of it is kept in reserve.
 // A sliding bucket would deliver half.
@@ -199,7 +206,7 @@ func (b *Bucket) Credit(n int64) {
 	}
 	if b.spec.sliding {
 		b.creditSliding(n)
-	} else {
+	} else if !b.spec.concurrent {
 		b.state.credit(n)
 	}
 	b.store()

@@ -1,5 +1,5 @@
 // Package limit implements every token bucket of a pool, whatever its scope (POOL, TENANT or
-// KEY) and kind (refilling, sliding, calendar window or one_shot).
+// KEY) and kind (refilling, sliding, concurrent, calendar window or one_shot).
 //
 // A pool has one [Set]. The scheduler takes a [View] of it for a tenant and an instant, ranges
 // over the buckets that apply to a request, and asks each [Bucket] the same five questions:
@@ -19,6 +19,6 @@
 // Bucket is a struct and not a Go interface, so that a decision allocates nothing for it. The
 // only exported fields are those of plain data: [Usage], [Moment], [Boundary] and the snapshot rows.
 //
-// The kinds differ only in spec.go, state.go and sliding*.go, and the scopes only in view.go and
+// The kinds differ only in spec.go, state.go, concurrent.go and sliding*.go, and the scopes only in view.go and
 // Bucket.store. admission/DESIGN.md derives the guarantees and shows how to add a kind.
 package limit

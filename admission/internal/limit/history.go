@@ -47,6 +47,9 @@ func (s *Set) historyOf(next, was *spec) *chargeHistory {
 
 // chargesOf is historyOf without blockedFrom.
 func (s *Set) chargesOf(next, was *spec) chargeHistory {
+	if was != nil && was.concurrent != next.concurrent { // see startOver
+		was = nil
+	}
 	if was != nil && was.chargeTerms == next.chargeTerms {
 		return *was.history
 	}

@@ -15,6 +15,8 @@ type index struct {
 	meters               map[string]bool
 	fixed, selective     Mask
 	paceable             Mask
+	concurrent           Mask
+	hasConcurrent        bool
 	// since is the first generation for whose grants byCategory is right.
 	since Generation
 }
@@ -56,6 +58,9 @@ func (s *Set) reindex() {
 		x.byName[b.name], x.meters[b.meter] = b, b.meter != ""
 		if x.all.add(b); b.categories == "" {
 			x.common.add(b)
+		}
+		if b.concurrent {
+			x.concurrent, x.hasConcurrent = x.concurrent.Or(b.mask), true
 		}
 		if b.oneShot {
 			x.oneShot.add(b)

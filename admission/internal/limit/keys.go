@@ -117,6 +117,9 @@ func (b *Bucket) AcceptsKeys(n int64, l occupancy.Limit) bool {
 func (t *keyTable) store(b *Bucket) {
 	t.setLayered(b.key.name, b.state.layered)
 	t.storeLog(b.key.hash, b.key.name, &b.state)
+	if b.spec.concurrent && b.key.stored && b.state.used == 0 { // its check is up to longestKeyCheck away
+		t.remove(&b.key)
+	}
 	if !b.key.stored {
 		if b.state.used <= 0 {
 			return
@@ -128,6 +131,16 @@ func (t *keyTable) store(b *Bucket) {
 	row.setState(&b.state)
 	if _, replaced := t.rows.Set(row); !replaced {
 		t.counts.Add(keyTenant(row.name), 1)
+	}
+}
+
+// remove deletes a stored row and its check.
+func (t *keyTable) remove(key *keyRef) {
+	key.stored = false
+	t.rows.Delete(keyRow{hash: key.hash, name: key.name})
+	t.counts.Add(keyTenant(key.name), -1)
+	if check := (keyCheck{key.checkAt, key.hash}); t.rowsOf(check) == nil {
+		t.checks.Delete(check)
 	}
 }
 
@@ -196,7 +209,7 @@ func (s *Set) MostKeys() (rows int64) {
 
 // addKeyed adds a KEY bucket, with the rows of its predecessor if that has the same key.
 func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
-	if was != nil && was.key != next.key {
+	if was != nil && (was.key != next.key || was.concurrent != next.concurrent) {
 		was = nil
 	}
 	next.index, next.history = len(s.keyed), s.historyOf(next, was)

@@ -16,7 +16,7 @@ import (
 // grant's Take in every bucket. Fences must increase.
 func (v View) OpenRefund(u *Usage, fence int64) {
 	for b := range v.Buckets(AllScopes, u) {
-		if !b.perPermit || v.set.rules.RefundPermits && b.spec.refillsSlowly() {
+		if !b.spec.concurrent && (!b.perPermit || v.set.rules.RefundPermits && b.spec.refillsSlowly()) {
 			b.open()
 			b.pushLayer(fence)
 			b.store()

@@ -112,7 +112,9 @@ func (s *Set) addPool(next *spec, old *Set, now logtime.Instant, keepUsage bool)
 // reshape returns the state of a bucket under its next spec.
 func (b *Bucket) reshape(next *spec, keepUsage bool) state {
 	b.open()
-	if next.sliding != b.spec.sliding {
+	if next.concurrent != b.spec.concurrent {
+		b.startOver()
+	} else if next.sliding != b.spec.sliding {
 		b.changeKind(next)
 	}
 	if next.period != b.spec.period {

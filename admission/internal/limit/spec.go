@@ -18,9 +18,13 @@ type Usage struct {
 	Keys  packed.Keys
 	// Only, unless empty, names the buckets that may apply.
 	Only packed.Names
+	// Slotless means that it takes no slot, and so skips concurrent buckets.
+	Slotless bool
 }
 
-func (u *Usage) excludes(s *spec) bool { return u.Only != "" && !u.Only.Has(s.name) }
+func (u *Usage) excludes(s *spec) bool {
+	return u.Only != "" && !u.Only.Has(s.name) || u.Slotless && s.concurrent
+}
 
 // spec is a bucket's configuration.
 type spec struct {
@@ -33,12 +37,13 @@ type spec struct {
 
 	capacity int64
 	// The kind: refill is 0 unless it refills, period unless it refills or slides, and calendar is nil without a window.
-	refill   int64
-	period   time.Duration
-	calendar *calendar
-	sliding  bool
-	oneShot  bool
-	blocked  bool
+	refill     int64
+	period     time.Duration
+	calendar   *calendar
+	sliding    bool
+	concurrent bool
+	oneShot    bool
+	blocked    bool
 
 	chargeTerms
 	// key names the request key that selects a KEY bucket.
@@ -52,6 +57,8 @@ type spec struct {
 	rules  *Rules
 	layers collection.Tree[layer]
 	keys   *keyTable
+	// holders is nil unless it is concurrent.
+	holders *holderIndex
 }
 
 func newSpec(b *policy.Bucket) *spec {
@@ -59,6 +66,9 @@ func newSpec(b *policy.Bucket) *spec {
 		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
 		blocked: b.Blocked, oneShot: b.OneShot, sliding: b.Sliding, key: b.Key,
 		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories},
+	}
+	if b.Concurrent {
+		s.concurrent, s.holders = true, &holderIndex{byExpiry: collection.NewTree(holdingLess)}
 	}
 	if b.Share.Max > 0 {
 		s.share = new(b.Share)
@@ -84,7 +94,7 @@ func (s *spec) numbers() policy.BucketOverride {
 
 // override returns the spec with a tenant's own numbers, or unchanged if they do not suit it.
 func (s *spec) override(o policy.BucketOverride) *spec {
-	if !policy.OverrideFits(o, s.blocked, s.fixed()) || s.sliding && o.Refill != 0 {
+	if !policy.OverrideFits(o, s.blocked, s.fixed() || s.concurrent) || s.sliding && o.Refill != 0 {
 		return s
 	}
 	own := *s

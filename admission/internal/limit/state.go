@@ -161,7 +161,7 @@ func (b *state) reshape(old, next *spec, now logtime.Instant) {
 	if b.window = 0; next.calendar != nil {
 		b.window = next.calendar.Window
 	}
-	if next.sliding { // its bound counts every charge, whatever the capacity was
+	if next.sliding || next.concurrent { // its bound counts every charge, whatever the capacity was
 		return
 	}
 	lowered := next.capacity < old.capacity || old.capacity == 0

@@ -39,9 +39,9 @@ func (c *verifier) require(s *spec, ok bool, invariant string) {
 
 func (c *verifier) state(s *spec, b *state) {
 	c.require(s, b.used >= b.lent && b.used >= 0, "lent tokens are used, and the level is at most the capacity")
-	c.require(s, s.blocked || s.sliding || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
+	c.require(s, s.blocked || s.sliding || s.concurrent || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
 	c.require(s, s.refill == 0 || b.usedLimit == 0, "a refilling bucket keeps no older debt limit")
-	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1), "the remainder is less than a token")
+	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1) || s.concurrent && b.used >= maxCounted, "the remainder is less than a token")
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
 	logged, log := b.lent, b.records()
 	for i, r := range log {
@@ -70,6 +70,7 @@ func (c *verifier) keys(s *spec) {
 	for _, row := range s.keys.rows.Items() {
 		_, ok := s.keys.checks.Get(keyCheck{row.checkAt, row.hash})
 		c.require(s, ok, "each key will be checked")
+		c.require(s, !s.concurrent || row.used > 0, "a concurrent key that nobody holds has no row")
 		st := row.state(s)
 		if st.loadLog(s.keys.logs, &row); st.log != nil {
 			logs++

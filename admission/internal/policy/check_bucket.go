@@ -36,7 +36,7 @@ func (c *checker) buckets(at string, p *Pool) {
 			c.add(at+".scope", "POOL or TENANT")
 		}
 		c.bucketNumbers(at, b)
-		if b.Share != (TokenShare{}) {
+		if b.Share != (TokenShare{}) && !b.Concurrent {
 			c.tokenShare(at+".share", b)
 		}
 	}
@@ -70,6 +70,9 @@ func (c *checker) tokenShare(at string, b *Bucket) {
 
 func (c *checker) bucketNumbers(at string, b *Bucket) {
 	switch {
+	case b.Concurrent:
+		c.concurrent(at, b)
+		return
 	case b.Sliding:
 		c.sliding(at, b)
 		return
@@ -124,6 +127,8 @@ func (c *checker) quotas(at string, p *Pool) {
 		c.key(at, b)
 		if b.Share != (TokenShare{}) {
 			switch {
+			case b.Concurrent:
+				c.add(at+".share", "no share on a concurrent bucket: leased tokens serve only rate_only requests, which skip it")
 			case b.Sliding:
 				c.add(at+".share", "no share on a sliding bucket: leased tokens would count for the whole lease, and on_loss could exceed the limit")
 			case b.Scope == ScopeKey || b.Calendar.Window != 0:
@@ -178,6 +183,15 @@ func (c *checker) key(at string, b *Bucket) {
 	}
 }
 
+// concurrent checks the numbers of a concurrent bucket.
+func (c *checker) concurrent(at string, b *Bucket) {
+	if b.Refill != 0 || b.Period != 0 || b.Sliding || b.OneShot || b.Blocked || b.Calendar != (Calendar{}) {
+		c.add(at+".concurrent", "no refill, period, sliding, window, time_zone, one_shot or blocked on a concurrent bucket, whose tokens return when their permit ends")
+	} else if b.Capacity < 1 || b.Capacity > MaxTokens {
+		c.add(at+".capacity", "1 to %d", int64(MaxTokens))
+	}
+}
+
 // sliding checks the numbers of a sliding bucket.
 func (c *checker) sliding(at string, b *Bucket) {
 	if b.Refill != 0 || b.OneShot || b.Blocked || b.Calendar != (Calendar{}) {
@@ -210,6 +224,8 @@ func (c *checker) window(at string, b *Bucket) {
 // envoyQuota checks a bucket that an Envoy rule names.
 func (c *checker) envoyQuota(field string, r *EnvoyRule, b *Bucket) {
 	switch {
+	case b.Concurrent:
+		c.add(field, "a bucket that is not concurrent, since Envoy does not report when a request ends, found %q", b.Name)
 	case r.Overdraw && b.Scope != ScopeKey:
 		c.given(b.validScope()).add(field, "a KEY bucket, since the rule has overdraw, found %q", b.Name)
 	case b.Categories != "" && !b.Categories.Has(r.Category):

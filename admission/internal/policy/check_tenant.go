@@ -81,6 +81,9 @@ func (c *checker) bucketOverride(at string, p *Pool, name string, o BucketOverri
 	if p.Buckets[i].Calendar.Window != 0 && !o.Blocked && (o.Refill != 0 || o.Period != 0) {
 		c.add(at, "no refill or period, since the bucket has a window")
 	}
+	if p.Buckets[i].Concurrent && !o.Blocked && (o.Refill != 0 || o.Period != 0) {
+		c.add(at, "no refill or period, since the bucket is concurrent")
+	}
 	if p.Buckets[i].Sliding && !o.Blocked && o.Refill != 0 {
 		c.add(at, "no refill, since the bucket is sliding")
 	}

@@ -61,14 +61,11 @@ func TenantsEqual(t, u Tenant) bool {
 		maps.Equal(t.LaneMaxActive, u.LaneMaxActive) && maps.Equal(t.Buckets, u.Buckets)
 }
 
-// String is what digests hash. It omits Sliding, which the released feature levels lack, unless it is set.
+// String is what digests hash. It omits the fields of later feature levels unless they are set.
 func (b Bucket) String() string {
 	type fields Bucket
-	text := fmt.Sprintf("%+v", fields(b))
-	if b.Sliding {
-		return text
-	}
-	return strings.TrimSuffix(text, " Sliding:false}") + "}"
+	text := strings.TrimSuffix(fmt.Sprintf("%+v", fields(b)), "}")
+	return strings.TrimSuffix(strings.TrimSuffix(text, " Concurrent:false"), " Sliding:false") + "}"
 }
 
 // Describe writes a canonical text for digests: equal policies produce the same text.

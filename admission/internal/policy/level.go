@@ -2,6 +2,18 @@ package policy
 
 import "cmp"
 
+// Level4Field returns the first field in use that needs feature level 4, or "".
+func Level4Field(p Policy) string {
+	for i := range p.Pools {
+		for _, b := range p.Pools[i].Buckets {
+			if b.Concurrent {
+				return "concurrent"
+			}
+		}
+	}
+	return ""
+}
+
 // Level3Field returns the first field in use that needs feature level 3, or "".
 func Level3Field(p Policy) string {
 	for i := range p.Pools {

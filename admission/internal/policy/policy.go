@@ -129,6 +129,8 @@ type Bucket struct {
 	Calendar Calendar
 	// Sliding allows at most Capacity in any span of Period. Refill is then 0.
 	Sliding bool
+	// Concurrent returns tokens when their permit ends. Refill and Period are then 0.
+	Concurrent bool
 }
 
 // TokenShare is how many of a bucket's tokens sidecars may lease, and on what terms.

@@ -1,0 +1,130 @@
+package limit
+
+import (
+	"cmp"
+	"iter"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// A concurrent bucket's use is the sum of what the current policy charges the live permits. Neither time nor a
+// report changes it, so it has no refund layers.
+
+// Concurrent reports whether the bucket's tokens return when their permit ends. As with slots, a shortage then has
+// no ReadyAt, and tokens that stay idle are lost.
+func (b *Bucket) Concurrent() bool { return b.spec.concurrent }
+
+// Concurrent returns the concurrent POOL buckets.
+func (s *Set) Concurrent() Mask { return s.index.concurrent }
+
+// HasConcurrent reports whether a bucket of any scope is concurrent.
+func (s *Set) HasConcurrent() bool { return s.index.hasConcurrent }
+
+// Held yields the concurrent buckets in which a usage holds tokens.
+func (v View) Held(u *Usage) iter.Seq[Bucket] {
+	return func(yield func(Bucket) bool) {
+		for b := range v.Buckets(AllScopes, u) {
+			if b.spec.concurrent && b.charge > 0 && !yield(b) {
+				return
+			}
+		}
+	}
+}
+
+// Return undoes a Take from a concurrent bucket.
+func (b *Bucket) Return(n int64) { b.Take(-n) }
+
+// hold adds n to the use. A new bucket counts permits of any cost, whose sum can overflow, so rem carries
+// multiples of maxCounted.
+func (b *state) hold(n int64) {
+	if b.used += n; b.used >= 2*maxCounted {
+		b.used, b.rem = b.used-maxCounted, b.rem+1
+	} else if b.used < maxCounted && b.rem > 0 {
+		b.used, b.rem = b.used+maxCounted, b.rem-1
+	}
+}
+
+// ResetHeld returns all tokens of the concurrent buckets, so that the caller can recount them after Configure.
+// KeyScope covers the keys of all tenants.
+func (v View) ResetHeld(scopes Scopes) {
+	reset := func(b Bucket) {
+		b.state.used, b.state.rem = 0, 0
+		b.store()
+	}
+	for b := range v.All(scopes) {
+		if b.spec.concurrent {
+			reset(b)
+		}
+	}
+	for _, s := range v.set.keyed {
+		if s.concurrent && scopes&KeyScope != 0 {
+			for _, row := range s.keys.rows.Items() {
+				b := Bucket{spec: s, now: v.now}
+				b.loadRow(&row, true)
+				reset(b)
+			}
+		}
+	}
+}
+
+// startOver is for a bucket that starts or stops being concurrent. Its use means something else from then on, so
+// it keeps only its pause.
+func (b *Bucket) startOver() {
+	layers, was := b.stack(), b.state
+	layers.clear()
+	b.state = state{at: was.at, pausedUntil: was.pausedUntil, pausedByHand: was.pausedByHand, throttles: was.throttles}
+}
+
+// holderIndex has the permits that hold tokens of one concurrent bucket of the policy. It is not stored: the
+// caller adds the live permits after Configure or Restore.
+type holderIndex struct {
+	byExpiry collection.Tree[holding]
+	counts   collection.Map[owner, int64]
+}
+
+// owner selects the bucket of one tenant or key. It is zero for a POOL bucket.
+type owner struct {
+	account uint64
+	key     string
+}
+
+func (b *Bucket) owner() owner { return owner{b.account, b.key.name} }
+
+type holding struct {
+	owner
+	expires logtime.Instant
+	fence   int64
+}
+
+func holdingLess(a, b holding) bool {
+	return cmp.Or(cmp.Compare(a.account, b.account), cmp.Compare(a.key, b.key), cmp.Compare(a.expires, b.expires), cmp.Compare(a.fence, b.fence)) < 0
+}
+
+// AddHolder records that the permit with that fence holds tokens of a concurrent bucket.
+func (b *Bucket) AddHolder(fence int64, expires logtime.Instant) {
+	x, of := b.spec.holders, b.owner()
+	x.byExpiry.Set(holding{of, expires, fence})
+	x.counts.Set(of, x.counts.Get(of)+1)
+}
+
+// RemoveHolder undoes AddHolder.
+func (b *Bucket) RemoveHolder(fence int64, expires logtime.Instant) {
+	x, of := b.spec.holders, b.owner()
+	x.byExpiry.Delete(holding{of, expires, fence})
+	if n := x.counts.Get(of) - 1; n > 0 {
+		x.counts.Set(of, n)
+	} else {
+		x.counts.Delete(of)
+	}
+}
+
+// Holders returns how many permits hold tokens of a concurrent bucket, and their earliest expiry or Never.
+func (b *Bucket) Holders() (n int64, firstExpiry logtime.Instant) {
+	if x, of := b.spec.holders, b.owner(); x != nil {
+		if first, ok := collection.AtOrAfter(x.byExpiry, holding{owner: of}); ok && first.owner == of {
+			return x.counts.Get(of), first.expires
+		}
+	}
+	return 0, logtime.Never
+}

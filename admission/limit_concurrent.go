@@ -1,0 +1,66 @@
+package admission
+
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// This file keeps concurrent buckets in step with the live permits. A grant takes their tokens like any others.
+
+func (p *permitRow) mayHoldTokens() bool {
+	return !p.slotless && p.flow.tenant.pool.buckets.HasConcurrent()
+}
+
+// indexHolder adds a permit to the holders of its concurrent buckets, or removes it.
+func (pt *permitTable) indexHolder(p *permitRow, add bool) {
+	if !p.mayHoldTokens() {
+		return
+	}
+	for b := range p.flow.tenant.buckets(pt.t).Held(&p.Usage) {
+		if add {
+			b.AddHolder(p.fence, p.expires)
+		} else {
+			b.RemoveHolder(p.fence, p.expires)
+		}
+	}
+}
+
+// returnHeld returns the tokens of a permit, or of one part of a batch. Only the last part has the PERMIT tokens.
+func (s *State) returnHeld(p *permitRow, last bool) {
+	if !p.mayHoldTokens() {
+		return
+	}
+	t, keyed := p.flow.tenant, false
+	for b := range s.writeBuckets(t).Held(&p.Usage) {
+		if last || !b.PerPermit() {
+			b.Return(b.Charge())
+			keyed = keyed || b.Scope() == ScopeKey
+		}
+	}
+	if keyed {
+		t.signalKeys(p.Keys)
+		s.waiters.advanceCapLines(t, p.Keys)
+	}
+}
+
+// recountHeld charges the live permits to the concurrent buckets of a new policy, even above their capacity.
+func (s *State) recountHeld(p *pool) {
+	if !p.buckets.HasConcurrent() {
+		return
+	}
+	p.buckets.View(s.t).ResetHeld(limit.PoolScope | limit.KeyScope)
+	//unordered: each tenant is reset by itself
+	for _, t := range p.tenants.Unordered() {
+		s.writeBuckets(t).ResetHeld(limit.TenantScope)
+	}
+	collection.Scan(p.expiries, func(e expiry) bool {
+		permit := s.permits.get(e.permit)
+		u := permit.Usage
+		u.Cost = s.permits.unsettledCost(permit)
+		for b := range s.writeBuckets(permit.flow.tenant).Held(&u) {
+			b.Take(b.Charge())
+			b.AddHolder(permit.fence, permit.expires)
+		}
+		return true
+	})
+}
