@@ -78,7 +78,7 @@ func (f *flow) savedTurns(k classKind, lease reserve.Lease, now Instant) int64 {
 	turns, spec := lease.Slots, grantSpec{Usage: f.headUsage(fromEntries)}
 	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &spec.Usage) {
 		if lease.Lacked.Has(&b) && b.Charge() > 0 {
-			turns = max(turns, b.Capacity()/b.Charge())
+			turns = max(turns, min(b.Capacity()/b.Charge(), lease.Entries(&b)))
 		}
 	}
 	return mulDiv(turns, f.amountOf(&spec, k), f.tenant.config.weight, maxLead)
@@ -99,7 +99,7 @@ func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) b
 			}
 			own := &found[h.Flow.lane.rank]
 			own.Blocked, own.Lacked = own.Blocked || !h.ready(), own.Lacked.Or(h.stuck).Or(h.lacks)
-			if h.lacksSlot {
+			if h.lacksSlot || h.lacks.Overlaps(p.buckets.Concurrent()) {
 				own.Slots = 1
 			}
 			return visit == nil || visit(h)

@@ -9,22 +9,40 @@ import (
 //
 // The first work of each fair queue is examined in fair order. Work that is not granted has its cost set
 // aside, and later work may take only what is above that amount, so small requests cannot starve a large
-// one. It accumulates in the narrow buckets first, then takes a slot, and only then accumulates in the
-// buckets that all work needs, so a slow limit of one category never stalls the pool. Work that a bucket
-// refuses which does not accumulate sets nothing aside.
+// one. It gathers its limits from the narrowest to the widest, so a slow limit of one category never stalls the
+// pool. Work that a bucket refuses which does not accumulate sets nothing aside.
 //
 // Set-asides are derived from the queues, not stored. Dispatch and every read find them by the same walk.
 // fair_aside_own.go has the same rule for a tenant's own buckets, and fair_aside_cap.go for its slots.
 
+// shortfall has the first stages at which some work lacks a limit: any limit, and a perishable one.
+type shortfall struct{ any, perishable limit.Stage }
+
+var noShortfall = shortfall{limit.LastStage, limit.LastStage}
+
+func (s *shortfall) add(l *limitList) {
+	if s.any = min(s.any, l.stage()); l.perishable() {
+		s.perishable = min(s.perishable, l.stage())
+	}
+}
+
+// reaches reports whether the work keeps a bucket. It does once it has all narrower limits. A rate that only some work
+// needs does not wait for other rates, because its tokens are not lost meanwhile.
+func (s *shortfall) reaches(b *limit.Bucket) bool {
+	return b.Stage() <= s.any || !b.Concurrent() && b.Stage() < min(s.perishable, limit.SlotStage)
+}
+
 // examine finds what blocks a head behind these set-asides, and what it keeps in turn.
 func (s *State) examine(h *head, a *setAsides, now Instant) {
-	f, p := h.Flow, h.Flow.lane.pool
+	f, short := h.Flow, noShortfall
 	var takes limit.Mask
 	var l limitList
 	for l.start(f, &need{Usage: h.usage, rateOnly: h.Source == fromRateWaiters}, usableSlots|poolTokens, now); l.next(); {
 		switch b, n := l.bucket(), l.asked(); {
 		case b == nil:
-			h.lacksSlot = !a.slotFor(h.rank)
+			if h.lacksSlot = !a.slotFor(h.rank); h.lacksSlot {
+				short.add(&l)
+			}
 		case n == 0:
 		case !b.Accumulates() && l.stuck():
 			h.stuck.Add(b)
@@ -32,6 +50,7 @@ func (s *State) examine(h *head, a *setAsides, now Instant) {
 		default:
 			if takes.Add(b); !b.Gives(n, f.lane.leaveFor(f, b, n)) || a.holdBack(h.rank, b, n, false) {
 				h.lacks.Add(b)
+				short.add(&l)
 			}
 		}
 	}
@@ -41,25 +60,39 @@ func (s *State) examine(h *head, a *setAsides, now Instant) {
 	if h.stuck.Any() || h.misfit {
 		return
 	}
-	if h.keeps = takes.And(p.narrow); h.lacks.Overlaps(p.narrow) {
+	if h.keeps = takes; short != noShortfall {
+		h.keeps = takes.AndNot(h.unreached(short, now))
 		h.keeps = h.keeps.AndNot(h.notNeededYet(now))
-		return
 	}
-	if h.slots = h.lease.Slots; !h.lacksSlot {
-		h.keeps = takes
+	if short.any >= limit.SlotStage {
+		h.slots = h.lease.Slots
 	}
+	if h.entries() && a.pollLane == f.lane {
+		h.keeps = h.keeps.AndNot(a.pollKeeps.AndNot(h.lacks))
+	}
+}
+
+// unreached returns the POOL buckets that a head with that shortfall does not keep yet.
+func (h *head) unreached(short shortfall, now Instant) (later limit.Mask) {
+	for b := range h.Flow.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &h.usage) {
+		if !short.reaches(&b) {
+			later.Add(&b)
+		}
+	}
+	return later
 }
 
 // notNeededYet returns the narrow buckets that would refill a head's tokens from empty while it waits for
 // a slower one. Setting them aside already would stall the other work that takes from them.
 func (h *head) notNeededYet(now Instant) (early limit.Mask) {
 	l := h.Flow.lane
-	if h.keeps.Len() == 1 {
+	rates := h.keeps.And(l.pool.narrow).AndNot(l.pool.buckets.Concurrent())
+	if rates.Len() <= 1 || !h.lacks.Overlaps(rates) {
 		return early
 	}
 	slowest, view := now, l.pool.buckets.View(now)
 	for b := range view.Buckets(limit.PoolScope, &h.usage) {
-		if h.keeps.Has(&b) {
+		if rates.Has(&b) {
 			slowest = max(slowest, b.ReadyAt(b.Charge(), l.leaveFor(h.Flow, &b, b.Charge())))
 		}
 	}

@@ -3,6 +3,7 @@ package admission
 import (
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/reserve"
 	"github.com/admitd/admit/admission/internal/slots"
 )
@@ -66,7 +67,18 @@ func (f *flow) lateKeeper(src source, sums *ownSums, now Instant) (k slotKeeper,
 // late reports whether a source's first work is late, if its tokens are now expected at an instant.
 func (f *flow) late(src source, expected, now Instant) bool {
 	due := f.row.sources[src].tokensDue
-	return due != 0 && (due <= now || due < expected)
+	return due != 0 && (due <= now || due < expected) && (expected != logtime.Never || !f.awaitsOwnPermits(src, now))
+}
+
+// awaitsOwnPermits reports whether a source's first work lacks a concurrent POOL bucket that only its own flow holds.
+// The release that returns those tokens frees a slot too.
+func (f *flow) awaitsOwnPermits(src source, now Instant) bool {
+	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
+		if holders, _ := b.Holders(); holders > 0 && holders <= f.active && b.Charge() > 0 && !b.Gives(b.Charge(), f.lane.leave(&b)) {
+			return true
+		}
+	}
+	return false
 }
 
 // capAside returns how many slots the tenant's earlier work, in the lanes from a rank down, keeps from a need.
@@ -115,7 +127,7 @@ func (f *flow) narrowTokensAt(u *limit.Usage, now Instant) (at Instant, takes li
 // Work whose tokens go to a higher lane is left out, since a slot would not help it.
 func (setAsideRule) slotGranted(s *scheduler, granted *flow) {
 	t := granted.tenant
-	if t.entries+t.waiting == 0 || !t.hasCaps() {
+	if t.entries+t.waiting == 0 || !t.hasCaps() && !t.pool.buckets.HasConcurrent() {
 		return
 	}
 	for _, l := range t.pool.lanes[:granted.lane.rank+1] {
@@ -125,7 +137,11 @@ func (setAsideRule) slotGranted(s *scheduler, granted *flow) {
 				if f.row.sources[src].tokensDue != 0 || !f.hasHead(src) {
 					continue
 				}
-				if at, takes := f.narrowTokensAt(new(f.headUsage(src)), s.t); !takes.Overlaps(keptAbove) {
+				at, takes := f.narrowTokensAt(new(f.headUsage(src)), s.t)
+				if at == logtime.Never { // without a ready time, it is passed over only once
+					at = s.t
+				}
+				if !takes.Overlaps(keptAbove) {
 					s.setTokensDue(f, src, max(at, 1))
 				}
 			}

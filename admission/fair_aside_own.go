@@ -40,9 +40,10 @@ type ownHead struct {
 }
 
 // ownAside returns the tokens that the tenant's earlier work keeps from a need in a TENANT or KEY bucket.
-func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) (aside int64) {
-	f.scanOwnTokens(n, b, now, func(h ownHead) { aside = min(aside+h.amount, maxAsked) })
-	return aside
+func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) int64 {
+	var kept reserve.Kept
+	f.scanOwnTokens(n, b, now, func(h ownHead) { kept = kept.With(reserve.SetAside{Amount: h.amount}) })
+	return kept.Of(b)
 }
 
 // scanOwnTokens calls visit for the work that ownAside adds up.
@@ -69,10 +70,31 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 
 // keptTokens returns what a source's first work keeps in one of its tenant's buckets.
 func (f *flow) keptTokens(src source, u *limit.Usage, b *limit.Bucket, now Instant) int64 {
-	if cost, applies := b.ChargeFor(u); applies && cost > 0 && f.accumulates(src, u, now) {
+	if cost, applies := b.ChargeFor(u); applies && cost > 0 && f.accumulates(src, u, now) && f.reaches(src, u, b, now) {
 		return cost
 	}
 	return 0
+}
+
+// reaches reports whether a source's first work has the narrower limits that it needs to keep one of its tenant's buckets.
+// As with the tenant's slots, work that waits for the pool's tokens keeps a concurrent TENANT bucket only once it is late.
+func (f *flow) reaches(src source, u *limit.Usage, b *limit.Bucket, now Instant) bool {
+	if !f.lane.pool.buckets.HasConcurrent() {
+		return true
+	}
+	if b.Concurrent() && b.Scope() == ScopeTenant {
+		if at, _ := f.narrowTokensAt(u, now); at > now && !f.late(src, at, now) {
+			return false
+		}
+	}
+	short := noShortfall
+	var l limitList
+	for l.start(f, &need{Usage: *u}, tenantTokens|keyTokens, now); l.next(); {
+		if l.reason() != ReasonNone {
+			short.add(&l)
+		}
+	}
+	return short.reaches(b)
 }
 
 // firstIn returns the usage and arrival of a source's first work that competes with a need for a bucket.

@@ -15,6 +15,10 @@ type setAsides struct {
 	tokens, slots []reserve.Ledger
 	// buckets are those with a set-aside, and lacked those of them in which a lease keeps a backlog too.
 	buckets, lacked limit.Mask
+	// pollKeeps are the concurrent buckets that the due entries of pollLane keep. Like slots, a lane keeps them for one
+	// poll, however many tracks it has.
+	pollKeeps limit.Mask
+	pollLane  *lane
 	// ignored is a fair queue whose due entries do not count, or nil.
 	ignored *class
 	// stale means that a log entry would grant a waiter or park work ahead, or find a head behind its tenant's other work.
@@ -34,6 +38,12 @@ func (a *setAsides) add(h *head, now Instant) {
 			a.tokens = extended(a.tokens, b.Index())
 			a.tokens[b.Index()].Append(reserve.SetAside{Place: a.end(), Amount: b.Charge(), Floor: l.leaveFor(h.Flow, &b, b.Charge())})
 		}
+	}
+	if a.pollLane != l {
+		a.pollLane, a.pollKeeps = l, limit.Mask{}
+	}
+	if h.entries() {
+		a.pollKeeps = a.pollKeeps.Or(h.keeps.And(l.pool.buckets.Concurrent()))
 	}
 	if h.slots > 0 {
 		a.slots = extended(a.slots, l.rank)
@@ -106,7 +116,7 @@ func (a *setAsides) leaveUpTo(mark int64, at rank, b *limit.Bucket, n int64, noW
 			own = max(own, f.lane.leave(b)+f.reserveWith(b, n, 0))
 		}
 		if first = first.With(aside); h.lease.Lacked.Has(b) {
-			backlog += mulDiv(aside.Amount, h.backlogBefore(at)-1, 1, b.Capacity())
+			backlog += mulDiv(aside.Amount, min(h.backlogBefore(at), h.lease.Entries(b))-1, 1, b.Capacity())
 		}
 		// A poll that lacked tokens comes back for more than one entry. What would overflow is not kept for it.
 		if own = max(own, first.Total, min(first.Total+backlog, b.Brim(n))); own > mark {

@@ -52,7 +52,7 @@ func (o *ownSums) summedTokens(f *flow, n *need, b *limit.Bucket, now Instant) i
 			}
 		}
 		return all
-	}).Before(f.placeOf(n)).Total
+	}).Before(f.placeOf(n)).Of(b)
 }
 
 // slots is flow.capAside.

@@ -216,6 +216,17 @@ func (l *limitList) readyAt() Instant {
 	return logtime.Never
 }
 
+// perishable reports whether idle capacity of the limit is lost. Such a limit has no ready time.
+func (l *limitList) perishable() bool { return l.bucket() == nil || l.bucket().Concurrent() }
+
+// stage returns the place of a bucket or of the pool's slots in the order in which waiting work gathers its limits.
+func (l *limitList) stage() limit.Stage {
+	if b := l.bucket(); b != nil {
+		return b.Stage()
+	}
+	return limit.SlotStage
+}
+
 // stuck reports whether the limit refuses the work, and setting other limits aside meanwhile would not help it.
 func (l *limitList) stuck() bool {
 	if b := l.bucket(); b != nil && b.Accumulates() {

@@ -81,6 +81,7 @@ func (s *Set) Configure(buckets []policy.Bucket, at Moment, keepUsage bool) {
 		default:
 			s.addPool(next, &old, at.T, keepUsage)
 		}
+		next.stage = stageOf(next)
 	}
 	s.meters = packed.NewNames(meters)
 	s.reindex()

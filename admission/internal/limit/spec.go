@@ -33,7 +33,8 @@ type spec struct {
 	// index is its position among the buckets of its scope.
 	index int
 	// mask is empty unless the scope is POOL.
-	mask Mask
+	mask  Mask
+	stage Stage
 
 	capacity int64
 	// The kind: refill is 0 unless it refills, period unless it refills or slides, and calendar is nil without a window.

@@ -1,6 +1,8 @@
 package reserve
 
 import (
+	"math"
+
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
@@ -10,7 +12,7 @@ type Lease struct {
 	// Renewed is when a poll last changed the lease, and Until is when it ends.
 	Renewed, Until logtime.Instant
 	// Blocked means that a limit held those entries. Lacked are the POOL buckets among the limits, and Slots
-	// is the poll's remaining room if slots were.
+	// is the poll's remaining room if slots or a concurrent bucket were.
 	Blocked bool
 	Lacked  limit.Mask
 	Slots   int64
@@ -75,4 +77,13 @@ func (l Lease) Merge(o Lease) Lease {
 // longest lease, or is still running a job.
 func (l Lease) HasWorker(running int64, now logtime.Instant) bool {
 	return l.Polled != 0 && (now < l.Polled.Add(LongestLease) || running > 0)
+}
+
+// Entries returns for how many entries the lease may keep a bucket that they lacked. Idle tokens of a concurrent bucket
+// are lost, so it keeps those as it does slots.
+func (l Lease) Entries(b *limit.Bucket) int64 {
+	if b.Concurrent() {
+		return max(l.Slots, 1)
+	}
+	return math.MaxInt64
 }

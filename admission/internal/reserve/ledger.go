@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
@@ -49,6 +50,15 @@ type Kept struct {
 // With returns the sum with one more set-aside, which is behind the others.
 func (k Kept) With(s SetAside) Kept {
 	return Kept{min(max(k.Total, s.Floor)+s.Amount, 2*policy.MaxTokens), max(k.Largest, s.Amount)}
+}
+
+// Of returns what a tenant's earlier work keeps of one of the tenant's buckets. Idle tokens of a concurrent bucket are
+// lost, so it keeps them for one job.
+func (k Kept) Of(b *limit.Bucket) int64 {
+	if b.Concurrent() {
+		return k.Largest
+	}
+	return k.Total
 }
 
 // Ledger has the set-asides in one limit, of tokens or of slots, and sums those before any place in logarithmic
