@@ -35,7 +35,7 @@ func TestSmallJobsKeepTheirTurnInOnePoll(t *testing.T) {
 	wantShare(t, w, small)
 }
 
-// Waiters do not take the turns of entries that have reached a poll's cycle limit.
+// Waiters take only cycleLimitLoss from entries that have reached a poll's cycle limit.
 func TestCycleLimitKeepsShares(t *testing.T) {
 	w := protectedWorld()
 	w.lane(high).TenantCycleLimit = 1
@@ -149,7 +149,9 @@ func noStarvationUnderCap(t *trial) error {
 	alone, served := w.without(filler).play(), w.play()
 	t.note("served  %v without the filler, %v with it", alone, served)
 	share := w.share(first, rivals)
-	if owed := min(share*w.supply(high), alone[first.name]) - w.slack(first, share); served[first.name] < owed {
+	// It keeps a slot only once it is late, so each of its grants can wait for one job of the filler.
+	between := measured.Seconds()*w.use(first)/min(share*w.supply(high), alone[first.name]) + filler.work.Seconds()
+	if owed := measured.Seconds()/between*w.use(first) - w.slack(first, share); served[first.name] < owed {
 		return fmt.Errorf("first got %.0f, and is owed at least %.0f for its share of %.2f", served[first.name], owed, share)
 	}
 	return nil

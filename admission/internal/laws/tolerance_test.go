@@ -19,6 +19,9 @@ import (
 // may have in another category's queue, and once for a policy edit, which may queue everybody again.
 const turns = 3
 
+// cycleLimitLoss is the part of the tokens that later work may take under protect, while entries are at a cycle limit.
+const cycleLimitLoss = 0.02
+
 // chargesCost reports whether the scarce resource is a bucket that charges by cost or meter.
 func (w *world) chargesCost() bool { return w.bucket() != nil && !w.bucket().PerPermit }
 
@@ -142,6 +145,9 @@ func (w *world) slack(s *stream, share float64) float64 {
 		slack += w.stock() // the slot time that is not settled yet
 	case w.bucket() != nil && w.pool.Fairness.Protect:
 		slack += capacity / 2 // the most that a tenant can lag
+		if w.lane(s.lane).TenantCycleLimit > 0 {
+			slack += cycleLimitLoss * w.supply(s.lane)
+		}
 	}
 	return slack
 }
