@@ -135,6 +135,7 @@ func TestExplainNamesKeptSlot(t *testing.T) {
 	s.plan(in(0, "a", "1"))
 	want(t, "claims at the cap", len(s.poll(1)), 0)
 	s.release(held.Token, with(OutcomeDone))
+	s.release(s.granted("a").Token, with(OutcomeDone)) // passing the entry makes it late
 	e := s.explain(ExplainQuery{Request: Acquire{Tenant: "a"}})
 	want(t, "limits", limitsOf(e), "max_active 0+1/1 leaving 1 TENANT_CAP; ")
 	want(t, "reservation", *e.Reserved, Reservation{Tenant: "a", Lane: "default", Cost: 1, Before: true, Limit: "max_active", Scope: ScopeTenant, Amount: 1})

@@ -22,6 +22,7 @@ var features = []feature{
 	{"weights", 2, addWeights},
 	{"entitlement", 5, addEntitlement},
 	{"reserve", 4, addReserve},
+	{"concurrent slots", 2, addConcurrentSlots},
 	{"yield", 3, addYield},
 	{"entry keys", 4, addKeys},
 	{"batch", 2, addBatch},
@@ -117,6 +118,15 @@ func addReserve(w *world, r *rand.Rand) {
 	}
 }
 
+// addConcurrentSlots replaces the pool's scarce slots by a concurrent bucket that means the same.
+func addConcurrentSlots(w *world, _ *rand.Rand) {
+	if w.bucket() != nil || w.lane(low).LeaveSlots > 0 {
+		return
+	}
+	w.pool.MaxActive = manySlots
+	w.pool.Buckets = append(w.pool.Buckets, admission.BucketPolicy{Name: "slots", Scope: admission.ScopePool, Capacity: slots, Concurrent: true, PerPermit: true})
+}
+
 // addYield makes the low lane yield to the smallest backlog.
 func addYield(w *world, r *rand.Rand) {
 	w.lane(low).Yield = pick(r,
@@ -157,13 +167,13 @@ func addLocks(w *world, _ *rand.Rand) {
 }
 
 // addRateOnly makes some Acquires take no slot. That would change what they count as under TIME, and
-// would free them from their tenant's cap.
+// would free them from their tenant's cap or a concurrent bucket.
 func addRateOnly(w *world, r *rand.Rand) {
 	if w.bucket() == nil || w.pool.Fairness.Unit == admission.UnitTime {
 		return
 	}
 	for _, s := range w.streams {
-		s.rateOnly = (s.mode == wait || s.mode == try) && s.lock == "" && !w.capped(s.tenant) && r.IntN(2) == 0
+		s.rateOnly = (s.mode == wait || s.mode == try) && s.lock == "" && !w.capped(s.tenant) && r.IntN(2) == 0 && !s.calledOnce
 	}
 }
 

@@ -33,6 +33,9 @@ var idleLimits = []idleLimit{
 	idleBucket("sliding", func(r *rand.Rand, b *admission.BucketPolicy) {
 		b.Refill, b.Sliding, b.PerPermit = 0, true, r.IntN(2) == 0
 	}),
+	idleBucket("concurrent", func(r *rand.Rand, b *admission.BucketPolicy) {
+		b.Refill, b.Period, b.Concurrent, b.Meter = 0, 0, true, pick(r, "", "output")
+	}),
 	idleBucket("credit", func(r *rand.Rand, b *admission.BucketPolicy) {
 		b.Scope, b.Key = pick(r, admission.ScopePool, admission.ScopeTenant), ""
 		b.Refill, b.Period, b.OneShot = 0, 0, true

@@ -66,3 +66,29 @@ func TestWorkerOnATimer(t *testing.T) {
 		t.Errorf("slots: served %v, want one for each of %.0f polls, and the others for bulk", served, polls)
 	}
 }
+
+// A job that needs a whole concurrent bucket drains it in its turn, in any scope and however the small ones ask.
+func TestLargeJobDrainsAConcurrentBucket(t *testing.T) {
+	const size = 8
+	for _, scope := range []admission.Scope{admission.ScopePool, admission.ScopeTenant, admission.ScopeKey} {
+		for _, asks := range queuedModes {
+			for _, othersAsk := range queuedModes {
+				w := emptyWorld(newTrial(1, nil))
+				w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: scope, Capacity: size, Concurrent: true}}
+				if scope == admission.ScopeKey {
+					w.bucket().Key = "user"
+				}
+				large, small := w.addStream("large", high, []mode{asks}, []int64{size}), w.addStream("small", high, []mode{othersAsk}, []int64{1})
+				if scope != admission.ScopePool {
+					small.tenant, small.user = large.tenant, large.user
+				}
+				w.polls = []admission.NextDue{{MaxItems: size}}
+				// Each runs at least once in a pass over the other's backlog.
+				rounds := measured.Seconds() / (2*backlog + 1)
+				if served := w.play(); served["large"] < size*rounds || served["small"] < rounds {
+					t.Errorf("%s, %s against %s: served %v, want at least %.0f jobs of each", describe(scope), asks, othersAsk, served, rounds)
+				}
+			}
+		}
+	}
+}

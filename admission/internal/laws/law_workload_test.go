@@ -55,7 +55,7 @@ func TestTwoLimitsThatBind(t *testing.T) { checkLaw(t, 16, meetsItsFloors(twoLim
 
 func twoLimits(t *trial) *workload {
 	w := newWorkload(t)
-	wide := w.addResource(append([]resourceKind{tenantSlots, tenantSlots}, sharedKinds...), "app", 5)
+	wide := w.addResource(append([]resourceKind{tenantSlots, concurrentTenantBucket}, sharedKinds...), "app", 5)
 	models, tenant := pick(t, 1, 3), "app"
 	if wide.keeper != admission.ScopeTenant {
 		tenant = pick(t, tenant, "other")
@@ -81,13 +81,29 @@ func twoLimits(t *trial) *workload {
 	return w
 }
 
+// A job type keeps running at its concurrent cap, and other work gets the rest of a limit that both take from.
+func TestCappedJobType(t *testing.T) { checkLaw(t, 12, meetsItsFloors(cappedJobType)) }
+
+func cappedJobType(t *trial) *workload {
+	w := newWorkload(t)
+	wide := w.addResource(append([]resourceKind{tenantSlots, concurrentTenantBucket}, sharedKinds...), "app", 6)
+	capped := w.addFeed("capped", "app", high, 6, pick(t, 1, 3))
+	rest := w.addFeed("rest", "app", low, manyWorkers, 1)
+	narrow := concurrentBucket(w, "type", 2, capped.categories...)
+	w.pool.Buckets[len(w.pool.Buckets)-1].Scope = pick(t, admission.ScopePool, admission.ScopeTenant)
+	t.kind = wide.name
+	w.owe("priority", narrow.burst*w.seconds(wide)/(jobTime+wide.turnWait(2)).Seconds(), capped)
+	w.oweUse(wide, capped, rest)
+	return w
+}
+
 // While the workers of a lane are busy, a lower lane gets the other slots, however many categories are waiting.
 func TestBusyLaneLeavesItsSlots(t *testing.T) { checkLaw(t, 12, meetsItsFloors(busyLane)) }
 
 func busyLane(t *trial) *workload {
 	w := newWorkload(t)
 	w.duration = 30 * time.Second
-	slots := w.addResource([]resourceKind{tenantSlots, poolSlots}, "app", 6)
+	slots := w.addResource([]resourceKind{tenantSlots, poolSlots, concurrentTenantBucket, concurrentBucket}, "app", 6)
 	busy := w.addFeed("busy", "app", high, pick(t, 1, 2), pick(t, 3, 20, 200))
 	busy.mode, busy.work = due, pick(t, 1300*time.Millisecond, 7*time.Second, time.Minute)
 	rest := w.addFeed("rest", "app", low, 8, pick(t, 1, 3))

@@ -33,6 +33,7 @@ var obstacles = []obstacle{
 	{"lowered capacity", true, loweredCapacity},
 	{"one_shot", false, oneShot},
 	{"tenant cap", false, tenantCap},
+	{"concurrent bucket", true, fullCap},
 	{"lock", true, busyLock},
 }
 
@@ -138,6 +139,17 @@ func oneShot(w *world, stuck *stream, _ []*stream) {
 
 func tenantCap(w *world, stuck *stream, _ []*stream) {
 	w.override(stuck.tenant).MaxActive = 1
+	w.callOnce(stuck, "keeps its permit", nil)
+}
+
+// fullCap allows one permit at a time to the stuck stream's category.
+func fullCap(w *world, stuck *stream, _ []*stream) {
+	b := ownCategoryBucket(stuck)
+	b.Capacity, b.PerPermit, b.Concurrent = 1, true, true
+	if b.Scope = pick(w, admission.ScopePool, admission.ScopeTenant, admission.ScopeKey); b.Scope == admission.ScopeKey {
+		b.Key, stuck.keyed = "user", true
+	}
+	w.pool.Buckets = append(w.pool.Buckets, b)
 	w.callOnce(stuck, "keeps its permit", nil)
 }
 

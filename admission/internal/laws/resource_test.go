@@ -28,7 +28,7 @@ type resourceKind func(w *workload, name string, rate float64, categories ...str
 // A new kind of bucket needs only a function here to be drawn by every workload.
 var (
 	bucketKinds = []resourceKind{refillingBucket, slidingBucket, minuteBucket}
-	sharedKinds = append([]resourceKind{poolSlots}, bucketKinds...)
+	sharedKinds = append([]resourceKind{poolSlots, concurrentBucket}, bucketKinds...)
 )
 
 func refillingBucket(w *workload, name string, rate float64, categories ...string) resource {
@@ -60,6 +60,18 @@ func poolSlots(w *workload, _ string, rate float64, _ ...string) resource {
 func tenantSlots(w *workload, name string, rate float64, _ ...string) resource {
 	r := slotsFor("a tenant's slots", rate, admission.ScopeTenant)
 	w.override(name).MaxActive = int64(r.burst)
+	return r
+}
+
+func concurrentBucket(w *workload, name string, rate float64, categories ...string) resource {
+	r := slotsFor("a concurrent bucket", rate, admission.ScopeLane)
+	w.addBucket(name, categories, admission.BucketPolicy{Capacity: int64(r.burst), Concurrent: true})
+	return r
+}
+
+func concurrentTenantBucket(w *workload, name string, rate float64, _ ...string) resource {
+	r := slotsFor("a concurrent TENANT bucket", rate, admission.ScopeTenant)
+	w.pool.Buckets = append(w.pool.Buckets, admission.BucketPolicy{Name: name, Scope: admission.ScopeTenant, Capacity: int64(r.burst), Concurrent: true})
 	return r
 }
 
