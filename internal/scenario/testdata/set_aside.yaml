@@ -177,7 +177,9 @@ tests:
   - {at: 500ms, next_due: {pool: p}, expect: {keys: []}}
   - {at: 1s, tick: {}}
   - {restore: {}}
-  - {at: 1500ms, next_due: {pool: p}, expect: {keys: [code]}}
+  - {at: 1500ms, next_due: {pool: p}, expect: {keys: []}}  # one waiter has passed it
+  - {at: 2s, tick: {}}
+  - {at: 2500ms, next_due: {pool: p}, expect: {keys: [code]}}
 
 - name: an urgent waiter whose tokens go to others keeps its tenant's slot
   policy: &capped
@@ -198,7 +200,7 @@ tests:
   - {at: 21s, tick: {}}
   - {state: {pool: p}, expect: {waiting: 0, active: 1}}
 
-- name: a waiter whose tokens nobody else takes keeps a slot only when they are near
+- name: a waiter whose tokens nobody else takes keeps no slot, and waits for one running job
   policy: *capped
   steps:
   - {acquire: {pool: p, tenant: b, category: sms, cost: 20, rate_only: true}, expect: {granted: 1}}
@@ -207,7 +209,9 @@ tests:
     steps:
     - {acquire: {pool: p, tenant: a, ttl: 1s}, expect: {granted: 1}}
     - {at: +2s, tick: {}}
-  - {at: 15s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
+  - {at: 19s, acquire: {pool: p, tenant: a, ttl: 3s}, expect: {granted: 1}}
+  - {at: 22s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
+  - {state: {pool: p}, expect: {waiting: 0, active: 1}}
 
 - name: entries that wait for a busy worker keep no slot from their own lane
   policy: {pools: [{name: p, tenants: {defaults: {max_active: 1}}}]}
@@ -223,12 +227,13 @@ tests:
   - {schedule: {pool: p, tenant: b, category: high, key: long}}
   - {next_due: {pool: p, ttl: 5m}, expect: {keys: [long]}}
   - {schedule: {pool: p, tenant: a, category: high, key: code}}
+  - {acquire: {pool: p, tenant: a, ttl: 1s}, expect: {granted: 1}}
   - {restore: {}}
   - {at: 4m, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
   - {at: 6m, tick: {}}
   - {acquire: {pool: p, tenant: a}, expect: {granted: 1}}
 
-- name: an entry whose tokens are far away keeps no slot although another tenant took one
+- name: an entry keeps a slot once another tenant has taken one of its tokens, however far away they are
   policy: &slow
     pools:
     - name: p
@@ -242,8 +247,6 @@ tests:
   - {acquire: {pool: p, tenant: a, ttl: 2s}, expect: {granted: 1}}
   - {acquire: {pool: p, tenant: b, category: sms, rate_only: true}, expect: {granted: 1}}
   - {at: 1110s, next_due: {pool: p}, expect: {keys: []}}
-  - {acquire: {pool: p, tenant: a, ttl: 2s}, expect: {granted: 1}}
-  - {at: 19m, tick: {}}
   - {acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
 
 - name: a slower refill ends a kept slot
@@ -251,8 +254,9 @@ tests:
   steps:
   - {acquire: {pool: p, tenant: b, category: sms, cost: 20, rate_only: true}, expect: {granted: 1}}
   - {acquire: {pool: p, tenant: a, category: sms, cost: 4, max_wait: 1m}, expect: {waiting: 1}}
-  - {acquire: {pool: p, tenant: a, ttl: 1s}, expect: {granted: 1}}
-  - {at: 1s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
+  - {acquire: {pool: p, tenant: a, ttl: 2s}, expect: {granted: 1}}
+  - {at: 1s, acquire: {pool: p, tenant: b, category: sms, rate_only: true}, expect: {granted: 1}}
+  - {at: 2s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
   - {policy: *slow}
   - {at: 10s, acquire: {pool: p, tenant: a}, expect: {granted: 1}}
 
