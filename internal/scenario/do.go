@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/policy"
+	"github.com/admitd/admit/internal/simleader"
 )
 
 func (r *run) acquire(c *call, s scope, o *outcome) {
@@ -265,14 +266,14 @@ func (r *run) newLeader(c *call, _ scope, _ *outcome) {
 
 // setClock steps the wall clock, forward or back. No time passes.
 func (r *run) setClock(c *call, _ scope, _ *outcome) {
-	r.origin = c.times["to"].Add(-time.Duration(r.now))
+	r.state.Origin = c.times["to"].Add(-time.Duration(r.now))
 	r.apply()
 }
 
 // restore goes on with what a snapshot holds.
 func (r *run) restore(_ *call, _ scope, o *outcome) {
 	image := r.state.Snapshot()
-	restored, err := restored(image)
+	restored, err := simleader.Restored(image)
 	if err != nil {
 		o.fail("a snapshot that restores", err.Error())
 		return
@@ -281,18 +282,7 @@ func (r *run) restore(_ *call, _ scope, o *outcome) {
 		o.fail(fmt.Sprintf("digest %x", want), fmt.Sprintf("%x after the restore", got))
 		return
 	}
-	r.state = restored
-}
-
-// restored returns the state that an image holds.
-func restored(image *admission.Image) (*admission.State, error) {
-	return admission.Restore(image.Header(), func(yield func(admission.Row, error) bool) {
-		for row := range image.Rows() {
-			if !yield(row, nil) {
-				return
-			}
-		}
-	})
+	r.state.State = restored
 }
 
 // look lets time move on, as any verb does; what it expects reads the state.

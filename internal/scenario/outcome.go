@@ -105,7 +105,7 @@ func (o *outcome) claimed(c *admission.Claim, replayed bool) {
 		o.cost, o.costs = map[string]int64{}, map[string]admission.Amounts{}
 		o.dueAt = map[string]time.Duration{}
 	}
-	o.dueAt[c.Key] = c.DueAt.Sub(o.run.origin)
+	o.dueAt[c.Key] = c.DueAt.Sub(o.run.state.Origin)
 	o.cost[c.Key], o.costs[c.Key] = max(c.Cost, 1), c.Costs
 	o.claims[c.Permit.Tenant]++
 	o.attempts[c.Key] = int64(c.Attempt)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/calendar"
 	"github.com/admitd/admit/internal/policy"
+	"github.com/admitd/admit/internal/simleader"
 )
 
 // Result is how a test ended.
@@ -56,11 +56,8 @@ type run struct {
 	file *File
 	test *Test
 
-	state *admission.State
-	index uint64
-	now   admission.Instant
-	// origin is the wall-clock time of instant 0; setting the clock moves it.
-	origin  admission.Wall
+	state   *simleader.Leader
+	now     admission.Instant
 	nonce   uint64
 	permits map[string]admission.Permit
 	// waits are the names of the acquires in line; ends are the waits that have
@@ -87,8 +84,8 @@ func (f *File) Run() []Result {
 
 func (f *File) run(t *Test) []Mismatch {
 	r := &run{
-		file: f, test: t, state: admission.NewAt(FeatureLevel()), permits: map[string]admission.Permit{}, grants: map[owner]int64{},
-		waits: map[admission.WaiterKey]string{}, origin: t.start,
+		file: f, test: t, state: simleader.New(t.start), permits: map[string]admission.Permit{}, grants: map[owner]int64{},
+		waits: map[admission.WaiterKey]string{},
 	}
 	op := admission.ApplyPolicy{Policy: t.policy.core, ExpectedRevision: admission.AnyRevision}
 	if err := r.apply(op).(*admission.PolicyResult).Err; err != nil {
@@ -172,10 +169,7 @@ func (r *run) mismatch(line int, step, want, got string) {
 
 // apply makes the operations one log entry and returns the result of the first.
 func (r *run) apply(ops ...admission.Op) admission.Result {
-	r.index++
-	e := admission.Entry{Index: r.index, T: r.now, W: r.wall(), Ops: ops}
-	e.Boundaries = calendar.Boundaries(r.state.MissingBoundaries(e.W, e.Ops), e.W)
-	results := r.state.Apply(e)
+	results := r.state.Log(r.now, ops...)
 	r.ends = append(r.ends, r.state.Ended()...)
 	if len(results) == 0 {
 		return nil
@@ -192,7 +186,7 @@ func (r *run) tellEnds(o *outcome) {
 	r.ends = nil
 }
 
-func (r *run) wall() admission.Wall { return r.origin.Add(time.Duration(r.now)) }
+func (r *run) wall() admission.Wall { return r.state.Wall(r.now) }
 
 func (r *run) nextNonce() uint64 {
 	r.nonce++

@@ -38,9 +38,8 @@ type grant struct {
 
 // log makes the operations one log entry.
 func (r *run) log(ops ...admission.Op) []admission.Result {
-	r.index++
 	r.counts.applies++
-	return r.state.Apply(admission.Entry{Index: r.index, T: r.now, W: r.wall(), Ops: ops, Boundaries: r.boundaries(ops)})
+	return r.state.Log(r.now, ops...)
 }
 
 // apply makes the calls one log entry, with the parked polls that it may serve,
@@ -168,7 +167,7 @@ func (c *call) countClaim(w *want) {
 		c.claims = map[*want]int64{}
 	}
 	if c.claims[w]++; c.claims[w] >= limit {
-		w.cycledIn = w.lane.ledger.run.index
+		w.cycledIn = w.lane.ledger.run.state.Index()
 	}
 }
 

@@ -56,7 +56,7 @@ func (r *run) arrivals(s *Stream) {
 	gap := float64(time.Second) / a.rate
 	switch a.kind {
 	case arriveBurst:
-		r.events.enter(from, func() { r.burst(sources, a.count) })
+		r.events.Add(from, func() { r.burst(sources, a.count) })
 	case arriveConstant:
 		for i, src := range sources { // in turn, not all at once
 			first := gap * float64(i) / float64(len(sources))
@@ -78,7 +78,7 @@ func (r *run) constant(src *source, first admission.Instant, gap float64) {
 	enter = func(k int) {
 		at := first.Add(time.Duration(float64(k) * gap))
 		if at < admission.Instant(src.stream.Arrivals.until) {
-			r.events.enter(at, func() { r.arrive(src); enter(k + 1) })
+			r.events.Add(at, func() { r.arrive(src); enter(k + 1) })
 		}
 	}
 	enter(0)
@@ -88,7 +88,7 @@ func (r *run) constant(src *source, first admission.Instant, gap float64) {
 func (r *run) poisson(a arrivals, numbers *rand.Rand, gap float64, after admission.Instant, pick func() *source) {
 	at := after.Add(exponential(numbers, gap))
 	if at < admission.Instant(a.until) {
-		r.events.enter(at, func() {
+		r.events.Add(at, func() {
 			r.arrive(pick())
 			r.poisson(a, numbers, gap, at, pick)
 		})

@@ -20,7 +20,7 @@ func (f *fleet) queue(j *job) {
 func (f *fleet) stir() {
 	if f.started && !f.stirred {
 		f.stirred = true
-		f.run.events.enter(f.run.now, f.hire)
+		f.run.events.Add(f.run.now, f.hire)
 	}
 }
 
@@ -87,7 +87,7 @@ func (r *run) answered(j *job, d *admission.Decision) {
 	if j.away {
 		s.load.away++
 	}
-	r.events.enter(r.now.Add(max(wait, time.Millisecond)), func() { s.fleet.ask(j) })
+	r.events.Add(r.now.Add(max(wait, time.Millisecond)), func() { s.fleet.ask(j) })
 }
 
 // waitEnd is how the wait of a job's Acquire ended.

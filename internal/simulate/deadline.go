@@ -23,8 +23,8 @@ func (r *run) watchDeadline(j *job) {
 			j.source.lane.ledger.measure()
 		}
 	}
-	r.events.enter(max(deadline-1, r.now), withdraw) // no log entry at the deadline itself can claim it
-	r.events.enter(j.late, func() {
+	r.events.Add(max(deadline-1, r.now), withdraw) // no log entry at the deadline itself can claim it
+	r.events.Add(j.late, func() {
 		if !j.ended && j.hold == nil {
 			withdraw()
 			j.giveUp()

@@ -8,7 +8,7 @@
 //
 //	Parse ──▶ Workload ──Run──▶ Report, Breaches
 //
-// A run is a calendar of events (calendar.go). Each is somebody's doing: work
+// A run is a queue of timed events. Each is somebody's doing: work
 // arrives (arrive.go), a worker polls (poll.go) or asks for a permit (ask.go), a
 // job ends (job.go), a worker vanishes. It becomes one log entry, with the parked
 // polls that it may serve (apply.go), as a leader makes them.

@@ -42,8 +42,6 @@ type worker struct {
 	gone bool
 }
 
-const never = admission.Instant(1<<63 - 1)
-
 func newFleet(r *run, g *Workers) *fleet {
 	f := &fleet{run: r, workers: g, ledger: r.ledger(g.Pool), polls: r.pollGroup(g)}
 	if g.kind == workSidecar {
@@ -62,15 +60,15 @@ func newFleet(r *run, g *Workers) *fleet {
 // begin lets the workers start when they are to.
 func (f *fleet) begin() {
 	start := admission.Instant(f.workers.Start)
-	f.run.events.enter(start, f.open)
+	f.run.events.Add(start, f.open)
 	for i, w := range f.all {
 		if f.workers.kind == workPoll { // in turn, not all at once
 			first := f.workers.Interval * time.Duration(i) / time.Duration(len(f.all))
-			f.run.events.enter(start.Add(first), w.pollEvery)
+			f.run.events.Add(start.Add(first), w.pollEvery)
 		}
 	}
 	if at := f.workers.CrashAt; at > 0 {
-		f.run.events.enter(admission.Instant(at), func() {
+		f.run.events.Add(admission.Instant(at), func() {
 			for _, w := range f.all {
 				w.vanish()
 			}
@@ -114,7 +112,7 @@ func (w *worker) vanish() {
 		w.parked = false
 		f.polls.parked = slices.DeleteFunc(f.polls.parked, func(other *worker) bool { return other == w })
 	}
-	f.run.events.enter(f.run.now.Add(f.workers.Restart), func() {
+	f.run.events.Add(f.run.now.Add(f.workers.Restart), func() {
 		w.gone = false
 		w.park()
 		if !f.workers.kind.due() && f.workers.Count > 0 {

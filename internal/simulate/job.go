@@ -84,9 +84,9 @@ func (r *run) start(g *grant, takes time.Duration) {
 	h.granted, h.shadow = r.now, g.shadow
 	j.hold = h
 	w.take(h)
-	r.events.enter(r.now.Add(takes), func() { r.finish(h) })
+	r.events.Add(r.now.Add(takes), func() { r.finish(h) })
 	if takes > h.ttl/2 {
-		r.events.enter(r.now.Add(h.ttl/2), func() { r.renew(h) })
+		r.events.Add(r.now.Add(h.ttl/2), func() { r.renew(h) })
 	}
 }
 
@@ -108,7 +108,7 @@ func (h *hold) held() bool { return h.worker != nil }
 func (r *run) renew(h *hold) {
 	if h.held() {
 		r.apply(call{op: &admission.Renew{Tokens: []admission.Token{h.token}}, job: h.job})
-		r.events.enter(r.now.Add(h.ttl/2), func() { r.renew(h) })
+		r.events.Add(r.now.Add(h.ttl/2), func() { r.renew(h) })
 	}
 }
 
@@ -220,7 +220,7 @@ func (r *run) requeued(j *job) {
 		j.enqueue()
 		return
 	}
-	r.events.enter(at, func() {
+	r.events.Add(at, func() {
 		if !j.ended && j.hold == nil && j.queued == nil && j.since == at { // a poll of this instant may have come first
 			j.enqueue()
 		}

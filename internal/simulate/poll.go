@@ -67,21 +67,13 @@ func (w *worker) poll(woken bool) call {
 	return call{worker: w, woken: woken, op: op}
 }
 
-// logAt returns when a poll is worth logging, or never.
-func (r *run) logAt(op *admission.NextDue) admission.Instant {
-	if delay, ok := r.state.PollDelay(r.now, r.wall(), op); ok {
-		return r.now.Add(delay)
-	}
-	return never
-}
-
 // pollEvery polls now and then every interval.
 func (w *worker) pollEvery() {
 	r := w.fleet.run
-	if w.room() > 0 && !w.gone && r.logAt(w.request()) == r.now {
+	if w.room() > 0 && !w.gone && r.state.PollAt(r.now, w.request()) == r.now {
 		r.apply(w.poll(false))
 	}
-	r.events.enter(r.now.Add(w.fleet.workers.Interval), w.pollEvery)
+	r.events.Add(r.now.Add(w.fleet.workers.Interval), w.pollEvery)
 }
 
 // park lets the worker wait for work, if that is how it polls and it has room.
@@ -148,7 +140,7 @@ func (r *run) attached(calls []call) (polls []call) {
 // polled is when the worker's poll has its result. A long poll without claims goes on waiting.
 func (w *worker) polled(c *call, res *admission.NextDueResult) {
 	r, g, op := w.fleet.run, w.fleet.polls, c.op.(*admission.NextDue)
-	if len(res.Claims) == op.MaxItems && r.logAt(op) == r.now {
+	if len(res.Claims) == op.MaxItems && r.state.PollAt(r.now, op) == r.now {
 		g.window = min(g.window+1, maxWindow)
 	} else {
 		g.window = 1
@@ -172,7 +164,7 @@ func (w *worker) polled(c *call, res *admission.NextDueResult) {
 func (r *run) wake() {
 	for _, g := range r.groups {
 		if len(g.parked) > 0 {
-			r.wakeBy(g, r.logAt(g.parked[0].request()))
+			r.wakeBy(g, r.state.PollAt(r.now, g.parked[0].request()))
 		}
 	}
 }
@@ -185,14 +177,14 @@ func (r *run) wakeBy(g *pollGroup, at admission.Instant) {
 	if g.wakeAt = at; at == never {
 		return
 	}
-	r.events.enter(at, func() {
+	r.events.Add(at, func() {
 		if g.wakeAt != at {
 			return
 		}
 		if g.wakeAt = never; len(g.parked) == 0 {
 			return
 		}
-		if next := r.logAt(g.parked[0].request()); next > r.now { // a delay may be too short
+		if next := r.state.PollAt(r.now, g.parked[0].request()); next > r.now { // a delay may be too short
 			r.wakeBy(g, next)
 			return
 		}

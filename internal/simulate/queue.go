@@ -218,7 +218,7 @@ func (q *queue) present(g *grant) bool {
 	switch {
 	case q.waiting > 0:
 		return true
-	case q.want.cycledIn == ln.ledger.run.index:
+	case q.want.cycledIn == ln.ledger.run.state.Index():
 		return false
 	case g.call != nil && g.worker.fleet.polls.takes(ln):
 		return true

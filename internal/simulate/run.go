@@ -5,18 +5,17 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/simleader"
 )
 
 // run is one simulation on its way.
 type run struct {
 	w       *Workload
-	state   *admission.State
-	index   uint64
+	state   *simleader.Leader
 	now     admission.Instant
-	ticked  admission.Instant
 	nonce   uint64
 	turns   int
-	events  calendar
+	events  simleader.Timers
 	ledgers []*ledger
 	sources []*source
 	fleets  []*fleet
@@ -61,6 +60,7 @@ func (r *run) play() error {
 	if err := r.log(op)[0].(*admission.PolicyResult).Err; err != nil {
 		return err
 	}
+	r.state.Ticked(r.now)
 	r.look()
 	r.begin()
 	r.proceed()
@@ -75,7 +75,7 @@ func (r *run) fail(s *Stream, why *admission.Error) {
 }
 
 func newRun(w *Workload) *run {
-	r := &run{w: w, state: admission.NewAt(admission.LatestLevel()), asks: map[admission.WaiterKey]*job{}}
+	r := &run{w: w, state: simleader.New(w.Start), asks: map[admission.WaiterKey]*job{}}
 	for i := range w.policy.Pools {
 		r.ledgers = append(r.ledgers, newLedger(r, &w.policy.Pools[i]))
 	}
@@ -109,10 +109,9 @@ func (r *run) proceed() {
 	end := admission.Instant(r.w.Duration)
 	last := end.Add(r.w.Drain)
 	for r.err == nil {
-		at, tick := r.nextTick()
-		if r.events.Len() > 0 && (!tick || r.events.events[0].at <= at) {
-			at, tick = r.events.events[0].at, false
-		} else if !tick {
+		at := min(r.state.TickAt(r.now), r.events.Next())
+		tick := at < r.events.Next()
+		if at == never {
 			at = last
 		}
 		if at >= end && r.counts.over == r.counts.jobs {
@@ -128,11 +127,11 @@ func (r *run) proceed() {
 		}
 		switch {
 		case tick:
-			r.ticked = at
+			r.state.Ticked(at)
 			r.counts.ticks++
 			r.apply()
-		case r.events.Len() > 0:
-			r.events.next().do()
+		case r.events.Next() != never:
+			r.events.Fire()
 		default:
 			return
 		}
@@ -147,21 +146,9 @@ func (r *run) pass(to admission.Instant) {
 	r.now = to
 }
 
-// tickInterval is how far apart a leader's ticks are at least.
-const tickInterval = 5 * time.Millisecond
+const never, tickInterval = simleader.Never, simleader.TickInterval
 
-// nextTick returns when time must move on though nobody asks.
-func (r *run) nextTick() (admission.Instant, bool) {
-	at, pending := r.state.Deadline()
-	if w, ok := r.state.Due(); ok {
-		if due := admission.Instant(w.Sub(r.w.Start)); !pending || due < at {
-			at, pending = due, true
-		}
-	}
-	return max(at, r.ticked.Add(tickInterval), r.now), pending
-}
-
-func (r *run) wall() admission.Wall { return r.w.Start.Add(time.Duration(r.now)) }
+func (r *run) wall() admission.Wall { return r.state.Wall(r.now) }
 
 func (r *run) ledger(pool string) *ledger {
 	for _, l := range r.ledgers {

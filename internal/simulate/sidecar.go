@@ -118,7 +118,7 @@ func (w *wallet) leased(res *admission.LeaseShareResult) {
 	w.token, w.tokens, w.left = res.Permit.Token, res.Tokens, res.Tokens
 	w.idle, w.usedAt, w.expires = res.IdleReturn, r.now, r.now.Add(res.Permit.ExpiresIn)
 	token := w.token
-	r.events.enter(w.expires.Add(-time.Millisecond), func() {
+	r.events.Add(w.expires.Add(-time.Millisecond), func() {
 		if w.token == token {
 			w.giveBack()
 		}
@@ -129,7 +129,7 @@ func (w *wallet) leased(res *admission.LeaseShareResult) {
 // watch gives the tokens back once nobody has wanted them for a while.
 func (w *wallet) watch(token admission.Token) {
 	r := w.sidecar.fleet.run
-	r.events.enter(w.usedAt.Add(w.idle), func() {
+	r.events.Add(w.usedAt.Add(w.idle), func() {
 		switch {
 		case w.token != token:
 		case r.now.Sub(w.usedAt) >= w.idle:

@@ -2,17 +2,12 @@ package simulate
 
 import (
 	"github.com/admitd/admit/admission"
-	windows "github.com/admitd/admit/internal/calendar"
+	"github.com/admitd/admit/internal/calendar"
 )
-
-// boundaries returns what a leader would add to a log entry with these operations.
-func (r *run) boundaries(ops []admission.Op) []admission.Boundary {
-	return windows.Boundaries(r.state.MissingBoundaries(r.wall(), ops), r.wall())
-}
 
 // windowEnd returns the end of the window that contains w.
 func windowEnd(c admission.Calendar, w admission.Wall) admission.Wall {
-	return windows.Boundaries([]admission.Calendar{c}, w)[0].End
+	return calendar.Boundaries([]admission.Calendar{c}, w)[0].End
 }
 
 // windowsSoFar counts the windows in which the run has spent time.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/simleader"
 )
 
 // A spent budget is never granted again in its window, through any sequence of unforced applies.
@@ -33,9 +34,9 @@ func TestSpentBudgetSurvivesUnforcedApplies(t *testing.T) {
 				refused++
 			}
 			if r.IntN(3) == 0 {
-				l := &leader{state: u.state}
+				l := &leader{state: &simleader.Leader{State: u.state}}
 				l.restore()
-				u.state = l.state
+				u.state = l.state.State
 			}
 			u.now += time.Duration(r.Int64N(int64(end - u.now)))
 			u.log()

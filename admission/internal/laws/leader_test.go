@@ -2,42 +2,36 @@ package laws
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/simleader"
 )
 
 const (
 	poolName = "p"
 	// tickInterval is the least time between two ticks, as on a real leader. A poll that claimed nothing
 	// rests as long.
-	tickInterval = 5 * time.Millisecond
+	tickInterval = simleader.TickInterval
 	// boundary is when every window but MINUTE ends, and ends again. No world runs that long.
 	boundary = 20 * time.Minute
 	epoch    = admission.Wall(1.9e18)
-	never    = time.Duration(math.MaxInt64)
 )
 
 // leader drives one pool in virtual time, and logs what a real leader would: no refusals, no waiting
 // polls, and a tick when the engine asks for one.
 type leader struct {
 	trial *trial
-	state *admission.State
+	state *simleader.Leader
 	pool  admission.PoolPolicy
 	// now counts from the start of the run.
-	now, nextTick time.Duration
-	timers        []timer
-	polls         []*parkedPoll
-	waiters       map[admission.WaiterKey]func(*admission.AcquireResult)
+	now     time.Duration
+	timers  simleader.Timers
+	polls   []*parkedPoll
+	waiters map[admission.WaiterKey]func(*admission.AcquireResult)
 	// onClaims gets the claims of each poll. Like every callback, it must log through a timer.
 	onClaims func([]admission.Claim)
-}
-
-type timer struct {
-	at   time.Duration
-	fire func()
 }
 
 // parkedPoll is a NextDue that waits, and is sent again as soon as it returns.
@@ -51,9 +45,10 @@ type parkedPoll struct {
 
 func newLeader(t *trial, pool admission.PoolPolicy) *leader {
 	l := &leader{
-		trial: t, state: admission.NewAt(admission.LatestLevel()),
+		trial: t, state: simleader.New(epoch),
 		waiters: map[admission.WaiterKey]func(*admission.AcquireResult){},
 	}
+	l.state.Boundaries = shortWindows
 	l.edit(func(p *admission.PoolPolicy) { *p = pool })
 	return l
 }
@@ -79,18 +74,11 @@ func (l *leader) edit(change func(*admission.PoolPolicy)) {
 
 // restore replaces the state with one restored from its snapshot.
 func (l *leader) restore() {
-	image := l.state.Snapshot()
-	state, err := admission.Restore(image.Header(), func(yield func(admission.Row, error) bool) {
-		for row := range image.Rows() {
-			if !yield(row, nil) {
-				return
-			}
-		}
-	})
+	state, err := simleader.Restored(l.state.Snapshot())
 	if err != nil {
 		panic(fmt.Sprintf("seed %d: restoring a snapshot: %v", l.trial.seed, err))
 	}
-	l.state = state
+	l.state.State = state
 }
 
 // acquire calls done with the final result, now or when the wait ends.
@@ -138,18 +126,11 @@ func (l *leader) pollsThat(mayBeServed func(*admission.NextDue) bool) (polls []*
 }
 
 func (l *leader) apply(ops []admission.Op, polls []*parkedPoll) []admission.Result {
-	e := admission.Entry{Index: l.state.Index() + 1, T: l.instant(), W: l.wall(), Ops: ops}
+	all := slices.Clip(ops)
 	for _, p := range polls {
-		e.Ops = append(e.Ops, new(p.op))
+		all = append(all, new(p.op))
 	}
-	for _, c := range l.state.MissingBoundaries(e.W, e.Ops) {
-		length := boundary
-		if c.Window == admission.WindowMinute {
-			length = time.Minute
-		}
-		e.Boundaries = append(e.Boundaries, admission.Boundary{Calendar: c, End: epoch.Add(l.now.Truncate(length) + length)})
-	}
-	results := l.state.Apply(e)
+	results := l.state.Log(l.instant(), all...)
 	for _, end := range l.state.Ended() {
 		if done := l.waiters[end.Waiter]; done != nil {
 			done(end.Result)

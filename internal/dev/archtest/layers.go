@@ -43,7 +43,7 @@ var layers = []layer{
 		tests: []string{"./admission", "./admission/internal/history", "./internal/logline"}},
 	{pkg: "./admission/internal/history", why: "generated histories use only the engine's exported API",
 		may: []string{"./admission"}},
-	{pkg: "./admission/internal/laws", why: "the laws see only requests and responses", tests: []string{"./admission"}},
+	{pkg: "./admission/internal/laws", why: "the laws see only requests and responses", tests: []string{"./admission", "./internal/simleader"}},
 	{pkg: "./admission/...", why: coreWhy, never: []ban{
 		{pkg: "./proto/...", why: "API, storage and core evolve apart; whoever stands between converts", deep: true},
 		{pkg: "google.golang.org/...", why: coreWhy, deep: true},
@@ -83,6 +83,8 @@ var layers = []layer{
 		may: []string{"./admission"}},
 	{pkg: "./internal/calendar", why: "it gives the core its window boundaries, and no more",
 		may: []string{"./admission"}},
+	{pkg: "./internal/simleader", why: "it drives the core in virtual time, without a server",
+		may: []string{"./admission", "./internal/calendar"}},
 	{pkg: "./internal/node/backup", why: leafWhy},
 	{pkg: "./internal/node/tracing", why: leafWhy},
 	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
@@ -111,14 +113,14 @@ var layers = []layer{
 			{pkg: "./admission/...", why: clientWhy, deep: true},
 		}},
 	{pkg: "./internal/scenario/...", why: "scenarios run on the pure core, without a server",
-		may: []string{"./admission", "./internal/calendar", "./internal/input", "./internal/policy", "./proto/admit/v1"},
+		may: []string{"./admission", "./internal/simleader", "./internal/calendar", "./internal/input", "./internal/policy", "./proto/admit/v1"},
 		never: []ban{
 			{pkg: "./server/...", why: "what a scenario shows must be the core's doing alone", deep: true},
 			{pkg: "./raftstore/...", why: "what a scenario shows must be the core's doing alone", deep: true},
 		}},
 
 	{pkg: "./internal/simulate", why: "a simulation runs on the pure core, without a server",
-		may: []string{"./admission", "./internal/calendar", "./internal/input", "./internal/policy"},
+		may: []string{"./admission", "./internal/simleader", "./internal/calendar", "./internal/input", "./internal/policy"},
 		never: []ban{
 			{pkg: "./server/...", why: "what a simulation shows must be the core's doing alone", deep: true},
 			{pkg: "./raftstore/...", why: "what a simulation shows must be the core's doing alone", deep: true},

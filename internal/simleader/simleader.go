@@ -1,0 +1,77 @@
+// Package simleader drives the engine in virtual time by the rules of a cluster's leader: what a log entry
+// carries, when a tick is due, and when a waiting poll is logged. Its callers own the clock and the workers.
+package simleader
+
+import (
+	"math"
+	"time"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
+)
+
+const (
+	// TickInterval is the least time between two ticks.
+	TickInterval = 5 * time.Millisecond
+	// Never is later than every other instant.
+	Never = admission.Instant(math.MaxInt64)
+)
+
+// Leader is an engine with the log that feeds it.
+type Leader struct {
+	*admission.State
+	// Origin is the wall-clock time of instant 0.
+	Origin admission.Wall
+	// Boundaries returns where windows end. It defaults to the real calendar.
+	Boundaries func([]admission.Calendar, admission.Wall) []admission.Boundary
+
+	nextTick admission.Instant
+}
+
+// New returns a leader with an empty state at the latest feature level.
+func New(origin admission.Wall) *Leader {
+	return &Leader{State: admission.NewAt(admission.LatestLevel()), Origin: origin, Boundaries: calendar.Boundaries}
+}
+
+// Wall returns the wall-clock time of an instant.
+func (l *Leader) Wall(at admission.Instant) admission.Wall { return l.Origin.Add(time.Duration(at)) }
+
+// Log applies the operations as the next log entry.
+func (l *Leader) Log(now admission.Instant, ops ...admission.Op) []admission.Result {
+	w := l.Wall(now)
+	return l.Apply(admission.Entry{Index: l.Index() + 1, T: now, W: w, Ops: ops, Boundaries: l.Boundaries(l.MissingBoundaries(w, ops), w)})
+}
+
+// TickAt returns when the engine next needs a log entry even if nobody calls, or Never.
+func (l *Leader) TickAt(now admission.Instant) admission.Instant {
+	at := Never
+	if deadline, ok := l.Deadline(); ok {
+		at = deadline
+	}
+	if due, ok := l.Due(); ok {
+		at = min(at, admission.Instant(due.Sub(l.Origin)))
+	}
+	return max(at, now, l.nextTick)
+}
+
+// Ticked records a tick, which delays the next one.
+func (l *Leader) Ticked(now admission.Instant) { l.nextTick = now.Add(TickInterval) }
+
+// PollAt returns when to look at a waiting poll again, or Never. If that is now, the poll should be logged.
+func (l *Leader) PollAt(now admission.Instant, op *admission.NextDue) admission.Instant {
+	if delay, ok := l.PollDelay(now, l.Wall(now), op); ok {
+		return now.Add(delay)
+	}
+	return Never
+}
+
+// Restored returns the state that a node would restore from a snapshot.
+func Restored(image *admission.Image) (*admission.State, error) {
+	return admission.Restore(image.Header(), func(yield func(admission.Row, error) bool) {
+		for row := range image.Rows() {
+			if !yield(row, nil) {
+				return
+			}
+		}
+	})
+}
