@@ -75,7 +75,7 @@ func measure(rounds int, bench, benchtime, skip string) ([]*figure, error) {
 	if skip != "" {
 		args = append(args, "-skip="+skip)
 	}
-	args = append(args, "./admission")
+	args = append(args, "./admission", "./internal/dev/steps")
 	var all bytes.Buffer
 	for range rounds {
 		cmd := exec.Command("go", args...)

@@ -57,6 +57,10 @@ func writePage(w io.Writer, m host, commit string, rounds int, figures []*figure
 		{"10,000 queued requests become grantable at once", "LongestGrant/tenants=1"},
 		{"the same, across 1,000 tenants", "LongestGrant/tenants=1000"},
 		{"the same, across 10,000 tenants", "LongestGrant/tenants=10000"},
+		{"Claims, releases, a window's end and `tenant set`, for a tenant with 200 busy categories", "LongestLoad/categories"},
+		{"the same, with a backlog of 100,000", "LongestLoad/backlog"},
+		{"the same, with 100,000 keys that wait for their buckets", "LongestLoad/parked-keys"},
+		{"the same, with 10,000 waiting tenants", "LongestLoad/tenants"},
 	} {
 		p.duration(row.what, p.figure(row.name, "longest-ms"), 1)
 	}

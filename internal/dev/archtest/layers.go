@@ -90,6 +90,7 @@ var layers = []layer{
 	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
 	{pkg: "./internal/node/page", why: leafWhy},
+	{pkg: "./internal/dev/steps", why: "an instrumented core imports it", tests: []string{"./admission", "./internal/simleader"}},
 	{pkg: "./internal/dev/nightly", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
