@@ -138,7 +138,7 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 func (r *run) book(g *grant) {
 	s := g.job.source
 	l, w := s.lane.ledger, s.want
-	work := s.stream.Work.draw(s.work)
+	work := s.drawWork()
 	g.amount = l.amount(s.stream, work)
 	if !g.shadow {
 		if w.in != nil {
@@ -151,6 +151,7 @@ func (r *run) book(g *grant) {
 		g.call.countClaim(w)
 	}
 	g.job.dequeue()
+	g.job.holdLock(1)
 	s.take(1, g.shadow)
 	l.charge(s.stream, g.shadow)
 	w.tenant.settle()
@@ -207,7 +208,11 @@ func (l *ledger) expire() {
 		l.lost = l.lost[1:]
 		h.lapse()
 		h.end()
-		h.job.expired()
+		if h.held() {
+			l.run.timedOut(h)
+		} else {
+			h.job.expired()
+		}
 	}
 }
 
@@ -216,6 +221,15 @@ func (l *ledger) lose(h *hold) {
 	l.run.counts.lost++
 	h.job.source.lost++
 	h.job.lostAt = l.run.now
+	l.awaitExpiry(h)
+}
+
+// awaitExpiry records that a permit will be neither renewed nor released.
+func (l *ledger) awaitExpiry(h *hold) {
+	if h.expiring {
+		return
+	}
+	h.expiring = true
 	i, _ := slices.BinarySearchFunc(l.lost, h, (*hold).compare)
 	l.lost = slices.Insert(l.lost, i, h)
 }

@@ -122,6 +122,7 @@ func (r *run) arrive(sources ...*source) {
 				Tenant: src.want.tenant.id, Key: j.key, Category: src.stream.Category, Relative: true,
 				Route: fmt.Sprint("r", src.jobs%src.stream.Routes),
 				Cost:  src.stream.entryCost(), Costs: src.stream.Costs, DeadlineAt: src.stream.DeadlineAt, DeadlineIn: src.stream.DeadlineIn,
+				Keys: j.keys, LockKey: j.lockKey(), Ordered: src.stream.Ordered, MaxHold: src.stream.MaxHold, MaxAttempts: src.stream.MaxAttempts,
 			})
 		}
 		if len(op.Entries) > 0 {
@@ -133,10 +134,12 @@ func (r *run) arrive(sources ...*source) {
 func (r *run) newJob(src *source) *job {
 	r.counts.jobs++
 	src.jobs++
-	return &job{
+	j := &job{
 		source: src, since: r.now, key: fmt.Sprint(src.stream.Name, ".", src.want.tenant.id, ".", src.jobs),
 		keys: src.stream.keysOf(src.jobs - 1),
 	}
+	j.joinLock(src.stream.locks.at(src.jobs - 1))
+	return j
 }
 
 // entryCost leaves out the default cost: a lane with batches takes no other.

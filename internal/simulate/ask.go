@@ -63,7 +63,7 @@ func (j *job) acquire() *admission.Acquire {
 	s := j.source.stream
 	return &admission.Acquire{
 		Pool: s.Pool, Tenant: j.source.want.tenant.id, Category: s.Category, Cost: s.Cost, Costs: s.Costs, Keys: j.keys,
-		Backlog: admission.Absent,
+		LockKey: j.lockKey(), MaxHold: s.MaxHold, Backlog: admission.Absent,
 	}
 }
 

@@ -40,6 +40,9 @@ type job struct {
 	source *source
 	key    string
 	keys   admission.Keys
+	// lock is nil without a lock key, and inLock is its place there.
+	lock   *lock
+	inLock *linked.Element
 	// late is the first instant after its deadline, 0 without one.
 	late           admission.Instant
 	started, ended bool
@@ -64,6 +67,9 @@ type hold struct {
 	expires admission.Instant
 	ttl     time.Duration
 	granted admission.Instant
+	// ends is when its work stops. expiring means that it is in ledger.lost.
+	ends     admission.Instant
+	expiring bool
 	// shadow is as in grant.
 	shadow bool
 }
@@ -81,7 +87,10 @@ func (r *run) start(g *grant, takes time.Duration) {
 		w = j.worker
 	}
 	h := &hold{job: j, worker: w, token: g.permit.Token, ttl: g.permit.ExpiresIn, expires: r.now.Add(g.permit.ExpiresIn)}
-	h.granted, h.shadow = r.now, g.shadow
+	h.granted, h.ends, h.shadow = r.now, r.now.Add(takes), g.shadow
+	if g.permit.AtMaxHold {
+		h.reachedMaxHold()
+	}
 	j.hold = h
 	w.take(h)
 	r.events.Add(r.now.Add(takes), func() { r.finish(h) })
@@ -106,7 +115,7 @@ func (r *run) granted(j *job) {
 func (h *hold) held() bool { return h.worker != nil }
 
 func (r *run) renew(h *hold) {
-	if h.held() {
+	if h.held() && !h.expiring {
 		r.apply(call{op: &admission.Renew{Tokens: []admission.Token{h.token}}, job: h.job})
 		r.events.Add(r.now.Add(h.ttl/2), func() { r.renew(h) })
 	}
@@ -116,11 +125,14 @@ func (r *run) renewed(j *job, res *admission.RenewResult) {
 	if res.Renewals[0].Result == admission.LeaseRenewed {
 		j.hold.expires = r.now.Add(res.Renewals[0].ExpiresIn)
 	}
+	if res.Renewals[0].AtMaxHold {
+		j.hold.reachedMaxHold()
+	}
 }
 
 // finish ends a job: its worker vanishes with it, or gives the permit back.
 func (r *run) finish(h *hold) {
-	if !h.held() {
+	if !h.held() || h.expiring {
 		return
 	}
 	s := h.job.source
@@ -171,6 +183,7 @@ func (r *run) returned(j *job, op *admission.Release, res *admission.ReleaseResu
 // end books the end of a permit.
 func (h *hold) end() {
 	s := h.job.source
+	h.job.holdLock(-1)
 	s.take(-1, h.shadow)
 	s.queue.settled = s.queue.settled || !h.shadow
 	h.job.hold = nil
@@ -192,6 +205,7 @@ func (j *job) giveUp() {
 func (j *job) over() {
 	l := j.source.lane.ledger
 	j.ended = true
+	j.leaveLock()
 	l.run.counts.over++
 	delete(l.jobs, j.key)
 }

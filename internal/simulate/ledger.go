@@ -21,7 +21,7 @@ type ledger struct {
 	active  int64
 	// jobs are those in the index of due work, by key.
 	jobs map[string]*job
-	// lost are the permits whose holders vanished, by expiry.
+	// lost are the permits whose holders vanished or will exceed max_hold, by expiry.
 	lost []*hold
 	// held are the tenants with work that time may make eligible.
 	held []*tenant
@@ -77,6 +77,7 @@ type tenant struct {
 	// laneMaxActive caps its permits in a lane and all lower ones.
 	laneMaxActive map[string]int64
 	sources       []*source
+	locks         map[string]*lock
 	// listed means that it is among ledger.held.
 	listed bool
 }

@@ -20,27 +20,31 @@ type keyValues struct {
 func (r *parser) keys(node *yaml.Node) map[string]keyValues {
 	keys := map[string]keyValues{}
 	for _, key := range r.Named(node, "values by key, such as {user: u7}") {
-		var v keyValues
-		switch key.Value.Kind {
-		case yaml.SequenceNode:
-			r.list(key.Value, "values", func(item *yaml.Node) { v.list = append(v.list, r.KeyValue(item)) })
-		case yaml.MappingNode:
-			for _, p := range r.Known(key.Value, "{prefix, count}", "key", []string{"prefix", "count"}) {
-				if p.Key.Value == "prefix" {
-					v.prefix = r.label(p.Value)
-				} else {
-					v.count = r.Number(p.Value, 1, maxJobs)
-				}
-			}
-			if v.count == 0 {
-				r.Fail(key.Value, "expected count: the number of values")
-			}
-		default:
-			v.list = []string{r.KeyValue(key.Value)}
-		}
-		keys[key.Key.Value] = v
+		keys[key.Key.Value] = r.keyValues(key.Value, r.KeyValue)
 	}
 	return keys
+}
+
+// keyValues reads one value, a list, or {prefix, count}.
+func (r *parser) keyValues(node *yaml.Node, one func(*yaml.Node) string) (v keyValues) {
+	switch node.Kind {
+	case yaml.SequenceNode:
+		r.list(node, "values", func(item *yaml.Node) { v.list = append(v.list, one(item)) })
+	case yaml.MappingNode:
+		for _, p := range r.Known(node, "{prefix, count}", "key", []string{"prefix", "count"}) {
+			if p.Key.Value == "prefix" {
+				v.prefix = r.label(p.Value)
+			} else {
+				v.count = r.Number(p.Value, 1, maxJobs)
+			}
+		}
+		if v.count == 0 {
+			r.Fail(node, "expected count: the number of values")
+		}
+	default:
+		v.list = []string{one(node)}
+	}
+	return v
 }
 
 // checkNames reports the meters, keys and buckets of a stream that its pool lacks. The
@@ -83,14 +87,19 @@ func (r *parser) checkFields(s *Stream) {
 		}
 	}
 	if s.by == nil {
-		refuse("it is due work; list the stream in workers that wait or acquire", "keys", "report_limits")
+		refuse("it is due work; list the stream in workers that wait or acquire", "report_limits")
+		if s.Ordered && s.given["lock_key"] == nil {
+			r.Fail(s.given["ordered"], "expected lock_key in stream %s: it names the jobs to order", s.Name)
+		}
 		if s.DeadlineAt != 0 {
 			refuse("it has deadline_at", "deadline_in")
 		}
 		return
 	}
 	refuse("only due work has a deadline", "deadline_at", "deadline_in")
+	refuse("it is only for due work; remove the stream from workers "+s.by.Name, "ordered", "max_attempts")
 	if s.by.kind == workSidecar {
+		refuse("sidecars hold no permits", "lock_key", "max_hold")
 		refuse("sidecars release no permits", "actual_cost", "actual_costs", "observed")
 	}
 }

@@ -14,6 +14,7 @@ import (
 var streamKeys = []string{
 	"name", "pool", "tenant", "tenants", "category", "cost", "routes", "arrivals", "work", "failure_rate", "throttle",
 	"costs", "keys", "report_limits", "actual_cost", "actual_costs", "observed", "deadline_at", "deadline_in",
+	"lock_key", "ordered", "max_hold", "max_attempts",
 }
 
 func (r *parser) stream(node *yaml.Node) {
@@ -38,6 +39,14 @@ func (r *parser) stream(node *yaml.Node) {
 			s.Costs = r.Amounts(p.Value)
 		case "keys":
 			s.keys = r.keys(p.Value)
+		case "lock_key":
+			s.locks = r.keyValues(p.Value, r.label)
+		case "ordered":
+			s.Ordered = r.Flag(p.Value)
+		case "max_hold":
+			s.MaxHold = r.Duration(p.Value, time.Second, admission.MaxPeriod)
+		case "max_attempts":
+			s.MaxAttempts = int32(r.Number(p.Value, 1, admission.MaxAttempts))
 		case "report_limits":
 			s.ReportLimits = r.Flag(p.Value)
 		case "actual_cost":

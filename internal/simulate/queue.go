@@ -135,17 +135,18 @@ func (q *queue) room(due bool) int64 {
 const keysLook = 8
 
 // eligible counts the source's queued jobs that neither its tenant's buckets nor a batch's linger hold.
-// Of jobs with keys it finds at most one. holdsOthers means that the jobs may also hold those behind them.
+// Of jobs with keys or locks it finds at most one. holdsOthers means that the jobs may also hold those behind them.
 func (s *source) eligible() (n int64, holdsOthers bool) {
 	l, first := s.lane.ledger, s.queued.Front()
 	n = int64(s.queued.Len())
-	if b := s.lane.policy.Batch; s.stream.by == nil && (b.Only || n < b.Size && l.run.now < first.Value.(*job).queuedAt.Add(b.Linger)) {
+	if b := s.lane.policy.Batch; s.stream.by == nil && (b.Only || n < b.Size && first.Value.(*job).mayLinger()) {
 		return 0, false
 	}
-	if !l.ownBuckets {
+	locks := first.Value.(*job).lock != nil
+	if !l.ownBuckets && !locks {
 		return n, false
 	}
-	if len(s.stream.keys) == 0 {
+	if len(s.stream.keys) == 0 && !locks {
 		if short, holdsOthers := first.Value.(*job).shortage(); short {
 			return 0, holdsOthers
 		}
@@ -154,11 +155,17 @@ func (s *source) eligible() (n int64, holdsOthers bool) {
 	for e, looked := first, 0; e != nil && looked < keysLook; e, looked = e.Next(), looked+1 {
 		if short, holdsOthers := e.Value.(*job).shortage(); holdsOthers {
 			return 0, true
-		} else if !short {
+		} else if !short && !e.Value.(*job).mayWaitForLock() && !e.Value.(*job).mayLinger() {
 			return 1, false
 		}
 	}
 	return 0, false
+}
+
+// mayLinger reports whether a due job may still wait for its batch to fill. Jobs that a key holds do not fill it.
+func (j *job) mayLinger() bool {
+	s := j.source
+	return s.stream.by == nil && s.lane.ledger.run.now < j.queuedAt.Add(s.lane.policy.Batch.Linger)
 }
 
 // shortage reports whether a TENANT or KEY bucket may be holding the job, and whether it may then be

@@ -208,12 +208,17 @@ func (g *generator) stream(kind string) string {
 		}
 	}
 	if kind == "due" {
-		text += g.maybe(15, "routes: 3") + g.maybe(10, "deadline_in: 2s")
-	} else if len(g.keys) > 0 {
+		text += g.maybe(15, "routes: 3") + g.maybe(10, "deadline_in: 2s") + g.maybe(10, "max_attempts: 1")
+	}
+	if len(g.keys) > 0 {
 		text += g.maybe(70, "keys: {%s: {prefix: u, count: %d}}", pick(g, g.keys...), pick(g, 1, 3))
 	}
 	if kind == "sidecar" {
 		return text
+	}
+	lock := g.maybe(20, "lock_key: {prefix: k, count: %d}", pick(g, 1, 3))
+	if text += lock + g.maybe(15, "max_hold: 1s"); lock != "" && kind == "due" {
+		text += g.maybe(50, "ordered: true")
 	}
 	if len(g.meters) > 0 {
 		text += g.maybe(15, "actual_costs: {%s: %d}", pick(g, g.meters...), pick(g, 0, 3, 9))

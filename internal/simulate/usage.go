@@ -47,13 +47,20 @@ func (s *Stream) keysOf(n int64) admission.Keys {
 	}
 	values := make(map[string]string, len(s.keys))
 	for name, v := range s.keys {
-		if v.count > 0 {
-			values[name] = fmt.Sprint(v.prefix, n%v.count+1)
-		} else {
-			values[name] = v.list[n%int64(len(v.list))]
-		}
+		values[name] = v.at(n)
 	}
 	return admission.NewKeys(values)
+}
+
+// at returns the n-th job's value, or "" if there are none.
+func (v keyValues) at(n int64) string {
+	switch {
+	case v.count > 0:
+		return fmt.Sprint(v.prefix, n%v.count+1)
+	case len(v.list) > 0:
+		return v.list[n%int64(len(v.list))]
+	}
+	return ""
 }
 
 // charge counts the tokens that a grant to the stream takes. Those of a shadow grant count as used,

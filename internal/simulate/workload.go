@@ -49,6 +49,10 @@ type Stream struct {
 	// DeadlineAt or DeadlineIn is that of due work, or 0.
 	DeadlineAt admission.Wall
 	DeadlineIn time.Duration
+	// MaxHold and MaxAttempts are 0 for the pool's. Ordered applies to due work with a lock key.
+	MaxHold     time.Duration
+	MaxAttempts int32
+	Ordered     bool
 	// Routes is among how many routes the due work of each tenant is spread.
 	Routes   int64
 	Arrivals arrivals
@@ -60,8 +64,9 @@ type Stream struct {
 	RetryAfter time.Duration
 	Bucket     string
 
-	keys map[string]keyValues
-	node *yaml.Node
+	keys  map[string]keyValues
+	locks keyValues
+	node  *yaml.Node
 	// given are the values of its fields, by name.
 	given map[string]*yaml.Node
 	// by are the workers who ask for its permits; nil for due work.

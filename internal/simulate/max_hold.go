@@ -1,0 +1,41 @@
+package simulate
+
+import "time"
+
+// drawWork returns for how long an attempt runs. Its worker stops it at the stream's or the pool's max_hold.
+func (s *source) drawWork() time.Duration {
+	work := s.stream.Work.draw(s.work)
+	for _, most := range []time.Duration{s.stream.MaxHold, s.lane.ledger.policy.MaxHold} {
+		if most > 0 {
+			work = min(work, most)
+		}
+	}
+	return work
+}
+
+// reachedMaxHold is called when no renewal can extend the permit. Unless the job ends first, the permit expires.
+func (h *hold) reachedMaxHold() {
+	if h.ends >= h.expires {
+		h.job.source.lane.ledger.awaitExpiry(h)
+	}
+}
+
+// timedOut frees the worker of a permit that has expired at its max_hold. The attempt has failed, so only due work
+// is retried.
+func (r *run) timedOut(h *hold) {
+	j, direct := h.job, h.job.source.fleet
+	if direct != nil {
+		j.giveUp()
+	} else {
+		r.requeued(j)
+	}
+	r.events.Add(r.now, func() { // the worker's poll may be in the current log entry
+		if !h.held() {
+			return
+		}
+		if h.worker.give(h); direct != nil {
+			direct.freed(j)
+		}
+		r.wake()
+	})
+}
