@@ -159,6 +159,7 @@ func TestIdleLimitsChangeNoWorkload(t *testing.T) { checkLaw(t, 12, idleLimitsCh
 
 func idleLimitsChangeNoWorkload(t *trial) (err error) {
 	w := pick(t, urgentBesideBacklog, twoLimits, busyLane, competingBacklogs)(t)
+	w.countFrom = w.period // the first burst goes to whoever is there
 	before := w.play()
 	for _, limit := range idleLimits {
 		if limit.name != "many-buckets" { // a pool has no room for them beside those of the categories

@@ -17,6 +17,7 @@ type workloadRun struct {
 // play runs a workload to its end, and returns the jobs that each feed started.
 func (w *workload) play() service {
 	r := &workloadRun{newLeader(w.trial, w.pool), service{}}
+	r.after(w.countFrom, func() { clear(r.started) })
 	for _, f := range w.feeds {
 		r.after(f.from, func() { r.start(f) })
 	}

@@ -18,12 +18,14 @@ const (
 )
 
 // workload is a pool with backlogs whose workers have finite capacity: a busy worker neither polls nor waits.
-// It starts cold, and is measured from the start.
+// It starts cold.
 type workload struct {
 	*world
 	feeds    []*feed
 	duration time.Duration
-	floors   []floor
+	// period is the longest of its resources. Jobs that start before countFrom are not counted.
+	period, countFrom time.Duration
+	floors            []floor
 }
 
 // feed is a tenant's backlog in one lane, with its workers.
@@ -56,7 +58,7 @@ func newWorkload(t *trial) *workload {
 // addResource draws a scarce resource, and makes the run five times as long as the period that it may lose.
 func (w *workload) addResource(kinds []resourceKind, name string, rate float64, categories ...string) resource {
 	r := pick(w, kinds...)(w, name, rate, categories...)
-	w.duration = max(w.duration, 5*r.period)
+	w.period, w.duration = max(w.period, r.period), max(w.duration, 5*r.period)
 	return r
 }
 
