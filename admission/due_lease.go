@@ -92,15 +92,24 @@ func (l *lane) awaited(now Instant) bool { return l.lease.Live(now) || l.pinned 
 // could take.
 func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) bool) (found [2 * MaxLanes]reserve.Lease) {
 	p := q.pool
+	var ready *flow // of the last head that the poll could claim
 	if q.ignoresRoom = true; p.sharesCapacity() || visit != nil {
 		s.walk(p, []*poll{q}, a, now, func(h head) bool {
 			if !h.polled {
 				return true
 			}
+			lacks, lacksSlot := h.stuck.Or(h.lacks), h.lacksSlot
+			if ready != nil && ready.lane == h.Flow.lane && !p.reservation().leasesByTrack() {
+				// In one track only the first head would count. Otherwise a lease would renew itself by what it keeps.
+				lacks, lacksSlot = lacks.AndNot(ready.track.takes.And(p.buckets.Concurrent())), false
+			}
 			own := &found[h.Flow.lane.rank]
-			own.Blocked, own.Lacked = own.Blocked || !h.ready(), own.Lacked.Or(h.stuck).Or(h.lacks)
-			if h.lacksSlot || h.lacks.Overlaps(p.buckets.Concurrent()) {
+			own.Blocked, own.Lacked = own.Blocked || lacks.Any() || lacksSlot, own.Lacked.Or(lacks)
+			if lacksSlot || lacks.Overlaps(p.buckets.Concurrent()) {
 				own.Slots = 1
+			}
+			if h.ready() {
+				ready = h.Flow
 			}
 			return visit == nil || visit(h)
 		})
@@ -120,6 +129,8 @@ func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) b
 	}
 	return found
 }
+
+func (setAsideRule) leasesByTrack() bool { return false }
 
 // renewLeases updates the leases of a poll that has been served.
 func (s *State) renewLeases(q *poll, next func(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease) {

@@ -174,7 +174,11 @@ func (a *setAsides) slotFor(at rank) bool {
 // slotsFrom counts the slots that the lanes from a rank down keep from the work at a place.
 func (a *setAsides) slotsFrom(lane int, at rank) (n int64) {
 	for ; lane < len(a.slots); lane++ {
-		most := n + at.Flow.lane.pool.reservation().laneSlots(a.slots[lane].Before(a.end()))
+		leases := a.slots[lane].Before(a.end())
+		most := n + leases.Largest // one poll's slots, however many tracks the lane has
+		if at.Flow.lane.pool.reservation().leasesByTrack() {
+			most = n + leases.Total
+		}
 		for aside := range a.slots[lane].Ahead(a.end()) {
 			if h := a.holder(aside); h != nil {
 				n = min(n+min(aside.Amount, h.backlogBefore(at)), most)
@@ -186,6 +190,3 @@ func (a *setAsides) slotsFrom(lane int, at rank) (n int64) {
 	}
 	return n
 }
-
-// laneSlots keeps one poll's slots, however many tracks the lane has.
-func (setAsideRule) laneSlots(leases reserve.Kept) int64 { return leases.Largest }

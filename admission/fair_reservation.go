@@ -1,9 +1,6 @@
 package admission
 
-import (
-	"github.com/admitd/admit/admission/internal/limit"
-	"github.com/admitd/admit/admission/internal/reserve"
-)
+import "github.com/admitd/admit/admission/internal/limit"
 
 // reservation is the rule by which waiting work keeps tokens and slots from later work. Each feature level up to 3 has
 // had its own, and their logs must still replay, so this is the one place where the engine chooses between them.
@@ -24,8 +21,8 @@ type reservation interface {
 	// slotKeepers returns the tenant's work that keeps one of the tenant's slots, and mostKeepers bounds its length.
 	slotKeepers(t *tenant, now Instant) []slotKeeper
 	mostKeepers(t *tenant) int64
-	// laneSlots returns the most that a lane keeps of the pool's slots, given what its leases ask for.
-	laneSlots(leases reserve.Kept) int64
+	// leasesByTrack reports whether each track of a lane keeps slots for a poll, and not the lane once.
+	leasesByTrack() bool
 	// pinnedHeads returns how many of a queue's flows with a lease of their own are heads.
 	pinnedHeads() int
 

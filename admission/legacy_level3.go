@@ -11,9 +11,9 @@ import (
 // after a missed burst.
 type level3Rule struct{ setAsideRule }
 
-func (level3Rule) pinnedHeads() int                    { return 4 }
-func (level3Rule) laneSlots(leases reserve.Kept) int64 { return leases.Total }
-func (level3Rule) mostKeepers(t *tenant) int64         { return 2 * int64(len(t.flows)) }
+func (level3Rule) pinnedHeads() int            { return 4 }
+func (level3Rule) leasesByTrack() bool         { return true }
+func (level3Rule) mostKeepers(t *tenant) int64 { return 2 * int64(len(t.flows)) }
 
 func (r level3Rule) endEntry(s *State) {
 	r.setAsideRule.endEntry(s)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
-	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // This file has the token reservations of the levels without setAside. The first waiter in fair order that lacks only the pool's tokens
@@ -22,7 +21,7 @@ func (level2Rule) slotGranted(*scheduler, *flow)             {}
 func (level2Rule) releasing(*State, permitRef)               {}
 func (level2Rule) slotKeepers(*tenant, Instant) []slotKeeper { return nil }
 func (level2Rule) mostKeepers(*tenant) int64                 { return 0 }
-func (level2Rule) laneSlots(reserve.Kept) int64              { return 0 }
+func (level2Rule) leasesByTrack() bool                       { return false }
 func (level2Rule) pinnedHeads() int                          { return 0 }
 
 func (level2Rule) unpark(s *State, w *waiter) { s.waiters.park(w, parking{}) }

@@ -92,3 +92,20 @@ func TestLargeJobDrainsAConcurrentBucket(t *testing.T) {
 		}
 	}
 }
+
+// A lane's second track does not count as short of slots because of what its first track keeps.
+func TestLeaseDoesNotRenewItself(t *testing.T) {
+	w := newWorkload(newTrial(1, nil))
+	w.pool.MaxActive = 6
+	busy, rest := w.addFeed("busy", "app", high, 2, 3), w.addFeed("rest", "app", low, 8, 1)
+	busy.workers, busy.hands, busy.from, busy.work = 1, 2, 1854*time.Millisecond, 1300*time.Millisecond
+	rest.workers, rest.hands, rest.from = 2, 4, 250*time.Millisecond
+	for _, f := range w.feeds {
+		f.mode, f.byTenant = due, false
+	}
+	before := w.play()
+	w.addModelBuckets(w.Rand)
+	if after := w.play(); after["rest"] != before["rest"] {
+		t.Errorf("started %v without idle buckets, and %v with them", before, after)
+	}
+}
