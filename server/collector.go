@@ -17,7 +17,7 @@ type stateCollector struct {
 	revision, permits, depth, oldest, lanePaused *prometheus.Desc
 	waiting, yielding, borrowed                  *prometheus.Desc
 	reclaim, reclaimAge                          *prometheus.Desc
-	level, capacity, bucketPaused                *prometheus.Desc
+	level, capacity, bucketPaused, bucketHeld    *prometheus.Desc
 	tenants, entries, dead, swept, held          *prometheus.Desc
 	limitUsed, limitCapacity, expired, debt      *prometheus.Desc
 	lent                                         *prometheus.Desc
@@ -50,6 +50,7 @@ func newStateCollector(replica Replica) *stateCollector {
 		level:           desc("bucket_level", "Tokens in a bucket of scope POOL, below 0 while it is in debt.", "pool", "bucket"),
 		lent:            desc("bucket_lent", "Tokens leased in token shares from a bucket of scope POOL.", "pool", "bucket"),
 		capacity:        desc("bucket_capacity", "Token capacity of a bucket of scope POOL.", "pool", "bucket"),
+		bucketHeld:      desc("bucket_held", "Tokens that live permits hold of a concurrent bucket of scope POOL.", "pool", "bucket"),
 		bucketPaused:    desc("bucket_paused", "1 while an operator or provider throttling has paused the bucket.", "pool", "bucket"),
 		tenants:         desc("tenants_active", "Tenants that the pool currently tracks.", "pool"),
 		entries:         desc("entries", "Scheduled entries, excluding dead-lettered ones.", "pool"),
@@ -65,7 +66,7 @@ func newStateCollector(replica Replica) *stateCollector {
 // Describe implements prometheus.Collector.
 func (c *stateCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		c.revision, c.permits, c.depth, c.oldest, c.waiting, c.yielding, c.lanePaused, c.level, c.lent, c.capacity, c.bucketPaused,
+		c.revision, c.permits, c.depth, c.oldest, c.waiting, c.yielding, c.lanePaused, c.level, c.lent, c.capacity, c.bucketPaused, c.bucketHeld,
 		c.tenants, c.entries, c.dead, c.swept, c.held, c.limitUsed, c.limitCapacity,
 		c.expired, c.borrowed, c.reclaim, c.reclaimAge, c.debt, c.rank, c.requestIDWindow,
 	} {
@@ -119,6 +120,9 @@ func (c *stateCollector) collectPool(gauge func(*prometheus.Desc, float64, ...st
 		gauge(c.lent, float64(b.Lent), p.Pool, b.Bucket)
 		gauge(c.capacity, float64(b.Capacity), p.Pool, b.Bucket)
 		gauge(c.bucketPaused, asFloat(b.Paused), p.Pool, b.Bucket)
+		if b.Concurrent {
+			gauge(c.bucketHeld, float64(b.Capacity-b.Level), p.Pool, b.Bucket)
+		}
 	}
 	gauge(c.debt, float64(p.Debt), p.Pool, "pool")
 	gauge(c.debt, float64(p.TenantDebt), p.Pool, "tenant")

@@ -140,14 +140,14 @@ func (e *effects) reach(was, is admission.BucketPolicy) {
 			e.add("", "bucket %s %s %s, was %s", is.Name, text, of(is), of(was))
 		}
 	}
-	if was.Meter != is.Meter {
+	if was.Meter != is.Meter || is.Concurrent {
 		changed("charges", charged)
 	}
 	changed("applies to", func(b admission.BucketPolicy) string {
 		return cmp.Or(strings.Join(slices.Collect(b.Categories.All()), ", "), "all categories")
 	})
 	changed("has key", func(b admission.BucketPolicy) string { return b.Key })
-	if (was.Calendar != is.Calendar || was.Sliding != is.Sliding) && !was.Blocked && !is.Blocked {
+	if (was.Calendar != is.Calendar || was.Sliding != is.Sliding) && !was.Blocked && !is.Blocked && was.Concurrent == is.Concurrent {
 		changed("refills", refills)
 	}
 }
@@ -202,6 +202,12 @@ func (e *effects) slows(tenant string, was, is admission.BucketPolicy) bool {
 		e.add(tenant, "bucket %s is blocked: all requests that charge it are denied", is.Name)
 	case was.Blocked:
 		return false
+	case is.Concurrent && !was.Concurrent:
+		e.add(tenant, "bucket %s allows %s, counting live permits, was %s", is.Name, pace(is), pace(was))
+	case was.Concurrent && !is.Concurrent:
+		e.add(tenant, "bucket %s starts full and allows %s, was %s", is.Name, pace(is), pace(was))
+	case is.Concurrent && is.Capacity < was.Capacity:
+		e.add(tenant, "bucket %s allows %s, was %d: live permits keep what they hold", is.Name, pace(is), was.Capacity)
 	case rate(is).Cmp(rate(was)) < 0:
 		e.add(tenant, "bucket %s slows down: %s, was %s", is.Name, pace(is), pace(was))
 	case is.Capacity < was.Capacity:
@@ -230,6 +236,8 @@ func pace(b admission.BucketPolicy) string {
 	switch {
 	case b.Blocked:
 		return "blocked"
+	case b.Concurrent:
+		return fmt.Sprintf("%d at once", b.Capacity)
 	case b.OneShot:
 		return fmt.Sprintf("%d once", b.Capacity)
 	case b.Sliding:

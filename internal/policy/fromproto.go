@@ -129,14 +129,15 @@ func (c *converter) shadow(path string, e admitv1.Pool_Enforcement) bool {
 
 func (c *converter) bucket(path string, b *admitv1.Bucket) admission.BucketPolicy {
 	out := admission.BucketPolicy{
-		Name:     b.GetName(),
-		Capacity: positive(b.Capacity),
-		Refill:   positive(b.Refill),
-		Period:   duration(b.GetPeriod()),
-		Blocked:  b.GetBlocked(),
-		OneShot:  b.GetOneShot(),
-		Sliding:  b.GetSliding(),
-		Share:    tokenShare(b.GetShare()),
+		Name:       b.GetName(),
+		Capacity:   positive(b.Capacity),
+		Refill:     positive(b.Refill),
+		Period:     duration(b.GetPeriod()),
+		Blocked:    b.GetBlocked(),
+		OneShot:    b.GetOneShot(),
+		Sliding:    b.GetSliding(),
+		Concurrent: b.GetConcurrent(),
+		Share:      tokenShare(b.GetShare()),
 
 		Meter:      b.GetMeter(),
 		Categories: c.categories(path+".categories", b.GetCategories()),

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // The defaults of the limits that bound what may wait in a pool.
@@ -20,6 +21,7 @@ func Lint(name string, data []byte) ([]Problem, error) {
 	return inspect(name, data, func(l *linter) {
 		l.limits()
 		l.lent()
+		l.concurrent()
 		l.lanes()
 		l.shares()
 		l.envoy()
@@ -44,7 +46,7 @@ func inspect(name string, data []byte, check func(*linter)) ([]Problem, error) {
 			node := t.nearest(parsePath(field).key)
 			advice = append(advice, Problem{Line: node.Line, Column: node.Column, Field: field, Message: message})
 		}}
-		l.statesFairness = msg.GetPools()[i].GetFairness() != nil
+		l.stated = msg.GetPools()[i]
 		check(&l)
 	}
 	if ordered, ok := NewFileError(name, advice).(*FileError); ok {
@@ -58,8 +60,8 @@ type linter struct {
 	pool *admission.PoolPolicy
 	at   string
 	say  func(field, message string)
-	// statesFairness is true even for an explicit default, which the engine's form drops.
-	statesFairness bool
+	// stated is the pool as written, with the explicit defaults that the engine's form drops.
+	stated *admitv1.Pool
 }
 
 func (l *linter) scoped(scope admission.Scope) (names []string) {
@@ -93,7 +95,7 @@ func (l *linter) lent() {
 		b := &l.pool.Buckets[i]
 		at := fmt.Sprintf("%s.buckets[%d]", l.at, i)
 		switch {
-		case some && b.Share.Max == 0 && b.Scope != admission.ScopeKey && b.Categories == "": // others still allow some leases
+		case some && b.Share.Max == 0 && !b.Concurrent && b.Scope != admission.ScopeKey && b.Categories == "": // others still allow some leases
 			l.say(at, fmt.Sprintf("bucket %q has no share, so sidecars cannot lease tokens from the other buckets either", b.Name))
 		case b.Share.Max > b.Capacity/2:
 			l.say(at+".share.max", "more than half of capacity: leased tokens do not refill, so direct callers may have to wait")

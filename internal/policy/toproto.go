@@ -90,14 +90,15 @@ func enforcement(shadow bool) admitv1.Pool_Enforcement {
 
 func bucketMessage(b admission.BucketPolicy) *admitv1.Bucket {
 	out := &admitv1.Bucket{
-		Name:     b.Name,
-		Capacity: optional(b.Capacity),
-		Refill:   optional(b.Refill),
-		Period:   optionalDuration(b.Period),
-		Blocked:  b.Blocked,
-		OneShot:  b.OneShot,
-		Sliding:  b.Sliding,
-		Share:    tokenShareMessage(b.Share),
+		Name:       b.Name,
+		Capacity:   optional(b.Capacity),
+		Refill:     optional(b.Refill),
+		Period:     optionalDuration(b.Period),
+		Blocked:    b.Blocked,
+		OneShot:    b.OneShot,
+		Sliding:    b.Sliding,
+		Concurrent: b.Concurrent,
+		Share:      tokenShareMessage(b.Share),
 
 		Meter:      b.Meter,
 		Categories: slices.Collect(b.Categories.All()),

@@ -70,7 +70,7 @@ export interface TenantTraffic { tenant: string; lastMinute?: TrafficCounts; las
 export type LimitScope = 'UNSPECIFIED' | 'POOL' | 'TENANT' | 'LANE' | 'KEY';
 export type CatchUp = 'UNSPECIFIED' | 'OLDEST' | 'LATEST';
 export type ScheduleResultStatus = 'UNSPECIFIED' | 'SCHEDULED' | 'UNCHANGED' | 'REPLACED' | 'SHED' | 'ERROR' | 'DUPLICATE' | 'RERUN';
-export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' | 'BLOCKED' | 'EXHAUSTED' | 'QUEUE_FULL' | 'CARDINALITY' | 'BATCH_ONLY' | 'TENANT_CAP' | 'LANE_CAP' | 'NODE_CAP' | 'LOCK_BUSY' | 'TENANT_RATE' | 'LANE_YIELD' | 'PROVIDER_PAUSED' | 'POOL_CAP' | 'POOL_RATE' | 'RECLAIM_WAIT' | 'CYCLE_CAP' | 'BATCH_FULL' | 'KEY_RATE' | 'FAIR_SHARE';
+export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' | 'BLOCKED' | 'EXHAUSTED' | 'QUEUE_FULL' | 'CARDINALITY' | 'BATCH_ONLY' | 'TENANT_CAP' | 'LANE_CAP' | 'NODE_CAP' | 'LOCK_BUSY' | 'TENANT_RATE' | 'LANE_YIELD' | 'PROVIDER_PAUSED' | 'POOL_CAP' | 'POOL_RATE' | 'RECLAIM_WAIT' | 'CYCLE_CAP' | 'BATCH_FULL' | 'KEY_RATE' | 'FAIR_SHARE' | 'KEY_CAP';
 export interface ItemError { reason: string; message: string; field: string }
 export type EntryState = 'UNSPECIFIED' | 'QUEUED' | 'CLAIMED' | 'DEAD';
 export interface Attempt { number: number; outcome: Outcome; endedAt?: Date; workerId: string; failureCode: string }
@@ -136,7 +136,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"HeldTotal":{"fields":{"reason":{"type":"Reason","id":1},"tenants":{"type":"int64","id":2}}}}],
   ["admit.v1",{"TenantTraffic":{"fields":{"tenant":{"type":"string","id":1},"lastMinute":{"type":"TrafficCounts","id":2},"last_15Minutes":{"type":"TrafficCounts","id":3},"weight":{"type":"int64","id":4}}}}],
   ["admit.v1",{"CatchUp":{"values":{"CATCH_UP_UNSPECIFIED":0,"CATCH_UP_OLDEST":1,"CATCH_UP_LATEST":2}}}],
-  ["admit.v1",{"Reason":{"values":{"REASON_UNSPECIFIED":0,"REASON_NEVER_GRANTABLE":1,"REASON_DUPLICATE":2,"REASON_PAUSED":3,"REASON_BLOCKED":4,"REASON_EXHAUSTED":5,"REASON_QUEUE_FULL":6,"REASON_CARDINALITY":7,"REASON_BATCH_ONLY":8,"REASON_TENANT_CAP":9,"REASON_LANE_CAP":10,"REASON_NODE_CAP":11,"REASON_LOCK_BUSY":12,"REASON_TENANT_RATE":13,"REASON_LANE_YIELD":14,"REASON_PROVIDER_PAUSED":15,"REASON_POOL_CAP":16,"REASON_POOL_RATE":17,"REASON_RECLAIM_WAIT":18,"REASON_CYCLE_CAP":19,"REASON_BATCH_FULL":20,"REASON_KEY_RATE":21,"REASON_FAIR_SHARE":22}}}],
+  ["admit.v1",{"Reason":{"values":{"REASON_UNSPECIFIED":0,"REASON_NEVER_GRANTABLE":1,"REASON_DUPLICATE":2,"REASON_PAUSED":3,"REASON_BLOCKED":4,"REASON_EXHAUSTED":5,"REASON_QUEUE_FULL":6,"REASON_CARDINALITY":7,"REASON_BATCH_ONLY":8,"REASON_TENANT_CAP":9,"REASON_LANE_CAP":10,"REASON_NODE_CAP":11,"REASON_LOCK_BUSY":12,"REASON_TENANT_RATE":13,"REASON_LANE_YIELD":14,"REASON_PROVIDER_PAUSED":15,"REASON_POOL_CAP":16,"REASON_POOL_RATE":17,"REASON_RECLAIM_WAIT":18,"REASON_CYCLE_CAP":19,"REASON_BATCH_FULL":20,"REASON_KEY_RATE":21,"REASON_FAIR_SHARE":22,"REASON_KEY_CAP":23}}}],
   ["admit.v1",{"ItemError":{"fields":{"reason":{"type":"string","id":1},"message":{"type":"string","id":2},"field":{"type":"string","id":3}}}}],
   ["admit.v1",{"EntryState":{"values":{"ENTRY_STATE_UNSPECIFIED":0,"ENTRY_STATE_QUEUED":1,"ENTRY_STATE_CLAIMED":2,"ENTRY_STATE_DEAD":3}}}],
   ["admit.v1",{"Attempt":{"fields":{"number":{"type":"int32","id":1},"outcome":{"type":"Outcome","id":2},"endedAt":{"type":"google.protobuf.Timestamp","id":3},"workerId":{"type":"string","id":4},"failureCode":{"type":"string","id":5}}}}],

@@ -505,7 +505,7 @@ type Limit struct {
 	// Time until this limit allows the request. Unset if a release or operator
 	// action is needed.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,7,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
-	// How many live permits hold this limit. 0 for buckets.
+	// How many live permits hold this limit. 0 for a bucket, unless it is concurrent.
 	Holders       int64 `protobuf:"varint,8,opt,name=holders,proto3" json:"holders,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

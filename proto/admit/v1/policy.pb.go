@@ -1001,7 +1001,7 @@ type Bucket struct {
 	// The burst size in tokens, 1 to 2^53. Required unless `blocked`.
 	Capacity *int64 `protobuf:"varint,3,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
 	// Tokens added per period, 1 to 2^53. Required unless `blocked`,
-	// `one_shot`, `window` or `sliding`.
+	// `one_shot`, `window`, `sliding` or `concurrent`.
 	Refill *int64 `protobuf:"varint,4,opt,name=refill,proto3,oneof" json:"refill,omitempty"`
 	// The refill period, or the span of a sliding bucket, 1 ms to 366 d. Required
 	// with `refill` or `sliding`.
@@ -1015,7 +1015,7 @@ type Bucket struct {
 	// period.
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
 	// Lets others lease tokens. If unset, only the leader grants. Not allowed
-	// with `blocked`, `one_shot`, `sliding` or a PERMIT charge.
+	// with `blocked`, `one_shot`, `sliding`, `concurrent` or a PERMIT charge.
 	Share *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
 	// Charge the request's `costs[meter]` instead of its `cost`. 1 to 64 of
 	// `A-Z a-z 0-9 . _ -`. Not with charge PERMIT. Requires feature level 2.
@@ -1035,7 +1035,12 @@ type Bucket struct {
 	// Allow at most `capacity` in any span of `period`: each token is back one
 	// period after its grant. Cannot be combined with `refill`, `window`,
 	// `one_shot`, `blocked` or `share`. Requires feature level 3.
-	Sliding       bool `protobuf:"varint,15,opt,name=sliding,proto3" json:"sliding,omitempty"`
+	Sliding bool `protobuf:"varint,15,opt,name=sliding,proto3" json:"sliding,omitempty"`
+	// Limit what live permits hold at once to `capacity`: tokens return when their
+	// permit ends, and not with time. `rate_only` requests skip the bucket. Cannot
+	// be combined with `refill`, `period`, `sliding`, `window`, `one_shot`,
+	// `blocked` or `share`, or named by an Envoy rule. Requires feature level 4.
+	Concurrent    bool `protobuf:"varint,16,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1171,6 +1176,13 @@ func (x *Bucket) GetTimeZone() string {
 func (x *Bucket) GetSliding() bool {
 	if x != nil {
 		return x.Sliding
+	}
+	return false
+}
+
+func (x *Bucket) GetConcurrent() bool {
+	if x != nil {
+		return x.Concurrent
 	}
 	return false
 }
@@ -2259,7 +2271,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"EnvoyEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x16\n" +
-	"\x06shared\x18\x03 \x01(\bR\x06shared\"\xe2\x05\n" +
+	"\x06shared\x18\x03 \x01(\bR\x06shared\"\x82\x06\n" +
 	"\x06Bucket\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x16.admit.v1.Bucket.ScopeR\x05scope\x12\x1f\n" +
@@ -2278,7 +2290,10 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x03key\x18\f \x01(\tR\x03key\x12/\n" +
 	"\x06window\x18\r \x01(\x0e2\x17.admit.v1.Bucket.WindowR\x06window\x12\x1b\n" +
 	"\ttime_zone\x18\x0e \x01(\tR\btimeZone\x12\x18\n" +
-	"\asliding\x18\x0f \x01(\bR\asliding\"=\n" +
+	"\asliding\x18\x0f \x01(\bR\asliding\x12\x1e\n" +
+	"\n" +
+	"concurrent\x18\x10 \x01(\bR\n" +
+	"concurrent\"=\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04POOL\x10\x01\x12\n" +

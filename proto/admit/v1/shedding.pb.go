@@ -49,7 +49,7 @@ const (
 	Reason_REASON_CARDINALITY Reason = 7
 	// The lane takes whole batches only.
 	Reason_REASON_BATCH_ONLY Reason = 8
-	// The tenant has reached its max_active.
+	// The tenant has reached its max_active, or a concurrent TENANT bucket.
 	Reason_REASON_TENANT_CAP Reason = 9
 	// The tenant has reached its lane_max_active for this lane and lower lanes.
 	Reason_REASON_LANE_CAP Reason = 10
@@ -63,8 +63,8 @@ const (
 	Reason_REASON_LANE_YIELD Reason = 14
 	// The provider returned 429, or an operator paused a bucket.
 	Reason_REASON_PROVIDER_PAUSED Reason = 15
-	// The pool has no free slots, apart from those reserved for higher lanes or
-	// for due entries ahead in the queue.
+	// The pool's slots or a concurrent POOL bucket are in use, or reserved for
+	// higher lanes or for work ahead in the queue.
 	Reason_REASON_POOL_CAP Reason = 16
 	// A pool bucket has too few tokens, apart from those reserved for higher
 	// lanes or for demand ahead in the queue.
@@ -81,6 +81,8 @@ const (
 	Reason_REASON_KEY_RATE Reason = 21
 	// With fairness.protect: what is left is reserved for tenants that used less.
 	Reason_REASON_FAIR_SHARE Reason = 22
+	// Live permits hold a concurrent KEY bucket for this value of its key.
+	Reason_REASON_KEY_CAP Reason = 23
 )
 
 // Enum value maps for Reason.
@@ -109,6 +111,7 @@ var (
 		20: "REASON_BATCH_FULL",
 		21: "REASON_KEY_RATE",
 		22: "REASON_FAIR_SHARE",
+		23: "REASON_KEY_CAP",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -134,6 +137,7 @@ var (
 		"REASON_BATCH_FULL":      20,
 		"REASON_KEY_RATE":        21,
 		"REASON_FAIR_SHARE":      22,
+		"REASON_KEY_CAP":         23,
 	}
 )
 
@@ -828,7 +832,7 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x06window\x18\a \x01(\v2\x19.google.protobuf.DurationR\x06window\"N\n" +
 	"\fRefusalCount\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x03R\x05count*\x94\x04\n" +
+	"\x05count\x18\x02 \x01(\x03R\x05count*\xa8\x04\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16REASON_NEVER_GRANTABLE\x10\x01\x12\x14\n" +
@@ -853,7 +857,8 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x10REASON_CYCLE_CAP\x10\x13\x12\x15\n" +
 	"\x11REASON_BATCH_FULL\x10\x14\x12\x13\n" +
 	"\x0fREASON_KEY_RATE\x10\x15\x12\x15\n" +
-	"\x11REASON_FAIR_SHARE\x10\x16B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x11REASON_FAIR_SHARE\x10\x16\x12\x12\n" +
+	"\x0eREASON_KEY_CAP\x10\x17B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_shedding_proto_rawDescOnce sync.Once

@@ -2216,7 +2216,10 @@ type BucketHealth struct {
 	// refill.
 	Lent int64 `protobuf:"varint,6,opt,name=lent,proto3" json:"lent,omitempty"`
 	// Whether the policy or an override blocks the bucket.
-	Blocked       bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	Blocked bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	// Whether it is a concurrent bucket. Live permits then hold `capacity` minus
+	// `level`, which exceeds the capacity after that was lowered.
+	Concurrent    bool `protobuf:"varint,8,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2296,6 +2299,13 @@ func (x *BucketHealth) GetLent() int64 {
 func (x *BucketHealth) GetBlocked() bool {
 	if x != nil {
 		return x.Blocked
+	}
+	return false
+}
+
+func (x *BucketHealth) GetConcurrent() bool {
+	if x != nil {
+		return x.Concurrent
 	}
 	return false
 }
@@ -2480,7 +2490,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\vreclaim_age\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"reclaimAge\x12\x1a\n" +
-	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xd8\x01\n" +
+	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xf8\x01\n" +
 	"\fBucketHealth\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x03R\x05level\x12\x1a\n" +
@@ -2489,7 +2499,10 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
 	"paused_for\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tpausedFor\x12\x12\n" +
 	"\x04lent\x18\x06 \x01(\x03R\x04lent\x12\x18\n" +
-	"\ablocked\x18\a \x01(\bR\ablocked2\xed\x05\n" +
+	"\ablocked\x18\a \x01(\bR\ablocked\x12\x1e\n" +
+	"\n" +
+	"concurrent\x18\b \x01(\bR\n" +
+	"concurrent2\xed\x05\n" +
 	"\rStatusService\x12J\n" +
 	"\vQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n" +
 	"\vLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12D\n" +

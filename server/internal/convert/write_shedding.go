@@ -33,6 +33,7 @@ var Reasons = map[admission.Reason]admitv1.Reason{
 	admission.BatchFull:      admitv1.Reason_REASON_BATCH_FULL,
 	admission.KeyRate:        admitv1.Reason_REASON_KEY_RATE,
 	admission.FairShare:      admitv1.Reason_REASON_FAIR_SHARE,
+	admission.KeyCap:         admitv1.Reason_REASON_KEY_CAP,
 }
 
 // written is a shedding, and what was written of it.

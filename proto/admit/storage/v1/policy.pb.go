@@ -651,7 +651,9 @@ type BucketPolicy struct {
 	// When it resets; absent if it refills. Level 2.
 	Calendar *Calendar `protobuf:"bytes,13,opt,name=calendar,proto3" json:"calendar,omitempty"`
 	// Whether it allows the capacity in any span of the period. Level 3.
-	Sliding       bool `protobuf:"varint,14,opt,name=sliding,proto3" json:"sliding,omitempty"`
+	Sliding bool `protobuf:"varint,14,opt,name=sliding,proto3" json:"sliding,omitempty"`
+	// Whether its tokens return when their permit ends. Level 4.
+	Concurrent    bool `protobuf:"varint,15,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,6 +782,13 @@ func (x *BucketPolicy) GetCalendar() *Calendar {
 func (x *BucketPolicy) GetSliding() bool {
 	if x != nil {
 		return x.Sliding
+	}
+	return false
+}
+
+func (x *BucketPolicy) GetConcurrent() bool {
+	if x != nil {
+		return x.Concurrent
 	}
 	return false
 }
@@ -1611,7 +1620,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x03R\x04base\x12\x16\n" +
 	"\x06factor\x18\x03 \x01(\x03R\x06factor\x12\x10\n" +
-	"\x03max\x18\x04 \x01(\x03R\x03max\"\xa6\x03\n" +
+	"\x03max\x18\x04 \x01(\x03R\x03max\"\xc6\x03\n" +
 	"\fBucketPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\rR\x05scope\x12\x1a\n" +
@@ -1630,7 +1639,10 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"categories\x12\x10\n" +
 	"\x03key\x18\f \x01(\tR\x03key\x126\n" +
 	"\bcalendar\x18\r \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\x12\x18\n" +
-	"\asliding\x18\x0e \x01(\bR\asliding\"~\n" +
+	"\asliding\x18\x0e \x01(\bR\asliding\x12\x1e\n" +
+	"\n" +
+	"concurrent\x18\x0f \x01(\bR\n" +
+	"concurrent\"~\n" +
 	"\n" +
 	"TokenShare\x12\x10\n" +
 	"\x03max\x18\x01 \x01(\x03R\x03max\x12\x10\n" +

@@ -1004,7 +1004,9 @@ type WaiterRow struct {
 	// The window that it is parked on, if it is. Level 3.
 	Parking *ParkingRow `protobuf:"bytes,30,opt,name=parking,proto3" json:"parking,omitempty"`
 	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
-	MaxHold       int64 `protobuf:"varint,31,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	MaxHold int64 `protobuf:"varint,31,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// The name of the concurrent key in whose line it waits, or empty. Level 4.
+	ParkedOn      string `protobuf:"bytes,32,opt,name=parked_on,json=parkedOn,proto3" json:"parked_on,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1205,6 +1207,13 @@ func (x *WaiterRow) GetMaxHold() int64 {
 		return x.MaxHold
 	}
 	return 0
+}
+
+func (x *WaiterRow) GetParkedOn() string {
+	if x != nil {
+		return x.ParkedOn
+	}
+	return ""
 }
 
 // DoneRow is a job that is done.
@@ -1995,7 +2004,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\x9c\x05\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xb9\x05\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2023,7 +2032,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x04keys\x18\x15 \x01(\tR\x04keys\x12!\n" +
 	"\fparked_until\x18\x16 \x01(\x03R\vparkedUntil\x126\n" +
 	"\aparking\x18\x1e \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\x12\x19\n" +
-	"\bmax_hold\x18\x1f \x01(\x03R\amaxHold\"i\n" +
+	"\bmax_hold\x18\x1f \x01(\x03R\amaxHold\x12\x1b\n" +
+	"\tparked_on\x18  \x01(\tR\bparkedOn\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +

@@ -1661,6 +1661,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.ParkedUntil = admission.Instant((*source).ParkedUntil)
 		admissionWaiterRow.Parking = pStoragev1ParkingRowToAdmissionParkingRow((*source).Parking)
 		admissionWaiterRow.MaxHold = time.Duration((*source).MaxHold)
+		admissionWaiterRow.ParkedOn = (*source).ParkedOn
 	}
 	return admissionWaiterRow
 }
@@ -1690,6 +1691,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.ParkedUntil = logtimeInstantToInt64(source.ParkedUntil)
 	storagev1WaiterRow.Parking = parkingOrNil(source.Parking)
 	storagev1WaiterRow.MaxHold = timeDurationToInt64(source.MaxHold)
+	storagev1WaiterRow.ParkedOn = source.ParkedOn
 	return &storagev1WaiterRow
 }
 func admissionDeadCursorToPStoragev1DeadCursor(source admission.DeadCursor) *v1.DeadCursor {
@@ -1857,6 +1859,7 @@ func pStoragev1BucketPolicyToPolicyBucket(source *v1.BucketPolicy) admission.Buc
 		policyBucket.Key = (*source).Key
 		policyBucket.Calendar = pStoragev1CalendarToPolicyCalendar((*source).Calendar)
 		policyBucket.Sliding = (*source).Sliding
+		policyBucket.Concurrent = (*source).Concurrent
 	}
 	return policyBucket
 }
@@ -2236,6 +2239,7 @@ func policyBucketToPStoragev1BucketPolicy(source admission.BucketPolicy) *v1.Buc
 	storagev1BucketPolicy.Key = source.Key
 	storagev1BucketPolicy.Calendar = calendarOrNil(source.Calendar)
 	storagev1BucketPolicy.Sliding = source.Sliding
+	storagev1BucketPolicy.Concurrent = source.Concurrent
 	return &storagev1BucketPolicy
 }
 func policyEnvoyEntryToPStoragev1EnvoyEntry(source admission.EnvoyEntry) *v1.EnvoyEntry {
