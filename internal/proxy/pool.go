@@ -57,6 +57,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 	l := &limits{capacity: map[string]int64{}, observed: map[string][]string{}}
 	shared := map[string][]string{}
 	var leasable, others int
+	var ownIsCap bool
 	for _, b := range buckets {
 		own := slices.Contains(b.GetCategories(), category)
 		if !own && len(b.GetCategories()) > 0 {
@@ -81,8 +82,8 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 		if b.GetScope() != admitv1.Bucket_POOL {
 			continue
 		}
-		if own && l.own == "" {
-			l.own = b.GetName()
+		if own && (l.own == "" || ownIsCap && !b.GetConcurrent()) { // a rate must not refill during the pause
+			l.own, ownIsCap = b.GetName(), b.GetConcurrent()
 		}
 		if b.GetCharge() == admitv1.Bucket_PERMIT {
 			meter = provider.Requests

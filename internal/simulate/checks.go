@@ -164,13 +164,16 @@ func yieldSwitches(r *run, of selector) float64 {
 }
 
 // bucketUse is the part of the tokens that a bucket could give which were taken:
-// those it had at first, and what came since.
+// those it had at first, and what came since. Of a concurrent bucket it is the mean part that was held.
 func bucketUse(r *run, of selector) float64 {
 	taken, could := 0.0, 0.0
 	for _, l := range r.ledgers {
 		for i, b := range l.policy.Buckets {
 			if b.Name == of.bucket && (of.pool == "" || of.pool == l.name) {
 				switch {
+				case b.Concurrent:
+					taken, could = taken+l.meanHeld(i), could+float64(b.Capacity)
+					continue
 				case b.Sliding:
 					could += float64(b.Capacity) * float64(1+int64(r.now)/int64(b.Period))
 				case b.Period > 0:

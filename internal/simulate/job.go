@@ -185,6 +185,7 @@ func (h *hold) end() {
 	s := h.job.source
 	h.job.holdLock(-1)
 	s.take(-1, h.shadow)
+	s.lane.ledger.returnHeld(h)
 	s.queue.settled = s.queue.settled || !h.shadow
 	h.job.hold = nil
 	s.want.tenant.settle()

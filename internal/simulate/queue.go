@@ -178,7 +178,7 @@ func (j *job) shortage() (short, holdsOthers bool) {
 		n := s.load.charges[i]
 		switch {
 		case b.Scope == admission.ScopePool || n == 0:
-		case b.Refill == 0 && b.Left < n:
+		case b.Refill == 0 && !l.policy.Buckets[i].Concurrent && b.Left < n:
 			return true, false
 		case b.Scope == admission.ScopeKey:
 			// With several keys, an earlier job that waits for another key has its cost set aside.

@@ -66,6 +66,23 @@ expect:
 - grants: {stream: many, between: [14, 14]}
 - sheds: {reason: KEY_RATE, between: [130, 130]}
 - idle_slot_time: {at_most: 0s}`},
+		"a concurrent bucket gives weighted slots, which sidecars skip": {`
+  buckets: [{name: b, scope: POOL, capacity: 8, concurrent: true}]`, `
+streams:
+- {name: a, tenant: a, cost: 3, actual_cost: 1, work: 7s, arrivals: {burst: {count: 50}}}
+- {name: b, tenant: b, cost: 3, work: 7s, arrivals: {burst: {count: 50}}}
+- {name: c, tenant: c, arrivals: {burst: {count: 50}}}
+workers:
+- {name: w, kind: long_poll, count: 4}
+- {name: s, kind: sidecar, count: 1, streams: [c]}
+expect:
+- grants: {stream: a, between: [8, 10]}
+- grants: {stream: b, between: [8, 10]}
+- grants: {stream: c, between: [50, 50]}
+- bucket_use: {bucket: b, between: [0.74, 0.75]}
+- idle_slot_time: {at_most: 0s}
+- fair_bound: true
+- bucket_bound: true`},
 		"observed lowers a bucket": {`
   buckets: [{name: b, scope: POOL, capacity: 100, window: DAY}]`, `
 streams: [{name: a, tenant: a, observed: {b: 3}, arrivals: {constant: {rate: 1}}}]

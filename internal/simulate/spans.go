@@ -50,7 +50,7 @@ func (l *ledger) spend(i int, tokens int64) {
 		t.inSpan = append(t.inSpan, spending{now, tokens})
 	case b.Period > 0:
 		t.level = max(0, t.level-float64(b.Refill)*float64(now.Sub(t.at))/float64(b.Period))
-	case b.Calendar.Window == 0: // one_shot: nothing comes back
+	case b.Calendar.Window == 0: // one_shot or concurrent: time brings nothing back
 	case l.run.wall() >= t.windowEnd:
 		t.level, t.opened, t.windowEnd = 0, now, windowEnd(b.Calendar, l.run.wall())
 	}
@@ -63,7 +63,7 @@ func (l *ledger) spend(i int, tokens int64) {
 	}
 }
 
-// unspend takes back tokens of a window or one_shot bucket, unless their window has ended.
+// unspend takes back tokens of a window, one_shot or concurrent bucket, unless their window has ended.
 func (l *ledger) unspend(i int, tokens int64, spentAt admission.Instant) {
 	if t := &l.spans.tanks[i]; spentAt >= t.opened {
 		t.level -= float64(tokens)

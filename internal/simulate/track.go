@@ -120,7 +120,7 @@ func (d *load) refused() bool {
 	ln := d.track.lane
 	for i, n := range d.charges {
 		b, level := &ln.ledger.policy.Buckets[i], &ln.ledger.buckets[i]
-		if d.track.takes.has(i) && (b.Blocked || level.Paused || b.Period == 0 && ln.available(i) < n) {
+		if d.track.takes.has(i) && (b.Blocked || level.Paused || b.Period == 0 && !b.Concurrent && ln.available(i) < n) {
 			return true
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // charge returns what a job of the stream takes of a bucket at its grant, and in the end.
 func (s *Stream) charge(b *admission.BucketPolicy) (estimate, settled int64) {
-	if _, keyed := s.keys[b.Key]; b.Key != "" && !keyed || !appliesTo(b, s) {
+	if _, keyed := s.keys[b.Key]; b.Key != "" && !keyed || !appliesTo(b, s) || b.Concurrent && s.rateOnly() {
 		return 0, 0
 	}
 	if b.PerPermit {
@@ -24,8 +24,14 @@ func (s *Stream) charge(b *admission.BucketPolicy) (estimate, settled int64) {
 	if n, ok := s.ActualCosts.Get(b.Meter); ok {
 		settled = n
 	}
+	if b.Concurrent {
+		return estimate, estimate
+	}
 	return estimate, settled
 }
+
+// rateOnly reports whether the stream's jobs take no slot.
+func (s *Stream) rateOnly() bool { return s.by != nil && s.by.kind == workSidecar }
 
 // appliesTo reports whether a bucket applies to the stream's category.
 func appliesTo(b *admission.BucketPolicy, s *Stream) bool {
@@ -86,7 +92,7 @@ func (l *ledger) correct(h *hold, op *admission.Release) {
 	}
 	for i := range l.policy.Buckets {
 		b := &l.policy.Buckets[i]
-		if b.Scope != admission.ScopePool {
+		if b.Scope != admission.ScopePool || b.Concurrent {
 			continue
 		}
 		estimate, settled := s.charge(b)
@@ -98,6 +104,21 @@ func (l *ledger) correct(h *hold, op *admission.Release) {
 		}
 		l.taken[i] += settled - estimate
 	}
+}
+
+// returnHeld books that a permit has ended in the concurrent POOL buckets.
+func (l *ledger) returnHeld(h *hold) {
+	for i, n := range h.job.source.load.charges {
+		if b := &l.policy.Buckets[i]; b.Concurrent && b.Scope == admission.ScopePool && !h.shadow {
+			l.unspend(i, n, h.granted)
+		}
+	}
+}
+
+// meanHeld returns how many tokens of the i-th bucket the permits held, on average over the run.
+func (l *ledger) meanHeld(i int) float64 {
+	held := func(s *source) float64 { return float64(s.load.charges[i]) * s.slotTime() }
+	return total(l.run.picked(selector{pool: l.name}), held) / time.Duration(l.run.now).Seconds()
 }
 
 // amount is what a job of that duration counts as in the pool's fairness unit.

@@ -16,10 +16,13 @@ func BucketTable(w io.Writer, buckets []*admitv1.BucketHealth) {
 	})
 }
 
-// BucketState returns "blocked", or the bucket's pause with the time that is left of it.
+// BucketState returns "blocked", the bucket's pause with the time that is left of it, or a concurrent bucket's use.
 func BucketState(b *admitv1.BucketHealth, rest string) string {
 	if b.GetBlocked() {
 		return "blocked"
+	}
+	if b.GetConcurrent() && !b.GetPaused() {
+		return fmt.Sprintf("%d in use", b.GetCapacity()-b.GetLevel())
 	}
 	return PausedText(b.GetPaused(), rest)
 }

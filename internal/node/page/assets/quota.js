@@ -19,6 +19,8 @@ function rule(policy, name, override) {
   return `refills ${count(override?.refill ?? b.refill)} every ${period}`;
 }
 
+const inUse = (b) => `${count(number(b.capacity) - number(b.level))} in use, until their permits end`;
+
 const left = (b) => number(b.capacity) > 0 ? number(b.level) / number(b.capacity) : 0;
 
 // gauge shows a bucket of the pool with its `button`, or one of `tenant` with `owner` before its name.
@@ -28,7 +30,7 @@ export function gauge(b, policy, { tenant, owner, button }) {
     h("span", {}, owner && [owner, " "], b.bucket, b.paused && h("span", { class: "tag bad" }, b.blocked ? "blocked" : b.paused_for === undefined ? "paused" : "paused for " + span(b.paused_for)), button),
     h("span", { class: "n" }, h("b", { class: low ? "bad" : null }, count(b.level)), h("small", {}, " of " + count(b.capacity))),
     bar(number(b.level), number(b.capacity), `${count(b.level)} of ${count(b.capacity)} tokens`, undefined, low ? "bad" : ""),
-    h("small", { class: "rule" }, rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`));
+    h("small", { class: "rule" }, b.concurrent && !b.blocked ? inUse(b) : rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`));
 }
 
 export function quota(pool, policy, seen) {

@@ -66,12 +66,13 @@ const why = {
   TENANT_RATE: "The tenant’s bucket has too few tokens.",
   LANE_YIELD: "The lane is yielding to higher lanes.",
   PROVIDER_PAUSED: "The provider returned 429, or an operator paused the bucket.",
-  POOL_CAP: "The pool’s slots are in use or reserved for higher lanes.",
+  POOL_CAP: "A concurrency limit of the pool is reached, or the rest is reserved for other work.",
   POOL_RATE: "The pool’s bucket has too few tokens.",
   RECLAIM_WAIT: "Free slots are reserved for tenants below their entitlement.",
   CYCLE_CAP: "The per-call limit was reached.",
   BATCH_FULL: "The requested batch size was reached.",
   KEY_RATE: "The bucket for this key has too few tokens.",
+  KEY_CAP: "This key has reached its concurrency limit.",
   FAIR_SHARE: "What is left is reserved for tenants that used less.",
 };
 export const because = (name) => why[reason(name)] ?? "";
