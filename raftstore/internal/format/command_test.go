@@ -109,6 +109,7 @@ func fullPolicy() admission.Policy {
 	r.Entries = []admission.EnvoyEntry{{Key: "k", Value: "a*b", Shared: true}}
 	r.Overdraw, r.Replaces, r.DenyWhenFull = true, []string{"f"}, true
 	p.Pools[0].Buckets[0].Sliding = true
+	p.Pools[0].Buckets[0].Concurrent = true
 	return p
 }
 
