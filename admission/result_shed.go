@@ -103,6 +103,8 @@ type Limit struct {
 	// RetryAfter is whole milliseconds, rounded up, or Absent.
 	RetryAfter time.Duration
 	Holders    int64
+	// Refundable is the part of Used that live permits have reserved in a window or one_shot bucket.
+	Refundable int64
 }
 
 // full reports whether the limit has no room for Asked.

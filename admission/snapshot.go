@@ -231,6 +231,9 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
 		case DueEntryRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " Repeated:false", "", 1))
+		case QueueRow, WaiterRow:
+			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Value: ReviewAt:0}", "}", 1)
+			fmt.Fprintln(h, strings.Replace(text, " FreedAt:0}", "}", 1))
 		case KeyRow:
 			fmt.Fprintf(h, "%T %v\n", row, limit.KeyRow(row))
 		case RequestRow, ReceiptRow: // without the fields of level 3, unless they are set

@@ -74,6 +74,9 @@ type ParkingRow struct {
 	Need   int64
 	Seq    uint64
 	Reason uint8
+	// Value is the key's, in a KEY bucket. ReviewAt is when the work is checked again by the wall clock, or 0.
+	Value    string
+	ReviewAt Wall
 }
 
 // TrackRow is the fair queue of one track in a lane. Category is the track's name. The arrays are by class.
@@ -223,6 +226,8 @@ type QueueRow struct {
 	Arrival   uint64
 	RecheckAt Instant
 	ParkedOn  string
+	// FreedAt is when a key or a lock last stopped holding it, or 0.
+	FreedAt Instant
 }
 
 // PausedGroupRow is a paused group, which need not have entries.
@@ -366,6 +371,8 @@ type WaiterRow struct {
 	ParkedUntil Instant
 	Parking     ParkingRow
 	MaxHold     time.Duration
+	// FreedAt is when a key or a lock last stopped holding it, or 0.
+	FreedAt Instant
 }
 
 // DoneRow is a dedupe key whose job is done.

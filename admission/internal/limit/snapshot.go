@@ -99,14 +99,16 @@ type KeyRow struct {
 	At        logtime.Instant
 	// CheckAt is when to see whether the bucket is full again.
 	CheckAt logtime.Instant
-	// Log is as in BucketRow.
-	Log string
+	// Log, PausedUntil and Throttles are as in BucketRow.
+	Log         string
+	PausedUntil logtime.Instant
+	Throttles   uint32
 }
 
 // String is as for ChargeRow.
 func (r KeyRow) String() string {
 	type fields KeyRow
-	return withoutEmptyLog(fields(r))
+	return withoutEmptyLog(strings.Replace(fmt.Sprintf("%+v", fields(r)), " PausedUntil:0 Throttles:0}", "}", 1))
 }
 
 // LayerRow is one permit's layer of a bucket's deficit, which bounds refunds. Tenant is 0

@@ -76,7 +76,7 @@ export type EntryState = 'UNSPECIFIED' | 'QUEUED' | 'CLAIMED' | 'DEAD';
 export interface Attempt { number: number; outcome: Outcome; endedAt?: Date; workerId: string; failureCode: string }
 export interface CallStatus { code: number; message: string; details: Any[] }
 export type PermitState = 'UNSPECIFIED' | 'LIVE' | 'RELEASED' | 'LOST' | 'CANCELLED' | 'SPENT';
-export interface Limit { name: string; scope: LimitScope; capacity: number; used: number; asked: number; reserve: number; retryAfterMs?: number; holders: number }
+export interface Limit { name: string; scope: LimitScope; capacity: number; used: number; asked: number; reserve: number; retryAfterMs?: number; holders: number; refundable: number }
 export interface TrafficCounts { granted: number; cost: number; refused: number; refusals: RefusalCount[]; usage: number; maxError: number; windowMs?: number }
 export interface Any { type_url: string; value: Uint8Array }
 export interface RefusalCount { reason: Reason; count: number }
@@ -142,7 +142,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"Attempt":{"fields":{"number":{"type":"int32","id":1},"outcome":{"type":"Outcome","id":2},"endedAt":{"type":"google.protobuf.Timestamp","id":3},"workerId":{"type":"string","id":4},"failureCode":{"type":"string","id":5}}}}],
   ["admit.v1",{"CallStatus":{"fields":{"code":{"type":"int32","id":1},"message":{"type":"string","id":2},"details":{"rule":"repeated","type":"google.protobuf.Any","id":3}}}}],
   ["admit.v1",{"PermitState":{"values":{"PERMIT_STATE_UNSPECIFIED":0,"PERMIT_STATE_LIVE":1,"PERMIT_STATE_RELEASED":2,"PERMIT_STATE_LOST":3,"PERMIT_STATE_CANCELLED":4,"PERMIT_STATE_SPENT":5}}}],
-  ["admit.v1",{"Limit":{"fields":{"name":{"type":"string","id":1},"scope":{"type":"Scope","id":2},"capacity":{"type":"int64","id":3},"used":{"type":"int64","id":4},"asked":{"type":"int64","id":5},"reserve":{"type":"int64","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"holders":{"type":"int64","id":8}},"nested":{"Scope":{"values":{"SCOPE_UNSPECIFIED":0,"SCOPE_POOL":1,"SCOPE_TENANT":2,"SCOPE_LANE":3,"SCOPE_KEY":4}}}}}],
+  ["admit.v1",{"Limit":{"fields":{"name":{"type":"string","id":1},"scope":{"type":"Scope","id":2},"capacity":{"type":"int64","id":3},"used":{"type":"int64","id":4},"asked":{"type":"int64","id":5},"reserve":{"type":"int64","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"holders":{"type":"int64","id":8},"refundable":{"type":"int64","id":9}},"nested":{"Scope":{"values":{"SCOPE_UNSPECIFIED":0,"SCOPE_POOL":1,"SCOPE_TENANT":2,"SCOPE_LANE":3,"SCOPE_KEY":4}}}}}],
   ["admit.v1",{"TrafficCounts":{"fields":{"granted":{"type":"int64","id":1},"cost":{"type":"int64","id":2},"refused":{"type":"int64","id":3},"refusals":{"rule":"repeated","type":"RefusalCount","id":4},"usage":{"type":"int64","id":5},"maxError":{"type":"int64","id":6},"window":{"type":"google.protobuf.Duration","id":7}}}}],
   ["google.protobuf",{"Any":{"fields":{"type_url":{"type":"string","id":1},"value":{"type":"bytes","id":2}}}}],
   ["admit.v1",{"RefusalCount":{"fields":{"reason":{"type":"Reason","id":1},"count":{"type":"int64","id":2}}}}],

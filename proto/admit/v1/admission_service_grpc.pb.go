@@ -47,7 +47,8 @@ type AdmissionServiceClient interface {
 	// order. The call blocks until the grant, or until the wait ends and it is
 	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
 	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
-	// immediately. With total_wait, one wait continues over several calls.
+	// immediately; EXHAUSTED does not if refunds could make room (see
+	// Limit.refundable). With total_wait, one wait continues over several calls.
 	//
 	// Idempotent with a request_id: a retry returns the original permit with
 	// `replayed` set, or resumes the original queue position. Denials are not
@@ -195,7 +196,8 @@ type AdmissionServiceServer interface {
 	// order. The call blocks until the grant, or until the wait ends and it is
 	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
 	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
-	// immediately. With total_wait, one wait continues over several calls.
+	// immediately; EXHAUSTED does not if refunds could make room (see
+	// Limit.refundable). With total_wait, one wait continues over several calls.
 	//
 	// Idempotent with a request_id: a retry returns the original permit with
 	// `replayed` set, or resumes the original queue position. Denials are not

@@ -506,7 +506,10 @@ type Limit struct {
 	// action is needed.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,7,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// How many live permits hold this limit. 0 for buckets.
-	Holders       int64 `protobuf:"varint,8,opt,name=holders,proto3" json:"holders,omitempty"`
+	Holders int64 `protobuf:"varint,8,opt,name=holders,proto3" json:"holders,omitempty"`
+	// For a window or `one_shot` bucket: the part of `used` that live permits have
+	// reserved and may still refund. The rest is spent. Set from feature level 4.
+	Refundable    int64 `protobuf:"varint,9,opt,name=refundable,proto3" json:"refundable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -593,6 +596,13 @@ func (x *Limit) GetRetryAfter() *durationpb.Duration {
 func (x *Limit) GetHolders() int64 {
 	if x != nil {
 		return x.Holders
+	}
+	return 0
+}
+
+func (x *Limit) GetRefundable() int64 {
+	if x != nil {
+		return x.Refundable
 	}
 	return 0
 }
@@ -697,7 +707,7 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
 	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12\x1c\n" +
 	"\tremaining\x18\x04 \x01(\x03R\tremaining\x122\n" +
-	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\"\xdf\x02\n" +
+	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\"\xff\x02\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -707,7 +717,10 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\areserve\x18\x06 \x01(\x03R\areserve\x12:\n" +
 	"\vretry_after\x18\a \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12\x18\n" +
-	"\aholders\x18\b \x01(\x03R\aholders\"_\n" +
+	"\aholders\x18\b \x01(\x03R\aholders\x12\x1e\n" +
+	"\n" +
+	"refundable\x18\t \x01(\x03R\n" +
+	"refundable\"_\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +

@@ -408,6 +408,11 @@ func (m *Limit) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Refundable != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Refundable))
+		i--
+		dAtA[i] = 0x48
+	}
 	if m.Holders != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Holders))
 		i--
@@ -693,6 +698,9 @@ func (m *Limit) SizeVT() (n int) {
 	}
 	if m.Holders != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Holders))
+	}
+	if m.Refundable != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Refundable))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1740,6 +1748,25 @@ func (m *Limit) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Holders |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Refundable", wireType)
+			}
+			m.Refundable = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Refundable |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

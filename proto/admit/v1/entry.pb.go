@@ -208,8 +208,8 @@ type EntrySpec struct {
 	// Run only after the tenant's earlier `ordered` entries with this lock_key have
 	// finished or died. The order is that of scheduling, whatever the due times and
 	// lanes, and a retry keeps its place. An entry goes last when it is redriven or
-	// changed, and a rerun when the claim ends. Needs a lock_key, and cannot be
-	// combined with a recurrence.
+	// changed, and a rerun when the claim ends as DONE (below feature level 4, with
+	// any outcome). Needs a lock_key, and cannot be combined with a recurrence.
 	Ordered bool `protobuf:"varint,19,opt,name=ordered,proto3" json:"ordered,omitempty"`
 	// The longest that each claim can be held, as in AcquireRequest. Requires feature
 	// level 3.

@@ -13,11 +13,11 @@ import (
 
 // pinnedDigests has the digest of each result type with every field set.
 var pinnedDigests = map[reflect.Type]uint64{
-	reflect.TypeFor[admission.AcquireResult]():    0x89000a53877bc580,
+	reflect.TypeFor[admission.AcquireResult]():    0x1aa3a6bedc1dac23,
 	reflect.TypeFor[admission.ConsumerResult]():   0x060c2d0e18a32647,
 	reflect.TypeFor[admission.CreditResult]():     0x8c7a94f49dc57895,
 	reflect.TypeFor[admission.DeadResult]():       0x624b5ba9fb4cc43a,
-	reflect.TypeFor[admission.LeaseShareResult](): 0x9fd356357782a890,
+	reflect.TypeFor[admission.LeaseShareResult](): 0xdaae81690f98a648,
 	reflect.TypeFor[admission.NextDueResult]():    0xdac2f467aa933e7d,
 	reflect.TypeFor[admission.PauseResult]():      0x588ba801b27afe36,
 	reflect.TypeFor[admission.PolicyResult]():     0x7629dfa15287be0b,
@@ -28,10 +28,10 @@ var pinnedDigests = map[reflect.Type]uint64{
 	reflect.TypeFor[admission.ReportResult]():     0x588ba801b27afe36,
 	reflect.TypeFor[admission.RevokeResult]():     0x9f4dce7ed48e15ce,
 	reflect.TypeFor[admission.ScheduleResult]():   0xf3f56c5539b8aeaf,
-	reflect.TypeFor[admission.TakeResult]():       0x0fe63a50d3292aab,
+	reflect.TypeFor[admission.TakeResult]():       0x2f9463a3bb4a9e13,
 	reflect.TypeFor[admission.UnscheduleResult](): 0x5f655e88e48399a3,
 	reflect.TypeFor[admission.UpgradeResult]():    0x32aceddf66c14fbf,
-	reflect.TypeFor[admission.WaitEnd]():          0x589c4c714cbe8203,
+	reflect.TypeFor[admission.WaitEnd]():          0x95dffb7c5dc127d3,
 }
 
 // The digest hashes field names, so after a rename old and new nodes appear to diverge.

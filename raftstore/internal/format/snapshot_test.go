@@ -147,7 +147,7 @@ func everyRow() []admission.Row {
 	}
 	pair, fronts := [2]int64{1, -2}, []admission.FrontRow{{Mark: 1, Weight: 2, Later: 3}}
 	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4, Spare: true, Polled: 5, LackedBeyond: "40,"}
-	parking := admission.ParkingRow{Bucket: "b", Shared: true, Need: 1, Seq: 2, Reason: 3}
+	parking := admission.ParkingRow{Bucket: "b", Shared: true, Need: 1, Seq: 2, Reason: 3, Value: "v", ReviewAt: 4}
 	return []admission.Row{
 		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob"},
 		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy(), AppliedBy: "alice"},
@@ -167,7 +167,7 @@ func everyRow() []admission.Row {
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
-		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4, Log: "\xff\x01"},
+		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4, Log: "\xff\x01", PausedUntil: 5, Throttles: 6},
 		admission.FlowRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
 			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,", Totals: [2]int64{10, 11}, EntryArrival: 12, PassedOver: true, Lease: lease,
@@ -176,7 +176,7 @@ func everyRow() []admission.Row {
 		},
 		admission.PausedGroupRow{Tenant: 1, Group: "g"},
 		admission.QueueRow{
-			Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking,
+			Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking, FreedAt: 40,
 			LockKey: "l", Keys: "user=2:u7,", Follows: true, Arrival: 6, RecheckAt: 7, ParkedOn: "user",
 		},
 		admission.DueEntryRow{
@@ -201,7 +201,7 @@ func everyRow() []admission.Row {
 			Key: admission.WaiterKey{Index: 1, Position: 2}, Seq: 3, Tenant: 4, Lane: "l", Cost: 5, TTL: 6, LockKey: "k",
 			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
 			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10,
-			Parking: parking, MaxHold: 11,
+			Parking: parking, FreedAt: 40, MaxHold: 11,
 		},
 		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2, Owner: "o", RetryFor: 3},
 		admission.StreamRow{Pool: "p", First: 1},

@@ -2115,7 +2115,9 @@ type QueueRow struct {
 	// When it is checked again if it waits for a key, in cluster time, or 0. Level 3.
 	RecheckAt int64 `protobuf:"varint,16,opt,name=recheck_at,json=recheckAt,proto3" json:"recheck_at,omitempty"`
 	// The request key that it waits for. Empty for its lock. Level 3.
-	ParkedOn      string `protobuf:"bytes,17,opt,name=parked_on,json=parkedOn,proto3" json:"parked_on,omitempty"`
+	ParkedOn string `protobuf:"bytes,17,opt,name=parked_on,json=parkedOn,proto3" json:"parked_on,omitempty"`
+	// When a key or a lock last stopped holding it, in cluster time, or 0. Level 4.
+	FreedAt       int64 `protobuf:"varint,18,opt,name=freed_at,json=freedAt,proto3" json:"freed_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2267,6 +2269,13 @@ func (x *QueueRow) GetParkedOn() string {
 		return x.ParkedOn
 	}
 	return ""
+}
+
+func (x *QueueRow) GetFreedAt() int64 {
+	if x != nil {
+		return x.FreedAt
+	}
+	return 0
 }
 
 // PausedGroupRow is a group that is paused.
@@ -2599,7 +2608,11 @@ type KeyRow struct {
 	// When to check whether it is full again, in cluster time.
 	CheckAt int64 `protobuf:"varint,8,opt,name=check_at,json=checkAt,proto3" json:"check_at,omitempty"`
 	// As in BucketRow. Level 3.
-	Log           []byte `protobuf:"bytes,9,opt,name=log,proto3" json:"log,omitempty"`
+	Log []byte `protobuf:"bytes,9,opt,name=log,proto3" json:"log,omitempty"`
+	// As in BucketRow. Level 4.
+	PausedUntil int64 `protobuf:"varint,10,opt,name=paused_until,json=pausedUntil,proto3" json:"paused_until,omitempty"`
+	// As in BucketRow. Level 4.
+	Throttles     uint32 `protobuf:"varint,11,opt,name=throttles,proto3" json:"throttles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2695,6 +2708,20 @@ func (x *KeyRow) GetLog() []byte {
 		return x.Log
 	}
 	return nil
+}
+
+func (x *KeyRow) GetPausedUntil() int64 {
+	if x != nil {
+		return x.PausedUntil
+	}
+	return 0
+}
+
+func (x *KeyRow) GetThrottles() uint32 {
+	if x != nil {
+		return x.Throttles
+	}
+	return 0
 }
 
 var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
@@ -2878,7 +2905,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +
 	"\awake_at\x18\x03 \x01(\x03R\x06wakeAt\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\x03R\x03key\"\xdb\x03\n" +
+	"\x03key\x18\x04 \x01(\x03R\x03key\"\xf6\x03\n" +
 	"\bQueueRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x14\n" +
@@ -2901,7 +2928,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aarrival\x18\x0f \x01(\x04R\aarrival\x12\x1d\n" +
 	"\n" +
 	"recheck_at\x18\x10 \x01(\x03R\trecheckAt\x12\x1b\n" +
-	"\tparked_on\x18\x11 \x01(\tR\bparkedOn\">\n" +
+	"\tparked_on\x18\x11 \x01(\tR\bparkedOn\x12\x19\n" +
+	"\bfreed_at\x18\x12 \x01(\x03R\afreedAt\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"\xc9\x01\n" +
@@ -2924,7 +2952,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\bFrontRow\x12\x12\n" +
 	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12\x14\n" +
-	"\x05later\x18\x03 \x01(\x03R\x05later\"\xc5\x01\n" +
+	"\x05later\x18\x03 \x01(\x03R\x05later\"\x86\x02\n" +
 	"\x06KeyRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
@@ -2934,7 +2962,10 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x03rem\x18\x06 \x01(\x03R\x03rem\x12\x0e\n" +
 	"\x02at\x18\a \x01(\x03R\x02at\x12\x19\n" +
 	"\bcheck_at\x18\b \x01(\x03R\acheckAt\x12\x10\n" +
-	"\x03log\x18\t \x01(\fR\x03logB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x03log\x18\t \x01(\fR\x03log\x12!\n" +
+	"\fpaused_until\x18\n" +
+	" \x01(\x03R\vpausedUntil\x12\x1c\n" +
+	"\tthrottles\x18\v \x01(\rR\tthrottlesB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_snapshot_proto_rawDescOnce sync.Once

@@ -2107,6 +2107,13 @@ func (m *QueueRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.FreedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FreedAt))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x90
+	}
 	if len(m.ParkedOn) > 0 {
 		i -= len(m.ParkedOn)
 		copy(dAtA[i:], m.ParkedOn)
@@ -2569,6 +2576,16 @@ func (m *KeyRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Throttles != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Throttles))
+		i--
+		dAtA[i] = 0x58
+	}
+	if m.PausedUntil != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PausedUntil))
+		i--
+		dAtA[i] = 0x50
 	}
 	if len(m.Log) > 0 {
 		i -= len(m.Log)
@@ -3621,6 +3638,9 @@ func (m *QueueRow) SizeVT() (n int) {
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.FreedAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.FreedAt))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3781,6 +3801,12 @@ func (m *KeyRow) SizeVT() (n int) {
 	l = len(m.Log)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.PausedUntil != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.PausedUntil))
+	}
+	if m.Throttles != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Throttles))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -9378,6 +9404,25 @@ func (m *QueueRow) UnmarshalVT(dAtA []byte) error {
 			}
 			m.ParkedOn = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 18:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FreedAt", wireType)
+			}
+			m.FreedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FreedAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -10567,6 +10612,44 @@ func (m *KeyRow) UnmarshalVT(dAtA []byte) error {
 				m.Log = []byte{}
 			}
 			iNdEx = postIndex
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PausedUntil", wireType)
+			}
+			m.PausedUntil = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PausedUntil |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Throttles", wireType)
+			}
+			m.Throttles = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Throttles |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1004,7 +1004,9 @@ type WaiterRow struct {
 	// The window that it is parked on, if it is. Level 3.
 	Parking *ParkingRow `protobuf:"bytes,30,opt,name=parking,proto3" json:"parking,omitempty"`
 	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
-	MaxHold       int64 `protobuf:"varint,31,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	MaxHold int64 `protobuf:"varint,31,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// When a key or a lock last stopped holding it, in cluster time, or 0. Level 4.
+	FreedAt       int64 `protobuf:"varint,32,opt,name=freed_at,json=freedAt,proto3" json:"freed_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1203,6 +1205,13 @@ func (x *WaiterRow) GetParking() *ParkingRow {
 func (x *WaiterRow) GetMaxHold() int64 {
 	if x != nil {
 		return x.MaxHold
+	}
+	return 0
+}
+
+func (x *WaiterRow) GetFreedAt() int64 {
+	if x != nil {
+		return x.FreedAt
 	}
 	return 0
 }
@@ -1646,7 +1655,11 @@ type ParkingRow struct {
 	// The order among equal needs.
 	Seq uint64 `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
 	// The reason that shedding reports, as admission.Reason.
-	Reason        uint32 `protobuf:"varint,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason uint32 `protobuf:"varint,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The key's value, if it is a KEY bucket. Level 4.
+	Value string `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`
+	// When the work is checked again, in wall time, or 0. Level 4.
+	ReviewAt      int64 `protobuf:"varint,7,opt,name=review_at,json=reviewAt,proto3" json:"review_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1712,6 +1725,20 @@ func (x *ParkingRow) GetSeq() uint64 {
 func (x *ParkingRow) GetReason() uint32 {
 	if x != nil {
 		return x.Reason
+	}
+	return 0
+}
+
+func (x *ParkingRow) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *ParkingRow) GetReviewAt() int64 {
+	if x != nil {
+		return x.ReviewAt
 	}
 	return 0
 }
@@ -1995,7 +2022,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\x9c\x05\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xb7\x05\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2023,7 +2050,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x04keys\x18\x15 \x01(\tR\x04keys\x12!\n" +
 	"\fparked_until\x18\x16 \x01(\x03R\vparkedUntil\x126\n" +
 	"\aparking\x18\x1e \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\x12\x19\n" +
-	"\bmax_hold\x18\x1f \x01(\x03R\amaxHold\"i\n" +
+	"\bmax_hold\x18\x1f \x01(\x03R\amaxHold\x12\x19\n" +
+	"\bfreed_at\x18  \x01(\x03R\afreedAt\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -2061,14 +2089,16 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x03seq\x18\b \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05owner\x18\t \x01(\tR\x05owner\x12\x1b\n" +
 	"\tretry_for\x18\n" +
-	" \x01(\x03R\bretryFor\"z\n" +
+	" \x01(\x03R\bretryFor\"\xad\x01\n" +
 	"\n" +
 	"ParkingRow\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
 	"\x06shared\x18\x02 \x01(\bR\x06shared\x12\x12\n" +
 	"\x04need\x18\x03 \x01(\x03R\x04need\x12\x10\n" +
 	"\x03seq\x18\x04 \x01(\x04R\x03seq\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\rR\x06reason\"n\n" +
+	"\x06reason\x18\x05 \x01(\rR\x06reason\x12\x14\n" +
+	"\x05value\x18\x06 \x01(\tR\x05value\x12\x1b\n" +
+	"\treview_at\x18\a \x01(\x03R\breviewAt\"n\n" +
 	"\bSweepRow\x12\x18\n" +
 	"\arunning\x18\x01 \x01(\bR\arunning\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x10\n" +

@@ -552,6 +552,8 @@ func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
 	target.At = logtimeInstantToInt64(source.At)
 	target.CheckAt = logtimeInstantToInt64(source.CheckAt)
 	target.Log = widenString(source.Log)
+	target.PausedUntil = logtimeInstantToInt64(source.PausedUntil)
+	target.Throttles = source.Throttles
 }
 func FillRetryPolicy(target *v1.RetryPolicy, source admission.RetryPolicy) {
 	target.MaxAttempts = source.MaxAttempts
@@ -604,6 +606,8 @@ func KeyRowFromStorage(source *v1.KeyRow) admission.KeyRow {
 		admissionKeyRow.At = admission.Instant((*source).At)
 		admissionKeyRow.CheckAt = admission.Instant((*source).CheckAt)
 		admissionKeyRow.Log = narrowString((*source).Log)
+		admissionKeyRow.PausedUntil = admission.Instant((*source).PausedUntil)
+		admissionKeyRow.Throttles = (*source).Throttles
 	}
 	return admissionKeyRow
 }
@@ -1196,6 +1200,7 @@ func QueueRowFromStorage(source *v1.QueueRow) admission.QueueRow {
 		admissionQueueRow.Arrival = (*source).Arrival
 		admissionQueueRow.RecheckAt = admission.Instant((*source).RecheckAt)
 		admissionQueueRow.ParkedOn = (*source).ParkedOn
+		admissionQueueRow.FreedAt = admission.Instant((*source).FreedAt)
 	}
 	return admissionQueueRow
 }
@@ -1218,6 +1223,7 @@ func QueueRowToStorage(source admission.QueueRow) *v1.QueueRow {
 	storagev1QueueRow.Arrival = source.Arrival
 	storagev1QueueRow.RecheckAt = logtimeInstantToInt64(source.RecheckAt)
 	storagev1QueueRow.ParkedOn = source.ParkedOn
+	storagev1QueueRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
 	return &storagev1QueueRow
 }
 func ReceiptRowFromStorage(source *v1.ReceiptRow) admission.ReceiptRow {
@@ -1661,6 +1667,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.ParkedUntil = admission.Instant((*source).ParkedUntil)
 		admissionWaiterRow.Parking = pStoragev1ParkingRowToAdmissionParkingRow((*source).Parking)
 		admissionWaiterRow.MaxHold = time.Duration((*source).MaxHold)
+		admissionWaiterRow.FreedAt = admission.Instant((*source).FreedAt)
 	}
 	return admissionWaiterRow
 }
@@ -1690,6 +1697,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.ParkedUntil = logtimeInstantToInt64(source.ParkedUntil)
 	storagev1WaiterRow.Parking = parkingOrNil(source.Parking)
 	storagev1WaiterRow.MaxHold = timeDurationToInt64(source.MaxHold)
+	storagev1WaiterRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
 	return &storagev1WaiterRow
 }
 func admissionDeadCursorToPStoragev1DeadCursor(source admission.DeadCursor) *v1.DeadCursor {
@@ -2094,6 +2102,8 @@ func pStoragev1ParkingRowToAdmissionParkingRow(source *v1.ParkingRow) admission.
 		admissionParkingRow.Need = (*source).Need
 		admissionParkingRow.Seq = (*source).Seq
 		admissionParkingRow.Reason = narrowUint8((*source).Reason)
+		admissionParkingRow.Value = (*source).Value
+		admissionParkingRow.ReviewAt = admission.Wall((*source).ReviewAt)
 	}
 	return admissionParkingRow
 }

@@ -71,7 +71,7 @@ class BucketLimit(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class Limit(_message.Message):
-    __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders")
+    __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders", "refundable")
     class Scope(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         SCOPE_UNSPECIFIED: _ClassVar[Limit.Scope]
@@ -92,6 +92,7 @@ class Limit(_message.Message):
     RESERVE_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_FIELD_NUMBER: _ClassVar[int]
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
+    REFUNDABLE_FIELD_NUMBER: _ClassVar[int]
     name: str
     scope: Limit.Scope
     capacity: int
@@ -100,7 +101,8 @@ class Limit(_message.Message):
     reserve: int
     retry_after: _duration_pb2.Duration
     holders: int
-    def __init__(self, name: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., used: _Optional[int] = ..., asked: _Optional[int] = ..., reserve: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., holders: _Optional[int] = ...) -> None: ...
+    refundable: int
+    def __init__(self, name: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., used: _Optional[int] = ..., asked: _Optional[int] = ..., reserve: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., holders: _Optional[int] = ..., refundable: _Optional[int] = ...) -> None: ...
 
 class ItemError(_message.Message):
     __slots__ = ("reason", "message", "field")
