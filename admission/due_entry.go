@@ -156,6 +156,11 @@ func (x *dueIndex) insertEntry(e *dueEntry) {
 // removeEntry deletes an entry, which must be in no queue.
 func (s *State) removeEntry(e *dueEntry) {
 	s.due.leaveOrder(e)
+	s.dropEntry(e)
+}
+
+// dropEntry is removeEntry for an entry whose place in its order is gone, or goes to its replacement.
+func (s *State) dropEntry(e *dueEntry) {
 	e.countKeyed(-1)
 	s.due.entries.Delete(e.item())
 	f := e.flow()

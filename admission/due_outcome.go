@@ -18,7 +18,7 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, hit bool) {
 		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
 	}
 	if r := e.pendingRerun(); r != nil {
-		s.startRerun(e, r)
+		s.startRerun(e, r, outcome == OutcomeDone)
 		return
 	}
 	if outcome == OutcomeDone && e.recur == nil {
@@ -204,7 +204,7 @@ func (e *dueEntry) setRerun(spec EntrySpec, due Wall) {
 
 // startRerun replaces an entry whose claim has ended with its rerun. The rerun was already
 // accepted, so it stays in the old lane if the policy would now reject it.
-func (s *State) startRerun(old *dueEntry, r *rerun) {
+func (s *State) startRerun(old *dueEntry, r *rerun, done bool) {
 	f := old.flow()
 	if lane, err := f.tenant.laneFor(r.spec.Category); err == nil {
 		f = f.tenant.flowOn(lane.trackFor(new(r.spec.terms().usage(r.spec.Category))))
@@ -213,6 +213,11 @@ func (s *State) startRerun(old *dueEntry, r *rerun) {
 	if old.due > s.w { // THROTTLED delayed the entry
 		due = max(due, old.due)
 	}
+	if was := old.terms(); !done && was.ordered && r.spec.Ordered && was.lock == r.spec.LockKey && s.featureLevel.has(rerunKeepsOrder) {
+		s.dropEntry(old) // the rerun is also its retry, so the next entry must not go
+		s.queueEntry(f, &r.spec, due, nil, old.seq)
+		return
+	}
 	s.removeEntry(old)
-	s.queueEntry(f, &r.spec, due, nil)
+	s.queueEntry(f, &r.spec, due, nil, 0)
 }

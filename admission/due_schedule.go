@@ -59,7 +59,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	} else if why := s.entryRefusal(t, lane); why != ReasonNone {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
-	s.queueEntry(f, spec, spec.due(s.w), recur)
+	s.queueEntry(f, spec, spec.due(s.w), recur, 0)
 	return ScheduledEntry{Status: status, dead: s.tooLate(spec)}
 }
 
@@ -84,31 +84,34 @@ func (s *State) keepEqual(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kep
 	return unchanged, true
 }
 
-// queueEntry adds a new entry to the index and to its queue.
-func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence) {
+// queueEntry adds a new entry to the index and to its queue. seq is its order of arrival, or 0 to go last.
+func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence, seq uint64) {
 	s.registerFlow(f)
 	s.setIdle(f.tenant, 0, false)
-	e := s.due.newEntry(f, spec, due)
+	if seq == 0 {
+		s.seq++
+		seq = s.seq
+	}
+	e := s.due.newEntry(f, spec, due, seq)
 	e.recur = recur
 	s.due.insertEntry(e)
 	s.due.enqueue(e)
 }
 
 // newEntry builds an entry from a spec. Its retry policy is fixed now; later policies do not change it.
-func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall) *dueEntry {
+func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall, seq uint64) *dueEntry {
 	p := f.tenant.pool
 	attempts := spec.MaxAttempts
 	if attempts == 0 {
 		attempts = p.retry.MaxAttempts
 	}
-	x.seq++
 	return &dueEntry{
 		version: x.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
 		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
-		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: f.tenant.queueKeys(spec.terms(), x.seq)}),
+		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: f.tenant.queueKeys(spec.terms(), seq)}),
 		key:   spec.Key, category: spec.Category,
-		due: due, first: due, seq: x.seq,
+		due: due, first: due, seq: seq,
 	}
 }
 

@@ -115,6 +115,8 @@ const (
 	followTimeZones
 	// waitersOutlastFailover: after a leader change, a waiter keeps its position for a minute without a caller.
 	waitersOutlastFailover
+	// rerunKeepsOrder: the rerun of an ordered entry that did not succeed takes its place in the order.
+	rerunKeepsOrder
 
 	ruleCount
 )
@@ -163,6 +165,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	surviveClockJumps:      Level4,
 	followTimeZones:        Level4,
 	waitersOutlastFailover: Level4,
+	rerunKeepsOrder:        Level4,
 }
 
 // has reports whether a rule applies at this level.

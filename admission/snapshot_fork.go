@@ -64,7 +64,7 @@ func (s *State) dropPermit(p *permitRow) (requeued int64) {
 // unclaim undoes a claim. A pending rerun replaces the entry, as after any other outcome.
 func (s *State) unclaim(e *dueEntry) {
 	if r := e.pendingRerun(); r != nil {
-		s.startRerun(e, r)
+		s.startRerun(e, r, false)
 		return
 	}
 	e = s.due.writeEntry(e)
