@@ -184,3 +184,17 @@ func TestAForkWakesTheEntriesBehindALock(t *testing.T) {
 	s.State = restored(t, s.State)
 	s.claims("waiting")
 }
+
+func TestACampaignOfManyQueuesDelaysNoOtherTenant(t *testing.T) {
+	for name, shape := range map[string]func(int, *EntrySpec){
+		"locks":  func(i int, e *EntrySpec) { e.DueIn, e.LockKey = time.Second, fmt.Sprint(i) },
+		"routes": func(i int, e *EntrySpec) { e.DueIn, e.Route = time.Second, fmt.Sprint(i) },
+	} {
+		s := tell(t, PoolPolicy{})
+		s.backlog(3*promoteBudget/moveCost, shape)
+		s.plan(in(2*time.Second, "b", "late"))
+		s.State = restored(t, s.State)
+		s.wait(2 * time.Second)
+		want(t, name, strings.Join(keys(s.poll(3)), " "), "k0 late k1")
+	}
+}

@@ -1,6 +1,10 @@
 package admission
 
-import "github.com/admitd/admit/admission/internal/collection"
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
 
 // This file promotes due work as time passes: it makes dormant queues ready and counts their due entries.
 
@@ -14,6 +18,10 @@ type queueDue struct {
 }
 
 func queueDueLess(a, b queueDue) bool { return a.at.compare(b.at) < 0 }
+
+func newDormantQueues() collection.Lines[uint64, queueDue] {
+	return collection.NewLines(queueDueLess, func(at queueDue) uint64 { return at.queue.route.flow.tenant.num }, cmp.Less[uint64])
+}
 
 // refresh updates the queue's readiness, head and timer after its entries changed.
 func (x *dueIndex) refresh(q *queue) {
@@ -67,16 +75,20 @@ func (x *dueIndex) setTimer(q *queue, at queueDue) {
 	if q.timer == at {
 		return
 	}
-	l := q.route.flow.lane
-	tree := l.dormant
-	if q.row != nil {
-		tree = l.counting
-	}
-	if q.timer.queue != nil {
-		tree.Delete(q.timer)
-	}
-	if q.timer = at; at.queue != nil {
-		tree.Set(at)
+	q.indexTimer(false)
+	q.timer = at
+	q.indexTimer(true)
+}
+
+func (q *queue) indexTimer(add bool) {
+	switch l := q.route.flow.lane; {
+	case q.timer.queue == nil:
+	case q.row != nil:
+		setOrDelete(l.counting, q.timer, add)
+	case add:
+		l.dormant.Add(q.timer)
+	default:
+		l.dormant.Delete(q.timer)
 	}
 }
 
@@ -122,15 +134,15 @@ func (s *State) promoteAll() {
 	}
 }
 
-// promote makes the lane's dormant queues ready if their head is due, oldest first, and then continues
+// promote makes the lane's dormant queues ready if their head is due, in rounds, and then continues
 // counting in the ready ones. It returns the remaining budget.
 func (x *dueIndex) promote(l *lane, budget int) int {
-	for ; budget > 0; budget -= moveCost {
-		next, ok := l.dormant.Min()
-		if !ok || next.at.first > x.w {
-			break
+	var room [8]*queue
+	for round := x.appendRound(room[:0], l, budget); len(round) > 0; round = x.appendRound(round[:0], l, budget) {
+		for _, q := range round {
+			x.ready(q)
+			budget -= moveCost
 		}
-		x.ready(next.queue)
 	}
 	for budget > 0 {
 		next, ok := l.counting.Min()
@@ -140,6 +152,18 @@ func (x *dueIndex) promote(l *lane, budget int) int {
 		budget = x.countMore(next.queue, budget)
 	}
 	return budget
+}
+
+// appendRound appends each tenant's first dormant queue that is due, oldest first, as far as the budget goes.
+func (x *dueIndex) appendRound(round []*queue, l *lane, budget int) []*queue {
+	collection.Scan(l.dormant.Firsts, func(next queueDue) bool {
+		if budget <= 0 || next.at.first > x.w {
+			return false
+		}
+		round, budget = append(round, next.queue), budget-moveCost
+		return x.featureLevel.has(readyInTurns)
+	})
+	return round
 }
 
 // ready puts a dormant queue whose head is due into service.

@@ -117,6 +117,8 @@ const (
 	waitersOutlastFailover
 	// rerunKeepsOrder: the rerun of an ordered entry that did not succeed takes its place in the order.
 	rerunKeepsOrder
+	// readyInTurns: queues that are due together become ready in turns between tenants.
+	readyInTurns
 
 	ruleCount
 )
@@ -166,6 +168,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	followTimeZones:        Level4,
 	waitersOutlastFailover: Level4,
 	rerunKeepsOrder:        Level4,
+	readyInTurns:           Level4,
 }
 
 // has reports whether a rule applies at this level.

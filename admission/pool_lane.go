@@ -47,14 +47,15 @@ type lane struct {
 	pressing collection.Tree[flowAge]
 
 	slots    collection.Tree[expiry] // permits that hold a slot, by expiry
-	dormant  queuesDue               // queues that are not ready, by the due time of their head
 	counting queuesDue               // ready queues with entries not counted as due yet
+	// dormant has the queues that are not ready, by the due time of their head, in a line for each tenant.
+	dormant collection.Lines[uint64, queueDue]
 }
 
 func newLane(p *pool, name string) *lane {
 	l := &lane{
 		pool: p, name: name, oldest: collection.NewTree(flowAgeLess), entitled: collection.NewTree(flowAgeLess),
-		slots: collection.NewTree(expiryLess), dormant: collection.NewTree(queueDueLess), counting: collection.NewTree(queueDueLess),
+		slots: collection.NewTree(expiryLess), dormant: newDormantQueues(), counting: collection.NewTree(queueDueLess),
 		pressing: collection.NewTree(flowAgeLess),
 	}
 	l.init(l, "")

@@ -150,7 +150,7 @@ const dormantLook = 64
 // nextDue returns when the lane next has something due for the poll: a dormant queue, or another entry of a
 // lingering flow. The time may be early.
 func (q *poll) nextDue(l *lane) (due Wall, ok bool) {
-	due, ok = firstDue(l.dormant, func(f *flow) bool { return q.mayServe(f.tenant) })
+	due, ok = firstDue(l.dormant.Firsts, func(f *flow) bool { return q.mayServe(f.tenant) })
 	if l.batch.Linger == 0 {
 		return due, ok
 	}

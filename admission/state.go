@@ -172,7 +172,7 @@ func (s *State) Due() (w Wall, ok bool) {
 // nextDueAt returns the earliest due time of the pool's entries that are not yet counted as due.
 func (p *pool) nextDueAt() (w Wall, ok bool) {
 	for _, l := range p.lanes {
-		for _, tree := range []queuesDue{l.dormant, l.counting} {
+		for _, tree := range []queuesDue{l.dormant.Firsts, l.counting} {
 			if first, found := tree.Min(); found && (!ok || first.at.first < w) {
 				w, ok = first.at.first, true
 			}
