@@ -119,6 +119,8 @@ const (
 	rerunKeepsOrder
 	// readyInTurns: queues that are due together become ready in turns between tenants.
 	readyInTurns
+	// throttleKeys: THROTTLED that names a KEY bucket pauses the permit's key.
+	throttleKeys
 
 	ruleCount
 )
@@ -169,6 +171,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	waitersOutlastFailover: Level4,
 	rerunKeepsOrder:        Level4,
 	readyInTurns:           Level4,
+	throttleKeys:           Level4,
 }
 
 // has reports whether a rule applies at this level.

@@ -183,14 +183,19 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 // pauseCharged pauses the named bucket, or every POOL bucket if name is empty, among those that the
 // permit charged. It reports whether there was one, and whether one was still in the permit's window.
 func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration) (found, paused bool) {
-	t := p.flow.tenant
-	for b := range s.writeBuckets(t).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
+	t, scopes := p.flow.tenant, limit.PoolScope|limit.TenantScope
+	if s.featureLevel.has(throttleKeys) {
+		scopes = limit.AllScopes
+	}
+	for b := range s.writeBuckets(t).Charged(scopes, &p.Usage, p.generation) {
 		if b.Name() != name && (name != "" || b.Scope() != ScopePool) {
 			continue
 		}
 		if found = true; !p.outlivedWindow(&b) {
 			b.Throttle(retryAfter, t.pool.maxPause)
-			s.notePause(t.pool, t.id, &b)
+			if b.Scope() != ScopeKey { // an event cannot name a key
+				s.notePause(t.pool, t.id, &b)
+			}
 			paused = true
 		}
 	}

@@ -130,6 +130,9 @@ func (g *Generator) release() *admission.Release {
 		pool, _, _ := g.s.PermitOwner(op.Token)
 		op.RetryAfter = pick(g, "retry_after", admission.Absent, admission.Absent, 0, 400*time.Millisecond, 5*time.Second, time.Hour)
 		op.Bucket = pick(g, "bucket", "", g.bucketName(pool))
+		if g.sometimes(Keys, 2, "throttles a key") {
+			op.Bucket = pick(g, "key bucket", keyBuckets...)
+		}
 	}
 	if op.Outcome != admission.OutcomeDone && g.sometimes(Holds, 2, "has a failure code") {
 		op.FailureCode = pick(g, "failure_code", "Timeout", "Refused")

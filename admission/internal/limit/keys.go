@@ -11,7 +11,7 @@ import (
 )
 
 // keyTable stores a KEY bucket: one bucket for each tenant and value of its key. Only those that
-// are not full have a row, and rows are values in the tree, so that millions of them fit.
+// are paused or not full have a row, and rows are values in the tree, so that millions of them fit.
 type keyTable struct {
 	rows collection.Tree[keyRow]
 	// checks indexes the rows by checkAt. A grant only delays when a bucket is full, so it need
@@ -21,6 +21,8 @@ type keyTable struct {
 	layered collection.Map[string, amount]
 	// logs has the logs of the rows, if the bucket slides.
 	logs collection.Tree[keyLog]
+	// pauses has the pauses of the rows that a provider has throttled.
+	pauses collection.Tree[keyPause]
 	// counts has the number of rows by tenant.
 	counts occupancy.Table
 }
@@ -98,6 +100,7 @@ func (b *Bucket) loadKey(name string) {
 func (b *Bucket) loadRow(row *keyRow, stored bool) {
 	b.key, b.state = keyRef{row.name, row.hash, row.checkAt, stored}, row.state(b.spec)
 	b.state.loadLog(b.spec.keys.logs, row)
+	b.state.loadPause(b.spec.keys.pauses, row.name)
 	b.state.advance(b.spec, b.now)
 }
 
@@ -117,8 +120,9 @@ func (b *Bucket) AcceptsKeys(n int64, l occupancy.Limit) bool {
 func (t *keyTable) store(b *Bucket) {
 	t.setLayered(b.key.name, b.state.layered)
 	t.storeLog(b.key.hash, b.key.name, &b.state)
+	paused := t.storePause(b)
 	if !b.key.stored {
-		if b.state.used <= 0 {
+		if b.state.used <= 0 && !paused {
 			return
 		}
 		b.key.stored, b.key.checkAt = true, min(b.state.fullAt(b.spec), b.now.Add(longestKeyCheck))
@@ -202,7 +206,10 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 	next.index, next.history = len(s.keyed), s.historyOf(next, was)
 	s.keyed = append(s.keyed, next)
 	if was == nil {
-		next.keys = &keyTable{rows: collection.NewTree(keyRowLess), checks: collection.NewTree(keyCheckLess), logs: collection.NewTree(keyLogLess)}
+		next.keys = &keyTable{
+			rows: collection.NewTree(keyRowLess), checks: collection.NewTree(keyCheckLess), logs: collection.NewTree(keyLogLess),
+			pauses: collection.NewTree(keyPauseLess),
+		}
 		return
 	}
 	next.keys = was.keys

@@ -21,10 +21,13 @@ func (b *Bucket) PausedUntil() logtime.Instant {
 	return b.state.pausedUntil
 }
 
-// Throttle pauses a POOL or TENANT bucket because its provider refused a call, for at most
+// Throttle pauses the bucket because its provider refused a call, for at most
 // longest. If retryAfter is policy.Absent, the pause doubles with each refusal until the quiet time
 // passes without any. Reports during a pause do not add up.
 func (b *Bucket) Throttle(retryAfter, longest time.Duration) {
+	if b.spec.keys != nil {
+		b.open()
+	}
 	b.state.throttle(b.spec, b.now, retryAfter, longest)
 	b.store()
 }

@@ -241,13 +241,14 @@ type keySnapshot struct {
 	bucket string
 	rows   collection.Tree[keyRow]
 	logs   collection.Tree[keyLog]
+	pauses collection.Tree[keyPause]
 }
 
 // Snapshot returns a view whose rows name the pool. It copies no rows.
 func (s *Set) Snapshot(pool string) Snapshot {
 	snap := Snapshot{pool: pool, layers: collection.Clone(s.layers)}
 	for _, b := range s.keyed {
-		snap.keys = append(snap.keys, keySnapshot{b.name, collection.Clone(b.keys.rows), collection.Clone(b.keys.logs)})
+		snap.keys = append(snap.keys, keySnapshot{b.name, collection.Clone(b.keys.rows), collection.Clone(b.keys.logs), collection.Clone(b.keys.pauses)})
 	}
 	return snap
 }
@@ -269,9 +270,10 @@ func (s Snapshot) Keys(yield func(KeyRow) bool) {
 			tenant, value, _ := strings.Cut(r.name, keySeparator)
 			var st state
 			st.loadLog(s.keys[i].logs, &r)
+			st.loadPause(s.keys[i].pauses, r.name)
 			more = yield(KeyRow{
 				Pool: s.pool, Bucket: s.keys[i].bucket, Tenant: tenant, Value: value, Used: r.used, Rem: r.rem, At: r.at, CheckAt: r.checkAt,
-				Log: st.packLog(),
+				Log: st.packLog(), PausedUntil: st.pausedUntil, Throttles: st.throttles,
 			})
 			return more
 		})
@@ -303,6 +305,9 @@ func (s *Set) RestoreKey(r KeyRow) error {
 		return err
 	}
 	b.keys.storeLog(hash, name, &st)
+	if r.PausedUntil != 0 {
+		b.keys.pauses.Set(keyPause{name, r.PausedUntil, r.Throttles})
+	}
 	b.keys.rows.Load(keyRow{hash: hash, name: name, used: r.Used, rem: r.Rem, at: r.At, checkAt: r.CheckAt})
 	b.keys.checks.Set(keyCheck{r.CheckAt, hash})
 	b.keys.counts.Add(r.Tenant, 1)

@@ -81,6 +81,10 @@ func (c *verifier) keys(s *spec) {
 		c.state(s, &st)
 	}
 	c.require(s, logs == s.keys.logs.Len(), "each log has a row")
+	for _, p := range s.keys.pauses.Items() {
+		_, ok := s.keys.rows.Get(keyRow{hash: hashKey(p.name), name: p.name})
+		c.require(s, ok, "each pause has a row")
+	}
 	sums := map[string]amount{}
 	for _, l := range s.layers.Items() {
 		if name, ok := strings.CutPrefix(l.bucket.name, s.keyID("").name); ok {
