@@ -90,6 +90,9 @@ func (wl *waitList) takeLock(t *tenant, key string) {
 func (wl *waitList) freeLock(t *tenant, key string) {
 	if l := t.lockFor(key); l != nil {
 		l.active--
+		if next, ok := l.blocked.Min(); ok && t.pool.agesByKey() {
+			wl.writeWaiter(next).freedAt = wl.t
+		}
 		wl.balanceLock(l)
 		l.dropLock()
 		t.signal(keyID{value: key})

@@ -64,6 +64,8 @@ type waiterRow struct {
 	// while one is attached. Both are on the lease clock.
 	until, detachedUntil Instant
 	parking              parking
+	// freedAt is when a key or a lock last stopped holding it, or 0; see pool.agesByKey.
+	freedAt Instant
 }
 
 func (k WaiterKey) compare(o WaiterKey) int {

@@ -76,6 +76,9 @@ func (x *dueIndex) park(q *queue, to parking) {
 	x.countDue(q, -n)
 	x.retract(q)
 	x.writeQueue(q).parking = to
+	if was.onKey() && q.route.flow.lane.pool.agesByKey() {
+		q.row.freedAt = x.t
+	}
 	x.offer(q)
 	x.countDue(q, n)
 	x.fair.markDirty(q.route.flow)

@@ -47,6 +47,8 @@ type queueRow struct {
 	parking   parking
 	// arrival orders a keyed queue among the work for its keys. It is renewed at each claim.
 	arrival uint64
+	// freedAt is when a key or a lock last stopped holding it, or 0; see pool.agesByKey.
+	freedAt Instant
 }
 
 // queueItem keys a ready queue in dueIndex.dueQueues.

@@ -180,6 +180,9 @@ func (x *dueIndex) ready(q *queue) {
 		x.seq++
 		q.row.arrival = x.seq
 	}
+	if q.route.flow.lane.pool.agesByKey() && q.first.terms().ordered { // it may have followed another until now
+		q.row.freedAt = x.t
+	}
 	if f := q.route.flow; f.ring.empty() {
 		x.fair.noteArrival(f)
 	}

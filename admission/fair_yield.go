@@ -61,7 +61,7 @@ func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
 // freshDepths returns, by lane rank, how many of the pending Acquires count as backlog.
 func (s *State) freshDepths(p *pool, acquires []*pendingAcquire) []int64 {
 	fresh := make([]int64, len(p.lanes))
-	counted := map[flowName]int64{}
+	counted, keys := map[flowName]int64{}, keyRoom{now: s.t}
 	for _, a := range acquires {
 		f := a.flow
 		if f.row == nil && s.featureLevel.has(yieldToRunnable) { // a later request's backlog may have registered it
@@ -70,8 +70,8 @@ func (s *State) freshDepths(p *pool, acquires []*pendingAcquire) []int64 {
 		if a.op.MaxWait <= 0 || !s.serviceable(f, a.op) {
 			continue
 		}
-		key := flowName{f.tenant.id, f.track}
-		if !p.featureLevel.has(yieldToAdmissible) || f.admissible(s.t)+counted[key] < f.headroom(a.op.need(), s.t) {
+		key, n := flowName{f.tenant.id, f.track}, a.op.need()
+		if !p.featureLevel.has(yieldToAdmissible) || f.admissible(&keys, Absent)+counted[key] < f.headroom(n, s.t) && keys.admit(f.tenant, &n, 1) > 0 {
 			counted[key]++
 			fresh[f.lane.rank]++
 		}

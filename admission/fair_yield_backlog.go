@@ -37,10 +37,10 @@ func (l *lane) admissibleDepth(mark int64, now Instant) int64 {
 		unexamined[tr.index] = tr.depth
 		most += min(room[tr.index], tr.depth)
 	}
-	depth, examined := int64(0), 0
+	depth, examined, keys := int64(0), 0, keyRoom{now: now}
 	collection.Scan(l.pressing, func(at flowAge) bool {
 		i := at.flow.track.index
-		n := min(at.flow.admissible(now), room[i])
+		n := min(at.flow.admissible(&keys, mark-depth), room[i])
 		depth, room[i], unexamined[i] = depth+n, room[i]-n, unexamined[i]-at.flow.row.totals.depth
 		examined++
 		return depth <= mark && depth < most && examined < yieldScanLimit
@@ -99,8 +99,8 @@ func (f *flow) firstNeed(src source) need {
 }
 
 // admissible returns how much of the flow's demand those limits would admit now. All work of a source is
-// assumed to cost as much as the first.
-func (f *flow) admissible(now Instant) int64 {
+// assumed to cost as much as the first. Its keys are examined only up to mark.
+func (f *flow) admissible(keys *keyRoom, mark int64) int64 {
 	if f.row == nil {
 		return 0
 	}
@@ -109,8 +109,8 @@ func (f *flow) admissible(now Instant) int64 {
 		if !f.row.sources[src].state.queued() {
 			continue
 		}
-		room := f.headroom(f.firstNeed(src), now)
-		sum, most = sum+min(f.size(src), room), max(most, room)
+		room := f.headroom(f.firstNeed(src), keys.now)
+		sum, most = sum+min(keys.depth(f, src, min(mark, room)), room), max(most, room)
 	}
 	return min(sum, most) // the sources draw on the same limits
 }
@@ -147,15 +147,17 @@ func (l *lane) uncappedAge(now Instant, w Wall) (age time.Duration) {
 	if l.pool.featureLevel.has(yieldToRunnable) && !slices.ContainsFunc(l.tracks, flowing) {
 		return 0
 	}
-	examined := 0
+	examined, keys := 0, keyRoom{now: now}
 	collection.Scan(l.pressing, func(at flowAge) bool {
-		if examined++; at.since >= w {
+		if examined++; at.since >= w.Add(-age) {
 			return false
 		}
-		if at.flow.flowing(now) || examined == yieldScanLimit {
+		if examined == yieldScanLimit {
 			age = w.Sub(at.since)
+		} else if at.flow.flowing(now) {
+			age = max(age, min(w.Sub(at.since), keys.age(at.flow, w)))
 		}
-		return age == 0
+		return true
 	})
 	return age
 }

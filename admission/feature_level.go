@@ -121,6 +121,8 @@ const (
 	readyInTurns
 	// throttleKeys: THROTTLED that names a KEY bucket pauses the permit's key.
 	throttleKeys
+	// yieldWithinKeys: a lane yields to backlog only as far as its locks and KEY buckets would admit it.
+	yieldWithinKeys
 
 	ruleCount
 )
@@ -172,6 +174,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	rerunKeepsOrder:        Level4,
 	readyInTurns:           Level4,
 	throttleKeys:           Level4,
+	yieldWithinKeys:        Level4,
 }
 
 // has reports whether a rule applies at this level.

@@ -106,6 +106,7 @@ func (s *State) poolNames() []string {
 }
 
 func (s *State) addPool(p *pool) {
+	p.waiterQueues = s.waiters.queues
 	s.pools.list = append(s.pools.list, p)
 	s.pools.names[p.name] = p
 }

@@ -117,6 +117,8 @@ type poolWaiters struct {
 	// parked are the parked waiters, by when they are checked again.
 	parked         collection.Tree[deadline]
 	parkedByTenant collection.Tree[waiterCost]
+	// waiterQueues is waitList.queues, for rules that see only the pool.
+	waiterQueues collection.Tree[waiterQueueKey]
 	// outsideQueues has the attached waiters that are parked or need a lock, by flow and arrival.
 	outsideQueues collection.Tree[waiterQueueKey]
 	// waiterCosts indexes the waiters by cost; nil unless a bucket can be exhausted. charged are

@@ -84,6 +84,7 @@ func (i queueItem) export() QueueRow {
 		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.name,
 		SizeMeter: q.size.meter, SizeLeast: q.size.least, Parking: q.parking.ParkingRow,
 		LockKey: q.keys.lock, Keys: q.keys.keys, Follows: q.keys.follows, Arrival: q.arrival, RecheckAt: q.parking.until, ParkedOn: q.parking.key,
+		FreedAt: q.freedAt,
 	}
 }
 
@@ -144,7 +145,7 @@ func (r *waiterRow) export() WaiterRow {
 		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
 		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
-		MaxHold: r.maxHold,
+		MaxHold: r.maxHold, FreedAt: r.freedAt,
 	}
 }
 

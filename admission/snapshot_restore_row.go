@@ -110,6 +110,7 @@ func (r *restorer) addQueue(row QueueRow) error {
 	q := r.due.queueOf(queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}})
 	q.row = &queueRow{
 		queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}, parking: parking{row.RecheckAt, row.ParkedOn, row.Parking}, arrival: row.Arrival,
+		freedAt: row.FreedAt,
 	}
 	r.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
@@ -231,7 +232,10 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
 		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey), dedupeKey: row.DedupeKey,
 	}
-	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{until: row.ParkedUntil, ParkingRow: row.Parking}})
+	r.insertWaiter(w, &waiterRow{
+		waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{until: row.ParkedUntil, ParkingRow: row.Parking},
+		freedAt: row.FreedAt,
+	})
 	return nil
 }
 

@@ -24,6 +24,11 @@ func (h *Heap[T]) Remove(index int) { heap.Remove((*adapter[T])(h), index) }
 // Fix restores the order after the item at an index has changed.
 func (h *Heap[T]) Fix(index int) { heap.Fix((*adapter[T])(h), index) }
 
+// Children returns the items directly below an index, which do not come before it.
+func (h *Heap[T]) Children(index int) []T {
+	return (*h)[min(2*index+1, len(*h)):min(2*index+3, len(*h))]
+}
+
 // smallHeap is the most capacity that a heap keeps however few items it has.
 const smallHeap = 1024
 
