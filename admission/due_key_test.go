@@ -198,3 +198,14 @@ func TestACampaignOfManyQueuesDelaysNoOtherTenant(t *testing.T) {
 		want(t, name, strings.Join(keys(s.poll(3)), " "), "k0 late k1")
 	}
 }
+
+func TestAnOverrideScansAKeyedBacklogOnlyIfItMayNotFit(t *testing.T) {
+	for capacity, scans := range map[int64]bool{50: false, 1: true} {
+		s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 100)})
+		s.backlog(3, func(_ int, e *EntrySpec) { e.Cost, e.LockKey = 3, "l" })
+		a := s.pool().tenant("a")
+		a.highestCost = 2 // a scan raises it again
+		s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a", Buckets: map[string]BucketOverride{s.policy.Pools[0].Buckets[0].Name: {Capacity: capacity}}}})
+		want(t, fmt.Sprint("scanned for a capacity of ", capacity), a.highestCost == 3, scans)
+	}
+}

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"maps"
+
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
@@ -38,12 +40,28 @@ func (x *dueIndex) indexSize(e *dueEntry, queued bool) {
 	}
 }
 
-// reviewSizes updates pool.oversized after a tenant's buckets or lanes have changed. It scans the
-// tenant's entries only if the result may differ.
+// reviewSizes updates pool.oversized after a policy change. It scans the tenant's entries only if the result may differ.
 func (x *dueIndex) reviewSizes(t *tenant) {
-	if t.highestCost == 0 || t.pool.oversized.Len() == 0 && t.keyedEntries == 0 && t.fitsEverywhere(t.highestCost, x.t) {
-		return
+	if t.highestCost > 0 && t.keyedEntries > 0 || x.mayBeOversized(t) {
+		x.scanSizes(t)
 	}
+}
+
+// reviewOverride is reviewSizes after a runtime override, which cannot change a KEY bucket. It moves entries to another
+// lane only by naming it, or by admitting a tenant that was refused.
+func (x *dueIndex) reviewOverride(t *tenant, was *tenantConfig) {
+	moved := was.lane != t.config.lane || t.pool.refuseUnknown && was.source != t.config.source
+	if (moved || !maps.Equal(was.buckets, t.config.buckets)) && x.mayBeOversized(t) {
+		x.scanSizes(t)
+	}
+}
+
+// mayBeOversized is false if none of the tenant's entries was oversized, and none is in a POOL or TENANT bucket.
+func (x *dueIndex) mayBeOversized(t *tenant) bool {
+	return t.highestCost > 0 && (t.pool.oversized.Len() > 0 || !t.fitsEverywhere(t.highestCost, x.t))
+}
+
+func (x *dueIndex) scanSizes(t *tenant) {
 	collection.Ascend(x.entries, entryItem{tenant: t.num}, func(i entryItem) bool {
 		if i.tenant == t.num && i.row.state == entryQueued && i.row.terms().costly() {
 			x.indexSize(i.row, true)

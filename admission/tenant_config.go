@@ -96,6 +96,7 @@ func (s *State) reconfigureTenants(p *pool) {
 		s.dropLanes(t)
 		s.fair.dropMarks(t)
 		s.reconfigureTenant(t)
+		s.due.reviewSizes(t)
 	}
 	p.recountHolders()
 }
@@ -113,7 +114,6 @@ func (s *State) reconfigureTenant(t *tenant) {
 	t.pool.debt += t.debt() - debt
 	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
-	s.due.reviewSizes(t)
 	if (t.config.lane != was.lane || refused) && t.entries > 0 {
 		t.pool.startSweep()
 	}

@@ -94,7 +94,9 @@ func (s *State) putTenant(p *pool, put *TenantPut) bool {
 		s.addOverride(&overrideRow{p, put.Tenant})
 	}
 	if t := p.tenants.Get(id); t != nil {
+		was := t.config
 		s.reconfigureTenant(t)
+		s.due.reviewOverride(t, was)
 	}
 	return true
 }
