@@ -26,7 +26,7 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
 		case n == 0:
 		case parksOn(&b, leave, false):
 			if at := b.ReadyAt(n, leave); at > to.until {
-				to = parkingOn(&b, n, leave, w.seq)
+				to = f.lane.pool.parkingOn(&b, n, leave, w.seq)
 				to.until = at
 			}
 		case b.Scope() != ScopeKey:
@@ -69,12 +69,14 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 	f, at := w.flow, w.row.parking
 	if f.parked += n; n > 0 {
 		f.lane.pool.parked.Set(deadline{at.until, w})
-		f.lane.pool.parkedByTenant.Set(waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w})
+		if at.Bucket == "" || !wl.featureLevel.has(wakeByBucket) {
+			f.lane.pool.parkedByTenant.Set(waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w})
+		}
 	} else {
 		f.lane.pool.parked.Delete(deadline{at.until, w})
 		f.lane.pool.parkedByTenant.Delete(waiterCost{tenant: f.tenant.num, seq: w.seq})
 	}
-	switch at.index(f.tenant, nil, w, n > 0); {
+	switch at.index(f, nil, w, n > 0); {
 	case at.reason() == LockBusy:
 		f.parkedOnLock += n
 	case at.Bucket == "":
@@ -120,6 +122,7 @@ func (wl *waitList) unparkAll(p *pool) {
 // sooner.
 func (wl *waitList) unparkRefunded(t *tenant, keys Keys) {
 	t.signalKeys(keys)
+	t.touch(keys)
 	wl.unparkSharing(t, "", keys)
 }
 

@@ -39,6 +39,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.decide(e.Ops, results)
 	s.endWaits()
 	s.applyStage(e.Ops, results, s.applyTokenOp)
+	s.finishWaking()
 	s.parkHeld()
 	s.fair.endRounds()
 	for _, p := range s.pools.list {
@@ -144,6 +145,7 @@ func (s *State) runTimers() {
 		s.forgetDone(p)
 		s.forgetIdle(p)
 		p.buckets.SweepKeys(s.t, forgetLimit)
+		s.reviewParked(p)
 		s.unparkDue(p)
 		s.fair.endLeases(p)
 	}

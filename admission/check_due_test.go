@@ -129,10 +129,7 @@ func (c *census) checkParked(where string, f *flow, at parking) {
 	if at.Bucket == "" {
 		return
 	}
-	t, key := f.tenant, parkedKey{tenant: f.tenant.num, bucket: at.Bucket, need: at.Need, seq: at.Seq}
-	if at.Shared {
-		key.tenant = 0
-	}
+	t, key := f.tenant, at.keyOf(f, nil, nil)
 	_, ok := t.pool.parkedByNeed.Get(key)
 	c.equal(where+" is indexed by its need", ok, true)
 	for b := range t.buckets(c.t).All(limit.PoolScope | limit.TenantScope) {

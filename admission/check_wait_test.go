@@ -222,7 +222,7 @@ func (c *census) checkQuotas(p *pool) {
 		c.equal(where+" holders of lane "+l.name, l.holders, counted)
 	}
 	c.equal(where+" parked waiters", int64(p.parked.Len()), parked)
-	c.equal(where+" parked waiters by tenant", int64(p.parkedByTenant.Len()), parked)
+	c.checkWaking(p)
 	deadlines, oversized := 0, 0
 	for _, i := range c.due.entries.Items() {
 		e := i.row

@@ -143,10 +143,11 @@ func (q *queue) need() need {
 // refuses it, or queues would move back and forth between two busy keys.
 func (q *queue) keyParking(now Instant) (to parking) {
 	f, n, was := q.route.flow, q.need(), q.row.parking
-	wait := func(key string, why Reason, need int64, until Instant) {
-		if !to.parked() || was.onKey() && key == was.key {
+	wait := func(key string, why Reason, need int64, until Instant) (chosen bool) {
+		if chosen = !to.parked() || was.onKey() && key == was.key; chosen {
 			to = parking{until: until, key: key, ParkingRow: ParkingRow{Need: need, Reason: uint8(why)}}
 		}
+		return chosen
 	}
 	if n.lock != "" && f.tenant.lockHolders(n.lock) >= f.lane.pool.lockMax {
 		wait("", LockBusy, 0, logtime.Never)
@@ -159,7 +160,9 @@ func (q *queue) keyParking(now Instant) (to parking) {
 		case b.Shortage(cost, 0) == limit.Blocked:
 			wait(b.Key(), Blocked, 0, logtime.Never)
 		case b.Windowed() && b.Available() < least:
-			wait(b.Key(), KeyRate, least, max(b.ReadyAt(least, 0), now+1))
+			if wait(b.Key(), KeyRate, least, max(b.ReadyAt(least, 0), now+1)) && f.lane.pool.featureLevel.has(wakeByBucket) {
+				to.ReviewAt = b.WindowEnd()
+			}
 		case parksOn(&b, 0, true): // parkFirst moves the entry to a queue of its size
 		case f.lane.pool.keysFull(&b):
 			wait(b.Key(), Cardinality, 0, now.Add(recheckAfter))
@@ -202,7 +205,7 @@ func (x *dueIndex) parkOnKey(q *queue) bool {
 	front := own
 	front.arrival = 0
 	if first, ok := collection.AtOrAfter(q.route.flow.lane.pool.keyLines, front); ok && keyedQueueLess(first, own) {
-		to.until = logtime.Never
+		to.until, to.ReviewAt = logtime.Never, 0
 	}
 	x.park(q, to)
 	return true

@@ -58,7 +58,7 @@ func (x *dueIndex) parkFirst(f *flow) {
 			x.parkOnKey(q)
 		default:
 			x.seq++
-			x.park(q, parkingOn(&b, q.size.least, leave, x.seq))
+			x.park(q, f.lane.pool.parkingOn(&b, q.size.least, leave, x.seq))
 		}
 		return
 	}

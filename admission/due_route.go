@@ -71,7 +71,7 @@ func (x *dueIndex) offer(q *queue) {
 	}
 	if q.parked() {
 		r.flow.parkedQueues.Push(q)
-		q.row.parking.index(r.flow.tenant, q, nil, true)
+		q.row.parking.index(r.flow, q, nil, true)
 		return
 	}
 	r.ready.Push(q)
@@ -96,7 +96,7 @@ func (x *dueIndex) retract(q *queue) {
 	}
 	if q.parked() {
 		r.flow.parkedQueues.Remove(q.at)
-		q.row.parking.index(r.flow.tenant, q, nil, false)
+		q.row.parking.index(r.flow, q, nil, false)
 		return
 	}
 	r.ready.Remove(q.at)

@@ -11,7 +11,7 @@ import (
 // Holding others back does not help work that needs more than a window or one_shot bucket has left. Such work
 // is parked: it leaves its queue, so that smaller work behind it moves up, and returns to its old position
 // when a boundary, a refund or a policy edit makes room. acquire_park.go parks waiters, and due_park.go due
-// entries.
+// entries. fair_wake.go wakes them.
 
 // parking is why a waiter or a queue of due entries is parked. The zero value means that it is not.
 type parking struct {
@@ -24,12 +24,16 @@ type parking struct {
 func (p parking) parked() bool { return p != parking{} }
 
 // parkingOn returns the parking of work that needs n tokens of a bucket above leave.
-func parkingOn(b *limit.Bucket, n, leave int64, seq uint64) parking {
+func (p *pool) parkingOn(b *limit.Bucket, n, leave int64, seq uint64) parking {
 	why := rateReasonOf(b)
 	if b.Shortage(n, leave) == limit.Exhausted {
 		why = Exhausted
 	}
-	return parking{ParkingRow: ParkingRow{Bucket: b.Name(), Shared: b.Scope() == ScopePool, Need: n + leave, Seq: seq, Reason: uint8(why)}}
+	row := ParkingRow{Bucket: b.Name(), Shared: b.Scope() == ScopePool, Need: n + leave, Seq: seq, Reason: uint8(why)}
+	if p.featureLevel.has(wakeByBucket) {
+		row.Value, row.ReviewAt = b.Value(), b.WindowEnd()
+	}
+	return parking{ParkingRow: row}
 }
 
 // reason returns what shedding reports for the parked work.
@@ -42,32 +46,59 @@ func parksOn(b *limit.Bucket, leave int64, entries bool) bool {
 	return !b.Refills() && short != limit.None && short != limit.Blocked && (!entries || b.Available() > leave)
 }
 
-// parkedKey is a key in pool.parkedByNeed. tenant is 0 for a POOL bucket. One of queue and waiter is set.
+// parkedOn names the bucket that work is parked on. tenant is 0 for a POOL bucket, and value is set for a KEY bucket.
+type parkedOn struct {
+	tenant        uint64
+	value, bucket string
+}
+
+func (a parkedOn) compare(b parkedOn) int {
+	return cmp.Or(cmp.Compare(a.tenant, b.tenant), cmp.Compare(a.value, b.value), cmp.Compare(a.bucket, b.bucket))
+}
+
+// parkedKey is a key in pool.parkedByNeed. One of queue and waiter is set.
 type parkedKey struct {
-	tenant uint64
-	bucket string
+	parkedOn
 	need   int64
 	seq    uint64
+	flow   *flow
 	queue  *queue
 	waiter *waiter
 }
 
 func parkedKeyLess(a, b parkedKey) bool {
-	return cmp.Or(cmp.Compare(a.tenant, b.tenant), cmp.Compare(a.bucket, b.bucket), cmp.Compare(a.need, b.need), cmp.Compare(a.seq, b.seq)) < 0
+	return cmp.Or(a.compare(b.parkedOn), cmp.Compare(a.need, b.need), cmp.Compare(a.seq, b.seq)) < 0
 }
 
-// index adds parked work of the tenant to pool.parkedByNeed or removes it.
-func (p parking) index(t *tenant, q *queue, w *waiter, add bool) {
-	key := parkedKey{t.num, p.Bucket, p.Need, p.Seq, q, w}
+// parkedLine is the work of one flow that is parked on one bucket.
+type parkedLine struct {
+	parkedOn
+	flow uint64
+}
+
+func (k parkedKey) line() parkedLine { return parkedLine{k.parkedOn, k.flow.num} }
+
+func parkedLineLess(a, b parkedLine) bool {
+	return cmp.Or(cmp.Compare(a.flow, b.flow), a.compare(b.parkedOn)) < 0
+}
+
+func (p parking) keyOf(f *flow, q *queue, w *waiter) parkedKey {
+	key := parkedKey{parkedOn{f.tenant.num, p.Value, p.Bucket}, p.Need, p.Seq, f, q, w}
 	if p.Shared {
 		key.tenant = 0
 	}
-	switch {
+	return key
+}
+
+// index adds parked work of the flow to pool.parkedByNeed and lane.reviews, or removes it.
+func (p parking) index(f *flow, q *queue, w *waiter, add bool) {
+	p.indexReview(f, q, w, add)
+	switch key := p.keyOf(f, q, w); {
 	case p.Bucket == "":
 	case add:
-		t.pool.parkedByNeed.Set(key)
+		f.lane.pool.parkedByNeed.Add(key)
 	default:
-		t.pool.parkedByNeed.Delete(key)
+		f.lane.pool.parkedByNeed.Delete(key)
 	}
 }
 
@@ -75,16 +106,16 @@ func (p parking) index(t *tenant, q *queue, w *waiter, add bool) {
 // policy. The buckets are the tenant's, or the pool's if that is 0. It visits only those that have parked work.
 func (p *pool) firstFitting(view limit.View, tenant uint64) (first parkedKey, ok bool) {
 	firstIndex := math.MaxInt
-	for from, more := (parkedKey{tenant: tenant}), p.parkedByNeed.Len() > 0; more; {
+	for from, more := (parkedKey{parkedOn: parkedOn{tenant: tenant}}), p.parkedByNeed.Len() > 0; more; {
 		var key parkedKey
-		if key, more = collection.AtOrAfter(p.parkedByNeed, from); !more || key.tenant != tenant {
+		if key, more = collection.AtOrAfter(p.parkedByNeed.Firsts, from); !more || key.tenant != tenant {
 			break
 		}
 		b, found := view.Lookup(key.bucket, "")
 		if found && b.Scope() != ScopeKey && (b.Scope() == ScopePool) == (tenant == 0) && key.need <= b.Available() && b.Index() < firstIndex {
 			first, ok, firstIndex = key, true, b.Index()
 		}
-		from = parkedKey{tenant: tenant, bucket: key.bucket, need: math.MaxInt64}
+		from = parkedKey{parkedOn: key.parkedOn, need: math.MaxInt64}
 	}
 	return first, ok
 }
@@ -92,21 +123,10 @@ func (p *pool) firstFitting(view limit.View, tenant uint64) (first parkedKey, ok
 const (
 	// parkLimit bounds the work that one dispatch parks; the rest carries over.
 	parkLimit = 2000
-	// refundWakeLimit bounds the work that one log entry wakes for a POOL bucket's refunds, which seldom serve
+	// refundWakeLimit bounds the work that one log entry wakes for a pool's refunds, which seldom serve
 	// more. The rest is woken if tokens are still left.
 	refundWakeLimit = 250
 )
-
-// wakeFitting returns up to most of the work that is parked on these buckets and now fits.
-func (s *State) wakeFitting(p *pool, view limit.View, tenant uint64, most int) {
-	for range most {
-		next, ok := p.firstFitting(view, tenant)
-		if !ok {
-			return
-		}
-		s.wake(next)
-	}
-}
 
 func (s *State) wake(key parkedKey) {
 	if key.queue != nil {
@@ -116,22 +136,9 @@ func (s *State) wake(key parkedKey) {
 	}
 }
 
-// wakeRefunded wakes the parked work for which this log entry has made room. Whatever adds to a TENANT bucket
-// marks the tenant's flows dirty.
-func (s *State) wakeRefunded() {
-	for _, p := range s.pools.list {
-		s.wakeFitting(p, p.buckets.View(s.t), 0, refundWakeLimit)
-	}
-	for _, f := range s.fair.dirty {
-		if t := f.tenant; f.dirty && f.parked+int64(len(f.parkedQueues)) > 0 {
-			s.wakeFitting(t.pool, t.buckets(s.t), t.num, t.pool.parkedByNeed.Len())
-		}
-	}
-}
-
 // wakeAll wakes all parked work, after a change that may have made room for any of it.
 func (s *State) wakeAll(p *pool) {
-	for _, key := range p.parkedByNeed.Items() {
+	for key, ok := p.parkedByNeed.Firsts.Min(); ok; key, ok = p.parkedByNeed.Firsts.Min() {
 		s.wake(key)
 	}
 	s.waiters.unparkAll(p)

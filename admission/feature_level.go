@@ -123,6 +123,8 @@ const (
 	throttleKeys
 	// yieldWithinKeys: a lane yields to backlog only as far as its locks and KEY buckets would admit it.
 	yieldWithinKeys
+	// wakeByBucket: a boundary or a refund wakes only the work that is parked on its bucket, within a budget.
+	wakeByBucket
 
 	ruleCount
 )
@@ -175,6 +177,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	readyInTurns:           Level4,
 	throttleKeys:           Level4,
 	yieldWithinKeys:        Level4,
+	wakeByBucket:           Level4,
 }
 
 // has reports whether a rule applies at this level.
@@ -247,6 +250,11 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	if gains(setAside) {
 		for _, p := range s.pools.list {
 			s.adoptSetAside(p)
+		}
+	}
+	if gains(wakeByBucket) {
+		for _, p := range s.pools.list {
+			s.wakeAll(p) // it is parked again with its key and its timer
 		}
 	}
 	return &UpgradeResult{From: from, To: s.featureLevel}

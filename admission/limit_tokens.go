@@ -132,12 +132,17 @@ func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 
 // openWindows opens the windows that start with this log entry.
 func (s *State) openWindows(p *pool, jump time.Duration) {
-	// Wakeups at the end of a window are predictions, which a step of the wall clock makes late.
-	reset, tenantReset := p.buckets.Advance(s.moment(), jump)
-	if reset {
+	all, tenant := p.buckets.Advance(s.moment(), jump)
+	if !s.featureLevel.has(wakeByBucket) {
+		s.legacyOpenWindows(p, all, tenant)
+		return
+	}
+	// Parked work has a timer on the wall clock, and a held flow a wakeup in cluster time. Only a fault of the
+	// clock makes those late.
+	if all.Moved {
 		s.wakeAll(p)
 	}
-	if tenantReset {
+	if tenant.Moved || tenant.Sooner {
 		s.fair.markPoolDirty(p)
 	}
 }

@@ -105,7 +105,9 @@ type poolFlows struct {
 	// pending are the Acquires of a dispatch, by rank; empty otherwise.
 	pending []pendingQueues
 	// parkedByNeed has the waiters and queues that are parked on a window or one_shot bucket.
-	parkedByNeed collection.Tree[parkedKey]
+	parkedByNeed collection.Lines[parkedLine, parkedKey]
+	// touched is empty between log entries; see fair_wake.go.
+	touched []bucketOwner
 }
 
 // poolWaiters indexes and counts a pool's queued Acquires.
@@ -162,7 +164,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		poolFlows: poolFlows{
 			wanting: collection.NewTree(wantKeyLess), wakeups: collection.NewTree(wakeupLess), waiterWakeups: collection.NewTree(wakeupLess),
 			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(flowTimerLess),
-			leases: collection.NewTree(flowTimerLess), parkedByNeed: collection.NewTree(parkedKeyLess),
+			leases: collection.NewTree(flowTimerLess), parkedByNeed: collection.NewLines(parkedKeyLess, parkedKey.line, parkedLineLess),
 		},
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),

@@ -50,13 +50,15 @@ type lane struct {
 	counting queuesDue               // ready queues with entries not counted as due yet
 	// dormant has the queues that are not ready, by the due time of their head, in a line for each tenant.
 	dormant collection.Lines[uint64, queueDue]
+	// reviews has the parked work that is checked again at a wall time.
+	reviews collection.Tree[review]
 }
 
 func newLane(p *pool, name string) *lane {
 	l := &lane{
 		pool: p, name: name, oldest: collection.NewTree(flowAgeLess), entitled: collection.NewTree(flowAgeLess),
 		slots: collection.NewTree(expiryLess), dormant: newDormantQueues(), counting: collection.NewTree(queueDueLess),
-		pressing: collection.NewTree(flowAgeLess),
+		pressing: collection.NewTree(flowAgeLess), reviews: collection.NewTree(reviewLess),
 	}
 	l.init(l, "")
 	return l

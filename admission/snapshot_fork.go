@@ -33,6 +33,7 @@ func (s *State) Fork(minFence int64) ForkSummary {
 		res.Permits++
 		res.Requeued += s.dropPermit(item.row)
 	}
+	s.finishWaking()
 	s.fair.requeueDirty()
 	s.fair.endRounds()
 	for _, p := range s.pools.list {

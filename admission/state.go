@@ -159,6 +159,11 @@ func (s *State) Due() (w Wall, ok bool) {
 				w, ok = c.End, true
 			}
 		}
+		for _, l := range p.lanes {
+			if first, found := l.reviews.Min(); found && (!ok || first.at < w) {
+				w, ok = first.at, true
+			}
+		}
 		if first, found := p.entryDeadlines.Min(); found && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}

@@ -117,20 +117,47 @@ func (c *calendar) absorb(jump time.Duration, at Moment) bool {
 	return true
 }
 
-// Advance moves the set to the time of a log entry, at which the wall clock may have jumped. It reports whether any
-// window has a new end, and whether a TENANT bucket's has: earlier results of ReadyAt may then be too late.
-func (s *Set) Advance(at Moment, jump time.Duration) (reset, tenantReset bool) {
+// Turn is what a log entry did to the windows of some buckets.
+type Turn struct {
+	// Ended means that a window has a new end. Moved means that this is not because its former end came: that was
+	// unknown, or has been corrected.
+	Ended, Moved bool
+	// Sooner means that the wall clock has stepped forward, so that earlier results of ReadyAt are too late.
+	Sooner bool
+}
+
+func (t Turn) or(o Turn) Turn {
+	return Turn{t.Ended || o.Ended, t.Moved || o.Moved, t.Sooner || o.Sooner}
+}
+
+// clockJitter is how much the wall clock may gain on cluster time between two log entries without having stepped.
+const clockJitter = 500 * time.Microsecond
+
+// Advance moves the set to the time of a log entry, at which the wall clock may have jumped. It returns what happened
+// to any bucket, and to the TENANT buckets.
+func (s *Set) Advance(at Moment, jump time.Duration) (all, tenant Turn) {
 	for _, c := range s.calendars {
-		moved := jump != 0 && c.absorb(jump, at)
-		if window := c.Window; c.advance(at) || moved {
-			if c.Window != window {
-				s.noteReset(c)
-			}
-			reset = true
-			tenantReset = tenantReset || slices.ContainsFunc(s.tenant, func(b *spec) bool { return b.calendar == c })
+		was := *c
+		absorbed := jump != 0 && c.absorb(jump, at)
+		turn := Turn{Ended: c.advance(at) || absorbed}
+		if c.Window != was.Window {
+			s.noteReset(c)
+		}
+		turn.Moved = absorbed || turn.Ended && at.W < was.End || was.endsAt == logtime.Never && c.endsAt != logtime.Never
+		turn.Sooner = was.endsAt != logtime.Never && at.T.Add(was.End.Sub(at.W)+clockJitter) < was.endsAt
+		if all = all.or(turn); turn != (Turn{}) && slices.ContainsFunc(s.tenant, func(b *spec) bool { return b.calendar == c }) {
+			tenant = tenant.or(turn)
 		}
 	}
-	return reset, tenantReset
+	return all, tenant
+}
+
+// WindowEnd returns when the bucket's window ends, or 0 if it has none or the log has not carried that.
+func (b *Bucket) WindowEnd() logtime.Wall {
+	if c := b.spec.calendar; c != nil && c.endsAt != logtime.Never {
+		return c.End
+	}
+	return 0
 }
 
 // Windows yields each calendar in use with the end of its current window, or 0 if the log has

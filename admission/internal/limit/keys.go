@@ -104,6 +104,12 @@ func (b *Bucket) loadRow(row *keyRow, stored bool) {
 	b.state.advance(b.spec, b.now)
 }
 
+// Value returns the value of the request key that selected a KEY bucket, or "".
+func (b *Bucket) Value() string {
+	_, value, _ := strings.Cut(b.key.name, keySeparator)
+	return value
+}
+
 // NewKey reports whether a charge would add a row to a KEY bucket, and how many rows it has.
 func (b *Bucket) NewKey() (rows int64, isNew bool) {
 	if b.spec.keys == nil || b.key.stored {

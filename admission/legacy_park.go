@@ -1,0 +1,38 @@
+package admission
+
+import "github.com/admitd/admit/admission/internal/limit"
+
+// This file wakes parked work before the rule wakeByBucket.
+
+func (s *State) legacyOpenWindows(p *pool, all, tenant limit.Turn) {
+	if all.Ended {
+		s.wakeAll(p)
+	}
+	if tenant.Ended {
+		s.fair.markPoolDirty(p)
+	}
+}
+
+// legacyWakeFitting returns up to most of the work that is parked on these buckets and now fits.
+func (s *State) legacyWakeFitting(p *pool, view limit.View, tenant uint64, most int) {
+	for range most {
+		next, ok := p.firstFitting(view, tenant)
+		if !ok {
+			return
+		}
+		s.wake(next)
+	}
+}
+
+// legacyWakeRefunded wakes the parked work for which this log entry has made room. Whatever adds to a TENANT bucket
+// marks the tenant's flows dirty.
+func (s *State) legacyWakeRefunded() {
+	for _, p := range s.pools.list {
+		s.legacyWakeFitting(p, p.buckets.View(s.t), 0, refundWakeLimit)
+	}
+	for _, f := range s.fair.dirty {
+		if t := f.tenant; f.dirty && f.parked+int64(len(f.parkedQueues)) > 0 {
+			s.legacyWakeFitting(t.pool, t.buckets(s.t), t.num, t.pool.parkedByNeed.Len())
+		}
+	}
+}
