@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/packed"
 )
 
@@ -21,9 +22,13 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
 		return w.legacyParking(now)
 	}
 	f, need, keysAt := w.flow, w.need(), Instant(0)
+	var forRefund parking
 	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
 		switch n, leave := b.Charge(), f.lane.leave(&b); {
 		case n == 0:
+		case parksOn(&b, leave, false) && b.AwaitsRefund(n, leave):
+			forRefund = f.lane.pool.parkingOn(&b, n, leave, w.seq)
+			forRefund.until = logtime.Never
 		case parksOn(&b, leave, false):
 			if at := b.ReadyAt(n, leave); at > to.until {
 				to = f.lane.pool.parkingOn(&b, n, leave, w.seq)
@@ -36,7 +41,10 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
 			}
 		}
 	}
-	if !to.parked() {
+	if w.row != nil && wl.endsBefore(w, to) && wl.featureLevel.has(waitForRefunds) {
+		return to.reviewedNow() // not every caller can shed it
+	}
+	if to = cmp.Or(to, forRefund); !to.parked() {
 		to.until = keysAt
 	}
 	if !to.parked() && f.lockKeptForEntries(&need, now) {
@@ -45,9 +53,15 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
 	return to
 }
 
-// parkWaiter parks a waiter that a bucket cannot serve now, or sheds it if a window ends only after its wait.
+// endsBefore reports whether the wait ends before time brings room in the bucket of a parking.
+func (wl *waitList) endsBefore(w *waiter, to parking) bool {
+	return to.Bucket != "" && to.until > w.row.until.Add(wl.leaseOffset)
+}
+
+// parkWaiter parks a waiter that a bucket cannot serve now, or sheds it if neither a boundary nor a refund can help in time.
 func (s *State) parkWaiter(w *waiter) {
-	if to := s.waiters.parkingOf(w, s.t); to.Bucket == "" || to.until <= w.row.until.Add(s.leaseOffset) {
+	to := s.waiters.parkingOf(w, s.t)
+	if !s.waiters.endsBefore(w, to) || to.ReviewAt != reviewNow && s.featureLevel.has(waitForRefunds) {
 		s.waiters.park(w, to)
 		return
 	}
@@ -75,6 +89,9 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 	} else {
 		f.lane.pool.parked.Delete(deadline{at.until, w})
 		f.lane.pool.parkedByTenant.Delete(waiterCost{tenant: f.tenant.num, seq: w.seq})
+	}
+	if at.awaitsRefund() {
+		setOrDelete(f.lane.pool.refundWaiters, at.keyOf(f, nil, w), n > 0)
 	}
 	switch at.index(f, nil, w, n > 0); {
 	case at.reason() == LockBusy:
@@ -141,7 +158,7 @@ func (wl *waitList) unparkSharing(t *tenant, lock string, keys Keys) {
 	}
 }
 
-// A request for more than a one_shot bucket has left is shed on arrival. A waiter is shed as soon as the
+// A request for more than a one_shot bucket has unspent is shed on arrival. A waiter is shed as soon as the
 // same becomes true of it, so that it blocks no other request.
 
 // waiterCost is a key in pool.waiterCosts. Each waiter has two: one under its lane for

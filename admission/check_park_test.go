@@ -1,10 +1,14 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // checkWaking checks that whatever makes room for parked work will find it.
 func (c *census) checkWaking(p *pool) {
-	var byTenant, byNeed, reviews int
+	var byTenant, byNeed, reviews, forRefunds int
 	carriesOver := slices.ContainsFunc(p.lanes, func(l *lane) bool {
 		first, ok := l.reviews.Min()
 		return ok && first.at <= c.w
@@ -16,12 +20,16 @@ func (c *census) checkWaking(p *pool) {
 		if at.Bucket == "" {
 			return
 		}
+		if at.awaitsRefund() {
+			forRefunds++
+		}
 		if byNeed++; carriesOver || !c.featureLevel.has(wakeByBucket) {
 			return
 		}
 		b, _ := f.tenant.buckets(c.t).Lookup(at.Bucket, at.Value)
 		c.equal("work that is parked on "+at.Bucket+" does not fit", b.Available() < at.Need, true)
 		c.equal("work that is parked on "+at.Bucket+" is reviewed", at.ReviewAt, b.WindowEnd())
+		c.equal("refunds of "+at.Bucket+" can serve their waiter", !at.awaitsRefund() || at.Need <= b.Unspent(), true)
 	}
 	for _, at := range p.parked.Items() {
 		w := at.waiter
@@ -41,4 +49,39 @@ func (c *census) checkWaking(p *pool) {
 	c.equal("parked work by need", p.parkedByNeed.Len(), byNeed)
 	c.equal("reviews that are not indexed", reviews, 0)
 	c.equal("touched buckets", len(p.touched), 0)
+	c.equal("waiters for refunds", p.refundWaiters.Len(), forRefunds)
+	c.checkReserved(p)
+}
+
+// checkReserved checks that no bucket counts more as reserved than the live permits were charged in it.
+func (c *census) checkReserved(p *pool) {
+	if !p.buckets.HasFixed() {
+		return
+	}
+	charged, reserved := map[keyLimit]int64{}, map[keyLimit]int64{}
+	note := func(t *tenant, b *limit.Bucket, n int64) {
+		key := keyLimit{t.id, b.Name(), b.Value()}
+		if b.Scope() == ScopePool {
+			key.tenant = ""
+		}
+		charged[key], reserved[key] = charged[key]+n, b.Reserved()
+	}
+	for _, t := range p.tenants.Unordered() {
+		for b := range t.buckets(c.t).All(limit.AllScopes) {
+			note(t, &b, 0)
+		}
+	}
+	for _, e := range p.expiries.Items() {
+		permit := c.permits.get(e.permit)
+		t, u := permit.flow.tenant, permit.Usage
+		u.Cost = c.permits.unsettledCost(permit)
+		for b := range t.buckets(c.t).Charged(limit.AllScopes, &u, permit.generation) {
+			if !permit.outlivedWindow(&b) {
+				note(t, &b, b.Charge())
+			}
+		}
+	}
+	for key, n := range reserved {
+		c.equal("live permits hold what is reserved of "+key.bucket, n <= charged[key], true)
+	}
 }

@@ -96,12 +96,13 @@ func (s *State) wakeRefunded() {
 }
 
 // finishWaking wakes what still fits after the last grant of a log entry: another limit holds the work that was woken for
-// those tokens.
+// those tokens. It also ends the waits for refunds that can no longer come.
 func (s *State) finishWaking() {
 	if !s.featureLevel.has(wakeByBucket) {
 		return
 	}
 	for _, p := range s.pools.list {
+		s.endExhausted(p) // for the permits that expired
 		k := waker{State: s, pool: p, budget: refundWakeLimit, last: true}
 		for again := true; again; again = len(p.touched) > 0 {
 			touched := p.touched
@@ -144,6 +145,9 @@ func (k *waker) visit(view limit.View, owner parkedOn) {
 		}
 		b, _ := view.Lookup(first.bucket, first.value)
 		k.wakeInTurns(first.parkedOn, b.Available())
+		if k.last {
+			k.endRefundWaits(first.parkedOn, b.Unspent())
+		}
 		from = parkedKey{parkedOn: first.parkedOn, need: math.MaxInt64}
 	}
 }

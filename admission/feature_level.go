@@ -125,6 +125,8 @@ const (
 	yieldWithinKeys
 	// wakeByBucket: a boundary or a refund wakes only the work that is parked on its bucket, within a budget.
 	wakeByBucket
+	// waitForRefunds: a window or one_shot bucket refuses a waiter only for what is spent, not for what live permits reserve.
+	waitForRefunds
 
 	ruleCount
 )
@@ -178,6 +180,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	throttleKeys:           Level4,
 	yieldWithinKeys:        Level4,
 	wakeByBucket:           Level4,
+	waitForRefunds:         Level4,
 }
 
 // has reports whether a rule applies at this level.
@@ -235,6 +238,11 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	gains := func(r rule) bool { return !from.has(r) && s.featureLevel.has(r) }
 	if gains(boundedRefunds) {
 		s.backfillRefunds()
+	}
+	if gains(waitForRefunds) { // before any rule that configures the pools, which counts anew
+		for _, p := range s.pools.list {
+			s.countReserved(p)
+		}
 	}
 	if gains(evictRequestIDs) {
 		for _, p := range s.pools.list {

@@ -314,9 +314,17 @@ func (h *history) checkServable(waiting *Acquire, key WaiterKey) {
 	again := &Acquire{Pool: waiting.Pool, Tenant: waiting.Tenant, Category: waiting.Category, Cost: waiting.Cost}
 	shed := h.Decide(h.t, again).Decision.Shed
 	// A new policy may map the category to a lane that has to leave more tokens.
-	if shed != nil && shed.Reason == Exhausted && shed.Lane == h.waiters.get(key).flow.lane.name {
+	if shed != nil && shed.Reason == Exhausted && h.spent(again, shed) && shed.Lane == h.waiters.get(key).flow.lane.name {
 		h.Errorf("%+v still waits, but a new request gets %+v", waiting, shed)
 	}
+}
+
+// spent reports whether a one_shot bucket would refuse the request even if all live permits were refunded.
+func (h *history) spent(op *Acquire, shed *Shed) bool {
+	return slices.ContainsFunc(shed.Blocking, func(l Limit) bool {
+		b := h.bucketNamed(op, l)
+		return b != nil && b.Fixed() && l.Used-l.Refundable+l.Asked+h.pools.byName(op.Pool).lane(shed.Lane).leave(b) > l.Capacity
+	})
 }
 
 // Random policies rarely have a queue at a one_shot bucket, so this one starts with it.

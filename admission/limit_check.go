@@ -55,6 +55,7 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 	}
 	leave, rate := c.flow.lane.leave(b), rateReasonOf(b)
 	own := leave + c.flow.reserve(b, asked)
+	final, windowAt := c.final, c.windowAt
 	why, readyAt := NeverGrantable, logtime.Never
 	if b.TooSmall(asked, leave) {
 		c.noteTooSmall(b.Capacity() - leave)
@@ -77,6 +78,9 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 		c.noteLoan(b, why, asked, leave)
 	}
 	c.consult(why, bucketLimit(b, asked, own), readyAt)
+	if why != ReasonNone && b.AwaitsRefund(asked, leave) { // so this bucket ends no wait
+		c.final, c.windowAt = final, windowAt
+	}
 }
 
 // behindAside reports whether more than own is set aside in a bucket, and it has too little above that.
@@ -106,7 +110,9 @@ func (c *limitCheck) noteLoan(b *limit.Bucket, why Reason, asked, leave int64) {
 }
 
 func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
-	return Limit{Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve}
+	return Limit{
+		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve, Refundable: b.Reserved(),
+	}
 }
 
 // takeBucket checks a bucket for one part of a Take, on top of what earlier parts take.

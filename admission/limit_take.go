@@ -254,6 +254,7 @@ func (k *takeCheck) charge(part *TakePart) {
 		b.Take(b.Charge())
 	}
 	t.markCharged()
+	t.touch("")
 	if own {
 		k.noteIdle(t)
 		k.fair.requeueTenant(t)

@@ -54,6 +54,7 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	if s.featureLevel.has(boundedRefunds) {
 		s.writeBuckets(f.tenant).OpenRefund(&p.Usage, p.fence)
 	}
+	s.reserveCharges(p)
 	return p
 }
 
@@ -81,6 +82,7 @@ const fenceBits = 48
 // takeTokens charges every bucket that applies to the usage.
 func (s *State) takeTokens(f *flow, u *limit.Usage) {
 	f.tenant.markCharged()
+	f.tenant.touch(u.Keys)
 	for b := range s.writeBuckets(f.tenant).Buckets(limit.AllScopes, u) {
 		b.Take(b.Charge())
 		s.noteUse(f, &b, b.Charge(), true)

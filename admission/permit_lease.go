@@ -105,6 +105,7 @@ func (s *State) expire(p *pool, budget int) int {
 // removePermit.
 func (s *State) endRef(ref permitRef, done bool) {
 	ref.permit.flow.tenant.pool.seen.Grants.End(ref.token().held())
+	s.spendCharges(ref)
 	if ref.part != nil {
 		s.permits.parts.Delete(partItem{permitKey: ref.part.token.key()})
 		if s.permits.firstPart(ref.permit) != nil {

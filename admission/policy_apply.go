@@ -135,6 +135,7 @@ func (s *State) configurePool(p *pool) {
 	p.resolveConfigs(cfg)
 	s.reconfigureTenants(p)
 	s.recountLent(p)
+	s.countReserved(p)
 	s.indexWaiterCosts(p)
 	//unordered: each lock admits only its own waiters
 	for _, l := range p.locks.Unordered() {

@@ -119,6 +119,8 @@ type poolWaiters struct {
 	// parked are the parked waiters, by when they are checked again.
 	parked         collection.Tree[deadline]
 	parkedByTenant collection.Tree[waiterCost]
+	// refundWaiters are the parked waiters that wait for a refund, by bucket and need.
+	refundWaiters collection.Tree[parkedKey]
 	// waiterQueues is waitList.queues, for rules that see only the pool.
 	waiterQueues collection.Tree[waiterQueueKey]
 	// outsideQueues has the attached waiters that are parked or need a lock, by flow and arrival.
@@ -169,7 +171,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
 			outsideQueues: collection.NewTree(waiterQueueKeyLess),
-			keyWaiters:    collection.NewTree(keyWaiterLess),
+			keyWaiters:    collection.NewTree(keyWaiterLess), refundWaiters: collection.NewTree(parkedKeyLess),
 		},
 		poolEntries: poolEntries{
 			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),

@@ -243,6 +243,9 @@ func (r *restorer) buildIndexes() error {
 	for _, q := range r.due.otherQueues.Unordered() {
 		r.due.place(q)
 	}
+	for _, p := range r.pools.list {
+		r.countReserved(p)
+	}
 	r.fair.dirty = nil
 	for _, f := range r.flows {
 		f.dirty = false

@@ -122,9 +122,9 @@ func (b *Bucket) Gives(n, leave int64) bool { return b.Shortage(n, leave) == Non
 // TooSmall reports whether n tokens above leave are more than the bucket holds when it is full.
 func (b *Bucket) TooSmall(n, leave int64) bool { return !b.spec.blocked && n > b.spec.capacity-leave }
 
-// CostCeiling returns the highest cost that is not Exhausted, if there is such a limit.
+// CostCeiling returns the highest cost that a one_shot bucket can still give, after refunds, if there is such a limit.
 func (b *Bucket) CostCeiling(leave int64) (cost int64, ok bool) {
-	left := b.Available() - leave
+	left := b.Unspent() - leave
 	return left, b.spec.oneShot && !(b.spec.perPermit && left > 0)
 }
 

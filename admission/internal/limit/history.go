@@ -97,7 +97,7 @@ func (s *Set) noteReset(c *calendar) {
 	for _, specs := range [...][]*spec{s.pool, s.tenant, s.keyed} {
 		for _, b := range specs {
 			if b.calendar == c {
-				b.history.reset = s.generation
+				b.history.reset, *b.reserved = s.generation, reservations{}
 			}
 		}
 	}

@@ -45,6 +45,8 @@ type spec struct {
 	key string
 	// history is shared with the tenants' own specs.
 	history *chargeHistory
+	// reserved is shared likewise.
+	reserved *reservations
 
 	// share is nil unless sidecars may lease its tokens.
 	share *policy.TokenShare
@@ -58,7 +60,7 @@ func newSpec(b *policy.Bucket) *spec {
 	s := &spec{
 		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
 		blocked: b.Blocked, oneShot: b.OneShot, sliding: b.Sliding, key: b.Key,
-		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories},
+		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories}, reserved: &reservations{},
 	}
 	if b.Share.Max > 0 {
 		s.share = new(b.Share)

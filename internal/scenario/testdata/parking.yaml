@@ -58,7 +58,8 @@ tests:
   steps:
   - {acquire: {pool: p, tenant: a}, expect: {granted: 1}}
   - {acquire: {pool: p, tenant: b, cost: 70, max_wait: 1m, as: large}, expect: {waiting: 1}}
-  - {acquire: {pool: p, tenant: c, cost: 30, rate_only: true}, expect: {granted: 1, expired: [large]}}
+  - {acquire: {pool: p, tenant: c, cost: 30, rate_only: true}, expect: {granted: 1, expired: []}} # a may still refund its token
+  - {acquire: {pool: p, tenant: c, rate_only: true}, expect: {granted: 1, expired: [large]}}
 
 - name: a charge of 0 does not consult a bucket that is in debt
   policy: {pools: [{name: p, buckets: [{name: images, scope: TENANT, capacity: 5, window: HOUR, meter: images}]}]}

@@ -153,7 +153,7 @@ func (v tenantView) explanation(e *admitv1.Explanation) {
 	hideUsage(e.GetShed())
 	for _, consulted := range e.GetLimits() {
 		if l := consulted.GetLimit(); shared(l) {
-			l.Holders, l.Used = 0, 0
+			l.Holders, l.Refundable, l.Used = 0, 0, 0
 			if consulted.GetReason() != admitv1.Reason_REASON_UNSPECIFIED {
 				l.Used = l.Capacity
 			}
@@ -182,7 +182,7 @@ func hideUsage(shed *admitv1.Shed) {
 	}
 	for _, l := range shed.GetBlocking() {
 		if shared(l) {
-			l.Holders, l.Used = 0, l.Capacity
+			l.Holders, l.Refundable, l.Used = 0, 0, l.Capacity
 		}
 	}
 }

@@ -123,6 +123,7 @@ func writeLimit(l admission.Limit) *admitv1.Limit {
 		Reserve:    l.Reserve,
 		RetryAfter: Given(l.RetryAfter),
 		Holders:    l.Holders,
+		Refundable: l.Refundable,
 	}
 }
 

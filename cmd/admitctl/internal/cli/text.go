@@ -49,6 +49,9 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 			continue // a pause or a yield has no amounts
 		}
 		fmt.Fprintf(&b, " (%d of %d used", l.GetUsed(), l.GetCapacity())
+		if l.GetRefundable() > 0 {
+			fmt.Fprintf(&b, ", %d of them refundable", l.GetRefundable())
+		}
 		own := l.GetScope() == admitv1.Limit_SCOPE_TENANT || l.GetScope() == admitv1.Limit_SCOPE_KEY
 		switch {
 		case l.GetReserve() <= 0:

@@ -1,0 +1,54 @@
+package limit
+
+import "github.com/admitd/admit/admission/internal/collection"
+
+// A live permit's charge in a window or one_shot bucket is reserved: its release may refund it. The sums are derived
+// from the permits. Configure and Restore leave them empty, so the caller must then Reserve again.
+
+// reservations are the sums of one bucket in its current window, by tenant or key.
+type reservations = collection.Map[bucketID, int64]
+
+func (b *Bucket) holder() bucketID { return bucketID{b.account, b.key.name} }
+
+// HasFixed reports whether there is a window or one_shot bucket in any scope.
+func (s *Set) HasFixed() bool { return len(s.calendars) > 0 || s.Exhaustible() }
+
+// Reserve adds the charges of a grant of that generation: its cost so many times, and so many permits. Negative numbers
+// undo that.
+func (v View) Reserve(u *Usage, g Generation, costs, permits int64) {
+	for b := range v.Charged(AllScopes, u, g) {
+		if !b.spec.fixed() || b.ResetSince(g) {
+			continue
+		}
+		n := costs * b.charge
+		if b.perPermit {
+			n = permits
+		}
+		if sum := b.spec.reserved.Get(b.holder()) + n; sum == 0 {
+			b.spec.reserved.Delete(b.holder())
+		} else {
+			b.spec.reserved.Set(b.holder(), sum)
+		}
+	}
+}
+
+// Reserved returns the most that the releases of live permits can bring back to a window or one_shot bucket.
+func (b *Bucket) Reserved() int64 {
+	if !b.spec.fixed() || b.spec.blocked || b.spec.reserved.Len() == 0 {
+		return 0
+	}
+	layered := b.state.layered
+	if b.spec.keys != nil {
+		layered = b.spec.keys.layered.Get(b.key.name)
+	}
+	// An operator's credit has lowered the layers or the deficit.
+	return max(min(b.spec.reserved.Get(b.holder()), layered.whole, b.deficit().whole), 0)
+}
+
+// Unspent returns the level that the bucket would have if all that is reserved came back.
+func (b *Bucket) Unspent() int64 { return b.Available() + b.Reserved() }
+
+// AwaitsRefund reports whether the bucket lacks n tokens above leave only because of what is reserved.
+func (b *Bucket) AwaitsRefund(n, leave int64) bool {
+	return b.Available() < n+leave && n+leave <= b.Unspent()
+}
