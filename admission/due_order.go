@@ -51,7 +51,7 @@ func (s *State) scheduleInOrder(p *pool, spec *EntrySpec, shed shedOrders) Sched
 		return s.scheduleOne(p, spec)
 	}
 	order := [2]string{spec.Tenant, spec.LockKey}
-	if why := shed[order]; why != ReasonNone && s.due.entry(p.tenant(spec.Tenant), spec.Key) == nil {
+	if why := shed[order]; why != ReasonNone && !s.hasPlace(p, spec) {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
 	res := s.scheduleOne(p, spec)
@@ -59,6 +59,15 @@ func (s *State) scheduleInOrder(p *pool, spec *EntrySpec, shed shedOrders) Sched
 		shed[order] = res.Reason
 	}
 	return res
+}
+
+// hasPlace reports whether an ordered spec only repeats an entry, and so takes no new place in the order.
+func (s *State) hasPlace(p *pool, spec *EntrySpec) bool {
+	old := s.due.entry(p.tenant(spec.Tenant), spec.Key)
+	if old == nil || !s.featureLevel.has(shedEverySuccessor) {
+		return old != nil
+	}
+	return old.sameAs(spec) && old.state != entryDead && !spec.Rerun
 }
 
 func (e *dueEntry) joinOrder() {

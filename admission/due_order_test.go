@@ -17,3 +17,12 @@ func TestARerunKeepsThePlaceOfAJobThatDidNotSucceed(t *testing.T) {
 		s.claims(order[1])
 	}
 }
+
+func TestARerunDoesNotOvertakeAShedJob(t *testing.T) {
+	s, again := tell(t, PoolPolicy{Limits: LimitsPolicy{EntriesPerTenant: 1}}), ordered("running")
+	s.plan(again)
+	s.claims("running")
+	again.Rerun = true
+	got := s.plan(ordered("shed"), ordered("running"), again)
+	want(t, "statuses", [3]ScheduleStatus{got[0].Status, got[1].Status, got[2].Status}, [3]ScheduleStatus{ScheduleShed, ScheduleUnchanged, ScheduleShed})
+}

@@ -215,7 +215,7 @@ func (op *Schedule) Split(end func(entries []EntrySpec, from int) int) []*Schedu
 		to := end(op.Entries, from)
 		part := &Schedule{Pool: op.Pool, Entries: op.Entries[from:to]}
 		if op.RequestID != "" {
-			part.RequestID, part.Offset, part.Digest = op.RequestID, uint16(from), digest
+			part.RequestID, part.Offset, part.Digest = op.RequestID, op.Offset+uint16(from), digest
 		}
 		parts, from = append(parts, part), to
 	}

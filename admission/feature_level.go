@@ -127,6 +127,8 @@ const (
 	wakeByBucket
 	// waitForRefunds: a window or one_shot bucket refuses a waiter only for what is spent, not for what live permits reserve.
 	waitForRefunds
+	// shedEverySuccessor: after an ordered entry is shed, its Schedule does not replace or rerun a later one either.
+	shedEverySuccessor
 
 	ruleCount
 )
@@ -181,6 +183,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	yieldWithinKeys:        Level4,
 	wakeByBucket:           Level4,
 	waitForRefunds:         Level4,
+	shedEverySuccessor:     Level4,
 }
 
 // has reports whether a rule applies at this level.

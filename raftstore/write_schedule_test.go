@@ -39,3 +39,30 @@ func TestSplitScheduleIsAppliedOnce(t *testing.T) {
 		}
 	}
 }
+
+// The low lane is full after 90 entries. The high lane has room for those of the later parts.
+func TestALaterPartDoesNotOvertakeAShedOrderedEntry(t *testing.T) {
+	t.Parallel()
+	op := &admission.Schedule{Pool: "mail", RequestID: "load"}
+	for i := range 2 * partEntries {
+		category := []string{"news", "otp"}[i/partEntries]
+		op.Entries = append(op.Entries, admission.EntrySpec{Tenant: "a", Key: strconv.Itoa(i), Category: category, LockKey: "l", Ordered: true})
+	}
+	op.Entries[200].LockKey, op.Entries[201].Ordered = "other", false
+	policy := testPolicy()
+	policy.Pools[0].Limits.EntriesPerTenant = 100
+	n := startNode(t, Config{Dir: t.TempDir()}, clock.NewManual(noon))
+	n.applyPolicy(policy)
+	for _, replayed := range []bool{false, true} {
+		res := n.do(op).Result.(*admission.ScheduleResult)
+		for i := range op.Entries {
+			want := admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: admission.QueueFull}
+			if i < 90 || i == 200 || i == 201 {
+				want = admission.ScheduledEntry{Status: admission.Scheduled, Replayed: replayed}
+			}
+			if res.Entries[i] != want {
+				t.Fatalf("entry %d: %+v, want %+v", i, res.Entries[i], want)
+			}
+		}
+	}
+}

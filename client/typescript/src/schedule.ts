@@ -67,19 +67,36 @@ export function checkEntry(entry: Entry): void {
   }
 }
 
+async function send(cluster: Cluster, pool: string, entries: Entry[]) {
+  const request = { pool, entries };
+  const attemptMs = entries.length > LARGE_BATCH ? LARGE_BATCH_MS : undefined;
+  const [response] = await cluster.call('Schedule', { ...request, requestId: cluster.retryId(attemptMs) }, { attemptMs }).catch((error) => {
+    if (!(error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED')) throw error;
+    // Feature level 1 has no request IDs, and without one a retry could repeat a finished job.
+    return cluster.call('Schedule', request, { attemptMs, retryForMs: 0 });
+  });
+  return response;
+}
+
+const orderOf = (entry: Entry): string => JSON.stringify([entry.tenant, entry.lockKey]);
+
 export async function schedule(cluster: Cluster, pool: string, entries: Entry[]) {
   entries.forEach(checkEntry);
   const results: ScheduleResult[] = [];
   let shedding: Shedding | undefined;
+  // The successors of an ordered entry that found no room are not sent, or they could run before it.
+  const shed = new Map<string, ScheduleResult>();
   for (let i = 0; i < entries.length; i += MAX_BATCH) {
-    const request = { pool, entries: entries.slice(i, i + MAX_BATCH) };
-    const attemptMs = request.entries.length > LARGE_BATCH ? LARGE_BATCH_MS : undefined;
-    const [response] = await cluster.call('Schedule', { ...request, requestId: cluster.retryId(attemptMs) }, { attemptMs }).catch((error) => {
-      if (!(error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED')) throw error;
-      // Feature level 1 has no request IDs, and without one a retry could repeat a finished job.
-      return cluster.call('Schedule', request, { attemptMs, retryForMs: 0 });
-    });
-    results.push(...response.results);
+    const batch = entries.slice(i, i + MAX_BATCH);
+    const held = batch.map((entry) => (entry.ordered ? shed.get(orderOf(entry)) : undefined));
+    const fresh = batch.filter((_, j) => !held[j]);
+    const response = fresh.length > 0 ? await send(cluster, pool, fresh) : { results: [], shedding };
+    let next = 0;
+    for (const [j, entry] of batch.entries()) {
+      const result = held[j] ?? response.results[next++];
+      if (entry.ordered && result.status === 'SHED' && result.reason !== 'NEVER_GRANTABLE') shed.set(orderOf(entry), result);
+      results.push(result);
+    }
     shedding = response.shedding;
   }
   return { results, shedding };

@@ -14,6 +14,7 @@ const retry = { max_attempts: 1, base: '0.1s' };
 const node = await startNode([
   ...['recurring', 'codes', 'permits', 'slow', 'hung'].map((name) => ({ name, retry, events: {} })),
   { name: 'order', retry, buckets: [{ name: 'per-user', scope: 'KEY', key: 'user', capacity: 1, refill: 1, period: '10h' }] },
+  { name: 'full', lanes: [{ name: 'high' }, { name: 'low' }], categories: { urgent: 'high' }, limits: { entries_per_tenant: 100 } },
   { name: 'batches', retry, lanes: [{ name: 'bulk', batch: { size: 3 } }] },
 ]);
 const tenant = 'acme';
@@ -134,4 +135,12 @@ test('a renewal or a release learns of a revocation', async (t) => {
     const revoked = client.permit('permits', { tenant, workerId: 'w1', ...options }, (permit) => Promise.all([work(permit), revoke('w1')]));
     await assert.rejects(revoked, { name: 'LeaseLost', reason: 'REVOKED' });
   }
+});
+
+test('a later call does not overtake a shed ordered entry', async (t) => {
+  const entries = Array.from({ length: 1002 }, (_, i) => ({ tenant, key: `k${i}`, lockKey: 'l', ordered: true }));
+  Object.assign(entries[1000], { category: 'urgent' }); // its lane still has room
+  Object.assign(entries[1001], { category: 'urgent', lockKey: 'other' });
+  const results = await connect(t).schedule('full', entries);
+  assert.deepEqual(results.slice(999).map((r) => r.status), ['SHED', 'SHED', 'SCHEDULED']);
 });

@@ -1,6 +1,7 @@
 package due
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -34,7 +35,7 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		return err
 	}
 
-	s := &fileSender{app: a, client: c, pool: pool, requestID: f.requestID, journal: &journal{}}
+	s := &fileSender{app: a, client: c, pool: pool, requestID: f.requestID, journal: &journal{}, shed: shedOrders{}}
 	if f.requestID == "" { // the user's IDs need the same batches in every run
 		source, err := journalSource(f.file, file)
 		if err != nil {
@@ -43,6 +44,9 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		s.journal = openJournal(f.restart, a.Addr, pool, source)
 	}
 	err = s.send(ctx, file)
+	if s.heldBack > 0 {
+		a.Say("%d entries were not sent, so that none overtakes an ordered entry that was shed", s.heldBack)
+	}
 	complete := s.accepted == file.Len()
 	if closeErr := s.journal.close(complete); closeErr != nil && s.accepted > 0 {
 		a.Say("cannot keep track of the accepted entries, so the next run may repeat or skip them: %v", closeErr)
@@ -68,8 +72,29 @@ type fileSender struct {
 	pool, requestID string
 	journal         *journal
 
-	all               admitv1.ScheduleResponse
-	accepted, skipped int
+	all                         admitv1.ScheduleResponse
+	accepted, skipped, heldBack int
+	shed                        shedOrders
+	// stopped is the result of all further entries, or nil; see stopsAt.
+	stopped *admitv1.ScheduleResult
+}
+
+// shedOrders has, by tenant and lock key, the result of an ordered entry that was shed for lack of room. Later ones are not
+// sent, or they could run before it.
+type shedOrders map[[2]string]*admitv1.ScheduleResult
+
+func (s shedOrders) note(e *admitv1.EntrySpec, r *admitv1.ScheduleResult) {
+	if e.GetOrdered() && r.GetStatus() == admitv1.ScheduleResult_STATUS_SHED && r.GetReason() != admitv1.Reason_REASON_NEVER_GRANTABLE {
+		s[[2]string{e.GetTenant(), e.GetLockKey()}] = r
+	}
+}
+
+// before returns the result of a shed entry that e must follow, or nil.
+func (s shedOrders) before(e *admitv1.EntrySpec) *admitv1.ScheduleResult {
+	if !e.GetOrdered() {
+		return nil
+	}
+	return s[[2]string{e.GetTenant(), e.GetLockKey()}]
 }
 
 func (s *fileSender) send(ctx context.Context, file *entryFile) error {
@@ -96,6 +121,7 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 		digests []digest
 		places  []int
 	)
+	rest := s.stopsAt(batch)
 	for i, e := range batch {
 		d, err := digestOf(e.spec)
 		if err != nil {
@@ -105,6 +131,10 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 			results[i] = &admitv1.ScheduleResult{Status: status, Replayed: true}
 			s.accepted++
 			s.skipped++
+			continue
+		}
+		if results[i] = cmp.Or(rest, s.shed.before(e.spec)); results[i] != nil {
+			s.heldBack++
 			continue
 		}
 		fresh, digests, places = append(fresh, e), append(digests, d), append(places, i)
@@ -123,6 +153,7 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 		s.all.Shedding = shedding
 		for i, r := range sent {
 			results[places[i]] = r
+			s.shed.note(fresh[i].spec, r)
 		}
 	}
 	for _, r := range results {
@@ -133,4 +164,15 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 		s.all.Results = append(s.all.Results, r)
 	}
 	return nil
+}
+
+// stopsAt returns a result for the whole batch if sending ends before it. With the user's request ID a batch must be the
+// same in every run, so no entry can be left out.
+func (s *fileSender) stopsAt(batch []namedEntry) *admitv1.ScheduleResult {
+	if s.requestID != "" {
+		for _, e := range batch {
+			s.stopped = cmp.Or(s.stopped, s.shed.before(e.spec))
+		}
+	}
+	return s.stopped
 }

@@ -5,10 +5,13 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -114,6 +117,48 @@ func TestJournalExpiresAndSurvivesATornRecord(t *testing.T) {
 			}
 			if err := j.close(false); err != nil {
 				t.Fatal(err)
+			}
+		}
+	}
+}
+
+// brieflyFullNode sheds the entries of its first call, and accepts all others.
+type brieflyFullNode struct {
+	admitv1.UnimplementedDueWorkServiceServer
+	calls, accepted atomic.Int64
+}
+
+func (n *brieflyFullNode) Schedule(_ context.Context, req *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
+	r := &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SHED, Reason: admitv1.Reason_REASON_QUEUE_FULL}
+	if n.calls.Add(1) > 1 {
+		r = &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SCHEDULED}
+		n.accepted.Add(int64(len(req.GetEntries())))
+	}
+	return &admitv1.ScheduleResponse{Results: slices.Repeat([]*admitv1.ScheduleResult{r}, len(req.GetEntries()))}, nil
+}
+
+func TestNoOrderedLineIsSentAfterAShedOne(t *testing.T) {
+	useTempCache(t)
+	file := "key,lock_key\n"
+	for i := range 1500 {
+		file += fmt.Sprintf("%d,l\n", i)
+	}
+	file += "last,other\n"
+	for requestID, accepted := range map[string][]int64{"": {1, 1501}, "given": {0, 1501}} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		node, server := &brieflyFullNode{}, grpc.NewServer()
+		admitv1.RegisterDueWorkServiceServer(server, node)
+		go func() { _ = server.Serve(l) }()
+		t.Cleanup(server.Stop)
+		for run, want := range accepted {
+			a := app{&cli.App{Stdin: strings.NewReader(file), Stdout: io.Discard, Stderr: io.Discard, Timeout: time.Minute, Output: cli.OutputText}}
+			a.Addr = l.Addr().String()
+			err := a.scheduleFile(t.Context(), "jobs", &scheduleFlags{file: "-", requestID: requestID, spec: admitv1.EntrySpec{Tenant: "t", Ordered: true}})
+			if got := node.accepted.Load(); got != want || (err != nil) != (run == 0) {
+				t.Errorf("request ID %q, run %d: %d entries accepted, want %d; error %v", requestID, run, got, want, err)
 			}
 		}
 	}

@@ -1,0 +1,83 @@
+package raftstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/admitd/admit/admission"
+)
+
+// Within one part of a Schedule, the engine sheds the ordered entries that follow a shed one. A later part may find room
+// again. So if an order spans parts, each is proposed once the one before it is decided, without those entries.
+
+// lockOrder names the ordered entries of one tenant and lock key.
+type lockOrder struct{ tenant, lockKey string }
+
+func orderOf(e *admission.EntrySpec) lockOrder { return lockOrder{e.Tenant, e.LockKey} }
+
+func orderSpansParts(entries []admission.EntrySpec) bool {
+	first, from, to := map[lockOrder]int{}, 0, 0
+	for i := range entries {
+		if i == to {
+			from, to = i, partEnd(entries, i)
+		}
+		if e := &entries[i]; e.Ordered {
+			if part, seen := first[orderOf(e)]; seen && part != from {
+				return true
+			}
+			first[orderOf(e)] = from
+		}
+	}
+	return false
+}
+
+// scheduleInOrder decides a Schedule part by part.
+func (t *term) scheduleInOrder(ctx context.Context, req Request, op *admission.Schedule) (last Answer, err error) {
+	op = op.Split(func(all []admission.EntrySpec, _ int) int { return len(all) })[0] // for its digest
+	whole := wholeSchedule{result: admission.ScheduleResult{Entries: make([]admission.ScheduledEntry, len(op.Entries))}}
+	shed := map[lockOrder]admission.Reason{}
+	follows := func(i int) bool {
+		return op.Entries[i].Ordered && shed[orderOf(&op.Entries[i])] != admission.ReasonNone
+	}
+	for from, to := 0, 0; from < len(op.Entries) && whole.result.Err == nil; from = to {
+		if to = from + 1; follows(from) {
+			whole.result.Entries[from] = admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: shed[orderOf(&op.Entries[from])]}
+			continue
+		}
+		for end := partEnd(op.Entries, from); to < end && !follows(to); {
+			to++
+		}
+		req.Op = partOf(op, from, to)
+		answers, err := t.decide(ctx, []Request{req}, make([]Answer, 1))
+		if err != nil && from > 0 && !errors.Is(err, ErrOutcomeUnknown) {
+			err = fmt.Errorf("%w: part of the call was not applied: %w", ErrOutcomeUnknown, err)
+		}
+		if err != nil {
+			return Answer{}, err
+		}
+		last = answers[0]
+		part := last.Result.(*admission.ScheduleResult)
+		if part.Err != nil && from == 0 {
+			return last, nil
+		}
+		whole.places, whole.result.Err = append(whole.places, last.Place), part.Err
+		for i, r := range part.Entries {
+			whole.result.Entries[from+i] = r
+			if e := &op.Entries[from+i]; e.Ordered && r.Status == admission.ScheduleShed && r.Reason != admission.NeverGrantable {
+				shed[orderOf(e)] = r.Reason
+			}
+		}
+	}
+	whole.fillErrors()
+	last.Result, last.Parts = &whole.result, whole.places
+	return last, nil
+}
+
+func partOf(op *admission.Schedule, from, to int) *admission.Schedule {
+	part := *op
+	if part.Entries = op.Entries[from:to]; op.RequestID != "" {
+		part.Offset = uint16(from)
+	}
+	return &part
+}
