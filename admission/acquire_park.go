@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/packed"
 	"github.com/admitd/admit/admission/internal/reserve"
 )
@@ -18,18 +19,21 @@ func (r *waiterRow) parked() bool { return r.parking.parked() }
 
 // parkingOf returns why the waiter must be parked, or zero.
 func (wl *waitList) parkingOf(w *waiter, now Instant) parking {
-	return wl.featureLevel.reservation().parking(w, now)
+	return wl.featureLevel.reservation().parking(wl, w, now)
 }
 
-func (setAsideRule) parking(w *waiter, now Instant) (to parking) {
+func (setAsideRule) parking(wl *waitList, w *waiter, now Instant) (to parking) {
 	f, need, keysAt := w.flow, w.need(), Instant(0)
-	var line parking
+	var forRefund, line parking
 	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
 		switch n, leave := b.Charge(), f.lane.leave(&b); {
 		case n == 0:
+		case parksOn(&b, leave, false) && b.AwaitsRefund(n, leave):
+			forRefund = f.lane.pool.parkingOn(&b, n, leave, w.seq)
+			forRefund.until = logtime.Never
 		case parksOn(&b, leave, false):
 			if at := b.ReadyAt(n, leave); at > to.until {
-				to = parkingOn(&b, n, leave, w.seq)
+				to = f.lane.pool.parkingOn(&b, n, leave, w.seq)
 				to.until = at
 			}
 		case b.Scope() != ScopeKey:
@@ -43,16 +47,25 @@ func (setAsideRule) parking(w *waiter, now Instant) (to parking) {
 			}
 		}
 	}
-	to = cmp.Or(to, parking{until: keysAt}, line)
+	if w.row != nil && wl.endsBefore(w, to) && wl.featureLevel.has(waitForRefunds) {
+		return to.reviewedNow() // not every caller can shed it
+	}
+	to = cmp.Or(to, forRefund, parking{until: keysAt}, line)
 	if !to.parked() && f.lockKeptForEntries(&need, now) {
 		to.until, to.Reason = now.Add(reserve.RecheckAfter), uint8(LockBusy)
 	}
 	return to
 }
 
-// parkWaiter parks a waiter that a bucket cannot serve now, or sheds it if a window ends only after its wait.
+// endsBefore reports whether the wait ends before time brings room in the bucket of a parking.
+func (wl *waitList) endsBefore(w *waiter, to parking) bool {
+	return to.Bucket != "" && to.until > w.row.until.Add(wl.leaseOffset)
+}
+
+// parkWaiter parks a waiter that a bucket cannot serve now, or sheds it if neither a boundary nor a refund can help in time.
 func (s *State) parkWaiter(w *waiter) {
-	if to := s.waiters.parkingOf(w, s.t); to.Bucket == "" || to.until <= w.row.until.Add(s.leaseOffset) {
+	to := s.waiters.parkingOf(w, s.t)
+	if !s.waiters.endsBefore(w, to) || to.ReviewAt != reviewNow && s.featureLevel.has(waitForRefunds) {
 		if s.waiters.park(w, to); !w.queued {
 			s.waiters.advanceCapLines(w.flow.tenant, w.Keys)
 		}
@@ -64,6 +77,9 @@ func (s *State) parkWaiter(w *waiter) {
 // park moves a waiter out of its queue, or back to its original position if to is zero.
 func (wl *waitList) park(w *waiter, to parking) {
 	wl.deactivate(w)
+	if w.row.parked() && (w.Keys != "" || w.lock != nil) && w.flow.lane.pool.agesByKey() {
+		wl.writeWaiter(w).freedAt = wl.t
+	}
 	wl.writeWaiter(w).parking = to
 	wl.activate(w)
 }
@@ -75,10 +91,13 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 	setOrDelete(f.lane.pool.parked, deadline{at.until, w}, n > 0)
 	if at.inCapLine() {
 		wl.countInCapLine(w, n)
-	} else {
+	} else if n < 0 || at.Bucket == "" || !wl.featureLevel.has(wakeByBucket) {
 		setOrDelete(f.lane.pool.parkedByTenant, waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w}, n > 0)
 	}
-	switch at.index(f.tenant, nil, w, n > 0); {
+	if at.awaitsRefund() {
+		setOrDelete(f.lane.pool.refundWaiters, at.keyOf(f, nil, w), n > 0)
+	}
+	switch at.index(f, nil, w, n > 0); {
 	case at.reason() == LockBusy:
 		f.parkedOnLock += n
 	case at.Bucket == "":
@@ -123,6 +142,7 @@ func (wl *waitList) unparkAll(p *pool) {
 // sooner.
 func (wl *waitList) unparkRefunded(t *tenant, keys Keys) {
 	t.signalKeys(keys)
+	t.touch(keys)
 	wl.unparkSharing(t, "", keys)
 }
 
@@ -142,7 +162,7 @@ func (wl *waitList) unparkSharing(t *tenant, lock string, keys Keys) {
 	wl.advanceCapLines(t, keys)
 }
 
-// A request for more than a one_shot bucket has left is shed on arrival. A waiter is shed as soon as the
+// A request for more than a one_shot bucket has unspent is shed on arrival. A waiter is shed as soon as the
 // same becomes true of it, so that it blocks no other request.
 
 // waiterCost is a key in pool.waiterCosts. Each waiter has two: one under its lane for

@@ -39,6 +39,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.decide(e.Ops, results)
 	s.featureLevel.reservation().endWaits(s)
 	s.applyStage(e.Ops, results, s.applyTokenOp)
+	s.finishWaking()
 	s.featureLevel.reservation().endEntry(s)
 	for _, p := range s.pools.list {
 		s.evictExcess(p)
@@ -142,6 +143,7 @@ func (s *State) runTimers() {
 		s.forgetDone(p)
 		s.forgetIdle(p)
 		p.buckets.SweepKeys(s.t, forgetLimit)
+		s.reviewParked(p)
 		s.unparkDue(p)
 		s.fair.endLeases(p)
 	}

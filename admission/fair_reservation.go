@@ -27,7 +27,7 @@ type reservation interface {
 	pinnedHeads() int
 
 	// parking returns why a waiter must be parked, or zero. unpark follows the end of that time.
-	parking(w *waiter, now Instant) parking
+	parking(wl *waitList, w *waiter, now Instant) parking
 	unpark(s *State, w *waiter)
 	// refusal returns why a waiter is not granted now.
 	refusal(s *State, w *waiter) *Shed

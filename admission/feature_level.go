@@ -124,6 +124,20 @@ const (
 	followTimeZones
 	// waitersOutlastFailover: after a leader change, a waiter keeps its position for a minute without a caller.
 	waitersOutlastFailover
+	// rerunKeepsOrder: the rerun of an ordered entry that did not succeed takes its place in the order.
+	rerunKeepsOrder
+	// readyInTurns: queues that are due together become ready in turns between tenants.
+	readyInTurns
+	// throttleKeys: THROTTLED that names a KEY bucket pauses the permit's key.
+	throttleKeys
+	// yieldWithinKeys: a lane yields to backlog only as far as its locks and KEY buckets would admit it.
+	yieldWithinKeys
+	// wakeByBucket: a boundary or a refund wakes only the work that is parked on its bucket, within a budget.
+	wakeByBucket
+	// waitForRefunds: a window or one_shot bucket refuses a waiter only for what is spent, not for what live permits reserve.
+	waitForRefunds
+	// shedEverySuccessor: after an ordered entry is shed, its Schedule does not replace or rerun a later one either.
+	shedEverySuccessor
 
 	ruleCount
 )
@@ -176,6 +190,13 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	permitsKeepCategory:    Level4,
 	followTimeZones:        Level4,
 	waitersOutlastFailover: Level4,
+	rerunKeepsOrder:        Level4,
+	readyInTurns:           Level4,
+	throttleKeys:           Level4,
+	yieldWithinKeys:        Level4,
+	wakeByBucket:           Level4,
+	waitForRefunds:         Level4,
+	shedEverySuccessor:     Level4,
 }
 
 // has reports whether a rule applies at this level.
@@ -235,6 +256,11 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	if gains(boundedRefunds) {
 		s.backfillRefunds()
 	}
+	if gains(waitForRefunds) { // before any rule that configures the pools, which counts anew
+		for _, p := range s.pools.list {
+			s.countReserved(p)
+		}
+	}
 	if gains(evictRequestIDs) {
 		for _, p := range s.pools.list {
 			p.seen.Grants.DropSuperseded()
@@ -251,9 +277,9 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 			s.adoptSetAside(p)
 		}
 	}
-	if gains(boundedSetAsides) {
+	if gains(boundedSetAsides) || gains(wakeByBucket) {
 		for _, p := range s.pools.list {
-			s.wakeAll(p) // nothing parks on a MINUTE POOL bucket any more
+			s.wakeAll(p) // it is parked again with its key and its timer, unless its bucket is now paced
 			s.fair.markPoolDirty(p)
 		}
 	}

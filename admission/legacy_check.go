@@ -225,7 +225,7 @@ func (level2Rule) refusal(s *State, w *waiter) *Shed {
 }
 
 // parking parks a waiter only for a KEY bucket, in which it reserves nothing.
-func (level2Rule) parking(w *waiter, now Instant) (to parking) {
+func (level2Rule) parking(_ *waitList, w *waiter, now Instant) (to parking) {
 	if w.Keys == "" {
 		return to
 	}

@@ -45,6 +45,7 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 	if !behind && !c.full && b.Gives(asked, own) {
 		return
 	}
+	final, windowAt := c.final, c.windowAt
 	why, readyAt := NeverGrantable, logtime.Never
 	if b.TooSmall(asked, leave) {
 		c.noteTooSmall(b.Capacity() - leave)
@@ -72,6 +73,9 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 		}
 	}
 	c.consult(why, bucketLimit(b, asked, own), readyAt)
+	if why != ReasonNone && b.AwaitsRefund(asked, leave) { // so this bucket ends no wait
+		c.final, c.windowAt = final, windowAt
+	}
 }
 
 // behindAside reports whether a bucket has too little above what is set aside in it.
@@ -105,7 +109,10 @@ func (c *limitCheck) noteLoan(b *limit.Bucket, why Reason, asked, leave int64) {
 
 func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
 	holders, _ := b.Holders()
-	return Limit{Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve, Holders: holders}
+	return Limit{
+		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve,
+		Holders: holders, Refundable: b.Reserved(),
+	}
 }
 
 // takeBuckets checks the buckets that a part of a Take names.

@@ -106,6 +106,7 @@ func (s *State) poolNames() []string {
 }
 
 func (s *State) addPool(p *pool) {
+	p.waiterQueues = s.waiters.queues
 	s.pools.list = append(s.pools.list, p)
 	s.pools.names[p.name] = p
 }
@@ -135,6 +136,7 @@ func (s *State) configurePool(p *pool) {
 	s.reconfigureTenants(p)
 	s.recountLent(p)
 	s.recountHeld(p)
+	s.countReserved(p)
 	s.indexWaiterCosts(p)
 	//unordered: each lock admits only its own waiters
 	for _, l := range p.locks.Unordered() {

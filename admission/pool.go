@@ -103,7 +103,9 @@ type poolFlows struct {
 	// pending are the Acquires of a dispatch, by rank; empty otherwise.
 	pending []pendingQueues
 	// parkedByNeed has the waiters and queues that are parked on a window or one_shot bucket.
-	parkedByNeed collection.Tree[parkedKey]
+	parkedByNeed collection.Lines[parkedLine, parkedKey]
+	// touched is empty between log entries; see fair_wake.go.
+	touched []bucketOwner
 }
 
 // poolWaiters indexes and counts a pool's queued Acquires.
@@ -117,6 +119,10 @@ type poolWaiters struct {
 	parkedByTenant collection.Tree[waiterCost]
 	// capLines has those that wait for a concurrent key, instead of parkedByTenant; see acquire_line.go.
 	capLines collection.Tree[keyWaiter]
+	// refundWaiters are the parked waiters that wait for a refund, by bucket and need.
+	refundWaiters collection.Tree[parkedKey]
+	// waiterQueues is waitList.queues, for rules that see only the pool.
+	waiterQueues collection.Tree[waiterQueueKey]
 	// outsideQueues has the attached waiters that are parked or need a lock, by flow and arrival.
 	outsideQueues collection.Tree[waiterQueueKey]
 	// waiterCosts indexes the waiters by cost; nil unless a bucket can be exhausted. charged are
@@ -160,12 +166,12 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		poolFlows: poolFlows{
 			wanting: collection.NewTree(wantKeyLess), wakeups: collection.NewTree(wakeupLess), waiterWakeups: collection.NewTree(wakeupLess),
 			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(flowTimerLess),
-			leases: collection.NewTree(flowTimerLess), parkedByNeed: collection.NewTree(parkedKeyLess),
+			leases: collection.NewTree(flowTimerLess), parkedByNeed: collection.NewLines(parkedKeyLess, parkedKey.line, parkedLineLess),
 		},
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
 			outsideQueues: collection.NewTree(waiterQueueKeyLess),
-			keyWaiters:    collection.NewTree(keyWaiterLess), capLines: collection.NewTree(keyWaiterLess),
+			keyWaiters:    collection.NewTree(keyWaiterLess), capLines: collection.NewTree(keyWaiterLess), refundWaiters: collection.NewTree(parkedKeyLess),
 		},
 		poolEntries: poolEntries{
 			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),

@@ -33,6 +33,7 @@ func (s *State) Fork(minFence int64) ForkSummary {
 		res.Permits++
 		res.Requeued += s.dropPermit(item.row)
 	}
+	s.finishWaking()
 	s.fair.requeueDirty()
 	s.fair.endRounds()
 	for _, p := range s.pools.list {
@@ -64,7 +65,7 @@ func (s *State) dropPermit(p *permitRow) (requeued int64) {
 // unclaim undoes a claim. A pending rerun replaces the entry, as after any other outcome.
 func (s *State) unclaim(e *dueEntry) {
 	if r := e.pendingRerun(); r != nil {
-		s.startRerun(e, r)
+		s.startRerun(e, r, false)
 		return
 	}
 	e = s.due.writeEntry(e)

@@ -51,6 +51,8 @@ type spec struct {
 	key string
 	// history is shared with the tenants' own specs.
 	history *chargeHistory
+	// reserved is shared likewise.
+	reserved *reservations
 
 	// share is nil unless sidecars may lease its tokens.
 	share *policy.TokenShare
@@ -66,7 +68,7 @@ func newSpec(b *policy.Bucket) *spec {
 	s := &spec{
 		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
 		blocked: b.Blocked, oneShot: b.OneShot, sliding: b.Sliding, key: b.Key,
-		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories},
+		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories}, reserved: &reservations{},
 	}
 	if b.Concurrent {
 		s.concurrent, s.holders = true, &holderIndex{byExpiry: collection.NewTree(holdingLess)}

@@ -70,7 +70,8 @@ func (c *verifier) keys(s *spec) {
 	for _, row := range s.keys.rows.Items() {
 		_, ok := s.keys.checks.Get(keyCheck{row.checkAt, row.hash})
 		c.require(s, ok, "each key will be checked")
-		c.require(s, !s.concurrent || row.used > 0, "a concurrent key that nobody holds has no row")
+		_, paused := s.keys.pauses.Get(keyPause{name: row.name})
+		c.require(s, !s.concurrent || row.used > 0 || paused, "a concurrent key that is neither held nor paused has no row")
 		st := row.state(s)
 		if st.loadLog(s.keys.logs, &row); st.log != nil {
 			logs++
@@ -81,6 +82,10 @@ func (c *verifier) keys(s *spec) {
 		c.state(s, &st)
 	}
 	c.require(s, logs == s.keys.logs.Len(), "each log has a row")
+	for _, p := range s.keys.pauses.Items() {
+		_, ok := s.keys.rows.Get(keyRow{hash: hashKey(p.name), name: p.name})
+		c.require(s, ok, "each pause has a row")
+	}
 	sums := map[string]amount{}
 	for _, l := range s.layers.Items() {
 		if name, ok := strings.CutPrefix(l.bucket.name, s.keyID("").name); ok {
