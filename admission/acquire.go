@@ -135,10 +135,7 @@ func (a *pendingAcquire) hasRoom(now Instant) bool {
 func (s *State) grantAcquire(a *pendingAcquire) {
 	f, op := a.flow, a.op
 	s.fair.dequeueAll(f)
-	p := s.grant(f, grantSpec{
-		Usage: op.usage(), ttl: op.TTL, maxHold: op.MaxHold, nonce: op.Nonce, worker: op.WorkerID,
-		lock: op.LockKey, dedupeKey: op.DedupeKey, rateOnly: op.RateOnly, settle: op.Settle,
-	})
+	p := s.grant(f, grantSpec{requestTerms: op.terms()})
 	s.recordGrant(p, op.RequestID, op.digest(), &a.result.Decision)
 }
 
@@ -168,8 +165,8 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 		return
 	}
 	s.registerFlow(f)
-	p := s.permits.newPermit(f, grantSpec{Usage: limit.Usage{Cost: op.Cost, Slotless: true}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
-	p.slotless = true
+	terms := requestTerms{Usage: limit.Usage{Cost: op.Cost, Slotless: true}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID}
+	p := s.permits.newPermit(f, grantSpec{requestTerms: terms})
 	s.permits.limitHold(p, op.MaxHold)
 	s.insertPermit(p)
 	id := op.RequestID
@@ -220,8 +217,6 @@ type need struct {
 	limit.Usage
 	// noWait means that it is shed rather than queued.
 	noWait bool
-	// rateOnly means that it takes tokens but no slot.
-	rateOnly bool
 	// turnless means that it uses no fair turn, so it is behind all queued work of its class.
 	turnless bool
 	// single means that it is not a due entry, and so never part of a batch.
@@ -250,20 +245,16 @@ func (n *need) source() source {
 	switch {
 	case !n.single:
 		return fromEntries
-	case n.rateOnly:
+	case n.Slotless:
 		return fromRateWaiters
 	}
 	return fromWaiters
 }
 
 func (a *Acquire) need() need {
-	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, rateOnly: a.RateOnly, lock: a.LockKey, dedupeKey: a.DedupeKey, seq: notWaiting}
+	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, lock: a.LockKey, dedupeKey: a.DedupeKey, seq: notWaiting}
 }
 
 func (w *waiter) need() need {
-	n := need{single: true, Usage: w.Usage, rateOnly: w.rateOnly, dedupeKey: w.dedupeKey, seq: w.seq}
-	if w.lock != nil {
-		n.lock = w.lock.name.key
-	}
-	return n
+	return need{single: true, Usage: w.Usage, lock: w.lockKey, dedupeKey: w.dedupeKey, seq: w.seq}
 }

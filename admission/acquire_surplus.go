@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slots"
 )
 
 // Surplus predicts which Acquires would be shed if they shared a log entry with the given number of
@@ -109,21 +110,20 @@ func (u usageTotal) tokens(b *limit.Bucket) int64 {
 // crowdedOut reports whether the request no longer fits after ofPool is taken from its pool and ofTenant
 // from its tenant, even if freed slots are released.
 func (a *pendingAcquire) crowdedOut(ofPool, ofTenant usageTotal, freed int64, now Instant) bool {
-	t, l := a.flow.tenant, a.flow.lane
 	ofPool, ofTenant = ofPool.with(a.op), ofTenant.with(a.op)
-	over := func(active, most int64) bool { return !a.op.RateOnly && most > 0 && active-freed > most }
-	if over(t.pool.active.Total()+ofPool.slots, t.pool.caps.Max()) || over(t.active.Total()+ofTenant.slots, t.config.caps.Max()) {
-		return true
-	}
-	for b := range t.buckets(now).All(limit.AllScopes) {
-		if b.Concurrent() && (a.op.RateOnly || freed > 0) { // a release may return any amount
-			continue
-		}
-		taken := ofPool
-		if b.Scope() == ScopeTenant {
+	var l limitList
+	for l.start(a.flow, &need{Usage: a.op.usage()}, tenantSlots|poolSlots|poolTokens|tenantTokens, now); l.next(); {
+		b, taken := l.bucket(), ofPool
+		if l.kind == tenantSlots || b != nil && b.Scope() == ScopeTenant {
 			taken = ofTenant
 		}
-		if b.Available()-l.leave(&b) < taken.tokens(&b) {
+		switch {
+		case b == nil:
+			if l.cap.Kind == slots.MaxActive && l.room()+freed < taken.slots { // the totals do not tell lanes apart
+				return true
+			}
+		case l.perishable() && freed > 0: // a release may return any amount
+		case l.room() < taken.tokens(b):
 			return true
 		}
 	}

@@ -18,9 +18,8 @@ func (s *State) addWaiter(a *pendingAcquire) {
 	s.positions++
 	s.seq++
 	w := &waiter{
-		key: WaiterKey{s.index, s.positions}, seq: s.seq, flow: f, Usage: op.usage(), ttl: op.TTL, maxHold: op.MaxHold, settle: op.Settle,
-		rateOnly: op.RateOnly, requestID: op.RequestID, digest: op.digest(), worker: op.WorkerID, nonce: op.Nonce,
-		askedAt: s.w, lock: f.tenant.lockFor(op.LockKey), dedupe: f.tenant.dedupeKeyFor(op.DedupeKey), dedupeKey: op.DedupeKey,
+		key: WaiterKey{s.index, s.positions}, seq: s.seq, flow: f, requestTerms: op.terms(), requestID: op.RequestID, digest: op.digest(),
+		askedAt: s.w, lock: f.tenant.lockFor(op.LockKey), dedupe: f.tenant.dedupeKeyFor(op.DedupeKey),
 	}
 	if !s.featureLevel.has(waitersKeepCategory) {
 		w.Category = ""

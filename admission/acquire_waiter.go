@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // waitList stores the waiters of all pools, and moves each between its flow's queue, its lock and parking.
@@ -36,19 +35,12 @@ type waiter struct {
 	key  WaiterKey
 	seq  uint64
 	flow *flow
-	limit.Usage
-	ttl, maxHold time.Duration
-	settle       bool
-	// rateOnly means that it takes tokens but no slot.
-	rateOnly  bool
+	requestTerms
 	requestID string
 	digest    uint64
-	worker    string
-	nonce     uint64
 	askedAt   Wall
 	lock      *lock      // nil without a lock key
 	dedupe    *dedupeKey // nil without a dedupe key
-	dedupeKey string
 	row       *waiterRow
 	// queued means that it is in its flow's queue.
 	queued bool
@@ -77,7 +69,7 @@ func waiterLess(a, b *waiterRow) bool { return a.key.compare(b.key) < 0 }
 func (w *waiter) place() place { return place{w.askedAt, w.seq} }
 
 func (w *waiter) source() source {
-	if w.rateOnly {
+	if w.Slotless {
 		return fromRateWaiters
 	}
 	return fromWaiters

@@ -23,7 +23,7 @@ func (c *census) sumHeld(p *pool) map[heldBucket]heldSum {
 		permit, t := item.row, item.row.flow.tenant
 		for _, b := range c.effectivePolicy(p).Buckets {
 			value, keyed := permit.Keys.Get(b.Key)
-			if !b.Concurrent || t.pool != p || permit.slotless || b.Categories != "" && !b.Categories.Has(permit.Category) || b.Key != "" && !keyed {
+			if !b.Concurrent || t.pool != p || permit.Slotless || b.Categories != "" && !b.Categories.Has(permit.Category) || b.Key != "" && !keyed {
 				continue
 			}
 			n, metered := permit.Costs.Get(b.Meter)

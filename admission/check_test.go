@@ -201,7 +201,7 @@ func (c *census) checkPermits() {
 		where := "permit " + p.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, p.token.key())
 		c.equal(where+" has a known flow", f.row != nil && slices.Contains(f.tenant.flows, f), true)
-		if !p.slotless {
+		if !p.Slotless {
 			c.active[f]++
 			lanes[f.lane]++
 			if p.borrowed {
@@ -223,14 +223,14 @@ func (c *census) checkPermits() {
 		}
 		_, expires := f.tenant.pool.expiries.Get(p.expiry())
 		c.equal(where+" will expire", expires, true)
-		c.equal(where+" holds a slot", p.slot != nil, !p.slotless)
+		c.equal(where+" holds a slot", p.slot != nil, !p.Slotless)
 		if p.slot != nil {
 			c.equal(where+" holds a slot of its flow", f.slots[p.slot.index] == p.slot, true)
 			c.equal(where+" holds it as long as it lives", p.slot.ends, p.expires)
 			c.equal(where+" ends no sooner than the first", f.slots[0].ends <= p.slot.ends, true)
 		}
 		_, held := f.lane.slots.Get(p.expiry())
-		c.equal(where+" holds a slot of its lane", held, !p.slotless)
+		c.equal(where+" holds a slot of its lane", held, !p.Slotless)
 		if l := f.tenant.lockFor(p.lock); l != nil {
 			_, held = l.permits.Get(p.expiry())
 			c.equal(where+" is among its lock's", held, true)

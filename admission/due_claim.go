@@ -1,8 +1,6 @@
 package admission
 
 import (
-	"time"
-
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
@@ -87,10 +85,9 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 		return
 	}
 	e = entries[0]
-	p := d.grant(f, grantSpec{
-		Usage: u, ttl: q.op.TTL, maxHold: q.maxHold(e), nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID,
-		entry: e.key, occurrence: e.occurrence, lock: from.keys.lock,
-	})
+	spec := q.grantSpec(u, e)
+	spec.nonce, spec.lockKey, spec.entry, spec.occurrence = claimNonce(q.op.Nonce, len(q.tokens)), from.keys.lock, e.key, e.occurrence
+	p := d.grant(f, spec)
 	if from.keyed() {
 		d.due.afterClaim(from)
 		d.waiters.unparkSharing(f.tenant, from.keys.lock, from.keys.keys)
@@ -100,8 +97,9 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	q.addClaim(d.claimOf(permitRef{permit: p}, e))
 }
 
-func (q *poll) maxHold(e *dueEntry) time.Duration {
-	return shorterHold(q.op.MaxHold, e.terms().maxHold)
+func (q *poll) grantSpec(u limit.Usage, first *dueEntry) grantSpec {
+	maxHold := shorterHold(q.op.MaxHold, first.terms().maxHold)
+	return grantSpec{requestTerms: requestTerms{Usage: u, ttl: q.op.TTL, maxHold: maxHold, worker: q.op.WorkerID}, node: q.op.Node.ID}
 }
 
 // begin removes the entry from its queue and starts an attempt. It returns the writable row.
@@ -153,10 +151,9 @@ func (x *dueIndex) joinsBatch(e, first *dueEntry) bool {
 
 // claimBatch grants the poll one permit for all the entries.
 func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
-	p := d.grant(f, grantSpec{
-		Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category},
-		ttl:   q.op.TTL, maxHold: q.maxHold(entries[0]), worker: q.op.WorkerID, node: q.op.Node.ID, batch: true,
-	})
+	spec := q.grantSpec(limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, entries[0])
+	spec.batch = true
+	p := d.grant(f, spec)
 	p.Cost = 1 // the cost of each part
 	q.count(f)
 	q.lastBatch++

@@ -75,13 +75,13 @@ func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
 
 // savedTurns returns how far the flow's tag would advance with all the entries that a lease can set aside.
 func (f *flow) savedTurns(k classKind, lease reserve.Lease, now Instant) int64 {
-	turns, spec := lease.Slots, grantSpec{Usage: f.headUsage(fromEntries)}
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &spec.Usage) {
+	turns, u := lease.Slots, f.headUsage(fromEntries)
+	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &u) {
 		if lease.Lacked.Has(&b) && b.Charge() > 0 {
 			turns = max(turns, min(b.Capacity()/b.Charge(), lease.Entries(&b)))
 		}
 	}
-	return mulDiv(turns, f.amountOf(&spec, k), f.tenant.config.weight, maxLead)
+	return mulDiv(turns, f.amountOf(&u, k), f.tenant.config.weight, maxLead)
 }
 
 // awaited reports whether any of the lane's due entries may have a lease.

@@ -37,7 +37,7 @@ func (s *State) examine(h *head, a *setAsides, now Instant) {
 	f, short := h.Flow, noShortfall
 	var takes limit.Mask
 	var l limitList
-	for l.start(f, &need{Usage: h.usage, rateOnly: h.Source == fromRateWaiters}, usableSlots|poolTokens, now); l.next(); {
+	for l.start(f, &need{Usage: h.usage}, usableSlots|poolTokens, now); l.next(); {
 		switch b, n := l.bucket(), l.asked(); {
 		case b == nil:
 			if h.lacksSlot = !a.slotFor(h.rank); h.lacksSlot {

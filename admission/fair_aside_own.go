@@ -29,7 +29,7 @@ func (f *flow) precedes(src source, seq uint64, later *flow, n *need) bool {
 
 // headNeed returns what a source's first work requires of its tenant's limits.
 func (f *flow) headNeed(src source) need {
-	return need{Usage: f.headUsage(src), single: src != fromEntries, rateOnly: src == fromRateWaiters, seq: f.arrival(src)}
+	return need{Usage: f.headUsage(src), single: src != fromEntries, seq: f.arrival(src)}
 }
 
 // ownHead is a tenant's earlier work that keeps an amount of one of the tenant's limits.
@@ -121,7 +121,7 @@ func (f *flow) firstIn(src source, own bool, n *need, b *limit.Bucket, now Insta
 // if a pause, a cap or a bucket that does not accumulate holds that work.
 func (f *flow) accumulates(src source, u *limit.Usage, now Instant) bool {
 	var l limitList
-	for l.start(f, &need{Usage: *u, rateOnly: src == fromRateWaiters}, lanePause|laneYield|tenantSlots|allTokens, now); l.next(); {
+	for l.start(f, &need{Usage: *u}, lanePause|laneYield|tenantSlots|allTokens, now); l.next(); {
 		if l.stuck() {
 			return false
 		}
@@ -176,7 +176,7 @@ func (setAsideRule) ownHold(f *flow, src source, sums *ownSums, now Instant) (wh
 	switch {
 	case misfit && why != capped:
 		return why, parkNow
-	case why == ReasonNone && competes && !n.rateOnly:
+	case why == ReasonNone && competes && !n.Slotless:
 		return f.capAsideReason(&n, sums, now), now.Add(reserve.RecheckAfter)
 	}
 	return why, at

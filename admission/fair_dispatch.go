@@ -155,16 +155,11 @@ func (d *dispatch) serveWaiter(at position) {
 	f := at.Flow
 	w := f.headWaiter(at.Source)
 	d.fair.dequeueAll(f)
-	n := w.need()
-	spec := grantSpec{
-		Usage: w.Usage, ttl: w.ttl, maxHold: w.maxHold, nonce: w.nonce, worker: w.worker,
-		lock: n.lock, dedupeKey: n.dedupeKey, rateOnly: w.rateOnly, settle: w.settle,
-	}
 	d.served++
 	d.fair.notePassedOver(f)
 	d.fair.setTokensDue(f, at.Source, 0)
 	result := d.endWait(w, Decision{})
-	d.recordGrant(d.grant(f, spec), w.requestID, w.digest, &result.Decision)
+	d.recordGrant(d.grant(f, grantSpec{requestTerms: w.requestTerms}), w.requestID, w.digest, &result.Decision)
 	d.moved(f.tenant)
 }
 

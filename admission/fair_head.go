@@ -69,8 +69,7 @@ func (h *head) backlogBefore(at rank) int64 {
 		due = f.due
 	}
 	if at.turn == h.turn {
-		spec := grantSpec{Usage: h.usage}
-		due = min(due, 1+mulDiv(max(at.Tag-h.Tag, 0), f.tenant.config.weight, f.amountOf(&spec, h.class()), MaxSlots))
+		due = min(due, 1+mulDiv(max(at.Tag-h.Tag, 0), f.tenant.config.weight, f.amountOf(&h.usage, h.class()), MaxSlots))
 	}
 	return max(due, 1)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // This file implements the fairness units. With COST and TIME, a grant advances a tag by an estimate, which
@@ -31,12 +32,12 @@ const (
 func costAmount(cost int64) int64 { return min(cost, maxFairCost) * costUnit }
 
 // amountOf returns what a grant is charged in tag units, before the division by weight.
-func (f *flow) amountOf(spec *grantSpec, k classKind) int64 {
+func (f *flow) amountOf(u *limit.Usage, k classKind) int64 {
 	switch f.lane.pool.fairness.Unit {
 	case UnitCost:
-		return costAmount(spec.Cost)
+		return costAmount(u.Cost)
 	case UnitTime:
-		if spec.rateOnly {
+		if u.Slotless {
 			return rateOnlyTime
 		}
 		return cmp.Or(f.row.estimate, f.class(k).Step(), firstEstimate)

@@ -117,17 +117,13 @@ func (f *flow) admissible(keys *keyRoom, mark int64) int64 {
 
 // headroom returns how many requests or entries like n fit the tenant's caps and buckets, and poolRoom.
 func (f *flow) headroom(n need, now Instant) int64 {
-	t := f.tenant
 	permits, items := int64(MaxSlots), int64(MaxSlots)
-	if !n.rateOnly {
-		permits = f.freeSlots()
-	}
-	for b := range t.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
-		switch {
-		case b.PerPermit():
-			permits = min(permits, b.Available())
-		case b.Charge() > 0:
-			items = min(items, b.Available()/b.Charge())
+	var l limitList
+	for l.start(f, &n, tenantSlots|tenantTokens, now); l.next(); {
+		if b := l.bucket(); b == nil || b.PerPermit() {
+			permits = min(permits, l.room())
+		} else if l.asked() > 0 {
+			items = min(items, l.room()/l.asked())
 		}
 	}
 	if !n.single {

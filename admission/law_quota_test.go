@@ -119,7 +119,7 @@ type pendingWork struct {
 func (s *State) pending(entries bool) (all []pendingWork) {
 	for _, row := range s.waiters.rows.Items() {
 		if w := row.waiter; w.attached() {
-			all = append(all, pendingWork{"a waiter", w.flow, w.Usage, w.rateOnly, w.lock != nil, !w.row.parked()})
+			all = append(all, pendingWork{"a waiter", w.flow, w.Usage, w.Slotless, w.lock != nil, !w.row.parked()})
 		}
 	}
 	for _, i := range s.due.entries.Items() {
@@ -155,7 +155,7 @@ func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
 // work waits for one of its buckets.
 func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
 	f := w.demand
-	noSlot := !w.slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
+	noSlot := !w.Slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
 	if w.excused || f.tenant.paused() || f.lane.yielding || noSlot || w.lacksKey(s.t) || w.lacksWhatIsNeeded(w, s.t) {
 		return false
 	}

@@ -114,7 +114,7 @@ func (h *history) actives() actives {
 	n := actives{}
 	collection.Scan(h.permits.live, func(i permitItem) bool {
 		f := i.row.flow
-		if i.row.slotless {
+		if i.row.Slotless {
 			return true
 		}
 		n[[3]string{f.tenant.pool.name, f.lane.name, f.tenant.id}]++

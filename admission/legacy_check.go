@@ -143,7 +143,7 @@ func (s *State) legacyFits(f *flow, n need, now Instant) bool {
 	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
 		return false
 	}
-	if !n.rateOnly && (f.capReason() != ReasonNone || !l.slotFor(f.kind()) || n.noWait && f.slotsReserved()) {
+	if !n.Slotless && (f.capReason() != ReasonNone || !l.slotFor(f.kind()) || n.noWait && f.slotsReserved()) {
 		return false
 	}
 	if !f.hasTokens(&n.Usage, now) || t.pool.buckets.Selective().Any() && len(f.reservers(&n, now)) > 0 {

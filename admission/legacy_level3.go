@@ -118,7 +118,7 @@ func (q *poll) level3Lease(was, found reserve.Lease, hasRoom bool, now Instant) 
 // a burst to others during the permit.
 func (level3Rule) releasing(s *State, ref permitRef) {
 	p, t := ref.permit, ref.permit.flow.tenant
-	if p.slotless || t.entries+t.waiting == 0 || !t.hasCaps() || !s.permits.isLast(ref) {
+	if p.Slotless || t.entries+t.waiting == 0 || !t.hasCaps() || !s.permits.isLast(ref) {
 		return
 	}
 	for _, f := range t.flows {

@@ -183,7 +183,7 @@ func (f *flow) queuedAfter(n need, other source) bool {
 		return false
 	}
 	own := &f.row.sources[fromWaiters]
-	if n.rateOnly {
+	if n.Slotless {
 		own = &f.row.sources[fromRateWaiters]
 	}
 	return own.state.queued() && own.seq > f.row.sources[other].seq

@@ -90,7 +90,7 @@ func (c *limitCheck) behindAside(b *limit.Bucket, asked int64) bool {
 // seesPause reports whether a paused or blocked bucket refuses the need although it takes nothing of it. A
 // rate-only dry run for nothing at all is how sidecars ask whether they must return their token shares.
 func (n *need) seesPause(b *limit.Bucket) bool {
-	return n.rateOnly && n.noWait && n.Cost == 0 && n.Costs == "" && (b.Paused() || b.Shortage(0, 0) == limit.Blocked)
+	return n.Slotless && n.noWait && n.Cost == 0 && n.Costs == "" && (b.Paused() || b.Shortage(0, 0) == limit.Blocked)
 }
 
 // noteTooSmall records a bucket that can never give more than most.

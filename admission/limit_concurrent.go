@@ -8,7 +8,7 @@ import (
 // This file keeps concurrent buckets in step with the live permits. A grant takes their tokens like any others.
 
 func (p *permitRow) mayHoldTokens() bool {
-	return !p.slotless && p.flow.tenant.pool.buckets.HasConcurrent()
+	return !p.Slotless && p.flow.tenant.pool.buckets.HasConcurrent()
 }
 
 // indexHolder adds a permit to the holders of its concurrent buckets, or removes it.

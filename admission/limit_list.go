@@ -73,10 +73,10 @@ func (l *limitList) start(f *flow, n *need, kinds limitKinds, now Instant) {
 	if kinds&lockGate != 0 && n.lock != "" {
 		l.gate(lockGate, true, f.lockBusy(n, now))
 	}
-	if !n.rateOnly && t.hasCaps() {
+	if !n.Slotless && t.hasCaps() {
 		l.left |= kinds & tenantSlots
 	}
-	if !n.rateOnly && n.noWait && t.pool.protectsSlots() {
+	if !n.Slotless && n.noWait && t.pool.protectsSlots() {
 		l.left |= kinds & protectedSlots
 	}
 	l.buckets.Start(t.buckets(now), kinds.scopes(), &n.Usage)
@@ -84,7 +84,7 @@ func (l *limitList) start(f *flow, n *need, kinds limitKinds, now Instant) {
 
 // startTrack is start for the sharedLimits of a track's smallest work, whoever its tenant is.
 func (l *limitList) startTrack(tr *track, k classKind, rateOnly bool, kinds limitKinds, now Instant) {
-	n := need{Usage: *tr.oneItem(), rateOnly: rateOnly}
+	n := need{Usage: *tr.oneItem()}
 	n.Slotless = rateOnly
 	l.startShared(tr.lane, k, &n, kinds)
 	l.buckets.Start(tr.lane.pool.buckets.View(now), kinds.scopes(), &n.Usage)
@@ -93,7 +93,7 @@ func (l *limitList) startTrack(tr *track, k classKind, rateOnly bool, kinds limi
 func (l *limitList) startShared(in *lane, k classKind, n *need, kinds limitKinds) {
 	l.lane, l.class = in, k
 	l.gate(kinds&laneYield, in.yield != nil || in.yielding, in.yielding)
-	if !n.rateOnly && in.pool.caps.Max() > 0 {
+	if !n.Slotless && in.pool.caps.Max() > 0 {
 		l.left |= kinds & sharedLimits & allSlots
 	}
 }

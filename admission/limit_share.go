@@ -178,8 +178,8 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 	u := *op.usage(res.Tokens)
 	s.takeTokens(f, &u)
 	f.tenant.pool.charged = nil // a one_shot bucket has no share, so this exhausts no waiter
-	p := s.permits.newPermit(f, grantSpec{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
-	p.generation, p.slotless, p.shareAsked = f.tenant.pool.buckets.Generation(), true, op.asked()
+	p := s.permits.newPermit(f, grantSpec{requestTerms: requestTerms{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID}})
+	p.generation, p.shareAsked = f.tenant.pool.buckets.Generation(), op.asked()
 	s.insertPermit(p)
 	res.Permit = s.permits.view(p, s.t)
 	s.fair.requeueTenant(f.tenant)

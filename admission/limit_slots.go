@@ -23,11 +23,6 @@ func tenantCapReason(limit slots.Cap) Reason {
 	return LaneCap
 }
 
-// freeSlots returns how many more permits the tenant's caps allow in the lane.
-func (f *flow) freeSlots() int64 {
-	return min(f.tenant.config.caps.Room(&f.tenant.active, f.lane.rank), MaxSlots)
-}
-
 // hasCaps reports whether the tenant sets a max_active or a lane_max_active.
 func (t *tenant) hasCaps() bool { return t.config.capped }
 

@@ -70,7 +70,7 @@ func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
 	c := k.newLimitCheck(t.flowOn(l.categoryTrack(part.Category)), need{
-		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category, Slotless: true}, noWait: true, rateOnly: true, single: true,
+		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category, Slotless: true}, noWait: true, single: true,
 		turnless: true, seq: notWaiting,
 	}, k.at)
 	c.take, c.part = k, part

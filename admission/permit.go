@@ -66,8 +66,7 @@ type permitRow struct {
 	node string
 	// lock and dedupeKey are the keys that it holds, or empty.
 	lock, dedupeKey string
-	// slotless means that it holds no slot. Otherwise slot is its item in flow.slots.
-	slotless bool
+	// slot is its item in flow.slots, unless it is Slotless.
 	slot     *slot
 	borrowed bool
 	// batch means that its due entries are in permitTable.parts.
@@ -140,7 +139,7 @@ func (pt *permitTable) addExpiry(p *permitRow) {
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Set(p.expiry())
 	}
-	if !p.slotless {
+	if !p.Slotless {
 		p.flow.lane.slots.Load(p.expiry())
 		p.slot = &slot{ends: p.expires}
 		p.flow.slots.Push(p.slot)
@@ -156,7 +155,7 @@ func (pt *permitTable) removeExpiry(p *permitRow) {
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Delete(p.expiry())
 	}
-	if !p.slotless {
+	if !p.Slotless {
 		p.flow.lane.slots.Delete(p.expiry())
 		p.flow.slots.Remove(p.slot.index)
 	}

@@ -9,20 +9,28 @@ import (
 
 // This file creates permits, and keeps the counts of what is in use as permits are added and removed.
 
-// grantSpec describes the permit to grant.
-type grantSpec struct {
+// requestTerms are what a request asks of its permit. A waiter keeps them for its grant.
+type requestTerms struct {
 	limit.Usage
-	ttl, maxHold    time.Duration
-	nonce           uint64
-	worker          string
-	entry           string
-	occurrence      uint64
-	node            string
-	lock, dedupeKey string
-	batch           bool
-	// rateOnly means that it takes tokens but no slot. Its permit is then stored only if settle is set, so
-	// that the cost can be settled later.
-	rateOnly, settle bool
+	ttl, maxHold       time.Duration
+	nonce              uint64
+	worker             string
+	lockKey, dedupeKey string
+	// settle stores a Slotless permit, so that its cost can be settled later.
+	settle bool
+}
+
+func (a *Acquire) terms() requestTerms {
+	return requestTerms{a.usage(), a.TTL, a.MaxHold, a.Nonce, a.WorkerID, a.LockKey, a.DedupeKey, a.Settle}
+}
+
+// grantSpec describes the permit to grant. Only a claim has more than the terms.
+type grantSpec struct {
+	requestTerms
+	entry      string
+	occurrence uint64
+	node       string
+	batch      bool
 }
 
 // grant charges the buckets and the tag, and creates the permit. The caller must have checked every limit
@@ -30,7 +38,7 @@ type grantSpec struct {
 func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	s.registerFlow(f)
 	kind := f.kind()
-	amount := f.amountOf(&spec, kind)
+	amount := f.amountOf(&spec.Usage, kind)
 	s.takeTokens(f, &spec.Usage)
 	s.fair.charge(f, kind, amount)
 	p := s.permits.newPermit(f, spec)
@@ -38,17 +46,17 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	switch unit := f.lane.pool.fairness.Unit; {
 	case unit == UnitCost:
 		p.billedUnit = unit
-	case unit == UnitTime && !spec.rateOnly:
+	case unit == UnitTime && !spec.Slotless:
 		p.billedUnit, p.billed = unit, amount
 	}
 	p.generation, p.borrowed = f.tenant.pool.buckets.Generation(), kind == borrowing
-	if p.slotless = spec.rateOnly; spec.rateOnly && !spec.settle {
+	if spec.Slotless && !spec.settle {
 		p.token = Token{}
 		s.noteIdle(f.tenant)
 		return p
 	}
 	s.insertPermit(p)
-	if !p.slotless {
+	if !p.Slotless {
 		s.featureLevel.reservation().slotGranted(&s.fair, f)
 	}
 	if s.featureLevel.has(boundedRefunds) {
@@ -74,7 +82,7 @@ func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 		batch:   spec.batch,
 		granted: pt.t,
 		expires: pt.lease().Add(ttl),
-		ttl:     ttl, Usage: spec.Usage, entry: spec.entry, occurrence: spec.occurrence, worker: spec.worker, node: spec.node, lock: spec.lock, dedupeKey: spec.dedupeKey,
+		ttl:     ttl, Usage: spec.Usage, entry: spec.entry, occurrence: spec.occurrence, worker: spec.worker, node: spec.node, lock: spec.lockKey, dedupeKey: spec.dedupeKey,
 	}
 }
 
@@ -126,7 +134,7 @@ func (p *permitRow) count(n int64) {
 	f := p.flow
 	f.lane.permits += n
 	f.tenant.permits += n
-	if p.slotless {
+	if p.Slotless {
 		return
 	}
 	if p.borrowed {

@@ -283,10 +283,10 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 	case "dedupe_key":
 		return p.dedupeKey == op.DedupeKey
 	case "max_active", "preferred_active":
-		return !p.slotless
+		return !p.Slotless
 	}
 	for rank, above := range policy.Lanes(cfg)[:rankOf(cfg, lane)+1] {
-		counts := !p.slotless && rankOf(cfg, p.flow.lane.name) >= rank
+		counts := !p.Slotless && rankOf(cfg, p.flow.lane.name) >= rank
 		leaves := l.Name == "leave_slots" && above.LeaveSlots == l.Reserve && from("", rank) == l.Used
 		capped := l.Name == "lane_max_active" && laneCapsOf(cfg, op.Tenant)[above.Name] == l.Capacity && from(op.Tenant, rank) == l.Used
 		if counts && (leaves || capped) {

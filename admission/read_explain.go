@@ -355,6 +355,6 @@ func (pt *permitTable) permitInfo(ref permitRef, now Instant) *PermitInfo {
 	p := ref.permit
 	return &PermitInfo{
 		Permit: pt.viewOf(ref, now), Entry: ref.entry(), Worker: p.worker, Cost: p.Cost,
-		Borrowed: p.borrowed, Uncounted: p.slotless,
+		Borrowed: p.borrowed, Uncounted: p.Slotless,
 	}
 }

@@ -64,7 +64,7 @@ func (c *limitCheck) ownTokensAhead() (r *Reservation) {
 
 func (c *limitCheck) ownSlotAhead() (r *Reservation) {
 	for _, own := range c.flow.tenantCaps() {
-		if r != nil || c.need.rateOnly || c.flow.capAside(&c.need, own.Rank, c.now) < own.Room(&c.flow.tenant.active) {
+		if r != nil || c.need.Slotless || c.flow.capAside(&c.need, own.Rank, c.now) < own.Room(&c.flow.tenant.active) {
 			continue
 		}
 		for _, k := range c.flow.tenant.slotKeepers(c.now) {
@@ -79,7 +79,7 @@ func (c *limitCheck) ownSlotAhead() (r *Reservation) {
 }
 
 func (c *limitCheck) poolAhead() *Reservation {
-	lacksSlot := !c.need.rateOnly && !c.asides.slotFor(c.rank)
+	lacksSlot := !c.need.Slotless && !c.asides.slotFor(c.rank)
 	for _, h := range c.asides.ahead {
 		ahead := c.asides.before(h.rank)
 		if h.keeps.Overlaps(c.behind) {

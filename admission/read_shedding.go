@@ -269,7 +269,7 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 			}
 		}
 	}
-	if !n.rateOnly && f.capReason() != ReasonNone {
+	if !n.Slotless && f.capReason() != ReasonNone {
 		return Absent
 	}
 	var c limitCheck

@@ -128,7 +128,7 @@ func (i permitItem) export() PermitRow {
 		Token: p.token, Fence: p.fence, Tenant: p.flow.tenant.num, Lane: p.flow.lane.name,
 		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
-		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.slotless, Borrowed: p.borrowed, Batch: p.batch,
+		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.Slotless, Borrowed: p.borrowed, Batch: p.batch,
 		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys, Only: p.Only,
 		Billed: p.billed, BilledIn: p.billedUnit, HoldUntil: p.holdUntil,
 	}
@@ -143,7 +143,7 @@ func (r *waiterRow) export() WaiterRow {
 	n := r.need()
 	return WaiterRow{
 		Key: r.key, Seq: r.seq, Tenant: r.flow.tenant.num, Lane: r.flow.lane.name, Cost: r.Cost, TTL: r.ttl,
-		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
+		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.Slotless,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
 		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
 		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt,

@@ -195,7 +195,7 @@ func (r *restorer) addPermit(row PermitRow) error {
 	p := &permitRow{
 		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, flow: f,
 		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
-		lock: row.LockKey, dedupeKey: row.DedupeKey, slotless: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
+		lock: row.LockKey, dedupeKey: row.DedupeKey, borrowed: row.Borrowed, batch: row.Batch,
 		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Only: row.Only, Slotless: row.Uncounted},
 		billed: row.Billed, billedUnit: row.BilledIn, holdUntil: row.HoldUntil,
 	}
@@ -228,10 +228,12 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		return err
 	}
 	w := &waiter{
-		key: row.Key, seq: row.Seq, flow: f, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Slotless: row.RateOnly},
-		ttl: row.TTL, maxHold: row.MaxHold, settle: row.Settle, rateOnly: row.RateOnly,
-		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
-		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey), dedupeKey: row.DedupeKey,
+		key: row.Key, seq: row.Seq, flow: f, requestID: row.RequestID, digest: row.Digest, askedAt: row.AskedAt,
+		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey),
+		requestTerms: requestTerms{
+			limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Slotless: row.RateOnly},
+			row.TTL, row.MaxHold, row.Nonce, row.Worker, row.LockKey, row.DedupeKey, row.Settle,
+		},
 	}
 	r.insertWaiter(w, &waiterRow{
 		waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{until: row.ParkedUntil, key: row.ParkedOn, ParkingRow: row.Parking},
