@@ -1000,8 +1000,7 @@ type Bucket struct {
 	Scope Bucket_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=admit.v1.Bucket_Scope" json:"scope,omitempty"`
 	// The burst size in tokens, 1 to 2^53. Required unless `blocked`.
 	Capacity *int64 `protobuf:"varint,3,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
-	// Tokens added per period, 1 to 2^53. Required unless `blocked`,
-	// `one_shot`, `window`, `sliding` or `concurrent`.
+	// Tokens added per period, 1 to 2^53. Required unless `blocked`, `one_shot`, `window`, `sliding` or `concurrent`.
 	Refill *int64 `protobuf:"varint,4,opt,name=refill,proto3,oneof" json:"refill,omitempty"`
 	// The refill period, or the span of a sliding bucket, 1 ms to 366 d. Required
 	// with `refill` or `sliding`.
@@ -1011,8 +1010,7 @@ type Bucket struct {
 	Charge Bucket_Charge `protobuf:"varint,6,opt,name=charge,proto3,enum=admit.v1.Bucket_Charge" json:"charge,omitempty"`
 	// Deny all requests. Cannot be combined with capacity, refill or period.
 	Blocked bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
-	// Grant the capacity once and never refill. Cannot be combined with refill or
-	// period.
+	// Grant the capacity once and never refill. Cannot be combined with refill or period.
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
 	// Lets others lease tokens. If unset, only the leader grants. Not allowed
 	// with `blocked`, `one_shot`, `sliding`, `concurrent` or a PERMIT charge.
@@ -1024,8 +1022,7 @@ type Bucket struct {
 	// pool can name 256 categories in total (64 below feature level 3).
 	// Requires feature level 2.
 	Categories []string `protobuf:"bytes,11,rep,name=categories,proto3" json:"categories,omitempty"`
-	// With scope KEY: the name in the request's `keys`. 1 to 64 of
-	// `A-Z a-z 0-9 . _ -`.
+	// With scope KEY: the name in the request's `keys`. 1 to 64 of `A-Z a-z 0-9 . _ -`.
 	Key string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
 	// Allow `capacity` per calendar window, all of it back at the boundary, instead
 	// of `refill` per `period`. Requires feature level 2.
@@ -1036,10 +1033,8 @@ type Bucket struct {
 	// period after its grant. Cannot be combined with `refill`, `window`,
 	// `one_shot`, `blocked` or `share`. Requires feature level 3.
 	Sliding bool `protobuf:"varint,15,opt,name=sliding,proto3" json:"sliding,omitempty"`
-	// Limit what live permits hold at once to `capacity`: tokens return when their
-	// permit ends, and not with time. `rate_only` requests skip the bucket. Cannot
-	// be combined with `refill`, `period`, `sliding`, `window`, `one_shot`,
-	// `blocked` or `share`, or named by an Envoy rule. Requires feature level 4.
+	// Tokens return when their permit ends, and `rate_only` requests skip the bucket. Not with `refill`,
+	// `period`, `sliding`, `window`, `one_shot`, `blocked`, `share` or an Envoy rule. Requires feature level 4.
 	Concurrent    bool `protobuf:"varint,16,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -2217,8 +2217,7 @@ type BucketHealth struct {
 	Lent int64 `protobuf:"varint,6,opt,name=lent,proto3" json:"lent,omitempty"`
 	// Whether the policy or an override blocks the bucket.
 	Blocked bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
-	// Whether it is a concurrent bucket. Live permits then hold `capacity` minus
-	// `level`, which exceeds the capacity after that was lowered.
+	// Whether it is a concurrent bucket, of which live permits hold `capacity` minus `level`.
 	Concurrent    bool `protobuf:"varint,8,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
