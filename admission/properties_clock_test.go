@@ -18,7 +18,7 @@ func TestCorrectionInAnyHistory(t *testing.T) {
 		apply := func(e admission.Entry) { g.Observe(s, e, s.Apply(e)) }
 		step := func(by time.Duration, ops ...admission.Op) {
 			at, wall := s.Now()
-			apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall.Add(by), Ops: ops})
+			apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall.Add(by), Ops: ops, Boundaries: g.Boundaries(wall.Add(by))})
 		}
 		apply(g.First(g.Policy(t)))
 		for _, jump := range []time.Duration{year, -year} {

@@ -131,7 +131,7 @@ func (g *Generator) Uses(f Features) bool { return g.features&f != 0 }
 // First returns the log entry that sets the feature level and the policy of an empty state.
 func (g *Generator) First(p admission.Policy) admission.Entry {
 	const wall = 1_000_000 * admission.Wall(time.Second)
-	return admission.Entry{Index: 1, T: 1, W: wall, Boundaries: g.boundaries(wall), Ops: []admission.Op{
+	return admission.Entry{Index: 1, T: 1, W: wall, Boundaries: g.Boundaries(wall), Ops: []admission.Op{
 		admission.Upgrade{Level: g.level},
 		admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision},
 	}}
@@ -234,7 +234,7 @@ func (g *Generator) tick() admission.Entry {
 		}
 		e.W, g.ahead = e.W.Add(jump), g.ahead+jump
 	}
-	e.Boundaries = g.boundaries(e.W)
+	e.Boundaries = g.Boundaries(e.W)
 	return e
 }
 
@@ -248,9 +248,9 @@ func (g *Generator) span() time.Duration {
 	return d
 }
 
-// boundaries returns the ends of the windows that contain w. The engine does not know how long a
+// Boundaries returns the ends of the windows that contain w. The engine does not know how long a
 // window is, so these are short enough for a history to cross them.
-func (g *Generator) boundaries(w admission.Wall) []admission.Boundary {
+func (g *Generator) Boundaries(w admission.Wall) []admission.Boundary {
 	if !g.Uses(Windows) {
 		return nil
 	}
