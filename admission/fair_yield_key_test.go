@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // keyedYield has a KEY bucket of that capacity, which gains a token every minute.

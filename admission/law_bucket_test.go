@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
-
-	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // This file checks the bounds on what a token bucket grants.

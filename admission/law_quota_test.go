@@ -155,7 +155,7 @@ func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
 // work waits for one of its buckets.
 func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
 	f := w.demand
-	noSlot := !w.Slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
+	noSlot := !w.slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
 	if w.excused || f.tenant.paused() || f.lane.yielding || noSlot || w.lacksKey(s.t) || w.lacksWhatIsNeeded(w, s.t) {
 		return false
 	}

@@ -29,7 +29,7 @@ func (reclaims) see(h *history, e Entry, results []Result) {
 			h.tally["entitled demand left over"]++
 			for i, g := range grants {
 				below := rankOf(r.policy, g.Lane) - rankOf(r.policy, d.lane)
-				inItsWay := g.takesSlot() || d.Slotless
+				inItsWay := g.takesSlot() || d.slotless
 				if inItsWay && (below > 0 || below == 0 && classes[i] == borrowing) {
 					h.Errorf("%s was granted in %s, class %d, while %s is entitled to more in %s: %+v", g.Tenant, g.Lane, classes[i], d.tenant, d.lane, g.op)
 				}

@@ -3,8 +3,6 @@ package admission
 import (
 	"testing"
 	"time"
-
-	"github.com/admitd/admit/admission/internal/policy"
 )
 
 func userKey(value string) Keys { return NewKeys(map[string]string{"user": value}) }

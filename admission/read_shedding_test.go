@@ -187,6 +187,15 @@ var causes = [reasonCount]cause{
 		first: func(s *story) { s.plan(in(0, "a", "k1"), in(0, "a", "k2")) },
 		poll:  func(op *NextDue) { op.MaxItems = 1 },
 	},
+	KeyCap: {
+		policy: func(p *PoolPolicy, _ *TenantPolicy) {
+			p.Buckets = append(p.Buckets, BucketPolicy{Name: "per-host", Scope: ScopeKey, Key: "host", Capacity: 1, Concurrent: true})
+		},
+		then: func(s *story) {
+			s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, Keys: NewKeys(map[string]string{"host": "h"})})
+		},
+		ask: func(op *Acquire) { op.Keys = NewKeys(map[string]string{"host": "h"}) },
+	},
 	KeyRate: {
 		policy: func(p *PoolPolicy, _ *TenantPolicy) {
 			b := hourly("per-user", ScopeKey)

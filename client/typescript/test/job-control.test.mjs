@@ -141,6 +141,6 @@ test('a later call does not overtake a shed ordered entry', async (t) => {
   const entries = Array.from({ length: 1002 }, (_, i) => ({ tenant, key: `k${i}`, lockKey: 'l', ordered: true }));
   Object.assign(entries[1000], { category: 'urgent' }); // its lane still has room
   Object.assign(entries[1001], { category: 'urgent', lockKey: 'other' });
-  const results = await connect(t).schedule('full', entries);
+  const { results } = await connect(t).schedule('full', entries).catch((error) => error);
   assert.deepEqual(results.slice(999).map((r) => r.status), ['SHED', 'SHED', 'SCHEDULED']);
 });

@@ -106,5 +106,5 @@ func parkingOrNil(p admission.ParkingRow) *storagev1.ParkingRow {
 	if p == (admission.ParkingRow{}) {
 		return nil
 	}
-	return &storagev1.ParkingRow{Bucket: p.Bucket, Shared: p.Shared, Need: p.Need, Seq: p.Seq, Reason: uint32(p.Reason)}
+	return &storagev1.ParkingRow{Bucket: p.Bucket, Shared: p.Shared, Need: p.Need, Seq: p.Seq, Reason: uint32(p.Reason), Value: p.Value, ReviewAt: int64(p.ReviewAt)}
 }
