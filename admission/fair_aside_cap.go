@@ -67,7 +67,7 @@ func (f *flow) lateKeeper(src source, sums *ownSums, now Instant) (k slotKeeper,
 // late reports whether a source's first work is late, if its tokens are now expected at an instant.
 func (f *flow) late(src source, expected, now Instant) bool {
 	due := f.row.sources[src].tokensDue
-	return due != 0 && (due <= now || due < expected) && (expected != logtime.Never || !f.awaitsOwnPermits(src, now))
+	return due != 0 && (due <= max(now, 1) || due < expected) && (expected != logtime.Never || !f.awaitsOwnPermits(src, now))
 }
 
 // awaitsOwnPermits reports whether a source's first work lacks a concurrent POOL bucket that only its own flow holds.
