@@ -90,9 +90,10 @@ func (d *dispatch) decideAcquire(a *pendingAcquire) bool {
 	if d.retried(a) {
 		return true
 	}
+	defer func(was int) { d.fair.requeued = was }(d.fair.requeued) // calls have no budget
 	var c limitCheck
 	c.begin(d.State, a.flow, a.op.need(), d.t)
-	c.rank, c.asides, c.carriesOver = a.flow.arrivalRank(), d.fair.passed, d.carriesOver
+	c.rank, c.asides, c.carriesOver = a.flow.arrivalRank(), d.fair.passed, d.carriesOver || d.behindDeferred(a.flow, &c.need)
 	if c.run(); c.reason == ReasonNone && a.hasRoom(d.t) && a.flow.tenant.mayRegister(a.flow.lane, d.t) {
 		d.grantAcquire(a)
 		return true
@@ -150,7 +151,7 @@ func (s *State) recordGrant(p *permitRow, id string, digest uint64, to *Decision
 		s.noteRequest(t.pool, t.id, id, digest, r)
 	}
 	to.Permit, to.Borrowed = s.permits.view(p, s.t), p.borrowed
-	s.fair.requeueTenant(t)
+	s.fair.requeueServed(t)
 }
 
 // grantShadowed grants a request that a pool in shadow mode would have shed. The permit takes no tokens and

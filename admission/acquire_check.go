@@ -18,7 +18,7 @@ type limitCheck struct {
 	// rank is its place in the fair order, and asides what the work ahead keeps from it.
 	rank   rank
 	asides setAsides
-	// sums may be set if the need is the first work of a source.
+	// sums is set if several checks share it.
 	sums *ownSums
 	// carriesOver means that a waiter ahead is served in the next log entry.
 	carriesOver bool
@@ -74,7 +74,14 @@ func (c *limitCheck) findAhead(polls []*poll) {
 }
 
 // evaluate runs a check outside a dispatch.
-func (c *limitCheck) evaluate() { *c = c.pool.reservation().check(*c) }
+func (c *limitCheck) evaluate() {
+	if _, current := c.pool.reservation().(setAsideRule); !current {
+		*c = c.pool.reservation().check(*c)
+		return
+	}
+	c.findAhead(nil) // check, without its copies
+	c.run()
+}
 
 func (setAsideRule) check(c limitCheck) limitCheck {
 	c.findAhead(nil)
@@ -142,6 +149,7 @@ func (c *limitCheck) run() {
 
 func (c *limitCheck) checkKinds(kinds limitKinds) {
 	var l limitList
+	l.sums = c.sums
 	for l.start(c.flow, &c.need, kinds, c.now); l.next(); {
 		switch b := l.bucket(); {
 		case b != nil:
@@ -166,7 +174,7 @@ func (c *limitCheck) tenantCap(l *limitList) {
 		if room := l.room(); room > 0 {
 			own.Reserve = min(c.sums.slots(f, &c.need, l.cap.Rank, c.now), room)
 		}
-		c.consultHeld(onlyIf(taken, l.shortReason()), own, f.tenant.firstExpiry(l.cap.Rank))
+		c.consultHeld(onlyIf(taken, l.shortReason()), own, c.sums.firstExpiry(f.tenant, l.cap.Rank, c.now))
 	}
 }
 

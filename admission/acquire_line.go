@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/reserve"
 )
@@ -12,25 +11,22 @@ import (
 // inCapLine reports whether a waiter with this parking is in the line for the key that it names.
 func (p parking) inCapLine() bool { return Reason(p.Reason) == KeyCap }
 
-// firstInCapLine returns the flow's first waiter in the line for a key, or nil.
-func (f *flow) firstInCapLine(key, value string) *waiter {
-	first, ok := collection.AtOrAfter(f.lane.pool.capLines, keyWaiter{flow: f.num, key: key, value: value})
-	if !ok || first.flow != f.num || first.key != key || first.value != value {
-		return nil
-	}
-	return first.waiter
+// capLine returns the front of the line that a parked waiter is in.
+func (w *waiter) capLine() keyWaiter {
+	key := keyID{name: w.row.parking.key}
+	key.value, _ = w.Keys.Get(key.name)
+	return keyWaiter{tenantKey: tenantKey{w.flow.tenant, key}, flow: w.flow.num}
 }
 
 // countInCapLine adds a parked waiter to its line if n is 1, and removes it if n is -1. The next one gets a timer
 // when the first leaves, because that may never take the tokens that it was woken for.
 func (wl *waitList) countInCapLine(w *waiter, n int64) {
-	f, p, key := w.flow, w.flow.lane.pool, w.row.parking.key
-	value, _ := w.Keys.Get(key)
+	f, p, line := w.flow, w.flow.lane.pool, w.capLine()
 	f.inCapLines += n
-	if setOrDelete(p.capLines, keyWaiter{flow: f.num, key: key, value: value, seq: w.seq, waiter: w}, n > 0); n > 0 {
+	if setOrDelete(p.capLines, keyWaiter{tenantKey: line.tenantKey, flow: f.num, seq: w.seq, waiter: w}, n > 0); n > 0 {
 		return
 	}
-	if next := f.firstInCapLine(key, value); next != nil && next.seq > w.seq && next.row.parking.until == logtime.Never {
+	if next := firstWaiterIn(p.capLines, line); next != nil && next.seq > w.seq && next.row.parking.until == logtime.Never {
 		p.parked.Delete(deadline{logtime.Never, next})
 		wl.writeWaiter(next).parking.until = wl.t.Add(reserve.RecheckAfter)
 		p.parked.Set(deadline{next.row.parking.until, next})
@@ -39,27 +35,32 @@ func (wl *waitList) countInCapLine(w *waiter, n int64) {
 
 // advanceCapLines checks the front of the tenant's lines for these keys.
 func (wl *waitList) advanceCapLines(t *tenant, keys Keys) {
-	if t.pool.capLines.Len() == 0 {
-		return
-	}
-	for key, value := range keys.All() {
-		for _, f := range t.flows {
-			if f.inCapLines > 0 {
-				wl.advanceCapLine(f, key, value)
-			}
-		}
+	if t.pool.capLines.Len() > 0 {
+		wl.advanceLines(t.appendKeys(nil, keys))
 	}
 }
 
-// advanceCapLine checks a line's waiters until one stays in it or is queued. The grant of that one continues.
-func (wl *waitList) advanceCapLine(f *flow, key, value string) {
-	for w := f.firstInCapLine(key, value); w != nil; w = f.firstInCapLine(key, value) {
-		to := wl.parkingOf(w, wl.t)
-		if to != w.row.parking {
-			wl.park(w, to)
+// advanceLines checks the waiters of each line for these keys, until one stays in it or is queued. The grant of that
+// one continues.
+func (wl *waitList) advanceLines(keys []tenantKey) {
+	var fronts []*waiter
+	for _, key := range distinct(keys) {
+		fronts = key.appendFirsts(fronts, key.tenant.pool.capLines)
+	}
+	for len(fronts) > 0 {
+		checked := wl.recheck(fronts)
+		fronts = nil
+		var left []keyWaiter
+		for _, r := range checked {
+			line := r.capLine()
+			if wl.move(r); !r.queued && (!r.to.inCapLine() || r.to.key != line.name) {
+				left = append(left, line)
+			}
 		}
-		if w.queued || to.inCapLine() && to.key == key {
-			return
+		for _, line := range left {
+			if next := firstWaiterIn(line.tenant.pool.capLines, line); next != nil {
+				fronts = append(fronts, next)
+			}
 		}
 	}
 }

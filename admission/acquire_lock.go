@@ -116,13 +116,13 @@ func (l *lock) dropLock() {
 
 // lockBusy reports whether the holders of a need's lock and the work ahead of it leave no room. Waiters go by
 // arrival. Due entries do too, but not behind the waiters of lower lanes.
-func (f *flow) lockBusy(n *need, now Instant) bool {
+func (f *flow) lockBusy(n *need, sums *ownSums, now Instant) bool {
 	if n.lock == "" {
 		return false
 	}
 	t, room := f.tenant, f.tenant.pool.lockMax
 	if t.keyedEntries > 0 {
-		room -= f.entriesBeforeLock(n, now)
+		room -= sums.lock(f, n, now)
 	}
 	l := t.pool.locks.Get(lockName{t, n.lock})
 	if l == nil {
@@ -144,9 +144,9 @@ func (f *flow) lockBusy(n *need, now Instant) bool {
 }
 
 // lockKeptForEntries reports whether a waiter's lock has room, but due entries ahead of it keep that.
-func (f *flow) lockKeptForEntries(n *need, now Instant) bool {
+func (f *flow) lockKeptForEntries(n *need, sums *ownSums, now Instant) bool {
 	t := f.tenant
-	return n.lock != "" && t.keyedEntries > 0 && t.lockHolders(n.lock) < t.pool.lockMax && f.entriesBeforeLock(n, now) > 0 && f.lockBusy(n, now)
+	return n.lock != "" && t.keyedEntries > 0 && t.lockHolders(n.lock) < t.pool.lockMax && sums.lock(f, n, now) > 0 && f.lockBusy(n, sums, now)
 }
 
 // lockHolders counts the live permits that hold the tenant's key.

@@ -7,7 +7,6 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
-	"github.com/admitd/admit/admission/internal/packed"
 	"github.com/admitd/admit/admission/internal/reserve"
 )
 
@@ -22,7 +21,11 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) parking {
 	return wl.featureLevel.reservation().parking(wl, w, now)
 }
 
-func (setAsideRule) parking(wl *waitList, w *waiter, now Instant) (to parking) {
+func (setAsideRule) parking(wl *waitList, w *waiter, now Instant) parking {
+	return wl.parkingWith(w, nil, now)
+}
+
+func (wl *waitList) parkingWith(w *waiter, sums *ownSums, now Instant) (to parking) {
 	f, need, keysAt := w.flow, w.need(), Instant(0)
 	var forRefund, line parking
 	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
@@ -38,7 +41,7 @@ func (setAsideRule) parking(wl *waitList, w *waiter, now Instant) (to parking) {
 			}
 		case b.Scope() != ScopeKey:
 		default:
-			if aside := f.ownAside(&need, &b, now); !b.Gives(n, aside) {
+			if aside := sums.tokens(f, &need, &b, n, now); !b.Gives(n, aside) {
 				if at := max(b.ReadyAt(n, 0), min(b.ReadyAt(n, aside), now.Add(reserve.RecheckAfter))); !b.Concurrent() {
 					keysAt = max(keysAt, at)
 				} else if !line.parked() {
@@ -51,7 +54,7 @@ func (setAsideRule) parking(wl *waitList, w *waiter, now Instant) (to parking) {
 		return to.reviewedNow() // not every caller can shed it
 	}
 	to = cmp.Or(to, forRefund, parking{until: keysAt}, line)
-	if !to.parked() && f.lockKeptForEntries(&need, now) {
+	if !to.parked() && f.lockKeptForEntries(&need, sums, now) {
 		to.until, to.Reason = now.Add(reserve.RecheckAfter), uint8(LockBusy)
 	}
 	return to
@@ -92,7 +95,9 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 	if at.inCapLine() {
 		wl.countInCapLine(w, n)
 	} else if n < 0 || at.Bucket == "" || !wl.featureLevel.has(wakeByBucket) {
-		setOrDelete(f.lane.pool.parkedByTenant, waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w}, n > 0)
+		for _, key := range f.tenant.keysAndLock(w.Keys, w.lockKey) {
+			setOrDelete(f.lane.pool.parkedByKey, keyWaiter{tenantKey: key, seq: w.seq, waiter: w}, n > 0)
+		}
 	}
 	if at.awaitsRefund() {
 		setOrDelete(f.lane.pool.refundWaiters, at.keyOf(f, nil, w), n > 0)
@@ -120,13 +125,21 @@ func (f *flow) parkedReason() Reason {
 
 // unparkDue rechecks up to wakeLimit waiters whose parking has ended.
 func (s *State) unparkDue(p *pool) {
-	for range wakeLimit {
-		next, ok := p.parked.Min()
-		if !ok || next.at > s.t {
-			return
-		}
-		p.reservation().unpark(s, next.waiter)
+	if p.waiting == 0 {
+		return
 	}
+	if !s.featureLevel.has(boundedWork) {
+		s.legacyUnparkDue(p)
+		return
+	}
+	var due []*waiter
+	collection.Scan(p.parked, func(next deadline) bool {
+		if next.at <= s.t {
+			due = append(due, next.waiter)
+		}
+		return next.at <= s.t && len(due) < wakeLimit
+	})
+	s.parkWaiters(s.waiters.recheck(due))
 }
 
 func (setAsideRule) unpark(s *State, w *waiter) { s.parkWaiter(w) }
@@ -144,22 +157,6 @@ func (wl *waitList) unparkRefunded(t *tenant, keys Keys) {
 	t.signalKeys(keys)
 	t.touch(keys)
 	wl.unparkSharing(t, "", keys)
-}
-
-// unparkSharing rechecks the tenant's parked waiters that share the lock key or one of the keys.
-func (wl *waitList) unparkSharing(t *tenant, lock string, keys Keys) {
-	var sharing []*waiter
-	collection.Ascend(t.pool.parkedByTenant, waiterCost{tenant: t.num}, func(parked waiterCost) bool {
-		w := parked.waiter
-		if parked.tenant == t.num && (packed.Overlap(w.Keys, keys) || w.lock != nil && w.lock.name.key == lock) {
-			sharing = append(sharing, parked.waiter)
-		}
-		return parked.tenant == t.num
-	})
-	for _, w := range sharing {
-		wl.park(w, wl.parkingOf(w, wl.t))
-	}
-	wl.advanceCapLines(t, keys)
 }
 
 // A request for more than a one_shot bucket has unspent is shed on arrival. A waiter is shed as soon as the
@@ -265,6 +262,10 @@ func (d *dispatch) shedExhausted(p *pool) {
 		tenants = append(tenants, w.flow.tenant)
 	}
 	if tenants == nil {
+		return
+	}
+	if d.featureLevel.has(boundedWork) {
+		d.requeue(tenants...)
 		return
 	}
 	for _, t := range tenants {

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -27,7 +28,7 @@ func (s *State) addWaiter(a *pendingAcquire) {
 	s.insertWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parking: s.waiters.parkingOf(w, s.t)})
 	a.result.Decision.Waiter = w.key
 	if f.tenant.competesWithItself() {
-		s.fair.requeueTenant(f.tenant)
+		s.fair.requeueServed(f.tenant)
 	} else {
 		s.fair.requeue(f)
 	}
@@ -40,7 +41,13 @@ func (s *State) insertWaiter(w *waiter, row *waiterRow) {
 	t := w.flow.tenant
 	t.pool.waiting++
 	t.pool.mostWaiting.move(t.waiting, t.waiting+1)
-	t.waiting++
+	if t.waiting++; t.waiting == 1 {
+		t.highestWaiting = 0
+	}
+	t.highestWaiting = max(t.highestWaiting, w.Cost)
+	for _, cost := range w.Costs.All() {
+		t.highestWaiting = max(t.highestWaiting, cost)
+	}
 	w.flow.lane.waiters++
 	w.indexCost(true)
 	t.pool.deadlines.Set(deadline{w.ends(), w})
@@ -107,15 +114,19 @@ func (s *State) detachAll() {
 
 // endWait removes the waiter from the state and records the decision for Ended.
 func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
-	t := w.flow.tenant
-	s.removeWaiter(w)
-	if s.featureLevel.has(orderWithinTenant) {
+	if s.finishWait(w, d); s.featureLevel.has(orderWithinTenant) {
 		s.waiters.wakeNextOnKeys(w)
 	}
+	return w.end
+}
+
+// finishWait is endWait for a caller that wakes the next waiters itself.
+func (s *State) finishWait(w *waiter, d Decision) {
+	t := w.flow.tenant
+	s.removeWaiter(w)
 	s.noteIdle(t)
 	w.end = &AcquireResult{Decision: d}
 	s.waitEnds = append(s.waitEnds, WaitEnd{w.key, t.pool.name, t.id, w.end})
-	return w.end
 }
 
 // removeWaiter undoes insertWaiter.
@@ -144,7 +155,10 @@ func (s *State) refusalOf(w *waiter) Decision {
 }
 
 func (setAsideRule) refusal(s *State, w *waiter) *Shed {
-	c := s.checkLimits(w.flow, w.need(), s.t)
+	return s.shedOf(w, s.checkLimits(w.flow, w.need(), s.t))
+}
+
+func (s *State) shedOf(w *waiter, c *limitCheck) *Shed {
 	if c.waitsUntil(w.row.until.Add(s.leaseOffset)); c.reason == ReasonNone { // its turn comes in the next log entry
 		c.add(cmp.Or(onlyIf(w.row.parked(), w.row.parking.reason()), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
 	}
@@ -153,18 +167,19 @@ func (setAsideRule) refusal(s *State, w *waiter) *Shed {
 
 // reviewWaiters sheds the selected tenants' waiters that can no longer be granted after a change of
 // settings. left is the number of waiters that those tenants have, which lets the scan stop early.
-func (s *State) reviewWaiters(left int64, selected func(*tenant) bool) {
+func (s *State) reviewWaiters(left int64, selected func(*tenant) bool, mayLose func(*waiter) bool) {
 	if left == 0 {
 		return
 	}
 	var lost []*waiter
+	checks := waiterChecks{State: s}
 	collection.Scan(s.waiters.rows, func(row *waiterRow) bool {
 		w := row.waiter
 		if !selected(w.flow.tenant) {
 			return true
 		}
 		left--
-		if s.checkLimits(w.flow, w.need(), s.t).final {
+		if mayLose(w) && checks.of(w).final {
 			lost = append(lost, w)
 		}
 		return left > 0
@@ -174,13 +189,43 @@ func (s *State) reviewWaiters(left int64, selected func(*tenant) bool) {
 
 // endTogether sheds several waiters. It computes all reasons first, because one may be blocking another.
 func (s *State) endTogether(all []*waiter) {
-	decisions := make([]Decision, len(all))
+	if len(all) == 0 {
+		return
+	}
+	if !s.featureLevel.has(boundedWork) {
+		s.legacyEndTogether(all)
+		return
+	}
+	sheds, checks := make([]*Shed, len(all)), waiterChecks{State: s}
 	for i, w := range all {
-		decisions[i] = s.refusalOf(w)
+		sheds[i] = s.shedOf(w, checks.of(w))
 	}
 	for i, w := range all {
-		s.endWait(w, decisions[i])
+		s.finishWait(w, Decision{Shed: sheds[i]})
 	}
+	s.waiters.wakeNextOnKeys(all...)
+}
+
+// waiterChecks checks many waiters with one walk of their pool, while the state stays the same.
+type waiterChecks struct {
+	*State
+	pool   *pool
+	asides setAsides
+	sums   ownSums
+}
+
+func (all *waiterChecks) of(w *waiter) *limitCheck {
+	if !all.featureLevel.has(boundedWork) {
+		return all.checkLimits(w.flow, w.need(), all.t)
+	}
+	c := all.newLimitCheck(w.flow, w.need(), all.t)
+	if all.pool != c.pool {
+		all.pool, all.asides = c.pool, all.asidesBefore(c.pool, rank{turn: math.MaxInt}, nil, all.t)
+	}
+	c.rank, c.sums = w.flow.rankOf(&c.need), &all.sums
+	c.asides = all.asides.before(c.rank)
+	c.run()
+	return c
 }
 
 // endLimit bounds the waits that time out in one log entry; the rest carries over. Each needs a check of

@@ -77,11 +77,11 @@ func (c *census) checkHeld(p *pool) {
 func (c *census) checkCapLines(p *pool) {
 	for _, at := range p.capLines.Items() {
 		w := at.waiter
-		where := fmt.Sprintf("waiter %v in the line for %s", w.key, at.key)
-		c.equal(where+" is parked on it", w.end == nil && w.attached() && w.row.parking.inCapLine() && w.row.parking.key == at.key, true)
-		covered := w.row.parking.until != logtime.Never || w.flow.firstInCapLine(at.key, at.value) != w
+		where := fmt.Sprintf("waiter %v in the line for %s", w.key, at.name)
+		c.equal(where+" is parked on it", w.end == nil && w.attached() && w.row.parking.inCapLine() && w.row.parking.key == at.name, true)
+		covered := w.row.parking.until != logtime.Never || firstWaiterIn(p.capLines, w.capLine()) != w
 		for b := range w.flow.tenant.buckets(c.t).Held(&w.Usage) {
-			covered = covered || b.Key() == at.key && b.Available() < b.Charge()
+			covered = covered || b.Key() == at.name && b.Available() < b.Charge()
 		}
 		c.equal(where+" will be woken", covered, true)
 	}

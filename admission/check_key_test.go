@@ -70,7 +70,7 @@ func (c *census) checkLines(p *pool) {
 		if last = at; !first || at.queue.row.parking.until != logtime.Never {
 			continue
 		}
-		to, covered := at.queue.keyParking(c.t), false
+		to, covered := at.queue.keyParking(nil, c.t), false
 		for q := range c.everyQueue {
 			value, has := q.keys.keys.Get(at.name)
 			shares := at.name == "" && q.keys.lock == at.value || has && (value == at.value || at.value == "")
@@ -84,7 +84,7 @@ func (c *census) checkLines(p *pool) {
 // keyIsKept reports whether the flow's first entry waits for a key only because other work keeps it, or because
 // other tenants have filled the table of keys.
 func (c *census) keyIsKept(f *flow) bool {
-	if f.keyReason(c.t) == ReasonNone {
+	if f.keyReason(nil, c.t) == ReasonNone {
 		return false
 	}
 	n := f.firstQueue().need()

@@ -8,7 +8,7 @@ import (
 
 // checkWaking checks that whatever makes room for parked work will find it.
 func (c *census) checkWaking(p *pool) {
-	var byTenant, byNeed, reviews, forRefunds int
+	var byKey, byNeed, reviews, forRefunds int
 	carriesOver := slices.ContainsFunc(p.lanes, func(l *lane) bool {
 		first, ok := l.reviews.Min()
 		return ok && first.at <= c.w
@@ -33,8 +33,10 @@ func (c *census) checkWaking(p *pool) {
 	}
 	for _, at := range p.parked.Items() {
 		w := at.waiter
-		if parked(w.flow, w.row.parking); w.row.parking.Bucket == "" || !c.featureLevel.has(wakeByBucket) {
-			byTenant++
+		if parked(w.flow, w.row.parking); w.row.parking.inCapLine() {
+			byKey++
+		} else if w.row.parking.Bucket == "" || !c.featureLevel.has(wakeByBucket) {
+			byKey += len(w.flow.tenant.keysAndLock(w.Keys, w.lockKey))
 		}
 	}
 	for q := range c.everyQueue {
@@ -45,9 +47,10 @@ func (c *census) checkWaking(p *pool) {
 	for _, l := range p.lanes {
 		reviews -= l.reviews.Len()
 	}
-	c.equal("parked waiters by tenant", p.parkedByTenant.Len()+p.capLines.Len(), byTenant)
+	c.equal("parked waiters by key", p.parkedByKey.Len()+p.capLines.Len(), byKey)
 	c.equal("parked work by need", p.parkedByNeed.Len(), byNeed)
 	c.equal("reviews that are not indexed", reviews, 0)
+	c.checkPoolShortcuts(p)
 	c.equal("touched buckets", len(p.touched), 0)
 	c.equal("waiters for refunds", p.refundWaiters.Len(), forRefunds)
 	c.checkReserved(p)

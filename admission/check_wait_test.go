@@ -50,7 +50,7 @@ func (c *census) checkWaiters() {
 			c.checkParked(where, f, row.parking)
 		}
 		for key, value := range w.Keys.All() {
-			_, indexed := f.tenant.pool.keyWaiters.Get(keyWaiter{f.num, w.source(), key, value, w.seq, w})
+			_, indexed := f.tenant.pool.keyWaiters.Get(keyWaiter{tenantKey{f.tenant, keyID{key, value}}, f.num, w.source(), w.seq, w})
 			if c.equal(where+" is indexed by key", indexed, w.queued || parked && row.parking.Bucket == "" && row.parking.reason() != LockBusy); indexed {
 				keys[f.tenant.pool]++
 			}

@@ -11,7 +11,7 @@ import (
 // skips takes the flow's due entries out of the rest of the dispatch, and reports true, if no poll accepts
 // them, or if it has more overdue entries than this log entry may dead-letter.
 func (d *dispatch) skips(f *flow) bool {
-	if d.pollFor(f) != nil && (d.deadLettered < overdueLimit || !d.due.overdue(f.firstEntry())) {
+	if d.accepted(f) && (d.deadLettered < overdueLimit || !d.due.overdue(f.firstEntry())) {
 		return false
 	}
 	d.fair.dequeue(f, fromEntries)
@@ -42,14 +42,18 @@ func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
 		d.fair.dequeueAll(f)
 		d.claim(d.pollFor(f), f, e)
 	}
-	d.fair.requeueTenant(f.tenant)
+	d.fair.requeueServed(f.tenant)
 	d.moved(f.tenant)
+}
+
+func (d *dispatch) accepts(q *poll, f *flow) bool {
+	return q.takes(f) && !d.permits.nodeFull(q.op.Node, f.tenant)
 }
 
 // pollFor returns the first poll that accepts the flow's next entry, or nil.
 func (d *dispatch) pollFor(f *flow) *poll {
 	for _, q := range d.polls {
-		if q.takes(f) && !d.permits.nodeFull(q.op.Node, f.tenant) {
+		if d.budget.affords(q) && d.accepts(q, f) {
 			return q
 		}
 	}

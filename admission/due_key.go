@@ -41,8 +41,8 @@ type keyID struct{ name, value string }
 
 // keyedQueue is a key in pool.keyLines and pool.keyContenders.
 type keyedQueue struct {
+	tenantKey
 	flow uint64
-	keyID
 	// need divides the line for a window by the tokens that its queues need, so that small entries pass large ones.
 	need    int64
 	arrival uint64
@@ -50,11 +50,18 @@ type keyedQueue struct {
 }
 
 func keyedQueueLess(a, b keyedQueue) bool {
-	return cmp.Or(a.compareLine(b), cmp.Compare(a.arrival, b.arrival)) < 0
+	order := a.compareLine(b)
+	return order < 0 || order == 0 && a.arrival < b.arrival
 }
 
 func (k keyedQueue) compareLine(o keyedQueue) int {
-	return cmp.Or(cmp.Compare(k.flow, o.flow), cmp.Compare(k.name, o.name), cmp.Compare(k.value, o.value), cmp.Compare(k.need, o.need))
+	switch order := k.compare(o.tenantKey); {
+	case order != 0:
+		return order
+	case k.flow != o.flow:
+		return cmp.Compare(k.flow, o.flow)
+	}
+	return cmp.Compare(k.need, o.need)
 }
 
 // queueTimer is a key in pool.keyTimers.
@@ -69,18 +76,13 @@ func queueTimerLess(a, b queueTimer) bool {
 	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.arrival, b.arrival)) < 0
 }
 
-// signal is a key whose lines are to be checked again.
-type signal struct {
-	tenant *tenant
-	keyID
-}
-
 // onKey reports whether a queue with this parking is in the line for a key.
 func (p parking) onKey() bool { return p.until != 0 }
 
 // inLine returns the queue's place in the line that a parking names.
 func (q *queue) inLine(p parking) keyedQueue {
-	at := keyedQueue{flow: q.route.flow.num, keyID: keyID{name: p.key}, need: p.Need, arrival: q.row.arrival, queue: q}
+	f := q.route.flow
+	at := keyedQueue{tenantKey: tenantKey{f.tenant, keyID{name: p.key}}, flow: f.num, need: p.Need, arrival: q.row.arrival, queue: q}
 	if p.key == "" {
 		at.value = q.keys.lock
 	} else if p.reason() != Cardinality {
@@ -103,7 +105,7 @@ func (q *queue) indexKeys(add bool) {
 	if at.onKey() && at.until != logtime.Never {
 		setOrDelete(p.keyTimers, queueTimer{at.until, q, q.row.arrival}, add)
 	}
-	own := keyedQueue{flow: f.num, arrival: q.row.arrival, queue: q}
+	own := keyedQueue{tenantKey: tenantKey{tenant: f.tenant}, flow: f.num, arrival: q.row.arrival, queue: q}
 	if q.keys.lock != "" && (!at.parked() || at.reason() == LockBusy) {
 		own.keyID = keyID{value: q.keys.lock}
 		setOrDelete(p.keyContenders, own, add)
@@ -128,7 +130,7 @@ func (f *flow) firstContender(key keyID) *queue {
 	if f.tenant.keyedEntries == 0 {
 		return nil
 	}
-	from := keyedQueue{flow: f.num, keyID: key}
+	from := keyedQueue{tenantKey: tenantKey{f.tenant, key}, flow: f.num}
 	if first, ok := collection.AtOrAfter(f.lane.pool.keyContenders, from); ok && first.compareLine(from) == 0 {
 		return first.queue
 	}
@@ -142,7 +144,7 @@ func (q *queue) need() need {
 
 // keyParking returns the line in which a ready queue must wait, or zero. It stays in its line while that key
 // refuses it, or queues would move back and forth between two busy keys.
-func (q *queue) keyParking(now Instant) (to parking) {
+func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 	f, n, was := q.route.flow, q.need(), q.row.parking
 	wait := func(key string, why Reason, need int64, until Instant) (chosen bool) {
 		if chosen = !to.parked() || was.onKey() && key == was.key; chosen {
@@ -152,7 +154,7 @@ func (q *queue) keyParking(now Instant) (to parking) {
 	}
 	if n.lock != "" && f.tenant.lockHolders(n.lock) >= f.lane.pool.lockMax {
 		wait("", LockBusy, 0, logtime.Never)
-	} else if f.lockBusy(&n, now) {
+	} else if f.lockBusy(&n, sums, now) {
 		wait("", LockBusy, 0, now.Add(reserve.RecheckAfter))
 	}
 	for b := range f.tenant.buckets(now).Buckets(limit.KeyScope, &n.Usage) {
@@ -168,7 +170,7 @@ func (q *queue) keyParking(now Instant) (to parking) {
 		case f.lane.pool.keysFull(&b):
 			wait(b.Key(), Cardinality, 0, now.Add(reserve.RecheckAfter))
 		default:
-			if aside := f.ownAside(&n, &b, now); !b.Gives(cost, aside) {
+			if aside := sums.tokens(f, &n, &b, cost, now); !b.Gives(cost, aside) {
 				wait(b.Key(), rateReasonOf(&b), 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(reserve.RecheckAfter))))
 			}
 		}
@@ -177,12 +179,12 @@ func (q *queue) keyParking(now Instant) (to parking) {
 }
 
 // keyReason returns why a lock or a KEY bucket refuses the flow's first due entry, or ReasonNone.
-func (f *flow) keyReason(now Instant) Reason {
+func (f *flow) keyReason(sums *ownSums, now Instant) Reason {
 	if f.tenant.keyedEntries == 0 || f.ring.empty() || !f.firstQueue().keyed() {
 		return ReasonNone
 	}
 	q := f.firstQueue()
-	if to := q.keyParking(now); to.parked() {
+	if to := q.keyParking(sums, now); to.parked() {
 		return to.reason()
 	}
 	for b := range f.tenant.buckets(now).Buckets(limit.KeyScope, new(q.first.usage())) {
@@ -195,10 +197,11 @@ func (f *flow) keyReason(now Instant) Reason {
 
 // parkOnKey puts a ready queue into the line of a key that refuses it, and reports whether one does.
 func (x *dueIndex) parkOnKey(q *queue) bool {
-	if !q.keyed() {
-		return false
-	}
-	to := q.keyParking(x.t)
+	return q.keyed() && x.joinLine(q, q.keyParking(nil, x.t))
+}
+
+// joinLine is parkOnKey for the result of keyParking.
+func (x *dueIndex) joinLine(q *queue, to parking) bool {
 	if !to.parked() {
 		return false
 	}
@@ -208,8 +211,22 @@ func (x *dueIndex) parkOnKey(q *queue) bool {
 	if first, ok := collection.AtOrAfter(q.route.flow.lane.pool.keyLines, front); ok && keyedQueueLess(first, own) {
 		to.until, to.ReviewAt = logtime.Never, 0
 	}
-	x.park(q, to)
+	was := q.row.parking
+	if was.until = to.until; was == to && x.featureLevel.has(boundedWork) {
+		x.setKeyTimer(q, to.until)
+	} else {
+		x.park(q, to)
+	}
 	return true
+}
+
+// setKeyTimer sets when a queue that stays in its line is checked again.
+func (x *dueIndex) setKeyTimer(q *queue, at Instant) {
+	timers := q.route.flow.lane.pool.keyTimers
+	timers.Delete(queueTimer{q.row.parking.until, q, q.row.arrival})
+	if x.writeQueue(q).parking.until = at; at != logtime.Never && !q.paused {
+		timers.Set(queueTimer{at, q, q.row.arrival})
+	}
 }
 
 // afterClaim follows a claim from a keyed queue. What is left of it goes behind the other work for its keys.
@@ -242,16 +259,14 @@ func (t *tenant) signalKeys(keys Keys) {
 // signal has the lines for a key checked before this log entry ends.
 func (t *tenant) signal(key keyID) {
 	if t.keyedEntries > 0 && key != (keyID{}) && t.pool.keyLines.Len() > 0 {
-		t.pool.signals = append(t.pool.signals, signal{t, key})
+		t.pool.signals = append(t.pool.signals, tenantKey{t, key})
 	}
 }
 
 // deliverSignals makes the timer of the first queue in each signalled line due.
 func (x *dueIndex) deliverSignals(p *pool) {
-	for _, s := range p.signals {
-		for _, f := range s.tenant.flows {
-			x.checkLines(p, keyedQueue{flow: f.num, keyID: s.keyID}, func(at keyedQueue) bool { return at.flow == f.num && at.keyID == s.keyID })
-		}
+	for _, key := range distinct(p.signals) {
+		x.checkLines(p, keyedQueue{tenantKey: key}, func(at keyedQueue) bool { return at.tenantKey == key })
 	}
 	clear(p.signals)
 	p.signals = p.signals[:0]
@@ -260,41 +275,66 @@ func (x *dueIndex) deliverSignals(p *pool) {
 // checkLines makes the timer of each line's first queue due, from a line on while they are selected.
 func (x *dueIndex) checkLines(p *pool, from keyedQueue, selected func(keyedQueue) bool) {
 	for first, ok := collection.AtOrAfter(p.keyLines, from); ok && selected(first); first, ok = collection.AtOrAfter(p.keyLines, first) {
-		first.queue.indexKeys(false)
-		x.writeQueue(first.queue).parking.until = parkNow
-		first.queue.indexKeys(true)
+		x.setKeyTimer(first.queue, parkNow)
 		first.arrival = math.MaxUint64
 	}
 }
 
-// recheckKeys checks the next parked queue whose timer is due, and reports whether there was one.
+// queueCheck is a queue with the result of keyParking.
+type queueCheck struct {
+	queue *queue
+	to    parking
+}
+
+// recheckKeys checks the parked queues whose timers are due, all against the same state, and reports whether there
+// were any.
 func (d *dispatch) recheckKeys() bool {
-	d.due.deliverSignals(d.pool)
-	next, ok := d.pool.keyTimers.Min()
-	if !ok || next.at > d.t || d.parked >= parkLimit {
+	if len(d.pool.signals) == 0 && d.pool.keyedEntries == 0 {
 		return false
 	}
-	if d.parked++; !d.due.parkOnKey(next.queue) {
-		d.due.park(next.queue, parking{})
+	d.due.deliverSignals(d.pool)
+	var sums ownSums
+	var due []queueCheck
+	collection.Scan(d.pool.keyTimers, func(next queueTimer) bool {
+		if next.at > d.t || d.parked >= parkLimit {
+			return false
+		}
+		d.parked++
+		due = append(due, queueCheck{next.queue, next.queue.keyParking(&sums, d.t)})
+		return d.featureLevel.has(boundedWork)
+	})
+	var tenants []*tenant
+	for _, c := range due {
+		if !d.due.joinLine(c.queue, c.to) {
+			d.due.park(c.queue, parking{})
+		}
+		if f := c.queue.route.flow; f.dirty {
+			tenants = append(tenants, f.tenant)
+		}
 	}
-	t := next.queue.route.flow.tenant
-	d.fair.requeueTenant(t)
-	d.moved(t)
-	return true
+	d.requeue(tenants...)
+	return due != nil
 }
 
 // entriesBeforeLock counts the tenant's flows whose entries keep a place in a lock from a need: those of higher
 // lanes, and those of its lane that came earlier. Entries that no poll awaits, or that cannot run, keep none.
 func (f *flow) entriesBeforeLock(n *need, now Instant) (ahead int64) {
-	for _, other := range f.tenant.flows {
-		q := other.firstContender(keyID{value: n.lock})
-		if q == nil || other.lane.rank > f.lane.rank || other.lane == f.lane && q.row.arrival >= n.keyOrder() {
-			continue
-		}
-		awaited := other == f && !n.single || other.leaseFor(fromEntries, now).Live(now)
-		if awaited && other.accumulates(fromEntries, new(q.first.usage()), now) {
+	for _, other := range f.tenant.flowsOn(keyID{value: n.lock}) {
+		if at, ok := other.keepsLock(n.lock, other == f && !n.single, now); ok && at.Compare(f.placeAtLock(n)) < 0 {
 			ahead++
 		}
 	}
 	return ahead
+}
+
+// keepsLock returns the place that the flow's due entries keep in a lock, if they are awaited or leased.
+func (f *flow) keepsLock(lock string, awaited bool, now Instant) (at reserve.Place, ok bool) {
+	if !awaited && !f.leased(now) {
+		return at, false
+	}
+	q := f.firstContender(keyID{value: lock})
+	if q == nil {
+		return at, false
+	}
+	return reserve.Place{Rank: f.lane.rank, Arrival: q.row.arrival}, f.accumulates(fromEntries, new(q.first.usage()), now)
 }

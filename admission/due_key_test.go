@@ -204,6 +204,7 @@ func TestAnOverrideScansAKeyedBacklogOnlyIfItMayNotFit(t *testing.T) {
 		s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 100)})
 		s.backlog(3, func(_ int, e *EntrySpec) { e.Cost, e.LockKey = 3, "l" })
 		a := s.pool().tenant("a")
+		s.quick = true    // check would find the false highestCost
 		a.highestCost = 2 // a scan raises it again
 		s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a", Buckets: map[string]BucketOverride{s.policy.Pools[0].Buckets[0].Name: {Capacity: capacity}}}})
 		want(t, fmt.Sprint("scanned for a capacity of ", capacity), a.highestCost == 3, scans)

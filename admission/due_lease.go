@@ -27,6 +27,9 @@ func (f *flow) leaseFor(src source, now Instant) (merged reserve.Lease) {
 	return merged
 }
 
+// leased is leaseFor(fromEntries, now).Live(now).
+func (f *flow) leased(now Instant) bool { return f.lane.lease.Live(now) || f.row.lease.Live(now) }
+
 // hasWorker reports whether a worker will come for the flow's due entries.
 func (f *flow) hasWorker(now Instant) bool {
 	return f.lane.lease.HasWorker(f.lane.claims, now) || f.row.lease.HasWorker(f.active, now)
@@ -158,6 +161,9 @@ func (s *State) renewLeases(q *poll, next func(was, found reserve.Lease, hasRoom
 
 // nextLease returns the lease after the poll, which found a blockage.
 func (q *poll) nextLease(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease {
+	if q.cut && was.Live(now) { // it did not get as far as what it had lacked
+		found.Blocked, found.Lacked, found.Slots = found.Blocked || was.Blocked, found.Lacked.Or(was.Lacked), max(found.Slots, was.Slots)
+	}
 	return was.After(found, hasRoom, len(q.result.Claims) > 0, now)
 }
 

@@ -27,13 +27,13 @@ func (s entrySize) leastIn(b *limit.Bucket) int64 {
 
 // parkFirst parks the queue of the flow's first due entry if one of its keys refuses it. Otherwise it parks that
 // entry, and all of its size, if a bucket has too little left for it.
-func (x *dueIndex) parkFirst(f *flow) {
-	q := f.firstQueue()
+func (x *dueIndex) parkFirst(c queueCheck) {
+	q, f := c.queue, c.queue.route.flow
 	if q.head.first > x.w { // the wall clock stepped back
 		x.unready(q)
 		return
 	}
-	if x.parkOnKey(q) {
+	if x.joinLine(q, c.to) {
 		return
 	}
 	u := q.first.usage()

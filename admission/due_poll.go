@@ -20,6 +20,8 @@ type poll struct {
 	cycled  []*flow         // flows that reached the cycle limit
 	// lastBatch is the number of the last batch granted to it.
 	lastBatch int32
+	// cut means that visitLimit has ended it early.
+	cut bool
 	// ignoresRoom makes it want the entries that it requests even if it is full, to find what holds them.
 	// observes means that it only looks at them for a report, so it does not make them count as awaited.
 	ignoresRoom, observes bool
@@ -237,7 +239,7 @@ func (q *poll) addClaim(c Claim) {
 // finishPoll completes a poll after dispatch, once all flows are requeued. It records the request ID and,
 // for the shedding report, the queued flows that reached their cycle limit.
 func (s *State) finishPoll(q *poll) {
-	q.result.full = q.full()
+	q.result.full = q.full() || q.cut
 	for _, f := range q.cycled {
 		if f.row.sources[fromEntries].state.queued() {
 			q.result.cycleCapped = append(q.result.cycleCapped, f.key())

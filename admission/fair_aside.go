@@ -33,7 +33,7 @@ func (s *shortfall) reaches(b *limit.Bucket) bool {
 }
 
 // examine finds what blocks a head behind these set-asides, and what it keeps in turn.
-func (s *State) examine(h *head, a *setAsides, now Instant) {
+func (s *State) examine(h *head, a *setAsides, sums *ownSums, now Instant) {
 	f, short := h.Flow, noShortfall
 	var takes limit.Mask
 	var l limitList
@@ -55,7 +55,7 @@ func (s *State) examine(h *head, a *setAsides, now Instant) {
 		}
 	}
 	if w := f.headWaiter(h.Source); w != nil && (w.Keys != "" || w.lock != nil && f.tenant.keyedEntries > 0) {
-		h.misfit = s.waiters.parkingOf(w, now).until != 0
+		h.misfit = s.waiters.parkingWith(w, sums, now).until != 0
 	}
 	if h.stuck.Any() || h.misfit {
 		return
@@ -115,8 +115,10 @@ func (s *State) walk(p *pool, polls []*poll, a *setAsides, now Instant, visit fu
 			continue
 		}
 		for k := range classCount {
-			for _, at := range s.appendHeads(room[:0], l, k, polls, now) {
-				if at.Flow.dirty && sums == nil {
+			heads := s.appendHeads(room[:0], l, k, polls, now)
+			for i := range heads {
+				at := nextHead(heads, i)
+				if sums == nil && len(at.Flow.tenant.flows) > fewFlows {
 					sums = &ownSums{}
 				}
 				if at.Flow.dirty && !s.fair.queueable(at.Flow, at.Source, sums) { // this log entry has just ended or held it
@@ -124,7 +126,7 @@ func (s *State) walk(p *pool, polls []*poll, a *setAsides, now Instant, visit fu
 				}
 				a.add(&last, now)
 				last = at.head(now)
-				if s.examine(&last, a, now); !visit(last) {
+				if s.examine(&last, a, sums, now); !visit(last) {
 					return head{}
 				}
 				if at.polled && polls[0].observes && last.lease.Until == 0 {

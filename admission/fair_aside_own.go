@@ -1,9 +1,6 @@
 package admission
 
 import (
-	"cmp"
-
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/reserve"
@@ -19,12 +16,6 @@ func (f *flow) arrival(src source) uint64 {
 		return w.seq
 	}
 	return f.row.entryArrival
-}
-
-// precedes reports whether work of a source that arrived at seq is earlier than a need of a flow in the same lane
-// or a lower one.
-func (f *flow) precedes(src source, seq uint64, later *flow, n *need) bool {
-	return f.lane != later.lane || seq < n.seq || seq == n.seq && !n.single && src != fromEntries
 }
 
 // headNeed returns what a source's first work requires of its tenant's limits.
@@ -52,13 +43,11 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(orderWithinTenant) {
 		return
 	}
-	if b.Scope() == ScopeKey && !n.single {
-		n = &need{Usage: n.Usage, seq: n.keyOrder()}
-	}
-	for _, other := range t.flows {
+	key, own := n.keyIn(b), f.placeIn(n, b)
+	for _, other := range t.flowsOn(key) {
 		for src := fromEntries; src < queuedSources && other.lane.rank <= f.lane.rank; src++ {
-			u, seq, ok := other.firstIn(src, other == f, n, b, now)
-			if !ok || !other.precedes(src, seq, f, n) {
+			u, at, ok := other.firstIn(src, other == f && !n.single, key, now)
+			if !ok || at.Compare(own) >= 0 {
 				continue
 			}
 			if cost := other.keptTokens(src, &u, b, now); cost > 0 {
@@ -97,24 +86,25 @@ func (f *flow) reaches(src source, u *limit.Usage, b *limit.Bucket, now Instant)
 	return short.reaches(b)
 }
 
-// firstIn returns the usage and arrival of a source's first work that competes with a need for a bucket.
-// own means that the need is of the same flow.
-func (f *flow) firstIn(src source, own bool, n *need, b *limit.Bucket, now Instant) (u limit.Usage, seq uint64, ok bool) {
-	w := f.headWaiter(src)
-	awaited := src == fromEntries && (own && !n.single || f.leaseFor(src, now).Live(now))
-	if b.Scope() == ScopeKey {
-		value, _ := n.Keys.Get(b.Key())
-		if q := f.firstContender(keyID{b.Key(), value}); awaited && q != nil {
-			return q.first.usage(), q.row.arrival, true
+// firstIn returns the usage and place of a source's first work that competes for a key, or for the TENANT buckets if
+// that is zero. Due entries do only if they are awaited or leased.
+func (f *flow) firstIn(src source, awaited bool, key keyID, now Instant) (u limit.Usage, at reserve.Place, ok bool) {
+	switch {
+	case src == fromEntries && !awaited && !f.leased(now):
+	case key == keyID{}:
+		if f.hasHead(src) {
+			return f.headUsage(src), f.ownPlace(src), true
 		}
-		w = f.firstOnKey(src, b.Key(), value)
-	} else if awaited && f.hasServableEntries() {
-		return f.headUsage(src), f.arrival(src), true
+	case src == fromEntries:
+		if q := f.firstContender(key); q != nil {
+			return q.first.usage(), reserve.Place{Rank: f.lane.rank, Arrival: q.row.arrival, Entry: true}, true
+		}
+	default:
+		if w := f.firstOnKey(src, key); w != nil {
+			return w.Usage, reserve.Place{Rank: f.lane.rank, Arrival: w.seq}, true
+		}
 	}
-	if w == nil {
-		return u, 0, false
-	}
-	return w.Usage, w.seq, true
+	return u, at, false
 }
 
 // accumulates reports whether holding the tenant's later work back helps a source's first work. It does not
@@ -132,7 +122,7 @@ func (f *flow) accumulates(src source, u *limit.Usage, now Instant) bool {
 // hasOwnTokens reports whether the tenant's buckets have a need's tokens, above what its earlier work keeps.
 func (f *flow) hasOwnTokens(n *need, sums *ownSums, now Instant) bool {
 	for b := range f.tenant.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
-		if b.Charge() > 0 && !b.Gives(b.Charge(), sums.tokens(f, n, &b, now)) {
+		if b.Charge() > 0 && !b.Gives(b.Charge(), sums.tokens(f, n, &b, b.Charge(), now)) {
 			return false
 		}
 	}
@@ -144,13 +134,18 @@ func (f *flow) behindOwnWork(src source, sums *ownSums, now Instant) bool {
 	if !f.tenant.competesWithItself() {
 		return false
 	}
+	if byKey := src == fromEntries && f.keyReason(sums, now) != ReasonNone; byKey || sums.unbound(f.tenant, now) {
+		return byKey
+	}
 	n := f.headNeed(src)
-	return !f.hasOwnTokens(&n, sums, now) || src == fromEntries && f.keyReason(now) != ReasonNone ||
-		src != fromRateWaiters && f.capAsideReason(&n, sums, now) != ReasonNone
+	return !f.hasOwnTokens(&n, sums, now) || src != fromRateWaiters && f.capAsideReason(&n, sums, now) != ReasonNone
 }
 
 // ownHold returns the time parkNow if the work must be parked.
 func (setAsideRule) ownHold(f *flow, src source, sums *ownSums, now Instant) (why Reason, at Instant) {
+	if !f.lane.paused && sums.unbound(f.tenant, now) {
+		return ReasonNone, logtime.Never
+	}
 	n, queued := f.headNeed(src), src < queuedSources
 	competes, misfit, capped := queued && f.tenant.competesWithItself(), false, ReasonNone
 	var l limitList
@@ -162,7 +157,7 @@ func (setAsideRule) ownHold(f *flow, src source, sums *ownSums, now Instant) (wh
 		case r != ReasonNone:
 			ready, misfit = l.readyAt(), misfit || queued && parksOn(b, 0, src == fromEntries)
 		case competes && capped == ReasonNone && l.asked() > 0:
-			if aside := sums.tokens(f, &n, b, now); l.room()-aside < l.asked() {
+			if aside := sums.tokens(f, &n, b, l.asked(), now); l.room()-aside < l.asked() {
 				r, ready = l.shortReason(), min(b.ReadyAt(l.asked(), aside), now.Add(reserve.RecheckAfter))
 			}
 		}
@@ -180,62 +175,6 @@ func (setAsideRule) ownHold(f *flow, src source, sums *ownSums, now Instant) (wh
 		return f.capAsideReason(&n, sums, now), now.Add(reserve.RecheckAfter)
 	}
 	return why, at
-}
-
-// keyWaiter is a key in pool.keyWaiters, which has the waiters that may have their cost set aside in a KEY
-// bucket: those that are queued, or parked until a key's tokens refill.
-type keyWaiter struct {
-	flow       uint64
-	source     source
-	key, value string
-	seq        uint64
-	waiter     *waiter
-}
-
-func keyWaiterLess(a, b keyWaiter) bool {
-	return cmp.Or(
-		cmp.Compare(a.flow, b.flow), cmp.Compare(a.source, b.source), cmp.Compare(a.key, b.key), cmp.Compare(a.value, b.value), cmp.Compare(a.seq, b.seq),
-	) < 0
-}
-
-// indexKeys adds the waiter to pool.keyWaiters or removes it.
-func (w *waiter) indexKeys(add bool) {
-	for key, value := range w.Keys.All() {
-		if at := (keyWaiter{w.flow.num, w.source(), key, value, w.seq, w}); add {
-			w.flow.lane.pool.keyWaiters.Set(at)
-		} else {
-			w.flow.lane.pool.keyWaiters.Delete(at)
-		}
-	}
-}
-
-// firstOnKey returns the source's first waiter with that value of a key, or nil.
-func (f *flow) firstOnKey(src source, key, value string) (first *waiter) {
-	if src == fromEntries || f.queued[src-fromWaiters]+f.parked == 0 {
-		return nil
-	}
-	collection.Ascend(f.lane.pool.keyWaiters, keyWaiter{flow: f.num, source: src, key: key, value: value}, func(at keyWaiter) bool {
-		if at.flow == f.num && at.source == src && at.key == key && at.value == value {
-			first = at.waiter
-		}
-		return false
-	})
-	return first
-}
-
-// wakeNextOnKeys rechecks the parked waiters that are next for the keys of a waiter that has left.
-func (wl *waitList) wakeNextOnKeys(left *waiter) {
-	left.flow.tenant.signalKeys(left.Keys)
-	wl.advanceCapLines(left.flow.tenant, left.Keys)
-	for key, value := range left.Keys.All() {
-		for _, f := range left.flow.tenant.flows {
-			for src := fromWaiters; src <= fromRateWaiters; src++ {
-				if next := f.firstOnKey(src, key, value); next != nil && next.row.parked() {
-					wl.park(next, wl.parkingOf(next, wl.t))
-				}
-			}
-		}
-	}
 }
 
 // competesWithItself reports whether one source of the tenant can hold another, in a TENANT bucket, under a cap or

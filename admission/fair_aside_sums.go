@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"slices"
+
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/reserve"
 )
@@ -8,51 +10,178 @@ import (
 // ownSums adds up a tenant's set-asides once, for a requeue or a walk that asks about each of its sources. Scanning
 // for each would take cubic time in the tenant's categories.
 //
-// It answers only for the first work of a source, and only while the instant and the tenant's work, permits and
-// tokens stay the same. Reads run concurrently, so each has its own. A nil *ownSums scans, and answers for any need.
+// It is valid only while the instant and the tenant's work, permits and tokens stay the same. Reads run concurrently, so
+// each has its own. A nil *ownSums scans.
 type ownSums struct {
-	ledgers map[ledgerKey]*reserve.Ledger
+	tenants map[*tenant]*tenantSums
+	last    *tenantSums
 }
 
-type ledgerKey struct {
+// tenantSums is what has been asked about one tenant so far.
+type tenantSums struct {
 	tenant *tenant
-	// limit is the index of a TENANT bucket, or one of these constants.
-	limit int
+	// unbound is tenant.unbound.
+	unbound bool
+	// tokens has the ledgers of the KEY buckets for each key, and under the zero key those of the TENANT buckets.
+	tokens map[keyID]bucketLedgers
+	locks  map[string]*reserve.Ledger
+	slots  *slotLedgers
+	// scanned are the TENANT buckets that were scanned instead.
+	scanned []int
+	// expiries is tenant.firstExpiry by rank, or 0.
+	expiries [2 * MaxLanes]Instant
 }
 
-const (
-	slotsFromOwnLane = -1 - iota
-	slotsFromLowerLanes
-)
+// bucketLedgers has ledgers by the index of a bucket.
+type bucketLedgers map[int]*reserve.Ledger
+
+// slotLedgers has the slots that are kept from the keeper's own lane, and from lower lanes.
+type slotLedgers struct{ ownLane, lowerLanes reserve.Ledger }
 
 // fewFlows is how many flows are scanned, which allocates nothing. It changes no result.
 const fewFlows = 8
 
 func (o *ownSums) scans(t *tenant) bool { return o == nil || len(t.flows) <= fewFlows }
 
-// tokens is flow.ownAside.
-func (o *ownSums) tokens(f *flow, n *need, b *limit.Bucket, now Instant) int64 {
-	if o.scans(f.tenant) || b.Scope() == ScopeKey {
-		return f.ownAside(n, b, now)
+func (o *ownSums) of(t *tenant, now Instant) *tenantSums {
+	if o.last != nil && o.last.tenant == t {
+		return o.last
 	}
-	return o.summedTokens(f, n, b, now)
+	if o.tenants == nil {
+		o.tenants = map[*tenant]*tenantSums{}
+	}
+	if o.last = o.tenants[t]; o.last == nil {
+		o.last = &tenantSums{tenant: t, unbound: t.unbound(now), tokens: map[keyID]bucketLedgers{}, locks: map[string]*reserve.Ledger{}}
+		o.tenants[t] = o.last
+	}
+	return o.last
 }
 
-func (o *ownSums) summedTokens(f *flow, n *need, b *limit.Bucket, now Instant) int64 {
-	return o.ledger(ledgerKey{f.tenant, b.Index()}, func() []reserve.SetAside {
-		all := make([]reserve.SetAside, 0, len(f.tenant.flows))
-		for _, other := range f.tenant.flows {
-			for src := range queuedSources {
-				if !other.hasHead(src) {
+// unbound is true only if no pause, cap or TENANT bucket of the tenant holds any of its queued work.
+func (o *ownSums) unbound(t *tenant, now Instant) bool { return !o.scans(t) && o.of(t, now).unbound }
+
+func (t *tenant) unbound(now Instant) bool {
+	for _, l := range t.pool.lanes {
+		if t.config.caps.Room(&t.active, l.rank) <= t.pool.reservation().mostKeepers(t) {
+			return false
+		}
+	}
+	for b := range t.buckets(now).All(limit.TenantScope) {
+		if !t.ample(&b, t.highestCharge()) {
+			return false
+		}
+	}
+	return !t.paused()
+}
+
+// highestCharge is at least what any of the tenant's queued work takes of a bucket. Replicas may differ.
+func (t *tenant) highestCharge() int64 { return max(t.highestCost, t.highestWaiting, 1) }
+
+// ample is true only if one of the tenant's buckets gives n tokens whatever its queued work keeps.
+func (t *tenant) ample(b *limit.Bucket, n int64) bool {
+	// Pacing can change who keeps a concurrent TENANT bucket during a pass, so replicas must sum at the same moment.
+	if set := t.pool.buckets; b.Scope() == ScopeTenant && set.HasConcurrent() && set.Paceable().Overlaps(t.pool.narrow) {
+		return false
+	}
+	heads := min(int64(len(t.flows))*int64(queuedSources), t.entries+t.waiting)
+	return b.Gives(n, mulDiv(heads, t.highestCharge(), 1, 2*MaxTokens))
+}
+
+// tokens is flow.ownAside, or 0 if the bucket gives what is asked in either case.
+func (o *ownSums) tokens(f *flow, n *need, b *limit.Bucket, asked int64, now Instant) int64 {
+	switch {
+	case f.tenant.ample(b, asked) || !f.lane.pool.featureLevel.has(orderWithinTenant):
+		return 0
+	case o.scans(f.tenant) || b.Scope() == ScopeTenant && o.of(f.tenant, now).scansFirst(b):
+		return f.ownAside(n, b, now)
+	}
+	return o.of(f.tenant, now).keptTokens(f, n, b, now)
+}
+
+// scansFirst is true the first time that it is asked about one of the first few buckets. A grant asks about few heads,
+// and a scan skips the flows of other categories.
+func (s *tenantSums) scansFirst(b *limit.Bucket) bool {
+	if len(s.scanned) >= fewFlows || slices.Contains(s.scanned, b.Index()) {
+		return false
+	}
+	s.scanned = append(s.scanned, b.Index())
+	return true
+}
+
+func (s *tenantSums) keptTokens(f *flow, n *need, b *limit.Bucket, now Instant) int64 {
+	key, at := n.keyIn(b), f.placeIn(n, b)
+	if s.tokens[key] == nil {
+		s.tokens[key] = s.tenant.sumTokens(key, now)
+	}
+	var kept reserve.Kept
+	if l := s.tokens[key][b.Index()]; l != nil {
+		kept = l.Before(at)
+	}
+	if !n.single && f.row != nil && !f.leased(now) { // its own entries count even so
+		if u, own, ok := f.firstIn(fromEntries, true, key, now); ok && own.Compare(at) < 0 {
+			kept = kept.With(reserve.SetAside{Amount: f.keptTokens(fromEntries, &u, b, now)})
+		}
+	}
+	return kept.Of(b)
+}
+
+// sumTokens builds the ledgers of all buckets of a key in one pass, in which each head visits only its own buckets.
+func (t *tenant) sumTokens(key keyID, now Instant) bucketLedgers {
+	all, scope := bucketLedgers{}, limit.KeyScope
+	if key == (keyID{}) {
+		scope = limit.TenantScope
+	}
+	for _, f := range t.flowsOn(key) {
+		for src := range queuedSources {
+			u, at, ok := f.firstIn(src, false, key, now)
+			if !ok || !f.accumulates(src, &u, now) {
+				continue
+			}
+			for b := range t.buckets(now).Buckets(scope, &u) {
+				if b.Key() != key.name || b.Charge() == 0 || !f.reaches(src, &u, &b, now) {
 					continue
 				}
-				if u, _, ok := other.firstIn(src, false, n, b, now); ok {
-					all = append(all, reserve.SetAside{Place: other.ownPlace(src), Amount: other.keptTokens(src, &u, b, now)})
+				if all[b.Index()] == nil {
+					all[b.Index()] = &reserve.Ledger{}
 				}
+				all[b.Index()].Append(reserve.SetAside{Place: at, Amount: b.Charge()})
 			}
 		}
-		return all
-	}).Before(f.placeOf(n)).Of(b)
+	}
+	//unordered: each is sorted by itself
+	for _, l := range all {
+		l.Sort()
+	}
+	return all
+}
+
+// lock is flow.entriesBeforeLock.
+func (o *ownSums) lock(f *flow, n *need, now Instant) int64 {
+	if o.scans(f.tenant) {
+		return f.entriesBeforeLock(n, now)
+	}
+	return o.of(f.tenant, now).keptLock(f, n, now)
+}
+
+func (s *tenantSums) keptLock(f *flow, n *need, now Instant) int64 {
+	l := s.locks[n.lock]
+	if l == nil {
+		l = &reserve.Ledger{}
+		for _, other := range s.tenant.flowsOn(keyID{value: n.lock}) {
+			if at, ok := other.keepsLock(n.lock, false, now); ok {
+				l.Append(reserve.SetAside{Place: at, Amount: 1})
+			}
+		}
+		l.Sort()
+		s.locks[n.lock] = l
+	}
+	ahead := l.Before(f.placeAtLock(n)).Total
+	if !n.single && f.row != nil && !f.leased(now) { // its own entries count even so
+		if at, ok := f.keepsLock(n.lock, true, now); ok && at.Compare(f.placeAtLock(n)) < 0 {
+			ahead++
+		}
+	}
+	return ahead
 }
 
 // slots is flow.capAside.
@@ -60,39 +189,38 @@ func (o *ownSums) slots(f *flow, n *need, rank int, now Instant) int64 {
 	if o.scans(f.tenant) {
 		return f.capAside(n, rank, now)
 	}
-	return o.summedSlots(f, n, rank, now)
+	return o.of(f.tenant, now).keptSlots(f, n, rank, now)
 }
 
-func (o *ownSums) summedSlots(f *flow, n *need, rank int, now Instant) int64 {
-	between := func(which int, from, to reserve.Place) int64 {
-		l := o.ledger(ledgerKey{f.tenant, which}, func() (all []reserve.SetAside) {
-			for _, k := range f.tenant.slotKeepers(now) {
-				if k.ownLane || which == slotsFromLowerLanes {
-					all = append(all, reserve.SetAside{Place: k.place(), Amount: 1})
-				}
+func (s *tenantSums) keptSlots(f *flow, n *need, rank int, now Instant) int64 {
+	if s.slots == nil {
+		s.slots = &slotLedgers{}
+		for _, k := range s.tenant.slotKeepers(now) {
+			aside := reserve.SetAside{Place: k.place(), Amount: 1}
+			if s.slots.lowerLanes.Append(aside); k.ownLane {
+				s.slots.ownLane.Append(aside)
 			}
-			return all
-		})
+		}
+		s.slots.ownLane.Sort()
+		s.slots.lowerLanes.Sort()
+	}
+	between := func(l *reserve.Ledger, from, to reserve.Place) int64 {
 		return l.Before(to).Total - l.Before(from).Total
 	}
 	front := reserve.Place{Rank: f.lane.rank}
-	sum := between(slotsFromOwnLane, front, f.placeOf(n))
-	if rank < f.lane.rank {
-		sum += between(slotsFromLowerLanes, reserve.Place{Rank: rank}, front)
-	}
-	return sum
+	return between(&s.slots.ownLane, front, f.placeOf(n)) + between(&s.slots.lowerLanes, reserve.Place{Rank: rank}, front)
 }
 
-// ledger builds a ledger on first use.
-func (o *ownSums) ledger(key ledgerKey, asides func() []reserve.SetAside) *reserve.Ledger {
-	l := o.ledgers[key]
-	if l == nil {
-		if l = reserve.NewLedger(asides()); o.ledgers == nil {
-			o.ledgers = map[ledgerKey]*reserve.Ledger{}
-		}
-		o.ledgers[key] = l
+// firstExpiry is tenant.firstExpiry.
+func (o *ownSums) firstExpiry(t *tenant, rank int, now Instant) Instant {
+	if o.scans(t) {
+		return t.firstExpiry(rank)
 	}
-	return l
+	at := &o.of(t, now).expiries[rank]
+	if *at == 0 {
+		*at = t.firstExpiry(rank)
+	}
+	return *at
 }
 
 // ownPlace returns the place of a source's first work in its tenant's order.
@@ -102,4 +230,17 @@ func (f *flow) ownPlace(src source) reserve.Place {
 
 func (f *flow) placeOf(n *need) reserve.Place {
 	return reserve.Place{Rank: f.lane.rank, Arrival: n.seq, Entry: !n.single}
+}
+
+// placeIn returns a need's place in a TENANT or KEY bucket.
+func (f *flow) placeIn(n *need, b *limit.Bucket) reserve.Place {
+	at := f.placeOf(n)
+	if b.Scope() == ScopeKey {
+		at.Arrival = n.keyOrder()
+	}
+	return at
+}
+
+func (f *flow) placeAtLock(n *need) reserve.Place {
+	return reserve.Place{Rank: f.lane.rank, Arrival: n.keyOrder()}
 }

@@ -2,6 +2,9 @@ package admission
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,18 +13,60 @@ import (
 
 // checkOwnSums compares the ledgers with a scan, also for tenants that have too few flows to use them.
 func (c *census) checkOwnSums(f *flow) {
-	var sums ownSums
+	c.equal("marks are sorted", slices.IsSortedFunc(f.row.marks, func(a, b mark) int { return strings.Compare(a.bucket, b.bucket) }), true)
 	for src := range queuedSources {
 		if !f.hasHead(src) || !c.featureLevel.has(setAside) {
 			continue
 		}
-		n := f.headNeed(src)
-		for b := range f.tenant.buckets(c.t).Buckets(limit.TenantScope, &n.Usage) {
-			c.equal("summed tokens", sums.summedTokens(f, &n, &b, c.t), f.ownAside(&n, &b, c.t))
+		c.checkSumsFor(f, f.headNeed(src))
+		if f.tenant.unbound(c.t) && !f.lane.paused {
+			why, _ := setAsideRule{}.ownHold(f, src, nil, c.t)
+			c.equal("what holds an unbound tenant", why, ReasonNone)
 		}
-		for _, own := range f.tenantCaps() {
-			c.equal("summed slots", sums.summedSlots(f, &n, own.Rank, c.t), f.capAside(&n, own.Rank, c.t))
-		}
+	}
+}
+
+func (c *census) checkSumsFor(f *flow, n need) {
+	t := f.tenant
+	sums := new(ownSums).of(t, c.t)
+	for b := range t.buckets(c.t).Buckets(limit.TenantScope|limit.KeyScope, &n.Usage) {
+		aside := f.ownAside(&n, &b, c.t)
+		c.equal("summed tokens", sums.keptTokens(f, &n, &b, c.t), aside)
+		c.equal("the highest charge", b.Charge() <= t.highestCharge(), true)
+		c.equal("an ample bucket gives", !t.ample(&b, b.Charge()) || b.Gives(b.Charge(), aside), true)
+	}
+	for _, own := range f.tenantCaps() {
+		c.equal("summed slots", sums.keptSlots(f, &n, own.Rank, c.t), f.capAside(&n, own.Rank, c.t))
+	}
+	if n.lock != "" {
+		c.equal("summed lock", sums.keptLock(f, &n, c.t), f.entriesBeforeLock(&n, c.t))
+	}
+	for _, key := range t.keysAndLock(n.Keys, n.lock) {
+		scanned := slices.DeleteFunc(slices.Clone(t.flows), func(o *flow) bool {
+			return o.firstContender(key.keyID) == nil && o.firstOnKey(fromWaiters, key.keyID) == nil && o.firstOnKey(fromRateWaiters, key.keyID) == nil
+		})
+		c.equal("the flows that contend for a key", slices.Equal(key.contenders(), scanned), true)
+	}
+}
+
+// checkPoolShortcuts does the same for the work behind the heads, for checks that share a walk, and for pool.used.
+func (c *census) checkPoolShortcuts(p *pool) {
+	used := usedTracks{takers: make([]int, p.buckets.Len(ScopePool))}
+	for _, tr := range p.tracks {
+		used.add(tr, min(tr.flows, 1))
+	}
+	c.equal("used tracks", reflect.DeepEqual(p.used, used), true)
+	if !c.featureLevel.has(setAside) {
+		return
+	}
+	checks := waiterChecks{State: c.State}
+	for _, at := range p.deadlines.Items() {
+		w := at.waiter
+		c.checkSumsFor(w.flow, w.need())
+		c.equal("a shed from a shared walk", reflect.DeepEqual(c.shedOf(w, checks.of(w)), c.refusalOf(w).Shed), true)
+	}
+	for _, at := range p.keyContenders.Items() {
+		c.checkSumsFor(at.queue.route.flow, at.queue.need())
 	}
 }
 

@@ -19,6 +19,7 @@ type dispatch struct {
 	deadLettered int
 	// carriesOver means that a waiter's turn comes in the next log entry. Nothing behind it is granted.
 	carriesOver bool
+	budget      visitBudget
 }
 
 // serveLimit bounds the grants to a pool's waiters in one log entry; the rest carries over. Many waiters
@@ -40,6 +41,7 @@ func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, poll
 
 // prepare comes before the first pass.
 func (d *dispatch) prepare(acquires []*pendingAcquire) {
+	d.fair.requeued = 0
 	d.updateYields(d.pool, acquires)
 	d.pool.groupPending(acquires, d.seq)
 	for d.parkHeld(); d.parkMisfit(); {
@@ -68,7 +70,7 @@ func (d *dispatch) pass() bool {
 
 func (d *dispatch) beginPass() {
 	d.fair.passed.clear()
-	d.fair.sums, d.carriesOver = ownSums{}, false
+	d.fair.sums, d.carriesOver, d.budget.deferred = ownSums{}, false, nil
 }
 
 // orderPending sorts a lane's pending Acquires when a pass first reaches it, and reports whether any are left.
@@ -89,22 +91,25 @@ func (d *dispatch) notePolled(l *lane) {
 func (d *dispatch) serve(l *lane, k classKind) bool {
 	queues := &d.pool.pending[l.rank]
 	d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
-	heads := d.fair.heads
-	for {
+	for heads, i := d.fair.heads, 0; ; {
+		var next *headAt
+		if i < len(heads) {
+			next = nextHead(heads, i)
+		}
 		switch pq := queues.first(k); {
-		case pq != nil && (len(heads) == 0 || pq.before(heads[0].position)):
+		case pq != nil && (next == nil || pq.before(next.position)):
 			a := pq.first
 			a.flow = pq.flow
 			changed := d.decideAcquire(a)
 			if queues.advance(); changed {
 				return true
 			}
-		case len(heads) == 0:
+		case next == nil:
 			return false
-		case d.serveHead(new(heads[0].head(d.t))):
+		case d.serveHead(new(next.head(d.t))):
 			return true
 		default:
-			heads = heads[1:]
+			i++
 		}
 	}
 }
@@ -119,16 +124,22 @@ func (d *dispatch) serveHead(h *head) bool {
 	if d.reclassified(h) {
 		return true
 	}
-	switch d.examine(h, &d.fair.passed, d.t); {
+	over := d.overBudget(h)
+	if over && d.defers(*h) {
+		return false
+	}
+	switch d.examine(h, &d.fair.passed, &d.fair.sums, d.t); {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
-	case !h.ready() || h.entries() && !h.polled || d.carriesOver:
+	case !h.ready() || h.entries() && !h.polled || d.carriesOver || over:
 	case h.entries():
 		d.serveDue(f, &h.usage)
+		d.spend(&d.budget.claims, f)
 		return true
 	case d.served < serveLimit:
 		d.serveWaiter(h.position)
+		d.spend(&d.budget.waiters, f)
 		return true
 	default:
 		d.carriesOver = true

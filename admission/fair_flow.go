@@ -250,7 +250,7 @@ func (s *scheduler) addFlow(f *flow, row *flowRow) {
 	s.locals++
 	f.num, f.row = s.locals, row
 	t := f.tenant // its flows are sorted so that positions do not depend on registration order
-	f.track.flows++
+	f.track.addFlows(1)
 	t.flows = slices.Insert(t.flows, t.flowIndex(f.track), f)
 	f.indexLease(1)
 	s.flows.Set(row.item())
@@ -328,6 +328,6 @@ func (f *flow) has(src source) bool {
 func (s *scheduler) removeFlow(f *flow) {
 	f.dirty = false
 	f.indexLease(-1)
-	f.track.flows--
+	f.track.addFlows(-1)
 	s.flows.Delete(f.row.item())
 }

@@ -43,6 +43,8 @@ type head struct {
 	lease reserve.Lease
 	// unqueued counts its flow's due entries while a level3Dispatch has taken them out of the queue.
 	unqueued int64
+	// deferred counts the work from it on that would be granted but for visitLimit, or is 0.
+	deferred int64
 
 	// stuck are the POOL buckets that refuse it and do not accumulate, and lacks the others that refuse it.
 	stuck, lacks limit.Mask
@@ -65,7 +67,9 @@ func (h *head) ready() bool { return !h.stuck.Any() && !h.lacks.Any() && !h.lack
 func (h *head) backlogBefore(at rank) int64 {
 	f := h.Flow
 	due := f.track.dueDepth + h.unqueued
-	if f.row.lease.Pins() {
+	if h.deferred > 0 {
+		due = h.deferred
+	} else if f.row.lease.Pins() {
 		due = f.due
 	}
 	if at.turn == h.turn {
@@ -79,13 +83,14 @@ func (l *lane) hasHeads(polls []*poll, now Instant) bool {
 	return l.positions != [classCount]int{} && (l.waiters > 0 || len(polls) > 0 || l.awaited(now))
 }
 
-// appendHeads appends the heads of a lane's class in fair order. Due entries count only if one of the polls
+// appendHeads appends the heads of a lane's class, for nextHead. Due entries count only if one of the polls
 // has room for them, or a poll waits for them.
 func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll, now Instant) []headAt {
 	if l.yielding || l.positions[k] == 0 {
 		return heads
 	}
-	from, ofTrack, pinnedHeads := len(heads), 0, l.pool.reservation().pinnedHeads()
+	heads = slices.Grow(heads, len(l.busy))
+	ofTrack, pinnedHeads := 0, l.pool.reservation().pinnedHeads()
 	add := func(at position, polled bool) {
 		own := rank{l.turn(k), at}
 		for i := ofTrack; i < len(heads); i++ {
@@ -120,10 +125,25 @@ func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll,
 			add(tr.classes[k].PinnedAt(i), false)
 		}
 	}
-	if len(heads)-from > 1 {
-		slices.SortFunc(heads[from:], func(a, b headAt) int { return a.Compare(b.position) })
-	}
 	return heads
+}
+
+// nextHead returns the head that is i-th in fair order. i must not skip any. Most callers stop at the first, so the
+// others are sorted only when the second is needed.
+func nextHead(heads []headAt, i int) *headAt {
+	switch i {
+	case 0:
+		first := 0
+		for j := 1; j < len(heads); j++ {
+			if heads[j].Before(heads[first].position) {
+				first = j
+			}
+		}
+		heads[0], heads[first] = heads[first], heads[0]
+	case 1:
+		slices.SortFunc(heads[1:], func(a, b headAt) int { return a.Compare(b.position) })
+	}
+	return &heads[i]
 }
 
 func (setAsideRule) pinnedHeads() int { return 1 }

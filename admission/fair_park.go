@@ -142,19 +142,65 @@ func (s *State) wakeAll(p *pool) {
 		s.wake(key)
 	}
 	s.waiters.unparkAll(p)
-	s.due.checkLines(p, keyedQueue{}, func(keyedQueue) bool { return true })
+	if first, ok := p.keyLines.Min(); ok {
+		s.due.checkLines(p, first, func(keyedQueue) bool { return true })
+	}
 }
 
-// park parks the first work of a source, or sheds it if it is a waiter that would time out first.
+// park parks the first work of a source, or sheds it if it is a waiter that would time out first. What refuses it often
+// refuses the tenant's other categories too, so their first work is parked with it, for one requeue.
 func (d *dispatch) park(f *flow, src source) {
-	d.parked++
-	if w := f.headWaiter(src); w != nil {
-		d.parkWaiter(w)
-	} else if src == fromEntries && !f.ring.empty() {
-		d.due.parkFirst(f)
+	var sums ownSums
+	var waiters []recheck
+	var queues []queueCheck
+	together := d.featureLevel.has(boundedWork)
+	for other := range f.tenant.flowsIn(f.lane) {
+		switch w := other.headWaiter(src); {
+		case other != f && !together:
+		case w != nil && !together:
+			d.parkWaiter(w)
+		case w != nil:
+			if to := d.waiters.parkingWith(w, &sums, d.t); to.parked() {
+				waiters = append(waiters, recheck{w, to})
+			}
+		case src == fromEntries && !other.ring.empty() && (other == f || other.entryMisfits(d.t)):
+			queues = append(queues, queueCheck{other.firstQueue(), other.firstQueue().keyParking(&sums, d.t)})
+		}
 	}
-	d.fair.requeueTenant(f.tenant)
-	d.moved(f.tenant)
+	d.parked += max(len(waiters)+len(queues), 1)
+	d.parkWaiters(waiters)
+	for _, c := range queues {
+		d.due.parkFirst(c)
+	}
+	d.requeue(f.tenant)
+}
+
+// entryMisfits reports whether the flow's first due entry is to be parked.
+func (f *flow) entryMisfits(now Instant) bool {
+	if own := f.row.sources[fromEntries]; !own.state.queued() {
+		return own.wakeAt == parkNow
+	}
+	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(fromEntries))) {
+		if b.Charge() > 0 && parksOn(&b, f.lane.leave(&b), true) {
+			return true
+		}
+	}
+	return false
+}
+
+// requeue requeues each of the tenants once, after some of their work was parked, woken or shed.
+func (d *dispatch) requeue(tenants ...*tenant) {
+	done := map[*tenant]bool{}
+	for _, t := range tenants {
+		if done[t] {
+			continue
+		}
+		done[t] = true
+		d.fair.requeueTenant(t)
+		if d.moved(t); d.featureLevel.has(boundedWork) {
+			d.parked += max(t.wanting-freeVisits, 0)
+		}
+	}
 }
 
 // parkMisfit parks the first head of due entries that does not fit a POOL bucket, and reports whether there was
@@ -166,10 +212,9 @@ func (d *dispatch) parkMisfit() bool {
 	for _, l := range d.pool.lanes {
 		for k := range classCount {
 			d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
-			for _, at := range d.fair.heads {
-				h := at.head(d.t)
-				if d.examine(&h, &setAsides{}, d.t); h.entries() && h.misfit {
-					d.park(h.Flow, fromEntries)
+			for i := range d.fair.heads {
+				if at := nextHead(d.fair.heads, i); at.Source == fromEntries && at.Flow.entryMisfits(d.t) {
+					d.park(at.Flow, fromEntries)
 					return true
 				}
 			}
@@ -184,7 +229,7 @@ const parkNow = Instant(-1)
 // parkHeld parks the work that its tenant's own buckets or keys refuse, and wakes the queues that their keys no
 // longer do. Such work is not in a fair queue, so no pass meets it; classify gives it the wakeup parkNow.
 func (d *dispatch) parkHeld() {
-	if d.pool.buckets.Len(ScopeTenant) == 0 && d.pool.keyedEntries == 0 && len(d.pool.signals) == 0 {
+	if p := d.pool; p.keyedEntries == 0 && len(p.signals) == 0 && (p.buckets.Len(ScopeTenant) == 0 || p.wakeups.Len()+p.waiterWakeups.Len() == 0) {
 		return
 	}
 	for again := true; again; again = d.recheckKeys() {

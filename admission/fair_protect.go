@@ -81,12 +81,25 @@ type mark struct {
 // marks returns the marks of the flow's tenant and lane. They are stored in the flow of the lane's own
 // track.
 func (f *flow) marks() []mark {
-	for own := range f.tenant.flowsIn(f.lane) {
-		if own.track.category == "" {
-			return own.row.marks
-		}
+	if rest := f.tenant.flows[f.tenant.flowIndex(&f.lane.track):]; len(rest) > 0 && rest[0].lane == f.lane && rest[0].track.category == "" {
+		return rest[0].row.marks
 	}
 	return nil
+}
+
+// findMark searches marks, which are sorted by name.
+func findMark(marks []mark, name string) (i int, found bool) {
+	return slices.BinarySearchFunc(marks, name, func(m mark, name string) int { return cmp.Compare(m.bucket, name) })
+}
+
+// withMark returns a copy of marks that has m. Snapshots share the original.
+func withMark(marks []mark, m mark) []mark {
+	i, found := findMark(marks, m.bucket)
+	rest := marks[i:]
+	if found {
+		rest = rest[1:]
+	}
+	return slices.Concat(marks[:i], []mark{m}, rest)
 }
 
 // lag returns how far the flow is behind the front of a bucket, and span, the cap on that lag. span is half
@@ -95,8 +108,9 @@ func (f *flow) marks() []mark {
 func (f *flow) lag(fr *front) (lag, span int64) {
 	weight := f.tenant.config.weight
 	span = wholeBucket / 2 / min(weight, cmp.Or(fr.Weight, weight))
-	for _, m := range f.marks() {
-		if lag = fr.Mark - m.at; m.bucket == fr.name && lag > -maxLead { // otherwise the mark has wrapped around
+	marks := f.marks()
+	if i, found := findMark(marks, fr.name); found {
+		if lag = fr.Mark - marks[i].at; lag > -maxLead { // otherwise the mark has wrapped around
 			return min(lag, span), span
 		}
 	}
@@ -184,10 +198,7 @@ func (s *State) noteUse(f *flow, b *limit.Bucket, n int64, granted bool) {
 	own := f.tenant.flow(f.lane)
 	s.registerFlow(own)
 	row := s.fair.writeFlow(own)
-	// Snapshots share the slice.
-	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
-		return m.bucket == fr.name
-	}), mark{fr.name, at})
+	row.marks = withMark(row.marks, mark{fr.name, at})
 }
 
 // dropMarks deletes the tenant's marks in buckets that are no longer protected, whose fronts were reset.
@@ -221,6 +232,9 @@ func (t *tenant) leads() bool {
 		return false
 	}
 	for _, f := range t.flows {
+		if len(f.row.marks) == 0 {
+			continue
+		}
 		for _, fronts := range f.lane.fronts {
 			for i := range fronts {
 				if lag, span := f.lag(&fronts[i]); fronts[i].protected && lag < span {

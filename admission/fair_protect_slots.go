@@ -184,6 +184,5 @@ func (s *State) noteSlotEnd(p *permitRow) {
 	own := t.flow(l)
 	s.registerFlow(own)
 	row := s.fair.writeFlow(own)
-	// Snapshots share the slice.
-	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), isSlotMark), mark{slotMark, average})
+	row.marks = withMark(row.marks, mark{slotMark, average})
 }

@@ -20,13 +20,16 @@ type scheduler struct {
 	// dirty are the flows to requeue, and entering their sources that are about to enter a fair queue.
 	dirty    []*flow
 	entering []entrant
+	// requeued counts the flows that requeueFlows has visited since a dispatch's start or last grant to queued work.
+	requeued int
 	// inRound are the fair queues that are in a round.
 	inRound []*class
 	// polled means that the due entries of the lane that is being served have a poll, or a lease for one.
 	polled bool
-	// passed is what is set aside ahead of the work that is being served. heads and sums are reusable memory.
+	// passed is what is set aside ahead of the work that is being served. heads, lags and sums are reusable memory.
 	passed setAsides
 	heads  []headAt
+	lags   []int64
 	sums   ownSums
 	// turn is the lane and class that a legacyDispatch serves. overtaken means that a flow has entered an
 	// earlier turn.
@@ -55,7 +58,7 @@ func (s *scheduler) markDirty(f *flow) {
 // markTenantDirty marks the tenant's live flows dirty.
 func (s *scheduler) markTenantDirty(t *tenant) {
 	for _, f := range t.flows {
-		if f.live() {
+		if !f.dirty && f.live() {
 			s.markDirty(f)
 		}
 	}
@@ -76,16 +79,20 @@ func (s *scheduler) classify(f *flow, src source, sums *ownSums) (queueState, In
 		return notQueued, logtime.Never
 	}
 	p := f.lane.pool
-	switch why, at := p.reservation().ownHold(f, src, sums, s.t); {
+	why, at := p.reservation().ownHold(f, src, sums, s.t)
+	switch {
 	case why == Paused:
 		return heldFor(Paused), logtime.Never
 	case src == fromEntries && !f.hasServableEntries():
 		return heldFor(cmp.Or(f.parkedEntriesReason(), Paused)), logtime.Never // or only paused groups have entries
 	case src == fromEntries && p.costlyEntries > 0 && !f.grantable(new(f.headUsage(src)), s.t): // it would block all behind it
 		return heldFor(NeverGrantable), logtime.Never
-	case src == fromEntries && f.keyReason(s.t) != ReasonNone:
-		return heldFor(f.keyReason(s.t)), parkNow
-	case why != ReasonNone:
+	case src == fromEntries:
+		if byKey := f.keyReason(sums, s.t); byKey != ReasonNone {
+			return heldFor(byKey), parkNow
+		}
+	}
+	if why != ReasonNone {
 		return heldFor(why), at
 	}
 	return queuedAs(f.kind()), logtime.Never
@@ -97,21 +104,48 @@ func (s *scheduler) queueable(f *flow, src source, sums *ownSums) bool {
 	return to.queued()
 }
 
-// requeueTenant requeues the tenant's flows after a grant. Skipped due entries stay out until the dispatch
-// ends.
-func (s *scheduler) requeueTenant(t *tenant) {
+// requeueTenant requeues the tenant's flows. Skipped due entries stay out until the dispatch ends.
+func (s *scheduler) requeueTenant(t *tenant) { s.requeueFlows(t, false) }
+
+// requeueServed is requeueTenant after a decision in a dispatch. A tenant with many flows leaves the queued ones where
+// they are until it ends, because dispatch.reclassified checks each at its turn.
+func (s *scheduler) requeueServed(t *tenant) {
+	s.requeueFlows(t, t.wanting > freeVisits && s.featureLevel.has(boundedWork))
+}
+
+func (s *scheduler) requeueFlows(t *tenant, lazily bool) {
 	if !s.featureLevel.has(oldestBreaksTies) {
 		s.legacyRequeueTenant(t)
 		return
 	}
 	s.updateLingers(t)
 	sums := s.newSums()
+	var left *flow
 	for _, f := range t.flows {
-		if f.live() {
+		switch {
+		case !f.live():
+		case lazily && !f.dirty && f.onlyQueued():
+			left = f
+		default:
+			s.requeued++
 			s.reclassify(f, sums)
+			f.dirty = f.dirty && (f.skipped || !s.featureLevel.has(boundedWork))
 		}
 	}
-	s.enqueueEntrants(sums)
+	if s.enqueueEntrants(sums); left != nil {
+		s.markDirty(left) // requeueDirty extends that to its tenant
+	}
+}
+
+// onlyQueued reports whether the sources with demand, and no others, are in the fair queue of the flow's class.
+func (f *flow) onlyQueued() bool {
+	queued := queuedAs(f.kind())
+	for src := range sourceCount {
+		if state := f.row.sources[src].state; f.has(src) != (state == queued) || state.reason() != ReasonNone {
+			return false
+		}
+	}
+	return !f.has(fromReports)
 }
 
 // updateLingers comes before any of the tenant's flows is reclassified, because entries that wait for a full
@@ -151,19 +185,18 @@ func (s *scheduler) requeueDirty() {
 		return
 	}
 	sums := s.newSums()
-	var last *tenant // a tenant's flows are mostly marked together
 	for _, f := range s.dirty {
-		if f.dirty && f.tenant != last && f.tenant.competesWithItself() {
-			last = f.tenant
+		if f.dirty && !f.tenant.requeuing && f.tenant.competesWithItself() {
+			f.tenant.requeuing = true
 			s.markTenantDirty(f.tenant)
 			s.updateLingers(f.tenant)
 		}
 	}
 	for _, f := range s.dirty {
-		if !f.dirty { // removed since it was marked
+		if !f.dirty { // removed or requeued since it was marked
 			continue
 		}
-		f.dirty, f.skipped = false, false
+		f.dirty, f.skipped, f.tenant.requeuing = false, false, false
 		s.reclassify(f, sums)
 	}
 	s.enqueueEntrants(sums)
@@ -182,6 +215,9 @@ func (s *scheduler) requeue(f *flow) {
 func (s *scheduler) reclassify(f *flow, sums *ownSums) {
 	s.updateLinger(f)
 	for src := range sourceCount {
+		if own := &f.row.sources[src]; own.state == notQueued && own.wakeAt == 0 && own.tokensDue == 0 && !f.has(src) {
+			continue
+		}
 		if f.row.sources[src].tokensDue != 0 && !f.hasHead(src) {
 			s.setTokensDue(f, src, 0)
 		}
@@ -206,6 +242,9 @@ func (s *scheduler) reclassify(f *flow, sums *ownSums) {
 
 // enqueueEntrants adds the collected sources to their fair queues, oldest first.
 func (s *scheduler) enqueueEntrants(sums *ownSums) {
+	if len(s.entering) == 0 {
+		return
+	}
 	slices.SortFunc(s.entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), cmp.Compare(b.source, a.source)) })
 	for _, e := range s.entering {
 		to, wakeAt := s.classify(e.flow, e.source, sums)

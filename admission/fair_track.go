@@ -183,11 +183,33 @@ func (tr *track) use(buckets []BucketPolicy) {
 	}
 }
 
+// usedTracks counts a pool's tracks that have flows: all of them, and by index those that take from each POOL bucket.
+type usedTracks struct {
+	all    int
+	takers []int
+}
+
+func (u *usedTracks) add(tr *track, n int) {
+	u.all += n
+	for i := range tr.takes.Indexes() {
+		u.takers[i] += n
+	}
+}
+
+// addFlows keeps pool.used up to date. That no longer counts the tracks of a removed lane.
+func (tr *track) addFlows(n int) {
+	p, change := tr.lane.pool, min(tr.flows+n, 1)-min(tr.flows, 1)
+	if tr.flows += n; change != 0 && tr.index < len(p.tracks) && p.tracks[tr.index] == tr {
+		p.used.add(tr, change)
+	}
+}
+
 func (p *pool) indexTracks() {
-	p.tracks = nil
+	p.tracks, p.used = nil, usedTracks{takers: make([]int, p.buckets.Len(ScopePool))}
 	for _, l := range p.lanes {
 		for _, tr := range l.tracks {
 			tr.index, tr.takes, p.tracks = len(p.tracks), p.buckets.TakenBy(tr.oneItem()), append(p.tracks, tr)
+			p.used.add(tr, min(tr.flows, 1))
 		}
 	}
 }
@@ -245,14 +267,13 @@ func (s *scheduler) advanceSiblings(served *class) {
 }
 
 // lagsIn returns, by the index of a POOL bucket, how far a class's first head that waits for it lags the virtual time.
-func (s *scheduler) lagsIn(l *lane, k classKind) (lags map[int]int64) {
+func (s *scheduler) lagsIn(l *lane, k classKind) []int64 {
+	lags := append(s.lags[:0], make([]int64, l.pool.buckets.Len(ScopePool))...)
+	s.lags = lags
 	for i := range s.passed.ahead {
 		h := &s.passed.ahead[i]
 		for bucket := range h.lacks.And(h.keeps).Indexes() {
 			if lag := l.clocks[k] - h.Tag; h.turn == l.turn(k) && lag > lags[bucket] {
-				if lags == nil {
-					lags = map[int]int64{}
-				}
 				lags[bucket] = lag
 			}
 		}

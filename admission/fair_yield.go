@@ -94,7 +94,7 @@ func (s *State) serviceable(f *flow, op *Acquire) bool {
 	}
 	live, done := t.duplicate(op.DedupeKey, s.t)
 	return !t.paused() && !f.lane.paused && (op.RateOnly || f.capReason() == ReasonNone) &&
-		!live && !done && !f.lockBusy(new(op.need()), s.t)
+		!live && !done && !f.lockBusy(new(op.need()), nil, s.t)
 }
 
 // nextYield reports whether a lane yields, given the depth and age of the backlog above it. Between the

@@ -82,8 +82,7 @@ func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
 // bypassed reports whether some of the pool's work does not take from a POOL bucket: it has categories, or
 // tenants send work that costs 0 of its meter.
 func (p *pool) bypassed(b *limit.Bucket) bool {
-	free := func(tr *track) bool { return tr.flows > 0 && !tr.takes.Has(b) }
-	return p.buckets.Selective().Has(b) || b.Meter() != "" && slices.ContainsFunc(p.tracks, free)
+	return p.buckets.Selective().Has(b) || b.Meter() != "" && p.used.takers[b.Index()] < p.used.all
 }
 
 // firstNeed returns the need of a source's first work.
@@ -117,6 +116,11 @@ func (f *flow) admissible(keys *keyRoom, mark int64) int64 {
 
 // headroom returns how many requests or entries like n fit the tenant's caps and buckets, and poolRoom.
 func (f *flow) headroom(n need, now Instant) int64 {
+	room, _ := f.track.poolRoom(n, now)
+	return min(room, f.ownHeadroom(n, now))
+}
+
+func (f *flow) ownHeadroom(n need, now Instant) int64 {
 	permits, items := int64(MaxSlots), int64(MaxSlots)
 	var l limitList
 	for l.start(f, &n, tenantSlots|tenantTokens, now); l.next(); {
@@ -129,8 +133,7 @@ func (f *flow) headroom(n need, now Instant) int64 {
 	if !n.single {
 		permits *= max(f.lane.batch.Size, 1)
 	}
-	room, _ := f.track.poolRoom(n, now)
-	return min(permits, items, room)
+	return min(permits, items)
 }
 
 // uncappedAge returns the longest time that work of the lane has waited since its tenant's own limits last

@@ -138,6 +138,8 @@ const (
 	waitForRefunds
 	// shedEverySuccessor: after an ordered entry is shed, its Schedule does not replace or rerun a later one either.
 	shedEverySuccessor
+	// boundedWork: a tenant's work is parked and checked again together, and a log entry's budgets count its categories.
+	boundedWork
 
 	ruleCount
 )
@@ -196,6 +198,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	yieldWithinKeys:        Level4,
 	wakeByBucket:           Level4,
 	waitForRefunds:         Level4,
+	boundedWork:            Level4,
 	shedEverySuccessor:     Level4,
 }
 

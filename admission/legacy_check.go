@@ -150,7 +150,7 @@ func (s *State) legacyFits(f *flow, n need, now Instant) bool {
 		return false
 	}
 	live, done := t.duplicate(n.dedupeKey, now)
-	return !live && !done && !f.lockBusy(&n, now) && f.shortWaiter(n.seq, now) == nil
+	return !live && !done && !f.lockBusy(&n, nil, now) && f.shortWaiter(n.seq, now) == nil
 }
 
 // hasTokens reports whether every bucket, of any scope, has the usage's tokens for the flow now.

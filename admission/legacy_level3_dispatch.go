@@ -63,22 +63,25 @@ func (d *level3Dispatch) pass() bool {
 func (d *level3Dispatch) serve(l *lane, k classKind) bool {
 	queues := &d.pool.pending[l.rank]
 	d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
-	heads := d.fair.heads
-	for {
+	for heads, i := d.fair.heads, 0; ; {
+		var next *headAt
+		if i < len(heads) {
+			next = nextHead(heads, i)
+		}
 		switch pq := queues.first(k); {
-		case pq != nil && (len(heads) == 0 || pq.before(heads[0].position)):
+		case pq != nil && (next == nil || pq.before(next.position)):
 			a := pq.first
 			a.flow = pq.flow
 			changed := d.decideAcquire(a)
 			if queues.advance(); changed {
 				return true
 			}
-		case len(heads) == 0:
+		case next == nil:
 			return false
-		case d.serveHead(new(heads[0].head(d.t))):
+		case d.serveHead(new(next.head(d.t))):
 			return true
 		default:
-			heads = heads[1:]
+			i++
 		}
 	}
 }
@@ -93,7 +96,7 @@ func (d *level3Dispatch) serveHead(h *head) bool {
 	if d.reclassified(h) {
 		return true
 	}
-	switch d.examine(h, &d.fair.passed, d.t); {
+	switch d.examine(h, &d.fair.passed, &d.fair.sums, d.t); {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
@@ -125,7 +128,7 @@ func (d *level3Dispatch) noteSkipped(h *head) {
 	sameQueue := func(o head) bool { return o.turn == h.turn && o.Flow.track == h.Flow.track }
 	cycled := slices.ContainsFunc(d.polls, func(q *poll) bool { return q.capped(h.Flow) })
 	if cycled && h.lease.Until != 0 && !slices.ContainsFunc(d.skipped, sameQueue) {
-		d.examine(h, &d.fair.passed, d.t)
+		d.examine(h, &d.fair.passed, &d.fair.sums, d.t)
 		d.skipped = append(d.skipped, *h)
 		d.paceForSkipped(h)
 	}

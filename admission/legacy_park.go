@@ -36,3 +36,45 @@ func (s *State) legacyWakeRefunded() {
 		}
 	}
 }
+
+// legacyWakeNextOnKeys is wakeNextOnKeys without boundedWork: each check sees the one before.
+func (wl *waitList) legacyWakeNextOnKeys(keys []tenantKey) {
+	for _, key := range keys {
+		for _, f := range key.tenant.flows {
+			for src := fromWaiters; src <= fromRateWaiters; src++ {
+				if next := f.firstOnKey(src, key.keyID); next != nil && next.row.parked() {
+					wl.park(next, wl.parkingOf(next, wl.t))
+				}
+			}
+		}
+	}
+}
+
+// legacyRecheck is the same for recheck and move.
+func (wl *waitList) legacyRecheck(all []*waiter) {
+	for _, w := range byArrival(all) {
+		wl.park(w, wl.parkingOf(w, wl.t))
+	}
+}
+
+// legacyUnparkDue is unparkDue without boundedWork.
+func (s *State) legacyUnparkDue(p *pool) {
+	for range wakeLimit {
+		next, ok := p.parked.Min()
+		if !ok || next.at > s.t {
+			return
+		}
+		p.reservation().unpark(s, next.waiter)
+	}
+}
+
+// legacyEndTogether is endTogether without boundedWork.
+func (s *State) legacyEndTogether(all []*waiter) {
+	decisions := make([]Decision, len(all))
+	for i, w := range all {
+		decisions[i] = s.refusalOf(w)
+	}
+	for i, w := range all {
+		s.endWait(w, decisions[i])
+	}
+}

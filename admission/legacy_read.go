@@ -161,3 +161,17 @@ func (level2Rule) explain(c limitCheck, src source) (_ limitCheck, r *Reservatio
 	c.legacyRun()
 	return c, r
 }
+
+// addTracks adds the busy tracks to the report, with the reason for each class and kind of demand.
+func (v *shedView) addTracks(reason func(tr *track, k classKind, rateOnly bool) Reason) {
+	for _, l := range v.pool.lanes {
+		for _, tr := range l.busy {
+			own := trackReasons{index: tr.index}
+			for k := range classCount {
+				own.slot[k], own.tokens[k] = reason(tr, k, false), reason(tr, k, true)
+			}
+			own.all = own.tokens[entitled]
+			v.tracks = append(v.tracks, own)
+		}
+	}
+}

@@ -22,7 +22,7 @@ func (c *limitCheck) leave(b *limit.Bucket, n int64) int64 {
 	case !c.contested(b):
 		return 0
 	}
-	return c.sums.tokens(c.flow, &c.need, b, c.now)
+	return c.sums.tokens(c.flow, &c.need, b, n, c.now)
 }
 
 // contested reports whether anything may be set aside in a bucket. A Take's keys belong to no tenant.

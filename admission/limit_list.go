@@ -50,6 +50,8 @@ type limitList struct {
 	lane  *lane
 	class classKind
 	flow  *flow // nil for sharedLimits alone
+	// sums may be set before start.
+	sums *ownSums
 	// kind is that of the current limit. left are the kinds to come, and closed the gates that refuse.
 	kind, left, closed limitKinds
 	// cap is the current limit if that counts slots, and caps are those of its kind to come.
@@ -71,7 +73,7 @@ func (l *limitList) start(f *flow, n *need, kinds limitKinds, now Instant) {
 		l.gate(dedupeGate, true, live || done)
 	}
 	if kinds&lockGate != 0 && n.lock != "" {
-		l.gate(lockGate, true, f.lockBusy(n, now))
+		l.gate(lockGate, true, f.lockBusy(n, l.sums, now))
 	}
 	if !n.Slotless && t.hasCaps() {
 		l.left |= kinds & tenantSlots

@@ -65,17 +65,19 @@ func TestEveryModelIsServedAtItsOwnRate(t *testing.T) {
 
 	var claimed []string
 	for range 4 {
-		claims := s.apply(time.Second, poll)[0].(*NextDueResult).Claims
-		granted := len(claims)
-		for _, end := range s.Ended() {
-			if end.Result.Decision.Granted() {
-				granted++
+		granted := 0
+		for passed, before := time.Second, -1; granted > before; passed = 0 { // visitLimit divides them between log entries
+			before = granted
+			for _, c := range s.apply(passed, poll)[0].(*NextDueResult).Claims {
+				granted, claimed = granted+1, append(claimed, c.Key)
+			}
+			for _, end := range s.Ended() {
+				if end.Result.Decision.Granted() {
+					granted++
+				}
 			}
 		}
 		want(t, "grants in a second", granted, models)
-		for _, c := range claims {
-			claimed = append(claimed, c.Key)
-		}
 	}
 	slices.Sort(claimed)
 	want(t, "entries claimed", len(slices.Compact(claimed)), 2*models)

@@ -146,7 +146,7 @@ func (s *State) configurePool(p *pool) {
 	s.retrackWaiters(p)
 	p.startSweep()
 	s.endExhausted(p)
-	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
+	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p }, func(*waiter) bool { return true })
 }
 
 func (p *pool) configureLanes(cfg *PoolPolicy) {

@@ -20,6 +20,7 @@ type pool struct {
 	lanes []*lane // by rank, highest first
 	// tracks are those of all lanes.
 	tracks []*track
+	used   usedTracks
 
 	buckets *limit.Set
 	events  eventlog.Log
@@ -115,9 +116,10 @@ type poolWaiters struct {
 	deadlines   collection.Tree[deadline]
 	keyWaiters  collection.Tree[keyWaiter]
 	// parked are the parked waiters, by when they are checked again.
-	parked         collection.Tree[deadline]
-	parkedByTenant collection.Tree[waiterCost]
-	// capLines has those that wait for a concurrent key, instead of parkedByTenant; see acquire_line.go.
+	parked collection.Tree[deadline]
+	// parkedByKey has those that a key or a lock holds, under each of their keys by arrival.
+	parkedByKey collection.Tree[keyWaiter]
+	// capLines has those that wait for a concurrent key, instead of parkedByKey; see acquire_line.go.
 	capLines collection.Tree[keyWaiter]
 	// refundWaiters are the parked waiters that wait for a refund, by bucket and need.
 	refundWaiters collection.Tree[parkedKey]
@@ -151,7 +153,7 @@ type poolEntries struct {
 	// that keep a key from later work. signals is empty between log entries. See due_key.go.
 	keyLines, keyContenders collection.Tree[keyedQueue]
 	keyTimers               collection.Tree[queueTimer]
-	signals                 []signal
+	signals                 []tenantKey
 	ordered                 collection.Tree[orderedEntry]
 }
 
@@ -169,7 +171,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 			leases: collection.NewTree(flowTimerLess), parkedByNeed: collection.NewLines(parkedKeyLess, parkedKey.line, parkedLineLess),
 		},
 		poolWaiters: poolWaiters{
-			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
+			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByKey: collection.NewTree(keyWaiterLess),
 			outsideQueues: collection.NewTree(waiterQueueKeyLess),
 			keyWaiters:    collection.NewTree(keyWaiterLess), capLines: collection.NewTree(keyWaiterLess), refundWaiters: collection.NewTree(parkedKeyLess),
 		},

@@ -98,6 +98,8 @@ type shedView struct {
 	at   Instant
 	w    Wall
 	call *NextDueResult
+	// cycled is the set of call.cycleCapped, once a row has needed it.
+	cycled collection.Map[flowKey, bool]
 	// asides are all that the pool has, once a row has needed them, and sums those within its tenants.
 	asides *setAsides
 	sums   ownSums

@@ -44,12 +44,12 @@ func (v *shedView) laneCallReason(l *lane, why Reason) Reason {
 }
 
 func (v *shedView) cycleCapped(f *flow) bool {
-	for _, key := range v.call.cycleCapped {
-		if key == f.key() {
-			return true
+	if v.cycled.Len() == 0 {
+		for _, key := range v.call.cycleCapped {
+			v.cycled.Set(key, true)
 		}
 	}
-	return false
+	return v.cycled.Get(f.key())
 }
 
 // callTotals moves the lane's flows with unclaimed entries to their per-call reasons in n.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // This file finds what holds every tenant of a track, for a shedding report.
@@ -33,10 +35,14 @@ func (r *trackReasons) of(at *flowTotals) Reason {
 
 // reasonsOf returns what holds a track's work. A track that is not busy has none to hold.
 func (v *shedView) reasonsOf(tr *track) trackReasons {
-	if i, found := slices.BinarySearchFunc(v.tracks, tr.index, func(r trackReasons, index int) int { return r.index - index }); found {
+	if i, found := v.searchTrack(tr); found {
 		return v.tracks[i]
 	}
 	return trackReasons{}
+}
+
+func (v *shedView) searchTrack(tr *track) (i int, found bool) {
+	return slices.BinarySearchFunc(v.tracks, tr.index, func(r trackReasons, index int) int { return r.index - index })
 }
 
 // sharedReason returns why limits of these kinds refuse even the smallest work of a track's class, whatever the tenant.
@@ -46,88 +52,83 @@ func (tr *track) sharedReason(k classKind, rateOnly bool, kinds limitKinds, now 
 	return l.firstReason()
 }
 
-// addTracks adds the busy tracks to the report, with the reason for each class and kind of demand.
-func (v *shedView) addTracks(reason func(tr *track, k classKind, rateOnly bool) Reason) {
-	for _, l := range v.pool.lanes {
-		for _, tr := range l.busy {
-			own := trackReasons{index: tr.index}
-			for k := range classCount {
-				own.slot[k], own.tokens[k] = reason(tr, k, false), reason(tr, k, true)
-			}
-			own.all = own.tokens[entitled]
-			v.tracks = append(v.tracks, own)
+// sharedReasons is sharedReason for each class and kind of demand. Only slots differ by class.
+func (tr *track) sharedReasons(now Instant) trackReasons {
+	const others = sharedLimits &^ allSlots
+	p, own := tr.lane.pool, trackReasons{index: tr.index, all: tr.sharedReason(entitled, true, others, now)}
+	withSlot := own.all
+	if p.buckets.HasConcurrent() {
+		withSlot = tr.sharedReason(entitled, false, others, now)
+	}
+	for k := range classCount {
+		if own.tokens[k], own.slot[k] = own.all, withSlot; p.caps.Max() > 0 {
+			own.add(k, false, tr.sharedReason(k, false, sharedLimits&allSlots, now))
 		}
 	}
+	return own
 }
 
-// blockedHeads has the reasons of the heads that the pool's tokens or slots hold.
-type blockedHeads struct {
-	byQueue map[blockedQueue]Reason
-	// byBucket has those of the heads that wait for a POOL bucket and keep it, by its index. Each takes precedence over
-	// the one before.
-	byBucket map[int][]turnReason
+// awaitedBuckets are the POOL buckets that the heads of one turn wait for and keep, for one reason.
+type awaitedBuckets struct {
+	turn    int
+	why     Reason
+	buckets limit.Mask
 }
 
-type blockedQueue struct {
-	track    *track
-	class    classKind
-	rateOnly bool
-}
-
-type turnReason struct {
-	turn int
-	why  Reason
-}
-
-func (all *blockedHeads) add(h *head, why Reason) {
-	if all.byQueue == nil {
-		all.byQueue, all.byBucket = map[blockedQueue]Reason{}, map[int][]turnReason{}
+// add records a reason that holds one class and kind of demand.
+func (r *trackReasons) add(k classKind, rateOnly bool, why Reason) {
+	if rateOnly {
+		r.tokens[k] = firstReason(r.tokens[k], why)
+		r.all = r.tokens[entitled]
+	} else {
+		r.slot[k] = firstReason(r.slot[k], why)
 	}
-	queue := blockedQueue{h.Flow.track, h.class(), h.Source == fromRateWaiters}
-	if all.byQueue[queue] = firstReason(all.byQueue[queue], why); h.entries() && h.lease.Until == 0 {
-		return
-	}
-	for i := range h.lacks.And(h.keeps).Indexes() {
-		if was := all.inBucket(i, h.turn); firstReason(was, why) != was {
-			all.byBucket[i] = append(all.byBucket[i], turnReason{h.turn, why})
-		}
-	}
-}
-
-// inBucket returns the first reason of the heads up to a turn that wait for a bucket.
-func (all *blockedHeads) inBucket(index, turn int) (why Reason) {
-	for _, r := range all.byBucket[index] {
-		if r.turn <= turn {
-			why = r.why
-		}
-	}
-	return why
 }
 
 // findHeld examines the first work of every fair queue, whether or not it is polled.
 func (setAsideRule) findHeld(v *shedView) {
-	var blocked blockedHeads
-	if p := v.pool; p.sharesCapacity() && p.wanting.Len() > 0 {
-		all := p.anyPoll()
-		all.observes = true
-		v.walk(p, []*poll{all}, &setAsides{}, v.at, func(h head) bool {
-			if why := h.reason(v.at); why != ReasonNone {
-				blocked.add(&h, why)
-			}
-			return true
-		})
+	p := v.pool
+	for _, l := range p.lanes {
+		for _, tr := range l.busy {
+			v.tracks = append(v.tracks, tr.sharedReasons(v.at))
+		}
 	}
-	v.addTracks(func(tr *track, k classKind, rateOnly bool) Reason {
-		why := firstReason(tr.sharedReason(k, rateOnly, sharedLimits, v.at), blocked.byQueue[blockedQueue{tr, k, rateOnly}])
-		takes := tr.takes
-		if rateOnly {
-			takes = takes.AndNot(v.pool.buckets.Concurrent())
+	if !p.sharesCapacity() || p.wanting.Len() == 0 {
+		return
+	}
+	var awaited []awaitedBuckets
+	all := p.anyPoll()
+	all.observes = true
+	v.walk(p, []*poll{all}, &setAsides{}, v.at, func(h head) bool {
+		why := h.reason(v.at)
+		own, _ := v.searchTrack(h.Flow.track)
+		if v.tracks[own].add(h.class(), h.Source == fromRateWaiters, why); why == ReasonNone || h.entries() && h.lease.Until == 0 {
+			return true
 		}
-		for i := range takes.Indexes() {
-			why = firstReason(why, blocked.inBucket(i, tr.lane.turn(k)))
+		i := slices.IndexFunc(awaited, func(a awaitedBuckets) bool { return a.turn == h.turn && a.why == why })
+		if i < 0 {
+			i, awaited = len(awaited), append(awaited, awaitedBuckets{turn: h.turn, why: why})
 		}
-		return why
+		awaited[i].buckets = awaited[i].buckets.Or(h.lacks.And(h.keeps))
+		return true
 	})
+	for _, a := range awaited {
+		v.holdBehind(a)
+	}
+}
+
+// holdBehind gives its reason to the later work that takes from the awaited buckets.
+func (v *shedView) holdBehind(a awaitedBuckets) {
+	rates := a.buckets.AndNot(v.pool.buckets.Concurrent())
+	for i := range v.tracks {
+		own := &v.tracks[i]
+		for k := range classCount {
+			if tr := v.pool.tracks[own.index]; tr.lane.turn(k) >= a.turn {
+				own.add(k, false, onlyIf(tr.takes.Overlaps(a.buckets), a.why))
+				own.add(k, true, onlyIf(tr.takes.Overlaps(rates), a.why))
+			}
+		}
+	}
 }
 
 // reason returns why the pool's tokens, or the slots that are set aside, hold an examined head.

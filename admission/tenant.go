@@ -25,15 +25,19 @@ type tenant struct {
 	// highestCost is at least any cost of its queued entries that have costs. It only saves scans, so
 	// replicas may differ.
 	highestCost int64
-	waiting     int64 // waiters
-	reports     int64 // live demand reports
-	wanting     int   // flows with demand
+	// highestWaiting is the same for its waiters.
+	highestWaiting int64
+	waiting        int64 // waiters
+	reports        int64 // live demand reports
+	wanting        int   // flows with demand
 	// pausedGroups counts its rows in dueIndex.pausedGroups.
 	pausedGroups int
 	// shares are its live permits that are token shares, or nil if there are none.
 	shares collection.Tree[expiry]
 	// keyedEntries counts its due entries with a lock key or keys.
 	keyedEntries int64
+	// requeuing is set during requeueDirty, once all its flows are marked.
+	requeuing bool
 }
 
 // tenantRow is the replicated part of a tenant.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
@@ -53,18 +54,50 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 	res := &PutTenantsResult{}
 	reconfigured, waiting := map[*tenant]bool{}, int64(0)
 	for i := range rows {
+		t := p.tenants.Get(rows[i].Tenant.ID)
+		var was *tenantConfig
+		if t != nil {
+			was = t.config
+		}
 		if !s.putTenant(p, &rows[i]) {
 			continue
 		}
-		res.Changed++
-		if t := p.tenants.Get(rows[i].Tenant.ID); t != nil {
+		if res.Changed++; t != nil && t.mayLoseWaiters(was, s.t) {
 			reconfigured[t] = true
 			waiting += t.waiting
 		}
 	}
 	s.endExhausted(p)
-	s.reviewWaiters(waiting, func(t *tenant) bool { return reconfigured[t] })
+	s.reviewWaiters(waiting, func(t *tenant) bool { return reconfigured[t] }, s.overrideMayEnd)
 	return res
+}
+
+// refusesForGood reports whether waiting may never bring n tokens of a TENANT bucket.
+func refusesForGood(b *limit.Bucket, n int64) bool {
+	return b.TooSmall(n, 0) || b.Shortage(n, 0) > limit.Temporary
+}
+
+// overrideMayEnd is false if a waiter is safe from its tenant's override, which ends waits only through TENANT buckets.
+func (s *State) overrideMayEnd(w *waiter) bool {
+	for b := range w.flow.tenant.buckets(s.t).Buckets(limit.TenantScope, &w.Usage) {
+		if refusesForGood(&b, b.Charge()) {
+			return true
+		}
+	}
+	return !s.featureLevel.has(boundedWork)
+}
+
+// mayLoseWaiters is false if the tenant's waiters need no review after an override.
+func (t *tenant) mayLoseWaiters(was *tenantConfig, now Instant) bool {
+	if !t.pool.featureLevel.has(boundedWork) {
+		return true
+	}
+	for b := range t.buckets(now).All(limit.TenantScope) {
+		if refusesForGood(&b, max(t.highestWaiting, 1)) {
+			return !maps.Equal(was.buckets, t.config.buckets)
+		}
+	}
+	return false
 }
 
 // added returns the net change in the number of the pool's runtime overrides if rows were stored.

@@ -53,7 +53,10 @@ func (p Position[F]) Before(o Position[F]) bool {
 
 // Compare orders positions as Before does.
 func (p Position[F]) Compare(o Position[F]) int {
-	return cmp.Or(cmp.Compare(p.Tag, o.Tag), cmp.Compare(p.Seq, o.Seq))
+	if p.Tag != o.Tag {
+		return cmp.Compare(p.Tag, o.Tag)
+	}
+	return cmp.Compare(p.Seq, o.Seq)
 }
 
 // Queue is one instance of the fair order. Call Clear before first use.

@@ -42,7 +42,11 @@ func (a *Account) Clone() Account { return Account{a.num, append([]state(nil), a
 func (a *Account) Migrate(from, to Plan, now logtime.Instant, keepUsage bool) {
 	states := make([]state, len(to.specs))
 	for i, was := range from.specs {
-		if next := specNamed(to.specs, was.name); next != nil {
+		next := specNamed(to.specs[min(i, len(to.specs)):], was.name) // most keep their index
+		if next == nil {
+			next = specNamed(to.specs, was.name)
+		}
+		if next != nil {
 			b := Bucket{spec: was, now: now, account: a.num}
 			b.load(&a.states[i])
 			states[next.index] = b.reshape(next, keepUsage)

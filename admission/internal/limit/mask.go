@@ -93,3 +93,6 @@ func (s *Set) maskOf(selected func(*spec) bool) (m Mask) {
 	}
 	return m
 }
+
+// Paceable returns the POOL buckets that Pace affects.
+func (s *Set) Paceable() Mask { return s.index.paceable }

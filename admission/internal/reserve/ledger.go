@@ -70,14 +70,12 @@ type row struct {
 	sum Kept
 }
 
-// NewLedger returns the ledger of set-asides that are in any order. It sorts the slice.
-func NewLedger(all []SetAside) *Ledger {
-	slices.SortFunc(all, func(a, b SetAside) int { return a.Compare(b.Place) })
-	l := &Ledger{make([]row, 0, len(all))}
-	for _, s := range all {
-		l.Append(s)
+// Sort makes a ledger valid whose set-asides were appended in any order.
+func (l *Ledger) Sort() {
+	slices.SortFunc(l.rows, func(a, b row) int { return a.Compare(b.Place) })
+	for i := range l.rows {
+		l.rows[i].sum = l.sumOf(i).With(l.rows[i].SetAside)
 	}
-	return l
 }
 
 // Append adds a set-aside that is behind all others.

@@ -7,7 +7,11 @@ import (
 
 func TestLedgerSumsWhatIsAhead(t *testing.T) {
 	waiter, entry, lower := Place{Arrival: 7}, Place{Arrival: 7, Entry: true}, Place{Rank: 1, Arrival: 2}
-	l := NewLedger([]SetAside{{lower, 1, 20}, {entry, 3, 0}, {waiter, 5, 2}})
+	var l Ledger
+	for _, s := range []SetAside{{lower, 1, 20}, {entry, 3, 0}, {waiter, 5, 2}} {
+		l.Append(s)
+	}
+	l.Sort()
 	for ahead, c := range []struct {
 		at   Place
 		want Kept

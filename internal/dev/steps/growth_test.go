@@ -57,7 +57,10 @@ func BenchmarkLongestLoad(b *testing.B) {
 			var longest time.Duration
 			for _, l := range loads() {
 				if strings.HasPrefix(l.name, kind.name+"/") {
-					longest = max(longest, l.play(b, kind.size).longest)
+					r := l.play(b, kind.size)
+					if longest = max(longest, r.longest); testing.Verbose() {
+						b.Log(l.name, r.longest, r.slowest)
+					}
 				}
 			}
 			b.ReportMetric(longest.Seconds()*1000, "longest-ms")

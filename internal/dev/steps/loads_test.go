@@ -2,6 +2,7 @@ package steps_test
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -24,6 +25,8 @@ type shape struct {
 	// copies of each job are queued. With spent, one more has emptied its buckets before.
 	copies int
 	spent  bool
+	// With timesOut, all waits end together before the boundary.
+	timesOut bool
 }
 
 const (
@@ -33,7 +36,10 @@ const (
 
 func loads() (all []load) {
 	add := func(name string, g growth, s shape) {
-		all = append(all, load{name + "/polls", g, false, "", s}, load{name + "/tenant-polls", g, false, tenant, s}, load{name + "/waiters", g, true, "", s})
+		if !s.timesOut {
+			all = append(all, load{name + "/polls", g, false, "", s}, load{name + "/tenant-polls", g, false, tenant, s})
+		}
+		all = append(all, load{name + "/waiters", g, true, "", s})
 	}
 	for _, own := range []struct {
 		name  string
@@ -47,6 +53,31 @@ func loads() (all []load) {
 	add("categories/pool-cap", linear, categories(admission.ScopePool, ample, poolCap))
 	add("categories/shared-POOL", linear, categories(admission.ScopePool, ample, shared(admission.ScopePool)))
 	add("categories/shared-TENANT", linear, categories(admission.ScopePool, ample, shared(admission.ScopeTenant)))
+	models := func(limits ...func(*admission.PoolPolicy, int)) shape {
+		return categories(admission.ScopePool, ample, limits...)
+	}
+	for _, v := range []struct {
+		name  string
+		value func(int) string
+	}{{"categories/one", func(int) string { return "u" }}, {"categories/own", strconv.Itoa}} {
+		key := func(op *admission.Acquire, i int) { op.Keys = admission.NewKeys(map[string]string{"user": v.value(i)}) }
+		add(v.name+"-KEY-ample", linear, models(perKey(ample)).with(key))
+		add(v.name+"-KEY-empty", linear, models(perKey(1)).with(key))
+		add(v.name+"-KEY-concurrent", linear, models(concurrent(admission.ScopeKey, "user")).with(key))
+		add(v.name+"-KEY-timeouts", linear, models(perKey(1)).with(key).timingOut())
+		add(v.name+"-lock", linear, models().with(func(op *admission.Acquire, i int) { op.LockKey = v.value(i) }))
+	}
+	costly := func(op *admission.Acquire, _ int) { op.Cost = 2 }
+	add("categories/concurrent-POOL", linear, models(concurrent(admission.ScopePool, "")))
+	add("categories/concurrent-TENANT", linear, models(concurrent(admission.ScopeTenant, "")))
+	add("categories/yield", linear, models(poolCap, meteredYield))
+	add("categories/protect", linear, categories(admission.ScopePool, 1, protect))
+	add("categories/protect-shared", linear, models(shared(admission.ScopePool), protect))
+	add("categories/cycle-limit", linear, models(cycleLimit))
+	add("categories/DAY-POOL", linear, models(poolCap, scarceDay(admission.ScopePool)).with(costly))
+	add("categories/DAY-TENANT", linear, models(poolCap, scarceDay(admission.ScopeTenant)).with(costly))
+	add("categories/timeouts-POOL", linear, models(shared(admission.ScopePool)).timingOut())
+	add("categories/timeouts-TENANT", linear, models(shared(admission.ScopeTenant), tenantCap).timingOut())
 
 	oneTenant := func(int) admission.Acquire { return admission.Acquire{Tenant: tenant} }
 	ownTenant := func(i int) admission.Acquire { return admission.Acquire{Tenant: fmt.Sprint("t", i)} }
@@ -55,6 +86,9 @@ func loads() (all []load) {
 	}
 	add("backlog/shared-POOL", logarithmic, shape{limit: shared(admission.ScopePool), job: oneTenant, copies: 1})
 	add("parked-keys/empty", logarithmic, shape{limit: daily(admission.ScopeKey, "user"), job: ownKey, copies: 1, spent: true})
+	oneKey := func(int) admission.Acquire { return ownKey(0) }
+	add("backlog/one-KEY", logarithmic, shape{limit: daily(admission.ScopeKey, "user"), job: oneKey, copies: 1})
+	add("backlog/timeouts", logarithmic, shape{limit: poolCap, job: oneTenant, copies: 1}.timingOut())
 	add("tenants/pool-cap", logarithmic, shape{limit: poolCap, job: ownTenant, copies: 1})
 	add("tenants/empty", logarithmic, shape{limit: daily(admission.ScopeTenant, ""), job: ownTenant, copies: 1, spent: true})
 	return all
@@ -90,4 +124,46 @@ func daily(scope admission.Scope, key string) func(*admission.PoolPolicy, int) {
 
 func withBucket(b admission.BucketPolicy) func(*admission.PoolPolicy, int) {
 	return func(p *admission.PoolPolicy, _ int) { p.Buckets = append(p.Buckets, b) }
+}
+
+// with edits each job.
+func (s shape) with(edit func(op *admission.Acquire, i int)) shape {
+	plain := s.job
+	s.job = func(i int) admission.Acquire {
+		op := plain(i)
+		edit(&op, i)
+		return op
+	}
+	return s
+}
+
+func (s shape) timingOut() shape {
+	s.timesOut = true
+	return s
+}
+
+func perKey(capacity int64) func(*admission.PoolPolicy, int) {
+	return withBucket(admission.BucketPolicy{Name: "user", Scope: admission.ScopeKey, Key: "user", Capacity: capacity, Refill: capacity, Period: 50 * time.Second})
+}
+
+func concurrent(scope admission.Scope, key string) func(*admission.PoolPolicy, int) {
+	return withBucket(admission.BucketPolicy{Name: "running", Scope: scope, Key: key, Capacity: 1, Concurrent: true})
+}
+
+// scarceDay has a token left after three jobs that cost 2.
+func scarceDay(scope admission.Scope) func(*admission.PoolPolicy, int) {
+	return withBucket(admission.BucketPolicy{Name: "day", Scope: scope, Capacity: 7, Calendar: admission.Calendar{Window: admission.WindowDay}})
+}
+
+func protect(p *admission.PoolPolicy, _ int) { p.Fairness.Protect = true }
+
+func cycleLimit(p *admission.PoolPolicy, _ int) {
+	p.Lanes = []admission.LanePolicy{{Name: "default", TenantCycleLimit: 1}}
+}
+
+func meteredYield(p *admission.PoolPolicy, size int) {
+	p.Lanes = []admission.LanePolicy{{Name: "default"}, {Name: "low", Yield: &admission.YieldPolicy{Above: int64(size), Resume: admission.Absent}}}
+	p.Buckets = append(p.Buckets, admission.BucketPolicy{
+		Name: "tokens", Scope: admission.ScopePool, Meter: "tokens", Capacity: ample, Refill: ample, Period: time.Second,
+	})
 }

@@ -21,10 +21,13 @@ type run struct {
 	leader *simleader.Leader
 	now    admission.Instant
 	held   []admission.Token
-	// steps has the most steps of each kind of call. A log entry's are divided by its grants, which are a decision each.
+	// steps has the most steps of each kind of call. A log entry's are divided by its grants and sheds, which are a decision each.
 	steps map[string]cost
-	// longest is the duration of the slowest log entry.
+	// longest is the duration of the slowest log entry, and slowest its kind.
 	longest time.Duration
+	slowest string
+	// polled is the result of the last poll.
+	polled *admission.NextDueResult
 }
 
 // play queues the load, and measures every kind of call before and after a minute's boundary.
@@ -40,12 +43,16 @@ func (l load) play(t testing.TB, size int) *run {
 	r.pass("tick", 55*time.Second)
 	r.pass("window boundary", 61*time.Second)
 	r.calls(size)
+	r.settle(size)
 	for _, set := range []admission.TenantPolicy{
 		{ID: tenant, Weight: 2},
 		{ID: tenant, Buckets: map[string]admission.BucketOverride{"idle": {Capacity: ample / 2, Refill: ample, Period: time.Second}}},
 	} {
 		r.must(r.log("tenant set", &admission.UpdateTenant{Pool: pool, Tenant: set})[0].(*admission.PutTenantsResult).Err)
 	}
+	// The budget cuts this poll short only at the large size, so it is compared as a whole.
+	r.log("large NextDue", &admission.NextDue{Pool: pool, MaxItems: 1000, Tenant: r.pollTenant})
+	r.record("large NextDue", 1)
 	return r
 }
 
@@ -68,9 +75,11 @@ func (r *run) fill(size int) {
 	for i := range size {
 		if op := r.request(i); r.spent {
 			op.RateOnly = true
-			r.log("", op)
+			ops = append(ops, op)
 		}
 	}
+	r.log("", ops...)
+	ops = nil
 	for i := range size * r.copies {
 		ops = append(ops, r.enqueue(i%size, strconv.Itoa(i)))
 	}
@@ -81,7 +90,7 @@ func (r *run) fill(size int) {
 
 func (r *run) request(i int) *admission.Acquire {
 	op := r.job(i)
-	op.Pool, op.Cost = pool, 1
+	op.Pool, op.Cost = pool, max(op.Cost, 1)
 	return &op
 }
 
@@ -89,10 +98,14 @@ func (r *run) request(i int) *admission.Acquire {
 func (r *run) enqueue(i int, key string) admission.Op {
 	op := r.request(i)
 	if r.waiters {
-		op.MaxWait = 72 * time.Hour
+		if op.MaxWait = 72 * time.Hour; r.timesOut {
+			op.MaxWait = 15 * time.Second
+		}
 		return op
 	}
-	return &admission.Schedule{Pool: pool, Entries: []admission.EntrySpec{{Tenant: op.Tenant, Key: key, Category: op.Category, Keys: op.Keys, Relative: true}}}
+	return &admission.Schedule{Pool: pool, Entries: []admission.EntrySpec{{
+		Tenant: op.Tenant, Key: key, Category: op.Category, Cost: op.Cost, Keys: op.Keys, LockKey: op.LockKey, Relative: true,
+	}}}
 }
 
 // calls polls until the caps are reached, and ends a job. The reads ask about the job that is last in the queue.
@@ -105,11 +118,22 @@ func (r *run) calls(size int) {
 	}
 	r.reads(r.request(size-1), key, &poll)
 	if len(r.held) > 0 {
-		op := &admission.Release{Token: r.held[0], Outcome: admission.OutcomeDone, ActualCost: admission.Absent, RetryAfter: admission.Absent}
+		op := &admission.Release{Token: r.held[0], Outcome: admission.OutcomeDone, ActualCost: r.request(0).Cost, RetryAfter: admission.Absent}
 		r.must(r.log("Release", op)[0].(*admission.ReleaseResult).Err)
 		r.held = r.held[1:]
 		r.reads(r.request(size-1), key, &poll)
 	}
+}
+
+// settle refunds a call with a key that nothing waits for.
+func (r *run) settle(size int) {
+	op := r.request(size - 1)
+	if op.Keys == "" {
+		return
+	}
+	op.Keys = admission.NewKeys(map[string]string{"user": "other"})
+	token := r.log("Acquire", op)[0].(*admission.AcquireResult).Decision.Permit.Token
+	r.must(r.log("refund", &admission.Release{Token: token, Outcome: admission.OutcomeDone, RetryAfter: admission.Absent})[0].(*admission.ReleaseResult).Err)
 }
 
 func (r *run) reads(op *admission.Acquire, key string, poll *admission.NextDue) {
@@ -122,7 +146,7 @@ func (r *run) reads(op *admission.Acquire, key string, poll *admission.NextDue) 
 	r.read("AwaitsRoom and HasRoom", func() { l.AwaitsRoom(poll); l.HasRoom(r.now, poll) })
 	r.read("Deadline", func() { l.Deadline() })
 	r.read("Shedding", func() {
-		l.Shedding(r.now, wall, admission.SheddingQuery{Pool: pool, Tenant: r.pollTenant, HeldRows: 10})
+		l.Shedding(r.now, wall, admission.SheddingQuery{Pool: pool, Tenant: r.pollTenant, HeldRows: 10, Call: r.polled})
 	})
 	r.read("Explain", func() {
 		_, err := l.Explain(r.now, wall, &admission.ExplainQuery{Request: *op, Key: key})
@@ -169,11 +193,18 @@ func (r *run) log(call string, ops ...admission.Op) []admission.Result {
 	clear(steps.Counts[:])
 	fence, began := r.leader.LastFence(), time.Now()
 	results := r.leader.Log(r.now, ops...)
-	r.longest = max(r.longest, time.Since(began))
-	r.record(call, max(r.leader.LastFence()-fence, 1))
-	for _, end := range r.leader.Ended() {
-		r.decided(end.Result)
+	if took := time.Since(began); took > r.longest {
+		r.longest, r.slowest = took, call
 	}
+	decisions := r.leader.LastFence() - fence
+	for _, end := range r.leader.Ended() {
+		if r.timesOut && end.Result.Decision.Shed != nil {
+			decisions++
+		} else {
+			r.decided(end.Result)
+		}
+	}
+	r.record(call, max(decisions, 1))
 	for _, result := range results {
 		switch res := result.(type) {
 		case *admission.AcquireResult:
@@ -184,6 +215,7 @@ func (r *run) log(call string, ops ...admission.Op) []admission.Result {
 			}
 		case *admission.NextDueResult:
 			r.must(res.Err)
+			r.polled = res
 			for _, c := range res.Claims {
 				r.held = append(r.held, c.Permit.Token)
 			}

@@ -1,0 +1,115 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// This file checks waiters again when their keys change. Many can share a key, so all are checked against the same state
+// before any is moved, and the tenant's set-asides are summed once. One that this holds needlessly has a timer.
+
+// recheck is a waiter with the parking that it should have.
+type recheck struct {
+	*waiter
+	to parking
+}
+
+// byArrival sorts the waiters and drops repeats.
+func byArrival(all []*waiter) []*waiter {
+	slices.SortFunc(all, func(a, b *waiter) int { return cmp.Compare(a.seq, b.seq) })
+	return slices.Compact(all)
+}
+
+func (wl *waitList) recheck(all []*waiter) []recheck {
+	var sums ownSums
+	found := make([]recheck, 0, len(all))
+	for _, w := range byArrival(all) {
+		found = append(found, recheck{w, wl.parkingWith(w, &sums, wl.t)})
+	}
+	return found
+}
+
+func (wl *waitList) move(all ...recheck) {
+	for _, r := range all {
+		if r.to != r.row.parking {
+			wl.park(r.waiter, r.to)
+		}
+	}
+}
+
+// parkWaiters is parkWaiter for several.
+func (s *State) parkWaiters(all []recheck) {
+	var keys []tenantKey
+	var lost []*waiter
+	for _, r := range all {
+		if r.to.ReviewAt == reviewNow {
+			lost = append(lost, r.waiter)
+		} else if s.waiters.move(r); !r.queued {
+			keys = r.flow.tenant.appendKeys(keys, r.Keys)
+		}
+	}
+	s.endTogether(lost)
+	s.waiters.advanceLines(keys)
+}
+
+// wakeNextOnKeys rechecks the parked waiters that are next for the keys of waiters that have left.
+func (wl *waitList) wakeNextOnKeys(left ...*waiter) {
+	var keys []tenantKey
+	for _, w := range left {
+		w.flow.tenant.signalKeys(w.Keys)
+		keys = w.flow.tenant.appendKeys(keys, w.Keys)
+	}
+	if !wl.featureLevel.has(boundedWork) {
+		wl.legacyWakeNextOnKeys(keys)
+	} else if keys != nil {
+		keys = distinct(keys)
+		wl.advanceLines(keys)
+		wl.move(wl.recheck(nextOnKeys(keys))...)
+	}
+}
+
+// nextOnKeys returns the parked waiters that are the first of their source for one of the keys.
+func nextOnKeys(keys []tenantKey) (next []*waiter) {
+	for _, key := range keys {
+		if p := key.tenant.pool; p.parkedByKey.Len() > 0 {
+			next = key.appendFirsts(next, p.keyWaiters)
+		}
+	}
+	return slices.DeleteFunc(next, func(w *waiter) bool { return !w.row.parked() })
+}
+
+// keysAndLock returns the keys under which pool.parkedByKey has a waiter.
+func (t *tenant) keysAndLock(keys Keys, lock string) []tenantKey {
+	all := t.appendKeys(nil, keys)
+	if lock != "" {
+		all = append(all, tenantKey{t, keyID{value: lock}})
+	}
+	return all
+}
+
+// unparkSharing rechecks the tenant's parked waiters that share the lock key or one of the keys: the earliest
+// refundWakeLimit for each, and the first of each source. The others follow when those leave.
+func (wl *waitList) unparkSharing(t *tenant, lock string, keys Keys) {
+	if t.waiting == 0 {
+		return
+	}
+	var sharing []*waiter
+	all, bounded := t.keysAndLock(keys, lock), wl.featureLevel.has(boundedWork)
+	for _, key := range all {
+		most := len(sharing) + refundWakeLimit
+		collection.Ascend(t.pool.parkedByKey, keyWaiter{tenantKey: key}, func(at keyWaiter) bool {
+			if at.tenantKey == key {
+				sharing = append(sharing, at.waiter)
+			}
+			return at.tenantKey == key && (len(sharing) < most || !bounded)
+		})
+	}
+	if !bounded {
+		wl.legacyRecheck(sharing)
+		return
+	}
+	wl.move(wl.recheck(append(sharing, nextOnKeys(all)...))...)
+	wl.advanceLines(all)
+}
