@@ -22,7 +22,7 @@ func (c *limitCheck) leave(b *limit.Bucket, n int64) int64 {
 	case !c.contested(b):
 		return 0
 	}
-	return c.sums.tokens(c.flow, &c.need, b, n, c.now)
+	return c.sums.tokens(c.flow, &c.need, b, maxAsked, c.now) // exact even if the bucket is ample for n
 }
 
 // contested reports whether anything may be set aside in a bucket. A Take's keys belong to no tenant.
@@ -83,8 +83,8 @@ func (c *limitCheck) behindAside(b *limit.Bucket, asked int64) bool {
 	if b.Scope() == ScopePool {
 		return c.asides.holdBack(c.rank, b, asked, c.need.noWait)
 	}
-	aside := c.leave(b, asked)
-	return aside > 0 && b.Shortage(asked, aside) != limit.None
+	aside := c.sums.tokens(c.flow, &c.need, b, asked, c.now)
+	return c.contested(b) && aside > 0 && b.Shortage(asked, aside) != limit.None
 }
 
 // seesPause reports whether a paused or blocked bucket refuses the need although it takes nothing of it. A
