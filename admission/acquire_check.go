@@ -149,12 +149,15 @@ func (c *limitCheck) run() {
 
 func (c *limitCheck) checkKinds(kinds limitKinds) {
 	var l limitList
-	l.sums = c.sums
+	if l.sums = c.sums; len(c.asides.slots) == 0 {
+		kinds &^= usableSlots
+	}
 	for l.start(c.flow, &c.need, kinds, c.now); l.next(); {
 		switch b := l.bucket(); {
 		case b != nil:
-			c.bucket(b, b.Charge())
-			c.checkKeyRoom(b)
+			if c.bucket(b, b.Charge()); b.Scope() == ScopeKey {
+				c.checkKeyRoom(b)
+			}
 		case l.kind == tenantSlots:
 			c.tenantCap(&l)
 		case l.kind == usableSlots:

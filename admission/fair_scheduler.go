@@ -247,7 +247,10 @@ func (s *scheduler) enqueueEntrants(sums *ownSums) {
 	}
 	slices.SortFunc(s.entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), cmp.Compare(b.source, a.source)) })
 	for _, e := range s.entering {
-		to, wakeAt := s.classify(e.flow, e.source, sums)
+		to, wakeAt := queuedAs(e.flow.kind()), logtime.Never // as reclassify found
+		if !s.featureLevel.has(boundedWork) {
+			to, wakeAt = s.classify(e.flow, e.source, sums)
+		}
 		if e.resumes && to.queued() {
 			s.resume(e.flow, e.source, to)
 		}

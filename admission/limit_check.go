@@ -84,7 +84,7 @@ func (c *limitCheck) behindAside(b *limit.Bucket, asked int64) bool {
 		return c.asides.holdBack(c.rank, b, asked, c.need.noWait)
 	}
 	aside := c.sums.tokens(c.flow, &c.need, b, asked, c.now)
-	return c.contested(b) && aside > 0 && b.Shortage(asked, aside) != limit.None
+	return aside > 0 && c.contested(b) && b.Shortage(asked, aside) != limit.None
 }
 
 // seesPause reports whether a paused or blocked bucket refuses the need although it takes nothing of it. A
