@@ -141,8 +141,7 @@ func TestTooManyPermitsExpireInTwoEntries(t *testing.T) {
 		op := ask("a", 1)
 		op.TTL = time.Second + time.Duration(i)
 		e := admission.Entry{Index: s.index, Ops: []admission.Op{op}}
-		s.n.apply(e)
-		s.core.Apply(e)
+		s.n.apply(e, choices{results: s.core.Apply(e)})
 	}
 	s.do(time.Minute)
 	want(t, "permits after one entry", s.core.Health(s.at, s.wall, "p")[0].Active, 2)
@@ -257,7 +256,7 @@ func TestAgreeOnPacing(t *testing.T) {
 		if s.do(90*time.Millisecond, ops...); i%7 == 0 {
 			s.restore()
 		}
-		if p := s.n.pools[0]; p.buckets[0].queued(p.bucketTerms(0, ""), s.at) > 0 {
+		if s.core.Health(s.at, s.wall, "p")[0].Buckets[0].Level < s.n.pools[0].bucketHealth(s.at)[0].Level {
 			if withheld++; withheld%4 == 0 {
 				s.do(0, &admission.CreditBucket{Pool: "p", Bucket: "b", Tokens: int64(withheld)})
 			}

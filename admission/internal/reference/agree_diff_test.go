@@ -113,3 +113,11 @@ func text(v any) string {
 	}
 	return strings.TrimPrefix(fmt.Sprintf("%T%+v", v, r), "*admission.")
 }
+
+// alike reports whether diff finds nothing.
+func alike(want, got any) bool { return diff("", reflect.ValueOf(want), reflect.ValueOf(got)) == "" }
+
+// shown is formatted only if the log is printed.
+type shown struct{ v any }
+
+func (s shown) String() string { return text(s.v) }

@@ -9,7 +9,6 @@ const fruitlessLimit = 4
 // comesToRest checks on a copy of the core that neither Deadline nor, for the polls of a log entry, PollDelay
 // asks for log entries without end.
 func (a *agreement) comesToRest(e admission.Entry) {
-	a.t.Helper()
 	at, w := a.core.Now()
 	a.rests("Deadline", e, nil, func(core *admission.State) bool {
 		deadline, ok := core.Deadline()
@@ -19,7 +18,7 @@ func (a *agreement) comesToRest(e admission.Entry) {
 		if op, ok := op.(*admission.NextDue); ok {
 			again := *op
 			again.RequestID = ""
-			a.rests("PollDelay of "+text(&again), e, []admission.Op{&again}, func(core *admission.State) bool {
+			a.rests("PollDelay", e, []admission.Op{&again}, func(core *admission.State) bool {
 				wait, ok := core.PollDelay(at, w, &again)
 				return ok && wait == 0 && core.Idle(&again).Err == nil
 			})
@@ -29,7 +28,6 @@ func (a *agreement) comesToRest(e admission.Entry) {
 
 // rests logs ops at the instant of e for as long as the core asks for that and decides nothing.
 func (a *agreement) rests(what string, e admission.Entry, ops []admission.Op, asks func(*admission.State) bool) {
-	a.t.Helper()
 	if !asks(a.core) {
 		return
 	}

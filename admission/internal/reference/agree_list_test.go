@@ -7,7 +7,6 @@ import (
 
 // lists compares what both list of a pool: now of one tenant, now of all.
 func (a *agreement) lists(w admission.Wall, p *naivePool) {
-	a.t.Helper()
 	name, turn := p.policy.Name, int(a.n.index)
 	f := admission.ListFilter{Pool: name}
 	if turn%2 == 0 {
@@ -29,16 +28,14 @@ func (a *agreement) lists(w admission.Wall, p *naivePool) {
 	held := admission.PermitFilter{Pool: name, Tenant: f.Tenant}
 	list, ages := a.n.listPermits(held)
 	a.same("permits of "+name, list, a.permitPages(held))
-	a.same("permits of "+name+" by age", ages, a.core.Snapshot().PermitsByAge(a.n.t, held))
+	a.same("permits of "+name+" by age", ages, a.image.PermitsByAge(a.n.t, held))
 }
 
 // permitPages is the same of the permits.
 func (a *agreement) permitPages(f admission.PermitFilter) (all []admission.ListedPermit) {
-	a.t.Helper()
-	image := a.core.Snapshot()
 	var last admission.PermitPlace
 	for {
-		page, err := image.ListPermits(a.n.t, f, last, pageSize)
+		page, err := a.image.ListPermits(a.n.t, f, last, pageSize)
 		if err != nil {
 			a.t.Fatalf("list permits: %v", err)
 		}
@@ -54,11 +51,9 @@ const pageSize = 2
 
 // pages is all that the core lists, a page at a time.
 func (a *agreement) pages(f admission.ListFilter) (all []admission.ListedEntry) {
-	a.t.Helper()
-	image := a.core.Snapshot()
 	last := admission.ListedEntry{DueAt: -1 << 63}
 	for {
-		page, err := image.ListEntries(f, last.DueAt, last.Seq, pageSize)
+		page, err := a.image.ListEntries(f, last.DueAt, last.Seq, pageSize)
 		if err != nil {
 			a.t.Fatalf("list entries: %v", err)
 		}
@@ -71,11 +66,9 @@ func (a *agreement) pages(f admission.ListFilter) (all []admission.ListedEntry) 
 
 // deadPages is the same of the dead.
 func (a *agreement) deadPages(pool string, f admission.DeadFilter) (all []admission.ListedEntry) {
-	a.t.Helper()
-	image := a.core.Snapshot()
 	var last admission.DeadPlace
 	for {
-		page, err := image.ListDead(pool, f, last, pageSize)
+		page, err := a.image.ListDead(pool, f, last, pageSize)
 		if err != nil {
 			a.t.Fatalf("list dead: %v", err)
 		}

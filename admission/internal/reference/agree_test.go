@@ -20,7 +20,7 @@ const modelled = history.All &^ (history.Events | history.InvalidPolicies | hist
 	history.EarlierLevels | history.EntryKeys | history.ClockJumps)
 
 // TestAgree applies random log entries under random policies to State and to naive:
-// every result and every view must be the same.
+// the engine's choices must fit the model's accounts, and results and views must follow from them.
 func TestAgree(t *testing.T) {
 	seen := tally{}
 	rapid.Check(t, func(t *rapid.T) {
@@ -50,6 +50,11 @@ type agreement struct {
 	cursors map[admission.DeadCursor]admission.DeadCursor
 	// windows is set if buckets may have calendars.
 	windows bool
+	// polled is set once a tenant may have a poll lease, whose end is a deadline.
+	polled bool
+	// image and rows are the core's after the last log entry.
+	image *admission.Image
+	rows  []admission.Row
 }
 
 // failer is what a run needs of a test.
@@ -62,19 +67,22 @@ type failer interface {
 // step applies an entry to both and compares all that can be told of it, and
 // what is foretold of tokens some time ahead.
 func (a *agreement) step(e admission.Entry, ahead time.Duration) []admission.Result {
-	a.t.Helper()
 	a.t.Logf("entry %d at %v, wall %v", e.Index, time.Duration(e.T), time.Duration(e.W))
 	for _, op := range e.Ops {
-		a.t.Logf("  %s", text(op))
+		a.t.Logf("  %s", shown{op})
 	}
-	foretold, parked := a.foretell(e), deleteIf(a.n.waiters, func(w *naiveWaiter) bool { return w.parked.until == 0 })
-	want, got := a.n.apply(a.translated(e)), a.core.Apply(a.asLogged(e))
+	foretold := a.foretell(e)
+	got := a.core.Apply(a.asLogged(e))
+	want := a.n.apply(a.translated(e), a.choices(got))
+	if len(a.n.faults) > 0 {
+		a.t.Fatalf("%s", strings.Join(a.n.faults, "\n"))
+	}
 	for i := range e.Ops {
 		a.seen.Count(e.Ops[i], got[i])
 		a.same(fmt.Sprintf("result of op %d", i), want[i], got[i])
 		a.goOn(want[i], got[i])
 	}
-	a.ended(e, parked)
+	a.ended(e)
 	foretold(got)
 	a.views(e, got, ahead)
 	a.state()
@@ -89,9 +97,8 @@ func (a *agreement) asLogged(e admission.Entry) admission.Entry {
 	return e
 }
 
-// ended compares the waits that the entry ended. parked were parked before it.
-func (a *agreement) ended(e admission.Entry, parked []*naiveWaiter) {
-	a.t.Helper()
+// ended compares the waits that the entry ended.
+func (a *agreement) ended(e admission.Entry) {
 	byKey := func(x, y admission.WaitEnd) int {
 		return cmp.Or(cmp.Compare(x.Waiter.Index, y.Waiter.Index), cmp.Compare(x.Waiter.Position, y.Waiter.Position))
 	}
@@ -102,16 +109,13 @@ func (a *agreement) ended(e admission.Entry, parked []*naiveWaiter) {
 		a.seen.Ended(end)
 	}
 	for i := range min(len(want), len(got)) {
-		wasParked := slices.ContainsFunc(parked, func(w *naiveWaiter) bool { return w.key == want[i].Waiter })
-		a.same("a wait that ends", knownThen(e, want[i], wasParked), knownThen(e, got[i], wasParked))
+		a.same("a wait that ends", knownThen(e, want[i]), knownThen(e, got[i]))
 	}
 	a.same("number of waits that end", len(want), len(got))
 }
 
-// knownThen is the end of a wait without what the rules leave open where it ends
-// before an entry is dispatched: how many slots are kept, and, where nobody
-// listened, what held it at all.
-func knownThen(e admission.Entry, end admission.WaitEnd, wasParked bool) admission.WaitEnd {
+// knownThen is the end of a wait without what held it, if nobody listened.
+func knownThen(e admission.Entry, end admission.WaitEnd) admission.WaitEnd {
 	shed := end.Result.Decision.Shed
 	if shed == nil {
 		return end
@@ -120,16 +124,8 @@ func knownThen(e admission.Entry, end admission.WaitEnd, wasParked bool) admissi
 		_, term := op.(admission.TermStart)
 		return term || op == admission.Op(admission.Detach{Waiter: end.Waiter})
 	})
-	switch {
-	case left:
+	if left {
 		end.Result = &admission.AcquireResult{Decision: admission.Decision{Shed: &admission.Shed{}}}
-	case shed.Reason <= admission.BatchOnly || wasParked && shed.RetryAfter != admission.Absent:
-		known := *shed
-		known.EarliestExpiry = admission.Absent
-		known.Blocking = deleteIf(shed.Blocking, func(l admission.Limit) bool {
-			return l.Name == "preferred_active" || strings.HasSuffix(l.Name, "max_active") && l.Reserve > 0
-		})
-		end.Result = &admission.AcquireResult{Decision: admission.Decision{Shed: &known}}
 	}
 	return end
 }
@@ -141,7 +137,7 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	deadline, ok := a.core.Deadline()
 	stepped := e.W.Sub(a.n.w) != max(e.T, a.n.t).Sub(a.n.t) && a.windows // it knows no wall to come
 	due, comes := a.core.Due()
-	grows := comes && due <= e.W && a.n.leased(e.T) // more may be set aside for what comes due
+	grows := comes && due <= e.W // more may be set aside for what comes due
 	if len(e.Ops) != 1 || ok && deadline <= e.T || stepped {
 		return func([]admission.Result) {}
 	}
@@ -152,13 +148,13 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	case *admission.Acquire:
 		p := a.n.pool(op.Pool)
 		later := e.T != a.n.t || e.W != a.n.w // what comes due till then may let lanes yield
-		if op.IssuedAt != 0 || p != nil && (p.policy.Shadow || later && (p.yields() || p.reported()) || a.n.yieldsStale(p, e.T, e.W)) {
+		if op.IssuedAt != 0 || p != nil && (p.policy.Shadow || p.yields() || later && p.reported()) {
 			break // it knows no wall to come
 		}
 		if p != nil && (p.policy.Fairness.Protect && op.MaxWait > 0 || op.Keys != "" && later && p.policy.Limits.Keys < 10) {
 			break // a call that waits has other reserves, and an entry may make room for a key
 		}
-		if op.Backlog > 0 && (len(a.n.waiters) > 0 || a.n.leased(e.T)) {
+		if op.Backlog > 0 && p != nil && a.n.contested(p, nil) {
 			break // the leader logs a new backlog, which may change what is set aside
 		}
 		now := *op
@@ -167,15 +163,15 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		if exact.Decision.Shed != nil { // a window may outlast the wait
 			told = exact
 		}
-		if told.Decision.Shed == nil && p != nil && a.n.firstIsBehind(p, e.T) {
-			break // only a log entry finds the next one
+		if told.Decision.Shed == nil && p != nil && a.n.contested(p, nil) {
+			break // only a log entry finds whether the first work is held
 		}
 		return func(got []admission.Result) { a.foretold(&told, got[0].(*admission.AcquireResult)) }
 	case *admission.Take:
 		p := a.n.pool(op.Pool)
 		later := e.T != a.n.t || e.W != a.n.w
 		gives := slices.ContainsFunc(op.Parts, func(p admission.TakePart) bool { return p.Tokens < 0 })
-		if gives || p != nil && (later && (p.yields() || p.reported()) || a.n.yieldsStale(p, e.T, e.W)) {
+		if gives || p != nil && (p.yields() || later && p.reported()) {
 			break
 		}
 		told, _ := a.core.DecideTake(e.T, op)
@@ -187,7 +183,7 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	case *admission.LeaseShare:
 		p := a.n.pool(op.Pool)
 		later := e.T != a.n.t || e.W != a.n.w
-		if p != nil && (later && (p.yields() || p.reported()) || a.n.yieldsStale(p, e.T, e.W)) {
+		if p != nil && (p.yields() || later && p.reported()) {
 			break
 		}
 		told, _ := a.core.DecideLease(e.T, op)
@@ -209,7 +205,6 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 }
 
 func (a *agreement) foretold(told, got *admission.AcquireResult) {
-	a.t.Helper()
 	if key := got.Decision.Waiter; key != (admission.WaiterKey{}) {
 		granted := slices.ContainsFunc(a.core.Ended(), func(end admission.WaitEnd) bool {
 			return end.Waiter == key && end.Result.Decision.Granted()
@@ -246,9 +241,14 @@ func (a *agreement) restore() {
 }
 
 func (a *agreement) restored() *admission.State {
-	image := a.core.Snapshot()
-	restored, err := admission.Restore(image.Header(), func(yield func(admission.Row, error) bool) {
-		for row := range image.Rows() {
+	restored := a.restoredFrom(a.rows)
+	a.same("digest of the restored state", a.image.Digest(), restored.Snapshot().Digest())
+	return restored
+}
+
+func (a *agreement) restoredFrom(rows []admission.Row) *admission.State {
+	restored, err := admission.Restore(a.image.Header(), func(yield func(admission.Row, error) bool) {
+		for _, row := range rows {
 			if !yield(row, nil) {
 				return
 			}
@@ -257,103 +257,12 @@ func (a *agreement) restored() *admission.State {
 	if err != nil {
 		a.t.Fatalf("restore: %v", err)
 	}
-	a.same("digest of the restored state", image.Digest(), restored.Snapshot().Digest())
 	return restored
 }
 
 func (a *agreement) same(what string, want, got any) {
-	a.t.Helper()
 	if d := diff(what, reflect.ValueOf(want), reflect.ValueOf(got)); d != "" {
+		a.t.Helper()
 		a.t.Fatalf("%s", d)
-	}
-}
-
-// views compares what both show right after an entry.
-func (a *agreement) views(e admission.Entry, got []admission.Result, ahead time.Duration) {
-	a.t.Helper()
-	at, w := a.core.Now()
-	a.same("time", []int64{int64(a.n.t), int64(a.n.w)}, []int64{int64(at), int64(w)})
-	policy, revision, applied := a.core.Policy()
-	a.same("policy", a.n.policy, policy)
-	a.same("revision", []int64{a.n.revision, int64(a.n.appliedAt)}, []int64{revision, int64(applied)})
-	wantAt, wantOK := a.n.deadline()
-	gotAt, gotOK := a.core.Deadline()
-	switch {
-	case len(a.n.waiters) == 0 && (wantOK != gotOK || wantOK && wantAt != gotAt):
-		a.t.Fatalf("deadline: want %v %v, got %v %v", wantAt, wantOK, gotAt, gotOK)
-	case wantOK && (!gotOK || gotAt > max(wantAt.Add(time.Millisecond), at)): // the waits are told in whole milliseconds
-		a.t.Fatalf("deadline: want %v at the latest, got %v %v", wantAt, gotAt, gotOK)
-	}
-	wantDue, wantAny := a.n.due()
-	gotDue, gotAny := a.core.Due()
-	a.same("due", []any{int64(wantDue), wantAny}, []any{int64(gotDue), gotAny})
-	for i, op := range e.Ops {
-		switch op := op.(type) {
-		case *admission.NextDue:
-			a.shedding(at, w, op, got[i].(*admission.NextDueResult))
-		case *admission.Acquire:
-			a.same("levels of a grant", a.n.grantLevels(at.Add(ahead), op), a.core.GrantLevels(at.Add(ahead), op))
-		case *admission.Take:
-			a.same("levels", a.n.levels(at.Add(ahead), op), a.core.TakeLevels(at.Add(ahead), op))
-		}
-	}
-	for _, p := range a.n.pools {
-		a.pool(at, w, p)
-	}
-	a.ahead(at.Add(ahead), w)
-}
-
-// shedding compares what a NextDue is told beside its claims.
-func (a *agreement) shedding(at admission.Instant, w admission.Wall, op *admission.NextDue, res *admission.NextDueResult) {
-	a.t.Helper()
-	if a.n.pool(op.Pool) == nil {
-		return
-	}
-	i := slices.IndexFunc(a.n.calls, func(c *naiveCall) bool { return c.op == op })
-	want := a.n.shedding(at, w, op.Pool, a.n.calls[i])
-	got := a.core.Shedding(at, w, admission.SheddingQuery{Pool: op.Pool, HeldRows: 1000, Call: res})
-	slices.SortFunc(got.Held, byTenant)
-	a.seen.Held(got.Held)
-	a.same("shedding of "+text(op), want, got)
-}
-
-// pool compares what both show of a pool at a moment.
-func (a *agreement) pool(at admission.Instant, w admission.Wall, p *naivePool) {
-	a.t.Helper()
-	name := p.policy.Name
-	health := a.n.health(at, w, p)
-	a.same("health of "+name, []admission.PoolHealth{health}, a.core.Health(at, w, name))
-	a.seen["views with skipped boundaries"] += int(min(health.Skipped, 1))
-	a.same("limits of "+name, a.n.limitUse(p, at), a.core.Limits(at, name))
-	a.same("next due in "+name, a.n.nextDueIn(name, w), a.core.NextDueIn(name, w))
-	a.lists(w, p)
-	all := a.n.shedding(at, w, name, nil)
-	for _, tenant := range history.Tenants {
-		got := a.core.Shedding(at, w, admission.SheddingQuery{Pool: name, Tenant: tenant, HeldRows: 1})
-		slices.SortFunc(got.Held, byTenant)
-		want := all
-		want.Held = deleteIf(all.Held, func(row admission.HeldTenant) bool { return row.Tenant != tenant })
-		a.same("shedding for "+tenant, want, got)
-		if !a.core.Wants(name, tenant) { // all such tenants are shown one and the same
-			a.same("what is held of "+tenant, 0, len(want.Held))
-		}
-	}
-}
-
-// ahead compares the tokens that both say there will be.
-func (a *agreement) ahead(at admission.Instant, w admission.Wall) {
-	a.t.Helper()
-	for _, p := range a.n.pools {
-		name := p.policy.Name
-		a.same("buckets of "+name, p.bucketHealth(at), a.core.Health(at, w, name)[0].Buckets)
-		for _, tenant := range history.Tenants {
-			a.same("tenant "+tenant, a.n.tenantHealth(at, p, tenant), a.core.Tenant(at, name, tenant))
-			want, wantErr := a.n.tenantStatus(at, p, tenant)
-			got, gotErr := a.core.TenantStatus(at, name, tenant)
-			if p.draining { // nothing new comes: which lane that would go to is open
-				want.Share.Lane = got.Share.Lane
-			}
-			a.same("status of "+tenant, []any{want, wantErr}, []any{got, gotErr})
-		}
 	}
 }

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/admitd/admit/admission"
@@ -14,84 +15,83 @@ func (p *naivePool) batch(lane string) admission.BatchPolicy {
 // admits says whether a call may have work of a lane by what it said of batches.
 func (c *naiveCall) admits(lane string) bool { return c.op.Batch || !c.pool.batch(lane).Only }
 
-// lingers says whether the due entries of a demand wait for more of them.
-func (p *naivePool) lingers(d *naiveDemand, w admission.Wall) bool {
-	terms, ripe := p.batch(d.lane), p.ripeOf(d)
-	return terms.Linger > 0 && len(ripe) > 0 && int64(len(ripe)) < terms.Size && ripe[0].first.Add(terms.Linger) > w
-}
-
-// nextLinger is when the next entries have waited long enough for more of them.
-func (p *naivePool) nextLinger(w admission.Wall) (end admission.Wall, ok bool) {
-	for _, t := range p.tenants {
-		for _, d := range t.demands {
-			if !p.lingers(d, w) {
-				continue
-			}
-			if at := p.ripeOf(d)[0].first.Add(p.batch(d.lane).Linger); !ok || at < end {
-				end, ok = at, true
-			}
+// claimNext books the claim or the batch that got the next fence, if any did.
+func (n *naive) claimNext() bool {
+	for _, call := range n.calls {
+		if call.closed || len(call.res.Claims) >= len(call.got.Claims) {
+			continue
+		}
+		claims := call.got.Claims[len(call.res.Claims):]
+		switch next := claims[0]; {
+		case next.Batch == 0 && next.Permit.Fence == n.grants+1:
+			return n.claim(call, claims[:1])
+		case next.Batch != 0 && next.Permit.Fence == n.grants+2: // the batch has a fence of its own
+			return n.claim(call, deleteIf(claims, func(c admission.Claim) bool { return c.Batch != next.Batch }))
 		}
 	}
-	return end, ok
+	return false
 }
 
-// roomIn is how many entries of a demand one permit of a call may be for: no more
-// than there are tokens for.
-func (n *naive) roomIn(call *naiveCall, d *naiveDemand) int64 {
+// claimed is the due entry that a claim names, or nil. Redriven occurrences share their key.
+func (n *naive) claimed(call *naiveCall, c admission.Claim) *naiveEntry {
+	named := deleteIf(call.pool.dueEntries(n.w), func(e *naiveEntry) bool {
+		skips := e.recurs() && e.spec.CatchUpLatest
+		return e.tenant != c.Permit.Tenant || e.spec.Key != c.Key || e.dueAt() != c.DueAt && !(skips && e.first < c.DueAt) ||
+			e.spec.Route != c.Route || e.spec.Category != c.Category || e.attempts+1 != c.Attempt || !n.mayClaim(call, e)
+	})
+	if len(named) == 0 {
+		return nil
+	}
+	return slices.MinFunc(named, func(a, b *naiveEntry) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.seq, b.seq)) })
+}
+
+// mayBatch reports whether a call may have some entries under one permit.
+func (c *naiveCall) mayBatch(entries []*naiveEntry) bool {
+	p, head := c.pool, entries[0]
+	return c.op.Batch && len(entries) <= min(int(p.batch(head.lane).Size), c.op.MaxItems-len(c.res.Claims)) &&
+		!slices.ContainsFunc(entries, func(e *naiveEntry) bool {
+			return e.tenant != head.tenant || e.lane != head.lane || wantOfEntry(e.spec).costly() ||
+				e.spec.MaxHold != head.spec.MaxHold || p.billedAs(e.spec.Category) != p.billedAs(head.spec.Category)
+		})
+}
+
+// claim books the claims of one permit, and reports whether it could.
+func (n *naive) claim(call *naiveCall, claims []admission.Claim) bool {
 	p := call.pool
-	terms := p.batch(d.lane)
-	want := p.nextItem(d)
-	if !call.op.Batch || terms.Size == 0 || want.costly() {
-		return 1
-	}
-	room := min(terms.Size, int64(call.op.MaxItems-len(call.res.Claims)))
-	spot := naiveSpot{n.newTurn(p, d, 0, dueSource), n.passed, d.arrived}
-	for _, b := range p.draws(d, want, n.t, allScopes...) {
-		if !b.policy.PerPermit {
-			room = min(room, b.level()-n.aside(p, spot, want, b))
-		}
-	}
-	return room
-}
-
-// claim grants the head of a demand to a call, with what comes after it if they
-// share a permit.
-func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
-	room, want := n.roomIn(call, turn.d), p.nextItem(turn.d)
 	var entries []*naiveEntry
-	for int64(len(entries)) < room || len(entries) == 0 {
-		e := n.head(p, turn.d)
-		if e == nil || len(entries) > 0 && (wantOfEntry(e.spec).costly() || e.spec.MaxHold != entries[0].spec.MaxHold ||
-			p.billedAs(e.spec.Category) != p.billedAs(want.category)) {
-			break
+	for _, c := range claims {
+		e := n.claimed(call, c)
+		if e == nil {
+			n.fault("%+v is no due entry that %+v may have", c, call.op)
+			return false
 		}
 		e.measure(p, n.w)
 		e.attempts++
 		e.claim = &naivePermit{} // it is in no queue any more
-		turn.d.rotate(e.spec.Route)
-		n.arrive(turn.d)
-		turn.d.tokensDue[dueSource] = 0
-		n.refresh(p, e)
 		entries = append(entries, e)
 	}
+	if len(entries) > 1 && !call.mayBatch(entries) {
+		n.fault("%+v must not share a permit", claims)
+	}
+	of, want := p.tenant(entries[0].tenant).demand(entries[0].lane), wantOfEntry(entries[0].spec)
 	each := want.cost
 	want.cost *= int64(len(entries))
-	whole := n.grant(p, turn, want)
-	n.noteTokensDue(p, turn.d)
+	n.mustFit(claims, n.limits(p, of.tenant.id, of.lane, want, n.t))
+	whole := n.grant(p, of, want)
 	whole.ttl = orElse(call.op.TTL, p.policy.PermitTTL)
 	whole.expires = n.leaseNow().Add(whole.ttl)
 	n.limitHold(whole, call.op.MaxHold, entries[0].spec.MaxHold)
 	whole.worker, whole.node, whole.cost = call.op.WorkerID, call.op.Node.ID, each
-	call.taken[turn.d.tenant.demand(turn.d.lane)]++
-	call.inLane[turn.d.lane]++
+	call.taken[of]++
+	call.inLane[of.lane]++
 	if len(entries) == 1 {
 		n.give(call, whole, entries[0], 0)
-		return
+		return true
 	}
 	whole.batch = true
 	call.batches++
 	for _, e := range entries {
-		part := n.issue(p, turn, 1)
+		part := n.issue(p, of, 1)
 		part.whole, part.uncounted, part.want = whole, true, whole.want
 		part.ttl, part.expires, part.lastInstant, part.worker = whole.ttl, whole.expires, whole.lastInstant, whole.worker
 		for _, c := range whole.charged {
@@ -100,6 +100,7 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 		}
 		n.give(call, part, e, call.batches)
 	}
+	return true
 }
 
 // give tells a call of an entry that it claims.
@@ -117,6 +118,8 @@ func (n *naive) give(call *naiveCall, permit *naivePermit, e *naiveEntry, batch 
 func (n *naive) endWhole(part *naivePermit) {
 	if !slices.ContainsFunc(n.permits, func(p *naivePermit) bool { return p.whole == part.whole }) {
 		n.dropPermits(part.whole)
-		n.billEnd(part.whole)
 	}
 }
+
+// orWhole is the permit that was granted: of a part, its batch.
+func (p *naivePermit) orWhole() *naivePermit { return orElse(p.whole, p) }

@@ -21,8 +21,8 @@ type naiveBucket struct {
 	// spent is all that counts in a sliding bucket, oldest first, and gone what has stopped counting. Their
 	// missing is 0.
 	spent, gone []naiveSpending
-	// pacedUntil and pacedEnd are its queue of tokens that have come back, as of at.
-	pacedUntil, pacedEnd admission.Instant
+	// holders are the permits that hold tokens of a concurrent bucket.
+	holders []*naivePermit
 	// window counts the boundaries that it has passed.
 	window int
 
@@ -41,17 +41,17 @@ func newNaiveBucket() *naiveBucket {
 
 // naiveTerms is a bucket's policy as it holds for one tenant.
 type naiveTerms struct {
-	capacity, refill int64
-	period           time.Duration
-	blocked, oneShot bool
-	calendar         *naiveCalendar // nil without a window
-	sliding          bool
+	capacity, refill    int64
+	period              time.Duration
+	blocked, oneShot    bool
+	calendar            *naiveCalendar // nil without a window
+	sliding, concurrent bool
 }
 
 // bucketTerms are the terms of the pool's i-th bucket for a tenant.
 func (p *naivePool) bucketTerms(i int, tenant string) naiveTerms {
 	b := p.policy.Buckets[i]
-	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding}
+	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding, b.Concurrent}
 	if b.Scope != admission.ScopeTenant {
 		return terms
 	}
@@ -76,7 +76,7 @@ func rat(v int64) *big.Rat { return new(big.Rat).SetInt64(v) }
 // missingAt is what is missing at an instant: nothing comes back in a pause.
 func (b *naiveBucket) missingAt(terms naiveTerms, at admission.Instant) *big.Rat {
 	if terms.sliding {
-		return rat(b.inSpan(terms, at) + b.queued(terms, at))
+		return rat(b.inSpan(terms, at))
 	}
 	if terms.calendar != nil && at >= terms.calendar.endsAt {
 		return new(big.Rat)
@@ -139,9 +139,6 @@ func (b *naiveBucket) settle(terms naiveTerms, at admission.Instant) {
 func (b *naiveBucket) take(terms naiveTerms, at admission.Instant, amount int64) {
 	b.settle(terms, at)
 	if terms.sliding {
-		if beyond := -amount - int64(len(b.spent)); beyond > 0 {
-			b.unqueue(terms, at, beyond)
-		}
 		b.spend(at, amount)
 		return
 	}
@@ -172,8 +169,9 @@ func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int
 // the new period can express.
 func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
 	b.settle(old, at)
-	b.pacedUntil, b.pacedEnd = 0, 0
 	switch {
+	case now.concurrent:
+		return
 	case now.sliding:
 		b.startSliding(old, now, at)
 		return
@@ -276,7 +274,7 @@ func (b *naiveBucket) wait(terms naiveTerms, at admission.Instant, asked, reserv
 		return admission.Absent
 	}
 	if terms.sliding {
-		return max(pause, b.slidingWait(terms, at, ceil(lack)))
+		return max(pause, b.stillSpent(terms, at)[ceil(lack)-1].at.Add(terms.period).Sub(at))
 	}
 	lack.Mul(lack, rat(int64(terms.period))).Quo(lack, rat(terms.refill))
 	return pause + time.Duration(ceil(lack))

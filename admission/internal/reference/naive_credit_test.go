@@ -7,7 +7,7 @@ import (
 )
 
 // credit returns tokens to a bucket for an operator.
-func (n *naive) credit(op *admission.CreditBucket) *admission.CreditResult {
+func (n *naive) credit(op *admission.CreditBucket, got *admission.CreditResult) *admission.CreditResult {
 	p := n.pool(op.Pool)
 	if p == nil {
 		return &admission.CreditResult{Err: noPool(op.Pool)}
@@ -29,6 +29,9 @@ func (n *naive) credit(op *admission.CreditBucket) *admission.CreditResult {
 	if !op.Fill {
 		returned = min(returned, op.Tokens)
 	}
+	if terms.concurrent {
+		returned = 0
+	}
 	if returned > 0 {
 		b.take(terms, n.t, -returned)
 	}
@@ -38,13 +41,14 @@ func (n *naive) credit(op *admission.CreditBucket) *admission.CreditResult {
 			return &admission.CreditResult{Err: p.refused(t.id)}
 		case !t.known || returned == 0:
 		case op.Key != "":
-			t.changed = true
-			n.repark(&naivePermit{pool: p, tenant: t.id, want: naiveWant{keys: keys}})
 		default:
-			t.changed = true
 			n.touch(p, t)
 		}
 	}
 	n.countKeys(p)
-	return &admission.CreditResult{Returned: returned, Available: terms.capacity - b.used(terms, n.t), Capacity: terms.capacity}
+	res := &admission.CreditResult{Returned: returned, Available: terms.capacity - b.used(terms, n.t), Capacity: terms.capacity}
+	if n.paced(p, op.Bucket) { // it gives out withheld tokens too
+		res.Returned, res.Available = max(res.Returned, got.Returned), min(res.Available, got.Available)
+	}
+	return res
 }

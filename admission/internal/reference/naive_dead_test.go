@@ -154,7 +154,7 @@ func (n *naive) redrive(op *admission.Redrive) *admission.DeadResult {
 		e.first = e.due
 		n.seq++
 		e.seq = n.seq
-		n.requeued(n.pool(op.Pool), e)
+		n.pool(op.Pool).rehome(e)
 	}
 	if res.Next.Until != 0 && op.PerSecond > 0 {
 		res.Next.Due = due(len(found))

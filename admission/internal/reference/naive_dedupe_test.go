@@ -79,10 +79,11 @@ func (n *naive) dedupeLimits(p *naivePool, op *admission.Acquire, lane string) [
 	most, known := p.policy.Limits.DedupeKeys, n.jobs(p)
 	used, part := int64(len(known)), p.part(lane, most)
 	owners := ownersOf(slices.Collect(maps.Keys(known)), func(job [2]string) string { return job[0] })
-	if op.DedupeKey == "" || known[[2]string{op.Tenant, op.DedupeKey}] || !p.crowdedFor(lane, owners, op.Tenant, most) {
+	if op.DedupeKey == "" || known[[2]string{op.Tenant, op.DedupeKey}] {
 		return nil
 	}
-	return []naiveLimit{{reason: admission.Cardinality, Limit: admission.Limit{
+	why := onlyIf(p.crowdedFor(lane, owners, op.Tenant, most), admission.Cardinality)
+	return []naiveLimit{{reason: why, short: admission.Cardinality, Limit: admission.Limit{
 		Name: "limits.dedupe_keys", Scope: admission.ScopePool, Capacity: most, Used: used, Asked: 1,
 		Reserve: most - part, RetryAfter: admission.Absent,
 	}}}

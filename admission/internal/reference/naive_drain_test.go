@@ -144,8 +144,7 @@ func (n *naive) configure() {
 	}
 	n.forgetPools(before)
 	for _, p := range n.pools {
-		n.unparkAll(p)
-		n.retrack(p)
+		n.recount(p)
 		n.review(p, func(*naiveWaiter) bool { return true })
 	}
 }

@@ -2,7 +2,7 @@ package reference
 
 import (
 	"math"
-	"time"
+	"slices"
 
 	"github.com/admitd/admit/admission"
 )
@@ -13,7 +13,6 @@ const never = admission.Instant(math.MaxInt64)
 // naiveDraw is what some work asks of one bucket at an instant.
 type naiveDraw struct {
 	*naiveBucket
-	index  int
 	policy admission.BucketPolicy
 	terms  naiveTerms
 	now    admission.Instant
@@ -24,14 +23,12 @@ type naiveDraw struct {
 
 // draw is what a demand asks of the i-th bucket.
 func (p *naivePool) draw(i int, d *naiveDemand, keys admission.Keys, asked int64, at admission.Instant) naiveDraw {
-	b := naiveDraw{p.bucketFor(i, d.tenant.id, keys), i, p.policy.Buckets[i], p.bucketTerms(i, d.tenant.id), at, asked, 0}
+	b := naiveDraw{p.bucketFor(i, d.tenant.id, keys), p.policy.Buckets[i], p.bucketTerms(i, d.tenant.id), at, asked, 0}
 	if b.shared() {
 		b.leave = p.leave(d.lane, b.policy.Name)
 	}
 	return b
 }
-
-var allScopes = []admission.Scope{admission.ScopePool, admission.ScopeTenant, admission.ScopeKey}
 
 // draws are the buckets of some scopes that work takes tokens from. A charge of 0 consults no bucket.
 func (p *naivePool) draws(d *naiveDemand, want naiveWant, at admission.Instant, scopes ...admission.Scope) (all []naiveDraw) {
@@ -48,9 +45,6 @@ func (p *naivePool) draws(d *naiveDemand, want naiveWant, at admission.Instant, 
 // takes reports whether a grant takes any tokens of a bucket.
 func (w naiveWant) takes(b admission.BucketPolicy) bool { return w.needs(b) && w.tokens(b) > 0 }
 
-// narrow reports whether some work does not take from a bucket.
-func narrow(b admission.BucketPolicy) bool { return b.Categories != "" || b.Meter != "" }
-
 func (b naiveDraw) shared() bool { return b.policy.Scope == admission.ScopePool }
 
 func (b naiveDraw) level() int64 { return b.terms.capacity - b.used(b.terms, b.now) }
@@ -58,36 +52,21 @@ func (b naiveDraw) level() int64 { return b.terms.capacity - b.used(b.terms, b.n
 // short reports whether the bucket lacks what is asked, above some tokens that must stay.
 func (b naiveDraw) short(stay int64) bool { return b.terms.blocked || b.level()-stay < b.asked }
 
-func (b naiveDraw) gives(stay int64) bool { return !b.short(stay) && !b.paused(b.now) }
-
 func (b naiveDraw) tooSmall() bool { return !b.terms.blocked && b.asked > b.terms.capacity-b.leave }
-
-// accumulates reports whether holding others back brings the tokens nearer.
-func (b naiveDraw) accumulates() bool {
-	return b.terms.refills() && !b.terms.blocked && !b.paused(b.now)
-}
-
-// readyAt is when time alone lets the bucket give what is asked.
-func (b naiveDraw) readyAt(stay int64) admission.Instant {
-	if b.terms.blocked {
-		return never
-	}
-	return after(b.now, b.wait(b.terms, b.now, b.asked, stay))
-}
-
-// after is the end of a wait, which may be Absent.
-func after(at admission.Instant, wait time.Duration) admission.Instant {
-	if wait == admission.Absent {
-		return never
-	}
-	return at.Add(wait)
-}
 
 // rate is the reason for a passing lack of the bucket's tokens.
 func (b naiveDraw) rate() admission.Reason {
-	return map[admission.Scope]admission.Reason{
-		admission.ScopePool: admission.PoolRate, admission.ScopeTenant: admission.TenantRate, admission.ScopeKey: admission.KeyRate,
-	}[b.policy.Scope]
+	rate, held := admission.PoolRate, admission.PoolCap
+	switch b.policy.Scope {
+	case admission.ScopeTenant:
+		rate, held = admission.TenantRate, admission.TenantCap
+	case admission.ScopeKey:
+		rate, held = admission.KeyRate, admission.KeyCap
+	}
+	if b.terms.concurrent {
+		return held
+	}
+	return rate
 }
 
 // refusal is why the bucket does not give what is asked, whoever else waits.
@@ -97,7 +76,7 @@ func (b naiveDraw) refusal() admission.Reason {
 		return admission.Blocked
 	case short && b.terms.oneShot:
 		return admission.Exhausted
-	case b.paused(b.now) && (!short || b.shared()):
+	case b.paused(b.now) && (!short || admission.ProviderPaused < b.rate()):
 		return admission.ProviderPaused
 	case short:
 		return b.rate()
@@ -105,49 +84,34 @@ func (b naiveDraw) refusal() admission.Reason {
 	return admission.ReasonNone
 }
 
-// bucketLimit is the bucket, if it blocks a demand. aside is what the work ahead has set aside in it.
-func (n *naive) bucketLimit(p *naivePool, d *naiveDemand, b naiveDraw, aside int64) []naiveLimit {
-	stay := n.stays(p, d, b)
-	l := naiveLimit{reason: b.refusal(), bucket: true, own: !b.shared(), Limit: admission.Limit{
+// bucketLimit is a bucket as a limit.
+func (n *naive) bucketLimit(b naiveDraw) naiveLimit {
+	l := naiveLimit{reason: b.refusal(), short: b.rate(), bucket: true, Limit: admission.Limit{
 		Name: b.policy.Name, Scope: b.policy.Scope, Capacity: b.terms.capacity, Used: b.used(b.terms, b.now), Asked: b.asked,
-		Reserve: stay, RetryAfter: admission.Absent,
+		Reserve: b.leave, RetryAfter: admission.Absent, Holders: int64(len(b.holders)), Refundable: n.refundable(b),
 	}}
 	if b.tooSmall() {
 		l.reason, l.most = admission.NeverGrantable, l.Capacity-b.leave
-		return []naiveLimit{l}
+		return l
 	}
-	if b.short(stay) {
-		l.reason = orElse(l.reason, admission.FairShare)
+	if !b.terms.blocked {
+		l.RetryAfter = b.wait(b.terms, b.now, b.asked, b.leave)
 	}
-	if ready := b.readyAt(stay); ready != never {
-		l.RetryAfter = ready.Sub(b.now)
-	}
-	if !b.terms.blocked && !b.terms.oneShot && b.lent+b.asked+b.leave > l.Capacity {
+	switch {
+	case b.terms.concurrent && l.reason == l.short:
+		l.frees = func(permit *naivePermit) bool { return slices.Contains(b.holders, permit) }
+	case !b.terms.blocked && !b.terms.oneShot && b.lent+b.asked+b.leave > l.Capacity:
 		l.frees = func(permit *naivePermit) bool { return permit.lentOf(b.naiveBucket) > 0 }
 	}
-	// What is set aside in a window is gone when the next one opens.
-	l.window = b.terms.calendar != nil && !b.terms.blocked && b.short(b.leave)
-	if aside > stay && !l.window && b.short(aside) {
-		l.reason, l.RetryAfter = min(orElse(l.reason, b.rate()), b.rate()), admission.Absent
-		if !b.shared() {
-			l.Reserve = aside
-		}
-	}
-	if l.reason == admission.ReasonNone {
-		return nil
-	}
-	return []naiveLimit{l}
+	l.awaitsRefund = b.short(b.leave) && !b.short(b.leave-l.Refundable)
+	l.window = b.terms.calendar != nil && !b.terms.blocked && b.short(b.leave) && !l.awaitsRefund
+	return l
 }
 
-// stays is what a demand must leave in a bucket for higher lanes and for other tenants.
-func (n *naive) stays(p *naivePool, d *naiveDemand, b naiveDraw) int64 {
-	return b.leave + n.fairReserve(p, b.index, d, b.asked)
-}
-
-// bucketLimits are the buckets of a scope that block some work, whoever else waits.
+// bucketLimits are the buckets of a scope that some work takes from.
 func (n *naive) bucketLimits(p *naivePool, d *naiveDemand, scope admission.Scope, want naiveWant, at admission.Instant) (all []naiveLimit) {
 	for _, b := range p.draws(d, want, at, scope) {
-		all = append(all, n.bucketLimit(p, d, b, 0)...)
+		all = append(all, n.bucketLimit(b))
 	}
 	return all
 }

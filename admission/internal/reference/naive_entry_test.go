@@ -12,8 +12,6 @@ type naiveEntry struct {
 	tenant string
 	spec   admission.EntrySpec // as last given
 	lane   string
-	track  string
-	size   naiveSize
 	retry  admission.RetryPolicy
 
 	due, first admission.Wall
@@ -51,13 +49,6 @@ func (e *naiveEntry) dueAt() admission.Wall {
 		return e.cameDue
 	}
 	return e.first
-}
-
-// join makes an entry one of a demand's.
-func (e *naiveEntry) join(d *naiveDemand) { e.lane, e.track, d.used = d.lane, d.track, true }
-
-func (e *naiveEntry) of(d *naiveDemand) bool {
-	return e.tenant == d.tenant.id && e.lane == d.lane && e.track == d.track
 }
 
 // failed reports whether a dead entry died of an attempt.
@@ -113,8 +104,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 			return unchanged
 		case !old.queued(), at != 0 && at <= n.w, n.oversized(p, old):
 		case rerun && spec.DeadlineIn > 0 && at != 0 && deadline > at:
-			d := p.tenant(old.tenant).demandOn(old.lane, old.track)
-			old.extended, d.tenant.changed = deadline, d.tenant.changed || !old.waits && d.knows(old)
+			old.extended = deadline
 			return admission.ScheduledEntry{Status: admission.ScheduleReplaced}
 		default:
 			n.doomed = at != 0 && at <= old.due
@@ -160,9 +150,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		n.drop(p, old)
 		status = admission.ScheduleReplaced
 	}
-	e.join(p.demandFor(spec.Tenant, lane, wantOfEntry(spec)))
 	p.entries = append(p.entries, e)
-	n.refresh(p, e)
 	n.meet(p, p.tenant(spec.Tenant))
 	return admission.ScheduledEntry{Status: status}
 }
@@ -207,9 +195,6 @@ func (n *naive) drop(p *naivePool, e *naiveEntry) {
 		e.claim.cancelled = true
 	}
 	p.entries = deleteIf(p.entries, func(other *naiveEntry) bool { return other == e })
-	if e.queued() {
-		n.refresh(p, e)
-	}
 	n.touch(p, p.tenant(e.tenant))
 }
 
@@ -280,4 +265,33 @@ func naiveBackoff(retry admission.RetryPolicy, key string, attempt int32) time.D
 	h.Write([]byte(key))
 	h.Write([]byte{byte(attempt), byte(attempt >> 8), byte(attempt >> 16), byte(attempt >> 24)})
 	return d/2 + time.Duration(h.Sum64()%uint64(d-d/2+1))
+}
+
+// comes is when a queued entry comes due. For one that came back due that is its
+// place in line.
+func (e *naiveEntry) comes() admission.Wall {
+	if e.waits {
+		return e.due
+	}
+	return e.first
+}
+
+// home is the lane that the policy gives an entry now. It stays if its lane drains or it would be refused.
+func (p *naivePool) home(e *naiveEntry) string {
+	if lane, err := p.laneOf(e.tenant, e.spec.Category); err == nil && !p.lane(e.lane).draining {
+		return lane
+	}
+	return e.lane
+}
+
+// rehome moves a queued entry to its home.
+func (p *naivePool) rehome(e *naiveEntry) {
+	if e.queued() {
+		e.lane = p.home(e)
+	}
+}
+
+// dueEntries are the queued entries that are due at a time.
+func (p *naivePool) dueEntries(w admission.Wall) []*naiveEntry {
+	return deleteIf(p.entries, func(e *naiveEntry) bool { return !e.queued() || e.comes() > w })
 }

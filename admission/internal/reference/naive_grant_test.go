@@ -1,38 +1,32 @@
 package reference
 
 import (
+	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission"
 )
 
-// serve grants the first waiter of a source.
-func (n *naive) serve(p *naivePool, turn naiveTurn) {
-	w := n.queue(turn.d, turn.source)[0]
-	if n.headOf(p, turn.d, dueSource) != nil && !turn.d.passedOver {
-		n.arrive(turn.d)
-		turn.d.passedOver = true
+// serve grants a waiter.
+func (n *naive) serve(w *naiveWaiter) {
+	if n.mustFit(w.op, n.acquireLimits(w.pool, w.d, w.op)); w.detached != 0 {
+		n.fault("%+v was granted while nobody listened", w.op)
 	}
-	turn.d.tokensDue[turn.source] = 0
 	res := &admission.AcquireResult{}
 	n.end(w, res)
-	res.Decision = n.permit(p, turn, w.op)
+	res.Decision = n.permit(w.pool, w.d, w.op)
 }
 
 // permit grants an Acquire.
-func (n *naive) permit(p *naivePool, turn naiveTurn, op *admission.Acquire) admission.Decision {
-	permit := n.grant(p, turn, wantOf(op))
-	permit.uncounted = op.RateOnly
-	d := n.hand(p, op, permit, admission.Decision{Borrowed: turn.class == borrowing})
+func (n *naive) permit(p *naivePool, of *naiveDemand, op *admission.Acquire) admission.Decision {
+	permit := n.grant(p, of, wantOf(op))
+	d := n.hand(p, op, permit, admission.Decision{Borrowed: permit.borrowed})
 	if op.DedupeKey != "" && d.Permit.State == admission.PermitLive { // whoever waits to do the same is told
 		for _, w := range n.waitersOf(p, func(w *naiveWaiter) bool {
 			return w.op.Tenant == op.Tenant && w.op.DedupeKey == op.DedupeKey
 		}) {
 			n.endShed(w)
 		}
-	}
-	if !op.RateOnly { // its keys may have changed which waiter is first
-		n.noteTokensDue(p, turn.d)
 	}
 	return d
 }
@@ -58,19 +52,11 @@ func (n *naive) hand(p *naivePool, op *admission.Acquire, permit *naivePermit, d
 	return d
 }
 
-// rotate puts the route that was served behind the others.
-func (d *naiveDemand) rotate(route string) {
-	d.ring = append(deleteIf(d.ring, func(name string) bool { return name == route }), route)
-}
-
-// grant makes a permit, takes the tokens and moves the tag on.
-func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit {
-	service := p.service(turn, want)
-	permit := n.issue(p, turn, want.cost)
-	permit.borrowed, permit.want = turn.class == borrowing, want
-	if unit := p.policy.Fairness.Unit; unit != admission.UnitTime || !want.rateOnly {
-		permit.unit, permit.service = unit, service
-	}
+// grant makes a permit and takes its tokens.
+func (n *naive) grant(p *naivePool, of *naiveDemand, want naiveWant) *naivePermit {
+	class := n.share(p, of)
+	permit := n.issue(p, of, want.cost)
+	permit.borrowed, permit.want, permit.uncounted = class == borrowing, want, want.rateOnly
 	for i, policy := range p.policy.Buckets {
 		if !want.needs(policy) {
 			continue
@@ -81,23 +67,40 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit
 			b.lows[permit.fence] = b.missing
 		}
 		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit, policy.Meter, b.window})
-		n.markUseIn(p, i, turn.d, turn.class, amount, true)
 	}
-	n.countKeys(p)
-	n.charge(p, turn, service)
+	n.recount(p)
 	return permit
 }
 
 // issue makes a permit.
-func (n *naive) issue(p *naivePool, turn naiveTurn, cost int64) *naivePermit {
+func (n *naive) issue(p *naivePool, of *naiveDemand, cost int64) *naivePermit {
 	n.grants++
 	n.granted++
 	permit := &naivePermit{
 		token: admission.Token{Index: n.index, Position: n.granted}, fence: n.grants,
-		pool: p, tenant: turn.d.tenant.id, lane: turn.d.lane, track: turn.d.track, cost: cost, granted: n.t,
+		pool: p, tenant: of.tenant.id, lane: of.lane, cost: cost, granted: n.t,
 	}
-	turn.d.used = true
 	n.permits = append(n.permits, permit)
-	n.meet(p, turn.d.tenant)
+	n.meet(p, of.tenant)
 	return permit
+}
+
+// pass lets an Acquire through that would have been shed, and charges nothing.
+func (n *naive) pass(p *naivePool, of *naiveDemand, op *admission.Acquire, shed *admission.Shed) admission.Decision {
+	d, lane := admission.Decision{WouldShed: shed}, of.lane
+	if op.RateOnly || n.full(p, op.Tenant, lane) {
+		d.Permit = admission.Permit{Pool: op.Pool, Tenant: op.Tenant, Lane: lane, State: admission.PermitSpent}
+		return d
+	}
+	requests, forgets := n.requests, slices.ContainsFunc(shed.Blocking, func(l admission.Limit) bool {
+		return l.Name == "limits.request_ids"
+	})
+	permit := n.issue(p, of, op.Cost)
+	permit.uncounted = true
+	d = n.hand(p, op, permit, d)
+	permit.lockKey, permit.dedupeKey = "", ""
+	if forgets {
+		n.requests = requests
+	}
+	return d
 }

@@ -31,25 +31,6 @@ func (n *naive) pauseGroup(p *naivePool, op admission.Pause) *admission.Error {
 	} else {
 		p.pausedGroups = append(p.pausedGroups, group)
 	}
-	for _, d := range t.demands {
-		for i, q := range d.ready {
-			if q.group == op.Name {
-				d.ready[i].parked, t.changed = naiveParking{}, true
-			}
-		}
-		d.prune(p)
-		d.resume(p, op.Name)
-	}
 	n.touch(p, t)
 	return nil
-}
-
-// resume gives the routes turns again that had none for a group that was paused: the
-// oldest head first.
-func (d *naiveDemand) resume(p *naivePool, group string) {
-	for _, e := range p.ripeOf(d) {
-		if e.spec.Group == group {
-			d.offer(p, queueOf(e))
-		}
-	}
 }

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,7 +65,15 @@ func (p *naivePool) keysInUse(b admission.BucketPolicy) int64 {
 func (n *naive) countKeys(p *naivePool) {
 	for _, k := range p.keys {
 		terms := p.bucketTerms(p.bucketNamed(k.name), k.tenant)
-		if k.checkAt != 0 || k.used(terms, n.t) == 0 {
+		backsOff := k.backsOff(terms, n.t)
+		if k.checkAt == 0 && !backsOff {
+			k.pausedUntil, k.throttles = 0, 0
+		}
+		full := k.used(terms, n.t) == 0
+		if full && terms.concurrent {
+			k.checkAt = 0
+		}
+		if k.checkAt != 0 || full && !backsOff {
 			continue
 		}
 		k.checkAt = n.t.Add(time.Hour)
@@ -93,12 +102,19 @@ func (n *naive) changeKeys(old, now *naivePool) {
 			continue
 		}
 		was, terms := old.bucketTerms(j, k.tenant), now.bucketTerms(i, k.tenant)
+		if was.concurrent != terms.concurrent {
+			continue
+		}
+		if terms.concurrent { // it is counted anew
+			k.missing = new(big.Rat)
+		}
 		if was != terms {
 			k.change(was, terms, n.t)
 			k.mostUsed = 0
 		}
 		now.keys = append(now.keys, k)
 	}
+	n.countKeys(now)
 }
 
 // keyRoom are the KEY buckets that have no room for a new value of an Acquire.
@@ -130,4 +146,9 @@ func (p *naivePool) keyUse() []admission.LimitUse {
 		return nil
 	}
 	return []admission.LimitUse{{Limit: "keys", Used: slices.Max(used), Capacity: p.policy.Limits.Keys}}
+}
+
+// backsOff reports whether a key is paused, or its next pause would be longer than the first.
+func (k *naiveKey) backsOff(terms naiveTerms, at admission.Instant) bool {
+	return k.paused(at) || k.throttles > 0 && at < k.pausedUntil.Add(orElse(terms.period, time.Minute))
 }

@@ -41,11 +41,7 @@ type naivePermit struct {
 	node      string
 	asked     int64 // of a share that the worker holds: how many tokens it wanted
 
-	track string
-	want  naiveWant
-	// service is what it has counted as in the fair order, in unit.
-	service int64
-	unit    admission.FairnessUnit
+	want naiveWant
 }
 
 // naiveCharge is what a permit took from a bucket. Only an estimated cost is
@@ -153,7 +149,6 @@ func (n *naive) renewOne(p *naivePermit, ttl time.Duration) admission.Renewal {
 	if p.cancelled || p.asked > 0 {
 		return admission.Renewal{Result: admission.LeaseCancelled}
 	}
-	n.billRenewal(p.orWhole())
 	until := min(max(p.expires, now.Add(orElse(ttl, p.ttl))), orElse(p.lastInstant, never))
 	for _, other := range n.permits {
 		if other == p || p.whole != nil && (other == p.whole || other.whole == p.whole) {
@@ -205,16 +200,10 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
-	n.noteMissedBurst(p)
+	n.countKeys(p.pool)
 	n.endLoan(p)
-	if p.idle(op) && op.Outcome == admission.OutcomeNotStarted {
-		n.billCost(p, 0)
-	} else {
-		n.billCost(p, op.ActualCost)
-	}
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
-	n.billEnd(p)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {
 		n.endWhole(p)
@@ -234,7 +223,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		}
 		p.failure = op.FailureCode
 		n.report(p.pool, p.entry, op)
-		n.requeued(p.pool, p.entry)
+		p.pool.rehome(p.entry)
 	}
 	n.touch(p.pool, p.pool.tenant(p.tenant))
 	return res
@@ -248,7 +237,7 @@ func (p *naivePermit) bucket(i int) *naiveBucket {
 // throttled lists the buckets that a THROTTLED means, among those the permit charged.
 func (p *naivePermit) throttled(name string) (found []int) {
 	for i, b := range p.pool.policy.Buckets {
-		meant := name == "" && b.Scope == admission.ScopePool || name == b.Name && b.Scope != admission.ScopeKey
+		meant := name == "" && b.Scope == admission.ScopePool && !b.Concurrent || name == b.Name
 		if meant && slices.ContainsFunc(p.charged, func(c naiveCharge) bool { return c.bucket == p.bucket(i) }) {
 			found = append(found, i)
 		}
@@ -284,7 +273,6 @@ func (n *naive) lose(due []*naivePermit) {
 	n.dropPermits(due...)
 	for _, p := range due {
 		n.endLoan(p)
-		n.billEnd(p)
 		if p.whole == nil {
 			p.pool.expired++
 		}
@@ -295,7 +283,7 @@ func (n *naive) lose(due []*naivePermit) {
 			p.entry.throttleDelay = 0
 			_, p.failure = p.loss()
 			n.fail(p.pool, p.entry, admission.OutcomeExpired, n.w.Add(-now.Sub(p.expires)))
-			n.requeued(p.pool, p.entry)
+			p.pool.rehome(p.entry)
 		}
 		n.touch(p.pool, p.pool.tenant(p.tenant))
 	}

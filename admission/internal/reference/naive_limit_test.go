@@ -1,26 +1,42 @@
 package reference
 
 import (
-	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission"
 )
 
-// naiveLimit is a limit that blocks a request. Its RetryAfter is rounded when it is
-// told.
+// naiveLimit is a limit that applies to a request. Its RetryAfter is rounded when it is told.
 type naiveLimit struct {
 	admission.Limit
-	reason admission.Reason
-	bucket bool // of tokens
-	window bool // a window with too little left
-	// own limits are the tenant's, or pauses: who meets one stands in nobody's way.
-	own bool
+	// reason is why it blocks, if it does. short is the reason if it blocks because some of it is kept for others.
+	reason, short admission.Reason
+	bucket        bool // of tokens
+	window        bool // a window with too little unspent
+	awaitsRefund  bool // it lacks only what live permits may give back
 	// most is what could be granted at all, with NeverGrantable.
 	most int64
 	// frees says which permits may free a limit of slots when they expire; nil
 	// means none does.
 	frees func(*naivePermit) bool
+}
+
+func (l naiveLimit) blocks() bool { return l.reason != admission.ReasonNone }
+
+func (l naiveLimit) told() admission.Limit {
+	l.RetryAfter = millis(l.RetryAfter)
+	return l.Limit
+}
+
+func blocking(all []naiveLimit) []naiveLimit {
+	return deleteIf(all, func(l naiveLimit) bool { return !l.blocks() })
+}
+
+func onlyIf(blocks bool, why admission.Reason) admission.Reason {
+	if blocks {
+		return why
+	}
+	return admission.ReasonNone
 }
 
 // leave is what a lane and those below it leave in a bucket.
@@ -39,7 +55,6 @@ type naiveWant struct {
 	cost     int64
 	rateOnly bool // no slot
 	single   bool // never part of a batch
-	noWait   bool
 
 	category string
 	costs    admission.Amounts
@@ -48,13 +63,12 @@ type naiveWant struct {
 }
 
 func wantOf(op *admission.Acquire) naiveWant {
-	return naiveWant{op.Cost, op.RateOnly, true, op.MaxWait == 0, op.Category, op.Costs, op.Keys, ""}
+	return naiveWant{op.Cost, op.RateOnly, true, op.Category, op.Costs, op.Keys, ""}
 }
 
-// limits are all that blocks a request of a tenant in a lane at an instant,
-// whoever else waits.
+// limits are all that apply to a request of a tenant in a lane at an instant.
 func (n *naive) limits(p *naivePool, tenant, lane string, want naiveWant, at admission.Instant) []naiveLimit {
-	all := n.ownLimits(p, tenant, lane, want, at)
+	all := append(n.ownLimits(p, tenant, lane, want, at), n.bucketLimits(p, p.tenant(tenant).demand(lane), admission.ScopeKey, want, at)...)
 	if terms := p.batch(lane); want.single && terms.Only {
 		all = append(all, naiveLimit{reason: admission.BatchOnly, Limit: admission.Limit{
 			Name: "batch.only", Scope: admission.ScopeLane, Capacity: terms.Size, Asked: 1, RetryAfter: admission.Absent,
@@ -76,9 +90,6 @@ func (n *naive) poolLimits(p *naivePool, d *naiveDemand, want naiveWant, at admi
 	if want.rateOnly {
 		return all
 	}
-	if want.noWait {
-		all = append(all, n.fairSlots(p, d, at)...)
-	}
 	return append(all, n.classSlots(p, d.lane, n.share(p, d), at)...)
 }
 
@@ -99,14 +110,10 @@ func (n *naive) ownLimits(p *naivePool, tenant, lane string, want naiveWant, at 
 	return append(all, n.tenantSlots(p, tenant, lane)...)
 }
 
-func ownLimit(limits []naiveLimit) bool {
-	return slices.ContainsFunc(limits, func(l naiveLimit) bool { return l.own })
-}
-
 func pausedLimit(scope admission.Scope) naiveLimit {
 	return naiveLimit{
 		Limit:  admission.Limit{Name: "paused", Scope: scope, Asked: 1, RetryAfter: admission.Absent},
-		reason: admission.Paused, own: true,
+		reason: admission.Paused,
 	}
 }
 
@@ -118,7 +125,7 @@ func millis(d time.Duration) time.Duration {
 	return (d + time.Millisecond - 1) / time.Millisecond * time.Millisecond
 }
 
-// slotLimit completes a limit of slots by who holds them, if it blocks.
+// slotLimit completes a limit of slots by who holds them.
 func (n *naive) slotLimit(p *naivePool, l naiveLimit, holds func(*naivePermit) bool) []naiveLimit {
 	for _, permit := range n.permits {
 		if permit.pool == p && !permit.uncounted && holds(permit) {
@@ -126,18 +133,11 @@ func (n *naive) slotLimit(p *naivePool, l naiveLimit, holds func(*naivePermit) b
 		}
 	}
 	l.Asked, l.Holders, l.RetryAfter = 1, l.Used, admission.Absent
-	if l.Used+1 <= l.Capacity-l.Reserve {
-		return nil
-	}
+	l.short, l.reason = l.reason, onlyIf(l.Used+1 > l.Capacity-l.Reserve, l.reason)
 	return []naiveLimit{l}
 }
 
 func (n *naive) tenantSlots(p *naivePool, tenant, lane string) []naiveLimit {
-	return n.tenantSlotsWith(p, tenant, lane, func(int) int64 { return 0 })
-}
-
-// tenantSlotsWith counts some slots as taken: those that kept gives for the lanes from a rank down.
-func (n *naive) tenantSlotsWith(p *naivePool, tenant, lane string, kept func(top int) int64) []naiveLimit {
 	terms := p.terms(tenant)
 	var all []naiveLimit
 	add := func(name string, most int64, reason admission.Reason, top int) {
@@ -148,8 +148,7 @@ func (n *naive) tenantSlotsWith(p *naivePool, tenant, lane string, kept func(top
 			return permit.pool == p && !permit.uncounted && permit.tenant == tenant && p.rank(permit.lane) >= top
 		}
 		l := admission.Limit{Name: name, Scope: admission.ScopeTenant, Capacity: most}
-		l.Reserve = min(kept(top), max(most-n.active(p, func(id string, rank int) bool { return id == tenant && rank >= top }), 0))
-		all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: reason, own: true, frees: his}, his)...)
+		all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: reason, frees: his}, his)...)
 	}
 	add("max_active", terms.MaxActive, admission.TenantCap, 0)
 	for rank, l := range p.policy.Lanes[:p.rank(lane)+1] {
@@ -198,7 +197,7 @@ func (n *naive) memoryLimits(p *naivePool, op *admission.Acquire, lane string) [
 // first is the reason that is told of several.
 func first(limits []naiveLimit) admission.Reason {
 	reason := admission.ReasonNone
-	for _, l := range limits {
+	for _, l := range blocking(limits) {
 		if reason == admission.ReasonNone || l.reason < reason {
 			reason = l.reason
 		}
@@ -209,7 +208,7 @@ func first(limits []naiveLimit) admission.Reason {
 // retryAfter is when time alone has freed all limits, or Absent.
 func retryAfter(limits []naiveLimit) time.Duration {
 	var wait time.Duration
-	for _, l := range limits {
+	for _, l := range blocking(limits) {
 		if l.RetryAfter == admission.Absent {
 			return admission.Absent
 		}
@@ -224,9 +223,8 @@ func (n *naive) shed(lane string, limits []naiveLimit, at admission.Instant) *ad
 		Reason: first(limits), Lane: lane, RetryAfter: millis(retryAfter(limits)), EarliestExpiry: admission.Absent,
 		MaxGrantable: admission.Absent,
 	}
-	for _, l := range limits {
-		l.RetryAfter = millis(l.RetryAfter)
-		s.Blocking = append(s.Blocking, l.Limit)
+	for _, l := range blocking(limits) {
+		s.Blocking = append(s.Blocking, l.told())
 		if l.reason == admission.NeverGrantable && (s.MaxGrantable == admission.Absent || l.most < s.MaxGrantable) {
 			s.MaxGrantable = l.most
 		}
@@ -241,4 +239,16 @@ func (n *naive) shed(lane string, limits []naiveLimit, at admission.Instant) *ad
 		}
 	}
 	return s
+}
+
+// lockLimits is the lock of an Acquire, if it has one.
+func (n *naive) lockLimits(p *naivePool, op *admission.Acquire) []naiveLimit {
+	if op.LockKey == "" {
+		return nil
+	}
+	holds := func(o *naivePermit) bool { return o.pool == p && o.tenant == op.Tenant && o.lockKey == op.LockKey }
+	held, most := int64(len(n.permits)-len(deleteIf(n.permits, holds))), p.policy.LockMaxActive
+	return []naiveLimit{{reason: onlyIf(held >= most, admission.LockBusy), short: admission.LockBusy, frees: holds, Limit: admission.Limit{
+		Name: "lock_key", Scope: admission.ScopeTenant, Capacity: most, Used: held, Asked: 1, Holders: held, RetryAfter: admission.Absent,
+	}}}
 }

@@ -74,7 +74,7 @@ func (p *naivePool) listEntries(f admission.ListFilter) []admission.ListedEntry 
 			f.DueBefore != 0 && e.due >= f.DueBefore
 	})
 	slices.SortFunc(entries, func(a, b *naiveEntry) int {
-		return naivePoint{a.due, a.seq}.compare(naivePoint{b.due, b.seq})
+		return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.seq, b.seq))
 	})
 	return p.listed(entries)
 }

@@ -33,7 +33,7 @@ func (w naiveWant) needs(b admission.BucketPolicy) bool {
 	if w.only != "" && !strings.Contains(","+string(w.only), ","+b.Name+",") {
 		return false
 	}
-	if b.Scope == admission.ScopeKey && keyValues(w.keys)[b.Key] == "" {
+	if b.Concurrent && w.rateOnly || b.Scope == admission.ScopeKey && keyValues(w.keys)[b.Key] == "" {
 		return false
 	}
 	return b.Categories == "" || names(b, w.category)
@@ -105,10 +105,9 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 		default:
 			continue
 		}
-		if p.over(c) {
+		if p.over(c) || b.Concurrent {
 			continue
 		}
-		n.markUse(p.pool, i, p.demand(), actual-c.amount, false)
 		switch {
 		case actual > c.amount:
 			if !tenantOnly || b.Scope != admission.ScopePool {
@@ -123,9 +122,6 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 		}
 	}
 	n.countKeys(p.pool)
-	if op.ActualCost != admission.Absent || op.ActualCosts != "" || p.idle(op) || op.Unbilled && p.asked == 0 {
-		n.repark(p)
-	}
 	return len(unused) > 0
 }
 
@@ -136,7 +132,7 @@ func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly b
 	for i, b := range p.pool.policy.Buckets {
 		c, charged := p.chargeIn(i)
 		left, told := unused[b.Name]
-		if !charged || !told || tenantOnly && b.Scope == admission.ScopePool {
+		if !charged || !told || b.Concurrent || tenantOnly && b.Scope == admission.ScopePool {
 			continue
 		}
 		if delete(unused, b.Name); p.over(c) {
@@ -176,4 +172,17 @@ func (n *naive) grantLevels(at admission.Instant, op *admission.Acquire) (levels
 		}
 	}
 	return levels
+}
+
+// names reports whether a bucket names a category.
+func names(b admission.BucketPolicy, category string) bool {
+	return category != "" && strings.Contains(","+string(b.Categories), ","+category+",")
+}
+
+// billedAs is a category if a bucket names it. All others are charged alike.
+func (p *naivePool) billedAs(category string) string {
+	if slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return names(b, category) }) {
+		return category
+	}
+	return ""
 }

@@ -96,13 +96,12 @@ func (n *naive) adopt(before []*naivePool, policy admission.PoolPolicy) *naivePo
 	}
 	p := &naivePool{policy: policy, newcomers: newNaiveBucket()}
 	for _, l := range policy.Lanes {
-		p.lanes = append(p.lanes, newNaiveLane(l.Name))
+		p.lanes = append(p.lanes, &naiveLane{name: l.Name})
 	}
 	for range policy.Buckets {
 		p.buckets = append(p.buckets, newNaiveBucket())
 	}
 	n.adoptCalendars(p)
-	p.adoptTracks()
 	return p
 }
 
@@ -115,7 +114,7 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	for _, l := range policy.Lanes {
 		lane := old.lane(l.Name)
 		if lane == nil {
-			lane = newNaiveLane(l.Name)
+			lane = &naiveLane{name: l.Name}
 		}
 		lane.yielding = lane.yielding && l.Yield != nil
 		p.lanes = append(p.lanes, lane)
@@ -123,7 +122,6 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	for i, b := range policy.Buckets {
 		p.buckets = append(p.buckets, n.changeBucket(old.buckets, &old, p, b, i, ""))
 	}
-	p.dropMarks()
 	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t)
 	for _, t := range p.tenants {
 		kept := t.demands[:0]
@@ -135,17 +133,12 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 		t.demands = kept
 		n.changeTenant(&old, p, t)
 	}
-	if policy.Fairness.Unit != old.policy.Fairness.Unit {
-		p.levelTags()
-	}
-	p.adoptTracks()
-	p.forgetLacked()
 }
 
 // changeTenant gives a tenant the share that it has now.
 func (n *naive) changeTenant(old, now *naivePool, t *naiveTenant) {
 	buckets := t.buckets
-	t.buckets, t.changed = nil, true
+	t.buckets = nil
 	for i, b := range now.policy.Buckets {
 		t.buckets = append(t.buckets, n.changeBucket(buckets, old, now, b, i, t.id))
 	}
@@ -159,6 +152,11 @@ func (n *naive) changeBucket(
 ) *naiveBucket {
 	for j, was := range old.policy.Buckets {
 		if was.Name == b.Name && was.Scope == b.Scope {
+			if was.Concurrent != b.Concurrent { // only its pause means the same
+				next := newNaiveBucket()
+				next.pausedUntil, next.byHand, next.throttles = had[j].pausedUntil, had[j].byHand, had[j].throttles
+				return next
+			}
 			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t)
 			return had[j]
 		}
@@ -206,9 +204,6 @@ func (n *naive) pause(op admission.Pause) *admission.PauseResult {
 		return &admission.PauseResult{Err: n.pauseGroup(p, op)}
 	case admission.TargetLane:
 		if l := p.lane(op.Name); l != nil {
-			if l.paused == op.Resume {
-				p.changeAll()
-			}
 			l.paused = !op.Resume
 			return &admission.PauseResult{}
 		}
@@ -242,7 +237,7 @@ func (n *naive) pauseTenant(p *naivePool, t *naiveTenant, resume bool) {
 	if t.spare && resume {
 		return
 	}
-	t.paused, t.changed = !resume, true
+	t.paused = !resume
 	for i, b := range t.buckets {
 		if resume && b.paused(n.t) {
 			b.hold(p.bucketTerms(i, t.id), n.t, resume)
@@ -256,4 +251,13 @@ func (n *naive) pauseTenant(p *naivePool, t *naiveTenant, resume bool) {
 
 func noPool(name string) *admission.Error {
 	return &admission.Error{Reason: admission.PoolNotFound, Field: "pool", Meta: []string{"pool", name}}
+}
+
+func (p *naivePool) protects(b admission.BucketPolicy) bool {
+	return p.policy.Fairness.Protect && b.Scope == admission.ScopePool && b.Refill > 0
+}
+
+// yields says whether any lane may yield.
+func (p *naivePool) yields() bool {
+	return slices.ContainsFunc(p.policy.Lanes, func(l admission.LanePolicy) bool { return l.Yield != nil })
 }

@@ -126,7 +126,7 @@ func (p *naivePool) misfit(name string, o admission.BucketOverride) string {
 			return ".blocked"
 		case b.Blocked && !o.Blocked && (o.Capacity == 0 || o.Refill == 0 || o.Period == 0):
 			return ""
-		case (b.OneShot || b.Calendar.Window != 0) && (o.Refill != 0 || o.Period != 0):
+		case (b.OneShot || b.Concurrent || b.Calendar.Window != 0) && (o.Refill != 0 || o.Period != 0):
 			return ""
 		case b.Sliding && o.Refill != 0:
 			return ""

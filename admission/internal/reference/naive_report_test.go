@@ -1,7 +1,10 @@
 package reference
 
 import (
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -43,12 +46,13 @@ func (n *naive) reportDemand(op *admission.ReportDemand) *admission.ReportResult
 
 // noteBacklog notes what waits behind an Acquire, unless one before it in the entry
 // had its request id.
-func (n *naive) noteBacklog(c *naiveContest, op *admission.Acquire, d *naiveDemand) {
-	twin := slices.ContainsFunc(c.asks, func(before *naiveAsk) bool {
-		return op.RequestID != "" && before.op.RequestID == op.RequestID && before.op.Tenant == op.Tenant
+func (n *naive) noteBacklog(asks []*naiveAsk, ask *naiveAsk) {
+	op := ask.op
+	twin := slices.ContainsFunc(asks, func(before *naiveAsk) bool {
+		return op.RequestID != "" && before.pool == ask.pool && before.op.RequestID == op.RequestID && before.op.Tenant == op.Tenant
 	})
 	if op.Backlog > 0 && !twin {
-		n.note(c.pool, d, op.Backlog, 0)
+		n.note(ask.pool, ask.d, op.Backlog, 0)
 	}
 }
 
@@ -58,9 +62,8 @@ func (n *naive) note(p *naivePool, d *naiveDemand, backlog int64, ttl time.Durat
 	if n.full(p, t.id, d.lane) || backlog == 0 && d.report.backlog == 0 {
 		return
 	}
-	d.report, t.changed = naiveReport{backlog, n.t.Add(orElse(ttl, 5*time.Second))}, true
+	d.report = naiveReport{backlog, n.t.Add(orElse(ttl, 5*time.Second))}
 	if backlog > 0 {
-		d.used = true
 		n.introduce(p, t)
 	}
 	n.touch(p, t)
@@ -71,7 +74,7 @@ func (n *naive) endReports(p *naivePool) {
 	for _, t := range p.tenants {
 		for _, d := range t.demands {
 			if d.report.backlog > 0 && d.report.at(n.t) == 0 {
-				d.report, t.changed = naiveReport{}, true
+				d.report = naiveReport{}
 				n.touch(p, t)
 			}
 		}
@@ -82,7 +85,7 @@ func (n *naive) endReports(p *naivePool) {
 // pool's own limits.
 func (n *naive) reported(p *naivePool, d *naiveDemand, at admission.Instant) int64 {
 	backlog := d.report.at(at)
-	if backlog == 0 || ownLimit(n.ownLimits(p, d.tenant.id, d.lane, d.oneItem(), at)) {
+	if backlog == 0 || len(blocking(n.ownLimits(p, d.tenant.id, d.lane, d.oneItem(), at))) > 0 {
 		return 0
 	}
 	return backlog
@@ -101,3 +104,66 @@ func (n *naive) kept(p *naivePool, lane string, class int, at admission.Instant)
 	}
 	return kept
 }
+
+// trackFor names the buckets that some work takes from, by its category and the meters that it takes nothing of.
+// A report replaces only one with the same name.
+func (p *naivePool) trackFor(lane string, want naiveWant) string {
+	category, free := "", map[string]int64{}
+	if p.policy.Categories[want.category] == lane {
+		category = p.billedAs(want.category)
+	}
+	for _, b := range p.policy.Buckets {
+		if b.Meter != "" && (b.Categories == "" || names(b, category)) && want.tokens(b) == 0 {
+			free[b.Meter] = 0
+		}
+	}
+	if len(free) == 0 {
+		return category
+	}
+	return category + " " + string(packed(free))
+}
+
+// packed is the inverse of amounts.
+func packed(all map[string]int64) (text admission.Amounts) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		text += admission.Amounts(name + "=" + strconv.FormatInt(all[name], 10) + ",")
+	}
+	return text
+}
+
+// demandFor is where new work of a tenant goes in a lane.
+func (p *naivePool) demandFor(tenant, lane string, want naiveWant) *naiveDemand {
+	return p.tenant(tenant).demandOn(lane, p.trackFor(lane, want))
+}
+
+// itemOf is one item of a category.
+func itemOf(category string) naiveWant { return naiveWant{cost: 1, category: category} }
+
+// itemIn is the smallest work of a track.
+func itemIn(track string) naiveWant {
+	category, free, _ := strings.Cut(track, " ")
+	return naiveWant{cost: 1, category: category, costs: admission.Amounts(free)}
+}
+
+// oneItem is what a demand's reported backlog takes for each item.
+func (d *naiveDemand) oneItem() naiveWant { return itemIn(d.track) }
+
+// share is the class of what a demand would be granted next.
+func (n *naive) share(p *naivePool, d *naiveDemand) int {
+	if n.entitlement(p, d) >= 1 {
+		return entitled
+	}
+	return borrowing
+}
+
+// entitlement is how much a demand may still have before it borrows.
+func (n *naive) entitlement(p *naivePool, d *naiveDemand) int64 {
+	held := n.active(p, func(tenant string, rank int) bool { return tenant == d.tenant.id && rank <= p.rank(d.lane) })
+	return *p.terms(d.tenant.id).PreferredActive - held
+}
+
+// The classes of a lane.
+const (
+	entitled = iota
+	borrowing
+)

@@ -74,9 +74,9 @@ func (n *naive) startRerun(p *naivePool, e *naiveEntry) bool {
 	if next == nil {
 		return false
 	}
-	next.lane, next.track, next.retry = e.lane, e.track, p.policy.Retry
+	next.lane, next.retry = e.lane, p.policy.Retry
 	if lane, err := p.laneOf(e.tenant, next.spec.Category); err == nil {
-		next.join(p.demandFor(e.tenant, lane, wantOfEntry(next.spec)))
+		next.lane = lane
 	}
 	next.retry.MaxAttempts = orElse(next.spec.MaxAttempts, next.retry.MaxAttempts)
 	if e.due > max(n.w, next.due) {

@@ -33,7 +33,7 @@ func (n *naive) endLoan(p *naivePermit) {
 }
 
 // leaseShare decides a LeaseShare when all else of the entry is decided.
-func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult {
+func (n *naive) leaseShare(op *admission.LeaseShare, got *admission.LeaseShareResult) *admission.LeaseShareResult {
 	res := &admission.LeaseShareResult{Revision: n.revision}
 	p := n.pool(op.Pool)
 	if p == nil {
@@ -49,8 +49,8 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 		return res
 	}
 	ttl := p.shareTerms(op, res)
-	spot := n.lastSpot(p, p.demandFor(op.Tenant, lane, itemOf(op.Category)))
-	if res.Shed = n.shareHeld(p, op, spot); res.Shed != nil {
+	d := p.tenant(op.Tenant).demand(lane)
+	if res.Shed = n.shareHeld(p, op, d, got.Shed); res.Shed != nil {
 		return res
 	}
 	res.Tokens = op.Tokens
@@ -59,10 +59,10 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 		if !lends(op, b) {
 			continue
 		}
-		draw := p.draw(i, spot.d, "", 1, n.t)
+		draw := p.draw(i, d, "", 1, n.t)
 		bucket, rate := draw.naiveBucket, draw.rate()
 		room := n.shareRoom(p, op, bucket, b.Share.Max)
-		res.Tokens = min(res.Tokens, draw.level()-n.aside(p, spot, naiveWant{noWait: true}, draw), room)
+		res.Tokens = min(res.Tokens, draw.level()-draw.leave, room)
 		if room < 1 {
 			if res.Shed == nil {
 				res.Shed = &admission.Shed{Reason: rate, Lane: lane, RetryAfter: admission.Absent, MaxGrantable: admission.Absent}
@@ -75,6 +75,9 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 		res.Tokens, res.Shed.EarliestExpiry = 0, n.firstEnd(full)
 		return res
 	}
+	if n.contested(p, nil) {
+		res.Tokens = min(res.Tokens, max(got.Tokens, 1))
+	}
 	res.Permit = n.lendOut(p, op, lane, res.Tokens, ttl)
 	return res
 }
@@ -82,7 +85,7 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 // lendOut makes the share.
 func (n *naive) lendOut(p *naivePool, op *admission.LeaseShare, lane string, tokens int64, ttl time.Duration) admission.Permit {
 	d := p.demandFor(op.Tenant, lane, itemOf(op.Category))
-	permit := n.issue(p, naiveTurn{d: d}, tokens)
+	permit := n.issue(p, d, tokens)
 	permit.uncounted, permit.worker, permit.asked = true, op.Node.ID, op.Tokens
 	permit.token.Nonce, permit.ttl, permit.expires = op.Nonce, ttl, n.leaseNow().Add(ttl)
 	for i, b := range p.policy.Buckets {
@@ -94,7 +97,6 @@ func (n *naive) lendOut(p *naivePool, op *admission.LeaseShare, lane string, tok
 		bucket.lent += tokens
 		permit.charged = append(permit.charged, naiveCharge{bucket, b.Name, tokens, true, b.Meter, bucket.window})
 	}
-	n.reseat(p, d.tenant)
 	return n.holder(permit)
 }
 
@@ -113,7 +115,7 @@ func (n *naive) firstEnd(of []*naiveBucket) time.Duration {
 
 // lends reports whether a share is of a bucket.
 func lends(op *admission.LeaseShare, b admission.BucketPolicy) bool {
-	return naiveWant{category: op.Category, only: op.Buckets}.needs(b)
+	return naiveWant{category: op.Category, only: op.Buckets, rateOnly: true}.needs(b)
 }
 
 // lets says whether sidecars may hold tokens for a tenant.
@@ -155,12 +157,12 @@ func (p *naivePool) shareTerms(op *admission.LeaseShare, res *admission.LeaseSha
 }
 
 // shareHeld is why an Acquire of a single token would be refused now, or nothing.
-func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, spot naiveSpot) *admission.Shed {
-	d, lane := spot.d, spot.d.lane
+func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, d *naiveDemand, got *admission.Shed) *admission.Shed {
+	lane := d.lane
 	one := &admission.Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true}
 	want := wantOf(one)
 	want.only = op.Buckets
-	limits := slices.Concat(n.limitsAt(p, spot, want), n.memoryLimits(p, one, lane))
+	limits := slices.Concat(n.limits(p, op.Tenant, lane, want, n.t), n.memoryLimits(p, one, lane))
 	shares := n.sharesOf(p)
 	if most := p.policy.Limits.Shares; p.crowdedFor(lane, ownersOf(shares, func(s *naivePermit) string { return s.tenant }), op.Tenant, most) {
 		limits = append(limits, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{
@@ -168,12 +170,12 @@ func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, spot naiveSpot
 			Reserve: most - p.part(lane, most), RetryAfter: admission.Absent,
 		}, frees: func(permit *naivePermit) bool { return permit.pool == p && permit.asked > 0 }})
 	}
-	if len(limits) == 0 {
+	if len(blocking(limits)) == 0 && (got == nil || len(got.Blocking) == 0) {
 		return nil
 	}
 	shed := n.shed(lane, limits, n.t)
 	shed.RetryAfter = millis(n.back(p, d.tenant, lane, retryAfter(limits)))
-	return shed
+	return n.reconcile(p, nil, limits, shed, got)
 }
 
 // shareRoom is how many tokens of a bucket a sidecar may hold more: it fills up all that

@@ -22,7 +22,6 @@ func (b *naiveBucket) inSpan(terms naiveTerms, at admission.Instant) int64 {
 // slide forgets the tokens that have come back, so that a longer period does not count them again.
 func (b *naiveBucket) slide(terms naiveTerms, at admission.Instant) {
 	still := b.stillSpent(terms, at)
-	b.pacedEnd = b.queueEnd(terms, at)
 	for _, s := range b.spent[:len(b.spent)-len(still)] {
 		b.gone = append(b.gone, naiveSpending{max(s.at.Add(terms.period), b.at+1)})
 	}

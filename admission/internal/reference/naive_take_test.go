@@ -22,7 +22,6 @@ func (n *naive) giveBack(op *admission.Take) {
 			}
 		}
 		if t := p.tenant(part.Tenant); t.known && p.takesOwn(part) {
-			t.changed = true
 			n.touch(p, t)
 		}
 	}
@@ -49,7 +48,7 @@ func takes(part admission.TakePart, b admission.BucketPolicy) bool {
 }
 
 func wantOfPart(part admission.TakePart) naiveWant {
-	return naiveWant{cost: max(part.Tokens, 1), category: part.Category, rateOnly: true, single: true, noWait: true}
+	return naiveWant{cost: max(part.Tokens, 1), category: part.Category, rateOnly: true, single: true}
 }
 
 // takesOwn says whether a part names a TENANT bucket.
@@ -69,7 +68,7 @@ type naiveTaking struct {
 }
 
 // take decides a Take when all else of the entry is decided, and charges it.
-func (n *naive) take(op *admission.Take) *admission.TakeResult {
+func (n *naive) take(op *admission.Take, got *admission.TakeResult) *admission.TakeResult {
 	p := n.pool(op.Pool)
 	if p == nil || p.draining {
 		return &admission.TakeResult{Err: noPool(op.Pool)}
@@ -78,14 +77,14 @@ func (n *naive) take(op *admission.Take) *admission.TakeResult {
 	k := &naiveTaking{pool: p, taken: map[[2]string]int64{}}
 	for i, part := range op.Parts {
 		if part.Tokens >= 0 && !part.Shadow && !p.policy.Shadow {
-			res.Held[i] = n.judge(k, part)
+			res.Held[i] = n.judge(k, part, got.Held[i])
 			k.note(part)
 			res.Refused = res.Refused || res.Held[i] != nil
 		}
 	}
 	for i, part := range op.Parts {
 		if part.Tokens >= 0 && (part.Shadow || p.policy.Shadow) {
-			if res.Held[i] = n.judge(k, part); res.Held[i] == nil {
+			if res.Held[i] = n.judge(k, part, got.Held[i]); res.Held[i] == nil {
 				k.note(part)
 			}
 		}
@@ -100,7 +99,7 @@ func (n *naive) take(op *admission.Take) *admission.TakeResult {
 	}
 	for i, part := range op.Parts {
 		if part.Tokens > 0 && res.Held[i] == nil {
-			n.markPart(p, part)
+			n.meetProtected(p, part)
 		}
 	}
 	return res
@@ -117,7 +116,6 @@ func (n *naive) spend(p *naivePool, part admission.TakePart) {
 	}
 	if p.takesOwn(part) {
 		n.touch(p, p.tenant(part.Tenant))
-		n.reseat(p, p.tenant(part.Tenant))
 	}
 }
 
@@ -142,7 +140,7 @@ func (k *naiveTaking) keyOf(b admission.BucketPolicy, part admission.TakePart) [
 }
 
 // judge is why a part is held, beside those before it.
-func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
+func (n *naive) judge(k *naiveTaking, part admission.TakePart, got *admission.Shed) *admission.Shed {
 	p := k.pool
 	lane, known := p.takeLane(part)
 	d := p.demandFor(part.Tenant, lane, wantOfPart(part))
@@ -158,11 +156,10 @@ func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 			limits = append(limits, l)
 		}
 	}
-	spot := n.lastSpot(p, d)
 	for i, policy := range p.policy.Buckets {
 		if takes(part, policy) {
 			b := p.draw(i, d, "", k.taken[k.keyOf(policy, part)]+costIn(policy, max(part.Tokens, 1)), n.t)
-			limits = append(limits, n.bucketLimit(p, d, b, n.aside(p, spot, wantOfPart(part), b))...)
+			limits = append(limits, n.bucketLimit(b))
 		}
 	}
 	if part.Tokens > 0 && p.takesOwn(part) {
@@ -170,14 +167,14 @@ func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 		strange := slices.DeleteFunc(slices.Clone(beside), func(id string) bool { return p.tenant(id).known })
 		limits = append(limits, n.closedBeside(p, part.Tenant, lane, int64(len(beside)), int64(len(strange)))...)
 	}
-	if len(limits) == 0 {
+	if len(blocking(limits)) == 0 && got == nil {
 		return nil
 	}
 	shed := n.shed(lane, limits, n.t)
 	if part.Tokens > 0 && p.takesOwn(part) {
 		shed.RetryAfter = millis(n.back(p, d.tenant, lane, retryAfter(limits)))
 	}
-	return shed
+	return n.reconcile(p, nil, limits, shed, got)
 }
 
 // takeLane is the lane of a part, and whether the pool takes its tenant.
@@ -219,18 +216,28 @@ func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission
 	}
 	leave := int64(0)
 	if level.Scope == admission.ScopePool {
-		leave = p.leave(lane, policy.Name) + n.fairReserve(p, i, p.tenant(tenant).demand(lane), 1)
+		leave = p.leave(lane, policy.Name)
 	}
 	if !terms.blocked && !b.paused(at) {
 		level.Left = max(0, terms.capacity-leave-b.used(terms, at))
-		if p.protects(policy) { // a token from the lower half also raises the reserve
-			room := terms.capacity - p.leave(lane, policy.Name)
-			aboveHalf := room - b.used(terms, at) - room/2
-			level.Left = min(level.Left, max(aboveHalf, (level.Left+1)/2))
-		}
 	}
 	if level.FullIn = millis(b.wait(terms, at, terms.capacity, 0)); terms.blocked {
 		level.FullIn = admission.Absent
 	}
 	return level
+}
+
+// meetProtected makes the tenant of a part known if it takes from a protected bucket, and the pool has room for it.
+func (n *naive) meetProtected(p *naivePool, part admission.TakePart) {
+	lane, _ := p.takeLane(part)
+	if !slices.ContainsFunc(p.policy.Buckets, p.protects) || part.Tenant == "" || n.full(p, part.Tenant, lane) {
+		return
+	}
+	t := p.tenant(part.Tenant)
+	if slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return p.protects(b) && takes(part, b) }) {
+		n.introduce(p, t)
+	}
+	if t.known {
+		n.touch(p, t)
+	}
 }

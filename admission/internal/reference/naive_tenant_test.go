@@ -91,15 +91,14 @@ func (n *naive) touch(p *naivePool, t *naiveTenant) {
 }
 
 // forgetIdle forgets the tenants that are long idle, and those that need not be new
-// again, if their tags are no higher than the floor. It looks again a second later at
-// those with higher ones.
+// again unless the engine keeps them for their turn. It looks at those again a second later.
 func (n *naive) forgetIdle(p *naivePool) {
 	for _, t := range p.tenants {
 		switch {
 		case !t.known || t.idleAt == 0 || t.idleAt > n.t:
 		case n.usesWindow(p, t): // the wall clock has stepped back
 			n.touch(p, t)
-		case p.ahead(t):
+		case p.named(t.id) && n.given.resident[inPool{p.policy.Name, t.id}]:
 			t.idleAt = n.t.Add(time.Second)
 		case p.named(t.id), t.idleAt.Add(naiveSpareTime) <= n.t:
 			t.forget()
@@ -114,7 +113,7 @@ const naiveSpareTime = 100 * time.Second
 
 func (t *naiveTenant) forget() {
 	t.known, t.spare = false, false
-	t.demands = nil // parts of a tag's unit, too
+	t.demands = nil
 }
 
 // makeRoom forgets tenants that are spare, the longest first, while there are too many.
@@ -132,15 +131,6 @@ func (p *naivePool) makeRoom() {
 	for _, t := range spare[:min(max(over, 0), int64(len(spare)))] {
 		t.forget()
 	}
-}
-
-// ahead reports whether its tags keep an idle tenant resident.
-func (p *naivePool) ahead(t *naiveTenant) bool {
-	return slices.ContainsFunc(t.demands, func(d *naiveDemand) bool {
-		orders := p.lane(d.lane).track(d.track).orders
-		placed := func(class int) bool { return orders[class].floor < orders[class].top && !p.arrives(d, class) }
-		return p.named(t.id) && (placed(entitled) || placed(borrowing) || p.leads(d))
-	})
 }
 
 // strangers counts the known tenants of which the pool has no word and that are not
@@ -200,7 +190,7 @@ func (n *naive) closedBeside(p *naivePool, tenant, lane string, others, strange 
 // back is after how long the pool lets a tenant in that comes back after a time: by
 // then it may have lost its place, or be new.
 func (n *naive) back(p *naivePool, t *naiveTenant, lane string, after time.Duration) time.Duration {
-	if after == admission.Absent || !t.known || p.named(t.id) || t.idleAt == 0 || t.idleAt > n.t.Add(after) || p.ahead(t) {
+	if after == admission.Absent || !t.known || p.named(t.id) || t.idleAt == 0 || t.idleAt > n.t.Add(after) {
 		return after
 	}
 	others := p.strangers()

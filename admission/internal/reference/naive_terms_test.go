@@ -15,20 +15,6 @@ func wantOfEntry(spec admission.EntrySpec) naiveWant {
 // costly reports whether a grant takes anything but one token of each bucket.
 func (w naiveWant) costly() bool { return w.cost > 1 || w.costs != "" }
 
-// oneItem is what a demand's reported backlog takes for each item.
-func (d *naiveDemand) oneItem() naiveWant { return itemIn(d.track) }
-
-// nextItem is what the next entry of a demand takes.
-func (p *naivePool) nextItem(d *naiveDemand) naiveWant {
-	if e := p.front(d); e != nil {
-		return wantOfEntry(e.spec)
-	}
-	if parked := p.parkedOf(d); len(parked) > 0 {
-		return wantOfEntry(parked[0].spec)
-	}
-	return d.oneItem()
-}
-
 // tooCostly are the buckets that could not grant something even when full.
 func (n *naive) tooCostly(p *naivePool, tenant, lane string, want naiveWant) []naiveLimit {
 	if !want.costly() {
@@ -50,17 +36,6 @@ func (n *naive) refuseCosts(p *naivePool, lane string, spec admission.EntrySpec)
 		return &admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: admission.NeverGrantable}
 	}
 	return nil
-}
-
-// entryHolds are what keeps the entries of a demand out of the order: its tenant's own
-// limits, and a first entry that can never be granted. A pause is told before that.
-func (n *naive) entryHolds(p *naivePool, d *naiveDemand, at admission.Instant) []naiveLimit {
-	want := p.nextItem(d)
-	limits := append(n.ownLimits(p, d.tenant.id, d.lane, want, at), n.tooCostly(p, d.tenant.id, d.lane, want)...)
-	if d.tenant.paused || p.lane(d.lane).paused {
-		return deleteIf(limits, func(l naiveLimit) bool { return l.reason == admission.NeverGrantable })
-	}
-	return limits
 }
 
 // deadline is when a queued entry becomes a dead letter, or 0.
@@ -88,15 +63,13 @@ func (n *naive) buryOverdue(p *naivePool) {
 		if e.deadline() <= n.w {
 			e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeDeadlineExceeded, EndedAt: e.deadline()})
 			n.bury(p, e, n.w)
-			n.refresh(p, e)
-			p.tenant(e.tenant).changed = true
 		}
 	}
 }
 
 // oversized reports whether a bucket could not grant an entry even when full.
 func (n *naive) oversized(p *naivePool, e *naiveEntry) bool {
-	return len(n.tooCostly(p, e.tenant, p.home(e).lane, wantOfEntry(e.spec))) > 0
+	return len(n.tooCostly(p, e.tenant, p.home(e), wantOfEntry(e.spec))) > 0
 }
 
 // nextOversized is the queued oversized entry that is given up first, and when: at once, unless it recurs.
@@ -116,11 +89,9 @@ func (n *naive) nextOversized(p *naivePool) (first *naiveEntry, at admission.Wal
 func (n *naive) buryOversized(p *naivePool) {
 	for e, at := n.nextOversized(p); e != nil && at <= n.w; e, at = n.nextOversized(p) {
 		e.claim = &naivePermit{} // it is in no queue any more
-		n.refresh(p, e)
 		e.measure(p, n.w)
 		e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeNeverGrantable, EndedAt: n.w})
 		n.bury(p, e, n.w)
-		n.requeued(p, e)
-		p.tenant(e.tenant).changed = true
+		p.rehome(e)
 	}
 }

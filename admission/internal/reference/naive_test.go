@@ -1,25 +1,21 @@
 package reference
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission"
 )
 
-// naive decides by the same rules as admission.State, and does it as plainly as
-// possible: lists that are scanned, sorted and counted anew for each question,
-// exact fractions for tokens, no index and nothing remembered that could be
-// worked out. Of admission it knows the words (operations, results, policy) and
-// no code. The naive_*_test.go files are all of it.
+// naive keeps the accounts of admission.State as plainly as possible: lists that are scanned, sorted and counted anew
+// for each question, and exact fractions for tokens. Of admission it knows the words (operations, results, policy)
+// and no code. The naive_*_test.go files are all of it.
 type naive struct {
 	index  uint64
 	t      admission.Instant
 	w      admission.Wall
-	offset time.Duration // of the gaps in which nobody led
-	polls  []*naiveCall  // of the present contest
-	passed []naiveFirst  // what stands before the work that is being granted
+	offset time.Duration  // of the gaps in which nobody led
+	latest admission.Wall // that the wall clock has shown
 
 	policy    admission.Policy
 	revision  int64
@@ -42,7 +38,9 @@ type naive struct {
 	calls   []*naiveCall
 	ends    []admission.WaitEnd
 	glances []naiveGlance
-	moves   []string // of queued work, for the tally
+	given   choices
+	faults  []string // choices that the accounts do not allow
+	thinned bool     // a wait has ended here that the engine may have ended later
 	doomed  bool     // the entry that was last scheduled will not run
 
 	boundaries []admission.Boundary
@@ -63,8 +61,6 @@ type naivePool struct {
 	// newcomers is the bucket of limits.new_tenants_per_second.
 	newcomers *naiveBucket
 	draining  bool
-	// missedBursts are the buckets that this log entry may pace.
-	missedBursts []string
 
 	pausedGroups []naiveGroup
 	schedules    []naiveSchedule // oldest first
@@ -81,26 +77,6 @@ type naiveLane struct {
 	paused   bool
 	yielding bool
 	draining bool
-	// tracks has the lane's own first. clocks are how far any of them was served, by class.
-	tracks []*naiveTrack
-	clocks [2]int64
-	// lease is that of the calls for all tenants.
-	lease naivePollLease
-	// fronts are those of the protected buckets, by the name of their marks.
-	fronts map[string]naiveFront
-}
-
-// naiveOrder is what stays of one class of a lane: the floor of its tags, the
-// highest tag handed out, and whether this entry served or left it.
-type naiveOrder struct {
-	floor, top int64
-	touched    bool
-	// lastFloor and lastTop are as the previous log entry left them.
-	lastFloor, lastTop int64
-	// mean is the typical service of its grants, unless the unit is GRANT.
-	mean, lastMean int64
-	// offset is added to its tags to compare them with those of other tracks.
-	offset int64
 }
 
 type naiveTenant struct {
@@ -110,58 +86,22 @@ type naiveTenant struct {
 	idleAt  admission.Instant // from when on nothing is its own, or when to look again, unless 0
 	spare   bool              // nothing tells it from a new one
 	number  uint64            // of the tenants that became known
-	changed bool              // something has happened to it since it was looked at
 	buckets []*naiveBucket
 	demands []*naiveDemand
 }
 
-// naiveDemand is what a tenant wants in a lane: its tags, the places of its
-// sources in an order and its routes in turn.
+// naiveDemand is a tenant in a lane, with what it has reported there.
 type naiveDemand struct {
-	tenant  *naiveTenant
-	lane    string
-	tags    [2]int64
-	rems    [2]int64
-	weight  int64
-	places  [sources]naivePlace
-	skipped bool // with its entries, for the rest of a dispatch
-	ring    []string
-	ready   []naiveReady
-	report  naiveReport
-	// capped marks the sources that a limit of the tenant holds; uncappedAt is when that
-	// last ended.
-	capped     [sources]bool
-	uncappedAt admission.Wall
-	// heldByCap is as of the last time that it was seated.
-	heldByCap bool
-
-	// behind is why a source waits for earlier work of the tenant. recheck is when each, and then the
-	// report, is looked at again, or 0. lingered is as it was last seen.
-	behind   [sources]admission.Reason
-	recheck  [sources + 1]admission.Instant
-	lingered bool
-	// arrived orders its first entry among the tenant's work. passedOver says that a waiter went before it.
-	arrived    uint64
-	passedOver bool
-	// tokensDue is when a source's first work would have had its tokens, as of its tenant's first grant meanwhile.
-	tokensDue [sources]admission.Instant
-	// lease is that of the calls for its tenant.
-	lease naivePollLease
-
-	track string // the name of its track
-	used  bool   // more than looked at
-	// credit is service that it was charged too much, slotTime the mean of its permits.
-	credit, slotTime int64
-	// marks are how far it has used each protected bucket. The lane's own track has them.
-	marks map[string]int64
-	// totals are its tenant's tags over all tracks of the lane, also in the lane's own.
-	totals [2]int64
+	tenant *naiveTenant
+	lane   string
+	track  string // see trackFor
+	report naiveReport
 }
 
-// apply decides an entry, in the order of the rules.
-func (n *naive) apply(e admission.Entry) []admission.Result {
-	n.index, n.t, n.w = e.Index, max(n.t, e.T), e.W
-	n.granted, n.calls, n.ends, n.moves = 0, nil, nil, nil
+// apply books a log entry with the engine's choices, and returns the results that must follow from them.
+func (n *naive) apply(e admission.Entry, given choices) []admission.Result {
+	n.index, n.t, n.w, n.latest = e.Index, max(n.t, e.T), e.W, max(n.latest, e.W)
+	n.granted, n.calls, n.ends, n.given, n.thinned = 0, nil, nil, given, false
 	results := make([]admission.Result, len(e.Ops))
 	for _, op := range e.Ops {
 		if start, ok := op.(admission.TermStart); ok {
@@ -187,7 +127,7 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		case *admission.UpdateTenant:
 			results[i] = n.updateTenant(op)
 		case *admission.CreditBucket:
-			results[i] = n.credit(op)
+			results[i] = n.credit(op, given.results[i].(*admission.CreditResult))
 		case *admission.Revoke:
 			results[i] = n.revoke(op)
 		case admission.Pause:
@@ -213,13 +153,10 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 	for _, p := range n.pools {
 		n.endReports(p)
 		n.sweepOld(p)
-		n.recheck(p)
 		n.forgetOld(p)
 		n.forgetSchedules(p)
 		n.forgetIdle(p)
 		n.checkKeys(p)
-		n.unparkDue(p)
-		n.endLeases(p)
 	}
 	for i, op := range e.Ops {
 		switch op := op.(type) {
@@ -237,29 +174,27 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 	}
 	for _, p := range n.pools {
 		n.buryOverdue(p)
-		n.followPolicy(p)
+		for _, e := range p.entries {
+			p.rehome(e)
+		}
 		n.buryOversized(p)
-		n.unparkFitting(p)
+		for _, e := range p.dueEntries(n.w) {
+			e.waits = false
+		}
 	}
-	n.promote()
 	n.dispatch(e.Ops, results)
 	n.endWaits()
 	for i, op := range e.Ops {
 		switch op := op.(type) {
 		case *admission.Take:
-			results[i] = n.take(op)
-			if p := n.pool(op.Pool); p != nil && len(n.endExhausted(p)) > 0 {
-				n.seat(p)
-			}
+			results[i] = n.take(op, given.results[i].(*admission.TakeResult))
+			n.endAllHopeless()
 		case *admission.LeaseShare:
-			results[i] = n.leaseShare(op)
+			results[i] = n.leaseShare(op, given.results[i].(*admission.LeaseShareResult))
 		}
 	}
 	for _, p := range n.pools {
-		n.parkHeld(p)
-		n.seat(p)
-		n.endBusyPeriods(p)
-		n.paceMissedBursts(p)
+		n.endExhausted(p)
 		p.makeRoom()
 	}
 	return results
@@ -317,17 +252,6 @@ func (p *naivePool) tenant(id string) *naiveTenant {
 	return t
 }
 
-// demands are those of all tenants, by the age of the tenant and then by name.
-func (p *naivePool) demands() (all []*naiveDemand) {
-	for _, t := range p.tenants {
-		all = append(all, t.demands...)
-	}
-	slices.SortStableFunc(all, func(a, b *naiveDemand) int {
-		return cmp.Or(cmp.Compare(a.tenant.number, b.tenant.number), cmp.Compare(a.lane, b.lane), cmp.Compare(a.track, b.track))
-	})
-	return all
-}
-
 // demand is that in the lane's own track.
 func (t *naiveTenant) demand(lane string) *naiveDemand { return t.demandOn(lane, "") }
 
@@ -337,10 +261,7 @@ func (t *naiveTenant) demandOn(lane, track string) *naiveDemand {
 			return d
 		}
 	}
-	d := &naiveDemand{tenant: t, lane: lane, track: track, marks: map[string]int64{}}
-	for source := range d.places {
-		d.places[source].class = noClass
-	}
+	d := &naiveDemand{tenant: t, lane: lane, track: track}
 	t.demands = append(t.demands, d)
 	return d
 }

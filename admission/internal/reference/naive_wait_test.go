@@ -23,14 +23,6 @@ type naiveWaiter struct {
 	// detached is when it ends unless somebody asks again, 0 while somebody
 	// listens.
 	detached admission.Instant
-	parked   naiveParking
-}
-
-func (w *naiveWaiter) source() int {
-	if w.op.RateOnly {
-		return rateSource
-	}
-	return slotSource
 }
 
 // waitersOf are the waiters of a pool that f selects, in the order in which they
@@ -41,19 +33,6 @@ func (n *naive) waitersOf(p *naivePool, f func(*naiveWaiter) bool) []*naiveWaite
 	return chosen
 }
 
-// queue are the waiters of a source that wait for their turn: those that
-// somebody listens for and that don't wait for a lock.
-func (n *naive) queue(d *naiveDemand, source int) []*naiveWaiter {
-	var queue []*naiveWaiter
-	for _, w := range n.waiters {
-		if w.d == d && w.source() == source && w.detached == 0 && w.parked.until == 0 && !n.atLock(w) {
-			queue = append(queue, w)
-		}
-	}
-	slices.SortFunc(queue, func(a, b *naiveWaiter) int { return cmp.Compare(a.seq, b.seq) })
-	return queue
-}
-
 // wait puts an Acquire in line.
 func (n *naive) wait(p *naivePool, ask *naiveAsk) {
 	n.granted++
@@ -62,33 +41,27 @@ func (n *naive) wait(p *naivePool, ask *naiveAsk) {
 		key: admission.WaiterKey{Index: n.index, Position: n.granted}, op: ask.op, pool: p, d: ask.d,
 		seq: n.seq, askedAt: n.w, until: n.leaseNow().Add(ask.op.MaxWait),
 	}
-	w.park(n.parkingOf(w))
-	n.waiters, ask.d.used = append(n.waiters, w), true
+	n.waiters = append(n.waiters, w)
 	n.meet(p, ask.d.tenant)
 	ask.res.Decision = admission.Decision{Waiter: w.key}
 }
 
 // attach answers an Acquire whose request id waits already.
 func (n *naive) attach(p *naivePool, op *admission.Acquire, res *admission.AcquireResult) bool {
-	for _, w := range n.waiters {
-		if w.pool != p || w.op.Tenant != op.Tenant || op.RequestID == "" || w.op.RequestID != op.RequestID {
-			continue
-		}
-		if bodyOf(w.op) != bodyOf(op) {
-			res.Err = mismatch()
-			return true
-		}
-		if op.MaxWait == 0 && w.detached != 0 {
-			n.glances = append(n.glances, naiveGlance{w, w.detached})
-		}
-		if w.detached != 0 {
-			w.park(n.parkingOf(w))
-		}
-		w.detached, w.until = 0, max(w.until, n.leaseNow().Add(op.MaxWait))
-		res.Decision.Waiter = w.key
+	w := n.waiterFor(p, op)
+	if w == nil {
+		return false
+	}
+	if bodyOf(w.op) != bodyOf(op) {
+		res.Err = mismatch()
 		return true
 	}
-	return false
+	if op.MaxWait == 0 && w.detached != 0 {
+		n.glances = append(n.glances, naiveGlance{w, w.detached})
+	}
+	w.detached, w.until = 0, max(w.until, n.leaseNow().Add(op.MaxWait))
+	res.Decision.Waiter = w.key
+	return true
 }
 
 // naiveGlance is a place in line that somebody looked in at who does not wait.
@@ -107,7 +80,7 @@ func (n *naive) endGlances(ops []admission.Op, results []admission.Result) {
 		d := &results[i].(*admission.AcquireResult).Decision
 		for _, w := range n.waiters {
 			if w.key == d.Waiter {
-				*d = n.refusal(w).Decision
+				*d = n.refusal(w, n.given.results[i].(*admission.AcquireResult).Decision.Shed).Decision
 			}
 		}
 		for _, end := range n.ends {
@@ -118,12 +91,9 @@ func (n *naive) endGlances(ops []admission.Op, results []admission.Result) {
 		}
 	}
 	for _, g := range n.glances {
-		g.w.detached, g.w.d.tenant.changed = g.detached, true
+		g.w.detached = g.detached
 	}
 	n.glances = nil
-	for _, p := range n.pools {
-		n.seat(p)
-	}
 }
 
 // detachAll is for a new term: whoever listened asked another leader.
@@ -140,7 +110,7 @@ func (n *naive) detach(key admission.WaiterKey, absence time.Duration) {
 		case w.op.RequestID == "":
 			n.endShed(w)
 		default:
-			w.detached, w.d.tenant.changed = n.leaseNow().Add(absence), true
+			w.detached = n.leaseNow().Add(absence)
 		}
 	}
 }
@@ -155,38 +125,15 @@ func (n *naive) endWaits() {
 		return w.until
 	}
 	over := deleteIf(n.waiters, func(w *naiveWaiter) bool { return ends(w) > now })
-	slices.SortStableFunc(over, func(a, b *naiveWaiter) int { return cmp.Compare(ends(a), ends(b)) })
 	n.endTogether(over)
-	for _, p := range n.pools {
-		n.seat(p)
-	}
-}
-
-// sourceHolds are what of its tenant's own holds a source that has work.
-func (n *naive) sourceHolds(p *naivePool, d *naiveDemand, source int, at admission.Instant) []naiveLimit {
-	return append(n.holdsAlone(p, d, source, at), d.behindLimit(source)...)
-}
-
-// holdsAlone is sourceHolds without the tenant's other work.
-func (n *naive) holdsAlone(p *naivePool, d *naiveDemand, source int, at admission.Instant) []naiveLimit {
-	if source == dueSource {
-		return n.entryHolds(p, d, at)
-	}
-	return n.ownLimits(p, d.tenant.id, d.lane, n.firstWant(p, d, source), at)
+	n.endAllHopeless()
 }
 
 // review ends the waits of those whose policy has changed and that are refused by it
 // however long they wait.
 func (n *naive) review(p *naivePool, whose func(*naiveWaiter) bool) {
 	n.endExhausted(p)
-	lost := n.waitersOf(p, func(w *naiveWaiter) bool { // whoever it waits behind
-		if !whose(w) {
-			return false
-		}
-		own := n.limits(p, w.op.Tenant, w.d.lane, wantOf(w.op), n.t)
-		own = append(own, n.bucketLimits(p, w.d, admission.ScopeKey, wantOf(w.op), n.t)...)
-		return answered(append(own, n.duplicates(p, w.op, n.t)...))
-	})
+	lost := n.waitersOf(p, func(w *naiveWaiter) bool { return whose(w) && answered(n.acquireLimits(p, w.d, w.op)) })
 	n.endTogether(lost)
 }
 
@@ -194,7 +141,7 @@ func (n *naive) review(p *naivePool, whose func(*naiveWaiter) bool) {
 func (n *naive) endTogether(all []*naiveWaiter) {
 	told := make([]*admission.AcquireResult, len(all))
 	for i, w := range all {
-		told[i] = n.refusal(w)
+		told[i] = n.refusal(w, n.given.endOf(w).Shed)
 	}
 	for i, w := range all {
 		n.end(w, told[i])
@@ -205,7 +152,7 @@ func (n *naive) endTogether(all []*naiveWaiter) {
 // these limits.
 func answered(limits []naiveLimit) bool {
 	return slices.ContainsFunc(limits, func(l naiveLimit) bool {
-		return l.reason != admission.Paused && l.reason <= admission.BatchOnly
+		return l.blocks() && !l.awaitsRefund && l.reason != admission.Paused && l.reason <= admission.BatchOnly
 	})
 }
 
@@ -227,34 +174,31 @@ func tellWindow(shed *admission.Shed, limits []naiveLimit, wait time.Duration) {
 	}
 }
 
-// waiterLimits are all that holds a waiter.
-func (n *naive) waiterLimits(w *naiveWaiter) []naiveLimit {
-	p := w.pool
-	return slices.Concat(
-		n.limitsAt(p, n.spotOf(p, w.d, w.source(), w.seq), wantOf(w.op)), n.duplicates(p, w.op, n.t), n.lockLimits(p, w.op, w.seq),
-	)
-}
-
-func (n *naive) endShed(w *naiveWaiter) { n.end(w, n.refusal(w)) }
+func (n *naive) endShed(w *naiveWaiter) { n.end(w, n.refusal(w, n.given.endOf(w).Shed)) }
 
 // refusal says what holds a waiter.
-func (n *naive) refusal(w *naiveWaiter) *admission.AcquireResult {
-	limits := n.waiterLimits(w)
-	if len(limits) == 0 { // its turn has not come, or nobody listened
-		limits = []naiveLimit{{reason: orElse(w.parked.reason, admission.PoolRate), Limit: admission.Limit{
-			Name: "waiting", Scope: admission.ScopePool, Asked: 1, RetryAfter: admission.Absent,
-		}}}
+func (n *naive) refusal(w *naiveWaiter, got *admission.Shed) *admission.AcquireResult {
+	all := n.acquireLimits(w.pool, w.d, w.op)
+	if got != nil {
+		// What is kept for reports is up to date only in a dispatch.
+		all = deleteIf(all, func(l naiveLimit) bool { return l.Name == "preferred_active" })
+		for _, l := range got.Blocking {
+			switch {
+			case l.Name == "preferred_active":
+				all = append(all, naiveLimit{Limit: l, reason: admission.ReclaimWait, frees: func(o *naivePermit) bool { return o.pool == w.pool && !o.uncounted }})
+			case l.Name == "waiting" && len(blocking(all)) == 0: // its turn has not come, or nobody listened
+				all = append(all, naiveLimit{Limit: l, reason: got.Reason})
+			}
+		}
 	}
-	shed := n.shed(w.d.lane, limits, n.t)
-	tellWindow(shed, limits, w.until.Sub(n.leaseNow()))
-	return &admission.AcquireResult{Decision: admission.Decision{Shed: shed}}
+	plain := n.shed(w.d.lane, all, n.t)
+	tellWindow(plain, all, w.until.Sub(n.leaseNow()))
+	return &admission.AcquireResult{Decision: admission.Decision{Shed: n.reconcile(w.pool, w, all, plain, got)}}
 }
 
 // end tells a waiter its result.
 func (n *naive) end(w *naiveWaiter, res *admission.AcquireResult) {
 	n.waiters = deleteIf(n.waiters, func(other *naiveWaiter) bool { return other == w })
-	w.d.tenant.changed = w.d.tenant.changed || w.detached == 0
-	n.reparkNext(w)
 	n.ends = append(n.ends, admission.WaitEnd{
 		Waiter: w.key, Pool: w.pool.policy.Name, Tenant: w.op.Tenant, Result: res,
 	})
@@ -266,15 +210,72 @@ func (n *naive) queueLimits(p *naivePool, tenant, lane string) []naiveLimit {
 	var all []naiveLimit
 	add := func(name string, scope admission.Scope, most int64, f func(*naiveWaiter) bool) {
 		part := p.part(lane, most)
-		if used := int64(len(n.waitersOf(p, f))); used >= part {
-			all = append(all, naiveLimit{reason: admission.QueueFull, Limit: admission.Limit{
-				Name: name, Scope: scope, Capacity: most, Used: used, Asked: 1, Reserve: most - part,
-				RetryAfter: admission.Absent,
-			}})
-		}
+		used := int64(len(n.waitersOf(p, f)))
+		all = append(all, naiveLimit{reason: onlyIf(used >= part, admission.QueueFull), short: admission.QueueFull, Limit: admission.Limit{
+			Name: name, Scope: scope, Capacity: most, Used: used, Asked: 1, Reserve: most - part,
+			RetryAfter: admission.Absent,
+		}})
 	}
 	add("limits.waiting", admission.ScopePool, p.policy.Limits.Waiting, func(*naiveWaiter) bool { return true })
 	add("limits.waiting_per_tenant", admission.ScopeTenant, p.policy.Limits.WaitingPerTenant,
 		func(w *naiveWaiter) bool { return w.op.Tenant == tenant })
 	return all
+}
+
+// waiterFor is the waiter with the request ID of an Acquire, or nil.
+func (n *naive) waiterFor(p *naivePool, op *admission.Acquire) *naiveWaiter {
+	for _, w := range n.waiters {
+		if w.pool == p && w.op.Tenant == op.Tenant && op.RequestID != "" && w.op.RequestID == op.RequestID {
+			return w
+		}
+	}
+	return nil
+}
+
+// hopeless reports whether a wait of some length cannot get past these limits.
+func hopeless(all []naiveLimit, wait time.Duration) bool { return answered(all) || outlasts(all, wait) }
+
+// endExhausted ends the waits for more than a one_shot bucket has unspent.
+func (n *naive) endExhausted(p *naivePool) {
+	n.endTogether(n.waitersOf(p, func(w *naiveWaiter) bool {
+		return slices.ContainsFunc(p.draws(w.d, wantOf(w.op), n.t, admission.ScopePool, admission.ScopeTenant), func(b naiveDraw) bool {
+			return b.terms.oneShot && b.level()+n.refundable(b) < b.asked+b.leave
+		})
+	}))
+}
+
+// endHopeless ends one hopeless wait that the engine ended as it would now, and reports whether there was one. When
+// the engine finds that out depends on the order. Waiters that one of the ops still found are left for later.
+func (n *naive) endHopeless(ops []admission.Op) bool {
+	for _, w := range n.waiters {
+		got := n.given.endOf(w).Shed
+		if got == nil || n.found(w, ops) {
+			continue
+		}
+		all, res := n.acquireLimits(w.pool, w.d, w.op), n.refusal(w, got)
+		if (hopeless(all, w.until.Sub(n.leaseNow())) || n.pacedWindow(w.pool, all)) && alike(res.Decision.Shed, got) {
+			n.end(w, res)
+			n.thinned = true
+			return true
+		}
+	}
+	return false
+}
+
+func (n *naive) endAllHopeless() {
+	for n.endHopeless(nil) {
+	}
+}
+
+// found reports whether the engine answered one of the ops as a retry of a waiter.
+func (n *naive) found(w *naiveWaiter, ops []admission.Op) bool {
+	for i, op := range ops {
+		if op, ok := op.(*admission.Acquire); ok && n.waiterFor(n.pool(op.Pool), op) == w {
+			got := n.given.results[i].(*admission.AcquireResult)
+			if got.Err != nil && got.Err.Reason == admission.RequestMismatch || got.Decision.Waiter == w.key || got.Decision.Shed == n.given.endOf(w).Shed {
+				return true
+			}
+		}
+	}
+	return false
 }

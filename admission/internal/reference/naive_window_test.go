@@ -62,17 +62,10 @@ func (n *naive) turnWindows(p *naivePool) {
 			if p.calendar(b) != c {
 				continue
 			}
-			if p.buckets[i].reopen(); b.Scope == admission.ScopeTenant {
-				p.changeAll()
-			}
-			for _, t := range p.tenants {
-				t.buckets[i].reopen()
-			}
-			for _, k := range p.keysOf(b) {
-				k.reopen()
+			for _, b := range p.allOf(i) {
+				b.reopen()
 			}
 		}
-		n.unparkAll(p)
 	}
 }
 

@@ -33,42 +33,27 @@ func (n tally) Held(rows []admission.HeldTenant) {
 	}
 }
 
-// Holds counts the ways in which work is held after a log entry, and how the entry moved any.
+// Holds counts the rarer states of the accounts after a log entry.
 func (n tally) Holds(model *naive) {
 	see := func(is bool, what string) {
 		if is {
 			n[what]++
 		}
 	}
+	see(len(model.given.paced) > 0, "paced buckets")
+	see(model.thinned, "hopeless waits ended")
 	for _, p := range model.pools {
-		parked := func(who string, on naiveParking) {
-			if i := p.bucketNamed(on.bucket); i >= 0 {
-				b := p.policy.Buckets[i]
-				scope := map[admission.Scope]string{admission.ScopePool: "POOL", admission.ScopeTenant: "TENANT", admission.ScopeKey: "KEY"}[b.Scope]
-				see(b.OneShot, who+" parked on a "+scope+" one_shot bucket")
-				see(!b.OneShot, who+" parked on a "+scope+" window")
-			}
-		}
-		for _, w := range model.parkedWaiters(p) {
-			parked("waiters", w.parked)
-			for key, value := range keyValues(w.op.Keys) {
-				see(w.parked.bucket == "" && model.firstOnKey(w.d, w.source(), key, value) != w, "waiters behind another on a key")
-			}
-		}
-		for _, d := range p.demands() {
-			for _, q := range d.ready {
-				parked("entries", q.parked)
-			}
-			see(d.lease.until != 0, "poll leases of a tenant")
-			see(p.lane(d.lane).lease.until > model.t && len(d.ring) > 0, "entries under the poll lease of a lane")
-			see(slices.Contains(d.behind[:], admission.TenantRate), "work behind its tenant's set-aside")
-			see(slices.Contains(d.behind[:], admission.TenantCap) || slices.Contains(d.behind[:], admission.LaneCap), "work behind its tenant's kept slot")
-			see(d.tokensDue != [sources]admission.Instant{}, "work under a cap whose tokens are due")
-			see(d.oneItem().costs != "" && (d.waitsIn(entitled) || d.waitsIn(borrowing)), "queued work with a zero cost")
+		contested := model.contested(p, nil)
+		see(!contested, "pools that keep nothing for others")
+		see(contested, "pools that may keep something for others")
+		for _, k := range p.keys {
+			see(k.paused(model.t), "paused keys")
+			see(len(k.holders) > 0, "concurrent keys in use")
 		}
 	}
-	for _, what := range model.moves {
-		n[what]++
+	for _, w := range model.waiters {
+		all := model.acquireLimits(w.pool, w.d, w.op)
+		see(slices.ContainsFunc(all, func(l naiveLimit) bool { return l.awaitsRefund }), "waiters for a refund")
 	}
 }
 
