@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -18,7 +17,7 @@ func (c *census) checkQueues() {
 	ready, queues := 0, map[*route]int{}
 	for q := range c.everyQueue {
 		f := q.route.flow
-		where := fmt.Sprintf("queue %s/%s/%q/%q", f.tenant.id, f.lane.name, q.route.name, q.group)
+		where := "queue " + f.tenant.id + "/" + f.lane.name + "/" + q.route.name + "/" + q.group
 		c.equal(where+" is of a known route", c.due.routes.Get(routeKey{f, q.route.name}) == q.route, true)
 		c.equal(where+" queued", q.queued, c.queued[q])
 		c.equal(where+" retries", q.retries, c.retries[q])
@@ -70,13 +69,13 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 		if r.plain == nil {
 			continue
 		}
-		c.equal(fmt.Sprintf("route %q knows its own", key.name), r.plain.route == r && r.plain.group == "", true)
+		c.equal("route "+key.name+" knows its own", r.plain.route == r && r.plain.group == "", true)
 		if !yield(r.plain) {
 			return
 		}
 	}
 	for key, q := range c.due.otherQueues.Unordered() {
-		c.equal(fmt.Sprintf("queue %q/%q is keyed by its names", key.route, key.group), key, q.name())
+		c.equal("queue "+key.route+"/"+key.group+" is keyed by its names", key, q.name())
 		if !yield(q) {
 			return
 		}
@@ -88,7 +87,7 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 func (c *census) checkRoutes(queues map[*route]int) {
 	c.turning = map[*flow]int{}
 	for key, r := range c.due.routes.Unordered() {
-		where := fmt.Sprintf("route %s/%s/%q", r.flow.tenant.id, r.flow.lane.name, r.name)
+		where := "route " + r.flow.tenant.id + "/" + r.flow.lane.name + "/" + r.name
 		c.equal(where+" is keyed by its names", key, routeKey{r.flow, r.name})
 		c.equal(where+" queues", r.queues, queues[r])
 		c.equal(where+" is needed", r.queues > 0, true)

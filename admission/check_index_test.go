@@ -2,8 +2,8 @@ package admission
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/idempotency"
@@ -51,7 +51,7 @@ var ownAsideReasons = []Reason{TenantRate, TenantCap, LaneCap}
 // the matching index [I7].
 func (c *census) checkQueueState(where string, f *flow) {
 	for src := range sourceCount {
-		own, where := f.row.sources[src], fmt.Sprintf("%s source %d", where, src)
+		own, where := f.row.sources[src], where+" source "+strconv.Itoa(int(src))
 		to, wakeAt := c.fair.classify(f, src, nil)
 		if wakeAt == logtime.Never {
 			wakeAt = 0

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"slices"
 	"sync"
 	"testing"
 
@@ -25,7 +26,7 @@ func rowsOf(im *Image) iter.Seq2[Row, error] {
 }
 
 // restored returns the state restored from a snapshot of s. It fails unless that state has the same
-// digest and passes check [I13].
+// rows and passes check [I13].
 func restored(t tester, s *State) *State {
 	t.Helper()
 	im := s.Snapshot()
@@ -38,8 +39,21 @@ func restored(t tester, s *State) *State {
 	return r
 }
 
-// sameRows fails unless two states have the same digest, and reports the first row that differs.
+// sameRows is sameDigest, but computes no digest of equal rows: formatting them would be half of a history's time.
 func sameRows(t tester, a, b *State) {
+	one, two := a.Snapshot(), b.Snapshot()
+	rows := func(im *Image) []Row { return slices.AppendSeq(make([]Row, 0, im.Len()), im.Rows()) }
+	if one.Header() != two.Header() || !slices.EqualFunc(rows(one), rows(two), func(x, y Row) bool { return deepEqual(x, y) }) {
+		t.Helper()
+		sameDigest(t, a, b)
+	}
+}
+
+// SameRows is sameRows for the tests of package admission_test.
+func SameRows(t tester, a, b *State) { sameRows(t, a, b) }
+
+// sameDigest fails unless two states have the same digest, and reports the first row that differs.
+func sameDigest(t tester, a, b *State) {
 	t.Helper()
 	one, two := a.Snapshot(), b.Snapshot()
 	if one.Digest() == two.Digest() {
@@ -144,7 +158,7 @@ func TestRestoredStatesGoOnAlike(t *testing.T) {
 				}
 			},
 		})
-		restored(t, h.State)
+		sameDigest(t, h.State, restored(t, h.State))
 	})
 	n.Report(t)
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -88,10 +89,21 @@ type census struct {
 
 // equal fails unless got and want are deeply equal.
 func (c *census) equal(what string, got, want any) {
-	if !reflect.DeepEqual(got, want) {
-		c.Helper() // here, since it costs more than the comparison
-		c.Errorf("%s: %v, recounted %v", what, got, want)
+	if !deepEqual(got, want) {
+		c.Helper()                                                       // here, since it costs more than the comparison
+		c.Errorf("%s: %v, recounted %v", strings.Clone(what), got, want) // the copy lets callers build it on the stack
 	}
+}
+
+// deepEqual is reflect.DeepEqual, but faster for the types that the checks compare most.
+func deepEqual(a, b any) bool {
+	switch a.(type) {
+	case bool, int, int64, uint64, Instant, FlowRow, QueueRow, PermitRow, WaiterRow, LayerRow, KeyRow, EndedRow:
+		if a == b {
+			return true
+		}
+	}
+	return reflect.DeepEqual(a, b)
 }
 
 // checkRows checks that the trees hold the current row of every tenant and flow.

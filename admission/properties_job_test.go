@@ -21,9 +21,10 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 			results := s.Apply(e)
 			g.Observe(s, e, results)
 			admission.Check(t, s)
-			if got := replica.Apply(e); !reflect.DeepEqual(got, results) || replica.Snapshot().Digest() != s.Snapshot().Digest() {
+			if got := replica.Apply(e); !reflect.DeepEqual(got, results) {
 				t.Fatalf("the replica differs after entry %d", e.Index)
 			}
+			admission.SameRows(t, s, replica)
 			for i, result := range results {
 				if polled, ok := result.(*admission.NextDueResult); ok && !polled.Replayed {
 					checkClaims(t, s, e.Ops[i].(*admission.NextDue).Pool, polled.Claims)
@@ -45,6 +46,9 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 				checkPollDelay(t, s, g.Op(t, s, "poll").(*admission.NextDue))
 			},
 		})
+		if replica.Snapshot().Digest() != s.Snapshot().Digest() {
+			t.Fatal("the replica has another digest")
+		}
 	})
 }
 

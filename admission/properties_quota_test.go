@@ -64,6 +64,7 @@ func runQuotas(t tester, n Tally, seed uint64, steps []uint64) {
 		r.step(quotaDice{rand.New(rand.NewPCG(seed, step+1)), g.scale})
 	}
 	r.twin = restored(t, r.State)
+	sameDigest(t, r.State, r.twin)
 	r.runOut()
 	sameRows(t, r.State, r.twin)
 }

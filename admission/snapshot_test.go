@@ -28,7 +28,7 @@ func TestRestoreKeepsQueueOrder(t *testing.T) {
 	e := Entry{Index: s.index + 1, T: s.t, W: s.w, Ops: []Op{&Acquire{Pool: "p", Tenant: "t", Category: "a", Cost: 1}}}
 	s.Apply(e)
 	again.Apply(e)
-	sameRows(t, s.State, again)
+	sameDigest(t, s.State, again)
 }
 
 // A track that the policy no longer calls for is added back by Restore, which must not move its lane's clocks.
