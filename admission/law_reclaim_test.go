@@ -70,7 +70,7 @@ func (r *recount) wants(tenant, lane string, cost int64, rateOnly bool) bool {
 	}
 	t := r.pool.tenant(tenant)
 	if t.competesWithItself() && slices.Contains(ownAsideReasons, t.flow(r.pool.lane(lane)).row.totals.held) {
-		return false // its tokens or slots may be set aside for its earlier work, which TestAgree checks
+		return false // its tokens or slots may be set aside for its earlier work, which the scheduling laws check
 	}
 	why := r.reasonFor(tenant, lane, cost)
 	return why == ReasonNone || why == PoolCap || why == PoolRate

@@ -46,7 +46,7 @@ func (sheds) see(h *history, e Entry, results []Result) {
 // checkHeld compares the held work that a pool reports with a recount.
 func (h *history) checkHeld(pool string, call *NextDueResult) {
 	r := h.recount(pool)
-	if !r.plain() { // the reference model covers the other cases
+	if !r.plain() { // TestTrueExplanations covers the reasons in other pools, and TestAgree bounds their counts
 		h.tally.Held(h.Shedding(h.t, h.w, SheddingQuery{Pool: pool, HeldRows: 1000, Call: call}).Held)
 		return
 	}

@@ -13,15 +13,12 @@ import (
 // diff says where two values differ in exported fields, or nothing. Empty lists
 // and maps are equal, missing or not. Words for people are not compared, nor is advice,
 // nor what stands beside an error, nor the order of the limits that block.
-func diff(path string, want, got reflect.Value) string {
+func diff(want, got reflect.Value) string {
 	if !want.IsValid() || !got.IsValid() || want.Type() != got.Type() {
 		if !want.IsValid() && !got.IsValid() {
 			return ""
 		}
-		return fmt.Sprintf("%s: want %v, got %v", path, want, got)
-	}
-	if reflect.DeepEqual(want.Interface(), got.Interface()) { // the usual case, and much faster
-		return ""
+		return fmt.Sprintf(": want %v, got %v", want, got)
 	}
 	switch want.Kind() {
 	case reflect.Pointer, reflect.Interface:
@@ -29,18 +26,18 @@ func diff(path string, want, got reflect.Value) string {
 			if want.IsNil() && got.IsNil() {
 				return ""
 			}
-			return fmt.Sprintf("%s: want %s, got %s", path, show(want), show(got))
+			return fmt.Sprintf(": want %s, got %s", show(want), show(got))
 		}
-		return diff(path, want.Elem(), got.Elem())
+		return diff(want.Elem(), got.Elem())
 	case reflect.Struct:
-		return diffStruct(path, want, got)
+		return diffStruct(want, got)
 	case reflect.Slice:
-		return diffSlice(path, sorted(want), sorted(got))
+		return diffSlice(sorted(want), sorted(got))
 	default:
-		if want.Kind() == reflect.Map && want.Len()+got.Len() == 0 {
+		if equal(want, got) {
 			return ""
 		}
-		return fmt.Sprintf("%s: want %v, got %v", path, want, got)
+		return fmt.Sprintf(": want %v, got %v", want, got)
 	}
 }
 
@@ -51,43 +48,66 @@ var unsaid = map[string]bool{
 	"ListedEntry.Seq": true, "ListedEntry.Place": true, "ListedPermit.Place": true, "PausedGroup.Place": true,
 }
 
-func diffStruct(path string, want, got reflect.Value) string {
-	if a, b := want.FieldByName("Err"), got.FieldByName("Err"); a.IsValid() && !a.IsNil() && !b.IsNil() {
-		return diff(path+".Err", a, b)
+func equal(want, got reflect.Value) bool {
+	if want.Kind() == reflect.Map {
+		return want.Len()+got.Len() == 0 || reflect.DeepEqual(want.Interface(), got.Interface())
 	}
-	for i := range want.NumField() {
-		field := want.Type().Field(i)
-		if !field.IsExported() || unsaid[want.Type().Name()+"."+field.Name] {
+	return want.Equal(got)
+}
+
+var fieldsByType = map[reflect.Type][]reflect.StructField{}
+
+// comparedFields are the fields of a struct that diff compares, with Err first.
+func comparedFields(of reflect.Type) []reflect.StructField {
+	fields, known := fieldsByType[of]
+	if known {
+		return fields
+	}
+	for field := range of.Fields() {
+		if field.Name == "Err" {
+			fields = slices.Insert(fields, 0, field)
+		} else if field.IsExported() && !unsaid[of.Name()+"."+field.Name] {
+			fields = append(fields, field)
+		}
+	}
+	fieldsByType[of] = fields
+	return fields
+}
+
+func diffStruct(want, got reflect.Value) string {
+	for _, field := range comparedFields(want.Type()) {
+		a, b := want.Field(field.Index[0]), got.Field(field.Index[0])
+		if field.Name == "Meta" && a.Len() == 0 {
 			continue
 		}
-		if want.Type() == reflect.TypeFor[admission.Error]() && field.Name == "Meta" && want.Field(i).Len() == 0 {
-			continue
+		if d := diff(a, b); d != "" {
+			return "." + field.Name + d
 		}
-		if d := diff(path+"."+field.Name, want.Field(i), got.Field(i)); d != "" {
-			return d
+		if field.Name == "Err" && !a.IsNil() {
+			break
 		}
 	}
 	return ""
 }
 
-func diffSlice(path string, want, got reflect.Value) string {
+func diffSlice(want, got reflect.Value) string {
 	for i := range min(want.Len(), got.Len()) {
-		if d := diff(fmt.Sprintf("%s[%d]", path, i), want.Index(i), got.Index(i)); d != "" {
+		if d := diff(want.Index(i), got.Index(i)); d != "" {
 			if want.Type() == reflect.TypeFor[[]admission.Limit]() {
 				d += fmt.Sprintf("\nwant %s\ngot  %s", show(want), show(got))
 			}
-			return d
+			return fmt.Sprintf("[%d]%s", i, d)
 		}
 	}
 	if want.Len() != got.Len() {
-		return fmt.Sprintf("%s: want %d %s, got %d %s", path, want.Len(), show(want), got.Len(), show(got))
+		return fmt.Sprintf(": want %d %s, got %d %s", want.Len(), show(want), got.Len(), show(got))
 	}
 	return ""
 }
 
 // sorted puts the limits that block in one order.
 func sorted(v reflect.Value) reflect.Value {
-	limits, ok := v.Interface().([]admission.Limit)
+	limits, ok := reflect.TypeAssert[[]admission.Limit](v)
 	if !ok {
 		return v
 	}
@@ -115,7 +135,7 @@ func text(v any) string {
 }
 
 // alike reports whether diff finds nothing.
-func alike(want, got any) bool { return diff("", reflect.ValueOf(want), reflect.ValueOf(got)) == "" }
+func alike(want, got any) bool { return diff(reflect.ValueOf(want), reflect.ValueOf(got)) == "" }
 
 // shown is formatted only if the log is printed.
 type shown struct{ v any }

@@ -16,7 +16,7 @@ import (
 )
 
 // modelled are the features that the reference model covers; doc.go lists its gaps.
-const modelled = history.All &^ (history.Events | history.InvalidPolicies | history.LargePools | history.LingerRewind |
+const modelled = history.All &^ (history.Events | history.InvalidPolicies | history.LingerRewind |
 	history.EarlierLevels | history.EntryKeys | history.ClockJumps)
 
 // TestAgree applies random log entries under random policies to State and to naive:
@@ -261,8 +261,8 @@ func (a *agreement) restoredFrom(rows []admission.Row) *admission.State {
 }
 
 func (a *agreement) same(what string, want, got any) {
-	if d := diff(what, reflect.ValueOf(want), reflect.ValueOf(got)); d != "" {
+	if d := diff(reflect.ValueOf(want), reflect.ValueOf(got)); d != "" {
 		a.t.Helper()
-		a.t.Fatalf("%s", d)
+		a.t.Fatalf("%s%s", what, d)
 	}
 }

@@ -117,9 +117,13 @@ func (a *agreement) pool(at admission.Instant, w admission.Wall, p *naivePool) {
 	name := p.policy.Name
 	want, got := a.n.health(at, p), a.core.Health(at, w, name)[0]
 	got.Held = nil
-	for i := range got.Lanes {
-		l := &got.Lanes[i]
-		l.Depth, l.OldestAge, l.ReclaimWait, l.ReclaimAge = 0, 0, 0, 0
+	for i := range min(len(want.Lanes), len(got.Lanes)) {
+		l, told := &want.Lanes[i], got.Lanes[i]
+		depth, oldest, exact := a.n.backlog(p, l.Lane)
+		if !exact {
+			depth, oldest = min(depth, told.Depth), min(oldest, told.OldestAge)
+		}
+		l.Depth, l.OldestAge, l.ReclaimWait, l.ReclaimAge = depth, oldest, told.ReclaimWait, told.ReclaimAge
 	}
 	for i := range min(len(want.Buckets), len(got.Buckets)) {
 		if b := &want.Buckets[i]; a.n.paced(p, b.Bucket) { // pacing only withholds

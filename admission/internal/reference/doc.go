@@ -1,19 +1,21 @@
-// Package reference tests package admission against a reference model. The naive*
-// files implement the same rules with plain lists and none of the engine's code. The
-// agree* files give both the same log entries and compare their results and state.
+// Package reference tests the accounting of package admission against a reference model. The naive* files keep the
+// same accounts with plain lists and none of the engine's code: buckets, refunds, pauses, permits, slots, locks,
+// dedupe keys, request IDs, entries, policies and overrides. The agree* files give both the same log entries and
+// compare results, views and state.
 //
-// The model does not cover these, and TestAgree's histories leave them out: the locks, keys and order
-// of due entries (the laws and TestEntryKeysInAnyHistory have them), events, policy
-// validation, real calendars and time zones, a clock that steps back by
-// more than a window or jumps by five minutes, feature levels below the latest, costs
-// of 0 (except by meter) or above 2^32 and the rebasing of tags, sliding buckets with charges at more than 65 instants
-// of one period, more overdue entries than one log entry dead-letters,
-// pools of more than five slots, and a wall clock that steps back while entries wait for a
-// full batch. Nor does it say when a waiter is woken after the wall clock has jumped forward
-// within a window. It has none of the budgets that spread parking, waking and moving work over
-// several log entries, and no limit on the meters whose zero costs get tracks.
+// The model knows no order and no reservation; package laws tests those. It takes the engine's choices as given
+// (naive_choice_test.go) and checks them against its accounts:
 //
-// Two things are remembered rather than worked out, because the engine's results depend on their
-// history: when a tenant's set-asides in its own buckets were last looked at (naive_own_test.go), and
-// the sizes by which entries are parked together (naive_park_test.go).
+//   - A grant fits every limit.
+//   - A refusal names every limit that blocks, with the right counts. It names no other, and has the exact times,
+//     unless other work is queued, the pool has protect, or a bucket is paced.
+//   - A lone waiter is woken when it fits, and a poll claims if every due entry fits and nobody waits.
+//   - Pacing only withholds tokens: without it, every level is the model's.
+//
+// The model does not cover these, and TestAgree's histories leave them out: the locks, keys and order of due entries
+// (the laws and TestEntryKeysInAnyHistory have them), events, policy validation, real calendars and time zones, a
+// clock that steps back by more than a window or jumps by five minutes, feature levels below the latest, costs of 0
+// (except by meter) or above 2^32, sliding buckets with charges at more than 65 instants of one period, and a wall
+// clock that steps back while entries wait for a full batch. Of the budgets that spread work over several log
+// entries, it has only that of expiries.
 package reference

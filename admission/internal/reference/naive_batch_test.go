@@ -58,6 +58,9 @@ func (c *naiveCall) mayBatch(entries []*naiveEntry) bool {
 // claim books the claims of one permit, and reports whether it could.
 func (n *naive) claim(call *naiveCall, claims []admission.Claim) bool {
 	p := call.pool
+	if to := claims[0].Permit; n.lingers(p, to.Tenant, to.Lane) {
+		n.fault("%+v did not wait for a full batch", claims)
+	}
 	var entries []*naiveEntry
 	for _, c := range claims {
 		e := n.claimed(call, c)
@@ -123,3 +126,10 @@ func (n *naive) endWhole(part *naivePermit) {
 
 // orWhole is the permit that was granted: of a part, its batch.
 func (p *naivePermit) orWhole() *naivePermit { return orElse(p.whole, p) }
+
+// lingers reports whether a tenant's due entries in a lane are too few and too new to be claimed.
+func (n *naive) lingers(p *naivePool, tenant, lane string) bool {
+	terms := p.batch(lane)
+	due := deleteIf(p.dueEntries(n.latest), func(e *naiveEntry) bool { return e.tenant != tenant || e.lane != lane })
+	return int64(len(due)) < terms.Size && !slices.ContainsFunc(due, func(e *naiveEntry) bool { return e.first.Add(terms.Linger) <= n.w })
+}

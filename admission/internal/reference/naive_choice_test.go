@@ -42,7 +42,7 @@ func (n *naive) paced(p *naivePool, bucket string) bool {
 
 // contested reports whether anything may be kept for others. self is the waiter that asks, or nil.
 func (n *naive) contested(p *naivePool, self *naiveWaiter) bool {
-	return p.policy.Fairness.Protect || n.thinned || len(p.dueEntries(n.latest)) > 0 ||
+	return p.policy.Fairness.Protect || n.thinned || self != nil && len(n.ends) > 0 || len(p.dueEntries(n.latest)) > 0 ||
 		slices.ContainsFunc(n.waiters, func(w *naiveWaiter) bool { return w.pool == p && w != self })
 }
 
@@ -97,7 +97,7 @@ func (n *naive) tightens(p *naivePool, l naiveLimit, told admission.Limit, conte
 	switch {
 	case l.short == admission.ReasonNone, !paced && !contested, table && !n.thinned:
 		return false
-	case table, paced && told.Used <= want.Capacity:
+	case table, paced:
 		want.Used = max(want.Used, told.Used)
 	}
 	if contested {

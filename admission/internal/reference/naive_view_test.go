@@ -3,6 +3,7 @@ package reference
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -150,9 +151,43 @@ func (n *naive) due() (at admission.Wall, exact bool) {
 				at = min(at, c.end)
 			}
 		}
-		parks := slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.OneShot || b.Calendar.Window != 0 })
-		exact = exact && !(parks && use.Waiting+int64(len(due)) > 0) &&
+		exact = exact && (!p.parks() || use.Waiting+int64(len(due)) == 0) &&
 			!slices.ContainsFunc(due, func(e *naiveEntry) bool { return p.batch(e.lane).Linger > 0 })
 	}
 	return at, exact
+}
+
+// parks reports whether the pool has a bucket for which queued work can step aside.
+func (p *naivePool) parks() bool {
+	return slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.OneShot || b.Calendar.Window != 0 })
+}
+
+// backlog is the work of a lane, and the age of the oldest. The engine leaves out what a tenant's own limits hold, so
+// these are upper bounds unless exact is set.
+func (n *naive) backlog(p *naivePool, lane string) (depth int64, oldest time.Duration, exact bool) {
+	exact = !p.parks() && n.w == n.latest
+	add := func(tenant string, want naiveWant, since admission.Wall, plain bool) {
+		depth, oldest = depth+1, max(oldest, n.w.Sub(since))
+		exact = exact && plain && len(n.ownLimits(p, tenant, lane, want, n.t)) == 0
+	}
+	for _, e := range p.dueEntries(n.latest) {
+		if e.lane == lane && !p.groupPaused(e.tenant, e.spec.Group) {
+			add(e.tenant, wantOfEntry(e.spec), e.first, p.batch(lane).Linger == 0)
+		}
+	}
+	asked := admission.Wall(math.MinInt64)
+	for _, w := range n.waiters {
+		if w.pool == p && w.d.lane == lane && w.detached == 0 {
+			add(w.op.Tenant, wantOf(w.op), w.askedAt, w.op.LockKey == "" && w.op.Keys == "" && w.askedAt >= asked)
+			asked = w.askedAt
+		}
+	}
+	for _, t := range p.tenants {
+		for _, d := range t.demands {
+			if d.lane == lane {
+				depth += n.reported(p, d, n.t)
+			}
+		}
+	}
+	return depth, oldest, exact
 }
