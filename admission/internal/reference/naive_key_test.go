@@ -67,7 +67,7 @@ func (n *naive) countKeys(p *naivePool) {
 		terms := p.bucketTerms(p.bucketNamed(k.name), k.tenant)
 		backsOff := k.backsOff(terms, n.t)
 		if k.checkAt == 0 && !backsOff {
-			k.pausedUntil, k.throttles = 0, 0
+			k.throttles = 0
 		}
 		full := k.used(terms, n.t) == 0
 		if full && terms.concurrent {
