@@ -27,7 +27,7 @@ func TestAgree(t *testing.T) {
 		g := history.New(t, modelled)
 		a := &agreement{t: t, core: admission.NewAt(admission.LatestLevel()), n: &naive{}, seen: seen, windows: g.Uses(history.Windows)}
 		step := func(e admission.Entry, ahead time.Duration) { g.Observe(a.core, e, a.step(e, ahead)) }
-		step(g.First(g.Policy(t)), 0)
+		step(g.First(firstPolicy(t, g)), 0)
 		t.Repeat(map[string]func(*rapid.T){"entry": func(t *rapid.T) {
 			if rapid.IntRange(0, 19).Draw(t, "restore") == 19 {
 				a.restore()
@@ -38,6 +38,19 @@ func TestAgree(t *testing.T) {
 		}})
 	})
 	seen.Report(t)
+}
+
+// firstPolicy often limits each key to one permit. Nearly all reasons go before those of keys, which are rare otherwise.
+func firstPolicy(t *rapid.T, g *history.Generator) admission.Policy {
+	policy := g.Policy(t)
+	if g.Uses(history.Keys) && len(policy.Pools) > 0 && rapid.Bool().Draw(t, "tight keys") {
+		b := admission.BucketPolicy{Name: "seven", Scope: admission.ScopeKey, Key: "user", Capacity: 1, PerPermit: true, Concurrent: true}
+		if rapid.IntRange(0, 2).Draw(t, "by rate") == 2 {
+			b.Concurrent, b.Refill, b.Period = false, 1, time.Minute
+		}
+		policy.Pools[0].Buckets = append(policy.Pools[0].Buckets, b)
+	}
+	return policy
 }
 
 // agreement is one run of both.
