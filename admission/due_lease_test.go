@@ -85,3 +85,17 @@ func TestLeaseKeepsSlotsOnlyForDueEntries(t *testing.T) {
 		want(t, "waits that a release ends", len(s.Ended()), granted)
 	}
 }
+
+// A poll passes a tenant whose cap its node has reached, lease or not, so the leader must log it at once.
+func TestPollDelayLooksPastALeaseAtTheNodeCap(t *testing.T) {
+	s := tell(t, PoolPolicy{MaxActive: 2, Overrides: []TenantPolicy{{ID: "capped", MaxActive: 2, Weight: 10}}})
+	s.plan(in(0, "capped", "k1"), in(0, "capped", "k2"), in(0, "other", "k1"), in(0, "other", "k2"))
+	poll := &NextDue{Pool: "p", MaxItems: 2, Node: Node{ID: "n", Owned: 1, Total: 2}}
+	claims := s.do(poll)[0].(*NextDueResult).Claims
+	s.do(&NextDue{Pool: "p", MaxItems: 1, Tenant: "capped"})
+	s.do(poll)
+	s.release(claims[1].Permit.Token)
+	wait, _ := s.PollDelay(s.t, s.w, poll)
+	want(s, "delay", wait, 0)
+	want(s, "claims", len(s.do(poll)[0].(*NextDueResult).Claims), 1)
+}

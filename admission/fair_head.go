@@ -121,11 +121,21 @@ func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll,
 				add(at, false)
 			}
 		}
-		for i := range min(tr.classes[k].Len(fairqueue.Pinned), pinnedHeads) {
-			add(tr.classes[k].PinnedAt(i), false)
+		for i, left := 0, pinnedHeads; i < tr.classes[k].Len(fairqueue.Pinned) && left > 0; i++ {
+			if at := tr.classes[k].PinnedAt(i); !s.atNodeCap(at.Flow, polls) {
+				add(at, false)
+				left--
+			}
 		}
 	}
 	return heads
+}
+
+// atNodeCap reports whether a poll would claim from the flow but for its node's cap. A dispatch skips such a flow, so
+// its lease keeps nothing from that poll.
+func (s *State) atNodeCap(f *flow, polls []*poll) bool {
+	return s.featureLevel.has(boundedSetAsides) &&
+		slices.ContainsFunc(polls, func(q *poll) bool { return q.takes(f) && s.permits.nodeFull(q.op.Node, f.tenant) })
 }
 
 // nextHead returns the head that is i-th in fair order. i must not skip any. Most callers stop at the first, so the

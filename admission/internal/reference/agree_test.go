@@ -187,7 +187,10 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		if gives || p != nil && (p.yields() || later && p.reported()) {
 			break
 		}
-		told, _ := a.core.DecideTake(e.T, op)
+		told, final := a.core.DecideTake(e.T, op)
+		if !final && later && a.n.contested(p, nil) {
+			break // the log entry may wake work that has tokens set aside
+		}
 		return func(got []admission.Result) {
 			if got := got[0].(*admission.TakeResult); !slices.ContainsFunc(append(slices.Clone(told.Held), got.Held...), byMemory) {
 				a.same("what was foretold of tokens", told, got)
@@ -199,7 +202,10 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		if p != nil && (p.yields() || later && p.reported()) {
 			break
 		}
-		told, _ := a.core.DecideLease(e.T, op)
+		told, final := a.core.DecideLease(e.T, op)
+		if !final && later && a.n.contested(p, nil) {
+			break
+		}
 		return func(got []admission.Result) {
 			plain := *got[0].(*admission.LeaseShareResult)
 			if plain.Permit = (admission.Permit{}); !byMemory(told.Shed) && !byMemory(plain.Shed) {
