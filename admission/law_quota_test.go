@@ -48,13 +48,19 @@ func (a *quotaAudit) follow(p *PoolPolicy, w Wall) {
 	}
 }
 
-func (a *quotaAudit) settle(op *Release) {
+func (a *quotaAudit) settle(op *Release, level FeatureLevel) {
+	spent := op.ActualCost > 0
+	for _, actual := range op.ActualCosts.All() {
+		spent = spent || actual > 0
+	}
 	for _, c := range a.of[op.Token] {
 		actual, named := op.ActualCosts.Get(c.meter)
 		if !named && !c.metered && op.ActualCost != Absent {
 			actual, named = op.ActualCost, true
 		}
-		if named && !c.fixed {
+		if level >= Level3 && !spent && (op.Outcome == OutcomeNotStarted || op.Outcome == OutcomeThrottled && c.window != 0) {
+			c.tokens = 0
+		} else if named && !c.fixed {
 			c.tokens = min(c.tokens, actual)
 		}
 	}
@@ -152,8 +158,11 @@ func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
 }
 
 // heldInVain reports whether w could be granted: it has all that it needs, and no other pending
-// work waits for one of its buckets.
+// work waits for one of its buckets. That is the rule of level 2; package laws checks the current one.
 func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
+	if s.featureLevel > Level2 {
+		return false
+	}
 	f := w.demand
 	noSlot := !w.slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
 	if w.excused || f.tenant.paused() || f.lane.yielding || noSlot || w.lacksKey(s.t) || w.lacksWhatIsNeeded(w, s.t) {

@@ -50,7 +50,7 @@ type quotaRun struct {
 
 func runQuotas(t tester, n Tally, seed uint64, steps []uint64) {
 	r := &quotaRun{
-		tester: t, State: NewAt(Level2), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
+		tester: t, State: NewAt([]FeatureLevel{Level2, LatestLevel()}[seed%2]), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
 		waiting: map[WaiterKey]*Acquire{}, left: map[WaiterKey]bool{}, expiring: map[[2]string]Wall{},
 	}
 	g := quotaDice{Rand: rand.New(rand.NewPCG(seed, 0))}
@@ -178,7 +178,7 @@ func (e lazyEntry) String() string { return describe(Entry(e)) }
 func (r *quotaRun) noteChange(op Op, result Result) {
 	switch op := op.(type) {
 	case *Release:
-		r.audit.settle(op)
+		r.audit.settle(op, r.featureLevel)
 		r.held = slices.DeleteFunc(r.held, func(t Token) bool { return t == op.Token })
 	case TermStart:
 		for key := range r.waiting {
@@ -259,7 +259,10 @@ func (r *quotaRun) checkTwin(e Entry, results []Result) {
 	if len(e.Ops) == 1 {
 		if a, ok := e.Ops[0].(*Acquire); ok && a.MaxWait == 0 && results[0].(*AcquireResult).Decision.Shed != nil {
 			e.Ops = nil
-			r.twin.Apply(e)
+			if r.twin.Apply(e); r.featureLevel > Level2 && r.twin.awaitsDispatch(r.twin.pools.list[0]) {
+				r.twin = nil // any call's dispatch does that work
+				return
+			}
 			sameRows(r, r.State, r.twin)
 			return
 		}

@@ -39,7 +39,8 @@ func (c *verifier) require(s *spec, ok bool, invariant string) {
 
 func (c *verifier) state(s *spec, b *state) {
 	c.require(s, b.used >= b.lent && b.used >= 0, "lent tokens are used, and the level is at most the capacity")
-	c.require(s, s.blocked || s.sliding || s.concurrent || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
+	inherits := s.keys != nil && !s.rules.FollowGrants // legacyReshapeKeys carries all of a window's usage over
+	c.require(s, s.blocked || s.sliding || s.concurrent || inherits || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
 	c.require(s, s.refill == 0 || b.usedLimit == 0, "a refilling bucket keeps no older debt limit")
 	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1) || s.concurrent && b.used >= maxCounted, "the remainder is less than a token")
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
