@@ -24,9 +24,14 @@ type pace struct {
 // after returns the pace after n tokens have left the log at an instant, which leaves free of them unused.
 // Tokens that only pay a debt are not withheld.
 func (p pace) after(s *spec, at logtime.Instant, n, free int64) pace {
-	if at <= p.until {
-		p.drainsAt = min(max(p.drainsAt, at).Add(s.timeFor(n)), at.Add(s.timeFor(free)))
+	if at > p.until {
+		return p
 	}
+	latest := at.Add(s.timeFor(free))
+	if s.rules.PaceWhenLacked { // the token that was given last still has the rest of its time
+		n, latest = min(n, free), latest.Add(s.timeFor(1))
+	}
+	p.drainsAt = min(max(p.drainsAt, at).Add(s.timeFor(n)), latest)
 	return p
 }
 

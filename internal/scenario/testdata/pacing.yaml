@@ -42,3 +42,16 @@ tests:
   - {at: 30s, acquire: {pool: minute, tenant: b, cost: 60, max_wait: 1m, as: large}, expect: {waiting: 1}}
   - {at: 65s, acquire: {pool: minute, tenant: a}, expect: {shed: 1, reason: POOL_RATE}}
   - {at: 69s, tick: {}, expect: {grants: [large]}}
+
+- name: a burst of separate calls comes back evenly too
+  steps:
+  - repeat: 60
+    steps:
+    - {at: +10ms, acquire: {pool: sliding, tenant: a}, expect: {granted: 1}}
+  - {schedule: {pool: sliding, tenant: a, key: "k{n}"}, times: 120}
+  - {next_due: {pool: sliding, max_items: 200}}
+  - {at: 60010ms, next_due: {pool: sliding, max_items: 200}, expect: {claims: {a: 1}}}
+  - repeat: 59
+    steps:
+    - {at: +10ms, next_due: {pool: sliding, max_items: 200}}
+  - {at: 119010ms, next_due: {pool: sliding, max_items: 200}, expect: {claims: {a: 59}}}
