@@ -10,6 +10,7 @@ func (s *State) pause(op Pause) *PauseResult {
 	if p == nil {
 		return &PauseResult{Err: poolNotFound(op.Pool)}
 	}
+	missing := "the pool has no such target"
 	switch op.Kind {
 	case TargetTenant:
 		return &PauseResult{Err: s.pauseTenant(p.tenant(op.Name), !op.Resume)}
@@ -24,9 +25,12 @@ func (s *State) pause(op Pause) *PauseResult {
 		if s.pauseBucket(p, op.Name, !op.Resume) {
 			return &PauseResult{}
 		}
+		if s.featureLevel.has(unhashedMessages) {
+			missing = "the pool has no such POOL bucket; a TENANT bucket resumes with its tenant, and a key's pause ends by itself"
+		}
 	}
 	return &PauseResult{Err: &Error{
-		Reason: TargetNotFound, Message: "the pool has no such target", Meta: []string{"pool", op.Pool, "target", op.Name},
+		Reason: TargetNotFound, Message: missing, Meta: []string{"pool", op.Pool, "target", op.Name},
 	}}
 }
 

@@ -89,5 +89,8 @@ type credited interface {
 
 func (a *app) printCredit(pool, bucket string, resp credited) error {
 	a.Say("bucket %s of pool %s got %d back and holds %d of %d tokens", bucket, pool, resp.GetReturned(), resp.GetAvailable(), resp.GetCapacity())
+	if resp.GetReturned() == 0 && resp.GetAvailable() < resp.GetCapacity() {
+		a.Say("live permits or token shares hold the others, which return when those end")
+	}
 	return a.Print(resp, func(w io.Writer) { fmt.Fprintln(w, resp.GetReturned()) })
 }
