@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"slices"
+
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/fairqueue"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -126,17 +128,29 @@ func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) b
 			if q.held(tr, PoolRate) { // parked until a window ends
 				own.Blocked, own.Lacked = true, own.Lacked.Or(p.buckets.Fixed())
 			}
-			own.Blocked = own.Blocked || q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
-				p.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate) || q.held(tr, KeyCap))
+			own.Blocked = own.Blocked || q.heldByOwnLimit(tr)
 		}
 	}
 	return found
 }
 
+// heldByOwnLimit reports whether a limit of their tenant or their key holds entries of the track that the poll may serve.
+func (q *poll) heldByOwnLimit(tr *track) bool {
+	return q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
+		q.pool.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate) || q.held(tr, KeyCap))
+}
+
+// notePassed records what is held already, before the poll's own claims can be the cause.
+func (q *poll) notePassed() {
+	for _, l := range q.pool.lanes {
+		q.passed[l.rank] = slices.ContainsFunc(l.busy, q.heldByOwnLimit)
+	}
+}
+
 func (setAsideRule) leasesByTrack() bool { return false }
 
 // renewLeases updates the leases of a poll that has been served.
-func (s *State) renewLeases(q *poll, next func(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease) {
+func (s *State) renewLeases(q *poll, next func(l *lane, was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease) {
 	all := s.blockages(q, &s.fair.passed, s.t, nil)
 	s.fair.passed.clear()
 	for _, l := range q.pool.lanes {
@@ -147,22 +161,25 @@ func (s *State) renewLeases(q *poll, next func(was, found reserve.Lease, hasRoom
 		found.Slots *= max(room, 1)
 		if q.tenant == nil {
 			q.result.leased = q.result.leased || found.Blocked && l.lease.RenewAt(found) <= s.t
-			l.lease = next(l.lease, found, room > 0, s.t)
+			l.lease = next(l, l.lease, found, room > 0, s.t)
 			continue
 		}
 		for f := range q.tenant.flowsIn(l) {
 			if f.has(fromEntries) {
 				q.result.leased = q.result.leased || found.Blocked && f.row.lease.RenewAt(found) <= s.t
-				s.fair.setLease(f, next(f.row.lease, found, room > 0, s.t))
+				s.fair.setLease(f, next(l, f.row.lease, found, room > 0, s.t))
 			}
 		}
 	}
 }
 
 // nextLease returns the lease after the poll, which found a blockage.
-func (q *poll) nextLease(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease {
+func (q *poll) nextLease(l *lane, was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease {
 	if q.cut && was.Live(now) { // it did not get as far as what it had lacked
 		found.Blocked, found.Lacked, found.Slots = found.Blocked || was.Blocked, found.Lacked.Or(was.Lacked), max(found.Slots, was.Slots)
+	}
+	if q.passed[l.rank] && found.Blocked && !hasRoom {
+		return was.AfterPassing(found, now)
 	}
 	return was.After(found, hasRoom, len(q.result.Claims) > 0, now)
 }

@@ -20,6 +20,8 @@ type poll struct {
 	cycled  []*flow         // flows that reached the cycle limit
 	// lastBatch is the number of the last batch granted to it.
 	lastBatch int32
+	// passed has, by rank, the lanes in which it had room for an entry that a limit held.
+	passed [2 * MaxLanes]bool
 	// cut means that visitLimit has ended it early.
 	cut bool
 	// ignoresRoom makes it want the entries that it requests even if it is full, to find what holds them.

@@ -28,8 +28,13 @@ const serveLimit = 250
 
 func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
 	d := dispatch{State: s, pool: p, polls: polls}
-	for d.prepare(acquires); d.pass(); d.parkHeld() {
+	d.prepare(acquires)
+	for _, q := range polls {
+		q.notePassed()
+	}
+	for d.pass() {
 		d.shedExhausted(p)
+		d.parkHeld()
 	}
 	d.fair.passed.clear()
 	d.fair.requeueDirty() // the skipped flows
@@ -143,6 +148,11 @@ func (d *dispatch) serveHead(h *head) bool {
 		return true
 	default:
 		d.carriesOver = true
+	}
+	if h.polled && h.lacks.Any() {
+		for _, q := range d.polls {
+			q.passed[f.lane.rank] = q.passed[f.lane.rank] || q.takes(f)
+		}
 	}
 	d.pool.buckets.Pace(h.lacks, d.t)
 	d.fair.passed.add(h, d.t)

@@ -87,8 +87,8 @@ func (level3Rule) slotGranted(s *scheduler, granted *flow) {
 // level3Lease returns the lease after the poll. A burst can bring more tokens than one poll claims, and the rest
 // would go to later work. So a bucket that bursts stays lacked while the polls keep up with its rate: each claim
 // extends the lease by the time that its tokens stand for, and a worker may be an eighth of a period late.
-func (q *poll) level3Lease(was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease {
-	next := q.nextLease(was, found, hasRoom, now)
+func (q *poll) level3Lease(l *lane, was, found reserve.Lease, hasRoom bool, now Instant) reserve.Lease {
+	next := q.nextLease(l, was, found, hasRoom, now)
 	dropped := was.Lacked.AndNot(found.Lacked)
 	if !dropped.Any() || !was.Live(now) {
 		return next

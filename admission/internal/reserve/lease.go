@@ -67,6 +67,14 @@ func (l Lease) After(found Lease, hasRoom, claimed bool, now logtime.Instant) Le
 	return found
 }
 
+// AfterPassing returns the lease after a poll that was filled with other work in place of the blocked entries. It counts
+// as a poll on a timer. Otherwise they would lose their tokens each time that the worker is busy.
+func (l Lease) AfterPassing(found Lease, now logtime.Instant) Lease {
+	next := l.After(found, true, false, now)
+	next.Spare = false
+	return next
+}
+
 // Merge returns what two leases that cover the same entries keep together.
 func (l Lease) Merge(o Lease) Lease {
 	l.Until, l.Lacked, l.Slots, l.Spare = max(l.Until, o.Until), l.Lacked.Or(o.Lacked), max(l.Slots, o.Slots), l.Spare || o.Spare
