@@ -147,7 +147,7 @@ func (s *policyService) GetPool(ctx context.Context, in *admitv1.GetPoolRequest)
 	out := &admitv1.GetPoolResponse{}
 	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, _ admission.Instant, _ admission.Wall) {
 		current, out.Revision, _ = st.Policy()
-		out.LogIndex = st.Index()
+		out.LogIndex, out.FeatureLevel = st.Index(), uint32(st.FeatureLevel())
 	})
 	if err != nil {
 		return nil, err

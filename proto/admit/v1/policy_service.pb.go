@@ -872,7 +872,9 @@ type GetPoolResponse struct {
 	// leader, unset if never). Unset for linearizable reads.
 	Age *durationpb.Duration `protobuf:"bytes,3,opt,name=age,proto3" json:"age,omitempty"`
 	// The log index that this response reflects.
-	LogIndex      uint64 `protobuf:"varint,4,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,4,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// The cluster's feature level. 0 from a node that supports no more than level 3.
+	FeatureLevel  uint32 `protobuf:"varint,5,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -931,6 +933,13 @@ func (x *GetPoolResponse) GetAge() *durationpb.Duration {
 func (x *GetPoolResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
+	}
+	return 0
+}
+
+func (x *GetPoolResponse) GetFeatureLevel() uint32 {
+	if x != nil {
+		return x.FeatureLevel
 	}
 	return 0
 }
@@ -2050,12 +2059,13 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\tlog_index\x18\x05 \x01(\x04R\blogIndex\":\n" +
 	"\x0eGetPoolRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"\x9b\x01\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xc0\x01\n" +
 	"\x0fGetPoolResponse\x12\"\n" +
 	"\x04pool\x18\x01 \x01(\v2\x0e.admit.v1.PoolR\x04pool\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12+\n" +
 	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x1b\n" +
-	"\tlog_index\x18\x04 \x01(\x04R\blogIndex\",\n" +
+	"\tlog_index\x18\x04 \x01(\x04R\blogIndex\x12#\n" +
+	"\rfeature_level\x18\x05 \x01(\rR\ffeatureLevel\",\n" +
 	"\x14ListRevisionsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\"\x99\x01\n" +
 	"\x15ListRevisionsResponse\x126\n" +
