@@ -43,8 +43,8 @@ func (a *llmAccount) awaitReleases(t *testing.T) {
 	a.cluster.await(t, "the release of every permit", func(active, _ int) bool { return active == 0 })
 }
 
-// trialPrompt fits into the trial's budget once.
-const trialPrompt = llmTrialBudget * 2 / 3
+// trialPrompt spends the trial's budget.
+const trialPrompt = llmTrialBudget
 
 func (a *llmAccount) checkBudget(t *testing.T) {
 	for range 2 {

@@ -20,7 +20,7 @@ import (
 const aboutProxy = `Put an HTTP API behind admit, without changing its callers. Each request waits for
 its tenant's fair turn, is forwarded to the target, and holds a permit until the
 response ends. Without --cluster, the proxy runs its own node. A configuration file
-adds several routes, category rules and prices. See docs/guides/proxy.md.
+adds several routes, category rules, keys and prices. See docs/guides/proxy.md.
 
 Settings take precedence in this order: flag, environment variable, configuration
 file (max_wait for --max-wait), default.`
@@ -41,7 +41,8 @@ func newProxyCommand(lookup func(string) (string, bool)) *cobra.Command {
 	cmd.Flags().BoolVar(&force, "force", false, "let --policy-file erase the usage of window and one_shot buckets, at this start only")
 	config.AddProxyFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := config.LoadProxy(file, lookup, cmd.Flags())
+		load := func() (config.Proxy, error) { return config.LoadProxy(file, lookup, cmd.Flags()) }
+		cfg, err := load()
 		if err != nil {
 			return usageError{err}
 		}
@@ -58,12 +59,12 @@ func newProxyCommand(lookup func(string) (string, bool)) *cobra.Command {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
 			return err
 		}
-		return runProxy(cmd.Context(), cfg, force, lookup, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return runProxy(cmd.Context(), cfg, load, force, lookup, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	}
 	return cmd
 }
 
-func runProxy(ctx context.Context, cfg config.Proxy, force bool, lookup func(string) (string, bool), stdout, stderr io.Writer) error {
+func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, error), force bool, lookup func(string) (string, bool), stdout, stderr io.Writer) error {
 	onSIGHUP := catchSIGHUP(ctx)
 	log, err := logging.New(stderr, cfg.LogLevel, cfg.LogFormat)
 	if err != nil {
@@ -75,8 +76,13 @@ func runProxy(ctx context.Context, cfg config.Proxy, force bool, lookup func(str
 	}
 	// serve runs the proxy until ctx ends. n is the embedded node, or nil.
 	serve := func(ctx context.Context, n *node.Node) error {
-		return proxy.Run(ctx, cfg.Config, log, func(p *proxy.Proxy) {
+		served := cfg.Config
+		if n != nil {
+			served.Cluster, served.Embedded = []string{n.GRPCAddr()}, true
+		}
+		return proxy.Run(ctx, served, log, func(p *proxy.Proxy) {
 			go onSIGHUP(func() {
+				reloadPrices(p, cfg, load, log)
 				if p.Reload(); n == nil {
 					return
 				}
@@ -94,9 +100,24 @@ func runProxy(ctx context.Context, cfg config.Proxy, force bool, lookup func(str
 		if err := n.ApplyPolicyFile(ctx, force); err != nil {
 			return fmt.Errorf("%w. For another account, use another --data", err)
 		}
-		cfg.Cluster = []string{n.GRPCAddr()}
 		return serve(ctx, n)
 	})
+}
+
+func reloadPrices(p *proxy.Proxy, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) {
+	next, err := load()
+	if err == nil {
+		err = next.Validate()
+	}
+	if err != nil {
+		log.Error("reloading the configuration failed; keeping the previous prices", "error", err)
+		return
+	}
+	p.SetPrices(next.Routes)
+	log.Info("reloaded the prices")
+	if !running.SameButForPrices(next) {
+		log.Warn("the configuration has other changes, which need a restart")
+	}
 }
 
 // withEmbeddedNode runs f beside a node that outlasts it, so that f can release its permits. f's

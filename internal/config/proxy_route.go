@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,18 +23,18 @@ import (
 
 const (
 	maxRoutes = 100
-	// maxPrice is per million tokens. It keeps any cost within what the API accepts.
-	maxPrice = 1e6
+	// maxKeys is the most keys that a request may have.
+	maxKeys = 32
 )
 
 func defaultRoute() proxy.Route {
-	return proxy.Route{Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute}
+	return proxy.Route{Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute, DefaultMaxTokens: 16384}
 }
 
 func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.StringVar(&r.Target, "target", r.Target, "URL to forward to, such as https://api.openai.com")
 	f.StringVar(&r.Pool, "pool", r.Pool, "pool that admits the requests")
-	f.StringVar(&r.Provider, "provider", r.Provider, "how calls are counted and errors worded: generic, openai or anthropic")
+	f.StringVar(&r.Provider, "provider", r.Provider, "how calls are counted and errors worded: generic, openai, anthropic or gemini")
 	input.EnumFlag(f.Lookup("provider"), provider.Names...)
 	f.StringVar(&r.Path, "path", r.Path, "path prefix that selects the route, and is not forwarded")
 	f.Var((*addresses)(&r.AllowPaths), "allow-paths", "comma-separated patterns of the only paths to forward, such as /v1/chat/* (default: all)")
@@ -43,17 +44,24 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.StringVar(&r.Tenant, "tenant", r.Tenant, "tenant of requests that name none")
 	f.StringVar(&r.CategoryHeader, "category-header", r.CategoryHeader, "request header that names the category")
 	f.BoolVar(&r.CountReserved, "count-reserved", r.CountReserved, "make an OpenAI call cost at least its max_tokens, as in OpenAI's rate limit")
+	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens")
+	f.BoolVar(&r.RefuseUncounted, "refuse-uncounted", r.RefuseUncounted, "refuse calls whose tokens cannot be estimated, such as images and batches, unless call_prices has them")
 	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429")
 	f.DurationVar(&r.TargetTimeout, "target-timeout", r.TargetTimeout, "longest time until the target's response begins, and between its pieces")
 	f.BoolVar(&r.FailOpen, "fail-open", r.FailOpen, "forward requests without a permit while the cluster is unavailable")
 	f.BoolVar(&r.Shares, "shares", r.Shares, "grant requests in process, without a slot, if all their buckets have share; not for calls whose LLM tokens are counted")
 	bindSection(f, "categories", &ruleList{&r.Categories})
 	bindSection(f, "prices", &priceTable{&r.Prices})
+	bindSection(f, "call-prices", &numberTable{&r.CallPrices, "/v1/images/*: 0.04"})
+	bindSection(f, "keys", &keyList{&r.Keys})
 
 	refuseEmpty(f, map[string]string{
-		"allow-paths":    "forward every path",
-		"categories":     "turn the category rules off",
-		"count-reserved": "ignore max_tokens",
+		"allow-paths":      "forward every path",
+		"categories":       "turn the category rules off",
+		"keys":             "turn the limits per key off",
+		"call-prices":      "make uncounted calls free",
+		"refuse-uncounted": "forward uncounted calls",
+		"count-reserved":   "ignore max_tokens",
 	})
 }
 
@@ -80,37 +88,18 @@ func (l *ruleList) decode(node *yaml.Node) error {
 	}, proxy.CategoryRule{})
 }
 
-type priceTable struct{ into *map[string]provider.Price }
+type keyList struct{ into *[]proxy.KeySource }
 
-func (t *priceTable) decode(node *yaml.Node) error {
-	if node.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: expected models with their prices, such as gpt-4o: {input: 2.5, output: 10}", node.Line)
-	}
-	*t.into = map[string]provider.Price{}
-	for pair := range slices.Chunk(node.Content, 2) {
-		var p provider.Price
+func (l *keyList) decode(node *yaml.Node) error {
+	return decodeList(node, l.into, func(k *proxy.KeySource) *pflag.FlagSet {
 		f := pflag.NewFlagSet("", pflag.ContinueOnError)
-		for name, field := range map[string]*float64{"input": &p.Input, "output": &p.Output, "cache-read": &p.CacheRead, "cache-write": &p.CacheWrite} {
-			f.Float64Var(field, name, -1, "")
+		for name, field := range map[string]*string{"name": &k.Name, "header": &k.Header, "field": &k.Field} {
+			f.StringVar(field, name, "", "")
 		}
-		if err := decodeMapping(pair[1], f); err != nil {
-			return err
-		}
-		for _, cached := range []*float64{&p.CacheRead, &p.CacheWrite} {
-			if *cached == -1 {
-				*cached = p.Input
-			}
-		}
-		model := pair[0].Value
-		if _, twice := (*t.into)[model]; twice || model == "" {
-			return fmt.Errorf("line %d: the model %.60q is empty or given twice", pair[0].Line, model)
-		}
-		if !(min(p.Input, p.Output, p.CacheRead, p.CacheWrite) >= 0 && max(p.Input, p.Output, p.CacheRead, p.CacheWrite) <= maxPrice) { // or NaN
-			return fmt.Errorf("line %d: %.60q needs input and output, as prices of a million tokens from 0 to %.0f", pair[0].Line, model, maxPrice)
-		}
-		(*t.into)[model] = p
-	}
-	return nil
+		f.BoolVar(&k.Required, "required", false, "")
+		refuseEmpty(f, map[string]string{"required": "let requests without the key pass its buckets"})
+		return f
+	}, proxy.KeySource{})
 }
 
 func (c Proxy) checkRoutes(wrong *problems) {
@@ -161,8 +150,11 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 	checkHeaderName(wrong, at+"provider_key_header", r.ProviderKeyHeader)
 	between(wrong, at+"max_wait", r.MaxWait, 0, time.Hour)
 	between(wrong, at+"target_timeout", r.TargetTimeout, time.Millisecond, 24*time.Hour)
-	if r.Provider == "generic" && (len(r.Prices) > 0 || slices.ContainsFunc(r.Categories, func(c proxy.CategoryRule) bool { return c.Model != "" })) {
-		wrong.add(at+"provider", "is generic, which knows no models; use openai or anthropic with prices or a model rule")
+	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 1, 10_000_000)
+	checkKeys(wrong, at, r.Keys)
+	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.RefuseUncounted ||
+		slices.ContainsFunc(r.Categories, func(c proxy.CategoryRule) bool { return c.Model != "" })) {
+		wrong.add(at+"provider", "is generic, which knows no models; use openai, anthropic or gemini with prices, call_prices, refuse_uncounted or a model rule")
 	}
 	for i, rule := range r.Categories {
 		key := fmt.Sprintf("%scategories[%d]", at, i)
@@ -179,6 +171,25 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 			wrong.add(key+".header", "%q never matches; use a path or another header", rule.Header)
 		}
 		checkHeaderName(wrong, key+".header", rule.Header)
+	}
+}
+
+var keyName = regexp.MustCompile(`^[\w.-]{1,64}$`)
+
+func checkKeys(wrong *problems, at string, keys []proxy.KeySource) {
+	if len(keys) > maxKeys {
+		wrong.add(at+"keys", "has %d keys, the limit is %d", len(keys), maxKeys)
+		return
+	}
+	for i, k := range keys {
+		key := fmt.Sprintf("%skeys[%d]", at, i)
+		if !keyName.MatchString(k.Name) || slices.ContainsFunc(keys[:i], func(earlier proxy.KeySource) bool { return earlier.Name == k.Name }) {
+			wrong.add(key+".name", "is %.80q, must be the key of a KEY bucket, such as user, and be given once", k.Name)
+		}
+		if k.Header == "" && k.Field == "" {
+			wrong.add(key, "needs a header such as X-User, or a field of the body such as metadata.user_id")
+		}
+		checkHeaderName(wrong, key+".header", k.Header)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestTheGuidesProxyFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	llm, mail := cfg.Routes[0], cfg.Routes[1]
-	if want := (provider.Price{Input: 2.5, CacheRead: 1.25, CacheWrite: 2.5, Output: 10}); llm.Prices["gpt-4o*"] != want {
+	if want := [...]float64{2.5, 1.25, 2.5, 5, 2.5, 10, 10, provider.WebSearch: 0}; llm.Prices["gpt-4o*"].PerMillion != want {
 		t.Errorf("the prices are %+v, want gpt-4o* at %+v", llm.Prices, want)
 	}
 	if llm.MaxWait != time.Minute || len(llm.AllowPaths) != 3 || mail.MaxWait != 5*time.Minute || mail.Categories[1].Value != "login-*" {
@@ -78,13 +78,18 @@ func TestInvalidProxyFiles(t *testing.T) {
 		oneRoute + "keys_file: keys\npass_credentials: true":    "pass_credentials: cannot be combined",
 		oneRoute + "cluster: 127.0.0.1:1\npolicy_file: p.yaml":  "cluster: cannot be combined with policy_file",
 		oneRoute + "grpc_addr: 0.0.0.0:7420":                    "grpc_addr",
-		oneRoute + "provider: gemini":                           `provider: is "gemini", must be one of generic, openai, anthropic`,
+		oneRoute + "provider: gemeni":                           `provider: is "gemeni", must be one of generic, openai, anthropic`,
 		oneRoute + "max_wait: 2h":                               "max_wait: is 2h0m0s, must be from 0s to 1h",
 		oneRoute + "max_buffer_bytes: 1000":                     "at least twice max_body_bytes",
 		oneRoute + "prices: {m: {input: 1, output: 1}}":         "provider: is generic",
 		oneRoute + "provider: openai\nprices: {m: {input: 1}}":  `line 5: "m" needs input and output`,
 		oneRoute + "categories: [{value: x, category: c}]":      "categories[0]: has a value, so it needs a header",
 		oneRoute + "categories: [{paths: /x, category: c}]":     "unknown key paths",
+		oneRoute + "keys: [{name: user}]":                       "keys[0]: needs a header",
+		oneRoute + "keys: [{header: X-User}]":                   `keys[0].name: is ""`,
+		oneRoute + "call_prices: {/x: $1}":                      `line 4: "/x" is "$1", must be a number`,
+		oneRoute + "prices: {m: {tiers: {flex: }}}":             `"flex" is "", must be a number`,
+		oneRoute + "default_max_tokens: 0":                      "default_max_tokens: is 0",
 		routes + "max_wait: 1s":                                 "routes: do not inherit",
 		routes + "- {path: /a/, target: 'http://h', pool: p}":   `routes[1].path: "/a/" belongs to an earlier route`,
 		routes + "- {path: /b, target: 'http://h', pol: other}": "line 4",

@@ -27,7 +27,7 @@ type caller struct {
 func (h *handler) identify(req *http.Request, r *route) (caller, *refusal) {
 	var named string
 	if values := req.Header.Values(h.cfg.TenantHeader); len(values) > 1 {
-		return caller{}, refuse(http.StatusBadRequest, "INVALID_FIELD", "the header %s is given %d times; send it once", h.cfg.TenantHeader, len(values))
+		return caller{}, repeatedHeader(h.cfg.TenantHeader, len(values))
 	} else if len(values) == 1 {
 		named = values[0]
 	}

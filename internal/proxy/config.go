@@ -25,6 +25,8 @@ type Config struct {
 	// Cluster, and the files to reach it with.
 	Cluster                      []string
 	CACert, Cert, Key, TokenFile string
+	// Embedded means that Cluster is a node in this process, so no earlier call of this proxy can still be running.
+	Embedded bool
 	// DecisionTimeout is how long admit may take beyond a request's wait.
 	DecisionTimeout time.Duration
 
@@ -50,8 +52,14 @@ type Route struct {
 	Tenant         string
 	CategoryHeader string
 	Categories     []CategoryRule
-	// Prices are by model pattern.
-	Prices map[string]provider.Price
+	Keys           []KeySource
+	// Prices are by model pattern. CallPrices are for uncounted calls, by pattern of the model or the path.
+	Prices     map[string]provider.Price
+	CallPrices map[string]float64
+	// RefuseUncounted refuses the uncounted calls that CallPrices lack.
+	RefuseUncounted bool
+	// DefaultMaxTokens is the output that budgets reserve for a call without max_tokens.
+	DefaultMaxTokens int
 	// CountReserved makes a call cost at least what the provider charged up front.
 	CountReserved bool
 
@@ -64,3 +72,9 @@ type Route struct {
 
 // CategoryRule gives a category to the requests that match all its patterns. An empty one matches anything.
 type CategoryRule struct{ Path, Header, Value, Model, Category string }
+
+// KeySource fills one of a request's keys from a header, or else from a field of the body.
+type KeySource struct {
+	Name, Header, Field string
+	Required            bool
+}

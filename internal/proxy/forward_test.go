@@ -120,7 +120,7 @@ func TestACallerThatLeavesFreesItsPlace(t *testing.T) {
 	}
 }
 
-func TestA429PausesEveryoneAndIsRetried(t *testing.T) {
+func TestASpentLimitPausesEveryoneAndIsRetried(t *testing.T) {
 	t.Parallel()
 	for name, pool := range map[string]string{
 		"with a bucket": "buckets: [{name: rate, scope: POOL, capacity: 100, refill: 100, period: 1s}]",
@@ -133,6 +133,7 @@ func TestA429PausesEveryoneAndIsRetried(t *testing.T) {
 				body, _ := io.ReadAll(req.Body)
 				if now := time.Now(); throttledAt.CompareAndSwap(nil, &now) {
 					w.Header().Set("Retry-After", "2")
+					w.Header().Set("RateLimit-Remaining", "0")
 					w.WriteHeader(http.StatusTooManyRequests)
 				} else if time.Since(*throttledAt.Load()) < 2*time.Second {
 					t.Errorf("%q was sent during the pause", body)
@@ -141,10 +142,9 @@ func TestA429PausesEveryoneAndIsRetried(t *testing.T) {
 			}).start("")
 			first := make(chan response, 1)
 			go func() { first <- r.post("a", "/", "the same body") }()
-			if name == "with a bucket" {
-				r.await(0, 1)
-				r.want(r.post("b", "/", "another tenant"), http.StatusOK, "another tenant")
-			}
+			r.awaitCall()
+			r.await(0, 0)
+			r.want(r.post("b", "/", "another tenant"), http.StatusOK, "another tenant")
 			r.want(<-first, http.StatusOK, "the same body")
 			r.want(r.monitoring("/metrics"), http.StatusOK, `admit_proxy_throttled_total{route="/"} 1`)
 		})
@@ -159,7 +159,7 @@ func TestA429BeyondTheWaitReachesTheCaller(t *testing.T) {
 	}).start("max_wait: 200ms")
 	r.want(r.post("a", "/", ""), http.StatusTooManyRequests, "slow down")
 	r.await(0, 0)
-	refused := r.post("b", "/", "")
+	refused := r.post("a", "/", "")
 	r.want(refused, http.StatusTooManyRequests, "PROVIDER_PAUSED")
 	if r.calls.Load() != 1 || refused.header.Get("X-Should-Retry") != "false" {
 		t.Errorf("%d calls; the headers are %v", r.calls.Load(), refused.header)

@@ -46,7 +46,7 @@ func TestKeysNameTenantsAndStayInTheProxy(t *testing.T) {
 		{[]string{"X-Api-Key: secret-typo", "X-Tenant: acme"}, 401, "authentication_error"},
 		{[]string{"X-Tenant: acme"}, 401, "authentication_error"},
 	} {
-		got := r.do(http.MethodGet, "/v1/models", "", c.headers...)
+		got := r.do(http.MethodGet, "/v1/files", "", c.headers...)
 		if r.want(got, c.status, c.text); strings.Contains(got.body, "secret-") {
 			t.Errorf("a caller's secret came back: %s", got.body)
 		}

@@ -81,28 +81,44 @@ func (x *exchange) serve() *refusal {
 	if !running.grow(1) || !x.waiting.grow(1) {
 		return refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant has too many requests in the proxy").shortly()
 	}
-	body, refused := x.readBody()
-	if refused != nil {
+	if refused := x.read(); refused != nil {
 		return refused
-	}
-	call, err := r.provider.Read(x.in.Method, x.url.Path, body)
-	if err != nil {
-		return refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)
 	}
 	p, refused := r.policy()
 	if refused != nil {
 		return refused
 	}
-	if refused := x.plan(call, p); refused != nil {
+	if refused := x.plan(p); refused != nil {
 		return refused
 	}
 	x.forward()
 	return nil
 }
 
+// read finds out what the request asks of the target.
+func (x *exchange) read() (refused *refusal) {
+	if x.body, refused = x.readBody(); refused != nil {
+		return refused
+	}
+	r := x.route
+	x.target = r.resolve(x.in.URL, x.url)
+	req := provider.Request{
+		Method: x.in.Method, Path: x.target.Path, ContentType: x.in.Header.Get("Content-Type"), Body: x.body,
+		DefaultMaxTokens: int64(r.DefaultMaxTokens),
+	}
+	var err error
+	if x.call, err = r.provider.Read(req); err != nil {
+		return refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)
+	}
+	if x.work = (client.Work{Pool: r.Pool, Tenant: x.caller.tenant}); x.call.Kind != provider.Free {
+		x.work.Keys, refused = r.keysOf(x.in.Header, req)
+	}
+	return refused
+}
+
 // plan decides what to ask admit for under a policy.
-func (x *exchange) plan(call provider.Call, p *pool) (refused *refusal) {
-	category := x.route.category(x.in.Header, x.url.Path, call.Model, p)
+func (x *exchange) plan(p *pool) (refused *refusal) {
+	category, byModel := x.route.category(x.in.Header, x.url.Path, &x.call, p)
 	l := p.limits[category]
 	switch {
 	case !x.caller.categories.Allows(category):
@@ -112,10 +128,9 @@ func (x *exchange) plan(call provider.Call, p *pool) (refused *refusal) {
 	case l == nil:
 		return refuse(http.StatusBadRequest, "INVALID_FIELD", "the pool has no category %.128q", category)
 	}
-	b, refused := newBill(x.route, call, l)
+	b, refused := newBill(x.route, &x.call, x.url.Path, l)
 	if refused == nil {
-		x.policy, x.bill, x.work = p, b, client.Work{Pool: x.route.Pool, Tenant: x.caller.tenant, Category: category}
-		b.estimate(&x.work)
+		x.policy, x.bill, x.work.Category, x.byModel = p, b, category, byModel
 	}
 	return refused
 }

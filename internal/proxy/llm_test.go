@@ -78,12 +78,12 @@ func TestSettlement(t *testing.T) {
 			`{"model": "big", "max_tokens": 10, "system": [{"cache_control": {}, "text": "` + strings.Repeat("word ", 3900) + `"}]}`,
 			reply(200, events, started), used{"input": 120}},
 		"an error within a stream": {"provider: anthropic", "/v1/messages", stream,
-			reply(200, events, started+"event: error\n"+`data: {"type":"error","error":{"type":"overloaded_error"}}`+"\n\n"), used{"budget": 0, "dollars": 0}},
+			reply(200, events, started+"event: error\n"+`data: {"type":"error","error":{"type":"overloaded_error"}}`+"\n\n"), used{"budget": 121, "dollars": 1310}},
 		"a stream that breaks off": {"provider: anthropic", "/v1/messages", stream, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", events)
 			send(w, started)
 			panic(http.ErrAbortHandler)
-		}, used{"requests": 1, "budget": 0}},
+		}, used{"requests": 1, "budget": 121}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -118,7 +118,7 @@ func TestAStreamReportsUsageThatItsCallerDidNotAskFor(t *testing.T) {
 	r.wantUsed("a", "big", map[string]int64{"budget": 78})
 }
 
-func TestACallerThatLeavesPaysForWhatWasGenerated(t *testing.T) {
+func TestACallerThatLeavesPaysAtLeastTheEstimate(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, llmPool, func(w http.ResponseWriter, req *http.Request) {
 		io.ReadAll(req.Body)
@@ -135,14 +135,14 @@ func TestACallerThatLeavesPaysForWhatWasGenerated(t *testing.T) {
 	for lines := bufio.NewScanner(resp.Body); lines.Scan() && !strings.Contains(lines.Text(), "four"); {
 	}
 	leave()
-	r.wantUsed("a", "big", map[string]int64{"budget": 320})
+	r.wantUsed("a", "big", map[string]int64{"budget": 120 + 1024})
 }
 
 func TestA429PausesOnlyItsModel(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, llmPool, func(w http.ResponseWriter, req *http.Request) {
 		if body, _ := io.ReadAll(req.Body); !strings.Contains(string(body), "mini") {
-			reply(429, "application/json", "{}", "retry-after-ms: 600000")(w, req)
+			reply(429, "application/json", "{}", "retry-after-ms: 600000", "x-ratelimit-remaining-tokens: 0")(w, req)
 		}
 	}).start("provider: openai\nmax_wait: 0s" + prices)
 	r.want(r.post("a", "/v1/responses", chat), http.StatusTooManyRequests, "{}")
@@ -153,7 +153,7 @@ func TestA429PausesOnlyItsModel(t *testing.T) {
 
 func TestRefusalsAreInTheProvidersFormat(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, llmPool, reply(200, "application/json", `{"usage": {"prompt_tokens": 4500}}`)).start("provider: openai" + prices)
+	r := newRig(t, llmPool, reply(200, "application/json", `{"usage": {"prompt_tokens": 5000}}`)).start("provider: openai" + prices)
 	request := func(model string, maxTokens int) string {
 		return fmt.Sprintf(`{"model": %q, "max_tokens": %d}`, model, maxTokens)
 	}
@@ -199,7 +199,7 @@ func TestABackgroundResponseCostsItsLimit(t *testing.T) {
 	r.wantUsed("a", "big", map[string]int64{"budget": 3001})
 }
 
-func TestAStalledStreamEndsAndCostsNothing(t *testing.T) {
+func TestAStalledStreamEndsAndCostsWhatItReported(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, llmPool, func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", events)
@@ -213,7 +213,7 @@ func TestAStalledStreamEndsAndCostsNothing(t *testing.T) {
 	if got := r.post("a", "/v1/messages", stream); got.err == nil {
 		t.Errorf("the stream ended as if it were whole: %q", got.body)
 	}
-	r.wantUsed("a", "big", map[string]int64{"budget": 0})
+	r.wantUsed("a", "big", map[string]int64{"budget": 121})
 }
 
 func TestAStartWarnsOfAPolicyThatDoesNotFit(t *testing.T) {

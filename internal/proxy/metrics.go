@@ -13,10 +13,10 @@ import (
 
 // routeMetrics are the metrics of one route. None names a tenant: the cluster's do that.
 type routeMetrics struct {
-	responses, refusals, tokens        *prometheus.CounterVec
-	throttled, targetErrors, abandoned prometheus.Counter
-	waiting, running                   prometheus.Gauge
-	wait                               prometheus.Histogram
+	responses, refusals, tokens                   *prometheus.CounterVec
+	throttled, targetErrors, abandoned, uncounted prometheus.Counter
+	waiting, running                              prometheus.Gauge
+	wait                                          prometheus.Histogram
 }
 
 func newRouteMetrics(reg prometheus.Registerer, path string, stats *middleware.Stats) routeMetrics {
@@ -31,6 +31,7 @@ func newRouteMetrics(reg prometheus.Registerer, path string, stats *middleware.S
 		throttled:    with.NewCounter(counter("admit_proxy_throttled_total", "Responses of 429 from the target, retried or not.")),
 		targetErrors: with.NewCounter(counter("admit_proxy_target_errors_total", "Calls to the target that got no response.")),
 		abandoned:    with.NewCounter(counter("admit_proxy_abandoned_total", "Requests whose caller left before the response.")),
+		uncounted:    with.NewCounter(counter("admit_proxy_uncounted_total", "Calls to a model API whose tokens could not be counted.")),
 		waiting:      with.NewGauge(prometheus.GaugeOpts{Name: "admit_proxy_waiting", Help: "Requests that wait for a permit."}),
 		running:      with.NewGauge(prometheus.GaugeOpts{Name: "admit_proxy_running", Help: "Calls to the target in progress."}),
 		wait: with.NewHistogram(prometheus.HistogramOpts{
@@ -48,8 +49,8 @@ func (m *routeMetrics) forwarded(status int, waited time.Duration) {
 }
 
 func (m *routeMetrics) used(u provider.Usage) {
-	m.tokens.WithLabelValues("input").Add(float64(u.Input))
-	m.tokens.WithLabelValues("cache_read").Add(float64(u.CacheRead))
-	m.tokens.WithLabelValues("cache_write").Add(float64(u.CacheWrite))
-	m.tokens.WithLabelValues("output").Add(float64(u.Output))
+	m.tokens.WithLabelValues("input").Add(float64(u[provider.Input] + u[provider.AudioInput]))
+	m.tokens.WithLabelValues("cache_read").Add(float64(u[provider.CacheRead]))
+	m.tokens.WithLabelValues("cache_write").Add(float64(u[provider.CacheWrite] + u[provider.CacheWriteLong]))
+	m.tokens.WithLabelValues("output").Add(float64(u.AllOutput()))
 }

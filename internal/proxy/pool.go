@@ -4,47 +4,46 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// policyInterval is how soon the proxy follows a change of policy.
-const policyInterval = time.Second
+const (
+	// policyInterval is how soon the proxy follows a change of policy.
+	policyInterval = time.Second
+	// refundsLevel is the first feature level at which a request waits for a budget's refunds.
+	refundsLevel    = 4
+	defaultMaxPause = 15 * time.Minute
+)
 
-// pool is what the proxy needs of a pool's policy. It is immutable.
+// pool is what the proxy needs of a pool's policy. A change replaces it.
 type pool struct {
 	revision int64
 	// limits are by category, with "" for work that has none.
-	limits map[string]*limits
-	pacers pacers
-}
-
-// limits describes the buckets that one category takes from.
-type limits struct {
-	// capacity has the meters in use, each with its smallest POOL capacity, or 0.
-	capacity map[string]int64
-	// observed maps a limit that providers report to the buckets that stand for it.
-	observed map[string][]string
-	// own is a POOL bucket of this category, which a 429 pauses instead of all. It may be empty.
-	own     string
-	sliding bool
-	pacers  []*pacer
-	// shared says that it has buckets, and that the proxy may lease tokens of them all.
-	shared bool
+	limits  map[string]*limits
+	pacers  pacers
+	buckets []*admitv1.Bucket
+	users   map[string]*bucketUsers
+	// refunds means that the cluster has refundsLevel.
+	refunds bool
+	// maxPause is the longest that a refusal holds other calls.
+	maxPause time.Duration
 }
 
 func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	buckets := resp.GetPool().GetBuckets()
-	p := &pool{revision: resp.GetRevision()}
+	p := &pool{revision: resp.GetRevision(), buckets: buckets, users: map[string]*bucketUsers{}, refunds: resp.GetFeatureLevel() >= refundsLevel}
+	for _, b := range buckets {
+		p.users[b.GetName()] = new(bucketUsers)
+	}
 	if resp.GetPool().GetEnforcement() != admitv1.Pool_SHADOW {
-		p.pacers = newPacers(buckets, old)
+		p.pacers, p.maxPause = newPacers(buckets, old), cmp.Or(resp.GetPool().GetMaxPause().AsDuration(), defaultMaxPause)
 	}
 	p.limits = map[string]*limits{"": p.limitsOf(buckets, "")}
 	for category := range resp.GetPool().GetCategories() {
@@ -53,89 +52,32 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	return p
 }
 
-func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
-	l := &limits{capacity: map[string]int64{}, observed: map[string][]string{}}
-	shared := map[string][]string{}
-	var leasable, others int
-	var ownIsCap bool
-	for _, b := range buckets {
-		own := slices.Contains(b.GetCategories(), category)
-		if !own && len(b.GetCategories()) > 0 {
-			continue
+// categoryOf returns the category with a model's name, or the longest that is a prefix of it up to a dash, as for a dated
+// version. A fine-tuned model without one has its base model's.
+func (p *pool) categoryOf(model string) (category string) {
+	for _, name := range []string{model, baseModel(model)} {
+		name = name[:min(len(name), maxTenantBytes)]
+		for p.limits[name] == nil {
+			name = name[:max(strings.LastIndexByte(name, '-'), 0)]
 		}
-		if b.GetShare() != nil {
-			leasable++
-		} else if b.GetScope() != admitv1.Bucket_KEY { // the proxy sends no keys
-			others++
-		}
-		l.sliding = l.sliding || b.GetSliding()
-		if pacer := p.pacers[b.GetName()]; pacer != nil {
-			l.pacers = append(l.pacers, pacer)
-		}
-		meter, smallest := b.GetMeter(), l.capacity[b.GetMeter()]
-		if b.GetScope() == admitv1.Bucket_POOL && (smallest == 0 || b.GetCapacity() < smallest) {
-			smallest = b.GetCapacity()
-		}
-		if meter != "" {
-			l.capacity[meter] = smallest
-		}
-		if b.GetScope() != admitv1.Bucket_POOL {
-			continue
-		}
-		if own && (l.own == "" || ownIsCap && !b.GetConcurrent()) { // a rate must not refill during the pause
-			l.own, ownIsCap = b.GetName(), b.GetConcurrent()
-		}
-		if b.GetCharge() == admitv1.Bucket_PERMIT {
-			meter = provider.Requests
-		}
-		if !perMinute(b) {
-			continue
-		}
-		if own {
-			l.observed[meter] = append(l.observed[meter], b.GetName())
-		} else {
-			shared[meter] = append(shared[meter], b.GetName())
-		}
+		category = cmp.Or(category, name)
 	}
-	l.shared = leasable > 0 && others == 0
-	// A provider's headers describe the model's limit, if there is one.
-	for meter, names := range shared {
-		if l.observed[meter] == nil {
-			l.observed[meter] = names
-		}
-	}
-	return l
+	return category
 }
 
-// perMinute excludes daily limits and budgets, which the providers' headers do not describe.
-func perMinute(b *admitv1.Bucket) bool {
-	return b.GetWindow() == admitv1.Bucket_MINUTE || b.GetPeriod() != nil && b.GetPeriod().AsDuration() < time.Hour
-}
-
-// categoryOf returns the category with a model's name, or the longest that is a prefix of it up
-// to a dash, as for a dated version, or else the one for all other models.
-func (p *pool) categoryOf(model string) string {
-	if model == "" {
-		return ""
-	}
-	model = model[:min(len(model), maxTenantBytes)]
-	for p.limits[model] == nil {
-		model = model[:max(strings.LastIndexByte(model, '-'), 0)]
-	}
-	if model == "" && p.limits[provider.OtherModels] != nil {
-		return provider.OtherModels
+func baseModel(model string) string {
+	if rest, tuned := strings.CutPrefix(model, "ft:"); tuned {
+		model, _, _ = strings.Cut(rest, ":")
 	}
 	return model
 }
 
-// hasMeter reports whether a bucket of any category has the meter.
-func (p *pool) hasMeter(meter string) bool {
-	for _, l := range p.limits {
-		if _, has := l.capacity[meter]; has {
-			return true
-		}
-	}
-	return false
+var versionSuffix = regexp.MustCompile(`^(-\d+)*(-latest)?$`)
+
+// isVersionOf is false for another model of the family, such as gpt-4o-mini in gpt-4o.
+func isVersionOf(model, category string) bool {
+	suffix, found := strings.CutPrefix(baseModel(model), category)
+	return category != "" && (model == category || found && versionSuffix.MatchString(suffix))
 }
 
 // unknownPool stands in for a policy that could not be read.
@@ -147,6 +89,8 @@ type poolWatcher struct {
 	name    string
 	timeout time.Duration
 	log     *slog.Logger
+	routes  []*route
+	lines   lines
 
 	last atomic.Pointer[pool]
 	// failure is why the last read failed, or nil.
@@ -182,11 +126,16 @@ func (w *poolWatcher) refresh(ctx context.Context) {
 			w.log.Warn("reading the pool's policy failed", "pool", w.name, "error", err)
 		}
 	default:
-		if last := w.last.Load(); last == nil || last.revision != resp.GetRevision() || w.failure.Load() != nil {
+		last := w.last.Load()
+		changed := last == nil || last.revision != resp.GetRevision() || last.refunds != (resp.GetFeatureLevel() >= refundsLevel)
+		if changed || w.failure.Load() != nil {
 			old := cmp.Or(last, unknownPool).pacers
 			next := newPool(resp, old)
 			w.last.Store(next)
 			old.retire(next.pacers)
+		}
+		if changed {
+			warnOfMismatch(w.log.With("pool", w.name), w.last.Load(), w.routes)
 		}
 		w.failure.Store(nil)
 	}
@@ -198,4 +147,21 @@ func (w *poolWatcher) err() error {
 		return *err
 	}
 	return nil
+}
+
+// embeddedWorker marks the permits of a proxy with an embedded node.
+const embeddedWorker = "embedded-proxy"
+
+// revokeLeftovers ends the permits that such a proxy held when it crashed.
+func (w *poolWatcher) revokeLeftovers(ctx context.Context) {
+	req := &admitv1.RevokePermitsRequest{Pool: w.name, Target: &admitv1.RevokePermitsRequest_WorkerId{WorkerId: embeddedWorker}}
+	for more := true; more; {
+		resp, err := w.client.Policy().RevokePermits(ctx, req)
+		if err != nil {
+			w.log.Warn("the permits of the last run stay until they expire", "pool", w.name, "error", err)
+		} else if resp.GetRevoked() > 0 {
+			w.log.Info("revoked the permits of the last run", "pool", w.name, "permits", resp.GetRevoked())
+		}
+		more = resp.GetMore()
+	}
 }

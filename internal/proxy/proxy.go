@@ -102,8 +102,10 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) 
 	if err := p.readPools(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	for _, r := range p.handler.routes {
-		r.warnOfMismatch(cmp.Or(r.pool.last.Load(), unknownPool))
+	if cfg.Embedded {
+		for _, w := range p.pools {
+			w.revokeLeftovers(ctx)
+		}
 	}
 	if err := p.serve(reg); err != nil {
 		return err
@@ -151,7 +153,7 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 			return errors.New("target: is not a URL")
 		}
 		if p.pools[r.Pool] == nil {
-			p.pools[r.Pool] = &poolWatcher{client: p.client, name: r.Pool, timeout: cfg.DecisionTimeout, log: p.log}
+			p.pools[r.Pool] = &poolWatcher{client: p.client, name: r.Pool, timeout: cfg.DecisionTimeout, log: p.log, lines: lines{open: map[lineID]*line{}}}
 		}
 		log, stats := p.log.With("route", r.Path), new(middleware.Stats)
 		opts := []middleware.Option{middleware.WithTimeout(cfg.DecisionTimeout), middleware.WithStats(stats), middleware.WithLogger(log)}
@@ -161,10 +163,12 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 		if r.ProviderKeyFile == "" && !r.PassCredentials && r.Provider != "generic" {
 			log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
 		}
-		h.routes = append(h.routes, &route{
-			Route: r, target: target, provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
+		served := &route{
+			Route: r, target: target, provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log, backoffs: newBackoffs(),
 			limiter: middleware.NewLimiter(p.client, opts...), transport: newTransport(r.TargetTimeout), metrics: newRouteMetrics(reg, r.Path, stats),
-		})
+		}
+		served.prices.Store(&prices{r.Prices, r.CallPrices})
+		h.routes, served.pool.routes = append(h.routes, served), append(served.pool.routes, served)
 	}
 	slices.SortFunc(h.routes, func(a, b *route) int { return cmp.Compare(len(b.Path), len(a.Path)) })
 	h.draining, p.drain = context.WithCancel(context.Background())
@@ -271,6 +275,15 @@ func (p *Proxy) Reload() {
 		p.reloadFailure.Store("")
 	} else if p.reloadFailure.Swap(err.Error()) != err.Error() {
 		p.log.Error("reloading keys or certificates failed; keeping the previous ones", "error", err)
+	}
+}
+
+// SetPrices gives each route the prices of the one with its path, for the calls that arrive from now on.
+func (p *Proxy) SetPrices(routes []Route) {
+	for _, r := range p.handler.routes {
+		if i := slices.IndexFunc(routes, func(next Route) bool { return next.Path == r.Path }); i >= 0 {
+			r.prices.Store(&prices{routes[i].Prices, routes[i].CallPrices})
+		}
 	}
 }
 

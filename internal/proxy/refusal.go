@@ -28,6 +28,8 @@ type refusal struct {
 	reason, message string
 	// retryAfter is 0 if waiting does not help, or nobody knows.
 	retryAfter time.Duration
+	// quota means that a budget is spent.
+	quota bool
 }
 
 func (r *refusal) Error() string { return r.message }
@@ -57,9 +59,8 @@ func (r *refusal) write(w http.ResponseWriter, p provider.Provider) {
 	if shed && (r.retryAfter == 0 || r.retryAfter > longestSDKRetry) {
 		h.Set("X-Should-Retry", "false")
 	}
-	quota := shed && (r.reason == "EXHAUSTED" || r.reason == "TENANT_RATE" && r.retryAfter > time.Hour)
 	w.WriteHeader(r.status)
-	_, _ = w.Write(p.ErrorBody(provider.Error{Status: r.status, Reason: r.reason, Message: "admit: " + r.message, Quota: quota})) // the caller may have left
+	_, _ = w.Write(p.ErrorBody(provider.Error{Status: r.status, Reason: r.reason, Message: "admit: " + r.message, Quota: r.quota})) // the caller may have left
 }
 
 func shuttingDown() *refusal {
@@ -68,6 +69,21 @@ func shuttingDown() *refusal {
 
 func unavailable() *refusal {
 	return refuse(http.StatusServiceUnavailable, "UNAVAILABLE", "admission control is unavailable; the request was not sent").shortly()
+}
+
+func heldBack(wait time.Duration) *refusal {
+	r := refuse(http.StatusTooManyRequests, "PROVIDER_PAUSED", "not admitted: PROVIDER_PAUSED; the target has refused such calls")
+	r.retryIn(wait)
+	return r
+}
+
+func (r *refusal) retryIn(wait time.Duration) {
+	r.retryAfter = max(wait, time.Second)
+	r.message += fmt.Sprintf("; retry in %s", (r.retryAfter + time.Second - 1).Truncate(time.Second))
+}
+
+func repeatedHeader(name string, n int) *refusal {
+	return refuse(http.StatusBadRequest, "INVALID_FIELD", "the header %s is given %d times; send it once", name, n)
 }
 
 // refusalFor explains why admit did not let a request run.
@@ -107,9 +123,9 @@ func detail[T any](err error) (found T) {
 func shedRefusal(e *client.ShedError) *refusal {
 	r := refuse(http.StatusTooManyRequests, strings.TrimPrefix(e.Shed.GetReason().String(), "REASON_"), "%s", e.Error())
 	if wait, ok := e.RetryAfter(); ok {
-		r.retryAfter = max(wait, time.Second)
-		r.message += fmt.Sprintf("; retry in %s", (r.retryAfter + time.Second - 1).Truncate(time.Second))
+		r.retryIn(wait)
 	}
+	r.quota = r.reason == "TENANT_RATE" && r.retryAfter > time.Hour // a bucket that refills this slowly is spent too
 	if e.Shed.GetReason() == admitv1.Reason_REASON_NEVER_GRANTABLE {
 		for _, l := range e.Shed.GetBlocking() {
 			if most := l.GetCapacity() - l.GetReserve(); l.GetAsked() > most {

@@ -2,8 +2,10 @@ package proxy
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"net/http"
+	"net/http/httputil"
 	"net/url"
 	"slices"
 	"strings"
@@ -24,8 +26,14 @@ type route struct {
 	transport *http.Transport
 	metrics   routeMetrics
 	log       *slog.Logger
-	// throttledAt is when the target last returned a 429, or nil.
+
+	prices        atomic.Pointer[prices]
+	backoffs      *backoffs
+	streamOptions streamOptions
+	// throttledAt is when the target last refused a call, or nil.
 	throttledAt atomic.Pointer[time.Time]
+	// uncountedMinute is when an uncounted call was last logged as a warning.
+	uncountedMinute atomic.Int64
 }
 
 // permitsAfter429 is how long requests take permits after a 429. Only the release of a permit can pause a bucket.
@@ -34,7 +42,7 @@ const permitsAfter429 = 10 * time.Second
 // usesShares reports whether a call may be granted from leased tokens.
 func (r *route) usesShares(b *bill) bool {
 	throttled := r.throttledAt.Load()
-	return r.Shares && b.limits.shared && !b.call.Metered && (throttled == nil || time.Since(*throttled) >= permitsAfter429)
+	return r.Shares && b.limits.shared && !b.call.Generates() && (throttled == nil || time.Since(*throttled) >= permitsAfter429)
 }
 
 // strip returns the URL without the route's prefix, or nil if it has another.
@@ -47,33 +55,48 @@ func (r *route) strip(u *url.URL) *url.URL {
 	return &url.URL{Path: rest, RawPath: strings.TrimPrefix(u.RawPath, prefix)}
 }
 
+// resolve returns the target's URL for a request, given what strip has left of it. The query stays as it is.
+func (r *route) resolve(in, rest *url.URL) *url.URL {
+	out := &url.URL{Path: rest.Path, RawPath: rest.RawPath, RawQuery: in.RawQuery, ForceQuery: in.ForceQuery}
+	(&httputil.ProxyRequest{Out: &http.Request{URL: out}}).SetURL(r.target)
+	if rest.Path == "" || in.Path == "/" { // the target may be one endpoint
+		out.Path, out.RawPath = r.target.Path, r.target.RawPath
+	}
+	return out
+}
+
 func (r *route) allows(path string) bool {
 	return len(r.AllowPaths) == 0 || slices.ContainsFunc(r.AllowPaths, func(pattern string) bool { return matches(pattern, path) })
 }
 
-// category takes the first rule that matches, else the category header, else the model's category.
-func (r *route) category(h http.Header, path, model string, p *pool) string {
+// category returns a call's category, and whether that stands for its model. The body's model counts if the route and
+// the pool do not know the path's, such as a deployment.
+func (r *route) category(h http.Header, path string, call *provider.Call, p *pool) (category string, byModel bool) {
+	var model string
+	if call.Kind == provider.Counted {
+		model = call.Model()
+		named := func(rule CategoryRule) bool { return rule.Model != "" && matches(rule.Model, model) }
+		if call.PathModel != "" && call.BodyModel != "" && p.categoryOf(model) == "" && !slices.ContainsFunc(r.Categories, named) {
+			model = call.BodyModel
+		}
+	}
+	category, byModel = r.categoryFor(h, path, model, p)
+	return category, model == call.Model() && (byModel || isVersionOf(model, category))
+}
+
+// categoryFor takes the first rule that matches, else the category header, else the model's category.
+func (r *route) categoryFor(h http.Header, path, model string, p *pool) (category string, byModelRule bool) {
 	for _, rule := range r.Categories {
 		hasValue := func(value string) bool { return matches(rule.Value, value) }
 		if matches(rule.Path, path) && matches(rule.Model, model) && (rule.Header == "" || slices.ContainsFunc(h.Values(rule.Header), hasValue)) {
-			return rule.Category
+			return rule.Category, rule.Model != ""
 		}
 	}
-	return cmp.Or(h.Get(r.CategoryHeader), p.categoryOf(model))
-}
-
-// price returns the price of the longest pattern that matches a model.
-func (r *route) price(model string) (price provider.Price, found bool) {
-	if price, found = r.Prices[model]; found {
-		return price, true
+	category = cmp.Or(h.Get(r.CategoryHeader), p.categoryOf(model))
+	if category == "" && model != "" && p.limits[provider.OtherModels] != nil {
+		category = provider.OtherModels
 	}
-	var best string
-	for pattern := range r.Prices {
-		if matches(pattern, model) && cmp.Or(cmp.Compare(len(pattern), len(best)), cmp.Compare(pattern, best)) > 0 {
-			best, found = pattern, true
-		}
-	}
-	return r.Prices[best], found
+	return category, false
 }
 
 // matches reports whether text fits a pattern in which * stands for anything. An empty pattern fits all.
@@ -93,12 +116,13 @@ func matches(pattern, text string) bool {
 	return false
 }
 
-// warnOfMismatch logs settings that the pool's policy suggests were forgotten.
-func (r *route) warnOfMismatch(p *pool) {
-	switch meters := []string{provider.MeterInput, provider.MeterOutput, provider.MeterTokens, provider.MeterMoney}; {
-	case r.Provider == "generic" && slices.ContainsFunc(meters, p.hasMeter):
-		r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai or anthropic")
-	case p.hasMeter(provider.MeterMoney) && len(r.Prices) == 0:
-		r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices to the configuration file")
+// noteUncounted warns at most once a minute.
+func (r *route) noteUncounted(tenant, method, path string) {
+	r.metrics.uncounted.Inc()
+	level := slog.LevelDebug
+	if minute := time.Now().Unix() / 60; r.uncountedMinute.Swap(minute) != minute {
+		level = slog.LevelWarn
 	}
+	r.log.Log(context.Background(), level, "a call reported no tokens, so only call_prices can charge it; refuse_uncounted refuses those without a price",
+		"tenant", tenant, "method", method, "path", short(path))
 }

@@ -33,7 +33,7 @@ func TestSharesGrantWithoutASlotUntilA429(t *testing.T) {
 
 	throttle.Store(true)
 	r.want(r.post("a", "/", ""), http.StatusTooManyRequests, "slow down")
-	r.want(r.post("a", "/", ""), http.StatusTooManyRequests, "slow down")
+	r.want(r.post("c", "/", ""), http.StatusTooManyRequests, "slow down")
 	r.await(0, 0)
-	r.want(r.post("b", "/", ""), http.StatusTooManyRequests, "PROVIDER_PAUSED")
+	r.want(r.post("b", "/", ""), http.StatusTooManyRequests, "PROVIDER_PAUSED (rate)")
 }

@@ -14,9 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/proxy/provider"
 )
 
 const (
@@ -94,57 +91,6 @@ func (b *requestBody) Read(p []byte) (int, error) {
 }
 
 func (*requestBody) Close() error { return nil }
-
-// responseBody tells the permit's holder how a response ended.
-type responseBody struct {
-	io.Closer
-	reader io.Reader
-	// usage is nil unless the call is metered and succeeded.
-	usage  *provider.UsageReader
-	caller *http.ResponseController
-	// silence cancels the call, and sets stalled, if a Read takes longer than timeout.
-	silence *time.Timer
-	timeout time.Duration
-	stalled atomic.Bool
-	// err is the last error of Read. It may be read once closed is.
-	err    error
-	closed chan struct{}
-	once   sync.Once
-}
-
-func newResponseBody(resp *http.Response, call *provider.Call, caller http.ResponseWriter, timeout time.Duration, cancel func()) *responseBody {
-	b := &responseBody{Closer: resp.Body, reader: resp.Body, caller: http.NewResponseController(caller), closed: make(chan struct{})}
-	b.timeout, b.silence = timeout, time.AfterFunc(timeout, func() {
-		b.stalled.Store(true)
-		cancel()
-	})
-	if call.Metered && resp.StatusCode < http.StatusMultipleChoices {
-		b.usage = provider.NewUsageReader(call, resp)
-		b.reader = b.usage
-	}
-	return b
-}
-
-func (b *responseBody) Read(p []byte) (n int, err error) {
-	_ = b.caller.SetWriteDeadline(time.Time{}) // on HTTP/2 it would also end a quiet stream
-	b.silence.Reset(b.timeout)
-	n, b.err = b.reader.Read(p)
-	b.silence.Stop()
-	_ = b.caller.SetWriteDeadline(time.Now().Add(callerTimeout)) // a caller that stops reading loses its permit
-	return n, b.err
-}
-
-func (b *responseBody) Close() error {
-	defer b.once.Do(func() { close(b.closed) })
-	b.silence.Stop()
-	return b.Closer.Close()
-}
-
-// failed reports whether the target broke the response off, stalled, or put an error into it.
-func (b *responseBody) failed() bool {
-	broken := b.err != nil && b.err != io.EOF && !errors.Is(b.err, context.Canceled) && !errors.Is(b.err, client.ErrPermitLost)
-	return broken || b.stalled.Load() || b.usage != nil && b.usage.Failed()
-}
 
 // bufferPool is an httputil.BufferPool. Each stream holds a buffer, so they are small.
 type bufferPool struct{ pool sync.Pool }

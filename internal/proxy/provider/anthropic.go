@@ -11,25 +11,17 @@ import (
 // max_tokens, and no input that was read from its cache.
 type anthropic struct{}
 
-func (anthropic) Read(method, path string, body []byte) (Call, error) {
-	if endpointOf(method, path) != "messages" {
-		return Call{Body: body}, nil
-	}
-	r, err := parseRequest(body)
-	if err != nil {
-		return Call{}, err
-	}
-	c := Call{Body: body, Model: r.text("model"), Metered: true, Guesses: []string{MeterOutput}}
-	c.Estimate = Usage{Input: r.tokens("messages", "system", "tools"), Output: expectedOutput(r.count("max_tokens"))}
-	if bytes.Contains(body, []byte(`"cache_control"`)) {
+func (anthropic) Read(req Request) (Call, error) {
+	c, err := readCall(req)
+	if c.Kind == Counted && bytes.Contains(req.Body, []byte(`"cache_control"`)) {
 		c.Guesses = append(c.Guesses, MeterInput, MeterTokens)
 	}
-	return c, nil
+	return c, err
 }
 
 func (anthropic) Meters(_ *Call, u Usage) map[string]int64 {
-	input := u.Input + u.CacheWrite
-	return map[string]int64{MeterInput: input, MeterOutput: u.Output, MeterTokens: input + u.Output}
+	input := u.AllInput() - u[CacheRead]
+	return map[string]int64{MeterInput: input, MeterOutput: u.AllOutput(), MeterTokens: input + u.AllOutput()}
 }
 
 var anthropicHeaders = map[string]string{
@@ -38,11 +30,7 @@ var anthropicHeaders = map[string]string{
 	MeterOutput: "Anthropic-Ratelimit-Output-Tokens-Remaining",
 }
 
-func (anthropic) Remaining(h http.Header) map[string]int64 { return remaining(h, anthropicHeaders) }
-
-func (anthropic) Transient(body []byte) bool {
-	return !bytes.Contains(body, []byte(`"enforced_spend_limit_reached"`))
-}
+func (anthropic) Remaining(h http.Header) map[string]Level { return remaining(h, anthropicHeaders) }
 
 func (anthropic) Authorize(h http.Header, key string) { h.Set("X-Api-Key", key) }
 

@@ -8,14 +8,12 @@ import (
 // generic is any HTTP API whose calls all count the same.
 type generic struct{}
 
-func (generic) Read(_, _ string, body []byte) (Call, error) { return Call{Body: body}, nil }
+func (generic) Read(Request) (Call, error) { return Call{}, nil }
 
 func (generic) Meters(*Call, Usage) map[string]int64 { return nil }
 
 // Remaining reads nothing: no header says which window a count is for.
-func (generic) Remaining(http.Header) map[string]int64 { return nil }
-
-func (generic) Transient([]byte) bool { return true }
+func (generic) Remaining(http.Header) map[string]Level { return nil }
 
 func (generic) Authorize(h http.Header, key string) { h.Set("Authorization", "Bearer "+key) }
 

@@ -2,36 +2,48 @@ package provider
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"mime"
 	"net/http"
 	"regexp"
 )
 
-// maxHeldBytes is the longest line of a stream that can be the usage event.
+// maxHeldBytes is the longest line of a stream that is edited as a whole.
 const maxHeldBytes = 16 << 10
 
-// UsageReader passes the body of a metered call's response on, and finds its usage.
+// UsageReader passes the body of a response on, and finds its usage and errors.
 type UsageReader struct {
-	body     io.Reader
-	estimate Usage
-	stream   bool
-	scanner  scanner
+	// HideUsage drops the usage event of a stream. OnError may overwrite an event that has an error.
+	HideUsage bool
+	OnError   func(line []byte)
 
-	// With hide, each line is held until it is complete, and then moves to ready unless it is the usage event.
-	hide  bool
+	call   *Call
+	status int
+	header http.Header
+	body   io.Reader
+	stream bool
+
+	scanner  scanner
+	response response
+
+	// Each line of a stream is held until it is complete, and then moves to ready.
 	line  []byte
 	ready bytes.Buffer
-	// reports is scanner.reports before the line.
-	reports int
-	err     error
+	// reports and errors are those of response before the line.
+	reports, errors int
+	err             error
 }
 
-// NewUsageReader returns a reader of resp.Body. It drops Content-Length if it may leave out an event.
+// NewUsageReader returns a reader of resp.Body. It drops the Content-Length of a stream, which may lose an event.
 func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
+	r := &UsageReader{call: c, status: resp.StatusCode, header: resp.Header, body: resp.Body}
+	if c.Kind == Plain {
+		return r
+	}
+	r.scanner.visitor = &r.response
 	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
-	r := &UsageReader{body: resp.Body, estimate: c.Estimate, stream: kind == "text/event-stream"}
-	if r.hide = r.stream && c.hideUsage; r.hide {
+	if r.stream = kind == "text/event-stream"; r.stream {
 		resp.Header.Del("Content-Length")
 		resp.ContentLength = -1
 	}
@@ -39,15 +51,17 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 }
 
 func (r *UsageReader) Read(p []byte) (int, error) {
-	if !r.hide {
+	if !r.stream {
 		n, err := r.body.Read(p)
-		r.scan(p[:n])
+		if r.call.Generates() || r.call.Kind != Plain && Busy(r.status) {
+			r.scanner.scan(p[:n])
+		}
 		return n, err
 	}
 	for r.ready.Len() == 0 && r.err == nil {
 		var n int
 		n, r.err = r.body.Read(p)
-		if r.scan(p[:n]); r.err != nil {
+		if r.scanLines(p[:n]); r.err != nil {
 			r.release()
 		}
 	}
@@ -57,21 +71,15 @@ func (r *UsageReader) Read(p []byte) (int, error) {
 	return r.ready.Read(p)
 }
 
-func (r *UsageReader) scan(data []byte) {
-	if !r.stream {
-		r.scanner.scan(data)
-		return
-	}
+func (r *UsageReader) scanLines(data []byte) {
 	for part := range bytes.Lines(data) {
 		r.scanner.scan(part)
 		complete := part[len(part)-1] == '\n'
 		if complete {
 			r.scanner.restart()
 		}
-		if r.hide {
-			if r.line = append(r.line, part...); complete || len(r.line) > maxHeldBytes {
-				r.release()
-			}
+		if r.line = append(r.line, part...); complete || len(r.line) > maxHeldBytes {
+			r.release()
 		}
 	}
 }
@@ -80,25 +88,74 @@ var noChoices = regexp.MustCompile(`"choices"\s*:\s*\[\s*\]`)
 
 // release passes the held line on, unless it has only usage: callers index the choices of every chunk.
 func (r *UsageReader) release() {
-	if r.scanner.reports == r.reports || !bytes.HasPrefix(r.line, []byte("data:")) || !noChoices.Match(r.line) {
+	if r.OnError != nil && (r.response.errors > r.errors || r.response.event.failed) {
+		r.OnError(r.line)
+	}
+	if !r.HideUsage || r.response.reports == r.reports || !bytes.HasPrefix(r.line, []byte("data:")) || !noChoices.Match(r.line) {
 		r.ready.Write(r.line)
 	}
-	r.line, r.reports = r.line[:0], r.scanner.reports
+	r.line, r.reports, r.errors = r.line[:0], r.response.reports, r.response.errors
 }
 
-// Usage returns the usage so far. What the provider has not reported is estimated, for a stream from its text.
-func (r *UsageReader) Usage() Usage {
-	u := r.scanner.usage
-	if r.scanner.reports == 0 {
-		if u = r.estimate; r.stream {
-			u.Output = 0
+// billable excludes a stored object, whose usage and error belong to the call that made it.
+func (r *UsageReader) billable() bool {
+	return r.call.Generates() && (r.response.id == "" || r.response.id != r.call.lastSegment)
+}
+
+// Failed reports whether the status is an error, or the body held one, as a stream can after a status of 200.
+func (r *UsageReader) Failed() bool {
+	return r.status >= http.StatusBadRequest || r.response.errors > 0 && r.billable()
+}
+
+// Accepted reports whether the provider has begun the work. A stream shows that by its output.
+func (r *UsageReader) Accepted() bool {
+	return !r.Failed() && (!r.stream || r.response.textBytes > 0 || r.err == io.EOF)
+}
+
+// Report is what a call is charged.
+type Report struct {
+	// Usage is that of the call's model, and Steps that of the steps which name a model.
+	Usage Usage
+	Steps map[string]Usage
+	// Model and Tier are those that served it. Model may be empty.
+	Model, Tier string
+	// Reported is false if the provider gave no usage.
+	Reported bool
+}
+
+// Total returns the usage of all models.
+func (r Report) Total() Usage {
+	total := r.Usage
+	for _, u := range r.Steps {
+		total = total.plus(u)
+	}
+	return total
+}
+
+// Report returns the usage so far, with an estimate of what the provider has not reported. If the response was
+// abandoned, that includes output which it does not show. It returns false for a failure without any sign of work.
+func (r *UsageReader) Report(abandoned bool) (report Report, billed bool) {
+	seen := &r.response
+	if !r.billable() {
+		return report, !r.Failed()
+	}
+	report = Report{
+		Usage: seen.counts.usage().beyond(seen.steps.inTotal), Steps: seen.steps.byModel,
+		Model: seen.model, Tier: tierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
+	}
+	if !report.Reported {
+		if r.Failed() && seen.textBytes == 0 {
+			return report, false
 		}
+		report.Usage[Input] = r.call.Estimate[Input]
 	}
-	if r.stream && !r.scanner.final {
-		u.Output = max(u.Output, (r.scanner.textBytes+bytesPerToken-1)/bytesPerToken)
+	var least int64
+	if !seen.hasOutput {
+		least = (seen.textBytes + bytesPerToken - 1) / bytesPerToken
 	}
-	return u
+	if abandoned && !seen.final || !report.Reported && !r.stream {
+		least = max(least, r.call.Estimate[Output])
+	}
+	report.Usage[Output] += max(least-report.Total().AllOutput(), 0)
+	return report, true
 }
-
-// Failed reports whether the body held an error, as a stream can after a status of 200.
-func (r *UsageReader) Failed() bool { return r.scanner.failed }

@@ -2,11 +2,13 @@ package provider
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"path"
+	"io"
+	"mime"
+	"mime/multipart"
 	"strings"
 )
 
@@ -14,19 +16,9 @@ const (
 	bytesPerToken = 4
 	// blobTokens is the guess for an image or a file in base64.
 	blobTokens = 1600
-	// typicalOutput is the most output that is reserved for a call. max_tokens is often far above what is used.
-	typicalOutput = 1024
 	// maxCount bounds a number of tokens from a request or a response, so that no sum or price overflows.
 	maxCount = 1 << 30
 )
-
-// endpointOf returns the last part of the path of a POST, such as "completions".
-func endpointOf(method, p string) string {
-	if method != http.MethodPost {
-		return ""
-	}
-	return strings.ToLower(path.Base(p))
-}
 
 // request is the fields of a JSON request. Of two with one name the last counts, as at the providers.
 type request map[string]json.RawMessage
@@ -42,25 +34,90 @@ func parseRequest(body []byte) (r request, err error) {
 	return r, nil
 }
 
-// text and count return the zero value for a field of another type, which the provider rejects.
+// parseForm returns the text fields of a multipart body, such as an upload's model. It is empty for any other body.
+func parseForm(contentType string, body []byte) request {
+	r := request{}
+	_, params, _ := mime.ParseMediaType(contentType)
+	parts := multipart.NewReader(bytes.NewReader(body), params["boundary"])
+	for {
+		part, err := parts.NextPart()
+		if err != nil {
+			return r
+		}
+		if part.FileName() == "" {
+			text, _ := io.ReadAll(io.LimitReader(part, maxValueBytes))
+			r[part.FormName()], _ = json.Marshal(string(text))
+		}
+	}
+}
+
+// Field returns the string or number at a path such as "metadata.user_id" in the body, or "".
+func (req Request) Field(path string) string {
+	r, err := parseRequest(req.Body)
+	if err != nil {
+		r = parseForm(req.ContentType, req.Body)
+	}
+	names := strings.Split(path, ".")
+	for _, name := range names[:len(names)-1] {
+		r = r.object(name)
+	}
+	last := names[len(names)-1]
+	return cmp.Or(r.text(last), r.number(last).String())
+}
+
+// text, number and object return the zero value for a field of another type, which the provider rejects.
 func (r request) text(name string) (s string) {
 	_ = json.Unmarshal(r[name], &s)
 	return s
 }
 
-func (r request) count(name string) int64 {
-	var n float64
-	if field := r[name]; field == nil || json.Unmarshal(field, &n) != nil {
-		return 0
+func (r request) number(name string) (n json.Number) {
+	if field := r[name]; field != nil {
+		_ = json.Unmarshal(field, &n)
 	}
-	return int64(min(max(n, 0), maxCount))
+	return n
 }
 
-// tokens estimates the tokens in some fields from their size.
+func (r request) object(names ...string) request {
+	for _, name := range names {
+		var inner request
+		if field := r[name]; field != nil && json.Unmarshal(field, &inner) == nil && inner != nil {
+			return inner
+		}
+	}
+	return request{}
+}
+
+// count returns the largest of some fields.
+func (r request) count(names ...string) (most int64) {
+	for _, name := range names {
+		n, _ := cmp.Or(r.number(name), "0").Float64()
+		most = max(most, int64(min(max(n, 0), maxCount)))
+	}
+	return most
+}
+
+// prompts returns the number of prompts, each of which gets its own completions.
+func (r request) prompts() int64 {
+	var all []json.RawMessage
+	if field := r["prompt"]; field == nil || json.Unmarshal(field, &all) != nil || len(all) == 0 || isDigit(all[0][0]) {
+		return 1
+	}
+	return min(int64(len(all)), 1<<20)
+}
+
+func isDigit(b byte) bool { return b >= '0' && b <= '9' }
+
+// tokens estimates the tokens in some fields from their decoded size, or counts those that are arrays of tokens.
 func (r request) tokens(names ...string) int64 {
 	var size int
 	for _, name := range names {
-		size += len(r[name]) - blobExcess(r[name])
+		field := r[name]
+		if first := bytes.TrimLeft(field, "[ \t\r\n"); len(first) > 0 && isDigit(first[0]) && !bytes.Contains(field, []byte{'"'}) {
+			size += bytesPerToken * bytes.Count(field, []byte{','})
+		} else {
+			size += len(field) - excess(field)
+		}
 	}
 	return int64(size/bytesPerToken + 1)
 }
@@ -68,35 +125,27 @@ func (r request) tokens(names ...string) int64 {
 // blobKeys are the fields that hold an inline image or file, or encrypted reasoning.
 var blobKeys = map[string]bool{
 	"data": true, "url": true, "image_url": true, "file_data": true, "result": true, "signature": true, "encrypted_content": true,
+	"thoughtSignature": true,
 }
 
-// blobExcess returns by how many bytes the blobs in valid JSON are longer than text of blobTokens.
-func blobExcess(rest []byte) (excess int) {
+// excess returns how much shorter valid JSON is with its strings decoded, and its blobs as text of blobTokens.
+func excess(rest []byte) (n int) {
 	var key []byte
 	for {
 		before, after, found := bytes.Cut(rest, []byte{'"'})
 		if !found {
-			return excess
+			return n
 		}
+		var decoded stringSize
 		end := 0
-		for ; after[end] != '"'; end++ {
-			if after[end] == '\\' {
-				end++
-			}
+		for decoded.add(after[end]) {
+			end++
 		}
-		text := after[:end]
-		if n := len(text) - blobTokens*bytesPerToken; n > 0 && blobKeys[string(key)] && string(bytes.TrimSpace(before)) == ":" &&
+		text, size := after[:end], int(decoded.bytes)
+		if size > blobTokens*bytesPerToken && blobKeys[string(key)] && string(bytes.TrimSpace(before)) == ":" &&
 			!bytes.Contains(text, []byte(" ")) && !bytes.Contains(text, []byte(`\n`)) {
-			excess += n
+			size = blobTokens * bytesPerToken
 		}
-		key, rest = text, after[end+1:]
+		n, key, rest = n+len(text)-size, text, after[end+1:]
 	}
-}
-
-// expectedOutput returns the output to reserve for a call with that max_tokens, or 0 for none.
-func expectedOutput(limit int64) int64 {
-	if limit == 0 {
-		return typicalOutput
-	}
-	return min(limit, typicalOutput)
 }

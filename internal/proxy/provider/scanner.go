@@ -1,129 +1,142 @@
 package provider
 
-import (
-	"cmp"
-	"encoding/json"
-)
-
 const (
-	maxKeyBytes   = 32
-	maxUsageBytes = 8 << 10
+	maxKeyBytes   = 40
+	maxValueBytes = 1024
+	maxDepth      = 32
 )
 
-// scanner finds the usage in JSON that passes in pieces, whatever its size. It keeps only the
-// usage object, and does not validate.
+// A visitor receives what a scanner finds. A path is the keys around a value, each after a dot, such as
+// ".usage.input_tokens". Arrays are not part of it. The arguments are valid only during the call.
+type visitor interface {
+	// value gets the start of a string, number or literal as it was written. size is a string's decoded length, or else -1.
+	value(path, start []byte, size int64)
+	endObject(path []byte)
+}
+
+// scanner reads JSON that passes in pieces, in constant memory whatever its size. It does not validate, and skips
+// text between documents and values deeper than maxDepth.
 type scanner struct {
-	depth            int
-	inString, escape bool
-	// word is the start of the last string, key the key of the current value, and outer the
-	// top-level key around it.
-	word       []byte
-	key, outer string
-	// object is the usage object so far, which closes at objectDepth. That is 0 outside one.
-	object      []byte
-	objectDepth int
+	visitor visitor
+	path    []byte
+	open    []container
+	// skipped counts the containers beyond maxDepth.
+	skipped int
 
-	usage Usage
-	// reports counts the usage objects. final says that one had the whole output.
-	reports int
-	final   bool
-	// textBytes is the size of the generated text.
-	textBytes int64
-	failed    bool
+	wantsKey, inString bool
+	text               stringSize
+	start              []byte
 }
 
-// isText lists the keys of generated text in the providers' responses and events.
-var isText = map[string]bool{
-	"content": true, "text": true, "delta": true, "arguments": true, "partial_json": true, "thinking": true, "reasoning_content": true,
+type container struct {
+	object     bool
+	pathLength int
 }
 
-// restart forgets an unfinished value, at the end of a line of a stream.
+// restart forgets an unfinished document, at the end of a line of a stream.
 func (s *scanner) restart() {
-	s.depth, s.inString, s.escape, s.key, s.outer, s.objectDepth = 0, false, false, "", "", 0
+	*s = scanner{visitor: s.visitor, path: s.path[:0], open: s.open[:0], start: s.start[:0]}
 }
 
 func (s *scanner) scan(data []byte) {
-	text := isText[s.key]
 	for _, b := range data {
-		if s.objectDepth > 0 && len(s.object) < maxUsageBytes {
-			s.object = append(s.object, b)
-		}
 		switch {
 		case s.inString:
-			s.inString, s.escape = s.escape || b != '"', !s.escape && b == '\\'
-			if s.inString && len(s.word) < maxKeyBytes {
-				s.word = append(s.word, b)
+			if s.inString = s.text.add(b); s.inString {
+				s.keep(b)
+			} else {
+				s.emit(s.text.bytes)
 			}
-			if s.inString && text {
-				s.textBytes++
-			}
-		case b == '"' && s.depth > 0:
-			s.inString, s.word = true, s.word[:0]
-		case b == ':' && s.depth > 0:
-			if s.key = string(s.word); s.depth == 1 {
-				s.outer = s.key
-			}
-			text = isText[s.key]
 		case b == '{' || b == '[':
-			s.open(b)
-			s.key, text = "", false
-		case (b == '}' || b == ']') && s.depth > 0:
-			s.close()
+			s.begin(b == '{')
+		case len(s.open) == 0 || b <= ' ' || b == ':':
+		case b == '"':
+			s.inString, s.text = true, stringSize{}
 		case b == ',':
-			s.key, text = "", false
+			s.endLiteral()
+			s.wantsKey = s.open[len(s.open)-1].object
+		case b == '}' || b == ']':
+			s.endLiteral()
+			s.end()
+		default:
+			s.keep(b)
 		}
 	}
 }
 
-// open looks only where the providers put usage and errors, since a model or a caller chooses the keys elsewhere.
-func (s *scanner) open(b byte) {
-	reported := s.depth == 1 || s.depth == 2 && (s.outer == "response" || s.outer == "message")
-	s.depth++
+func (s *scanner) keep(b byte) {
+	if len(s.start) < maxValueBytes {
+		s.start = append(s.start, b)
+	}
+}
+
+func (s *scanner) endLiteral() {
+	if len(s.start) > 0 {
+		s.emit(-1)
+	}
+}
+
+func (s *scanner) emit(size int64) {
 	switch {
-	case b != '{' || !reported:
-	case s.key == "usage":
-		s.object, s.objectDepth = append(s.object[:0], b), s.depth
-	case s.key == "error":
-		s.failed = true
+	case s.skipped > 0:
+	case s.wantsKey:
+		s.path = append(s.path[:s.open[len(s.open)-1].pathLength], '.')
+		s.path = append(s.path, s.start[:min(len(s.start), maxKeyBytes)]...)
+	default:
+		s.visitor.value(s.path, s.start, size)
 	}
+	s.start, s.wantsKey = s.start[:0], false
 }
 
-func (s *scanner) close() {
-	if s.depth == s.objectDepth {
-		s.objectDepth = 0
-		s.readUsage()
-	}
-	s.depth--
-}
-
-type inputDetails struct {
-	Read  int64 `json:"cached_tokens"`
-	Write int64 `json:"cache_write_tokens"`
-}
-
-// readUsage merges a usage object of either provider. A stream's counts are cumulative, and a later one may omit some.
-func (s *scanner) readUsage() {
-	var r struct {
-		Prompt        int64        `json:"prompt_tokens"`
-		Input         int64        `json:"input_tokens"`
-		Completion    int64        `json:"completion_tokens"`
-		Output        int64        `json:"output_tokens"`
-		PromptDetails inputDetails `json:"prompt_tokens_details"`
-		InputDetails  inputDetails `json:"input_tokens_details"`
-		CacheRead     int64        `json:"cache_read_input_tokens"`
-		CacheWrite    int64        `json:"cache_creation_input_tokens"`
-	}
-	if json.Unmarshal(s.object, &r) != nil {
+func (s *scanner) begin(object bool) {
+	if s.wantsKey = object; len(s.open) == maxDepth {
+		s.skipped++
 		return
 	}
-	included := cmp.Or(r.PromptDetails, r.InputDetails) // OpenAI's are a part of its input
-	merge := func(into *int64, n int64) { *into = min(max(*into, n), maxCount) }
-	merge(&s.usage.Input, cmp.Or(r.Prompt, r.Input)-included.Read-included.Write)
-	merge(&s.usage.CacheRead, cmp.Or(r.CacheRead, included.Read))
-	merge(&s.usage.CacheWrite, cmp.Or(r.CacheWrite, included.Write))
-	merge(&s.usage.Output, cmp.Or(r.Completion, r.Output))
-	if s.usage != (Usage{}) {
-		s.reports++
-		s.final = s.outer != "message" // Anthropic's first event has only the input
+	s.open = append(s.open, container{object, len(s.path)})
+}
+
+func (s *scanner) end() {
+	if s.skipped > 0 {
+		s.skipped--
+		return
 	}
+	last := s.open[len(s.open)-1]
+	if s.open, s.path = s.open[:len(s.open)-1], s.path[:last.pathLength]; last.object {
+		s.visitor.endObject(s.path)
+	}
+}
+
+// stringSize measures a JSON string in UTF-8, however it was escaped.
+type stringSize struct {
+	bytes int64
+	// escape has the first n bytes of an unfinished escape sequence.
+	escape [len(`\u0000`)]byte
+	n      int
+}
+
+// add takes the next byte, and returns false for the closing quote.
+func (s *stringSize) add(b byte) bool {
+	switch {
+	case s.n == 0 && b == '"':
+		return false
+	case s.n == 0 && b != '\\', s.n == 1 && b != 'u':
+		s.bytes, s.n = s.bytes+1, 0
+	default:
+		s.escape[s.n] = b | ' ' // in lower case
+		if s.n++; s.n == len(s.escape) {
+			s.bytes, s.n = s.bytes+encodedLength(string(s.escape[2:])), 0
+		}
+	}
+	return true
+}
+
+func encodedLength(hex string) int64 {
+	switch {
+	case hex < "0080":
+		return 1
+	case hex < "0800", hex >= "d800" && hex < "e000": // or half of a surrogate pair
+		return 2
+	}
+	return 3
 }

@@ -143,7 +143,8 @@ pools:
 		}
 	}
 	if a.tokenBudget > 0 {
-		fmt.Fprintf(&b, "  # Input and output tokens, for each tenant.\n  - {name: token-budget, scope: TENANT, capacity: %d, window: MONTH}\n", a.tokenBudget)
+		fmt.Fprintf(&b, "  # Input and output tokens, for each tenant.\n  - {name: token-budget, scope: TENANT, capacity: %d, window: MONTH, meter: %s}\n",
+			a.tokenBudget, provider.MeterTotal)
 	}
 	if a.moneyBudget > 0 {
 		fmt.Fprintf(&b, "  # In millionths, for each tenant. The proxy's configuration needs the price of each model.\n"+

@@ -1,0 +1,36 @@
+package proxy
+
+import (
+	"bytes"
+	"net/http"
+	"regexp"
+)
+
+// accountHeaders identify the account whose key the proxy supplies.
+var accountHeaders = []string{"Openai-Organization", "Openai-Project", "Anthropic-Organization-Id", "Anthropic-Workspace-Id"}
+
+// accountID finds the account in the providers' error messages.
+var accountID = regexp.MustCompile(`\b(?:org-|proj_|wrkspc_|project_number:)\w{6,}`)
+
+// shortestID keeps a header with a common word from blanking that in a message.
+const shortestID = 8
+
+// hideAccount removes the account's cookies and IDs from a response's headers. The function that it returns overwrites
+// the IDs in the text of an error.
+func hideAccount(h http.Header) (mask func(text []byte)) {
+	var ids []string
+	for _, name := range accountHeaders {
+		ids = append(ids, h.Values(name)...)
+		h.Del(name)
+	}
+	h.Del("Set-Cookie")
+	return func(text []byte) {
+		stars := func(id []byte) []byte { return bytes.Repeat([]byte{'*'}, len(id)) }
+		copy(text, accountID.ReplaceAllFunc(text, stars))
+		for _, id := range ids {
+			if len(id) >= shortestID {
+				copy(text, bytes.ReplaceAll(text, []byte(id), stars([]byte(id))))
+			}
+		}
+	}
+}

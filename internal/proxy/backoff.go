@@ -1,0 +1,152 @@
+package proxy
+
+import (
+	"sync"
+	"time"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+const (
+	// The wait after a refusal that names none starts at firstBackoff, and doubles up to longestBackoff.
+	firstBackoff   = time.Second
+	longestBackoff = 8 * time.Second
+	// maxBackoffs bounds a route's pairs of tenant and scope. Beyond it, only the refused request waits.
+	maxBackoffs = 10_000
+)
+
+// scope is the calls of a route that one limit of the provider covers.
+type scope struct{ endpoint, model, tier string }
+
+// backoffs decides whom a refusal slows. That is its tenant's calls in its scope, and everyone's if the limit is
+// spent or two tenants are refused with no success between.
+type backoffs struct {
+	mu      sync.Mutex
+	scopes  map[scope]*refusedScope
+	room    *fairLimit
+	sweptAt time.Time
+}
+
+type refusedScope struct {
+	tenants map[string]*backoff
+	// last is the tenant that was refused last, unless a call has succeeded since.
+	last   string
+	shared backoff
+	// inCluster means that paused buckets enforce shared, so calls wait in their queue.
+	inCluster bool
+}
+
+type backoff struct {
+	until time.Time
+	step  time.Duration
+}
+
+func newBackoffs() *backoffs {
+	return &backoffs{scopes: map[scope]*refusedScope{}, room: newFairLimit(maxBackoffs)}
+}
+
+// extend does not double for the calls that were in flight when it began.
+func (b *backoff) extend(now time.Time, wait, longest time.Duration) {
+	if wait == 0 && !now.Before(b.until) {
+		b.step = min(max(2*b.step, firstBackoff), longestBackoff)
+		wait = b.step
+	}
+	b.until = latest(b.until, now.Add(min(wait, longest)))
+}
+
+func (b *backoff) forgotten(now time.Time) bool { return now.Sub(b.until) > longestBackoff }
+
+// until returns the time before which a tenant must not call.
+func (b *backoffs) until(at scope, tenant string) (until time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s := b.scopes[at]
+	if s == nil {
+		return until
+	}
+	if !s.inCluster {
+		until = s.shared.until
+	}
+	if own := s.tenants[tenant]; own != nil {
+		until = latest(until, own.until)
+	}
+	return until
+}
+
+// refusedCall is a refusal, and what its call may do about it.
+type refusedCall struct {
+	provider.Refusal
+	scope  scope
+	tenant string
+	// canPause means that its permit can pause buckets that stand for the scope.
+	canPause bool
+	maxPause time.Duration
+}
+
+// refused records a refusal, and returns for how long its permit must pause the buckets, or 0.
+func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.sweep(now)
+	s := b.scopes[c.scope]
+	if s == nil {
+		s = &refusedScope{tenants: map[string]*backoff{}}
+	}
+	if s.tenants[c.tenant] == nil {
+		if !b.room.take(c.tenant, 1) {
+			return 0
+		}
+		b.scopes[c.scope], s.tenants[c.tenant] = s, new(backoff)
+	}
+	everyone := c.LimitSpent || s.last != c.tenant && s.tenants[s.last] != nil
+	s.last = c.tenant
+	if s.tenants[c.tenant].extend(now, c.Wait, c.maxPause); !everyone {
+		return 0
+	}
+	s.shared.extend(now, c.Wait, c.maxPause)
+	if s.inCluster = c.canPause; !c.canPause {
+		return 0
+	}
+	for _, own := range s.tenants {
+		if !own.until.After(s.shared.until) { // so that an operator's resume ends it too
+			own.until = now
+		}
+	}
+	return s.shared.until.Sub(now)
+}
+
+// succeeded ends the doubling.
+func (b *backoffs) succeeded(at scope, tenant string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s := b.scopes[at]; s != nil {
+		if s.last, s.shared.step = "", 0; s.tenants[tenant] != nil {
+			s.tenants[tenant].step = 0
+		}
+	}
+}
+
+func (b *backoffs) sweep(now time.Time) {
+	if now.Sub(b.sweptAt) < firstBackoff {
+		return
+	}
+	b.sweptAt = now
+	for at, s := range b.scopes {
+		for tenant, own := range s.tenants {
+			if own.forgotten(now) && s.shared.forgotten(now) {
+				delete(s.tenants, tenant)
+				b.room.give(tenant, 1)
+			}
+		}
+		if len(s.tenants) == 0 {
+			delete(b.scopes, at)
+		}
+	}
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

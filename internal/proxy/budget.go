@@ -1,0 +1,80 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// A call reserves the most that it can cost in each budget, and the cluster has it wait for other calls' refunds. One that
+// can cost more than is left reserves all that is left, and so runs alone. Only such a call can exceed the budget.
+
+// unspent returns what a budget would have if all its reservations were refunded.
+func unspent(l *admitv1.Limit) int64 {
+	return l.GetCapacity() - l.GetReserve() - l.GetUsed() + l.GetRefundable()
+}
+
+// overBudget returns the refusal for a shed, or nil if the call is to ask again for less.
+func (x *exchange) overBudget(ctx context.Context, shed *client.ShedError) *refusal {
+	refused := shedRefusal(shed)
+	var tooSmall []*admitv1.Limit
+	for _, l := range shed.Shed.GetBlocking() {
+		switch b := x.bill.limits.budgets[l.GetName()]; {
+		case b == nil || shed.Shed.GetReason() == admitv1.Reason_REASON_BLOCKED || l.GetUsed()+l.GetAsked()+l.GetReserve() <= l.GetCapacity():
+		case unspent(l) <= 0 && b.GetCharge() != admitv1.Bucket_PERMIT && x.bill.reserveAtMost(meterOf(b), max(l.GetCapacity()-l.GetReserve(), 1)):
+			return nil // only a call that could fit is told when the budget returns
+		case unspent(l) <= 0 || !x.policy.refunds:
+			return spentRefusal(shed, l, b)
+		case unspent(l) < l.GetAsked():
+			tooSmall = append(tooSmall, l)
+		default:
+			refused.quota = false
+			refused.shortly().message = fmt.Sprintf("%v; running calls have reserved the rest of %s; retry when they end", shed, l.GetName())
+		}
+	}
+	if tooSmall == nil {
+		return refused
+	}
+	if x.leaveLine == nil { // what is left may change while it waits
+		x.leaveLine = x.joinLine(ctx, x.bill.limits.budgets[tooSmall[0].GetName()], true)
+		return nil
+	}
+	for _, l := range tooSmall {
+		if x.bill.reserveAtMost(meterOf(x.bill.limits.budgets[l.GetName()]), unspent(l)) {
+			refused = nil
+		}
+	}
+	return refused
+}
+
+func spentRefusal(shed *client.ShedError, l *admitv1.Limit, b *admitv1.Bucket) *refusal {
+	amount := func(n int64) string {
+		if quantity(b.GetMeter()) == provider.MeterMoney {
+			return strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64)
+		}
+		return strconv.FormatInt(n, 10)
+	}
+	r := shedRefusal(shed)
+	r.quota = true
+	r.message += fmt.Sprintf("; %s of %s is spent in %s", amount(l.GetUsed()-l.GetRefundable()), amount(l.GetCapacity()), l.GetName())
+	return r
+}
+
+// joinLine waits for the call's turn at a budget, or until its wait ends.
+func (x *exchange) joinLine(ctx context.Context, b *admitv1.Bucket, open bool) (leave func()) {
+	id := lineID{x.work.Tenant, b.GetName(), x.work.Keys.Map()[b.GetKey()]}
+	return x.route.pool.lines.join(ctx, id, open, x.waitLeft())
+}
+
+// endTurn lets the next call ask for what is left. This one starts from its full reservation if it asks again.
+func (x *exchange) endTurn() {
+	if x.leaveLine != nil {
+		x.leaveLine()
+		x.leaveLine = nil
+		x.bill.reserve()
+	}
+}

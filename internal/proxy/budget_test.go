@@ -1,0 +1,149 @@
+package proxy_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+const (
+	completions = "/v1/chat/completions"
+	oneDollar   = "buckets: [{name: dollars, scope: TENANT, capacity: 1000000, window: MONTH, meter: money}]"
+)
+
+func asking(maxTokens int) string {
+	return fmt.Sprintf(`{"model": "big", "max_tokens": %d}`, maxTokens)
+}
+
+func generating(tokens int) http.HandlerFunc {
+	return func(w http.ResponseWriter, req *http.Request) {
+		time.Sleep(20 * time.Millisecond)
+		reply(200, "application/json", fmt.Sprintf(`{"usage": {"completion_tokens": %d}}`, tokens))(w, req)
+	}
+}
+
+// Each budget pays for 100,000 output tokens.
+func TestABurstExceedsABudgetByAtMostOneCall(t *testing.T) {
+	t.Parallel()
+	for name, pool := range map[string]string{
+		"money":    oneDollar,
+		"no meter": "buckets: [{name: b, scope: TENANT, capacity: 100000, one_shot: true}]",
+		"per user": "buckets: [{name: b, scope: KEY, key: user, capacity: 100000, window: MONTH, meter: total}]",
+		"beside a rate": `buckets: [{name: b, scope: TENANT, capacity: 100000, window: MONTH, meter: output.budget},
+			{name: rate, scope: POOL, capacity: 9000, refill: 9000, period: 10ms, meter: output}]`,
+	} {
+		for _, c := range []struct{ maxTokens, used, served int }{{32000, 32000, 4}, {0, 15000, 7}, {32000, 10, 30}, {500000, 10, 30}, {500000, 60000, 2}} {
+			t.Run(fmt.Sprint(name, c), func(t *testing.T) {
+				t.Parallel()
+				r := newRig(t, pool, generating(c.used)).start("provider: openai\nkeys: [{name: user, header: X-User}]" + prices)
+				var callers sync.WaitGroup
+				for range 30 {
+					callers.Go(func() {
+						if got := r.post("a", completions, asking(c.maxTokens), "X-User: u"); got.status != http.StatusOK {
+							r.want(got, http.StatusTooManyRequests, "insufficient_quota")
+						}
+					})
+				}
+				if callers.Wait(); int(r.calls.Load()) != c.served {
+					t.Errorf("%d calls ran, want %d", r.calls.Load(), c.served)
+				}
+			})
+		}
+	}
+}
+
+func TestOnlySpendingIsInsufficientQuota(t *testing.T) {
+	t.Parallel()
+	gate := make(chan struct{})
+	r := newRig(t, oneDollar, func(w http.ResponseWriter, req *http.Request) {
+		<-gate
+		generating(125000)(w, req)
+	}).start("provider: openai\nmax_wait: 0s" + prices)
+	first := make(chan response)
+	go func() { first <- r.post("a", completions, asking(200000)) }()
+	r.awaitCall()
+	reserved := r.post("a", completions, chat)
+	if r.want(reserved, 429, "rate_limit_exceeded"); reserved.header.Get("Retry-After") != "1" || reserved.header.Get("X-Should-Retry") != "" {
+		t.Errorf("the headers are %v", reserved.header)
+	}
+	close(gate)
+	r.want(<-first, http.StatusOK, "")
+	r.await(0, 0)
+	for _, path := range []string{completions, "/v1/images/generations", "/v1/batches"} {
+		spent := r.post("a", path, asking(200000))
+		if r.want(spent, 429, "1.25 of 1 is spent in dollars"); spent.header.Get("Admit-Reason") != "TENANT_RATE" {
+			t.Errorf("%s: the headers are %v", path, spent.header)
+		}
+	}
+	r.want(r.post("a", "/v1/responses/input_tokens", chat), http.StatusOK, "")
+	r.want(r.do(http.MethodGet, "/v1/models", "", "X-Tenant: a"), http.StatusOK, "")
+	r.wantUsed("a", "", map[string]int64{"dollars": 1250000})
+}
+
+func TestSmallCallsDoNotStarveOneThatMustRunAlone(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, oneDollar, generating(1)).start("provider: openai\nmax_wait: 20s" + prices)
+	done := make(chan response, 1)
+	var callers sync.WaitGroup
+	for range 8 {
+		callers.Go(func() {
+			for len(done) == 0 {
+				r.want(r.post("a", completions, asking(10)), http.StatusOK, "")
+			}
+		})
+	}
+	r.awaitCall()
+	done <- r.post("a", completions, asking(500000))
+	callers.Wait()
+	r.want(<-done, http.StatusOK, "")
+}
+
+func TestPricing(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, oneDollar, func(w http.ResponseWriter, req *http.Request) {
+		reply(200, "application/json", req.Header.Get("X-Reply"))(w, req)
+	}).start(`provider: openai
+call_prices: {/v1/audio/*: 0.01, painter: 0.04}
+prices: {small: {input: 1, output: 1}, big: {input: 4, output: 10, cache_write: 5, audio_output: 50, web_search: 0.01, tiers: {flex: 0.5, fast: 6}}}`)
+	const ten, big, small = `"usage": {"output_tokens": 10}`, `{"model": "big"}`, `{"model": "small"}`
+	for tenant, c := range map[string]struct {
+		path, request, reply string
+		want                 int64
+	}{
+		"deployment":       {"/deployments/big/chat/completions", small, ten, 100},
+		"served-model":     {"/deployments/prod/chat/completions", big, `"model": "small", ` + ten, 10},
+		"unknown-model":    {"/deployments/prod/chat/completions", small, ten, 100},
+		"asked-tier":       {completions, `{"model": "big", "service_tier": "flex"}`, ten, 50},
+		"served-tier":      {completions, `{"model": "big", "service_tier": "flex"}`, `"service_tier": "default", ` + ten, 100},
+		"speed":            {"/v1/messages", big, `"usage": {"output_tokens": 10, "speed": "fast", "service_tier": "standard"}`, 600},
+		"cache-lifetimes":  {"/v1/messages", big, `"usage": {"cache_creation_input_tokens": 11, "cache_creation": {"ephemeral_1h_input_tokens": 10}}`, 85},
+		"searches":         {"/v1/messages", big, `"usage": {"server_tool_use": {"web_search_requests": 3}}`, 30000},
+		"advisor":          {"/v1/messages", small, `"usage": {"output_tokens": 1, "iterations": [{"type": "advisor_message", "model": "big", "output_tokens": 7}]}`, 71},
+		"audio":            {completions, big, `"usage": {"completion_tokens": 3, "completion_tokens_details": {"audio_tokens": 2}}`, 110},
+		"any-path":         {"/v1/decisions", big, ten, 100},
+		"stored":           {completions + "/c1", `{}`, `"id": "c1", ` + ten, 0},
+		"by-path":          {"/v1/audio/speech", `not JSON`, ``, 10000},
+		"by-model-and-n":   {"/v1/images/generations", `{"model": "painter", "n": 3}`, ``, 120000},
+		"by-model-in-form": {"/v1/images/edits", "--b\r\nContent-Disposition: form-data; name=model\r\n\r\npainter\r\n--b--", ``, 40000},
+	} {
+		r.want(r.post(tenant, c.path, c.request, "X-Reply: {"+c.reply+"}", "Content-Type: multipart/form-data; boundary=b"), http.StatusOK, "")
+		r.wantUsed(tenant, "", map[string]int64{"dollars": c.want})
+	}
+	r.want(r.monitoring("/metrics"), http.StatusOK, `admit_proxy_uncounted_total{route="/"} 4`)
+	if !strings.Contains(r.log.String(), `WARN msg="a call reported no tokens`) {
+		t.Errorf("the log has no uncounted call:\n%s", &r.log)
+	}
+}
+
+func TestUncountedCallsCanBeRefusedUntilTheyHaveAPrice(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "tenants: {unknown: REFUSE, overrides: [{id: a}]}", ok).start("provider: openai\nrefuse_uncounted: true")
+	r.want(r.post("a", "/v1/batches", "{}"), http.StatusBadRequest, "call_prices")
+	r.want(r.post("a", "/v1/messages/count_tokens", "{}"), http.StatusOK, "")
+	r.want(r.post("b", "/v1/messages/count_tokens", "{}"), http.StatusForbidden, "unknown_tenant")
+	r.proxy.SetPrices(r.config("provider: openai\npool: p\ntenant: a\ncall_prices: {/v1/batches: 0}\ntarget: " + r.target.URL).Routes)
+	r.want(r.post("a", "/v1/batches", "{}"), http.StatusOK, "")
+}

@@ -1,0 +1,96 @@
+package proxy_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	bucketOfAll = "buckets: [{name: b, scope: POOL, capacity: 200000, refill: 5900, period: 59m, meter: tokens}]"
+	bucketOfBig = "categories: {big: default}, buckets: [{name: b, scope: POOL, capacity: 99, refill: 99, period: 1s, charge: PERMIT, categories: [big]}]"
+)
+
+// refusing is a target that refuses the requests with a query.
+func refusing(refusal http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.RawQuery != "" {
+			refusal(w, req)
+		}
+	}
+}
+
+func TestWhomARefusalHoldsBack(t *testing.T) {
+	t.Parallel()
+	const long = "Retry-After: 600"
+	limited := reply(429, "application/json", "{}", long)
+	inStream := reply(200, events, `data: {"type":"error","error":{"code":"rate_limit_exceeded","message":"Please try again in 9m30s."}}`+"\n\n")
+	for name, c := range map[string]struct {
+		pool, path, request string
+		refusal             http.HandlerFunc
+		// refused and held have a letter for each tenant.
+		refused, held string
+	}{
+		"one tenant":                {bucketOfBig, completions, chat, limited, "a", "a"},
+		"two tenants":               {bucketOfBig, completions, chat, limited, "ab", "abc"},
+		"without a model's bucket":  {bucketOfAll, completions, chat, limited, "ab", "abc"},
+		"a spent limit":             {bucketOfBig, completions, chat, reply(429, "", "", long, "x-ratelimit-remaining-requests: 0"), "a", "abc"},
+		"overload":                  {bucketOfBig, completions, chat, reply(529, "", "", long), "ab", "abc"},
+		"a 503":                     {bucketOfBig, completions, chat, reply(503, "", "", long), "a", "a"},
+		"in a stream":               {bucketOfBig, completions, chat, inStream, "ab", "abc"},
+		"no retry":                  {bucketOfBig, completions, chat, reply(429, "", "", "X-Should-Retry: false"), "ab", ""},
+		"another endpoint":          {bucketOfAll, "/v1/images/edits", chat, limited, "ab", ""},
+		"another tier":              {bucketOfBig, completions, `{"service_tier": "flex", ` + chat[1:], limited, "ab", ""},
+		"another model":             {bucketOfAll, completions, `{"model": "small"}`, limited, "ab", ""},
+		"a model with a name alike": {bucketOfBig, completions, `{"model": "big-mini"}`, limited, "ab", ""},
+		"a fine-tuned model":        {bucketOfBig, completions, `{"model": "ft:big-2030:org::1"}`, limited, "ab", "abc"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, c.pool, refusing(c.refusal)).start("provider: openai\nmax_wait: 0s")
+			for _, tenant := range c.refused {
+				r.post(string(tenant), c.path+"?refuse", c.request)
+				r.await(0, 0)
+			}
+			var held string
+			for _, tenant := range "abc" {
+				if got := r.post(string(tenant), completions, chat); got.status != http.StatusOK {
+					r.want(got, http.StatusTooManyRequests, "PROVIDER_PAUSED")
+					held += string(tenant)
+				}
+			}
+			if held != c.held {
+				t.Errorf("%q are held, want %q", held, c.held)
+			}
+		})
+	}
+}
+
+func TestResumingABucketEndsASharedPause(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, bucketOfBig, refusing(reply(429, "", "", "Retry-After: 600"))).start("provider: openai")
+	r.post("a", completions+"?refuse", chat)
+	r.post("b", completions+"?refuse", chat)
+	r.await(0, 0)
+	if _, err := r.admit.Policy().Resume(t.Context(), &admitv1.ResumeRequest{Pool: "p", Target: &admitv1.ResumeRequest_Bucket{Bucket: "b"}}); err != nil {
+		t.Fatal(err)
+	}
+	r.want(r.post("a", completions, chat), http.StatusOK, "")
+}
+
+func TestHeadersLowerASharedBucketOnlyForItsOneModel(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, strings.Replace(bucketOfAll, "5900", "118", 1), func(w http.ResponseWriter, req *http.Request) {
+		w.Header().Set("X-Ratelimit-Limit-Tokens", req.FormValue("limit"))
+		w.Header().Set("X-Ratelimit-Remaining-Tokens", req.FormValue("left"))
+	}).start("provider: openai")
+	for _, c := range []struct {
+		model, query string
+		used         int64
+	}{{"big", "?limit=1&left=1", 1}, {"big", "?limit=2&left=150000", 50000}, {"small", "?limit=2&left=1", 50001}} {
+		r.want(r.post("a", completions+c.query, `{"model": "`+c.model+`"}`), http.StatusOK, "")
+		r.wantUsed("a", "", map[string]int64{"b": c.used})
+	}
+}

@@ -1,0 +1,37 @@
+package proxy_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+const perUser = "buckets: [{name: per-user, scope: KEY, key: user, capacity: 1, refill: 1, period: 1h, charge: PERMIT}]"
+
+func TestEachUserHasALimit(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, perUser, ok).start("max_wait: 0s\nkeys: [{name: user, header: X-User, field: metadata.user_id, required: true}]")
+	long := strings.Repeat("x", 300)
+	for inHeader, inBody := range map[string]string{"u1": `"u\u0031"`, "42": "42", long + "1": `"` + long + `1"`, long + "2": `"` + long + `2"`} {
+		r.want(r.post("a", "/", `{"metadata": {"user_id": `+inBody+`}}`), http.StatusOK, "")
+		r.want(r.post("a", "/", "", "X-User: "+inHeader), http.StatusTooManyRequests, "KEY_RATE")
+	}
+	r.want(r.post("b", "/", "", "X-User: u1"), http.StatusOK, "")
+	r.want(r.post("a", "/", `{"metadata": 1}`), http.StatusBadRequest, "X-User or the body's field metadata.user_id must name the user")
+	if strings.Contains(r.log.String(), "no request reaches") {
+		t.Errorf("the log has a false warning:\n%s", &r.log)
+	}
+}
+
+func TestAStartNamesTheBucketsThatCannotWork(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ pool, settings, want string }{
+		{perUser, "", "bucket=per-user key=user"},
+		{bucketOfBig, "", "select one of its categories"},
+		{strings.Replace(bucketOfAll, "[", "[{name: trial, scope: TENANT, capacity: 9, window: MONTH, meter: tokens}, ", 1), "provider: openai", "the meter tokens.budget"},
+	} {
+		if r := newRig(t, c.pool, ok).start(c.settings); !strings.Contains(r.log.String(), c.want) {
+			t.Errorf("the log lacks %q:\n%s", c.want, &r.log)
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// noMeter stands for a request's cost, which fairness and the buckets without a known meter count.
+	noMeter = ""
+	// budgetSuffix makes a second meter for a quantity, so that a budget and a rate limit can reserve different amounts.
+	budgetSuffix = ".budget"
+)
+
+var quantities = []string{provider.MeterInput, provider.MeterOutput, provider.MeterTokens, provider.MeterTotal, provider.MeterMoney}
+
+func quantity(meter string) string { return strings.TrimSuffix(meter, budgetSuffix) }
+
+func meterOf(b *admitv1.Bucket) string {
+	if slices.Contains(quantities, quantity(b.GetMeter())) {
+		return b.GetMeter()
+	}
+	return noMeter
+}
+
+func isBudget(b *admitv1.Bucket) bool {
+	return b.GetOneShot() || b.GetWindow() != 0 && b.GetWindow() != admitv1.Bucket_MINUTE
+}
+
+// limits describes the buckets that one category takes from.
+type limits struct {
+	meters  map[string]meterUse
+	budgets map[string]*admitv1.Bucket
+	// observed maps a limit that providers report to the buckets that stand for it.
+	observed map[string][]*admitv1.Bucket
+	// own is a POOL bucket of this category, which a 429 pauses instead of all. It may be empty.
+	own string
+	// pausable says that it has a POOL bucket for a 429 to pause.
+	pausable bool
+	sliding  bool
+	pacers   []*pacer
+	// shared says that it has buckets, and that the proxy may lease tokens of all but the KEY buckets.
+	shared bool
+}
+
+// meterUse describes the buckets that count one meter.
+type meterUse struct {
+	// budget names one that is a budget, and rate one that is not. Either may be empty.
+	budget, rate string
+	// poolRate is the smallest capacity of a POOL bucket that reserves the estimate, or 0.
+	poolRate     int64
+	reservesMost bool
+}
+
+func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
+	l := &limits{meters: map[string]meterUse{}, budgets: map[string]*admitv1.Bucket{}, observed: map[string][]*admitv1.Bucket{}}
+	var leasable, others int
+	var ownIsCap bool
+	for _, b := range buckets {
+		own := slices.Contains(b.GetCategories(), category)
+		if !own && len(b.GetCategories()) > 0 {
+			continue
+		}
+		if b.GetShare() != nil {
+			leasable++
+		} else if b.GetScope() != admitv1.Bucket_KEY {
+			others++
+		}
+		l.sliding = l.sliding || b.GetSliding()
+		if pacer := p.pacers[b.GetName()]; pacer != nil {
+			l.pacers = append(l.pacers, pacer)
+		}
+		if l.addMeter(b, p.refunds); b.GetScope() != admitv1.Bucket_POOL {
+			continue
+		}
+		if own && (l.own == "" || ownIsCap && !b.GetConcurrent()) { // a rate must not refill during the pause
+			l.own, ownIsCap = b.GetName(), b.GetConcurrent()
+		}
+		l.pausable = l.pausable || own || !b.GetConcurrent()
+		l.addObserved(b)
+	}
+	l.shared = leasable > 0 && others == 0
+	return l
+}
+
+func (l *limits) addMeter(b *admitv1.Bucket, refunds bool) {
+	use := l.meters[meterOf(b)]
+	if isBudget(b) {
+		l.budgets[b.GetName()], use.budget = b, b.GetName()
+	} else {
+		use.rate = b.GetName()
+	}
+	if b.GetScope() == admitv1.Bucket_POOL && !(isBudget(b) && refunds) {
+		use.poolRate = min(cmp.Or(use.poolRate, b.GetCapacity()), b.GetCapacity())
+	}
+	if use.reservesMost = refunds && use.rate == ""; b.GetCharge() != admitv1.Bucket_PERMIT {
+		l.meters[meterOf(b)] = use
+	}
+}
+
+// addObserved prefers the category's own buckets, since a provider's headers describe the model's limit.
+func (l *limits) addObserved(b *admitv1.Bucket) {
+	meter := b.GetMeter()
+	if b.GetCharge() == admitv1.Bucket_PERMIT {
+		meter = provider.Requests
+	}
+	if perMinute(b) == 0 {
+		return
+	}
+	all := append(l.observed[meter], b)
+	if slices.ContainsFunc(all, hasCategories) {
+		all = slices.DeleteFunc(all, func(b *admitv1.Bucket) bool { return !hasCategories(b) })
+	}
+	l.observed[meter] = all
+}
+
+func hasCategories(b *admitv1.Bucket) bool { return len(b.GetCategories()) > 0 }
+
+// perMinute returns a bucket's rate, or 0 for daily limits and budgets, which the providers' headers do not describe.
+func perMinute(b *admitv1.Bucket) float64 {
+	period := b.GetPeriod().AsDuration()
+	if b.GetWindow() == admitv1.Bucket_MINUTE {
+		period = time.Minute
+	}
+	if period == 0 || period >= time.Hour {
+		return 0
+	}
+	return float64(cmp.Or(b.GetRefill(), b.GetCapacity())) / period.Minutes()
+}
+
+// counts reports whether a bucket has a meter for the quantity.
+func (l *limits) counts(quantity string) bool {
+	return l.meters[quantity] != meterUse{} || l.meters[quantity+budgetSuffix] != meterUse{}
+}

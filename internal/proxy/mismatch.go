@@ -1,0 +1,67 @@
+package proxy
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// warnOfMismatch logs what a pool's policy asks for and its routes do not give.
+func warnOfMismatch(log *slog.Logger, p *pool, routes []*route) {
+	for _, r := range routes {
+		switch {
+		case r.generic() && slices.ContainsFunc(quantities, p.counts):
+			r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai, anthropic or gemini")
+		case p.counts(provider.MeterMoney) && len(r.prices.Load().tokens) == 0:
+			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices to the configuration file")
+		}
+	}
+	for _, b := range p.buckets {
+		log := log.With("bucket", b.GetName())
+		reaching := slices.DeleteFunc(slices.Clone(routes), func(r *route) bool { return !r.selectsCategoryOf(b) })
+		switch rate := p.rateOnMeterOf(b); {
+		case len(reaching) == 0:
+			log.Warn("no request reaches this bucket; select one of its categories with categories or category_header")
+		case b.GetKey() != "" && !slices.ContainsFunc(reaching, func(r *route) bool { return r.fills(b.GetKey()) }):
+			log.Warn("no request reaches this KEY bucket; add its key to the route's keys", "key", b.GetKey())
+		case !isBudget(b) || b.GetCharge() == admitv1.Bucket_PERMIT || !slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() }):
+		case !p.refunds:
+			log.Warn("concurrent calls can exceed this budget below feature level 4; run admitctl cluster upgrade")
+		case rate != "":
+			fix := "give it the meter " + quantity(b.GetMeter()) + budgetSuffix
+			if meterOf(b) == noMeter { // a one_shot bucket cannot have one
+				fix = "give that the meter " + provider.MeterTotal
+			}
+			log.Warn("concurrent calls can exceed this budget, because it shares its meter with a rate limit; "+fix, "rate_limit", rate)
+		}
+	}
+}
+
+func (r *route) generic() bool { return r.Provider == "generic" }
+
+// selectsCategoryOf takes into account that callers choose headers and models.
+func (r *route) selectsCategoryOf(b *admitv1.Bucket) bool {
+	return !hasCategories(b) || r.CategoryHeader != "" || !r.generic() ||
+		slices.ContainsFunc(r.Categories, func(rule CategoryRule) bool { return slices.Contains(b.GetCategories(), rule.Category) })
+}
+
+func (r *route) fills(key string) bool {
+	return slices.ContainsFunc(r.Keys, func(k KeySource) bool { return k.Name == key })
+}
+
+// rateOnMeterOf returns a rate limit that some call charges by the same meter as a budget, or "".
+func (p *pool) rateOnMeterOf(budget *admitv1.Bucket) (rate string) {
+	for _, l := range p.limits {
+		if l.budgets[budget.GetName()] != nil {
+			rate = max(rate, l.meters[meterOf(budget)].rate)
+		}
+	}
+	return rate
+}
+
+// counts reports whether a bucket of any category has a meter for the quantity.
+func (p *pool) counts(what string) bool {
+	return slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return quantity(b.GetMeter()) == what })
+}

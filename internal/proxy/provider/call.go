@@ -1,0 +1,99 @@
+package provider
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"slices"
+)
+
+const (
+	// typicalOutput is the most output that rate limits reserve. max_tokens is often far above what is used.
+	typicalOutput = 1024
+	// maxChoices is the largest n that the APIs accept.
+	maxChoices = 128
+)
+
+// Request is a request as the target gets it.
+type Request struct {
+	Method, Path, ContentType string
+	Body                      []byte
+	// DefaultMaxTokens stands for a max_tokens that the body lacks.
+	DefaultMaxTokens int64
+}
+
+// Call is what is known of a request before it is sent.
+type Call struct {
+	endpoint
+	// BodyModel is the model that the body names, and Tier is "" for the standard one.
+	BodyModel, Tier string
+	// Choices is the number of answers or images that it asks for.
+	Choices int64
+	// Estimate is its likely usage, and Most the highest.
+	Estimate, Most Usage
+	// Guesses are the meters whose estimate may be far too high, and so must not rule the call out.
+	Guesses []string
+	// OmitsUsage says that its stream reports usage only after AskForUsage.
+	OmitsUsage bool
+
+	// reserved is the larger of its estimated input and its max_tokens.
+	reserved int64
+}
+
+// Model returns the model that the target will use.
+func (c *Call) Model() string { return cmp.Or(c.PathModel, c.BodyModel) }
+
+// readCall describes a request to any model API.
+func readCall(req Request) (Call, error) {
+	c := Call{endpoint: endpointOf(req.Method, req.Path), Choices: 1}
+	if !c.Generates() {
+		return c, nil
+	}
+	r, err := parseRequest(req.Body)
+	if err != nil {
+		if c.Kind == Counted {
+			return c, err
+		}
+		r = parseForm(req.ContentType, req.Body)
+	}
+	config := r.object("generationConfig", "generation_config")
+	c.BodyModel, c.Tier = r.text("model"), cmp.Or(tierOf(r.text("speed")), tierOf(r.text("service_tier")), tierOf(r.text("serviceTier")))
+	c.Choices = min(max(r.count("n", "best_of"), config.count("candidateCount", "candidate_count"), 1), maxChoices)
+	if c.Kind == Uncounted {
+		c.Most[Output] = req.DefaultMaxTokens * c.Choices
+		return c, nil
+	}
+	c.Guesses = []string{MeterOutput}
+	c.Estimate[Input] = r.tokens("messages", "prompt", "input", "instructions", "system", "tools", "functions",
+		"contents", "content", "requests", "systemInstruction", "system_instruction")
+	c.Most[Input] = c.Estimate[Input] * bytesPerToken // a token has at least one byte
+
+	limit := max(r.count("max_tokens", "max_completion_tokens", "max_output_tokens"), config.count("maxOutputTokens", "max_output_tokens"))
+	if c.Endpoint != "embeddings" {
+		c.Estimate[Output] = min(cmp.Or(limit, typicalOutput), typicalOutput) * c.Choices
+		c.Most[Output] = min(cmp.Or(limit, req.DefaultMaxTokens)*c.Choices, maxCount) * r.prompts()
+	}
+	if string(r["background"]) == "true" { // the response comes before the usage is known
+		c.Estimate[Output] = c.Most[Output]
+	}
+	c.reserved = max(c.Estimate[Input], limit*c.Choices)
+	c.OmitsUsage = c.Endpoint == "completions" && string(r["stream"]) == "true" && string(r.object("stream_options")["include_usage"]) != "true"
+	return c, nil
+}
+
+// AskForUsage returns the body of a call with OmitsUsage, changed so that its stream reports usage.
+func AskForUsage(body []byte) []byte {
+	if !bytes.Contains(body, []byte(`"stream_options"`)) {
+		end := bytes.LastIndexByte(body, '}')
+		return slices.Concat(body[:end], []byte(`,"stream_options":{"include_usage":true}}`))
+	}
+	r, _ := parseRequest(body) // it has been read before
+	options := r.object("stream_options")
+	options["include_usage"] = json.RawMessage("true")
+	r["stream_options"], _ = json.Marshal(options) // all parts are valid JSON
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(r)
+	return out.Bytes()
+}

@@ -1,0 +1,85 @@
+package provider
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Kind is how a call is counted.
+type Kind int
+
+const (
+	// Plain is a call to an API whose calls all cost 1.
+	Plain Kind = iota
+	// Counted has its tokens estimated from its body.
+	Counted
+	// Uncounted is any other call to a model API. Only its response may tell what it costs.
+	Uncounted
+	// Free lists models or counts tokens.
+	Free
+)
+
+// endpoint is what a request's method and path say. Gateways serve several providers' paths, so all are known to all.
+type endpoint struct {
+	Kind Kind
+	// Endpoint names the calls that share a limit, such as "completions" or "images".
+	Endpoint string
+	// PathModel is the model or deployment that the path selects, or "".
+	PathModel string
+
+	creates     bool
+	lastSegment string
+}
+
+// Generates reports whether the response can report usage that is new.
+func (e *endpoint) Generates() bool { return e.creates && e.Kind != Free }
+
+// counted has the Endpoint of each path's last part.
+var counted = map[string]string{
+	"completions": "completions", "responses": "responses", "compact": "responses", "messages": "messages",
+	"rawpredict": "messages", "streamrawpredict": "messages", "generatecontent": "contents", "streamgeneratecontent": "contents",
+	"embeddings": "embeddings", "embedcontent": "embeddings", "batchembedcontents": "embeddings",
+}
+
+var (
+	listsModels  = regexp.MustCompile(`^[\w./-]*/models(/[^/]*)?$`)
+	countsTokens = regexp.MustCompile(`^[\w./@-]*(/messages/count_tokens|/responses/input_tokens|:countTokens|/count-tokens:rawPredict)/?$`)
+	apiVersion   = regexp.MustCompile(`^v\d\w*$`)
+)
+
+func endpointOf(method, path string) endpoint {
+	segments := strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
+	e := endpoint{Kind: Uncounted}
+	for i, segment := range segments {
+		e.lastSegment, _, _ = strings.Cut(segment, ";") // some servers drop parameters
+		switch before := strings.ToLower(segments[max(i-1, 0)]); {
+		case i > 0 && (before == "deployments" || before == "engines" || before == "models"):
+			e.PathModel, _, _ = strings.Cut(e.lastSegment, ":")
+			e.Endpoint = ""
+		case apiVersion.MatchString(segment):
+			e.Endpoint = ""
+		case e.Endpoint == "":
+			e.Endpoint = segment
+		}
+	}
+	action := strings.ToLower(e.lastSegment[strings.LastIndexByte(e.lastSegment, ':')+1:])
+	e.creates = method == http.MethodPost && action != "cancel" && action != "archive"
+	switch {
+	case method == http.MethodGet && listsModels.MatchString(path), e.creates && countsTokens.MatchString(path):
+		e.Kind, e.Endpoint = Free, "free"
+	case e.creates && counted[action] != "" && (action != "messages" || !slices.Contains(segments, "threads")):
+		e.Kind, e.Endpoint = Counted, counted[action]
+	}
+	return e
+}
+
+// tierOf returns "" for the names of the standard tier.
+func tierOf(name string) string {
+	switch name = strings.ToLower(name); name {
+	case "auto", "default", "standard", "standard_only", "unspecified":
+		return ""
+	}
+	return name
+}

@@ -1,0 +1,97 @@
+package provider
+
+import (
+	"bytes"
+	"cmp"
+	"net/http"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// statusOverloaded is Anthropic's 503.
+const statusOverloaded = 529
+
+// failure is what an error in a response's body says.
+type failure struct {
+	// busy means a rate limit or overload, and final that waiting does not end it.
+	busy, final bool
+	wait        time.Duration
+}
+
+func (f *failure) addCode(code string) {
+	switch code {
+	case "rate_limit_exceeded", "rate_limit_error", "too_many_requests", "RESOURCE_EXHAUSTED", "429",
+		"overloaded_error", "server_is_overloaded", "UNAVAILABLE", "503", "529":
+		f.busy = true
+	case "insufficient_quota", "enforced_spend_limit_reached":
+		f.final = true
+	}
+}
+
+var tryAgainIn = regexp.MustCompile(`try again in ((?:[\d.]+(?:ms|s|m|h))+)`)
+
+func (f *failure) addMessage(text []byte) {
+	f.final = f.final || bytes.HasPrefix(text, []byte("Request too large"))
+	if m := tryAgainIn.FindSubmatch(text); m != nil {
+		f.addDelay(m[1])
+	}
+}
+
+func (f *failure) addDelay(text []byte) {
+	if d, err := time.ParseDuration(string(text)); err == nil {
+		f.wait = min(max(f.wait, d), maxRetryAfter)
+	}
+}
+
+func (f *failure) merge(o failure) {
+	*f = failure{f.busy || o.busy, f.final || o.final, max(f.wait, o.wait)}
+}
+
+// Refusal is a provider's request to slow down.
+type Refusal struct {
+	// Wait is 0 if it names no time.
+	Wait time.Duration
+	// LimitSpent means that the response shows a limit of the account at 0.
+	LimitSpent bool
+}
+
+// Busy reports whether a status stands for a rate limit or overload.
+func Busy(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable || status == statusOverloaded
+}
+
+// Refusal returns the refusal in what has been read, if waiting ends it. That excludes a spent account, and a request
+// above the limit.
+func (r *UsageReader) Refusal(now time.Time) (refusal Refusal, refused bool) {
+	h, f := r.header, r.response.failure
+	if f.final || h.Get("X-Should-Retry") == "false" || !Busy(r.status) && !(f.busy && r.billable()) {
+		return refusal, false
+	}
+	refusal.Wait = cmp.Or(RetryAfter(h, now), f.wait)
+	for name, values := range h {
+		refusal.LimitSpent = refusal.LimitSpent || values[0] == "0" && remainingHeader.MatchString(name)
+	}
+	return refusal, true
+}
+
+var remainingHeader = regexp.MustCompile(`(?i)rate-?limit.*remaining`)
+
+// maxRetryAfter bounds a provider's delay, so that it fits a Duration.
+const maxRetryAfter = 366 * 24 * time.Hour
+
+// RetryAfter returns the delay that a response asks for, or 0.
+func RetryAfter(h http.Header, now time.Time) time.Duration {
+	for _, field := range []struct {
+		name string
+		unit time.Duration
+	}{{"Retry-After-Ms", time.Millisecond}, {"Retry-After", time.Second}} {
+		if n, err := strconv.ParseFloat(h.Get(field.name), 64); err == nil && n > 0 {
+			return time.Duration(min(n*float64(field.unit), float64(maxRetryAfter)))
+		}
+	}
+	if at, err := http.ParseTime(h.Get("Retry-After")); err == nil {
+		return min(max(at.Sub(now), 0), maxRetryAfter)
+	}
+	return 0
+}

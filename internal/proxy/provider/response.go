@@ -1,0 +1,190 @@
+package provider
+
+import (
+	"bytes"
+	"strconv"
+)
+
+// maxStepModels bounds the models of one response's steps. The steps of further ones count for the call's model.
+const maxStepModels = 16
+
+// response is the visitor that collects what a response says of itself. It looks only where the providers put usage and
+// errors, since a model or a caller chooses the keys elsewhere.
+type response struct {
+	id, model, tier string
+	// counts has the highest value of each field: a stream's counts are cumulative, and a later event may omit some.
+	counts counts
+	// steps are those of the last usage object that had any.
+	steps steps
+	// reports counts the usage objects. hasOutput says that the last one covered the output so far, and final that
+	// no more came with it.
+	reports          int
+	hasOutput, final bool
+	// textBytes is the size of the text that a stream has generated.
+	textBytes int64
+	// errors counts the events with an error.
+	errors  int
+	failure failure
+
+	event event
+}
+
+// event is what is known of the current JSON document.
+type event struct {
+	step            step
+	steps           steps
+	reports, failed bool
+	failure         failure
+	// textPath and text are its last text, which some servers repeat under a second name.
+	textPath, text []byte
+}
+
+// step is one of Anthropic's usage.iterations.
+type step struct {
+	counts      counts
+	kind, model string
+}
+
+type steps struct {
+	byModel map[string]Usage
+	// inTotal is the part that the top-level counts include.
+	inTotal Usage
+}
+
+func (s *steps) add(next *step) {
+	if s.byModel == nil {
+		s.byModel = map[string]Usage{}
+	}
+	if _, known := s.byModel[next.model]; !known && len(s.byModel) >= maxStepModels {
+		next.model = ""
+	}
+	u := next.counts.usage()
+	if s.byModel[next.model] = s.byModel[next.model].plus(u); next.kind == "message" || next.kind == "fallback_message" {
+		s.inTotal = s.inTotal.plus(u)
+	}
+}
+
+// cutAny returns the rest of a path after the first prefix that it has.
+func cutAny(path []byte, prefixes ...string) (rest []byte, found bool) {
+	for _, p := range prefixes {
+		if len(path) >= len(p) && string(path[:len(p)]) == p {
+			return path[len(p):], true
+		}
+	}
+	return path, false
+}
+
+// unwrap removes the object in which an event carries a whole response.
+func unwrap(path []byte) []byte {
+	rest, _ := cutAny(path, ".response.", ".message.", ".")
+	return rest
+}
+
+func (r *response) value(path, start []byte, size int64) {
+	if size < 0 && string(start) == "null" {
+		return
+	}
+	path = unwrap(path)
+	if field, ok := cutAny(path, "usage.", "usageMetadata."); ok {
+		r.usageValue(field, start)
+		return
+	}
+	switch e := &r.event; string(path) {
+	case "id":
+		setString(&r.id, start)
+	case "model", "modelVersion":
+		setString(&r.model, start)
+	case "service_tier":
+		setString(&r.tier, start)
+	case "type":
+		e.failed = e.failed || string(start) == "error"
+	case "code", "error.code", "error.type", "error.status", "error.details.error_code":
+		e.failure.addCode(string(start))
+	case "message", "error.message":
+		e.failure.addMessage(start)
+	case "error.details.retryDelay":
+		e.failure.addDelay(start)
+	default:
+		if size > 0 && isText(path) && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
+			r.textBytes += size
+			e.textPath, e.text = append(e.textPath[:0], path...), append(e.text[:0], start...)
+		}
+	}
+}
+
+// setString does not allocate for a value that each event repeats.
+func setString(s *string, to []byte) {
+	if *s != string(to) {
+		*s = string(to)
+	}
+}
+
+// notText are the keys in a delta whose value the model did not write.
+var notText = map[string]bool{
+	"role": true, "type": true, "id": true, "format": true, "stop_reason": true, "data": true, "url": true, "mimeType": true,
+	"signature": true, "thoughtSignature": true, "encrypted_content": true, "encrypted_index": true, "cited_text": true,
+}
+
+// isText takes only the new part of an event. Others repeat all the text so far.
+func isText(path []byte) bool {
+	_, isNew := cutAny(path, "delta", "choices.delta.", "choices.text", "candidates.content.parts.")
+	return isNew && !notText[string(path[bytes.LastIndexByte(path, '.')+1:])]
+}
+
+func (r *response) usageValue(path, value []byte) {
+	into := &r.counts
+	switch string(path) {
+	case "service_tier", "serviceTier", "speed":
+		if tierOf(r.tier) == "" {
+			setString(&r.tier, value)
+		}
+	case "iterations.type":
+		r.event.step.kind = string(value)
+	case "iterations.model":
+		r.event.step.model = string(value)
+	}
+	path, ofStep := cutAny(path, "iterations.")
+	if ofStep {
+		into = &r.event.step.counts
+	}
+	if field, known := usageFields[string(path)]; known {
+		if n, err := strconv.ParseFloat(string(value), 64); err == nil && n >= 1 {
+			into[field], r.event.reports = max(into[field], int64(min(n, maxCount))), true
+		}
+	}
+}
+
+func (r *response) endObject(path []byte) {
+	switch e := &r.event; string(unwrap(path)) {
+	case "usage.iterations":
+		e.steps.add(&e.step)
+		e.step = step{}
+	case "usage", "usageMetadata":
+		if e.reports {
+			r.reports++
+			r.hasOutput = string(path) != ".message.usage" // Anthropic's first event has only the input
+		}
+		if e.steps.byModel != nil {
+			r.steps = e.steps
+		}
+	case "error":
+		e.failed = true
+	case "":
+		r.endEvent()
+	}
+}
+
+func (r *response) endEvent() {
+	e := &r.event
+	switch {
+	case len(e.text) > 0:
+		r.final, r.hasOutput = false, r.hasOutput && e.reports
+	case e.reports:
+		r.final = r.hasOutput && r.counts[fieldOutput] > 0
+	}
+	if e.failed {
+		r.errors++
+		r.failure.merge(e.failure)
+	}
+	*e = event{textPath: e.textPath[:0], text: e.text[:0]}
+}

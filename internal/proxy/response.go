@@ -1,0 +1,93 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+// maxErrorBytes is how much of an error's body is examined before it is passed on.
+const maxErrorBytes = 64 << 10
+
+// responseBody passes the target's response to the caller. Close only hands it back to the permit's holder.
+type responseBody struct {
+	usage  *provider.UsageReader
+	caller *http.ResponseController
+	// accepted is called once the provider has begun the work.
+	accepted func()
+	// silence cancels the call, and sets stalled, if a read takes longer than timeout.
+	silence *time.Timer
+	timeout time.Duration
+	stalled atomic.Bool
+	// start has been read from the target, and err is why reading ended.
+	start  []byte
+	err    error
+	closed chan struct{}
+	once   sync.Once
+}
+
+func newResponseBody(usage *provider.UsageReader, caller http.ResponseWriter, timeout time.Duration, cancel func()) *responseBody {
+	b := &responseBody{usage: usage, caller: http.NewResponseController(caller), closed: make(chan struct{})}
+	b.timeout, b.silence = timeout, time.AfterFunc(timeout, func() {
+		b.stalled.Store(true)
+		cancel()
+	})
+	b.silence.Stop()
+	return b
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func (b *responseBody) readTarget(p []byte) (n int, err error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	b.silence.Reset(b.timeout)
+	n, b.err = b.usage.Read(p)
+	b.silence.Stop()
+	if b.accepted != nil && b.usage.Accepted() {
+		b.accepted()
+		b.accepted = nil
+	}
+	return n, b.err
+}
+
+// readStart reads ahead of the caller.
+func (b *responseBody) readStart() {
+	b.start, _ = io.ReadAll(io.LimitReader(readerFunc(b.readTarget), maxErrorBytes)) // the error comes again with the rest
+}
+
+// drain reads what the caller did not, until the call is cancelled.
+func (b *responseBody) drain() { _, _ = io.Copy(io.Discard, readerFunc(b.readTarget)) }
+
+func (b *responseBody) Read(p []byte) (n int, err error) {
+	_ = b.caller.SetWriteDeadline(time.Time{}) // on HTTP/2 it would also end a quiet stream
+	if n = copy(p, b.start); n > 0 {
+		b.start = b.start[n:]
+	} else {
+		n, err = b.readTarget(p)
+	}
+	_ = b.caller.SetWriteDeadline(time.Now().Add(callerTimeout)) // a caller that stops reading loses its permit
+	return n, err
+}
+
+func (b *responseBody) Close() error {
+	b.once.Do(func() { close(b.closed) })
+	return nil
+}
+
+// abandoned reports whether the proxy has cut the response short, for a caller that left or a lost permit.
+func (b *responseBody) abandoned() bool {
+	return errors.Is(b.err, context.Canceled) && !b.stalled.Load()
+}
+
+// broken reports whether the target broke the response off, or stalled.
+func (b *responseBody) broken() bool { return b.err != nil && b.err != io.EOF && !b.abandoned() }
