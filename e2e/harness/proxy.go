@@ -4,16 +4,28 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
+	"testing"
 )
 
 // StartProxy starts admitd proxy as a client of the cluster, and returns its URL.
 func (c *Cluster) StartProxy(settings ...string) (url string) {
 	c.t.Helper()
-	args := append([]string{"proxy", "--listen", "127.0.0.1:0", "--cluster", strings.Join(c.advertised, ","), "--log-format", "json"}, settings...)
-	proxy := start(c.t, filepath.Join(c.dir, "proxy.log"), exec.Command(Binary(c.t, "admitd"), args...))
-	c.t.Cleanup(proxy.Kill)
-	if err := proxy.waitReady(startLimit, func() bool { return loggedAddr(proxy.log, 0, "listen") != "" }); err != nil {
-		c.t.Fatal(err)
-	}
-	return "http://" + loggedAddr(proxy.log, 0, "listen")
+	_, url = StartProxy(c.t, filepath.Join(c.dir, "proxy.log"), append([]string{"--cluster", strings.Join(c.advertised, ",")}, settings...)...)
+	return url
 }
+
+// StartProxy starts admitd proxy with a log file of its own.
+func StartProxy(t testing.TB, log string, settings ...string) (proxy *Process, url string) {
+	t.Helper()
+	args := append([]string{"proxy", "--listen", "127.0.0.1:0", "--log-format", "json"}, settings...)
+	proxy = start(t, log, exec.Command(Binary(t, "admitd"), args...))
+	t.Cleanup(proxy.Kill)
+	if err := proxy.waitReady(startLimit, func() bool { return loggedAddr(proxy.log, 0, "listen") != "" }); err != nil {
+		t.Fatal(err)
+	}
+	return proxy, "http://" + loggedAddr(proxy.log, 0, "listen")
+}
+
+// Reload sends SIGHUP.
+func (p *Process) Reload() { p.signal(syscall.SIGHUP) }
