@@ -52,6 +52,9 @@ func drawStuckWorld(t *trial) (w *world, stuck *stream, others []*stream) {
 		// The tenant's other work is so short that one slot is enough for its share.
 		t.option("tenant cap", 2, func(*rand.Rand) {
 			w.override(stuck.tenant).MaxActive, others[0].work, capped = 1, 100*time.Millisecond, true
+			if o.name == "concurrent bucket" { // its holder has a slot too
+				w.override(stuck.tenant).MaxActive++
+			}
 		})
 	}
 	w.addPolls(w.streams, anyFilter...)
