@@ -28,7 +28,7 @@ const (
 )
 
 func defaultRoute() proxy.Route {
-	return proxy.Route{Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute, DefaultMaxTokens: 16384}
+	return proxy.Route{Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute}
 }
 
 func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
@@ -44,7 +44,7 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.StringVar(&r.Tenant, "tenant", r.Tenant, "tenant of requests that name none")
 	f.StringVar(&r.CategoryHeader, "category-header", r.CategoryHeader, "request header that names the category")
 	f.BoolVar(&r.CountReserved, "count-reserved", r.CountReserved, "make an OpenAI call cost at least its max_tokens, as in OpenAI's rate limit")
-	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens")
+	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens (default: 16384, up to a fifth of the budget)")
 	f.BoolVar(&r.RefuseUncounted, "refuse-uncounted", r.RefuseUncounted, "refuse calls whose tokens cannot be estimated, such as images and batches, unless call_prices has them")
 	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429")
 	f.DurationVar(&r.TargetTimeout, "target-timeout", r.TargetTimeout, "longest time until the target's response begins, and between its pieces")
@@ -150,7 +150,7 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 	checkHeaderName(wrong, at+"provider_key_header", r.ProviderKeyHeader)
 	between(wrong, at+"max_wait", r.MaxWait, 0, time.Hour)
 	between(wrong, at+"target_timeout", r.TargetTimeout, time.Millisecond, 24*time.Hour)
-	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 1, 10_000_000)
+	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 0, 10_000_000)
 	checkKeys(wrong, at, r.Keys)
 	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.RefuseUncounted ||
 		slices.ContainsFunc(r.Categories, func(c proxy.CategoryRule) bool { return c.Model != "" })) {

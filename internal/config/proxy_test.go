@@ -89,7 +89,7 @@ func TestInvalidProxyFiles(t *testing.T) {
 		oneRoute + "keys: [{header: X-User}]":                   `keys[0].name: is ""`,
 		oneRoute + "call_prices: {/x: $1}":                      `line 4: "/x" is "$1", must be a number`,
 		oneRoute + "prices: {m: {tiers: {flex: }}}":             `"flex" is "", must be a number`,
-		oneRoute + "default_max_tokens: 0":                      "default_max_tokens: is 0",
+		oneRoute + "default_max_tokens: -1":                     "default_max_tokens: is -1",
 		routes + "max_wait: 1s":                                 "routes: do not inherit",
 		routes + "- {path: /a/, target: 'http://h', pool: p}":   `routes[1].path: "/a/" belongs to an earlier route`,
 		routes + "- {path: /b, target: 'http://h', pol: other}": "line 4",

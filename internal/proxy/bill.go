@@ -8,6 +8,13 @@ import (
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
+// Unless the route says otherwise, a call without max_tokens reserves defaultMaxTokens of output, up to one of
+// defaultParts of a budget. A small budget would otherwise run such calls one at a time from the start.
+const (
+	defaultMaxTokens = 16384
+	defaultParts     = 5
+)
+
 // bill turns a call's usage into costs for the buckets of its category.
 type bill struct {
 	route  *route
@@ -81,6 +88,8 @@ func (b *bill) reserve() {
 	for meter, use := range b.limits.meters {
 		n := b.reserved[meter]
 		switch half := use.poolRate / 2; {
+		case use.reservesMost && b.call.Unbounded && b.route.DefaultMaxTokens == 0:
+			n = min(most[meter], max(n, use.largestBudget/defaultParts))
 		case use.reservesMost:
 			n = most[meter]
 		case half > 0 && slices.Contains(b.call.Guesses, quantity(meter)):

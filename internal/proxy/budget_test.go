@@ -147,3 +147,24 @@ func TestUncountedCallsCanBeRefusedUntilTheyHaveAPrice(t *testing.T) {
 	r.proxy.SetPrices(r.config("provider: openai\npool: p\ntenant: a\ncall_prices: {/v1/batches: 0}\ntarget: " + r.target.URL).Routes)
 	r.want(r.post("a", "/v1/batches", "{}"), http.StatusOK, "")
 }
+
+func TestASmallBudgetRunsSeveralCallsWithoutMaxTokens(t *testing.T) {
+	t.Parallel()
+	for settings, atOnce := range map[string]int64{"": 5, "default_max_tokens: 4000": 2} {
+		gate := make(chan struct{})
+		r := newRig(t, strings.Replace(oneDollar, "1000000", "100000", 1), func(w http.ResponseWriter, req *http.Request) {
+			select {
+			case <-gate:
+			case <-t.Context().Done():
+			}
+			generating(1)(w, req)
+		}).start("provider: openai\n" + settings + prices)
+		var callers sync.WaitGroup
+		for range 8 {
+			callers.Go(func() { r.want(r.post("a", completions, asking(0)), http.StatusOK, "") })
+		}
+		r.await(atOnce, 8-atOnce)
+		close(gate)
+		callers.Wait()
+	}
+}

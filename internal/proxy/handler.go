@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -104,7 +105,7 @@ func (x *exchange) read() (refused *refusal) {
 	x.target = r.resolve(x.in.URL, x.url)
 	req := provider.Request{
 		Method: x.in.Method, Path: x.target.Path, ContentType: x.in.Header.Get("Content-Type"), Body: x.body,
-		DefaultMaxTokens: int64(r.DefaultMaxTokens),
+		DefaultMaxTokens: cmp.Or(int64(r.DefaultMaxTokens), defaultMaxTokens),
 	}
 	var err error
 	if x.call, err = r.provider.Read(req); err != nil {

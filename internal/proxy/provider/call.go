@@ -31,6 +31,8 @@ type Call struct {
 	Choices int64
 	// Estimate is its likely usage, and Most the highest.
 	Estimate, Most Usage
+	// Unbounded says that it sets no limit on its output, so Most has the default.
+	Unbounded bool
 	// Guesses are the meters whose estimate may be far too high, and so must not rule the call out.
 	Guesses []string
 	// OmitsUsage says that its stream reports usage only after AskForUsage.
@@ -60,7 +62,7 @@ func readCall(req Request) (Call, error) {
 	c.BodyModel, c.Tier = r.text("model"), cmp.Or(tierOf(r.text("speed")), tierOf(r.text("service_tier")), tierOf(r.text("serviceTier")))
 	c.Choices = min(max(r.count("n", "best_of"), config.count("candidateCount", "candidate_count"), 1), maxChoices)
 	if c.Kind == Uncounted {
-		c.Most[Output] = req.DefaultMaxTokens * c.Choices
+		c.Unbounded, c.Most[Output] = true, req.DefaultMaxTokens*c.Choices
 		return c, nil
 	}
 	c.Guesses = []string{MeterOutput}
@@ -70,6 +72,7 @@ func readCall(req Request) (Call, error) {
 
 	limit := max(r.count("max_tokens", "max_completion_tokens", "max_output_tokens"), config.count("maxOutputTokens", "max_output_tokens"))
 	if c.Endpoint != "embeddings" {
+		c.Unbounded = limit == 0
 		c.Estimate[Output] = min(cmp.Or(limit, typicalOutput), typicalOutput) * c.Choices
 		c.Most[Output] = min(cmp.Or(limit, req.DefaultMaxTokens)*c.Choices, maxCount) * r.prompts()
 	}
