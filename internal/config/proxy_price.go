@@ -73,6 +73,11 @@ func decodePrice(model, node *yaml.Node) (p provider.Price, err error) {
 	if err := decodeMapping(node, f); err != nil {
 		return p, err
 	}
+	for tier := range p.Tiers {
+		if provider.TierOf(tier) != tier {
+			return p, fmt.Errorf("line %d: the tier %.60q never applies; write it in lower case, and leave out the standard one", model.Line, tier)
+		}
+	}
 	input := each[provider.Input]
 	defaults := map[provider.Unit]float64{
 		provider.CacheRead: input, provider.CacheWrite: input, provider.CacheWriteLong: min(max(2*input, each[provider.CacheWrite]), maxPrice),

@@ -90,6 +90,7 @@ func TestInvalidProxyFiles(t *testing.T) {
 		oneRoute + "call_prices: {/x: $1}":                      `line 4: "/x" is "$1", must be a number`,
 		oneRoute + "prices: {m: {tiers: {flex: }}}":             `"flex" is "", must be a number`,
 		oneRoute + "default_max_tokens: -1":                     "default_max_tokens: is -1",
+		oneRoute + "prices: {m: {tiers: {Flex: 1}}}":            `"Flex" never applies`,
 		routes + "max_wait: 1s":                                 "routes: do not inherit",
 		routes + "- {path: /a/, target: 'http://h', pool: p}":   `routes[1].path: "/a/" belongs to an earlier route`,
 		routes + "- {path: /b, target: 'http://h', pol: other}": "line 4",

@@ -55,6 +55,7 @@ func (x *exchange) attempt(ctx context.Context, p *client.Permit) error {
 		return x.failed(p, written, err)
 	}
 	defer resp.Body.Close()
+	x.ownsBucket = x.noteScope()
 	x.observe(p, resp.Header)
 	return x.relay(p, resp, x.open(resp, cancel))
 }
@@ -92,10 +93,10 @@ func (x *exchange) failed(p *client.Permit, written bool, err error) error {
 	switch x.answer(nil, err); {
 	case !written:
 		return client.NotStarted{Err: err}
-	case abandoned, x.call.Generates() && (timedOut(err) || errors.Is(err, context.Canceled)): // the provider may go on
-		x.bill.settle(p, x.bill.estimate())
-	default:
+	case !abandoned && !(x.call.Generates() && (timedOut(err) || errors.Is(err, context.Canceled))):
 		x.bill.waive(p)
+	case x.call.Streams: // any other call keeps its reservation, since providers finish it and bill it in full
+		x.bill.settle(p, x.bill.estimate())
 	}
 	return err
 }
@@ -143,7 +144,7 @@ func (x *exchange) relay(p *client.Permit, resp *http.Response, body *responseBo
 		return outcome
 	}
 	if x.bill.settle(p, report); x.call.Kind == provider.Uncounted && !report.Reported {
-		x.route.noteUncounted(x.work.Tenant, x.in.Method, x.url.Path)
+		x.route.noteUncounted(x.work.Tenant, x.in.Method, x.url.Path, x.bill.priced)
 	}
 	return outcome
 }

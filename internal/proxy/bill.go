@@ -3,6 +3,7 @@ package proxy
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -21,8 +22,9 @@ type bill struct {
 	call   *provider.Call
 	limits *limits
 	prices *prices
-	// perCall is the price of an uncounted call, in millionths.
+	// perCall is the price of an uncounted call, in millionths, if it is priced.
 	perCall float64
+	priced  bool
 	// reserved is what it asks for, by meter.
 	reserved client.Amounts
 }
@@ -35,11 +37,11 @@ func newBill(r *route, call *provider.Call, path string, l *limits) (*bill, *ref
 			return nil, refuse(http.StatusBadRequest, "NO_PRICE", "the pool has a budget in money, and the proxy's prices lack the model %.128q", call.Model())
 		}
 	case call.Kind == provider.Uncounted:
-		price, found := lookUp(b.prices.calls, call.Model(), path)
+		price, found := lookUp(b.prices.calls, call.Model(), path, strings.TrimSuffix(r.Path, "/")+path, strings.TrimPrefix(path, "/"))
 		if !found && r.RefuseUncounted {
 			return nil, refuse(http.StatusBadRequest, "NO_PRICE", "the proxy cannot count calls to %.200q, and its call_prices lack that path", path)
 		}
-		if call.Generates() {
+		if b.priced = found; call.Generates() {
 			b.perCall = 1e6 * price * float64(call.Choices)
 		}
 	}
@@ -88,6 +90,7 @@ func (b *bill) reserve() {
 	for meter, use := range b.limits.meters {
 		n := b.reserved[meter]
 		switch half := use.poolRate / 2; {
+		case b.perCall > 0: // that is its price
 		case use.reservesMost && b.call.Unbounded && b.route.DefaultMaxTokens == 0:
 			n = min(most[meter], max(n, use.largestBudget/defaultParts))
 		case use.reservesMost:

@@ -40,7 +40,7 @@ func (x *exchange) overBudget(ctx context.Context, shed *client.ShedError) *refu
 		return refused
 	}
 	if x.leaveLine == nil { // what is left may change while it waits
-		x.leaveLine = x.joinLine(ctx, x.bill.limits.budgets[tooSmall[0].GetName()], true)
+		x.leaveLine = x.joinLine(ctx, x.bill.limits.budgets[tooSmall[0].GetName()], x.bill.limits.lane, true)
 		return nil
 	}
 	for _, l := range tooSmall {
@@ -64,9 +64,21 @@ func spentRefusal(shed *client.ShedError, l *admitv1.Limit, b *admitv1.Bucket) *
 	return r
 }
 
+// awaitLines waits behind the calls of higher lanes that must run alone. A new call waits behind those of its own lane too.
+func (x *exchange) awaitLines(ctx context.Context, isNew bool) {
+	l := x.bill.limits
+	for _, budget := range l.budgets {
+		for lane := l.lane; lane >= 0; lane-- {
+			if lane < l.lane || isNew {
+				x.joinLine(ctx, budget, lane, false)()
+			}
+		}
+	}
+}
+
 // joinLine waits for the call's turn at a budget, or until its wait ends.
-func (x *exchange) joinLine(ctx context.Context, b *admitv1.Bucket, open bool) (leave func()) {
-	id := lineID{x.work.Tenant, b.GetName(), x.work.Keys.Map()[b.GetKey()]}
+func (x *exchange) joinLine(ctx context.Context, b *admitv1.Bucket, lane int, open bool) (leave func()) {
+	id := lineID{x.work.Tenant, b.GetName(), x.work.Keys.Map()[b.GetKey()], lane}
 	return x.route.pool.lines.join(ctx, id, open, x.waitLeft())
 }
 

@@ -1,7 +1,9 @@
 package proxy_test
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -166,5 +168,44 @@ func TestASmallBudgetRunsSeveralCallsWithoutMaxTokens(t *testing.T) {
 		r.await(atOnce, 8-atOnce)
 		close(gate)
 		callers.Wait()
+	}
+}
+
+// A provider notices a caller's absence only in a stream.
+func TestLeavingBeforeTheResponse(t *testing.T) {
+	t.Parallel()
+	for request, want := range map[string]int64{chat: 4096, stream: 1024} {
+		ctx, leave := context.WithCancel(t.Context())
+		r := newRig(t, strings.Replace(oneDollar, "money", "output", 1), func(_ http.ResponseWriter, req *http.Request) {
+			io.ReadAll(req.Body)
+			leave()
+			<-req.Context().Done()
+		}).start("provider: openai")
+		r.open(ctx, http.MethodPost, completions, request, "X-Tenant: a")
+		r.wantUsed("a", "", map[string]int64{"dollars": want})
+	}
+}
+
+func TestUrgentCallsPassThoseThatMustRunAlone(t *testing.T) {
+	t.Parallel()
+	gate, order := make(chan struct{}), make(chan string, 5)
+	r := newRig(t, "lanes: [{name: high}, {name: low}], categories: {urgent: high}, "+oneDollar, func(w http.ResponseWriter, req *http.Request) {
+		order <- req.URL.RawQuery
+		select {
+		case <-gate:
+		case <-t.Context().Done():
+		}
+		generating(1)(w, req)
+	}).start("provider: openai\ncategory_header: X-Category" + prices)
+	var callers sync.WaitGroup
+	for range 4 {
+		callers.Go(func() { r.post("a", completions+"?bulk", asking(500000)) })
+	}
+	r.await(1, 1)
+	callers.Go(func() { r.post("a", completions+"?urgent", asking(500000), "X-Category: urgent") })
+	r.await(1, 2)
+	close(gate)
+	if callers.Wait(); <-order != "bulk" || <-order != "urgent" {
+		t.Error("the urgent call did not go next")
 	}
 }

@@ -44,6 +44,8 @@ type exchange struct {
 	backoff    time.Duration
 	lateGrants int
 	waited     time.Duration
+	// ownsBucket means that a refusal of its last attempt may pause its model's bucket.
+	ownsBucket bool
 	// leaveLine is set while it asks for all that is left of a budget.
 	leaveLine func()
 	// askedForUsage is about the last attempt. unedited means that the target may have rejected that.
@@ -147,11 +149,7 @@ func (x *exchange) admit(ctx context.Context, first bool, attempt func(context.C
 		}
 		return refused
 	}
-	if first {
-		for _, budget := range x.bill.limits.budgets {
-			x.joinLine(ctx, budget, false)()
-		}
-	}
+	x.awaitLines(ctx, first)
 	x.bill.fill(&x.work)
 	x.work.MaxWait, x.work.RateOnly = max(x.waitLeft(), 0), x.work.Keys == nil && x.route.usesShares(x.bill)
 	if x.work.WorkerID = ""; x.handler.cfg.Embedded && !x.work.RateOnly {
@@ -203,6 +201,7 @@ func (x *exchange) replan(err error) *refusal {
 			x.route.pool.refresh(x.out.Context())
 		}
 		if p := x.route.pool.last.Load(); p != nil && p != x.policy {
+			x.endTurn()
 			return x.plan(p)
 		}
 	}

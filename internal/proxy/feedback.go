@@ -14,7 +14,7 @@ import (
 const (
 	// maxObserved is the most buckets that a release may name.
 	maxObserved = 32
-	// mixedFor is how long a bucket counts as shared after two models have used it.
+	// mixedFor is how long a bucket counts as shared after two scopes have used it.
 	mixedFor = 10 * time.Minute
 )
 
@@ -29,11 +29,20 @@ func (x *exchange) scope() scope {
 // standard reports whether the call is of the kind that a policy's rate limits describe.
 func (x *exchange) standard() bool { return x.call.Kind == provider.Counted && x.call.Tier == "" }
 
+// noteScope reports whether only the call's scope uses its model's bucket, so that a pause would hold no other.
+func (x *exchange) noteScope() bool {
+	at, users := x.scope(), x.policy.users[x.bill.limits.own]
+	if x.byModel {
+		at.model = "" // the policy says that these models share a limit
+	}
+	return users != nil && users.scopes.only(at, time.Now()) && x.standard() && x.byModel
+}
+
 // backOff slows the calls that a refusal concerns, and returns the permit's outcome.
 func (x *exchange) backOff(p *client.Permit, r provider.Refusal, now time.Time) error {
 	x.route.throttledAt.Store(&now)
 	l := x.bill.limits
-	ownBuckets := x.call.Kind == provider.Plain && l.pausable || x.standard() && x.byModel && l.own != ""
+	ownBuckets := x.call.Kind == provider.Plain && l.pausable || x.ownsBucket
 	pause := x.route.backoffs.refused(refusedCall{
 		Refusal: r, scope: x.scope(), tenant: x.work.Tenant, maxPause: x.policy.maxPause,
 		canPause: ownBuckets && p.Token != "" && !x.work.RateOnly,
@@ -62,7 +71,7 @@ func (x *exchange) observe(p *client.Permit, h http.Header) {
 	left := client.Amounts{}
 	for meter, level := range x.route.provider.Remaining(h) {
 		for _, b := range x.bill.limits.observed[meter] {
-			sole := x.policy.users[b.GetName()].only(short(x.call.Model()), time.Now())
+			sole := x.policy.users[b.GetName()].models.only(scope{model: x.scope().model}, time.Now())
 			fits := level.PerMinute <= 0 || level.PerMinute >= int64(perMinute(b))
 			if (x.byModel && hasCategories(b) || sole && fits) && len(left) < maxObserved {
 				left[b.GetName()] = level.Left
@@ -72,20 +81,22 @@ func (x *exchange) observe(p *client.Permit, h http.Header) {
 	p.SetObserved(left)
 }
 
-// bucketUsers tracks whether several models use a bucket.
-type bucketUsers struct {
+// bucketUsers tracks whether several models, or several scopes, use a bucket.
+type bucketUsers struct{ models, scopes recentUse }
+
+type recentUse struct {
 	mu      sync.Mutex
-	last    string
+	last    scope
 	mixedAt time.Time
 }
 
-// only records a use, and reports whether no other model's was recent.
-func (u *bucketUsers) only(model string, now time.Time) bool {
+// only records a use, and reports whether no other scope's was recent.
+func (u *recentUse) only(at scope, now time.Time) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.last != "" && u.last != model {
+	if u.last != (scope{}) && u.last != at {
 		u.mixedAt = now
 	}
-	u.last = model
+	u.last = at
 	return now.Sub(u.mixedAt) > mixedFor
 }

@@ -33,23 +33,26 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 		// refused and held have a letter for each tenant.
 		refused, held string
 	}{
-		"one tenant":                {bucketOfBig, completions, chat, limited, "a", "a"},
-		"two tenants":               {bucketOfBig, completions, chat, limited, "ab", "abc"},
-		"without a model's bucket":  {bucketOfAll, completions, chat, limited, "ab", "abc"},
-		"a spent limit":             {bucketOfBig, completions, chat, reply(429, "", "", long, "x-ratelimit-remaining-requests: 0"), "a", "abc"},
-		"overload":                  {bucketOfBig, completions, chat, reply(529, "", "", long), "ab", "abc"},
-		"a 503":                     {bucketOfBig, completions, chat, reply(503, "", "", long), "a", "a"},
-		"in a stream":               {bucketOfBig, completions, chat, inStream, "ab", "abc"},
-		"no retry":                  {bucketOfBig, completions, chat, reply(429, "", "", "X-Should-Retry: false"), "ab", ""},
-		"another endpoint":          {bucketOfAll, "/v1/images/edits", chat, limited, "ab", ""},
-		"another tier":              {bucketOfBig, completions, `{"service_tier": "flex", ` + chat[1:], limited, "ab", ""},
-		"another model":             {bucketOfAll, completions, `{"model": "small"}`, limited, "ab", ""},
-		"a model with a name alike": {bucketOfBig, completions, `{"model": "big-mini"}`, limited, "ab", ""},
-		"a fine-tuned model":        {bucketOfBig, completions, `{"model": "ft:big-2030:org::1"}`, limited, "ab", "abc"},
+		"one tenant":                 {bucketOfBig, completions, chat, limited, "a", "a"},
+		"two tenants":                {bucketOfBig, completions, chat, limited, "ab", "abc"},
+		"without a model's bucket":   {bucketOfAll, completions, chat, limited, "ab", "abc"},
+		"a spent limit":              {bucketOfBig, completions, chat, reply(429, "", "", long, "x-ratelimit-remaining-requests: 0"), "a", "abc"},
+		"overload":                   {bucketOfBig, completions, chat, reply(529, "", "", long), "ab", "abc"},
+		"a 503":                      {bucketOfBig, completions, chat, reply(503, "", "", long), "a", "a"},
+		"in a stream":                {bucketOfBig, completions, chat, inStream, "ab", "abc"},
+		"no retry":                   {bucketOfBig, completions, chat, reply(429, "", "", "X-Should-Retry: false"), "ab", ""},
+		"a 400":                      {bucketOfBig, completions, chat, reply(400, "", `{"error": {"type": "rate_limit_error"}}`, long), "ab", ""},
+		"the model's other endpoint": {bucketOfBig, "/v1/responses", chat, limited, "ab", ""},
+		"another endpoint":           {bucketOfAll, "/v1/images/edits", chat, limited, "ab", ""},
+		"another tier":               {bucketOfBig, completions, `{"service_tier": "flex", ` + chat[1:], limited, "ab", ""},
+		"another model":              {bucketOfAll, completions, `{"model": "small"}`, limited, "ab", ""},
+		"a model with a name alike":  {bucketOfBig, completions, `{"model": "big-mini"}`, limited, "ab", ""},
+		"a fine-tuned model":         {bucketOfBig, completions, `{"model": "ft:big-2030:org::1"}`, limited, "ab", "abc"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, c.pool, refusing(c.refusal)).start("provider: openai\nmax_wait: 0s")
+			r.want(r.post("c", completions, chat), http.StatusOK, "")
 			for _, tenant := range c.refused {
 				r.post(string(tenant), c.path+"?refuse", c.request)
 				r.await(0, 0)

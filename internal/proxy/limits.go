@@ -34,6 +34,8 @@ func isBudget(b *admitv1.Bucket) bool {
 
 // limits describes the buckets that one category takes from.
 type limits struct {
+	// lane is the rank of its lane, from 0 for the highest. Work without a category counts as the lowest.
+	lane    int
 	meters  map[string]meterUse
 	budgets map[string]*admitv1.Bucket
 	// observed maps a limit that providers report to the buckets that stand for it.

@@ -13,7 +13,10 @@ type lines struct {
 	open map[lineID]*line
 }
 
-type lineID struct{ tenant, bucket, key string }
+type lineID struct {
+	tenant, bucket, key string
+	lane                int
+}
 
 type line struct {
 	turn  chan struct{}

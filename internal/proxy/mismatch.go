@@ -1,7 +1,7 @@
 package proxy
 
 import (
-	"log/slog"
+	"cmp"
 	"slices"
 
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -9,7 +9,8 @@ import (
 )
 
 // warnOfMismatch logs what a pool's policy asks for and its routes do not give.
-func warnOfMismatch(log *slog.Logger, p *pool, routes []*route) {
+func (w *poolWatcher) warnOfMismatch() {
+	p, routes := cmp.Or(w.last.Load(), unknownPool), w.routes
 	for _, r := range routes {
 		switch {
 		case r.generic() && slices.ContainsFunc(quantities, p.counts):
@@ -19,7 +20,7 @@ func warnOfMismatch(log *slog.Logger, p *pool, routes []*route) {
 		}
 	}
 	for _, b := range p.buckets {
-		log := log.With("bucket", b.GetName())
+		log := w.log.With("pool", w.name, "bucket", b.GetName())
 		reaching := slices.DeleteFunc(slices.Clone(routes), func(r *route) bool { return !r.selectsCategoryOf(b) })
 		switch rate := p.rateOnMeterOf(b); {
 		case len(reaching) == 0:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -46,8 +47,11 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 		p.pacers, p.maxPause = newPacers(buckets, old), cmp.Or(resp.GetPool().GetMaxPause().AsDuration(), defaultMaxPause)
 	}
 	p.limits = map[string]*limits{"": p.limitsOf(buckets, "")}
-	for category := range resp.GetPool().GetCategories() {
+	lanes := resp.GetPool().GetLanes()
+	p.limits[""].lane = max(len(lanes)-1, 0)
+	for category, lane := range resp.GetPool().GetCategories() {
 		p.limits[category] = p.limitsOf(buckets, category)
+		p.limits[category].lane = max(slices.IndexFunc(lanes, func(l *admitv1.Lane) bool { return l.GetName() == lane }), 0)
 	}
 	return p
 }
@@ -135,7 +139,7 @@ func (w *poolWatcher) refresh(ctx context.Context) {
 			old.retire(next.pacers)
 		}
 		if changed {
-			warnOfMismatch(w.log.With("pool", w.name), w.last.Load(), w.routes)
+			w.warnOfMismatch()
 		}
 		w.failure.Store(nil)
 	}

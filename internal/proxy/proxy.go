@@ -285,6 +285,9 @@ func (p *Proxy) SetPrices(routes []Route) {
 			r.prices.Store(&prices{routes[i].Prices, routes[i].CallPrices})
 		}
 	}
+	for _, w := range p.pools {
+		w.warnOfMismatch()
+	}
 }
 
 // stop refuses the waiting requests, lets the running ones finish and releases their permits.

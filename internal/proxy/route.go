@@ -116,11 +116,11 @@ func matches(pattern, text string) bool {
 	return false
 }
 
-// noteUncounted warns at most once a minute.
-func (r *route) noteUncounted(tenant, method, path string) {
+// noteUncounted warns of a call without a price, at most once in each minute.
+func (r *route) noteUncounted(tenant, method, path string, priced bool) {
 	r.metrics.uncounted.Inc()
 	level := slog.LevelDebug
-	if minute := time.Now().Unix() / 60; r.uncountedMinute.Swap(minute) != minute {
+	if minute := time.Now().Unix() / 60; !priced && r.uncountedMinute.Swap(minute) != minute {
 		level = slog.LevelWarn
 	}
 	r.log.Log(context.Background(), level, "a call reported no tokens, so only call_prices can charge it; refuse_uncounted refuses those without a price",

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strings"
 )
 
 const (
@@ -35,8 +36,8 @@ type Call struct {
 	Unbounded bool
 	// Guesses are the meters whose estimate may be far too high, and so must not rule the call out.
 	Guesses []string
-	// OmitsUsage says that its stream reports usage only after AskForUsage.
-	OmitsUsage bool
+	// Streams says that it asks for a stream, and OmitsUsage that this reports usage only after AskForUsage.
+	Streams, OmitsUsage bool
 
 	// reserved is the larger of its estimated input and its max_tokens.
 	reserved int64
@@ -59,10 +60,12 @@ func readCall(req Request) (Call, error) {
 		r = parseForm(req.ContentType, req.Body)
 	}
 	config := r.object("generationConfig", "generation_config")
-	c.BodyModel, c.Tier = r.text("model"), cmp.Or(tierOf(r.text("speed")), tierOf(r.text("service_tier")), tierOf(r.text("serviceTier")))
+	c.BodyModel, c.Tier = r.text("model"), cmp.Or(TierOf(r.text("speed")), TierOf(r.text("service_tier")), TierOf(r.text("serviceTier")))
 	c.Choices = min(max(r.count("n", "best_of"), config.count("candidateCount", "candidate_count"), 1), maxChoices)
 	if c.Kind == Uncounted {
-		c.Unbounded, c.Most[Output] = true, req.DefaultMaxTokens*c.Choices
+		if c.Unbounded = c.Model() != ""; c.Unbounded {
+			c.Most[Output] = req.DefaultMaxTokens * c.Choices
+		}
 		return c, nil
 	}
 	c.Guesses = []string{MeterOutput}
@@ -80,7 +83,8 @@ func readCall(req Request) (Call, error) {
 		c.Estimate[Output] = c.Most[Output]
 	}
 	c.reserved = max(c.Estimate[Input], limit*c.Choices)
-	c.OmitsUsage = c.Endpoint == "completions" && string(r["stream"]) == "true" && string(r.object("stream_options")["include_usage"]) != "true"
+	c.Streams = string(r["stream"]) == "true" || strings.Contains(c.lastSegment, ":stream")
+	c.OmitsUsage = c.Endpoint == "completions" && c.Streams && string(r.object("stream_options")["include_usage"]) != "true"
 	return c, nil
 }
 

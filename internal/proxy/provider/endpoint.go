@@ -75,8 +75,8 @@ func endpointOf(method, path string) endpoint {
 	return e
 }
 
-// tierOf returns "" for the names of the standard tier.
-func tierOf(name string) string {
+// TierOf returns "" for the names of the standard tier.
+func TierOf(name string) string {
 	switch name = strings.ToLower(name); name {
 	case "auto", "default", "standard", "standard_only", "unspecified":
 		return ""

@@ -141,7 +141,7 @@ func (r *UsageReader) Report(abandoned bool) (report Report, billed bool) {
 	}
 	report = Report{
 		Usage: seen.counts.usage().beyond(seen.steps.inTotal), Steps: seen.steps.byModel,
-		Model: seen.model, Tier: tierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
+		Model: seen.model, Tier: TierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
 	}
 	if !report.Reported {
 		if r.Failed() && seen.textBytes == 0 {

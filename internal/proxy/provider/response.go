@@ -135,7 +135,7 @@ func (r *response) usageValue(path, value []byte) {
 	into := &r.counts
 	switch string(path) {
 	case "service_tier", "serviceTier", "speed":
-		if tierOf(r.tier) == "" {
+		if TierOf(r.tier) == "" {
 			setString(&r.tier, value)
 		}
 	case "iterations.type":
