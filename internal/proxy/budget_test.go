@@ -85,22 +85,36 @@ func TestOnlySpendingIsInsufficientQuota(t *testing.T) {
 	r.wantUsed("a", "", map[string]int64{"dollars": 1250000})
 }
 
+// gatedBudget holds all calls until the gate opens, and reports their queries in order.
+func gatedBudget(t *testing.T) (*rig, chan struct{}, chan string) {
+	gate, order := make(chan struct{}), make(chan string, 5)
+	r := newRig(t, "lanes: [{name: high}, {name: low}], categories: {urgent: high}, "+oneDollar, func(w http.ResponseWriter, req *http.Request) {
+		order <- req.URL.RawQuery
+		select {
+		case <-gate:
+		case <-t.Context().Done():
+		}
+		generating(1)(w, req)
+	}).start("provider: openai\ncategory_header: X-Category" + prices)
+	return r, gate, order
+}
+
 func TestSmallCallsDoNotStarveOneThatMustRunAlone(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, oneDollar, generating(1)).start("provider: openai\nmax_wait: 20s" + prices)
-	done := make(chan response, 1)
+	r, gate, order := gatedBudget(t)
 	var callers sync.WaitGroup
-	for range 8 {
-		callers.Go(func() {
-			for len(done) == 0 {
-				r.want(r.post("a", completions, asking(10)), http.StatusOK, "")
-			}
-		})
-	}
+	callers.Go(func() { r.post("a", completions+"?first", asking(10)) })
 	r.awaitCall()
-	done <- r.post("a", completions, asking(500000))
-	callers.Wait()
-	r.want(<-done, http.StatusOK, "")
+	callers.Go(func() { r.post("a", completions+"?large", asking(500000)) })
+	r.await(1, 1)
+	callers.Go(func() { r.post("a", completions+"?small", asking(10)) })
+	r.eventually("the small call has arrived", func() bool {
+		return r.calls.Load() > 1 || strings.Contains(r.monitoring("/metrics").body, `admit_proxy_waiting{route="/"} 2`)
+	})
+	close(gate)
+	if callers.Wait(); <-order != "first" || <-order != "large" {
+		t.Error("the small call passed the large one")
+	}
 }
 
 func TestPricing(t *testing.T) {
@@ -188,15 +202,7 @@ func TestLeavingBeforeTheResponse(t *testing.T) {
 
 func TestUrgentCallsPassThoseThatMustRunAlone(t *testing.T) {
 	t.Parallel()
-	gate, order := make(chan struct{}), make(chan string, 5)
-	r := newRig(t, "lanes: [{name: high}, {name: low}], categories: {urgent: high}, "+oneDollar, func(w http.ResponseWriter, req *http.Request) {
-		order <- req.URL.RawQuery
-		select {
-		case <-gate:
-		case <-t.Context().Done():
-		}
-		generating(1)(w, req)
-	}).start("provider: openai\ncategory_header: X-Category" + prices)
+	r, gate, order := gatedBudget(t)
 	var callers sync.WaitGroup
 	for range 4 {
 		callers.Go(func() { r.post("a", completions+"?bulk", asking(500000)) })
