@@ -99,3 +99,20 @@ func TestPollDelayLooksPastALeaseAtTheNodeCap(t *testing.T) {
 	want(s, "delay", wait, 0)
 	want(s, "claims", len(s.do(poll)[0].(*NextDueResult).Claims), 1)
 }
+
+// A known loss: a job arrives in its tenant's line only when it becomes the first.
+func TestOneJobFollowsEachRoundOfItsTenantsWaiters(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 1, Refill: 1, Period: time.Second}}})
+	s.granted("a")
+	s.queueFor("a", "", 40)
+	for i := range 10 {
+		s.plan(in(0, "a", string(rune('k'+i))))
+	}
+	jobs := 0
+	for range 5 * 41 {
+		results := s.Apply(Entry{Index: s.index + 1, T: s.t.Add(time.Second), W: s.w.Add(time.Second), Ops: []Op{&NextDue{Pool: "p", MaxItems: 1}}})
+		jobs += len(results[0].(*NextDueResult).Claims)
+		s.queueFor("a", "", len(s.Ended()))
+	}
+	want(s, "jobs", jobs, 5)
+}
