@@ -64,8 +64,10 @@ func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
 			least = min(least, waiter.Tag)
 		}
 	}
-	for i := range s.passed.ahead { // also in another track
-		if h := &s.passed.ahead[i]; !h.entries() && h.turn == c.lane.turn(c.kind) && h.lacks.And(h.keeps).Overlaps(f.track.takes) {
+	// The same goes for another track, and for entries that lack tokens: it is not their worker that holds them back.
+	entriesCount := s.featureLevel.has(boundedSetAsides)
+	for i := range s.passed.ahead {
+		if h := &s.passed.ahead[i]; (entriesCount || !h.entries()) && h.turn == c.lane.turn(c.kind) && h.lacks.And(h.keeps).Overlaps(f.track.takes) {
 			least = min(least, c.Local(h.Tag))
 		}
 	}

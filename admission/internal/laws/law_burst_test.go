@@ -57,6 +57,7 @@ func TestBurstsFoundInLongRuns(t *testing.T) {
 		{"a cycle limit in a sliding bucket", noStarvation, 528231349736524487},
 		{"a cap under protect", noStarvation, 2344994251918119419},
 		{"calls that do not wait, and a waiter in another track", noUselessWaiting, 7478117786844977726},
+		{"calls that do not wait, and two tenants with their own workers", noUselessWaiting, 722955676928391747},
 	} {
 		if err := newTrial(c.seed, nil).check(c.law); err != nil {
 			t.Errorf("%s: %v", c.name, err)
