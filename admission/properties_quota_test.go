@@ -25,7 +25,8 @@ func TestQuotaLaws(t *testing.T) {
 				steps = append(steps, uint64(i))
 			}
 		}
-		runQuotas(t, n, seed, steps)
+		runQuotas(t, n, Level2, seed, steps)
+		runQuotas(t, n, LatestLevel(), seed, steps)
 	})
 	n.Report(t)
 }
@@ -48,9 +49,9 @@ type quotaRun struct {
 	granted int
 }
 
-func runQuotas(t tester, n Tally, seed uint64, steps []uint64) {
+func runQuotas(t tester, n Tally, level FeatureLevel, seed uint64, steps []uint64) {
 	r := &quotaRun{
-		tester: t, State: NewAt([]FeatureLevel{Level2, LatestLevel()}[seed%2]), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
+		tester: t, State: NewAt(level), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
 		waiting: map[WaiterKey]*Acquire{}, left: map[WaiterKey]bool{}, expiring: map[[2]string]Wall{},
 	}
 	g := quotaDice{Rand: rand.New(rand.NewPCG(seed, 0))}
