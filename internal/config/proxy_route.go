@@ -28,7 +28,7 @@ const (
 )
 
 func defaultRoute() proxy.Route {
-	return proxy.Route{Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute}
+	return proxy.Route{Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute, DefaultMaxTokens: 16384}
 }
 
 func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
@@ -44,12 +44,12 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.StringVar(&r.Tenant, "tenant", r.Tenant, "tenant of requests that name none")
 	f.StringVar(&r.CategoryHeader, "category-header", r.CategoryHeader, "request header that names the category")
 	f.BoolVar(&r.CountReserved, "count-reserved", r.CountReserved, "make an OpenAI call cost at least its max_tokens, as in OpenAI's rate limit")
-	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens (default: 16384, up to a fifth of the budget)")
+	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens")
 	f.BoolVar(&r.RefuseUncounted, "refuse-uncounted", r.RefuseUncounted, "refuse calls whose tokens cannot be estimated, such as images and batches, unless call_prices has them")
-	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429")
+	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429, 503 or 529")
 	f.DurationVar(&r.TargetTimeout, "target-timeout", r.TargetTimeout, "longest time until the target's response begins, and between its pieces")
 	f.BoolVar(&r.FailOpen, "fail-open", r.FailOpen, "forward requests without a permit while the cluster is unavailable")
-	f.BoolVar(&r.Shares, "shares", r.Shares, "grant requests in process, without a slot, if all their buckets have share; not for calls whose LLM tokens are counted")
+	f.BoolVar(&r.Shares, "shares", r.Shares, "grant requests in process, without a slot, if all their buckets have share; not for calls that have keys or can use LLM tokens")
 	bindSection(f, "categories", &ruleList{&r.Categories})
 	bindSection(f, "prices", &priceTable{&r.Prices})
 	bindSection(f, "call-prices", &numberTable{&r.CallPrices, "/v1/images/*: 0.04"})
@@ -150,7 +150,7 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 	checkHeaderName(wrong, at+"provider_key_header", r.ProviderKeyHeader)
 	between(wrong, at+"max_wait", r.MaxWait, 0, time.Hour)
 	between(wrong, at+"target_timeout", r.TargetTimeout, time.Millisecond, 24*time.Hour)
-	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 0, 10_000_000)
+	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 1, 10_000_000)
 	checkKeys(wrong, at, r.Keys)
 	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.RefuseUncounted ||
 		slices.ContainsFunc(r.Categories, func(c proxy.CategoryRule) bool { return c.Model != "" })) {

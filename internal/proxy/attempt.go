@@ -47,7 +47,7 @@ func (x *exchange) attempt(ctx context.Context, p *client.Permit) error {
 
 	body := x.body
 	x.waited = time.Since(x.arrived)
-	if x.askedForUsage = x.call.OmitsUsage && !x.unedited && x.route.streamOptions.usable(short(x.call.Model())); x.askedForUsage {
+	if x.askedForUsage = x.call.OmitsUsage && !x.unedited && x.route.streamOptions.usable(x.scope.model); x.askedForUsage {
 		body = provider.AskForUsage(body)
 	}
 	resp, written, err := sendOnce(call, x.route.transport, x.out, body)
@@ -108,7 +108,7 @@ func (x *exchange) open(resp *http.Response, cancel func()) *responseBody {
 		usage.OnError = hideAccount(resp.Header)
 	}
 	body := newResponseBody(usage, x.writer, x.route.TargetTimeout, cancel)
-	body.accepted = func() { x.route.backoffs.succeeded(x.scope(), x.work.Tenant) }
+	body.accepted = func() { x.route.backoffs.succeeded(x.scope, x.work.Tenant) }
 	if resp.StatusCode >= http.StatusBadRequest && x.call.Kind != provider.Plain {
 		if body.readStart(); usage.OnError != nil {
 			usage.OnError(body.start)
@@ -143,6 +143,9 @@ func (x *exchange) relay(p *client.Permit, resp *http.Response, body *responseBo
 		x.bill.waive(p)
 		return outcome
 	}
+	if body.abandoned() && x.call.Kind == provider.Counted && !x.call.Streams && !report.Reported {
+		return outcome // it keeps its reservation, as in failed
+	}
 	if x.bill.settle(p, report); x.call.Kind == provider.Uncounted && !report.Reported {
 		x.route.noteUncounted(x.work.Tenant, x.in.Method, x.url.Path, x.bill.priced)
 	}
@@ -167,7 +170,7 @@ func (x *exchange) sendsAgain(status int, body *responseBody, refused bool) bool
 		x.unedited = x.route.streamOptions.mayExplain(status, body.start)
 		return x.unedited
 	case x.unedited && status == http.StatusOK:
-		x.route.streamOptions.reject(short(x.call.Model()))
+		x.route.streamOptions.reject(x.scope.model)
 	}
 	return false
 }

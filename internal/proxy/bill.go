@@ -9,13 +9,6 @@ import (
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
-// Unless the route says otherwise, a call without max_tokens reserves defaultMaxTokens of output, up to one of
-// defaultParts of a budget. A small budget would otherwise run such calls one at a time from the start.
-const (
-	defaultMaxTokens = 16384
-	defaultParts     = 5
-)
-
 // bill turns a call's usage into costs for the buckets of its category.
 type bill struct {
 	route  *route
@@ -33,11 +26,11 @@ func newBill(r *route, call *provider.Call, path string, l *limits) (*bill, *ref
 	b := &bill{route: r, call: call, limits: l, prices: r.prices.Load()}
 	switch {
 	case call.Kind == provider.Counted && l.counts(provider.MeterMoney):
-		if _, found := lookUp(b.prices.tokens, call.Model(), call.BodyModel); !found {
+		if _, found := b.prices.ofModel(call.Model(), call.BodyModel); !found {
 			return nil, refuse(http.StatusBadRequest, "NO_PRICE", "the pool has a budget in money, and the proxy's prices lack the model %.128q", call.Model())
 		}
 	case call.Kind == provider.Uncounted:
-		price, found := lookUp(b.prices.calls, call.Model(), path, strings.TrimSuffix(r.Path, "/")+path, strings.TrimPrefix(path, "/"))
+		price, found := b.prices.ofCall(call.Model(), path, strings.TrimSuffix(r.Path, "/")+path, strings.TrimPrefix(path, "/"))
 		if !found && r.RefuseUncounted {
 			return nil, refuse(http.StatusBadRequest, "NO_PRICE", "the proxy cannot count calls to %.200q, and its call_prices lack that path", path)
 		}
@@ -91,8 +84,6 @@ func (b *bill) reserve() {
 		n := b.reserved[meter]
 		switch half := use.poolRate / 2; {
 		case b.perCall > 0: // that is its price
-		case use.reservesMost && b.call.Unbounded && b.route.DefaultMaxTokens == 0:
-			n = min(most[meter], max(n, use.largestBudget/defaultParts))
 		case use.reservesMost:
 			n = most[meter]
 		case half > 0 && slices.Contains(b.call.Guesses, quantity(meter)):

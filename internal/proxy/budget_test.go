@@ -130,6 +130,7 @@ prices: {small: {input: 1, output: 1}, big: {input: 4, output: 10, cache_write: 
 		want                 int64
 	}{
 		"deployment":       {"/deployments/big/chat/completions", small, ten, 100},
+		"models-as-prefix": {"/models/chat/completions", small, ten, 10},
 		"served-model":     {"/deployments/prod/chat/completions", big, `"model": "small", ` + ten, 10},
 		"unknown-model":    {"/deployments/prod/chat/completions", small, ten, 100},
 		"asked-tier":       {completions, `{"model": "big", "service_tier": "flex"}`, ten, 50},
@@ -164,11 +165,11 @@ func TestUncountedCallsCanBeRefusedUntilTheyHaveAPrice(t *testing.T) {
 	r.want(r.post("a", "/v1/batches", "{}"), http.StatusOK, "")
 }
 
-func TestASmallBudgetRunsSeveralCallsWithoutMaxTokens(t *testing.T) {
+func TestACallWithoutMaxTokensReservesTheDefault(t *testing.T) {
 	t.Parallel()
-	for settings, atOnce := range map[string]int64{"": 5, "default_max_tokens: 4000": 2} {
+	for settings, atOnce := range map[string]int64{"": 2, "default_max_tokens: 8000": 4} {
 		gate := make(chan struct{})
-		r := newRig(t, strings.Replace(oneDollar, "1000000", "100000", 1), func(w http.ResponseWriter, req *http.Request) {
+		r := newRig(t, strings.Replace(oneDollar, "1000000", "350000", 1), func(w http.ResponseWriter, req *http.Request) {
 			select {
 			case <-gate:
 			case <-t.Context().Done():
@@ -185,19 +186,33 @@ func TestASmallBudgetRunsSeveralCallsWithoutMaxTokens(t *testing.T) {
 	}
 }
 
-// A provider notices a caller's absence only in a stream.
+// A provider notices a caller's absence only in a stream. Some send their headers long before the answer.
 func TestLeavingBeforeTheResponse(t *testing.T) {
 	t.Parallel()
-	for request, want := range map[string]int64{chat: 4096, stream: 1024} {
+	for _, c := range []struct {
+		request      string
+		earlyHeaders bool
+		want         int64
+	}{{chat, false, 4096}, {chat, true, 4096}, {stream, false, 1024}} {
 		ctx, leave := context.WithCancel(t.Context())
-		r := newRig(t, strings.Replace(oneDollar, "money", "output", 1), func(_ http.ResponseWriter, req *http.Request) {
-			io.ReadAll(req.Body)
+		r := newRig(t, strings.Replace(oneDollar, "money", "output", 1), func(w http.ResponseWriter, req *http.Request) {
+			if io.ReadAll(req.Body); c.earlyHeaders {
+				send(w, " ")
+			}
 			leave()
 			<-req.Context().Done()
 		}).start("provider: openai")
-		r.open(ctx, http.MethodPost, completions, request, "X-Tenant: a")
-		r.wantUsed("a", "", map[string]int64{"dollars": want})
+		r.open(ctx, http.MethodPost, completions, c.request, "X-Tenant: a")
+		r.wantUsed("a", "", map[string]int64{"dollars": c.want})
 	}
+}
+
+func TestACatchAllCallPriceComesLast(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, oneDollar, ok).start("provider: openai\ncall_prices: {'*': 0.000001, /v1/audio/*: 0.01}")
+	r.want(r.post("a", "/v1/audio/speech", `{"model": "voice"}`), http.StatusOK, "")
+	r.want(r.post("a", "/v1/files", ""), http.StatusOK, "")
+	r.wantUsed("a", "", map[string]int64{"dollars": 10001})
 }
 
 func TestUrgentCallsPassThoseThatMustRunAlone(t *testing.T) {

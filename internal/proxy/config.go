@@ -58,7 +58,7 @@ type Route struct {
 	CallPrices map[string]float64
 	// RefuseUncounted refuses the uncounted calls that CallPrices lack.
 	RefuseUncounted bool
-	// DefaultMaxTokens is the output that budgets reserve for a call without max_tokens, or 0 for the default.
+	// DefaultMaxTokens is the output that budgets reserve for a call without max_tokens.
 	DefaultMaxTokens int
 	// CountReserved makes a call cost at least what the provider charged up front.
 	CountReserved bool

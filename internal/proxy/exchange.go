@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // exchange is one request on its way through the proxy. It is the transport of its own
@@ -32,6 +33,7 @@ type exchange struct {
 	policy            *pool
 	work              client.Work
 	bill              *bill
+	scope             scope
 	waiting, buffered claim
 	// byModel means that its category stands for its model.
 	byModel bool
@@ -180,14 +182,18 @@ func (x *exchange) awaitBackoff(ctx context.Context) *refusal {
 	return nil
 }
 
-// checkTenant refuses a call without a permit if the pool would not know its tenant. An outage does not stop it.
+// checkTenant refuses a call without a permit if the pool does not know its tenant, or an operator has stopped it.
+// An outage does not stop it.
 func (x *exchange) checkTenant(ctx context.Context) *refusal {
 	if x.route.pool.err() != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, x.handler.cfg.DecisionTimeout)
 	defer cancel()
-	_, err := x.route.pool.client.DryRun(ctx, client.Work{Pool: x.work.Pool, Tenant: x.work.Tenant, Category: x.work.Category})
+	d, err := x.route.pool.client.DryRun(ctx, client.Work{Pool: x.work.Pool, Tenant: x.work.Tenant, Category: x.work.Category})
+	if why := d.Shed.GetReason(); why == admitv1.Reason_REASON_PAUSED || why == admitv1.Reason_REASON_BLOCKED {
+		return shedRefusal(&client.ShedError{Shed: d.Shed})
+	}
 	if refused := refusalFor(err); err != nil && refused.status < http.StatusInternalServerError {
 		return refused
 	}

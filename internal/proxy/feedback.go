@@ -18,12 +18,12 @@ const (
 	mixedFor = 10 * time.Minute
 )
 
-// scope goes by buckets for a generic API, whose paths say nothing of its limits.
-func (x *exchange) scope() scope {
-	if x.call.Kind == provider.Plain {
-		return scope{model: x.bill.limits.own}
+// scopeOf goes by buckets for a generic API, whose paths say nothing of its limits.
+func scopeOf(call *provider.Call, l *limits) scope {
+	if call.Kind == provider.Plain {
+		return scope{model: l.own}
 	}
-	return scope{short(x.call.Endpoint), short(x.call.Model()), short(x.call.Tier)}
+	return scope{short(call.Endpoint), short(call.Model()), short(call.Tier)}
 }
 
 // standard reports whether the call is of the kind that a policy's rate limits describe.
@@ -31,7 +31,7 @@ func (x *exchange) standard() bool { return x.call.Kind == provider.Counted && x
 
 // noteScope reports whether only the call's scope uses its model's bucket, so that a pause would hold no other.
 func (x *exchange) noteScope() bool {
-	at, users := x.scope(), x.policy.users[x.bill.limits.own]
+	at, users := x.scope, x.policy.users[x.bill.limits.own]
 	if x.byModel {
 		at.model = "" // the policy says that these models share a limit
 	}
@@ -44,7 +44,7 @@ func (x *exchange) backOff(p *client.Permit, r provider.Refusal, now time.Time) 
 	l := x.bill.limits
 	ownBuckets := x.call.Kind == provider.Plain && l.pausable || x.ownsBucket
 	pause := x.route.backoffs.refused(refusedCall{
-		Refusal: r, scope: x.scope(), tenant: x.work.Tenant, maxPause: x.policy.maxPause,
+		Refusal: r, scope: x.scope, tenant: x.work.Tenant, maxPause: x.policy.maxPause,
 		canPause: ownBuckets && p.Token != "" && !x.work.RateOnly,
 	}, now)
 	if r.Wait == 0 {
@@ -59,7 +59,7 @@ func (x *exchange) backOff(p *client.Permit, r provider.Refusal, now time.Time) 
 
 // heldUntil returns the time before which the call must not be sent.
 func (x *exchange) heldUntil() time.Time {
-	return latest(x.notBefore, x.route.backoffs.until(x.scope(), x.work.Tenant))
+	return latest(x.notBefore, x.route.backoffs.until(x.scope, x.work.Tenant))
 }
 
 // observe reports what the provider says is left of the model's limits. A bucket that is not the model's own stands for
@@ -71,7 +71,7 @@ func (x *exchange) observe(p *client.Permit, h http.Header) {
 	left := client.Amounts{}
 	for meter, level := range x.route.provider.Remaining(h) {
 		for _, b := range x.bill.limits.observed[meter] {
-			sole := x.policy.users[b.GetName()].models.only(scope{model: x.scope().model}, time.Now())
+			sole := x.policy.users[b.GetName()].models.only(scope{model: x.scope.model}, time.Now())
 			fits := level.PerMinute <= 0 || level.PerMinute >= int64(perMinute(b))
 			if (x.byModel && hasCategories(b) || sole && fits) && len(left) < maxObserved {
 				left[b.GetName()] = level.Left

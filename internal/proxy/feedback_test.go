@@ -52,7 +52,9 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, c.pool, refusing(c.refusal)).start("provider: openai\nmax_wait: 0s")
-			r.want(r.post("c", completions, chat), http.StatusOK, "")
+			if c.path == "/v1/responses" { // it shares the model's bucket, which is spared only once both endpoints have used it
+				r.want(r.post("c", completions, chat), http.StatusOK, "")
+			}
 			for _, tenant := range c.refused {
 				r.post(string(tenant), c.path+"?refuse", c.request)
 				r.await(0, 0)

@@ -14,6 +14,7 @@ import (
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/auth/tokens"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 func echoHeaders(w http.ResponseWriter, req *http.Request) { req.Header.Write(w) }
@@ -183,4 +184,14 @@ func TestTLSWithHTTP2(t *testing.T) {
 	if body, _ := io.ReadAll(resp.Body); resp.ProtoMajor != 2 || string(body) != "done" {
 		t.Errorf("got %s %q", resp.Proto, body)
 	}
+}
+
+func TestAPausedTenantMakesNoFreeCalls(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "max_active: 1", ok).start("provider: anthropic")
+	if _, err := r.admit.Policy().Pause(t.Context(), &admitv1.PauseRequest{Pool: "p", Target: &admitv1.PauseRequest_Tenant{Tenant: "a"}}); err != nil {
+		t.Fatal(err)
+	}
+	r.want(r.post("a", "/v1/messages/count_tokens", "{}"), http.StatusTooManyRequests, "PAUSED")
+	r.want(r.post("b", "/v1/messages/count_tokens", "{}"), http.StatusOK, "")
 }

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -103,9 +102,9 @@ func (x *exchange) read() (refused *refusal) {
 	}
 	r := x.route
 	x.target = r.resolve(x.in.URL, x.url)
-	req := provider.Request{
+	req := &provider.Request{
 		Method: x.in.Method, Path: x.target.Path, ContentType: x.in.Header.Get("Content-Type"), Body: x.body,
-		DefaultMaxTokens: cmp.Or(int64(r.DefaultMaxTokens), defaultMaxTokens),
+		DefaultMaxTokens: int64(r.DefaultMaxTokens),
 	}
 	var err error
 	if x.call, err = r.provider.Read(req); err != nil {
@@ -132,6 +131,7 @@ func (x *exchange) plan(p *pool) (refused *refusal) {
 	b, refused := newBill(x.route, &x.call, x.url.Path, l)
 	if refused == nil {
 		x.policy, x.bill, x.work.Category, x.byModel = p, b, category, byModel
+		x.scope = scopeOf(&x.call, l)
 	}
 	return refused
 }

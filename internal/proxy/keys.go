@@ -15,7 +15,7 @@ import (
 const maxKeyBytes = 256
 
 // keysOf returns a request's values for KEY buckets, or nil.
-func (r *route) keysOf(h http.Header, req provider.Request) (*client.Keys, *refusal) {
+func (r *route) keysOf(h http.Header, req *provider.Request) (*client.Keys, *refusal) {
 	keys := client.Keys{}
 	for _, k := range r.Keys {
 		if n := len(h.Values(k.Header)); n > 1 {

@@ -55,9 +55,8 @@ type meterUse struct {
 	// budget names one that is a budget, and rate one that is not. Either may be empty.
 	budget, rate string
 	// poolRate is the smallest capacity of a POOL bucket that reserves the estimate, or 0.
-	poolRate      int64
-	largestBudget int64
-	reservesMost  bool
+	poolRate     int64
+	reservesMost bool
 }
 
 func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
@@ -95,7 +94,6 @@ func (l *limits) addMeter(b *admitv1.Bucket, refunds bool) {
 	use := l.meters[meterOf(b)]
 	if isBudget(b) {
 		l.budgets[b.GetName()], use.budget = b, b.GetName()
-		use.largestBudget = max(use.largestBudget, b.GetCapacity())
 	} else {
 		use.rate = b.GetName()
 	}

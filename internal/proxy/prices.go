@@ -12,28 +12,43 @@ type prices struct {
 	calls  map[string]float64
 }
 
-// lookUp returns the value of the longest pattern that matches a name. It tries the names in order.
-func lookUp[V any](byPattern map[string]V, names ...string) (value V, found bool) {
-	for _, name := range names {
-		if value, found = byPattern[name]; found {
-			return value, true
-		}
-		var best string
-		for pattern := range byPattern {
-			if matches(pattern, name) && cmp.Or(cmp.Compare(len(pattern), len(best)), cmp.Compare(pattern, best)) > 0 {
-				best = pattern
-			}
-		}
-		if best != "" {
-			return byPattern[best], true
+// bestPattern returns the longest pattern that matches a name, or "".
+func bestPattern[V any](byPattern map[string]V, name string) (best string) {
+	if _, exact := byPattern[name]; exact {
+		return name
+	}
+	for pattern := range byPattern {
+		if matches(pattern, name) && cmp.Or(cmp.Compare(len(pattern), len(best)), cmp.Compare(pattern, best)) > 0 {
+			best = pattern
 		}
 	}
-	return value, false
+	return best
+}
+
+// ofModel returns the price of the first model that has one.
+func (p *prices) ofModel(models ...string) (price provider.Price, found bool) {
+	for _, model := range models {
+		if price, found = p.tokens[bestPattern(p.tokens, model)]; found {
+			break
+		}
+	}
+	return price, found
+}
+
+// ofCall returns the price of the first name that has its own, or else that of "*".
+func (p *prices) ofCall(names ...string) (price float64, found bool) {
+	for _, name := range names {
+		pattern := bestPattern(p.calls, name)
+		if price, found = p.calls[pattern]; found && pattern != "*" {
+			break
+		}
+	}
+	return price, found
 }
 
 // cost applies the price of the first model that has one, or else the price that gives the highest cost.
 func (p *prices) cost(of func(provider.Price) float64, models ...string) (cost float64) {
-	if price, found := lookUp(p.tokens, models...); found {
+	if price, found := p.ofModel(models...); found {
 		return of(price)
 	}
 	for _, price := range p.tokens {

@@ -11,7 +11,7 @@ import (
 // max_tokens, and no input that was read from its cache.
 type anthropic struct{}
 
-func (anthropic) Read(req Request) (Call, error) {
+func (anthropic) Read(req *Request) (Call, error) {
 	c, err := readCall(req)
 	if c.Kind == Counted && bytes.Contains(req.Body, []byte(`"cache_control"`)) {
 		c.Guesses = append(c.Guesses, MeterInput, MeterTokens)

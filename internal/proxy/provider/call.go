@@ -21,6 +21,9 @@ type Request struct {
 	Body                      []byte
 	// DefaultMaxTokens stands for a max_tokens that the body lacks.
 	DefaultMaxTokens int64
+
+	fields  request
+	notJSON error
 }
 
 // Call is what is known of a request before it is sent.
@@ -32,8 +35,6 @@ type Call struct {
 	Choices int64
 	// Estimate is its likely usage, and Most the highest.
 	Estimate, Most Usage
-	// Unbounded says that it sets no limit on its output, so Most has the default.
-	Unbounded bool
 	// Guesses are the meters whose estimate may be far too high, and so must not rule the call out.
 	Guesses []string
 	// Streams says that it asks for a stream, and OmitsUsage that this reports usage only after AskForUsage.
@@ -47,23 +48,20 @@ type Call struct {
 func (c *Call) Model() string { return cmp.Or(c.PathModel, c.BodyModel) }
 
 // readCall describes a request to any model API.
-func readCall(req Request) (Call, error) {
+func readCall(req *Request) (Call, error) {
 	c := Call{endpoint: endpointOf(req.Method, req.Path), Choices: 1}
 	if !c.Generates() {
 		return c, nil
 	}
-	r, err := parseRequest(req.Body)
-	if err != nil {
-		if c.Kind == Counted {
-			return c, err
-		}
-		r = parseForm(req.ContentType, req.Body)
+	r, err := req.parse()
+	if err != nil && c.Kind == Counted {
+		return c, err
 	}
 	config := r.object("generationConfig", "generation_config")
 	c.BodyModel, c.Tier = r.text("model"), cmp.Or(TierOf(r.text("speed")), TierOf(r.text("service_tier")), TierOf(r.text("serviceTier")))
 	c.Choices = min(max(r.count("n", "best_of"), config.count("candidateCount", "candidate_count"), 1), maxChoices)
 	if c.Kind == Uncounted {
-		if c.Unbounded = c.Model() != ""; c.Unbounded {
+		if c.Model() != "" {
 			c.Most[Output] = req.DefaultMaxTokens * c.Choices
 		}
 		return c, nil
@@ -75,7 +73,6 @@ func readCall(req Request) (Call, error) {
 
 	limit := max(r.count("max_tokens", "max_completion_tokens", "max_output_tokens"), config.count("maxOutputTokens", "max_output_tokens"))
 	if c.Endpoint != "embeddings" {
-		c.Unbounded = limit == 0
 		c.Estimate[Output] = min(cmp.Or(limit, typicalOutput), typicalOutput) * c.Choices
 		c.Most[Output] = min(cmp.Or(limit, req.DefaultMaxTokens)*c.Choices, maxCount) * r.prompts()
 	}

@@ -55,7 +55,7 @@ func endpointOf(method, path string) endpoint {
 	for i, segment := range segments {
 		e.lastSegment, _, _ = strings.Cut(segment, ";") // some servers drop parameters
 		switch before := strings.ToLower(segments[max(i-1, 0)]); {
-		case i > 0 && (before == "deployments" || before == "engines" || before == "models"):
+		case i > 0 && (before == "deployments" || before == "models" && strings.Contains(segment, ":")): // /models alone can be a base path
 			e.PathModel, _, _ = strings.Cut(e.lastSegment, ":")
 			e.Endpoint = ""
 		case apiVersion.MatchString(segment):

@@ -9,7 +9,7 @@ import (
 // gemini limits only input tokens, and reports no limits in headers.
 type gemini struct{ generic }
 
-func (gemini) Read(req Request) (Call, error) { return readCall(req) }
+func (gemini) Read(req *Request) (Call, error) { return readCall(req) }
 
 func (gemini) Meters(_ *Call, u Usage) map[string]int64 {
 	return map[string]int64{MeterInput: u.AllInput(), MeterOutput: u.AllOutput(), MeterTokens: u.AllInput()}

@@ -8,7 +8,7 @@ import (
 // generic is any HTTP API whose calls all count the same.
 type generic struct{}
 
-func (generic) Read(Request) (Call, error) { return Call{}, nil }
+func (generic) Read(*Request) (Call, error) { return Call{}, nil }
 
 func (generic) Meters(*Call, Usage) map[string]int64 { return nil }
 

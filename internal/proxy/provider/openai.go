@@ -10,7 +10,7 @@ import (
 // also if it fails, and documents no refund.
 type openAI struct{ generic }
 
-func (openAI) Read(req Request) (Call, error) { return readCall(req) }
+func (openAI) Read(req *Request) (Call, error) { return readCall(req) }
 
 // Meters raises the charge for a prompt that was estimated too low. The remaining tokens in the headers cannot
 // correct that during a backlog, when the bucket is empty already.

@@ -27,7 +27,7 @@ const OtherModels = "other"
 // Provider is one kind of API.
 type Provider interface {
 	// Read describes a request. Its error is for the caller.
-	Read(req Request) (Call, error)
+	Read(req *Request) (Call, error)
 	// Meters returns what the provider counts against its limits for a call with that usage.
 	Meters(c *Call, u Usage) map[string]int64
 	// Remaining returns what a response says is left of each limit, by meter.

@@ -53,7 +53,7 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 func (r *UsageReader) Read(p []byte) (int, error) {
 	if !r.stream {
 		n, err := r.body.Read(p)
-		if r.call.Generates() || r.call.Kind != Plain && Busy(r.status) {
+		if r.call.Generates() || r.call.Kind != Plain && isBusy(r.status) {
 			r.scanner.scan(p[:n])
 		}
 		return n, err

@@ -51,12 +51,19 @@ func parseForm(contentType string, body []byte) request {
 	}
 }
 
-// Field returns the string or number at a path such as "metadata.user_id" in the body, or "".
-func (req Request) Field(path string) string {
-	r, err := parseRequest(req.Body)
-	if err != nil {
-		r = parseForm(req.ContentType, req.Body)
+// parse reads the body once. With the error for a body that is not JSON, it returns the fields of a form.
+func (req *Request) parse() (request, error) {
+	if req.fields == nil {
+		if req.fields, req.notJSON = parseRequest(req.Body); req.notJSON != nil {
+			req.fields = parseForm(req.ContentType, req.Body)
+		}
 	}
+	return req.fields, req.notJSON
+}
+
+// Field returns the string or number at a path such as "metadata.user_id" in the body, or "".
+func (req *Request) Field(path string) string {
+	r, _ := req.parse()
 	names := strings.Split(path, ".")
 	for _, name := range names[:len(names)-1] {
 		r = r.object(name)
