@@ -157,7 +157,7 @@ func (setAsideRule) waitersChangeAt(s *State, p *pool) Instant {
 	var ahead setAsides
 	var sums ownSums
 	s.walk(p, nil, &ahead, s.t, func(h head) bool {
-		switch {
+		switch at = min(at, sums.nextLate(h.Flow.tenant, s.t)); {
 		case h.Flow.behindOwnWork(h.Source, &sums, s.t):
 			at = s.t
 		case h.entries():

@@ -70,6 +70,19 @@ func (f *flow) late(src source, expected, now Instant) bool {
 	return due != 0 && (due <= max(now, 1) || due < expected) && (expected != logtime.Never || !f.awaitsOwnPermits(src, now))
 }
 
+// nextLate returns when more of the tenant's work becomes late, or Never. Work that it then holds gives up its set-asides.
+func (t *tenant) nextLate(now Instant) Instant {
+	at := logtime.Never
+	for _, f := range t.flows {
+		for src := fromEntries; src <= fromWaiters; src++ {
+			if due := f.row.sources[src].tokensDue; due > now {
+				at = min(at, due)
+			}
+		}
+	}
+	return at
+}
+
 // awaitsOwnPermits reports whether a source's first work lacks a concurrent POOL bucket that only its own flow holds.
 // The release that returns those tokens frees a slot too.
 func (f *flow) awaitsOwnPermits(src source, now Instant) bool {

@@ -30,6 +30,8 @@ type tenantSums struct {
 	scanned []int
 	// expiries is tenant.firstExpiry by rank, or 0.
 	expiries [2 * MaxLanes]Instant
+	// late is tenant.nextLate, or 0.
+	late Instant
 }
 
 // bucketLedgers has ledgers by the index of a bucket.
@@ -219,6 +221,18 @@ func (o *ownSums) firstExpiry(t *tenant, rank int, now Instant) Instant {
 	at := &o.of(t, now).expiries[rank]
 	if *at == 0 {
 		*at = t.firstExpiry(rank)
+	}
+	return *at
+}
+
+// nextLate is tenant.nextLate.
+func (o *ownSums) nextLate(t *tenant, now Instant) Instant {
+	if o.scans(t) {
+		return t.nextLate(now)
+	}
+	at := &o.of(t, now).late
+	if *at == 0 {
+		*at = t.nextLate(now)
 	}
 	return *at
 }

@@ -69,6 +69,7 @@ func (setAsideRule) entriesAt(s *State, q *poll, now Instant, w Wall) Instant {
 		}
 		for _, other := range ahead.ahead[checked:] { // the walk only appends
 			checked++
+			soonest = min(soonest, sums.nextLate(other.Flow.tenant, now))
 			if other.Flow.behindOwnWork(other.Source, &sums, now) { // only a dispatch takes it out of the way
 				soonest = now
 			} else if other.entries() && !other.polled {
