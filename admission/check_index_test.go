@@ -61,11 +61,19 @@ func (c *census) checkQueueState(where string, f *flow) {
 		behind := func(state queueState, wakeAt Instant) bool {
 			return wakeAt != 0 && slices.Contains(ownAsideReasons, state.reason())
 		}
-		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= max(wakeAt, c.t.Add(reserve.RecheckAfter)) ||
+		latest := max(wakeAt, c.t.Add(reserve.RecheckAfter))
+		if behind(to, wakeAt) { // it may lack tokens for longer
+			if why, at := f.tenant.rateReason(new(f.headUsage(src)), c.t); why == own.state.reason() {
+				latest = max(latest, at)
+			}
+		}
+		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= latest ||
 			src == fromEntries && wakeAt == parkNow && c.keyIsKept(f)
 		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || !behind(to, wakeAt)) {
 			c.equal(where+" queue state", own.state, to)
-			c.equal(where+" wakes", own.wakeAt == wakeAt || hasWindows(f.tenant.pool), true) // a window's end moves with the wall clock
+			if !hasWindows(f.tenant.pool) { // a window's end moves with the wall clock
+				c.equal(where+" wakes after "+to.reason().String(), own.wakeAt, wakeAt)
+			}
 		}
 		if own.wakeAt != 0 {
 			_, ok := f.tenant.pool.wakeupsOf(src).Get(wakeup{own.wakeAt, f, src})

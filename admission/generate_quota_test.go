@@ -17,6 +17,8 @@ type quotaDice struct {
 	*rand.Rand
 	// scale multiplies capacities and costs.
 	scale int64
+	// concurrent allows concurrent buckets.
+	concurrent bool
 }
 
 var (
@@ -53,6 +55,9 @@ func (g quotaDice) resize(b *BucketPolicy) {
 		g.scale = 1
 	}
 	b.Capacity, b.Refill, b.Period, b.Calendar = g.tokens(2, 4, 4, 4, 8, 8, 20), 0, 0, Calendar{}
+	if b.Concurrent = g.concurrent && g.oneIn(2); b.Concurrent {
+		return
+	}
 	if g.oneIn(3) {
 		b.Calendar.Window = pick(g, WindowHour, WindowDay)
 	} else {
@@ -67,6 +72,10 @@ func (g quotaDice) pool() PoolPolicy {
 	}
 	for _, name := range quotaBuckets[:1+g.IntN(4)] {
 		p.Buckets = append(p.Buckets, g.bucket(name))
+	}
+	if g.concurrent && g.oneIn(2) { // by chance, a key is seldom what refuses
+		last := &p.Buckets[len(p.Buckets)-1]
+		*last = BucketPolicy{Name: last.Name, Scope: ScopeKey, Key: "user", Concurrent: true, PerPermit: true, Capacity: 1}
 	}
 	p = g.withFairness(p)
 	for range g.IntN(5) {
@@ -198,7 +207,7 @@ func (g quotaDice) release(p *PoolPolicy, token Token) *Release {
 func (g quotaDice) take(p *PoolPolicy) *Take {
 	part := TakePart{Tenant: pick(g, "", "a", "b"), Category: pick(g, quotaCategories...), Tokens: g.tokens(1, 2)}
 	for _, b := range p.Buckets {
-		if b.Scope != ScopeKey && (b.Categories == "" || b.Categories.Has(part.Category)) && !g.oneIn(3) {
+		if b.Scope != ScopeKey && !b.Concurrent && (b.Categories == "" || b.Categories.Has(part.Category)) && !g.oneIn(3) {
 			part.Buckets = append(part.Buckets, b.Name)
 		}
 	}

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"slices"
 	"time"
 
 	"pgregory.net/rapid"
@@ -55,7 +56,9 @@ type history struct {
 	waits, ends map[WaiterKey]*wait
 	// grants are the permits that the last log entry granted, in order.
 	grants []given
-	tally  Tally
+	// removed has the pools that the last log entry removed. It may have added one of the same name.
+	removed map[string]bool
+	tally   Tally
 }
 
 // law is a rule that must hold after every log entry of a history. It may keep state.
@@ -72,7 +75,12 @@ func begin(t *rapid.T, n Tally, policy Policy, laws ...law) *history {
 
 // apply applies the log entry and checks the laws.
 func (h *history) apply(e Entry) []Result {
+	before := slices.Clone(h.pools.list)
 	results := h.Apply(e)
+	h.removed = map[string]bool{}
+	for _, p := range before {
+		h.removed[p.name] = h.pools.byName(p.name) != p
+	}
 	h.highest = max(h.highest, h.w)
 	for i, op := range e.Ops {
 		h.tally.Count(op, results[i])

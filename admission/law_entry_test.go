@@ -294,6 +294,7 @@ func (g groups) see(h *history, e Entry, results []Result) {
 		paused[[3]string{p.tenant.pool.name, p.tenant.id, p.name}] = true
 		return true
 	})
+	g.forget(func(key [3]string) bool { return h.removed[key[0]] && !paused[key] })
 	for i, op := range e.Ops {
 		switch op := op.(type) {
 		case Pause:

@@ -16,6 +16,8 @@ type quotaAudit struct {
 	buckets []*auditedBucket
 	// of holds the charges of each permit.
 	of map[Token][]*auditedCharge
+	// live reports whether a permit has not ended.
+	live func(Token) bool
 }
 
 // auditedBucket is the record of one bucket. It is reset when the policy changes the bucket.
@@ -27,6 +29,7 @@ type auditedBucket struct {
 }
 
 type auditedCharge struct {
+	permit         Token
 	at             Instant
 	window         Wall
 	tokens         int64
@@ -72,10 +75,10 @@ func (a *quotaAudit) settle(op *Release, level FeatureLevel) {
 func (a *quotaAudit) book(t tester, now Instant, p Permit, u limit.Usage, selected func(*auditedBucket) bool) {
 	for _, b := range a.buckets {
 		value, hasKey := u.Keys.Get(b.Key)
-		if !selected(b) || b.Categories != "" && !b.Categories.Has(u.Category) || b.Scope == ScopeKey && !hasKey {
+		if !selected(b) || b.Categories != "" && !b.Categories.Has(u.Category) || b.Scope == ScopeKey && !hasKey || b.Concurrent && u.Slotless {
 			continue
 		}
-		c := &auditedCharge{at: now, meter: b.Meter, fixed: b.PerPermit}
+		c := &auditedCharge{permit: p.Token, at: now, meter: b.Meter, fixed: b.PerPermit}
 		if c.tokens, c.metered = u.Costs.Get(b.Meter); b.PerPermit {
 			c.tokens = 1
 		} else if !c.metered {
@@ -88,8 +91,11 @@ func (a *quotaAudit) book(t tester, now Instant, p Permit, u limit.Usage, select
 		if b.Scope == ScopePool {
 			owner = [2]string{}
 		}
-		b.charges[owner] = append(b.charges[owner], c)
-		a.of[p.Token] = append(a.of[p.Token], c)
+		if b.charges[owner] = append(b.charges[owner], c); b.Concurrent {
+			b.charges[owner] = slices.DeleteFunc(b.charges[owner], func(old *auditedCharge) bool { return old != c && !a.live(old.permit) })
+		} else {
+			a.of[p.Token] = append(a.of[p.Token], c)
+		}
 		b.verify(t, b.charges[owner])
 	}
 }

@@ -182,7 +182,7 @@ func (h *history) checkSorted(p *PoolPolicy, e Entry, grants []given) {
 	classes := h.classesOf(p, grants)
 	last, lastClass := 0, entitled
 	for i, g := range grants {
-		if letIn(g, grants[:i]) {
+		if letIn(g, grants[:i]) || h.gaveUpSlot(grants[:i]) {
 			continue
 		}
 		rank, class := rankOf(p, g.Lane), classes[i]
@@ -200,6 +200,16 @@ func letIn(g given, before []given) bool {
 	return ok && a.LockKey != "" && slices.ContainsFunc(before, func(b given) bool {
 		by, ok := b.op.(*Acquire)
 		return ok && b.State == PermitSpent && by.LockKey == a.LockKey && b.Pool == g.Pool && b.Tenant == g.Tenant
+	})
+}
+
+// gaveUpSlot reports whether one of the grants took the last tokens of a tenant with a reported backlog. The slots
+// that were kept for that backlog are then free, also for a higher lane.
+func (h *history) gaveUpSlot(grants []given) bool {
+	return slices.ContainsFunc(grants, func(g given) bool {
+		return slices.ContainsFunc(h.pools.byName(g.Pool).tenant(g.Tenant).flows, func(f *flow) bool {
+			return f.tenant.config.preferred > 0 && f.row.sources[fromReports].state == heldFor(TenantRate)
+		})
 	})
 }
 

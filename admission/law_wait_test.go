@@ -198,7 +198,7 @@ func (k *exclusive) ends(h *history, e Entry, results []Result) {
 	retention := map[string]time.Duration{}
 	for job, at := range k.done {
 		p := h.poolPolicy(job[0])
-		if p == nil || h.t.Sub(at) >= cmp.Or(k.retention[job[0]], 24*time.Hour) {
+		if p == nil || h.removed[job[0]] || h.t.Sub(at) >= cmp.Or(k.retention[job[0]], 24*time.Hour) {
 			delete(k.done, job)
 			continue
 		}
@@ -324,7 +324,7 @@ func request(op Op, r Result) (key [3]string, asked string, tokens []Token, repl
 // dropPools forgets the requests of removed pools.
 func (o *once) dropPools(h *history) {
 	for key := range o.seen {
-		if h.poolPolicy(key[0]) == nil {
+		if h.removed[key[0]] {
 			delete(o.seen, key)
 		}
 	}

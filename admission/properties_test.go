@@ -79,15 +79,15 @@ func (h *history) whatIf(t tester, d time.Duration, ops ...Op) (*State, []Result
 // first names them, and a retry of a request that is still queued.
 func TestRefusalsLeaveNoTrace(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
-		if len(h.policy.Pools) > 1 {
+		if len(h.pools.list) > 1 {
 			return
 		}
 		e := h.next(t, 6)
-		if toldTwice(e) {
-			return
-		}
 		without := restored(t, h.State)
 		results := h.apply(e)
+		if len(h.pools.list) > 1 || h.toldTwice(e) {
+			return
+		}
 		kept := e
 		kept.Ops = nil
 		for i, op := range e.Ops {
@@ -112,20 +112,20 @@ func inLine(s *State, op Op) bool {
 	return s.waiters.byID.Get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
 }
 
-// toldTwice reports whether two Acquires of the log entry share a request ID and one reports a
-// backlog. The second one's backlog counts only in a log entry without the first.
-func toldTwice(e Entry) bool {
-	seen := map[[3]string]int64{}
+// toldTwice reports whether two Acquires of the log entry share a request ID, and one counts as demand: it reports a
+// backlog, or would wait in a pool that has yields. Which is the repeat is known only after that demand was counted.
+func (s *State) toldTwice(e Entry) bool {
+	demands := map[[3]string]bool{}
 	for _, op := range e.Ops {
 		a, ok := op.(*Acquire)
 		if !ok || a.RequestID == "" {
 			continue
 		}
-		key := [3]string{a.Pool, a.Tenant, a.RequestID}
-		if _, before := seen[key]; before && (a.Backlog > 0 || seen[key] > 0) {
+		key, p := [3]string{a.Pool, a.Tenant, a.RequestID}, s.pools.byName(a.Pool)
+		earlier, repeats := demands[key]
+		if demands[key] = earlier || a.Backlog > 0 || a.MaxWait > 0 && p != nil && p.yields; repeats && demands[key] {
 			return true
 		}
-		seen[key] = max(seen[key], a.Backlog)
 	}
 	return false
 }

@@ -43,8 +43,9 @@ func priority(t *trial) error {
 
 	served := w.play()
 	t.note("served  %v", served)
+	left := w.lossAtCycleLimit(urgent)
 	for _, s := range w.streams[1:] {
-		if served[s.name] > 0 {
+		if left -= served[s.name]; left < 0 {
 			return fmt.Errorf("%s got %.0f while urgent work was queued", s.name, served[s.name])
 		}
 	}

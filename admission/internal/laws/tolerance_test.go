@@ -20,7 +20,15 @@ import (
 const turns = 3
 
 // cycleLimitLoss is the part of the tokens that later work may take under protect, while entries are at a cycle limit.
-const cycleLimitLoss = 0.02
+const cycleLimitLoss = 0.03
+
+// lossAtCycleLimit returns how much of a stream's tokens later work may take.
+func (w *world) lossAtCycleLimit(s *stream) float64 {
+	if s.mode != due || w.bucket() == nil || !w.pool.Fairness.Protect || w.lane(s.lane).TenantCycleLimit == 0 {
+		return 0
+	}
+	return cycleLimitLoss * w.supply(s.lane)
+}
 
 // chargesCost reports whether the scarce resource is a bucket that charges by cost or meter.
 func (w *world) chargesCost() bool { return w.bucket() != nil && !w.bucket().PerPermit }

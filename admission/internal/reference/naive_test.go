@@ -193,6 +193,7 @@ func (n *naive) apply(e admission.Entry, given choices) []admission.Result {
 			results[i] = n.leaseShare(op, given.results[i].(*admission.LeaseShareResult))
 		}
 	}
+	n.endAllHopeless()
 	for _, p := range n.pools {
 		n.endExhausted(p)
 		p.makeRoom()

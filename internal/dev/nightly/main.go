@@ -7,11 +7,13 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,18 +22,26 @@ func main() {
 	histories := flag.Int("histories", 100_000, "how many random histories to run, over all properties")
 	least := flag.Int("least", 1000, "how often each operation and each reason must occur in 100,000 histories")
 	seed := flag.Uint64("seed", 1, "the seed from which all histories are drawn, or 0 for a random one")
+	only := flag.String("test", "", "run only this test's part of the histories, to repeat a failure")
 	flag.Parse()
 	if *seed == 0 {
 		*seed = rand.Uint64()
 	}
 	fmt.Println("seed", *seed)
-	if err := run(split(*histories, *seed), *histories, *least*(*histories)/100_000); err != nil {
+	jobs := split(*histories, *seed)
+	if *only != "" {
+		jobs, *least = slices.DeleteFunc(jobs, func(j job) bool { return j.test != *only }), 0
+	}
+	if err := run(jobs, *histories, *least*(*histories)/100_000); err != nil {
 		fmt.Fprintln(os.Stderr, "nightly:", err)
 		os.Exit(1)
 	}
 }
 
 func run(jobs []job, histories, least int) error {
+	if len(jobs) == 0 {
+		return errors.New("-test names no property; see properties.go")
+	}
 	dir, err := os.MkdirTemp("", "nightly")
 	if err != nil {
 		return err
