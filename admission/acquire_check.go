@@ -249,7 +249,7 @@ func (c *limitCheck) add(why Reason, l Limit, readyAt Instant) {
 	l.RetryAfter = untilMillis(c.now, readyAt)
 	c.blocking = append(c.blocking, l)
 	if c.full {
-		c.consulted = append(c.consulted, Consulted{l, why})
+		c.consulted = append(c.consulted, Consulted{Limit: l, Reason: why})
 	}
 }
 

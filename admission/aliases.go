@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"github.com/admitd/admit/admission/internal/adaptive"
 	"github.com/admitd/admit/admission/internal/eventlog"
 	"github.com/admitd/admit/admission/internal/ident"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -164,4 +165,24 @@ func IsIDRune(r rune) bool { return ident.ValidRune(r) }
 const (
 	MaxBuckets     = policy.LegacyMaxBuckets
 	MaxPoolBuckets = policy.MaxBuckets
+)
+
+// The types of adaptive limits.
+type (
+	// LimitCause is why an adaptive limit changed.
+	LimitCause = adaptive.Cause
+	// LimitChange is one such change, in an Event.
+	LimitChange = eventlog.LimitChange
+	// AdaptiveRow is what a bucket has learned, in a snapshot.
+	AdaptiveRow = adaptive.State
+	// SignalRunRow is one tenant's part of an AdaptiveRow.
+	SignalRunRow = adaptive.Run
+)
+
+// The values of LimitCause.
+const (
+	CauseSuccess    = adaptive.Success
+	CauseThrottled  = adaptive.Throttled
+	CauseOverloaded = adaptive.Overloaded
+	CausePolicy     = adaptive.Policy
 )

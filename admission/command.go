@@ -284,6 +284,8 @@ type Release struct {
 	Unbilled bool
 	// FailureCode is kept in the claimed entry's history if the attempt is spent. It needs Level3; see DropHints.
 	FailureCode string
+	// Overloaded lowers the adaptive buckets that the permit holds. It needs Level4; see DropHints.
+	Overloaded bool
 }
 
 // EntrySpec is a due entry as its producer describes it.

@@ -23,6 +23,7 @@ const (
 	EventLaneYielding    = "admit.lane.yielding"
 	EventLaneResumed     = "admit.lane.resumed"
 	EventPolicyChanged   = "admit.policy.changed"
+	EventLimitChanged    = "admit.limit.changed"
 )
 
 // trimLimit bounds the events that one log entry drops for their age or for a lowered max_count.

@@ -37,8 +37,12 @@ func (l FeatureLevel) Check(op Op) *Error {
 // DropHints clears the fields of op that l does not have, if they only inform: a failure code must not keep a
 // permit from being released.
 func (l FeatureLevel) DropHints(op Op) {
-	if release, ok := op.(*Release); ok && l < Level3 {
+	release, ok := op.(*Release)
+	if ok && l < Level3 {
 		release.FailureCode = ""
+	}
+	if ok && l < Level4 { // no bucket can be adaptive yet
+		release.Overloaded = false
 	}
 }
 
@@ -93,6 +97,8 @@ func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 
 func (op *Release) requiredLevel() (FeatureLevel, string) {
 	switch {
+	case op.Overloaded:
+		return Level4, "overloaded"
 	case op.Unbilled:
 		return Level3, "unbilled"
 	case op.FailureCode != "":

@@ -17,9 +17,11 @@ type quotaDice struct {
 	*rand.Rand
 	// scale multiplies capacities and costs.
 	scale int64
-	// concurrent allows concurrent buckets.
-	concurrent bool
+	quotaKinds
 }
+
+// quotaKinds are the kinds of buckets of level 4 that a history may have.
+type quotaKinds struct{ concurrent, adaptive bool }
 
 var (
 	quotaTenants    = []string{"a", "b", "c"}
@@ -55,7 +57,10 @@ func (g quotaDice) resize(b *BucketPolicy) {
 		g.scale = 1
 	}
 	b.Capacity, b.Refill, b.Period, b.Calendar = g.tokens(2, 4, 4, 4, 8, 8, 20), 0, 0, Calendar{}
-	if b.Concurrent = g.concurrent && g.oneIn(2); b.Concurrent {
+	if b.AdaptiveMin, b.Concurrent = 0, g.concurrent && g.oneIn(2); b.Concurrent {
+		if g.adaptive {
+			b.AdaptiveMin = pick(g, 0, 1, g.scale, b.Capacity/2, b.Capacity)
+		}
 		return
 	}
 	if g.oneIn(3) {
@@ -76,6 +81,9 @@ func (g quotaDice) pool() PoolPolicy {
 	if g.concurrent && g.oneIn(2) { // by chance, a key is seldom what refuses
 		last := &p.Buckets[len(p.Buckets)-1]
 		*last = BucketPolicy{Name: last.Name, Scope: ScopeKey, Key: "user", Concurrent: true, PerPermit: true, Capacity: 1}
+		if g.adaptive {
+			last.AdaptiveMin, last.Capacity = 1, 3
+		}
 	}
 	p = g.withFairness(p)
 	for range g.IntN(5) {
@@ -124,7 +132,7 @@ func (g quotaDice) changed(p PoolPolicy) PoolPolicy {
 		p.Lanes[1].Yield = pick(g, nil, &YieldPolicy{Above: 1})
 	}
 	p.Lanes[1].LeaveTokens = nil
-	if first := p.Buckets[0]; first.Scope == ScopePool && g.oneIn(5) {
+	if first := p.Buckets[0]; first.Scope == ScopePool && first.AdaptiveMin == 0 && g.oneIn(5) {
 		p.Lanes[1].LeaveTokens = map[string]int64{first.Name: 1}
 	}
 	shared, own := g.oneIn(4), map[string]BucketOverride{}
@@ -200,6 +208,7 @@ func (g quotaDice) release(p *PoolPolicy, token Token) *Release {
 		r.Observed = NewAmounts(map[string]int64{pick(g, quotaBuckets...): g.tokens(0, 1, 30)})
 	}
 	r.ActualCosts = g.costs(p, 0, 0, 1, 3, 30)
+	r.Overloaded = g.adaptive && g.oneIn(8)
 	return r
 }
 

@@ -72,7 +72,9 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 			c.expires = min(c.expires, first)
 		}
 	}
-	c.consult(why, bucketLimit(b, asked, own), readyAt)
+	if c.consult(why, bucketLimit(b, asked, own), readyAt); c.full {
+		c.consulted[len(c.consulted)-1].Adaptive = adaptiveLimit(b, c.now)
+	}
 	if why != ReasonNone && b.AwaitsRefund(asked, leave) { // so this bucket ends no wait
 		c.final, c.windowAt = final, windowAt
 	}

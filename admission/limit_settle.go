@@ -154,8 +154,8 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 // maxThrottleDoublings takes limit.FirstBackoff past the largest max_pause.
 const maxThrottleDoublings = 17
 
-// throttle handles a provider's 429. It pauses the named bucket, or else every POOL bucket that
-// the permit charged. With nothing to pause it delays the claimed entry.
+// throttle handles a provider's 429. It goes to the named bucket, or else to the permit's adaptive buckets, or else to
+// every POOL bucket that it charged. With nothing to pause it delays the claimed entry.
 //
 // A claim's release is accepted even with a wrong bucket name, which is reported as ignored:
 // a rejected claim would expire and lose an attempt. A tenant-only release pauses no POOL
@@ -165,8 +165,8 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 	if !s.featureLevel.has(throttleAllBuckets) {
 		return false, s.legacyThrottle(p, op)
 	}
-	var found, paused bool
-	if op.Bucket != "" && (!tenantOnly || !p.flow.tenant.pool.buckets.Has(ScopePool, op.Bucket)) {
+	found, paused := s.throttleAdaptive(p, op)
+	if !found && op.Bucket != "" && (!tenantOnly || !p.flow.tenant.pool.buckets.Has(ScopePool, op.Bucket)) {
 		if found, paused = s.pauseCharged(p, op.Bucket, op.RetryAfter); !found && ref.entry() == "" {
 			return false, bucketNotCharged()
 		}
@@ -192,14 +192,18 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 			continue
 		}
 		if found = true; !p.outlivedWindow(&b) {
-			b.Throttle(retryAfter, t.pool.maxPause)
-			if b.Scope() != ScopeKey { // an event cannot name a key
-				s.notePause(t.pool, t.id, &b)
-			}
+			s.throttleBucket(t, &b, retryAfter)
 			paused = true
 		}
 	}
 	return found, paused
+}
+
+func (s *State) throttleBucket(t *tenant, b *limit.Bucket, retryAfter time.Duration) {
+	b.Throttle(retryAfter, t.pool.maxPause)
+	if b.Scope() != ScopeKey { // a pause event cannot name a key
+		s.notePause(t.pool, t.id, b)
+	}
 }
 
 // delayThrottled moves a claimed entry's due time, so that workers do not retry it in a

@@ -62,6 +62,9 @@ func (s *State) release(op *Release) *ReleaseResult {
 			return res
 		}
 	}
+	if p.flow.tenant.pool.buckets.HasAdaptive() {
+		s.adapt(ref, op)
+	}
 	s.featureLevel.reservation().releasing(s, ref)
 	s.endLoan(p)
 	res.BucketIgnored = s.settle(ref, op) || res.BucketIgnored

@@ -160,7 +160,7 @@ func drainingLane(l LanePolicy, p *PoolPolicy) LanePolicy {
 	l.LeaveSlots = max(0, min(l.LeaveSlots, p.MaxActive-1))
 	leave := map[string]int64{}
 	for _, b := range p.Buckets {
-		if n := min(l.LeaveTokens[b.Name], b.Capacity-1); n > 0 {
+		if n := min(l.LeaveTokens[b.Name], b.Capacity-1); n > 0 && b.AdaptiveMin == 0 {
 			leave[b.Name] = n
 		}
 	}

@@ -27,16 +27,16 @@ func TestQuotaLaws(t *testing.T) {
 		}
 		concurrent := rapid.Bool().Draw(t, "concurrent")
 		if !concurrent {
-			runQuotas(t, n, Level2, false, seed, steps)
+			runQuotas(t, n, Level2, quotaKinds{}, seed, steps)
 		}
-		runQuotas(t, n, LatestLevel(), concurrent, seed, steps)
+		runQuotas(t, n, LatestLevel(), quotaKinds{concurrent, concurrent && rapid.Bool().Draw(t, "adaptive")}, seed, steps)
 	})
 	n.Report(t)
 }
 
 // In this history a job becomes late, takes its tenant's last slot from the work ahead, and can then be claimed.
 func TestPollWakesWhenWorkBecomesLate(t *testing.T) {
-	runQuotas(t, NewTally(), LatestLevel(), false, 29, []uint64{
+	runQuotas(t, NewTally(), LatestLevel(), quotaKinds{}, 29, []uint64{
 		0, 1, 4, 5, 6, 9, 11, 12, 16, 20, 21, 22, 28, 29, 31, 32, 35, 36, 37, 46, 49,
 		50, 51, 54, 56, 58, 61, 62, 63, 64, 65, 67, 70, 71, 73, 74, 76, 77, 78, 79,
 	})
@@ -60,12 +60,12 @@ type quotaRun struct {
 	granted int
 }
 
-func runQuotas(t tester, n Tally, level FeatureLevel, concurrent bool, seed uint64, steps []uint64) {
+func runQuotas(t tester, n Tally, level FeatureLevel, kinds quotaKinds, seed uint64, steps []uint64) {
 	r := &quotaRun{
 		tester: t, State: NewAt(level), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
 		waiting: map[WaiterKey]*Acquire{}, left: map[WaiterKey]bool{}, expiring: map[[2]string]Wall{},
 	}
-	g := quotaDice{Rand: rand.New(rand.NewPCG(seed, 0)), concurrent: concurrent}
+	g := quotaDice{Rand: rand.New(rand.NewPCG(seed, 0)), quotaKinds: kinds}
 	r.audit.live = func(token Token) bool { return r.permits.lookup(token).permit != nil }
 	g.scale = pick[int64](g, 1, 1, 1, 1, 1<<50)
 	r.w = Wall(1400 * time.Second)
@@ -74,7 +74,7 @@ func runQuotas(t tester, n Tally, level FeatureLevel, concurrent bool, seed uint
 		r.age()
 	}
 	for _, step := range steps {
-		r.step(quotaDice{rand.New(rand.NewPCG(seed, step+1)), g.scale, concurrent})
+		r.step(quotaDice{rand.New(rand.NewPCG(seed, step+1)), g.scale, kinds})
 	}
 	r.twin = restored(t, r.State)
 	sameDigest(t, r.State, r.twin)

@@ -36,7 +36,8 @@ type Explanation struct {
 // Consulted is a limit that was checked. Reason is ReasonNone if the request passes it.
 type Consulted struct {
 	Limit
-	Reason Reason
+	Reason   Reason
+	Adaptive AdaptiveLimit
 }
 
 // TenantState is a tenant's settings and current usage, in an Explanation.

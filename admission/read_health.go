@@ -63,12 +63,13 @@ type BucketHealth struct {
 	Blocked bool
 	// Concurrent means that live permits hold the tokens that it lacks.
 	Concurrent bool
+	Adaptive   AdaptiveLimit
 }
 
 func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {
 	h := BucketHealth{
 		Bucket: b.Name(), Level: b.Available(), Capacity: b.Capacity(), Lent: b.Lent(), Concurrent: b.Concurrent(),
-		Paused: b.Numbers().Blocked || b.Paused(), PausedFor: Absent, Blocked: b.Numbers().Blocked,
+		Paused: b.Numbers().Blocked || b.Paused(), PausedFor: Absent, Blocked: b.Numbers().Blocked, Adaptive: adaptiveLimit(b, now),
 	}
 	if b.Paused() {
 		h.PausedFor = untilMillis(now, b.PausedUntil())

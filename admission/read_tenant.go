@@ -208,11 +208,11 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 // level returns a bucket's status for the tenant in a lane.
 func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	n := b.Numbers()
-	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: n.Capacity, Refill: b.Rate(), Period: n.Period}
+	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Refill: b.Rate(), Period: n.Period}
 	if !n.Blocked && !b.Paused() {
 		v.Left = max(b.Available()-t.displayedReserve(l, b), 0)
 	}
-	if full := b.ReadyAt(n.Capacity, 0); full > at {
+	if full := b.ReadyAt(v.Capacity, 0); full > at {
 		v.FullIn = untilMillis(at, full)
 	}
 	return v

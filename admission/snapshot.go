@@ -238,6 +238,8 @@ func (im *Image) Digest() uint64 {
 				text = strings.Replace(text, " ParkedOn:}", "}", 1)
 			}
 			fmt.Fprintln(h, text)
+		case EventRow:
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " LimitChange:<nil>}", "}", 1))
 		case KeyRow:
 			fmt.Fprintf(h, "%T %v\n", row, limit.KeyRow(row))
 		case RequestRow, ReceiptRow: // without the fields of level 3, unless they are set

@@ -273,6 +273,8 @@ type Release struct {
 	// DONE. Characters that an identifier cannot have become "_", the reserved prefix "admit."
 	// becomes "_admit.", and the code is cut to 128 bytes. Ignored below feature level 3.
 	FailureCode string
+	// Overloaded reports that the backend was slow; see [Permit.SetOverloaded].
+	Overloaded bool
 }
 
 // Release releases the permit with the given token and returns the result. Errors are
@@ -298,7 +300,7 @@ func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1
 	req := &admitv1.ReleaseRequest{
 		Token: token, Outcome: r.Outcome,
 		RetryAfter: optionalDuration(r.RetryAfter), Bucket: r.Bucket, Result: r.Result,
-		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled,
+		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled, Overloaded: r.Overloaded,
 	}
 	if r.ActualCost != nil {
 		req.ActualCost = new(*r.ActualCost) // a session may encode the request after the call has returned

@@ -158,7 +158,7 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	}
 	r.FailureCode = failureCodeOf(err)
 	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
-	r.Unbilled = p.unbilled.Load()
+	r.Unbilled, r.Overloaded = p.unbilled.Load(), p.overloaded.Load()
 	resp, err := c.release(ctx, p.Token, r)
 	if r.Unbilled && upgradeRequired(err) { // level 2 still settles the amounts
 		r.Unbilled = false

@@ -71,7 +71,8 @@ type Throttled struct {
 	// starts at 1 s and doubles while throttling continues.
 	RetryAfter time.Duration
 	// Bucket is the bucket to pause. Empty means every POOL bucket that the permit
-	// charged; if there is none, a claimed entry is delayed instead.
+	// charged; if there is none, a claimed entry is delayed instead. If the permit holds
+	// adaptive buckets, it means those: they are lowered, and paused only by a RetryAfter.
 	Bucket string
 	// Err is the underlying error. Optional.
 	Err error

@@ -39,7 +39,7 @@ type Permit struct {
 	limits                *[]*admitv1.BucketLimit
 	actualCost            atomic.Pointer[int64]
 	actualCosts, observed atomic.Pointer[Amounts]
-	unbilled              atomic.Bool
+	unbilled, overloaded  atomic.Bool
 	// holdEnded means that the work was still running when its max_hold ended.
 	holdEnded atomic.Bool
 }
@@ -89,6 +89,10 @@ func (p *Permit) SetObserved(left Amounts) {
 // one_shot bucket except those with a meter in SetActualCosts. Below feature level 3 the
 // permit is released without it.
 func (p *Permit) SetUnbilled() { p.unbilled.Store(true) }
+
+// SetOverloaded records that the backend was slow or unreachable, whatever the outcome. Do and
+// Worker send it with the release, which lowers the adaptive buckets that the permit holds.
+func (p *Permit) SetOverloaded() { p.overloaded.Store(true) }
 
 // Limits returns what the grant left in each bucket that it charged, if Work.ReportLimits
 // was set. The result is read-only.

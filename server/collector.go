@@ -69,6 +69,7 @@ func (c *stateCollector) Describe(ch chan<- *prometheus.Desc) {
 		c.revision, c.permits, c.depth, c.oldest, c.waiting, c.yielding, c.lanePaused, c.level, c.lent, c.capacity, c.bucketPaused, c.bucketHeld,
 		c.tenants, c.entries, c.dead, c.swept, c.held, c.limitUsed, c.limitCapacity,
 		c.expired, c.borrowed, c.reclaim, c.reclaimAge, c.debt, c.rank, c.requestIDWindow,
+		adaptiveLimit, adaptiveChange, adaptiveChangeAge,
 	} {
 		ch <- d
 	}
@@ -122,6 +123,7 @@ func (c *stateCollector) collectPool(gauge func(*prometheus.Desc, float64, ...st
 		gauge(c.bucketPaused, asFloat(b.Paused), p.Pool, b.Bucket)
 		if b.Concurrent {
 			gauge(c.bucketHeld, float64(b.Capacity-b.Level), p.Pool, b.Bucket)
+			collectAdaptive(gauge, p.Pool, b.Bucket, b.Adaptive)
 		}
 	}
 	gauge(c.debt, float64(p.Debt), p.Pool, "pool")

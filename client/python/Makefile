@@ -1,6 +1,6 @@
 PYTHON ?= python3
 BIN := .venv/bin
-PROTOS := admission_service decision due_work_service entry event_service log_position permit session_service shedding
+PROTOS := adaptive admission_service decision due_work_service entry event_service log_position permit session_service shedding
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 
@@ -25,7 +25,7 @@ api-check: deps
 	$(BIN)/python scripts/api_check.py "$(RELEASE_DIR)/client/python/src" src
 
 # The other scripts in e2e/python are older than this check.
-E2E_SCRIPTS := $(addprefix ../../e2e/python/,page_traffic.py page_api.py page_jobs.py page_access.py llm_caller.py)
+E2E_SCRIPTS := $(addprefix ../../e2e/python/,page_traffic.py page_api.py page_jobs.py page_access.py llm_caller.py) ../../e2e/selfhosted/to_gguf.py
 
 lint: deps
 	$(BIN)/ruff check --config pyproject.toml $(E2E_SCRIPTS)

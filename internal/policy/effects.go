@@ -206,6 +206,10 @@ func (e *effects) slows(tenant string, was, is admission.BucketPolicy) bool {
 		e.add(tenant, "bucket %s allows %s, counting live permits, was %s", is.Name, pace(is), pace(was))
 	case was.Concurrent && !is.Concurrent:
 		e.add(tenant, "bucket %s starts full and allows %s, was %s", is.Name, pace(is), pace(was))
+	case is.AdaptiveMin > 0 && was.AdaptiveMin == 0:
+		e.add(tenant, "bucket %s allows %s and starts at the lowest, was %d: live permits keep what they hold", is.Name, pace(is), was.Capacity)
+	case is.AdaptiveMin != was.AdaptiveMin:
+		e.add(tenant, "bucket %s allows %s, was %s", is.Name, pace(is), pace(was))
 	case is.Concurrent && is.Capacity < was.Capacity:
 		e.add(tenant, "bucket %s allows %s, was %d: live permits keep what they hold", is.Name, pace(is), was.Capacity)
 	case rate(is).Cmp(rate(was)) < 0:
@@ -236,6 +240,8 @@ func pace(b admission.BucketPolicy) string {
 	switch {
 	case b.Blocked:
 		return "blocked"
+	case b.AdaptiveMin > 0:
+		return fmt.Sprintf("%d to %d at once", min(b.AdaptiveMin, b.Capacity), b.Capacity)
 	case b.Concurrent:
 		return fmt.Sprintf("%d at once", b.Capacity)
 	case b.OneShot:

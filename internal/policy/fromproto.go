@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -145,6 +146,9 @@ func (c *converter) bucket(path string, b *admitv1.Bucket) admission.BucketPolic
 		Calendar:   c.calendar(path, b),
 	}
 	out.Scope = scopeFromProto(b.GetScope())
+	if a := b.GetAdaptive(); a != nil {
+		out.AdaptiveMin = cmp.Or(positive(a.Min), 1)
+	}
 	switch b.GetCharge() {
 	case admitv1.Bucket_CHARGE_UNSPECIFIED, admitv1.Bucket_COST:
 	case admitv1.Bucket_PERMIT:

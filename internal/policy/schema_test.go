@@ -22,9 +22,13 @@ import (
 var update = flag.Bool("update", false, "write the schema as policy.proto has it now")
 
 func TestTheSchemaIsFresh(t *testing.T) {
-	source, err := os.ReadFile("../../proto/admit/v1/policy.proto")
-	if err != nil {
-		t.Fatal(err)
+	var source []byte
+	for _, name := range []string{"policy", "adaptive"} {
+		file, err := os.ReadFile("../../proto/admit/v1/" + name + ".proto")
+		if err != nil {
+			t.Fatal(err)
+		}
+		source = append(source, file...)
 	}
 	want := schemaOf(t, string(source))
 	if *update {

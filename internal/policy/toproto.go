@@ -107,6 +107,9 @@ func bucketMessage(b admission.BucketPolicy) *admitv1.Bucket {
 		TimeZone:   b.Calendar.TimeZone,
 	}
 	out.Scope = scopeToProto(b.Scope)
+	if b.AdaptiveMin != 0 {
+		out.Adaptive = &admitv1.Adaptive{Min: optional(b.AdaptiveMin)}
+	}
 	if b.PerPermit {
 		out.Charge = admitv1.Bucket_PERMIT
 	}

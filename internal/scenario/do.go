@@ -180,6 +180,7 @@ func (r *run) release(c *call, s scope, o *outcome) {
 		Bucket:      s.expand(c.texts["bucket"]),
 		TenantOnly:  c.flags["tenant_only"],
 		Unbilled:    c.flags["unbilled"],
+		Overloaded:  c.flags["overloaded"],
 		ActualCosts: c.amounts["actual_costs"],
 		Observed:    c.amounts["observed"],
 		FailureCode: s.expand(c.texts["failure_code"]),

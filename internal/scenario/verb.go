@@ -131,7 +131,7 @@ var verbs = []verb{
 			must("permit", asText), may("outcome", asOutcome), may("actual_cost", asNumber(0, maxTokens)),
 			may("retry_after", asDuration(0, maxDue)), may("bucket", asText), may("result", asFinding),
 			may("tenant_only", asFlag), may("actual_costs", asAmounts), may("observed", asAmounts), may("unbilled", asFlag),
-			may("failure_code", asID),
+			may("failure_code", asID), may("overloaded", asFlag),
 		},
 		expects: []string{"ok", "result", "bucket_ignored", "loss_reason"},
 		check:   checkRelease,

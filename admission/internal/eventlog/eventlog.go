@@ -4,7 +4,9 @@ package eventlog
 
 import (
 	"cmp"
+	"fmt"
 
+	"github.com/admitd/admit/admission/internal/adaptive"
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/occupancy"
@@ -20,6 +22,21 @@ type Event struct {
 	EventSpec
 	// WorkerID and FailureCode describe the attempt that one of admit's own events is about, if any.
 	WorkerID, FailureCode string
+	// LimitChange is set in an event about an adaptive bucket.
+	LimitChange *LimitChange
+}
+
+// LimitChange is one change of an adaptive limit. KeyValue selects a KEY bucket.
+type LimitChange struct {
+	Limit, Previous int64
+	Cause           adaptive.Cause
+	KeyValue        string
+}
+
+// String is what digests hash.
+func (c *LimitChange) String() string {
+	type fields LimitChange
+	return fmt.Sprintf("%+v", (*fields)(c))
 }
 
 // EventSpec is the content of an event. ID is empty for admit's own, and Tenant for an
@@ -85,11 +102,21 @@ func (l *Log) Append(spec EventSpec, t logtime.Instant, w logtime.Wall) uint64 {
 
 // AppendFailure is Append for an event about a failed attempt.
 func (l *Log) AppendFailure(spec EventSpec, worker, code string, t logtime.Instant, w logtime.Wall) uint64 {
+	return l.push(&Event{Time: w, At: t, EventSpec: spec, WorkerID: worker, FailureCode: code})
+}
+
+// AppendLimitChange is Append for an event about an adaptive bucket.
+func (l *Log) AppendLimitChange(spec EventSpec, c LimitChange, t logtime.Instant, w logtime.Wall) {
+	l.push(&Event{Time: w, At: t, EventSpec: spec, LimitChange: &c})
+}
+
+func (l *Log) push(e *Event) uint64 {
 	if int64(l.events.Len()) >= l.policy.MaxCount {
 		l.dropOldest()
 	}
-	l.add(&Event{Offset: l.next, Time: w, At: t, EventSpec: spec, WorkerID: worker, FailureCode: code})
-	return l.next - 1
+	e.Offset = l.next
+	l.add(e)
+	return e.Offset
 }
 
 func (l *Log) add(e *Event) {

@@ -23,6 +23,7 @@ var features = []feature{
 	{"entitlement", 5, addEntitlement},
 	{"reserve", 4, addReserve},
 	{"concurrent slots", 2, addConcurrentSlots},
+	{"adaptive slots", 2, addAdaptiveSlots},
 	{"yield", 3, addYield},
 	{"entry keys", 4, addKeys},
 	{"batch", 2, addBatch},
@@ -125,6 +126,15 @@ func addConcurrentSlots(w *world, _ *rand.Rand) {
 	}
 	w.pool.MaxActive = manySlots
 	w.pool.Buckets = append(w.pool.Buckets, admission.BucketPolicy{Name: "slots", Scope: admission.ScopePool, Capacity: slots, Concurrent: true, PerPermit: true})
+}
+
+// addAdaptiveSlots lets that bucket grow. The releases of a world report overload, so it must not.
+func addAdaptiveSlots(w *world, _ *rand.Rand) {
+	for i := range w.pool.Buckets {
+		if b := &w.pool.Buckets[i]; b.Name == "slots" {
+			b.AdaptiveMin, b.Capacity = slots, manySlots
+		}
+	}
 }
 
 // addYield makes the low lane yield to the smallest backlog.

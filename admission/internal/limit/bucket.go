@@ -25,13 +25,13 @@ type Bucket struct {
 
 // Available returns the tokens that the bucket holds. It is negative while the bucket is in debt.
 func (b *Bucket) Available() int64 {
-	return b.spec.capacity - b.state.used - b.state.pace.withheld(b.spec, b.now)
+	return b.Capacity() - b.state.used - b.state.pace.withheld(b.spec, b.now)
 }
 
 // ReadyAt returns when the bucket will give n tokens and still hold leave, if nothing else takes
 // any. That is at most now if it does already, and Never if time alone does not help.
 func (b *Bucket) ReadyAt(n, leave int64) logtime.Instant {
-	if b.spec.blocked {
+	if b.spec.blocked || b.Adaptive() && b.Available()-leave < n {
 		return logtime.Never
 	}
 	return b.state.readyAt(b.spec, n, leave)
@@ -162,7 +162,12 @@ func (b *Bucket) Meter() string { return b.spec.meter }
 func (b *Bucket) Key() string { return b.spec.key }
 
 // Capacity returns the tokens that it holds when it is full.
-func (b *Bucket) Capacity() int64 { return b.spec.capacity }
+func (b *Bucket) Capacity() int64 {
+	if b.Adaptive() {
+		return b.adaptiveCapacity()
+	}
+	return b.spec.capacity
+}
 
 // Refills reports whether tokens come back bit by bit, at least while work waits for them. They do not in a
 // one_shot bucket, or a window that cannot be paced.
@@ -268,5 +273,5 @@ func (b *Bucket) Brim(n int64) int64 {
 	if b.Bursts() {
 		return b.spec.capacity
 	}
-	return b.spec.capacity - n
+	return b.Capacity() - n
 }

@@ -17,6 +17,7 @@ type index struct {
 	paceable             Mask
 	concurrent           Mask
 	hasConcurrent        bool
+	hasAdaptive          bool
 	// since is the first generation for whose grants byCategory is right.
 	since Generation
 }
@@ -61,6 +62,7 @@ func (s *Set) reindex() {
 		}
 		if b.concurrent {
 			x.concurrent, x.hasConcurrent = x.concurrent.Or(b.mask), true
+			x.hasAdaptive = x.hasAdaptive || b.adaptiveMin > 0
 		}
 		if b.oneShot {
 			x.oneShot.add(b)

@@ -11,7 +11,7 @@ import (
 )
 
 // keyTable stores a KEY bucket: one bucket for each tenant and value of its key. Only those that
-// are paused or not full have a row, and rows are values in the tree, so that millions of them fit.
+// are paused, not full or have learned a limit have a row, and rows are values in the tree, so that millions of them fit.
 type keyTable struct {
 	rows collection.Tree[keyRow]
 	// checks indexes the rows by checkAt. A grant only delays when a bucket is full, so it need
@@ -23,6 +23,8 @@ type keyTable struct {
 	logs collection.Tree[keyLog]
 	// pauses has the pauses of the rows that a provider has throttled.
 	pauses collection.Tree[keyPause]
+	// limits has what the rows of an adaptive bucket have learned.
+	limits collection.Tree[keyLimit]
 	// counts has the number of rows by tenant.
 	counts occupancy.Table
 }
@@ -101,6 +103,7 @@ func (b *Bucket) loadRow(row *keyRow, stored bool) {
 	b.key, b.state = keyRef{row.name, row.hash, row.checkAt, stored}, row.state(b.spec)
 	b.state.loadLog(b.spec.keys.logs, row)
 	b.state.loadPause(b.spec.keys.pauses, row.name)
+	b.state.loadLearned(b.spec.keys.limits, row.name)
 	b.state.advance(b.spec, b.now)
 }
 
@@ -126,12 +129,13 @@ func (b *Bucket) AcceptsKeys(n int64, l occupancy.Limit) bool {
 func (t *keyTable) store(b *Bucket) {
 	t.setLayered(b.key.name, b.state.layered)
 	t.storeLog(b.key.hash, b.key.name, &b.state)
+	t.storeLearned(b.key.name, b.state.learned)
 	paused := t.storePause(b)
 	if b.spec.concurrent && b.key.stored && b.state.used == 0 { // its check is up to longestKeyCheck away
 		t.remove(&b.key)
 	}
 	if !b.key.stored {
-		if b.state.used <= 0 && !paused {
+		if b.state.used <= 0 && !paused && b.state.learned == nil {
 			return
 		}
 		b.key.stored, b.key.checkAt = true, min(b.state.fullAt(b.spec), b.now.Add(longestKeyCheck))
@@ -227,12 +231,12 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 	if was == nil {
 		next.keys = &keyTable{
 			rows: collection.NewTree(keyRowLess), checks: collection.NewTree(keyCheckLess), logs: collection.NewTree(keyLogLess),
-			pauses: collection.NewTree(keyPauseLess),
+			pauses: collection.NewTree(keyPauseLess), limits: collection.NewTree(keyLimitLess),
 		}
 		return
 	}
 	next.keys = was.keys
-	if was.numbers() == next.numbers() && was.calendar == next.calendar {
+	if was.numbers() == next.numbers() && was.calendar == next.calendar && was.adaptiveMin == next.adaptiveMin {
 		return
 	}
 	if !s.rules.FollowGrants {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/admitd/admit/admission/internal/adaptive"
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/policy"
@@ -27,12 +28,18 @@ type BucketRow struct {
 	Log string
 	// PacedUntil and DrainsAt are set while a bucket is paced.
 	PacedUntil, DrainsAt logtime.Instant
+	// Adaptive is what an adaptive bucket has learned, or nil.
+	Adaptive *adaptive.State
 }
 
 // String is as for ChargeRow.
 func (r BucketRow) String() string {
 	type fields BucketRow
-	return withoutEmptyLog(fields(r))
+	return withoutEmptyLog(withoutEmptyLimit(fields(r)))
+}
+
+func withoutEmptyLimit(row any) string {
+	return strings.TrimSuffix(strings.TrimSuffix(fmt.Sprintf("%+v", row), "}"), " Adaptive:<nil>") + "}"
 }
 
 // withoutEmptyLog formats a row that ends with the fields of a sliding bucket, and omits them if they are empty.
@@ -99,16 +106,17 @@ type KeyRow struct {
 	At        logtime.Instant
 	// CheckAt is when to see whether the bucket is full again.
 	CheckAt logtime.Instant
-	// Log, PausedUntil and Throttles are as in BucketRow.
+	// The rest are as in BucketRow.
 	Log         string
 	PausedUntil logtime.Instant
 	Throttles   uint32
+	Adaptive    *adaptive.State
 }
 
 // String is as for ChargeRow.
 func (r KeyRow) String() string {
 	type fields KeyRow
-	return withoutEmptyLog(strings.Replace(fmt.Sprintf("%+v", fields(r)), " PausedUntil:0 Throttles:0}", "}", 1))
+	return withoutEmptyLog(strings.Replace(withoutEmptyLimit(fields(r)), " PausedUntil:0 Throttles:0}", "}", 1))
 }
 
 // LayerRow is one permit's layer of a bucket's deficit, which bounds refunds. Tenant is 0
@@ -136,13 +144,13 @@ func (b *state) row() BucketRow {
 	return BucketRow{
 		Used: b.used, Rem: b.rem, At: b.at, UsedLimit: b.usedLimit, Window: b.window,
 		PausedUntil: b.pausedUntil, PausedByHand: b.pausedByHand, Throttles: b.throttles, Log: b.packLog(),
-		PacedUntil: b.pace.until, DrainsAt: b.pace.drainsAt,
+		PacedUntil: b.pace.until, DrainsAt: b.pace.drainsAt, Adaptive: b.learned,
 	}
 }
 
 func (b *state) restore(r BucketRow) error {
 	*b = state{
-		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window,
+		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window, learned: r.Adaptive,
 		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles, pace: pace{r.PacedUntil, r.DrainsAt},
 	}
 	return b.unpackLog(r.Log)
@@ -242,13 +250,16 @@ type keySnapshot struct {
 	rows   collection.Tree[keyRow]
 	logs   collection.Tree[keyLog]
 	pauses collection.Tree[keyPause]
+	limits collection.Tree[keyLimit]
 }
 
 // Snapshot returns a view whose rows name the pool. It copies no rows.
 func (s *Set) Snapshot(pool string) Snapshot {
 	snap := Snapshot{pool: pool, layers: collection.Clone(s.layers)}
 	for _, b := range s.keyed {
-		snap.keys = append(snap.keys, keySnapshot{b.name, collection.Clone(b.keys.rows), collection.Clone(b.keys.logs), collection.Clone(b.keys.pauses)})
+		snap.keys = append(snap.keys, keySnapshot{
+			b.name, collection.Clone(b.keys.rows), collection.Clone(b.keys.logs), collection.Clone(b.keys.pauses), collection.Clone(b.keys.limits),
+		})
 	}
 	return snap
 }
@@ -271,9 +282,10 @@ func (s Snapshot) Keys(yield func(KeyRow) bool) {
 			var st state
 			st.loadLog(s.keys[i].logs, &r)
 			st.loadPause(s.keys[i].pauses, r.name)
+			st.loadLearned(s.keys[i].limits, r.name)
 			more = yield(KeyRow{
 				Pool: s.pool, Bucket: s.keys[i].bucket, Tenant: tenant, Value: value, Used: r.used, Rem: r.rem, At: r.at, CheckAt: r.checkAt,
-				Log: st.packLog(), PausedUntil: st.pausedUntil, Throttles: st.throttles,
+				Log: st.packLog(), PausedUntil: st.pausedUntil, Throttles: st.throttles, Adaptive: st.learned,
 			})
 			return more
 		})
@@ -305,6 +317,7 @@ func (s *Set) RestoreKey(r KeyRow) error {
 		return err
 	}
 	b.keys.storeLog(hash, name, &st)
+	b.keys.storeLearned(name, r.Adaptive)
 	if r.PausedUntil != 0 {
 		b.keys.pauses.Set(keyPause{name, r.PausedUntil, r.Throttles})
 	}

@@ -45,6 +45,8 @@ type spec struct {
 	concurrent bool
 	oneShot    bool
 	blocked    bool
+	// adaptiveMin is 0 unless the bucket is adaptive.
+	adaptiveMin int64
 
 	chargeTerms
 	// key names the request key that selects a KEY bucket.
@@ -67,7 +69,7 @@ type spec struct {
 func newSpec(b *policy.Bucket) *spec {
 	s := &spec{
 		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
-		blocked: b.Blocked, oneShot: b.OneShot, sliding: b.Sliding, key: b.Key,
+		blocked: b.Blocked, oneShot: b.OneShot, sliding: b.Sliding, key: b.Key, adaptiveMin: b.AdaptiveMin,
 		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories}, reserved: &reservations{},
 	}
 	if b.Concurrent {

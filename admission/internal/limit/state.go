@@ -3,6 +3,7 @@ package limit
 import (
 	"math/bits"
 
+	"github.com/admitd/admit/admission/internal/adaptive"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
@@ -33,6 +34,8 @@ type state struct {
 	// log is nil unless the bucket slides and counts some tokens.
 	log  *[]record
 	pace pace
+	// learned is nil until an adaptive bucket has seen a release.
+	learned *adaptive.State
 }
 
 // advance adds the tokens that time has brought. Many small steps equal one large one, to the
@@ -47,6 +50,9 @@ func (b *state) advance(s *spec, now logtime.Instant) {
 	}
 	if b.pausedByHand || now <= b.at {
 		return // a pause moves at to its end
+	}
+	if b.learned != nil && now >= b.forgetsAt(s) {
+		b.learned = nil
 	}
 	elapsed := uint64(now - b.at)
 	b.at = now
@@ -113,6 +119,9 @@ func (b *state) fullAt(s *spec) logtime.Instant {
 	if b.throttles > 0 {
 		quiet = b.pausedUntil.Add(s.quietTime())
 	}
+	if b.learned != nil {
+		quiet = max(quiet, b.forgetsAt(s))
+	}
 	if b.used == 0 {
 		if b.pausedByHand {
 			return logtime.Never
@@ -157,6 +166,7 @@ func (b *state) keepUsage(old, next *spec) {
 // is not full when it is unblocked.
 func (b *state) reshape(old, next *spec, now logtime.Instant) {
 	b.advance(old, now)
+	b.keepLearned(next, now)
 	b.pace = pace{}
 	if b.window = 0; next.calendar != nil {
 		b.window = next.calendar.Window

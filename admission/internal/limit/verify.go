@@ -44,6 +44,9 @@ func (c *verifier) state(s *spec, b *state) {
 	c.require(s, s.refill == 0 || b.usedLimit == 0, "a refilling bucket keeps no older debt limit")
 	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1) || s.concurrent && b.used >= maxCounted, "the remainder is less than a token")
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
+	if l := b.learned; l != nil {
+		c.require(s, s.adaptiveMin > 0 && s.bounds().Min <= l.Limit && l.Limit <= s.capacity, "a learned limit is within its bounds")
+	}
 	logged, log := b.lent, b.records()
 	for i, r := range log {
 		c.require(s, r.tokens > 0 && r.first <= r.last && (i == 0 || log[i-1].last < r.first), "records hold tokens and are in order")
@@ -67,13 +70,16 @@ func (c *verifier) stack(s stack) {
 func (c *verifier) keys(s *spec) {
 	c.require(s, s.keys.checks.Len() == s.keys.rows.Len(), "there is one check for each key")
 	c.require(s, s.keys.counts.Total() == int64(s.keys.rows.Len()), "each key is counted for its tenant")
-	logs := 0
+	logs, limits := 0, 0
 	for _, row := range s.keys.rows.Items() {
 		_, ok := s.keys.checks.Get(keyCheck{row.checkAt, row.hash})
 		c.require(s, ok, "each key will be checked")
 		_, paused := s.keys.pauses.Get(keyPause{name: row.name})
-		c.require(s, !s.concurrent || row.used > 0 || paused, "a concurrent key that is neither held nor paused has no row")
 		st := row.state(s)
+		if st.loadLearned(s.keys.limits, row.name); st.learned != nil {
+			limits++
+		}
+		c.require(s, !s.concurrent || row.used > 0 || paused || st.learned != nil, "a concurrent key that is as new has no row")
 		if st.loadLog(s.keys.logs, &row); st.log != nil {
 			logs++
 		}
@@ -83,6 +89,7 @@ func (c *verifier) keys(s *spec) {
 		c.state(s, &st)
 	}
 	c.require(s, logs == s.keys.logs.Len(), "each log has a row")
+	c.require(s, limits == s.keys.limits.Len(), "each learned limit has a row")
 	for _, p := range s.keys.pauses.Items() {
 		_, ok := s.keys.rows.Get(keyRow{hash: hashKey(p.name), name: p.name})
 		c.require(s, ok, "each pause has a row")

@@ -227,6 +227,8 @@ func (c *checker) leaveTokens(at string, p *Pool, name string, n int64) {
 		c.given(p.validScopes(name)).add(at, "the name of a POOL bucket of this pool")
 	case p.Buckets[i].Blocked:
 		c.add(at, "a bucket that is not blocked")
+	case p.Buckets[i].AdaptiveMin != 0:
+		c.add(at, "a bucket that is not adaptive, since a limit grows only while all of it is in use")
 	case n < 0 || n >= p.Buckets[i].Capacity:
 		c.given(p.Buckets[i].Capacity > 0).add(at, "0 to capacity - 1, which is %d", p.Buckets[i].Capacity-1)
 	}

@@ -70,6 +70,9 @@ func (c *checker) tokenShare(at string, b *Bucket) {
 
 func (c *checker) bucketNumbers(at string, b *Bucket) {
 	switch {
+	case b.AdaptiveMin != 0 && !b.Concurrent:
+		c.add(at+".adaptive", "concurrent: true beside it, since only a concurrency limit adapts")
+		return
 	case b.Concurrent:
 		c.concurrent(at, b)
 		return
@@ -189,6 +192,8 @@ func (c *checker) concurrent(at string, b *Bucket) {
 		c.add(at+".concurrent", "no refill, period, sliding, window, time_zone, one_shot or blocked on a concurrent bucket, whose tokens return when their permit ends")
 	} else if b.Capacity < 1 || b.Capacity > MaxTokens {
 		c.add(at+".capacity", "1 to %d", int64(MaxTokens))
+	} else if b.AdaptiveMin < 0 || b.AdaptiveMin > b.Capacity {
+		c.add(at+".adaptive.min", "1 to capacity, which is %d", b.Capacity)
 	}
 }
 

@@ -64,7 +64,7 @@ func TenantsEqual(t, u Tenant) bool {
 // String is what digests hash. It omits the fields of later feature levels unless they are set.
 func (b Bucket) String() string {
 	type fields Bucket
-	text := strings.TrimSuffix(fmt.Sprintf("%+v", fields(b)), "}")
+	text := strings.TrimSuffix(strings.TrimSuffix(fmt.Sprintf("%+v", fields(b)), "}"), " AdaptiveMin:0")
 	return strings.TrimSuffix(strings.TrimSuffix(text, " Concurrent:false"), " Sliding:false") + "}"
 }
 

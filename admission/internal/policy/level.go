@@ -6,6 +6,9 @@ import "cmp"
 func Level4Field(p Policy) string {
 	for i := range p.Pools {
 		for _, b := range p.Pools[i].Buckets {
+			if b.AdaptiveMin != 0 {
+				return "adaptive"
+			}
 			if b.Concurrent {
 				return "concurrent"
 			}

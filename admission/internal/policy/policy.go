@@ -131,6 +131,8 @@ type Bucket struct {
 	Sliding bool
 	// Concurrent returns tokens when their permit ends. Refill and Period are then 0.
 	Concurrent bool
+	// AdaptiveMin, unless 0, lets a concurrent bucket learn its limit, between this and Capacity.
+	AdaptiveMin int64
 }
 
 // TokenShare is how many of a bucket's tokens sidecars may lease, and on what terms.

@@ -16,3 +16,5 @@ pools:
   tenants: {defaults: {max_active: 1}}
 - name: trial
   buckets: [{name: calls, scope: TENANT, capacity: 5, one_shot: true}]
+- name: adaptive
+  buckets: [{name: calls, scope: POOL, capacity: 2, concurrent: true, adaptive: {min: 1}}]

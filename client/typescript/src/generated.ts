@@ -19,7 +19,7 @@ export interface AcquireRequest { pool: string; tenant: string; category: string
 export interface AcquireResponse { decision?: Decision; shedding?: Shedding; decided?: LogPosition; source: DecisionSource; limits: BucketLimit[] }
 export interface RenewRequest { tokens: string[]; ttlMs?: number }
 export interface RenewResponse { results: RenewResult[]; shedding?: Shedding; decided?: LogPosition }
-export interface ReleaseRequest { token: string; outcome: Outcome; actualCost?: number; retryAfterMs?: number; bucket: string; result: Finding; tenantOnly: boolean; actualCosts: Record<string, number>; observed: Record<string, number>; unbilled: boolean; failureCode: string }
+export interface ReleaseRequest { token: string; outcome: Outcome; actualCost?: number; retryAfterMs?: number; bucket: string; result: Finding; tenantOnly: boolean; actualCosts: Record<string, number>; observed: Record<string, number>; unbilled: boolean; failureCode: string; overloaded: boolean }
 export interface ReleaseResponse { result: LeaseResult; shedding?: Shedding; decided?: LogPosition; bucketIgnored: boolean; lossReason: LossReason }
 export interface NextDueRequest { pool: string; maxItems: number; maxWaitMs?: number; ttlMs?: number; workerId: string; lanes: string[]; requestId: string; heldRows: number; tenant: string; laneLimits: Record<string, number>; node?: NodeShare; batch: boolean; maxHoldMs?: number }
 export interface NextDueResponse { claims: Claim[]; shedding?: Shedding; nextDueInMs?: number; replayed: boolean; decided?: LogPosition }
@@ -57,7 +57,7 @@ export interface Entry { tenant: string; key: string; category: string; lane: st
 export interface DeadFilter { tenant: string; lane: string; keyPrefix: string; outcome: Outcome; failureCode: string; exactKey: boolean }
 export interface EventSpec { id: string; type: string; tenant: string; key: string }
 export interface PublishResult { offset: number; duplicate: boolean; error?: ItemError }
-export interface Event { offset: number; time?: Date; type: string; tenant: string; key: string; id: string; workerId: string; failureCode: string }
+export interface Event { offset: number; time?: Date; type: string; tenant: string; key: string; id: string; workerId: string; failureCode: string; limitChange?: LimitChange }
 export interface SessionCall { id: number; timeoutMs?: number; acquire?: AcquireRequest; renew?: RenewRequest; release?: ReleaseRequest; traceparent: string }
 export interface SessionAnswer { id: number; acquire?: AcquireResponse; renew?: RenewResponse; release?: ReleaseResponse; failure?: CallStatus }
 export interface Permit { token: string; fence: number; expiresInMs?: number; pool: string; tenant: string; lane: string; state: PermitState; waitedMs?: number; atMaxHold: boolean }
@@ -74,10 +74,12 @@ export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' 
 export interface ItemError { reason: string; message: string; field: string }
 export type EntryState = 'UNSPECIFIED' | 'QUEUED' | 'CLAIMED' | 'DEAD';
 export interface Attempt { number: number; outcome: Outcome; endedAt?: Date; workerId: string; failureCode: string }
+export interface LimitChange { limit: number; previous: number; cause: LimitCause; keyValue: string }
 export interface CallStatus { code: number; message: string; details: Any[] }
 export type PermitState = 'UNSPECIFIED' | 'LIVE' | 'RELEASED' | 'LOST' | 'CANCELLED' | 'SPENT';
 export interface Limit { name: string; scope: LimitScope; capacity: number; used: number; asked: number; reserve: number; retryAfterMs?: number; holders: number; refundable: number }
 export interface TrafficCounts { granted: number; cost: number; refused: number; refusals: RefusalCount[]; usage: number; maxError: number; windowMs?: number }
+export type LimitCause = 'UNSPECIFIED' | 'SUCCESS' | 'THROTTLED' | 'OVERLOADED' | 'POLICY';
 export interface Any { type_url: string; value: Uint8Array }
 export interface RefusalCount { reason: Reason; count: number }
 export const schema: [namespace: string, types: object][] = [
@@ -85,7 +87,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"AcquireResponse":{"fields":{"decision":{"type":"Decision","id":1},"shedding":{"type":"Shedding","id":2},"decided":{"type":"LogPosition","id":3},"source":{"type":"DecisionSource","id":4},"limits":{"rule":"repeated","type":"BucketLimit","id":5}}}}],
   ["admit.v1",{"RenewRequest":{"fields":{"tokens":{"rule":"repeated","type":"string","id":1},"ttl":{"type":"google.protobuf.Duration","id":2}}}}],
   ["admit.v1",{"RenewResponse":{"fields":{"results":{"rule":"repeated","type":"RenewResult","id":1},"shedding":{"type":"Shedding","id":2},"decided":{"type":"LogPosition","id":3}}}}],
-  ["admit.v1",{"ReleaseRequest":{"oneofs":{"_actualCost":{"oneof":["actualCost"]}},"fields":{"token":{"type":"string","id":1},"outcome":{"type":"Outcome","id":2},"actualCost":{"type":"int64","id":3,"options":{"proto3_optional":true}},"retryAfter":{"type":"google.protobuf.Duration","id":4},"bucket":{"type":"string","id":5},"result":{"type":"Finding","id":6},"tenantOnly":{"type":"bool","id":7},"actualCosts":{"keyType":"string","type":"int64","id":8},"observed":{"keyType":"string","type":"int64","id":9},"unbilled":{"type":"bool","id":10},"failureCode":{"type":"string","id":11}}}}],
+  ["admit.v1",{"ReleaseRequest":{"oneofs":{"_actualCost":{"oneof":["actualCost"]}},"fields":{"token":{"type":"string","id":1},"outcome":{"type":"Outcome","id":2},"actualCost":{"type":"int64","id":3,"options":{"proto3_optional":true}},"retryAfter":{"type":"google.protobuf.Duration","id":4},"bucket":{"type":"string","id":5},"result":{"type":"Finding","id":6},"tenantOnly":{"type":"bool","id":7},"actualCosts":{"keyType":"string","type":"int64","id":8},"observed":{"keyType":"string","type":"int64","id":9},"unbilled":{"type":"bool","id":10},"failureCode":{"type":"string","id":11},"overloaded":{"type":"bool","id":12}}}}],
   ["admit.v1",{"ReleaseResponse":{"fields":{"result":{"type":"LeaseResult","id":1},"shedding":{"type":"Shedding","id":2},"decided":{"type":"LogPosition","id":3},"bucketIgnored":{"type":"bool","id":4},"lossReason":{"type":"LossReason","id":5}}}}],
   ["admit.v1",{"NextDueRequest":{"fields":{"pool":{"type":"string","id":1},"maxItems":{"type":"int32","id":2},"maxWait":{"type":"google.protobuf.Duration","id":3},"ttl":{"type":"google.protobuf.Duration","id":4},"workerId":{"type":"string","id":5},"lanes":{"rule":"repeated","type":"string","id":6},"requestId":{"type":"string","id":7},"heldRows":{"type":"int32","id":8},"tenant":{"type":"string","id":9},"laneLimits":{"keyType":"string","type":"int64","id":10},"node":{"type":"NodeShare","id":11},"batch":{"type":"bool","id":12},"maxHold":{"type":"google.protobuf.Duration","id":13}}}}],
   ["admit.v1",{"NextDueResponse":{"fields":{"claims":{"rule":"repeated","type":"Claim","id":1},"shedding":{"type":"Shedding","id":2},"nextDueIn":{"type":"google.protobuf.Duration","id":3},"replayed":{"type":"bool","id":4},"decided":{"type":"LogPosition","id":5}}}}],
@@ -125,7 +127,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"DeadFilter":{"fields":{"tenant":{"type":"string","id":1},"lane":{"type":"string","id":2},"keyPrefix":{"type":"string","id":3},"outcome":{"type":"Outcome","id":4},"failureCode":{"type":"string","id":5},"exactKey":{"type":"bool","id":6}}}}],
   ["admit.v1",{"EventSpec":{"fields":{"id":{"type":"string","id":1},"type":{"type":"string","id":2},"tenant":{"type":"string","id":3},"key":{"type":"string","id":4}}}}],
   ["admit.v1",{"PublishResult":{"fields":{"offset":{"type":"uint64","id":1},"duplicate":{"type":"bool","id":2},"error":{"type":"ItemError","id":3}}}}],
-  ["admit.v1",{"Event":{"fields":{"offset":{"type":"uint64","id":1},"time":{"type":"google.protobuf.Timestamp","id":2},"type":{"type":"string","id":3},"tenant":{"type":"string","id":4},"key":{"type":"string","id":5},"id":{"type":"string","id":6},"workerId":{"type":"string","id":7},"failureCode":{"type":"string","id":8}}}}],
+  ["admit.v1",{"Event":{"fields":{"offset":{"type":"uint64","id":1},"time":{"type":"google.protobuf.Timestamp","id":2},"type":{"type":"string","id":3},"tenant":{"type":"string","id":4},"key":{"type":"string","id":5},"id":{"type":"string","id":6},"workerId":{"type":"string","id":7},"failureCode":{"type":"string","id":8},"limitChange":{"type":"LimitChange","id":9}}}}],
   ["admit.v1",{"SessionCall":{"oneofs":{"request":{"oneof":["acquire","renew","release"]}},"fields":{"id":{"type":"uint64","id":1},"timeout":{"type":"google.protobuf.Duration","id":2},"acquire":{"type":"AcquireRequest","id":3},"renew":{"type":"RenewRequest","id":4},"release":{"type":"ReleaseRequest","id":5},"traceparent":{"type":"string","id":6}}}}],
   ["admit.v1",{"SessionAnswer":{"oneofs":{"outcome":{"oneof":["acquire","renew","release","failure"]}},"fields":{"id":{"type":"uint64","id":1},"acquire":{"type":"AcquireResponse","id":2},"renew":{"type":"RenewResponse","id":3},"release":{"type":"ReleaseResponse","id":4},"failure":{"type":"CallStatus","id":5}}}}],
   ["admit.v1",{"Permit":{"fields":{"token":{"type":"string","id":1},"fence":{"type":"int64","id":2},"expiresIn":{"type":"google.protobuf.Duration","id":3},"pool":{"type":"string","id":4},"tenant":{"type":"string","id":5},"lane":{"type":"string","id":6},"state":{"type":"PermitState","id":7},"waited":{"type":"google.protobuf.Duration","id":8},"atMaxHold":{"type":"bool","id":9}}}}],
@@ -140,10 +142,12 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"ItemError":{"fields":{"reason":{"type":"string","id":1},"message":{"type":"string","id":2},"field":{"type":"string","id":3}}}}],
   ["admit.v1",{"EntryState":{"values":{"ENTRY_STATE_UNSPECIFIED":0,"ENTRY_STATE_QUEUED":1,"ENTRY_STATE_CLAIMED":2,"ENTRY_STATE_DEAD":3}}}],
   ["admit.v1",{"Attempt":{"fields":{"number":{"type":"int32","id":1},"outcome":{"type":"Outcome","id":2},"endedAt":{"type":"google.protobuf.Timestamp","id":3},"workerId":{"type":"string","id":4},"failureCode":{"type":"string","id":5}}}}],
+  ["admit.v1",{"LimitChange":{"fields":{"limit":{"type":"int64","id":1},"previous":{"type":"int64","id":2},"cause":{"type":"LimitCause","id":3},"keyValue":{"type":"string","id":4}}}}],
   ["admit.v1",{"CallStatus":{"fields":{"code":{"type":"int32","id":1},"message":{"type":"string","id":2},"details":{"rule":"repeated","type":"google.protobuf.Any","id":3}}}}],
   ["admit.v1",{"PermitState":{"values":{"PERMIT_STATE_UNSPECIFIED":0,"PERMIT_STATE_LIVE":1,"PERMIT_STATE_RELEASED":2,"PERMIT_STATE_LOST":3,"PERMIT_STATE_CANCELLED":4,"PERMIT_STATE_SPENT":5}}}],
   ["admit.v1",{"Limit":{"fields":{"name":{"type":"string","id":1},"scope":{"type":"Scope","id":2},"capacity":{"type":"int64","id":3},"used":{"type":"int64","id":4},"asked":{"type":"int64","id":5},"reserve":{"type":"int64","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"holders":{"type":"int64","id":8},"refundable":{"type":"int64","id":9}},"nested":{"Scope":{"values":{"SCOPE_UNSPECIFIED":0,"SCOPE_POOL":1,"SCOPE_TENANT":2,"SCOPE_LANE":3,"SCOPE_KEY":4}}}}}],
   ["admit.v1",{"TrafficCounts":{"fields":{"granted":{"type":"int64","id":1},"cost":{"type":"int64","id":2},"refused":{"type":"int64","id":3},"refusals":{"rule":"repeated","type":"RefusalCount","id":4},"usage":{"type":"int64","id":5},"maxError":{"type":"int64","id":6},"window":{"type":"google.protobuf.Duration","id":7}}}}],
+  ["admit.v1",{"LimitCause":{"values":{"LIMIT_CAUSE_UNSPECIFIED":0,"LIMIT_CAUSE_SUCCESS":1,"LIMIT_CAUSE_THROTTLED":2,"LIMIT_CAUSE_OVERLOADED":3,"LIMIT_CAUSE_POLICY":4}}}],
   ["google.protobuf",{"Any":{"fields":{"type_url":{"type":"string","id":1},"value":{"type":"bytes","id":2}}}}],
   ["admit.v1",{"RefusalCount":{"fields":{"reason":{"type":"Reason","id":1},"count":{"type":"int64","id":2}}}}],
 ];

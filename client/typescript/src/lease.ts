@@ -29,6 +29,8 @@ export interface Permit extends Grant {
   setObserved(remaining: Record<string, number>): void;
   /** Reports that the provider does not bill the call, so the release refunds window and one_shot buckets. */
   setUnbilled(): void;
+  /** Reports that the backend was slow or unreachable, so the release lowers the permit's adaptive buckets. */
+  setOverloaded(): void;
   /** Reports this code instead of the error's type if the work fails. Invalid characters become `_`. */
   setFailureCode(code: string): void;
 }
@@ -39,7 +41,7 @@ type Extension = Partial<Pick<api.Permit, 'expiresInMs' | 'atMaxHold'>>;
 export class Lease {
   readonly permit: Permit;
   /** What the work reported for the release. */
-  readonly usage: Partial<Pick<api.ReleaseRequest, 'actualCost' | 'actualCosts' | 'observed' | 'unbilled'>> = {};
+  readonly usage: Partial<Pick<api.ReleaseRequest, 'actualCost' | 'actualCosts' | 'observed' | 'unbilled' | 'overloaded'>> = {};
   /** Why the work must stop, once it must. */
   stopped?: Error;
   /** Why the lease is no longer renewed. */
@@ -75,6 +77,9 @@ export class Lease {
       },
       setUnbilled: () => {
         this.usage.unbilled = true;
+      },
+      setOverloaded: () => {
+        this.usage.overloaded = true;
       },
       setFailureCode: (code) => {
         check('code', code, is.string);

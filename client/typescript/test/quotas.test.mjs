@@ -17,6 +17,7 @@ const node = await startNode([
   { name: 'protected', fairness: { protect: true }, buckets: [{ ...hourly, name: 'provider', capacity: 10 }] },
   { name: 'single', max_active: 1 },
   { name: 'trial', buckets: [{ name: 'calls', scope: 'TENANT', capacity: 5, one_shot: true }] },
+  { name: 'adaptive', buckets: [{ name: 'calls', scope: 'POOL', capacity: 2, concurrent: true, adaptive: { min: 1 } }] },
 ]);
 const tenant = 'acme';
 const hours = (seconds) => Math.round(seconds / 3600);
@@ -48,6 +49,18 @@ test('an unbilled call costs no allowance', async (t) => {
   const client = connect(t);
   await client.permit('trial', { tenant, cost: 3 }, (permit) => permit.setUnbilled());
   assert.equal((await client.take('trial', { tenant, reportLimits: true })).limits[0].remaining, 4);
+});
+
+test('overloaded lowers an adaptive limit', async (t) => {
+  const client = connect(t);
+  const limits = [];
+  for (let call = 0; call < 6; call++) {
+    await client.permit('adaptive', { tenant, reportLimits: true }, (permit) => {
+      limits.push(permit.limits[0].capacity);
+      if (call === 4) permit.setOverloaded();
+    });
+  }
+  assert.deepEqual(limits, [1, 1, 1, 1, 2, 1]);
 });
 
 test('a wrong name is reported, and the permit is released', async (t) => {

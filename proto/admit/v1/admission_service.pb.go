@@ -815,6 +815,7 @@ type ReleaseRequest struct {
 	// is delayed by retry_after instead, at least 1 s. Any other name is ignored
 	// for a claim (see bucket_ignored) and INVALID_ARGUMENT for other permits.
 	// From feature level 4 it can be a KEY bucket, which pauses for the permit's key.
+	// If the permit holds adaptive buckets, empty means those; only a retry_after pauses them.
 	// At feature level 1, a wrong name is always INVALID_ARGUMENT, and so is an
 	// empty one unless the pool has exactly one POOL bucket.
 	// INVALID_ARGUMENT with any other outcome.
@@ -849,7 +850,10 @@ type ReleaseRequest struct {
 	// AcquireRequest.tenant, and it must not begin with "admit.". It is kept in a claimed
 	// entry's history if the release spends an attempt. INVALID_ARGUMENT with DONE. A cluster
 	// below feature level 3 ignores it.
-	FailureCode   string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	FailureCode string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	// The backend was slow or unreachable, whatever the outcome. It lowers the adaptive buckets
+	// that the permit holds, as THROTTLED does, and pauses nothing. Ignored if there are none.
+	Overloaded    bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -959,6 +963,13 @@ func (x *ReleaseRequest) GetFailureCode() string {
 		return x.FailureCode
 	}
 	return ""
+}
+
+func (x *ReleaseRequest) GetOverloaded() bool {
+	if x != nil {
+		return x.Overloaded
+	}
+	return false
 }
 
 // ReleaseResponse is the result of a Release.
@@ -1746,7 +1757,7 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\x12\x1e\n" +
 	"\vat_max_hold\x18\x03 \x01(\bR\tatMaxHold\x125\n" +
 	"\vloss_reason\x18\x04 \x01(\x0e2\x14.admit.v1.LossReasonR\n" +
-	"lossReason\"\xf7\x04\n" +
+	"lossReason\"\x97\x05\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1762,7 +1773,10 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\bobserved\x18\t \x03(\v2&.admit.v1.ReleaseRequest.ObservedEntryR\bobserved\x12\x1a\n" +
 	"\bunbilled\x18\n" +
 	" \x01(\bR\bunbilled\x12!\n" +
-	"\ffailure_code\x18\v \x01(\tR\vfailureCode\x1a>\n" +
+	"\ffailure_code\x18\v \x01(\tR\vfailureCode\x12\x1e\n" +
+	"\n" +
+	"overloaded\x18\f \x01(\bR\n" +
+	"overloaded\x1a>\n" +
 	"\x10ActualCostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a;\n" +

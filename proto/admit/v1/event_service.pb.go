@@ -38,6 +38,7 @@ type Event struct {
 	//	admit.lane.yielding     the lane
 	//	admit.lane.resumed      the lane
 	//	admit.policy.changed    the revision
+	//	admit.limit.changed     the adaptive bucket
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	// The tenant. Empty for an event of the whole pool.
 	Tenant string `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
@@ -49,7 +50,9 @@ type Event struct {
 	// of the permit. Set from feature level 3.
 	WorkerId string `protobuf:"bytes,7,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// With the same types: as in Attempt.
-	FailureCode   string `protobuf:"bytes,8,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	FailureCode string `protobuf:"bytes,8,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	// Set with admit.limit.changed.
+	LimitChange   *LimitChange `protobuf:"bytes,9,opt,name=limit_change,json=limitChange,proto3" json:"limit_change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -138,6 +141,13 @@ func (x *Event) GetFailureCode() string {
 		return x.FailureCode
 	}
 	return ""
+}
+
+func (x *Event) GetLimitChange() *LimitChange {
+	if x != nil {
+		return x.LimitChange
+	}
+	return nil
 }
 
 // EventSpec is an event to publish.
@@ -1180,7 +1190,7 @@ var File_admit_v1_event_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_event_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1cadmit/v1/event_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x17admit/v1/shedding.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdd\x01\n" +
+	"\x1cadmit/v1/event_service.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x17admit/v1/decision.proto\x1a\x17admit/v1/shedding.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x97\x02\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
@@ -1189,7 +1199,8 @@ const file_admit_v1_event_service_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02id\x18\x06 \x01(\tR\x02id\x12\x1b\n" +
 	"\tworker_id\x18\a \x01(\tR\bworkerId\x12!\n" +
-	"\ffailure_code\x18\b \x01(\tR\vfailureCode\"Y\n" +
+	"\ffailure_code\x18\b \x01(\tR\vfailureCode\x128\n" +
+	"\flimit_change\x18\t \x01(\v2\x15.admit.v1.LimitChangeR\vlimitChange\"Y\n" +
 	"\tEventSpec\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x16\n" +
@@ -1299,35 +1310,37 @@ var file_admit_v1_event_service_proto_goTypes = []any{
 	(*DeleteConsumerRequest)(nil),  // 14: admit.v1.DeleteConsumerRequest
 	(*DeleteConsumerResponse)(nil), // 15: admit.v1.DeleteConsumerResponse
 	(*timestamppb.Timestamp)(nil),  // 16: google.protobuf.Timestamp
-	(*Shedding)(nil),               // 17: admit.v1.Shedding
-	(*ItemError)(nil),              // 18: admit.v1.ItemError
+	(*LimitChange)(nil),            // 17: admit.v1.LimitChange
+	(*Shedding)(nil),               // 18: admit.v1.Shedding
+	(*ItemError)(nil),              // 19: admit.v1.ItemError
 }
 var file_admit_v1_event_service_proto_depIdxs = []int32{
 	16, // 0: admit.v1.Event.time:type_name -> google.protobuf.Timestamp
-	1,  // 1: admit.v1.PublishRequest.events:type_name -> admit.v1.EventSpec
-	4,  // 2: admit.v1.PublishResponse.results:type_name -> admit.v1.PublishResult
-	17, // 3: admit.v1.PublishResponse.shedding:type_name -> admit.v1.Shedding
-	18, // 4: admit.v1.PublishResult.error:type_name -> admit.v1.ItemError
-	0,  // 5: admit.v1.WatchEventsResponse.events:type_name -> admit.v1.Event
-	0,  // 6: admit.v1.ListEventsResponse.events:type_name -> admit.v1.Event
-	13, // 7: admit.v1.ListConsumersResponse.consumers:type_name -> admit.v1.Consumer
-	2,  // 8: admit.v1.EventService.Publish:input_type -> admit.v1.PublishRequest
-	5,  // 9: admit.v1.EventService.WatchEvents:input_type -> admit.v1.WatchEventsRequest
-	7,  // 10: admit.v1.EventService.ListEvents:input_type -> admit.v1.ListEventsRequest
-	9,  // 11: admit.v1.EventService.CommitOffset:input_type -> admit.v1.CommitOffsetRequest
-	11, // 12: admit.v1.EventService.ListConsumers:input_type -> admit.v1.ListConsumersRequest
-	14, // 13: admit.v1.EventService.DeleteConsumer:input_type -> admit.v1.DeleteConsumerRequest
-	3,  // 14: admit.v1.EventService.Publish:output_type -> admit.v1.PublishResponse
-	6,  // 15: admit.v1.EventService.WatchEvents:output_type -> admit.v1.WatchEventsResponse
-	8,  // 16: admit.v1.EventService.ListEvents:output_type -> admit.v1.ListEventsResponse
-	10, // 17: admit.v1.EventService.CommitOffset:output_type -> admit.v1.CommitOffsetResponse
-	12, // 18: admit.v1.EventService.ListConsumers:output_type -> admit.v1.ListConsumersResponse
-	15, // 19: admit.v1.EventService.DeleteConsumer:output_type -> admit.v1.DeleteConsumerResponse
-	14, // [14:20] is the sub-list for method output_type
-	8,  // [8:14] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	17, // 1: admit.v1.Event.limit_change:type_name -> admit.v1.LimitChange
+	1,  // 2: admit.v1.PublishRequest.events:type_name -> admit.v1.EventSpec
+	4,  // 3: admit.v1.PublishResponse.results:type_name -> admit.v1.PublishResult
+	18, // 4: admit.v1.PublishResponse.shedding:type_name -> admit.v1.Shedding
+	19, // 5: admit.v1.PublishResult.error:type_name -> admit.v1.ItemError
+	0,  // 6: admit.v1.WatchEventsResponse.events:type_name -> admit.v1.Event
+	0,  // 7: admit.v1.ListEventsResponse.events:type_name -> admit.v1.Event
+	13, // 8: admit.v1.ListConsumersResponse.consumers:type_name -> admit.v1.Consumer
+	2,  // 9: admit.v1.EventService.Publish:input_type -> admit.v1.PublishRequest
+	5,  // 10: admit.v1.EventService.WatchEvents:input_type -> admit.v1.WatchEventsRequest
+	7,  // 11: admit.v1.EventService.ListEvents:input_type -> admit.v1.ListEventsRequest
+	9,  // 12: admit.v1.EventService.CommitOffset:input_type -> admit.v1.CommitOffsetRequest
+	11, // 13: admit.v1.EventService.ListConsumers:input_type -> admit.v1.ListConsumersRequest
+	14, // 14: admit.v1.EventService.DeleteConsumer:input_type -> admit.v1.DeleteConsumerRequest
+	3,  // 15: admit.v1.EventService.Publish:output_type -> admit.v1.PublishResponse
+	6,  // 16: admit.v1.EventService.WatchEvents:output_type -> admit.v1.WatchEventsResponse
+	8,  // 17: admit.v1.EventService.ListEvents:output_type -> admit.v1.ListEventsResponse
+	10, // 18: admit.v1.EventService.CommitOffset:output_type -> admit.v1.CommitOffsetResponse
+	12, // 19: admit.v1.EventService.ListConsumers:output_type -> admit.v1.ListConsumersResponse
+	15, // 20: admit.v1.EventService.DeleteConsumer:output_type -> admit.v1.DeleteConsumerResponse
+	15, // [15:21] is the sub-list for method output_type
+	9,  // [9:15] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_event_service_proto_init() }
@@ -1335,6 +1348,7 @@ func file_admit_v1_event_service_proto_init() {
 	if File_admit_v1_event_service_proto != nil {
 		return
 	}
+	file_admit_v1_adaptive_proto_init()
 	file_admit_v1_decision_proto_init()
 	file_admit_v1_shedding_proto_init()
 	file_admit_v1_event_service_proto_msgTypes[5].OneofWrappers = []any{

@@ -363,7 +363,9 @@ type ConsultedLimit struct {
 	// The limit. Its retry_after is unset if it does not block.
 	Limit *Limit `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Why the limit blocks, or REASON_UNSPECIFIED if it does not.
-	Reason        Reason `protobuf:"varint,2,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
+	Reason Reason `protobuf:"varint,2,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
+	// Set for an adaptive bucket.
+	Adaptive      *AdaptiveLimit `protobuf:"bytes,3,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -410,6 +412,13 @@ func (x *ConsultedLimit) GetReason() Reason {
 		return x.Reason
 	}
 	return Reason_REASON_UNSPECIFIED
+}
+
+func (x *ConsultedLimit) GetAdaptive() *AdaptiveLimit {
+	if x != nil {
+		return x.Adaptive
+	}
+	return nil
 }
 
 // TenantShare is a tenant's entitlement and usage in a pool.
@@ -970,7 +979,7 @@ var File_admit_v1_explanation_proto protoreflect.FileDescriptor
 
 const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\n" +
-	"\x1aadmit/v1/explanation.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"\x96\x04\n" +
+	"\x1aadmit/v1/explanation.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"\x96\x04\n" +
 	"\x0eExplainRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1012,10 +1021,11 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x05entry\x18\f \x01(\v2\x17.admit.v1.EntryStandingR\x05entry\x120\n" +
 	"\x06permit\x18\r \x01(\v2\x18.admit.v1.PermitStandingR\x06permit\x121\n" +
 	"\atraffic\x18\x0e \x01(\v2\x17.admit.v1.TenantTrafficR\atraffic\x12!\n" +
-	"\fpaused_group\x18\x0f \x01(\tR\vpausedGroup\"a\n" +
+	"\fpaused_group\x18\x0f \x01(\tR\vpausedGroup\"\x96\x01\n" +
 	"\x0eConsultedLimit\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.admit.v1.LimitR\x05limit\x12(\n" +
-	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\"\xe9\x01\n" +
+	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x123\n" +
+	"\badaptive\x18\x03 \x01(\v2\x17.admit.v1.AdaptiveLimitR\badaptive\"\xe9\x01\n" +
 	"\vTenantShare\x12\x1a\n" +
 	"\bentitled\x18\x01 \x01(\bR\bentitled\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12)\n" +
@@ -1091,9 +1101,10 @@ var file_admit_v1_explanation_proto_goTypes = []any{
 	(*TenantTraffic)(nil),       // 13: admit.v1.TenantTraffic
 	(*Limit)(nil),               // 14: admit.v1.Limit
 	(Reason)(0),                 // 15: admit.v1.Reason
-	(Limit_Scope)(0),            // 16: admit.v1.Limit.Scope
-	(*Entry)(nil),               // 17: admit.v1.Entry
-	(*Permit)(nil),              // 18: admit.v1.Permit
+	(*AdaptiveLimit)(nil),       // 16: admit.v1.AdaptiveLimit
+	(Limit_Scope)(0),            // 17: admit.v1.Limit.Scope
+	(*Entry)(nil),               // 18: admit.v1.Entry
+	(*Permit)(nil),              // 19: admit.v1.Permit
 }
 var file_admit_v1_explanation_proto_depIdxs = []int32{
 	9,  // 0: admit.v1.ExplainRequest.costs:type_name -> admit.v1.ExplainRequest.CostsEntry
@@ -1109,17 +1120,18 @@ var file_admit_v1_explanation_proto_depIdxs = []int32{
 	13, // 10: admit.v1.Explanation.traffic:type_name -> admit.v1.TenantTraffic
 	14, // 11: admit.v1.ConsultedLimit.limit:type_name -> admit.v1.Limit
 	15, // 12: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
-	5,  // 13: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
-	11, // 14: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
-	16, // 15: admit.v1.TokenReservation.scope:type_name -> admit.v1.Limit.Scope
-	17, // 16: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
-	11, // 17: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
-	18, // 18: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	16, // 13: admit.v1.ConsultedLimit.adaptive:type_name -> admit.v1.AdaptiveLimit
+	5,  // 14: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
+	11, // 15: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
+	17, // 16: admit.v1.TokenReservation.scope:type_name -> admit.v1.Limit.Scope
+	18, // 17: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
+	11, // 18: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
+	19, // 19: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_explanation_proto_init() }
@@ -1127,6 +1139,7 @@ func file_admit_v1_explanation_proto_init() {
 	if File_admit_v1_explanation_proto != nil {
 		return
 	}
+	file_admit_v1_adaptive_proto_init()
 	file_admit_v1_decision_proto_init()
 	file_admit_v1_entry_proto_init()
 	file_admit_v1_permit_proto_init()

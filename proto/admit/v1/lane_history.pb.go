@@ -28,7 +28,9 @@ type PoolSample struct {
 	// The sample's age, by the node's clock.
 	Ago *durationpb.Duration `protobuf:"bytes,1,opt,name=ago,proto3" json:"ago,omitempty"`
 	// The lanes that the pool had, highest first.
-	Lanes         []*LaneSample `protobuf:"bytes,2,rep,name=lanes,proto3" json:"lanes,omitempty"`
+	Lanes []*LaneSample `protobuf:"bytes,2,rep,name=lanes,proto3" json:"lanes,omitempty"`
+	// The pool's adaptive POOL buckets.
+	Limits        []*LimitSample `protobuf:"bytes,3,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -77,6 +79,77 @@ func (x *PoolSample) GetLanes() []*LaneSample {
 	return nil
 }
 
+func (x *PoolSample) GetLimits() []*LimitSample {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+// LimitSample is a sample of one adaptive bucket.
+type LimitSample struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bucket's name.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// Its limit.
+	Limit int64 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The tokens that live permits hold.
+	Used          int64 `protobuf:"varint,3,opt,name=used,proto3" json:"used,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitSample) Reset() {
+	*x = LimitSample{}
+	mi := &file_admit_v1_lane_history_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitSample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitSample) ProtoMessage() {}
+
+func (x *LimitSample) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_lane_history_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitSample.ProtoReflect.Descriptor instead.
+func (*LimitSample) Descriptor() ([]byte, []int) {
+	return file_admit_v1_lane_history_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *LimitSample) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *LimitSample) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *LimitSample) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
 // LaneSample is a sample of one lane.
 type LaneSample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -94,7 +167,7 @@ type LaneSample struct {
 
 func (x *LaneSample) Reset() {
 	*x = LaneSample{}
-	mi := &file_admit_v1_lane_history_proto_msgTypes[1]
+	mi := &file_admit_v1_lane_history_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -106,7 +179,7 @@ func (x *LaneSample) String() string {
 func (*LaneSample) ProtoMessage() {}
 
 func (x *LaneSample) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_lane_history_proto_msgTypes[1]
+	mi := &file_admit_v1_lane_history_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -119,7 +192,7 @@ func (x *LaneSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneSample.ProtoReflect.Descriptor instead.
 func (*LaneSample) Descriptor() ([]byte, []int) {
-	return file_admit_v1_lane_history_proto_rawDescGZIP(), []int{1}
+	return file_admit_v1_lane_history_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *LaneSample) GetLane() string {
@@ -154,11 +227,16 @@ var File_admit_v1_lane_history_proto protoreflect.FileDescriptor
 
 const file_admit_v1_lane_history_proto_rawDesc = "" +
 	"\n" +
-	"\x1badmit/v1/lane_history.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"e\n" +
+	"\x1badmit/v1/lane_history.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\x94\x01\n" +
 	"\n" +
 	"PoolSample\x12+\n" +
 	"\x03ago\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ago\x12*\n" +
-	"\x05lanes\x18\x02 \x03(\v2\x14.admit.v1.LaneSampleR\x05lanes\"\x88\x01\n" +
+	"\x05lanes\x18\x02 \x03(\v2\x14.admit.v1.LaneSampleR\x05lanes\x12-\n" +
+	"\x06limits\x18\x03 \x03(\v2\x15.admit.v1.LimitSampleR\x06limits\"O\n" +
+	"\vLimitSample\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x12\n" +
+	"\x04used\x18\x03 \x01(\x03R\x04used\"\x88\x01\n" +
 	"\n" +
 	"LaneSample\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x14\n" +
@@ -179,21 +257,23 @@ func file_admit_v1_lane_history_proto_rawDescGZIP() []byte {
 	return file_admit_v1_lane_history_proto_rawDescData
 }
 
-var file_admit_v1_lane_history_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_admit_v1_lane_history_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_admit_v1_lane_history_proto_goTypes = []any{
 	(*PoolSample)(nil),          // 0: admit.v1.PoolSample
-	(*LaneSample)(nil),          // 1: admit.v1.LaneSample
-	(*durationpb.Duration)(nil), // 2: google.protobuf.Duration
+	(*LimitSample)(nil),         // 1: admit.v1.LimitSample
+	(*LaneSample)(nil),          // 2: admit.v1.LaneSample
+	(*durationpb.Duration)(nil), // 3: google.protobuf.Duration
 }
 var file_admit_v1_lane_history_proto_depIdxs = []int32{
-	2, // 0: admit.v1.PoolSample.ago:type_name -> google.protobuf.Duration
-	1, // 1: admit.v1.PoolSample.lanes:type_name -> admit.v1.LaneSample
-	2, // 2: admit.v1.LaneSample.oldest_age:type_name -> google.protobuf.Duration
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	3, // 0: admit.v1.PoolSample.ago:type_name -> google.protobuf.Duration
+	2, // 1: admit.v1.PoolSample.lanes:type_name -> admit.v1.LaneSample
+	1, // 2: admit.v1.PoolSample.limits:type_name -> admit.v1.LimitSample
+	3, // 3: admit.v1.LaneSample.oldest_age:type_name -> google.protobuf.Duration
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_lane_history_proto_init() }
@@ -207,7 +287,7 @@ func file_admit_v1_lane_history_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_lane_history_proto_rawDesc), len(file_admit_v1_lane_history_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1002,8 +1002,7 @@ type Bucket struct {
 	Capacity *int64 `protobuf:"varint,3,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
 	// Tokens added per period, 1 to 2^53. Required unless `blocked`, `one_shot`, `window`, `sliding` or `concurrent`.
 	Refill *int64 `protobuf:"varint,4,opt,name=refill,proto3,oneof" json:"refill,omitempty"`
-	// The refill period, or the span of a sliding bucket, 1 ms to 366 d. Required
-	// with `refill` or `sliding`.
+	// The refill period, or the span of a sliding bucket, 1 ms to 366 d. Required with `refill` or `sliding`.
 	Period *durationpb.Duration `protobuf:"bytes,5,opt,name=period,proto3" json:"period,omitempty"`
 	// How a permit is charged. Defaults to COST. After a change, outstanding
 	// permits settle by their original charge, for up to 16 changes.
@@ -1012,15 +1011,13 @@ type Bucket struct {
 	Blocked bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	// Grant the capacity once and never refill. Cannot be combined with refill or period.
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
-	// Lets others lease tokens. If unset, only the leader grants. Not allowed
-	// with `blocked`, `one_shot`, `sliding`, `concurrent` or a PERMIT charge.
+	// Lets others lease tokens. Not allowed with `blocked`, `one_shot`, `sliding`, `concurrent` or a PERMIT charge.
 	Share *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
 	// Charge the request's `costs[meter]` instead of its `cost`. 1 to 64 of
 	// `A-Z a-z 0-9 . _ -`. Not with charge PERMIT. Requires feature level 2.
 	Meter string `protobuf:"bytes,10,opt,name=meter,proto3" json:"meter,omitempty"`
 	// Apply only to these categories of the pool; empty means all. The buckets of a
-	// pool can name 256 categories in total (64 below feature level 3).
-	// Requires feature level 2.
+	// pool can name 256 categories in total (64 below feature level 3). Requires feature level 2.
 	Categories []string `protobuf:"bytes,11,rep,name=categories,proto3" json:"categories,omitempty"`
 	// With scope KEY: the name in the request's `keys`. 1 to 64 of `A-Z a-z 0-9 . _ -`.
 	Key string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
@@ -1035,7 +1032,9 @@ type Bucket struct {
 	Sliding bool `protobuf:"varint,15,opt,name=sliding,proto3" json:"sliding,omitempty"`
 	// Tokens return when their permit ends, and `rate_only` requests skip the bucket. Not with `refill`,
 	// `period`, `sliding`, `window`, `one_shot`, `blocked`, `share` or an Envoy rule. Requires feature level 4.
-	Concurrent    bool `protobuf:"varint,16,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
+	Concurrent bool `protobuf:"varint,16,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
+	// Lets a concurrent bucket find its own limit, up to `capacity`. Requires feature level 4.
+	Adaptive      *Adaptive `protobuf:"bytes,17,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1180,6 +1179,13 @@ func (x *Bucket) GetConcurrent() bool {
 		return x.Concurrent
 	}
 	return false
+}
+
+func (x *Bucket) GetAdaptive() *Adaptive {
+	if x != nil {
+		return x.Adaptive
+	}
+	return nil
 }
 
 // TokenShare lets a holder (a client, sidecar or node) lease bucket tokens for one
@@ -2202,7 +2208,7 @@ var File_admit_v1_policy_proto protoreflect.FileDescriptor
 
 const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\".\n" +
+	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x1egoogle/protobuf/duration.proto\".\n" +
 	"\x06Policy\x12$\n" +
 	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xbc\b\n" +
 	"\x04Pool\x12\x12\n" +
@@ -2266,7 +2272,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"EnvoyEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x16\n" +
-	"\x06shared\x18\x03 \x01(\bR\x06shared\"\x82\x06\n" +
+	"\x06shared\x18\x03 \x01(\bR\x06shared\"\xb2\x06\n" +
 	"\x06Bucket\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x16.admit.v1.Bucket.ScopeR\x05scope\x12\x1f\n" +
@@ -2288,7 +2294,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\asliding\x18\x0f \x01(\bR\asliding\x12\x1e\n" +
 	"\n" +
 	"concurrent\x18\x10 \x01(\bR\n" +
-	"concurrent\"=\n" +
+	"concurrent\x12.\n" +
+	"\badaptive\x18\x11 \x01(\v2\x12.admit.v1.AdaptiveR\badaptive\"=\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04POOL\x10\x01\x12\n" +
@@ -2491,6 +2498,7 @@ var file_admit_v1_policy_proto_goTypes = []any{
 	nil,                         // 28: admit.v1.Tenant.BucketsEntry
 	nil,                         // 29: admit.v1.Tenant.LaneMaxActiveEntry
 	(*durationpb.Duration)(nil), // 30: google.protobuf.Duration
+	(*Adaptive)(nil),            // 31: admit.v1.Adaptive
 }
 var file_admit_v1_policy_proto_depIdxs = []int32{
 	8,  // 0: admit.v1.Policy.pools:type_name -> admit.v1.Pool
@@ -2518,33 +2526,34 @@ var file_admit_v1_policy_proto_depIdxs = []int32{
 	3,  // 22: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
 	13, // 23: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
 	2,  // 24: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
-	30, // 25: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
-	30, // 26: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
-	4,  // 27: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	27, // 28: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
-	16, // 29: admit.v1.Lane.yield:type_name -> admit.v1.Yield
-	15, // 30: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	30, // 31: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	30, // 32: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	30, // 33: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
-	18, // 34: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
-	18, // 35: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
-	5,  // 36: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	28, // 37: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	29, // 38: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	30, // 39: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	30, // 40: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	30, // 41: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	30, // 42: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	30, // 43: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	6,  // 44: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
-	30, // 45: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
-	19, // 46: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	47, // [47:47] is the sub-list for method output_type
-	47, // [47:47] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	31, // 25: admit.v1.Bucket.adaptive:type_name -> admit.v1.Adaptive
+	30, // 26: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
+	30, // 27: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
+	4,  // 28: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	27, // 29: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
+	16, // 30: admit.v1.Lane.yield:type_name -> admit.v1.Yield
+	15, // 31: admit.v1.Lane.batch:type_name -> admit.v1.Batch
+	30, // 32: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	30, // 33: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	30, // 34: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	18, // 35: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
+	18, // 36: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
+	5,  // 37: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
+	28, // 38: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	29, // 39: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	30, // 40: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	30, // 41: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	30, // 42: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	30, // 43: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	30, // 44: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 45: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	30, // 46: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
+	19, // 47: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	48, // [48:48] is the sub-list for method output_type
+	48, // [48:48] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }
@@ -2552,6 +2561,7 @@ func file_admit_v1_policy_proto_init() {
 	if File_admit_v1_policy_proto != nil {
 		return
 	}
+	file_admit_v1_adaptive_proto_init()
 	file_admit_v1_policy_proto_msgTypes[1].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[5].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[6].OneofWrappers = []any{}

@@ -470,8 +470,7 @@ func (x *ListTenantsResponse) GetAge() *durationpb.Duration {
 // TenantStatus is the status per tenant of a pool.
 type TenantStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The effective settings, including bucket defaults. Only caps that do not
-	// apply are unset.
+	// The effective settings, including bucket defaults. Only caps that do not apply are unset.
 	Share *Tenant `protobuf:"bytes,1,opt,name=share,proto3" json:"share,omitempty"`
 	// The source of the tenant's settings.
 	Source TenantStatus_Source `protobuf:"varint,2,opt,name=source,proto3,enum=admit.v1.TenantStatus_Source" json:"source,omitempty"`
@@ -2209,16 +2208,16 @@ type BucketHealth struct {
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	// Whether the bucket is paused or blocked.
 	Paused bool `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`
-	// The time until a provider's pause ends. Unset if there is none, or if an
-	// operator paused it.
+	// The time until a provider's pause ends. Unset if there is none, or if an operator paused it.
 	PausedFor *durationpb.Duration `protobuf:"bytes,5,opt,name=paused_for,json=pausedFor,proto3" json:"paused_for,omitempty"`
-	// Tokens leased to sidecars. They are excluded from `level` and do not
-	// refill.
+	// Tokens leased to sidecars. They are excluded from `level` and do not refill.
 	Lent int64 `protobuf:"varint,6,opt,name=lent,proto3" json:"lent,omitempty"`
 	// Whether the policy or an override blocks the bucket.
 	Blocked bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	// Whether it is a concurrent bucket, of which live permits hold `capacity` minus `level`.
-	Concurrent    bool `protobuf:"varint,8,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
+	Concurrent bool `protobuf:"varint,8,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
+	// Set for an adaptive bucket, whose `capacity` here is its current limit.
+	Adaptive      *AdaptiveLimit `protobuf:"bytes,9,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2309,11 +2308,18 @@ func (x *BucketHealth) GetConcurrent() bool {
 	return false
 }
 
+func (x *BucketHealth) GetAdaptive() *AdaptiveLimit {
+	if x != nil {
+		return x.Adaptive
+	}
+	return nil
+}
+
 var File_admit_v1_status_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x14admit/v1/entry.proto\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\"]\n" +
+	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x14admit/v1/entry.proto\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\"]\n" +
 	"\x10DebugPoolRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"c\n" +
@@ -2489,7 +2495,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\vreclaim_age\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"reclaimAge\x12\x1a\n" +
-	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xf8\x01\n" +
+	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xad\x02\n" +
 	"\fBucketHealth\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x03R\x05level\x12\x1a\n" +
@@ -2501,7 +2507,8 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\ablocked\x18\a \x01(\bR\ablocked\x12\x1e\n" +
 	"\n" +
 	"concurrent\x18\b \x01(\bR\n" +
-	"concurrent2\xed\x05\n" +
+	"concurrent\x123\n" +
+	"\badaptive\x18\t \x01(\v2\x17.admit.v1.AdaptiveLimitR\badaptive2\xed\x05\n" +
 	"\rStatusService\x12J\n" +
 	"\vQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n" +
 	"\vLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12D\n" +
@@ -2568,7 +2575,8 @@ var file_admit_v1_status_service_proto_goTypes = []any{
 	(*Explanation)(nil),           // 36: admit.v1.Explanation
 	(*PoolSample)(nil),            // 37: admit.v1.PoolSample
 	(*HeldTotal)(nil),             // 38: admit.v1.HeldTotal
-	(*ExplainRequest)(nil),        // 39: admit.v1.ExplainRequest
+	(*AdaptiveLimit)(nil),         // 39: admit.v1.AdaptiveLimit
+	(*ExplainRequest)(nil),        // 40: admit.v1.ExplainRequest
 }
 var file_admit_v1_status_service_proto_depIdxs = []int32{
 	28, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
@@ -2613,31 +2621,32 @@ var file_admit_v1_status_service_proto_depIdxs = []int32{
 	28, // 39: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
 	28, // 40: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
 	28, // 41: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
-	20, // 42: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
-	22, // 43: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
-	3,  // 44: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
-	5,  // 45: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
-	8,  // 46: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
-	12, // 47: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
-	14, // 48: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
-	16, // 49: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
-	39, // 50: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
-	1,  // 51: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
-	21, // 52: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
-	23, // 53: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
-	4,  // 54: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
-	6,  // 55: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
-	9,  // 56: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
-	13, // 57: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
-	15, // 58: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
-	17, // 59: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
-	19, // 60: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
-	2,  // 61: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
-	52, // [52:62] is the sub-list for method output_type
-	42, // [42:52] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	39, // 42: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
+	20, // 43: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
+	22, // 44: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
+	3,  // 45: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
+	5,  // 46: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
+	8,  // 47: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
+	12, // 48: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
+	14, // 49: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
+	16, // 50: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
+	40, // 51: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
+	1,  // 52: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
+	21, // 53: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
+	23, // 54: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
+	4,  // 55: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
+	6,  // 56: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
+	9,  // 57: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
+	13, // 58: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
+	15, // 59: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
+	17, // 60: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
+	19, // 61: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
+	2,  // 62: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
+	53, // [53:63] is the sub-list for method output_type
+	43, // [43:53] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_status_service_proto_init() }
@@ -2645,6 +2654,7 @@ func file_admit_v1_status_service_proto_init() {
 	if File_admit_v1_status_service_proto != nil {
 		return
 	}
+	file_admit_v1_adaptive_proto_init()
 	file_admit_v1_entry_proto_init()
 	file_admit_v1_explanation_proto_init()
 	file_admit_v1_lane_history_proto_init()

@@ -23,6 +23,7 @@ func everyOp() []admission.Op {
 			ops[i] = fullSchedule()
 		case *admission.Release:
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
+			op.Overloaded = true
 			op.FailureCode = "Timeout"
 		case *admission.LeaseShare:
 			op.Buckets = "a,b,"
@@ -110,6 +111,7 @@ func fullPolicy() admission.Policy {
 	r.Overdraw, r.Replaces, r.DenyWhenFull = true, []string{"f"}, true
 	p.Pools[0].Buckets[0].Sliding = true
 	p.Pools[0].Buckets[0].Concurrent = true
+	p.Pools[0].Buckets[0].AdaptiveMin = 2
 	return p
 }
 

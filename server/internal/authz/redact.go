@@ -153,7 +153,7 @@ func (v tenantView) explanation(e *admitv1.Explanation) {
 	hideUsage(e.GetShed())
 	for _, consulted := range e.GetLimits() {
 		if l := consulted.GetLimit(); shared(l) {
-			l.Holders, l.Refundable, l.Used = 0, 0, 0
+			l.Holders, l.Refundable, l.Used, consulted.Adaptive = 0, 0, 0, nil
 			if consulted.GetReason() != admitv1.Reason_REASON_UNSPECIFIED {
 				l.Used = l.Capacity
 			}

@@ -154,7 +154,7 @@ func WritePublish(a raftstore.Answer, r *admission.PublishResult) *admitv1.Publi
 func WriteEvent(e *admission.Event) *admitv1.Event {
 	return &admitv1.Event{
 		Offset: e.Offset, Time: timestamppb.New(time.Unix(0, int64(e.Time))), Type: e.Type, Tenant: e.Tenant, Key: e.Key, Id: e.ID,
-		WorkerId: e.WorkerID, FailureCode: e.FailureCode,
+		WorkerId: e.WorkerID, FailureCode: e.FailureCode, LimitChange: writeLimitChange(e.LimitChange),
 	}
 }
 

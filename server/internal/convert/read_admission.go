@@ -130,6 +130,7 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 		Bucket:     c.optional(c.name, "bucket", in.GetBucket()),
 		TenantOnly: in.GetTenantOnly(),
 		Unbilled:   in.GetUnbilled(),
+		Overloaded: in.GetOverloaded(),
 
 		ActualCosts: c.amounts("actual_costs", in.GetActualCosts()),
 		Observed:    c.amounts("observed", in.GetObserved()),

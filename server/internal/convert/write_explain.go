@@ -23,7 +23,7 @@ func WriteExplanation(e *admission.Explanation) *admitv1.Explanation {
 		out.Shed = writeShed(e.Shed)
 	}
 	for _, l := range e.Limits {
-		out.Limits = append(out.Limits, &admitv1.ConsultedLimit{Limit: writeLimit(l.Limit), Reason: Reasons[l.Reason]})
+		out.Limits = append(out.Limits, &admitv1.ConsultedLimit{Limit: writeLimit(l.Limit), Reason: Reasons[l.Reason], Adaptive: writeAdaptive(l.Adaptive)})
 	}
 	if e.Pool != "" && e.Lane != "" {
 		out.Share = writeShare(&e.Share)

@@ -80,7 +80,7 @@ func reclaimAge(l admission.LaneHealth) *durationpb.Duration {
 func writeBucketHealth(b admission.BucketHealth) *admitv1.BucketHealth {
 	return &admitv1.BucketHealth{
 		Bucket: b.Bucket, Level: b.Level, Capacity: b.Capacity, Lent: b.Lent, Paused: b.Paused, PausedFor: Given(b.PausedFor),
-		Blocked: b.Blocked, Concurrent: b.Concurrent,
+		Blocked: b.Blocked, Concurrent: b.Concurrent, Adaptive: writeAdaptive(b.Adaptive),
 	}
 }
 

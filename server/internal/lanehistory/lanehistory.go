@@ -1,4 +1,4 @@
-// Package lanehistory samples each lane's depth, active permits and oldest age every 5 seconds,
+// Package lanehistory samples each lane's depth, active permits and oldest age, and each adaptive limit, every 5 seconds,
 // and keeps the last 15 minutes in memory for the LaneHistory call.
 package lanehistory
 
@@ -17,7 +17,7 @@ import (
 )
 
 // How much a node remembers of how the lanes stood. A sample of a lane is 56 bytes, so
-// that all take 10 MB at most.
+// that all take 10 MB at most. As many limits take less.
 const (
 	historyInterval = 5 * time.Second
 	historySpan     = 15 * time.Minute
@@ -49,8 +49,14 @@ type History struct {
 
 // historySample is one look at the lanes, in the order of the policy.
 type historySample struct {
-	at    time.Time // zero where none was taken yet
-	lanes []laneSample
+	at     time.Time // zero where none was taken yet
+	lanes  []laneSample
+	limits []limitSample
+}
+
+type limitSample struct {
+	pool, bucket string
+	limit, used  int64
 }
 
 type laneSample struct {
@@ -113,7 +119,7 @@ func (h *History) Sample(now time.Time) {
 	defer h.mu.Unlock()
 	s := &h.ring[h.next]
 	h.next = (h.next + 1) % historySamples
-	s.at = now
+	s.at, s.limits = now, sampleLimits(pools)
 	// Another array, as long as what is in it: a policy that was large once does not
 	// stay in memory.
 	s.lanes = make([]laneSample, 0, min(countLanes(pools), historyLanes))
@@ -124,6 +130,17 @@ func (h *History) Sample(now time.Time) {
 	}
 	h.kept.Set(float64(len(s.lanes)))
 	h.leftOut.Set(float64(countLanes(pools) - len(s.lanes)))
+}
+
+func sampleLimits(pools []admission.PoolHealth) (limits []limitSample) {
+	for _, p := range pools {
+		for _, b := range p.Buckets {
+			if b.Adaptive.Limit > 0 && len(limits) < historyLanes {
+				limits = append(limits, limitSample{p.Pool, b.Bucket, b.Adaptive.Limit, b.Capacity - b.Level})
+			}
+		}
+	}
+	return limits
 }
 
 func countLanes(pools []admission.PoolHealth) (n int) {
@@ -148,6 +165,11 @@ func (h *History) Pool(pool string, now time.Time) []*admitv1.PoolSample {
 		for _, l := range s.lanes {
 			if l.pool == pool {
 				sample.Lanes = append(sample.Lanes, l.write())
+			}
+		}
+		for _, l := range s.limits {
+			if l.pool == pool {
+				sample.Limits = append(sample.Limits, &admitv1.LimitSample{Bucket: l.bucket, Limit: l.limit, Used: l.used})
 			}
 		}
 		if len(sample.Lanes) > 0 {

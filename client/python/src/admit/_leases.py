@@ -140,6 +140,7 @@ def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequ
         actual_costs=permit._actual_costs,
         observed=permit._observed,
         unbilled=permit._unbilled,
+        overloaded=permit._overloaded,
     )
     error = permit._failure or error
     match error:

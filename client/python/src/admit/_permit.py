@@ -45,6 +45,7 @@ class Permit:
         self._actual_costs: dict[str, int] = {}
         self._observed: dict[str, int] = {}
         self._unbilled = False
+        self._overloaded = False
         self._failure: BaseException | None = None
         self._failure_code = ""
         self._ttl, self._stop_at, self._renew_at, self._at_max_hold = 0.0, -math.inf, math.inf, False
@@ -78,6 +79,10 @@ class Permit:
     def set_unbilled(self) -> None:
         """Report that the provider does not bill the call, so the release refunds window and one_shot buckets."""
         self._unbilled = True
+
+    def set_overloaded(self) -> None:
+        """Report that the backend was slow or unreachable, so the release lowers the permit's adaptive buckets."""
+        self._overloaded = True
 
     def set_failure_code(self, code: str) -> None:
         """Report this code instead of the exception's type if the work fails. Invalid characters become `_`."""

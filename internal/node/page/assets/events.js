@@ -3,6 +3,7 @@
 import { read } from "./api.js";
 import { h, part } from "./dom.js";
 import { moment } from "./words.js";
+import { change } from "./adaptive.js";
 
 const tones = new Map([["admit.entry.dead", "bad"], ["admit.permit.expired", "warn"], ["admit.provider.paused", "warn"], ["admit.lane.yielding", "warn"]]);
 
@@ -27,5 +28,6 @@ function body(list) {
   return h("ul", {}, list.events.toReversed().map((e) => h("li", { "data-key": e.offset },
     h("span", { class: "type " + (tones.get(e.type) ?? "") }, e.type),
     h("time", { datetime: e.time, title: `${e.time}, offset ${e.offset}` }, moment(e.time)),
-    h("small", { title: e.key }, e.tenant && [h("bdi", {}, e.tenant), e.key && " · "], e.type === "admit.policy.changed" && "revision ", h("bdi", {}, e.key)))));
+    h("small", { title: e.key }, e.tenant && [h("bdi", {}, e.tenant), e.key && " · "], e.type === "admit.policy.changed" && "revision ", h("bdi", {}, e.key),
+      e.limit_change && [" ", h("bdi", {}, e.limit_change.key_value), " ", change(e.limit_change)]))));
 }

@@ -4,6 +4,8 @@ import { h, part, bar } from "./dom.js";
 import { count, number, span } from "./words.js";
 import { tenantLink } from "./shares.js";
 import { pauseButton } from "./actions.js";
+import { adaptiveRule, limitChart } from "./adaptive.js";
+import { pastLimits } from "./history.js";
 
 const resets = { MINUTE: "every minute", HOUR: "every hour", DAY: "at midnight", WEEK: "on Monday", MONTH: "on the 1st" };
 
@@ -23,22 +25,25 @@ const inUse = (b) => `${count(number(b.capacity) - number(b.level))} in use, unt
 
 const left = (b) => number(b.capacity) > 0 ? number(b.level) / number(b.capacity) : 0;
 
-// gauge shows a bucket of the pool with its `button`, or one of `tenant` with `owner` before its name.
-export function gauge(b, policy, { tenant, owner, button }) {
+// gauge shows a bucket of the pool with its `button` and its limit's `samples`, or one of `tenant` with `owner` before its name.
+export function gauge(b, policy, { tenant, owner, button, samples }) {
   const low = b.paused || left(b) < 0.1;
   return h("li", { "data-key": tenant ? `${tenant.share.id} ${b.bucket}` : b.bucket },
     h("span", {}, owner && [owner, " "], b.bucket, b.paused && h("span", { class: "tag bad" }, b.blocked ? "blocked" : b.paused_for === undefined ? "paused" : "paused for " + span(b.paused_for)), button),
     h("span", { class: "n" }, h("b", { class: low ? "bad" : null }, count(b.level)), h("small", {}, " of " + count(b.capacity))),
     bar(number(b.level), number(b.capacity), `${count(b.level)} of ${count(b.capacity)} tokens`, undefined, low ? "bad" : ""),
-    h("small", { class: "rule" }, b.concurrent && !b.blocked ? inUse(b) : rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`));
+    h("small", { class: "rule" }, b.concurrent && !b.blocked ? inUse(b) : rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`),
+    b.adaptive && [adaptiveRule(b.adaptive), samples && limitChart(b.bucket, samples)]);
 }
 
 export function quota(pool, policy, seen) {
   const lowest = (seen.tenants?.tenants ?? []).flatMap((tenant) => (tenant.buckets ?? []).map((b) => ({ tenant, b })))
     .filter(({ b }) => left(b) < 1).sort((x, y) => left(x.b) - left(y.b)).slice(0, 2);
   return part("buckets", "Quota left", "tokens",
-    pool.buckets ? h("ul", { class: "gauges" }, pool.buckets.map((b) => gauge(b, policy, { button: !b.blocked && pauseButton(pool.pool, { bucket: b.bucket }, b.paused) })))
-      : h("p", { class: "none" }, "No pool-level buckets."),
+    pool.buckets ? h("ul", { class: "gauges" }, pool.buckets.map((b) => gauge(b, policy, {
+      button: !b.blocked && pauseButton(pool.pool, { bucket: b.bucket }, b.paused),
+      samples: b.adaptive && pastLimits(pool.pool, b.bucket, seen.period.seconds),
+    }))) : h("p", { class: "none" }, "No pool-level buckets."),
     lowest.length > 0 && [h("h4", {}, "Lowest tenant quotas", seen.tenants.next_page_token && " of the first 1,000 tenants"),
       h("ul", { class: "gauges" }, lowest.map(({ tenant, b }) => gauge(b, policy, { tenant, owner: tenantLink(tenant.share.id) })))]);
 }

@@ -1877,7 +1877,9 @@ type Release struct {
 	// Whether the provider does not bill the call. Level 3.
 	Unbilled bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
 	// Why the attempt failed. Level 3.
-	FailureCode   string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	FailureCode string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	// Whether it lowers adaptive buckets. Level 4.
+	Overloaded    bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1987,6 +1989,13 @@ func (x *Release) GetFailureCode() string {
 		return x.FailureCode
 	}
 	return ""
+}
+
+func (x *Release) GetOverloaded() bool {
+	if x != nil {
+		return x.Overloaded
+	}
+	return false
 }
 
 // Token names a permit.
@@ -2528,7 +2537,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05total\x18\x03 \x01(\x03R\x05total\"J\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
-	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xdf\x02\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xff\x02\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -2544,7 +2553,10 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\bobserved\x18\t \x01(\tR\bobserved\x12\x1a\n" +
 	"\bunbilled\x18\n" +
 	" \x01(\bR\bunbilled\x12!\n" +
-	"\ffailure_code\x18\v \x01(\tR\vfailureCode\"e\n" +
+	"\ffailure_code\x18\v \x01(\tR\vfailureCode\x12\x1e\n" +
+	"\n" +
+	"overloaded\x18\f \x01(\bR\n" +
+	"overloaded\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +

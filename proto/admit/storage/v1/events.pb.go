@@ -430,7 +430,9 @@ type EventRow struct {
 	// The worker of the attempt that it is about. Level 3.
 	WorkerId string `protobuf:"bytes,6,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// Why the attempt failed. Level 3.
-	FailureCode   string `protobuf:"bytes,7,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	FailureCode string `protobuf:"bytes,7,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	// The change of an adaptive limit that it is about. Level 4.
+	LimitChange   *LimitChange `protobuf:"bytes,8,opt,name=limit_change,json=limitChange,proto3" json:"limit_change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -514,6 +516,13 @@ func (x *EventRow) GetFailureCode() string {
 	return ""
 }
 
+func (x *EventRow) GetLimitChange() *LimitChange {
+	if x != nil {
+		return x.LimitChange
+	}
+	return nil
+}
+
 // OpenPauseRow is a bucket's pause whose end is still to be reported as an event.
 type OpenPauseRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -587,6 +596,79 @@ func (x *OpenPauseRow) GetUntil() int64 {
 	return 0
 }
 
+// LimitChange is one change of an adaptive limit. Level 4.
+type LimitChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new limit.
+	Limit int64 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The limit before.
+	Previous int64 `protobuf:"varint,2,opt,name=previous,proto3" json:"previous,omitempty"`
+	// Why it changed: 1 success, 2 throttled, 3 overloaded, 4 policy.
+	Cause uint32 `protobuf:"varint,3,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The key's value, for a KEY bucket.
+	KeyValue      string `protobuf:"bytes,4,opt,name=key_value,json=keyValue,proto3" json:"key_value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitChange) Reset() {
+	*x = LimitChange{}
+	mi := &file_admit_storage_v1_events_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitChange) ProtoMessage() {}
+
+func (x *LimitChange) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_events_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitChange.ProtoReflect.Descriptor instead.
+func (*LimitChange) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *LimitChange) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *LimitChange) GetPrevious() int64 {
+	if x != nil {
+		return x.Previous
+	}
+	return 0
+}
+
+func (x *LimitChange) GetCause() uint32 {
+	if x != nil {
+		return x.Cause
+	}
+	return 0
+}
+
+func (x *LimitChange) GetKeyValue() string {
+	if x != nil {
+		return x.KeyValue
+	}
+	return ""
+}
+
 var File_admit_storage_v1_events_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_events_proto_rawDesc = "" +
@@ -616,7 +698,7 @@ const file_admit_storage_v1_events_proto_rawDesc = "" +
 	"\x06offset\x18\x04 \x01(\x04R\x06offset\"5\n" +
 	"\tStreamRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
-	"\x05first\x18\x02 \x01(\x04R\x05first\"\xcb\x01\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\"\x8d\x02\n" +
 	"\bEventRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
@@ -624,12 +706,18 @@ const file_admit_storage_v1_events_proto_rawDesc = "" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12/\n" +
 	"\x04spec\x18\x05 \x01(\v2\x1b.admit.storage.v1.EventSpecR\x04spec\x12\x1b\n" +
 	"\tworker_id\x18\x06 \x01(\tR\bworkerId\x12!\n" +
-	"\ffailure_code\x18\a \x01(\tR\vfailureCode\"h\n" +
+	"\ffailure_code\x18\a \x01(\tR\vfailureCode\x12@\n" +
+	"\flimit_change\x18\b \x01(\v2\x1d.admit.storage.v1.LimitChangeR\vlimitChange\"h\n" +
 	"\fOpenPauseRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x16\n" +
 	"\x06bucket\x18\x03 \x01(\tR\x06bucket\x12\x14\n" +
-	"\x05until\x18\x04 \x01(\x03R\x05untilB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x05until\x18\x04 \x01(\x03R\x05until\"r\n" +
+	"\vLimitChange\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x1a\n" +
+	"\bprevious\x18\x02 \x01(\x03R\bprevious\x12\x14\n" +
+	"\x05cause\x18\x03 \x01(\rR\x05cause\x12\x1b\n" +
+	"\tkey_value\x18\x04 \x01(\tR\bkeyValueB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_events_proto_rawDescOnce sync.Once
@@ -643,7 +731,7 @@ func file_admit_storage_v1_events_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_events_proto_rawDescData
 }
 
-var file_admit_storage_v1_events_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_admit_storage_v1_events_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_admit_storage_v1_events_proto_goTypes = []any{
 	(*EventSpec)(nil),      // 0: admit.storage.v1.EventSpec
 	(*Publish)(nil),        // 1: admit.storage.v1.Publish
@@ -653,15 +741,17 @@ var file_admit_storage_v1_events_proto_goTypes = []any{
 	(*StreamRow)(nil),      // 5: admit.storage.v1.StreamRow
 	(*EventRow)(nil),       // 6: admit.storage.v1.EventRow
 	(*OpenPauseRow)(nil),   // 7: admit.storage.v1.OpenPauseRow
+	(*LimitChange)(nil),    // 8: admit.storage.v1.LimitChange
 }
 var file_admit_storage_v1_events_proto_depIdxs = []int32{
 	0, // 0: admit.storage.v1.Publish.events:type_name -> admit.storage.v1.EventSpec
 	0, // 1: admit.storage.v1.EventRow.spec:type_name -> admit.storage.v1.EventSpec
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	8, // 2: admit.storage.v1.EventRow.limit_change:type_name -> admit.storage.v1.LimitChange
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_events_proto_init() }
@@ -675,7 +765,7 @@ func file_admit_storage_v1_events_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_events_proto_rawDesc), len(file_admit_storage_v1_events_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

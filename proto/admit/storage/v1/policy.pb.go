@@ -653,7 +653,9 @@ type BucketPolicy struct {
 	// Whether it allows the capacity in any span of the period. Level 3.
 	Sliding bool `protobuf:"varint,14,opt,name=sliding,proto3" json:"sliding,omitempty"`
 	// Whether its tokens return when their permit ends. Level 4.
-	Concurrent    bool `protobuf:"varint,15,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
+	Concurrent bool `protobuf:"varint,15,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
+	// The lowest limit if it is adaptive, or 0. Level 4.
+	AdaptiveMin   int64 `protobuf:"varint,16,opt,name=adaptive_min,json=adaptiveMin,proto3" json:"adaptive_min,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -791,6 +793,13 @@ func (x *BucketPolicy) GetConcurrent() bool {
 		return x.Concurrent
 	}
 	return false
+}
+
+func (x *BucketPolicy) GetAdaptiveMin() int64 {
+	if x != nil {
+		return x.AdaptiveMin
+	}
+	return 0
 }
 
 // TokenShare says how much of a bucket sidecars may hold, and on what terms.
@@ -1620,7 +1629,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x03R\x04base\x12\x16\n" +
 	"\x06factor\x18\x03 \x01(\x03R\x06factor\x12\x10\n" +
-	"\x03max\x18\x04 \x01(\x03R\x03max\"\xc6\x03\n" +
+	"\x03max\x18\x04 \x01(\x03R\x03max\"\xe9\x03\n" +
 	"\fBucketPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\rR\x05scope\x12\x1a\n" +
@@ -1642,7 +1651,8 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\asliding\x18\x0e \x01(\bR\asliding\x12\x1e\n" +
 	"\n" +
 	"concurrent\x18\x0f \x01(\bR\n" +
-	"concurrent\"~\n" +
+	"concurrent\x12!\n" +
+	"\fadaptive_min\x18\x10 \x01(\x03R\vadaptiveMin\"~\n" +
 	"\n" +
 	"TokenShare\x12\x10\n" +
 	"\x03max\x18\x01 \x01(\x03R\x03max\x12\x10\n" +

@@ -638,6 +638,13 @@ func (m *BucketPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.AdaptiveMin != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AdaptiveMin))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.Concurrent {
 		i--
 		if m.Concurrent {
@@ -1658,6 +1665,9 @@ func (m *BucketPolicy) SizeVT() (n int) {
 	}
 	if m.Concurrent {
 		n += 2
+	}
+	if m.AdaptiveMin != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.AdaptiveMin))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3967,6 +3977,25 @@ func (m *BucketPolicy) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Concurrent = bool(v != 0)
+		case 16:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AdaptiveMin", wireType)
+			}
+			m.AdaptiveMin = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.AdaptiveMin |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

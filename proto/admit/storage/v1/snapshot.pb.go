@@ -1454,7 +1454,9 @@ type BucketRow struct {
 	// While a sliding bucket is paced: the last instant at which returning tokens are withheld. Level 3.
 	PacedUntil int64 `protobuf:"varint,11,opt,name=paced_until,json=pacedUntil,proto3" json:"paced_until,omitempty"`
 	// When the withheld tokens have all been given out. Level 3.
-	DrainsAt      int64 `protobuf:"varint,12,opt,name=drains_at,json=drainsAt,proto3" json:"drains_at,omitempty"`
+	DrainsAt int64 `protobuf:"varint,12,opt,name=drains_at,json=drainsAt,proto3" json:"drains_at,omitempty"`
+	// What it has learned, if it is adaptive. Level 4.
+	Adaptive      *AdaptiveRow `protobuf:"bytes,13,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1571,6 +1573,13 @@ func (x *BucketRow) GetDrainsAt() int64 {
 		return x.DrainsAt
 	}
 	return 0
+}
+
+func (x *BucketRow) GetAdaptive() *AdaptiveRow {
+	if x != nil {
+		return x.Adaptive
+	}
+	return nil
 }
 
 // LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
@@ -2612,7 +2621,9 @@ type KeyRow struct {
 	// As in BucketRow. Level 4.
 	PausedUntil int64 `protobuf:"varint,10,opt,name=paused_until,json=pausedUntil,proto3" json:"paused_until,omitempty"`
 	// As in BucketRow. Level 4.
-	Throttles     uint32 `protobuf:"varint,11,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	Throttles uint32 `protobuf:"varint,11,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	// As in BucketRow. Level 4.
+	Adaptive      *AdaptiveRow `protobuf:"bytes,12,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2724,11 +2735,18 @@ func (x *KeyRow) GetThrottles() uint32 {
 	return 0
 }
 
+func (x *KeyRow) GetAdaptive() *AdaptiveRow {
+	if x != nil {
+		return x.Adaptive
+	}
+	return nil
+}
+
 var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
+	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x0eformat_version\x18\x01 \x01(\rR\rformatVersion\x12#\n" +
 	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\x12\x14\n" +
@@ -2842,7 +2860,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xe4\x02\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\x9f\x03\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2858,7 +2876,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	" \x01(\fR\x03log\x12\x1f\n" +
 	"\vpaced_until\x18\v \x01(\x03R\n" +
 	"pacedUntil\x12\x1b\n" +
-	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\"\xd4\x01\n" +
+	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\x129\n" +
+	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\"\xd4\x01\n" +
 	"\bLayerRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +
@@ -2952,7 +2971,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\bFrontRow\x12\x12\n" +
 	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12\x14\n" +
-	"\x05later\x18\x03 \x01(\x03R\x05later\"\x86\x02\n" +
+	"\x05later\x18\x03 \x01(\x03R\x05later\"\xc1\x02\n" +
 	"\x06KeyRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
@@ -2965,7 +2984,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x03log\x18\t \x01(\fR\x03log\x12!\n" +
 	"\fpaused_until\x18\n" +
 	" \x01(\x03R\vpausedUntil\x12\x1c\n" +
-	"\tthrottles\x18\v \x01(\rR\tthrottlesB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\tthrottles\x18\v \x01(\rR\tthrottles\x129\n" +
+	"\badaptive\x18\f \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptiveB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_snapshot_proto_rawDescOnce sync.Once
@@ -3020,7 +3040,8 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
 	(*Calendar)(nil),       // 37: admit.storage.v1.Calendar
 	(*SweepRow)(nil),       // 38: admit.storage.v1.SweepRow
-	(*ParkingRow)(nil),     // 39: admit.storage.v1.ParkingRow
+	(*AdaptiveRow)(nil),    // 39: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 40: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
@@ -3064,16 +3085,18 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	20, // 38: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
 	9,  // 39: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
 	6,  // 40: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	11, // 41: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	15, // 42: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	9,  // 43: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	39, // 44: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	37, // 45: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	46, // [46:46] is the sub-list for method output_type
-	46, // [46:46] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	39, // 41: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	11, // 42: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	15, // 43: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 44: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	40, // 45: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	37, // 46: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	39, // 47: admit.storage.v1.KeyRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	48, // [48:48] is the sub-list for method output_type
+	48, // [48:48] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3081,6 +3104,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	if File_admit_storage_v1_snapshot_proto != nil {
 		return
 	}
+	file_admit_storage_v1_adaptive_proto_init()
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_work_rows_proto_init()

@@ -47,6 +47,7 @@ func init() {
 			eventlogEvent.EventSpec = pStoragev1EventSpecToEventlogEventSpec((*source).Spec)
 			eventlogEvent.WorkerID = (*source).WorkerId
 			eventlogEvent.FailureCode = (*source).FailureCode
+			eventlogEvent.LimitChange = pStoragev1LimitChangeToPEventlogLimitChange((*source).LimitChange)
 		}
 		return eventlogEvent
 	}
@@ -77,6 +78,18 @@ func pStoragev1EventSpecToEventlogEventSpec(source *v1.EventSpec) admission.Even
 		eventlogEventSpec.Key = (*source).Key
 	}
 	return eventlogEventSpec
+}
+func pStoragev1LimitChangeToPEventlogLimitChange(source *v1.LimitChange) *admission.LimitChange {
+	var pEventlogLimitChange *admission.LimitChange
+	if source != nil {
+		var eventlogLimitChange admission.LimitChange
+		eventlogLimitChange.Limit = (*source).Limit
+		eventlogLimitChange.Previous = (*source).Previous
+		eventlogLimitChange.Cause = admission.LimitCause(narrowUint8((*source).Cause))
+		eventlogLimitChange.KeyValue = (*source).KeyValue
+		pEventlogLimitChange = &eventlogLimitChange
+	}
+	return pEventlogLimitChange
 }
 func AcquireFromStorage(source *v1.Acquire) *admission.Acquire {
 	var pAdmissionAcquire *admission.Acquire
@@ -486,6 +499,7 @@ func EventRowToStorage(source admission.EventRow) *v1.EventRow {
 	storagev1EventRow.Spec = eventlogEventSpecToPStoragev1EventSpec(source.Event.EventSpec)
 	storagev1EventRow.WorkerId = source.Event.WorkerID
 	storagev1EventRow.FailureCode = source.Event.FailureCode
+	storagev1EventRow.LimitChange = pEventlogLimitChangeToPStoragev1LimitChange(source.Event.LimitChange)
 	return &storagev1EventRow
 }
 func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
@@ -554,6 +568,7 @@ func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
 	target.Log = widenString(source.Log)
 	target.PausedUntil = logtimeInstantToInt64(source.PausedUntil)
 	target.Throttles = source.Throttles
+	target.Adaptive = pAdaptiveStateToPStoragev1AdaptiveRow(source.Adaptive)
 }
 func FillRetryPolicy(target *v1.RetryPolicy, source admission.RetryPolicy) {
 	target.MaxAttempts = source.MaxAttempts
@@ -608,6 +623,7 @@ func KeyRowFromStorage(source *v1.KeyRow) admission.KeyRow {
 		admissionKeyRow.Log = narrowString((*source).Log)
 		admissionKeyRow.PausedUntil = admission.Instant((*source).PausedUntil)
 		admissionKeyRow.Throttles = (*source).Throttles
+		admissionKeyRow.Adaptive = pStoragev1AdaptiveRowToPAdaptiveState((*source).Adaptive)
 	}
 	return admissionKeyRow
 }
@@ -1295,6 +1311,7 @@ func ReleaseFromStorage(source *v1.Release) *admission.Release {
 		admissionRelease.TenantOnly = (*source).TenantOnly
 		admissionRelease.Unbilled = (*source).Unbilled
 		admissionRelease.FailureCode = (*source).FailureCode
+		admissionRelease.Overloaded = (*source).Overloaded
 		pAdmissionRelease = &admissionRelease
 	}
 	return pAdmissionRelease
@@ -1314,6 +1331,7 @@ func ReleaseToStorage(source *admission.Release) *v1.Release {
 		storagev1Release.Observed = packedAmountsToString((*source).Observed)
 		storagev1Release.Unbilled = (*source).Unbilled
 		storagev1Release.FailureCode = (*source).FailureCode
+		storagev1Release.Overloaded = (*source).Overloaded
 		pStoragev1Release = &storagev1Release
 	}
 	return pStoragev1Release
@@ -1702,6 +1720,13 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
 	return &storagev1WaiterRow
 }
+func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.SignalRunRow {
+	var storagev1SignalRunRow v1.SignalRunRow
+	storagev1SignalRunRow.Tenant = source.Tenant
+	storagev1SignalRunRow.Signals = source.Signals
+	storagev1SignalRunRow.Since = source.Since
+	return &storagev1SignalRunRow
+}
 func admissionDeadCursorToPStoragev1DeadCursor(source admission.DeadCursor) *v1.DeadCursor {
 	var storagev1DeadCursor v1.DeadCursor
 	storagev1DeadCursor.After = source.After
@@ -1793,6 +1818,7 @@ func limitBucketRowToPStoragev1BucketRow(source admission.BucketRow) *v1.BucketR
 	storagev1BucketRow.Log = widenString(source.Log)
 	storagev1BucketRow.PacedUntil = logtimeInstantToInt64(source.PacedUntil)
 	storagev1BucketRow.DrainsAt = logtimeInstantToInt64(source.DrainsAt)
+	storagev1BucketRow.Adaptive = pAdaptiveStateToPStoragev1AdaptiveRow(source.Adaptive)
 	return &storagev1BucketRow
 }
 func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.CalendarRow {
@@ -1811,6 +1837,45 @@ func logtimeInstantToInt64(source admission.Instant) int64 {
 func logtimeWallToInt64(source admission.Wall) int64 {
 	return int64(source)
 }
+func pAdaptiveStateToPStoragev1AdaptiveRow(source *admission.AdaptiveRow) *v1.AdaptiveRow {
+	var pStoragev1AdaptiveRow *v1.AdaptiveRow
+	if source != nil {
+		var storagev1AdaptiveRow v1.AdaptiveRow
+		storagev1AdaptiveRow.Limit = (*source).Limit
+		storagev1AdaptiveRow.Previous = (*source).Previous
+		storagev1AdaptiveRow.ChangedAt = logtimeInstantToInt64((*source).ChangedAt)
+		storagev1AdaptiveRow.Cause = widenUint8(uint8((*source).Cause))
+		storagev1AdaptiveRow.Credit = (*source).Credit
+		storagev1AdaptiveRow.Stress = (*source).Stress
+		storagev1AdaptiveRow.FullFence = (*source).FullFence
+		storagev1AdaptiveRow.Cut = (*source).Cut
+		storagev1AdaptiveRow.CutFence = (*source).CutFence
+		storagev1AdaptiveRow.Successes = (*source).Successes
+		if (*source).Runs != nil {
+			storagev1AdaptiveRow.Runs = make([]*v1.SignalRunRow, len((*source).Runs))
+			for i := 0; i < len((*source).Runs); i++ {
+				storagev1AdaptiveRow.Runs[i] = adaptiveRunToPStoragev1SignalRunRow((*source).Runs[i])
+			}
+		}
+		storagev1AdaptiveRow.Reported = (*source).Reported
+		storagev1AdaptiveRow.NextRise = logtimeInstantToInt64((*source).NextRise)
+		storagev1AdaptiveRow.NextFall = logtimeInstantToInt64((*source).NextFall)
+		pStoragev1AdaptiveRow = &storagev1AdaptiveRow
+	}
+	return pStoragev1AdaptiveRow
+}
+func pEventlogLimitChangeToPStoragev1LimitChange(source *admission.LimitChange) *v1.LimitChange {
+	var pStoragev1LimitChange *v1.LimitChange
+	if source != nil {
+		var storagev1LimitChange v1.LimitChange
+		storagev1LimitChange.Limit = (*source).Limit
+		storagev1LimitChange.Previous = (*source).Previous
+		storagev1LimitChange.Cause = widenUint8(uint8((*source).Cause))
+		storagev1LimitChange.KeyValue = (*source).KeyValue
+		pStoragev1LimitChange = &storagev1LimitChange
+	}
+	return pStoragev1LimitChange
+}
 func pPolicyYieldToPStoragev1YieldPolicy(source *admission.YieldPolicy) *v1.YieldPolicy {
 	var pStoragev1YieldPolicy *v1.YieldPolicy
 	if source != nil {
@@ -1822,6 +1887,33 @@ func pPolicyYieldToPStoragev1YieldPolicy(source *admission.YieldPolicy) *v1.Yiel
 		pStoragev1YieldPolicy = &storagev1YieldPolicy
 	}
 	return pStoragev1YieldPolicy
+}
+func pStoragev1AdaptiveRowToPAdaptiveState(source *v1.AdaptiveRow) *admission.AdaptiveRow {
+	var pAdaptiveState *admission.AdaptiveRow
+	if source != nil {
+		var adaptiveState admission.AdaptiveRow
+		adaptiveState.Limit = (*source).Limit
+		adaptiveState.Previous = (*source).Previous
+		adaptiveState.ChangedAt = admission.Instant((*source).ChangedAt)
+		adaptiveState.Cause = admission.LimitCause(narrowUint8((*source).Cause))
+		adaptiveState.Credit = (*source).Credit
+		adaptiveState.Stress = (*source).Stress
+		adaptiveState.FullFence = (*source).FullFence
+		adaptiveState.Cut = (*source).Cut
+		adaptiveState.CutFence = (*source).CutFence
+		adaptiveState.Successes = (*source).Successes
+		if (*source).Runs != nil {
+			adaptiveState.Runs = make([]admission.SignalRunRow, len((*source).Runs))
+			for i := 0; i < len((*source).Runs); i++ {
+				adaptiveState.Runs[i] = pStoragev1SignalRunRowToAdaptiveRun((*source).Runs[i])
+			}
+		}
+		adaptiveState.Reported = (*source).Reported
+		adaptiveState.NextRise = admission.Instant((*source).NextRise)
+		adaptiveState.NextFall = admission.Instant((*source).NextFall)
+		pAdaptiveState = &adaptiveState
+	}
+	return pAdaptiveState
 }
 func pStoragev1BatchPolicyToPolicyBatch(source *v1.BatchPolicy) admission.BatchPolicy {
 	var policyBatch admission.BatchPolicy
@@ -1868,6 +1960,7 @@ func pStoragev1BucketPolicyToPolicyBucket(source *v1.BucketPolicy) admission.Buc
 		policyBucket.Calendar = pStoragev1CalendarToPolicyCalendar((*source).Calendar)
 		policyBucket.Sliding = (*source).Sliding
 		policyBucket.Concurrent = (*source).Concurrent
+		policyBucket.AdaptiveMin = (*source).AdaptiveMin
 	}
 	return policyBucket
 }
@@ -1886,6 +1979,7 @@ func pStoragev1BucketRowToLimitBucketRow(source *v1.BucketRow) admission.BucketR
 		limitBucketRow.Log = narrowString((*source).Log)
 		limitBucketRow.PacedUntil = admission.Instant((*source).PacedUntil)
 		limitBucketRow.DrainsAt = admission.Instant((*source).DrainsAt)
+		limitBucketRow.Adaptive = pStoragev1AdaptiveRowToPAdaptiveState((*source).Adaptive)
 	}
 	return limitBucketRow
 }
@@ -2131,6 +2225,15 @@ func pStoragev1RetryPolicyToPolicyRetry(source *v1.RetryPolicy) admission.RetryP
 	}
 	return policyRetry
 }
+func pStoragev1SignalRunRowToAdaptiveRun(source *v1.SignalRunRow) admission.SignalRunRow {
+	var adaptiveRun admission.SignalRunRow
+	if source != nil {
+		adaptiveRun.Tenant = (*source).Tenant
+		adaptiveRun.Signals = (*source).Signals
+		adaptiveRun.Since = (*source).Since
+	}
+	return adaptiveRun
+}
 func pStoragev1SweepRowToAdmissionSweepRow(source *v1.SweepRow) admission.SweepRow {
 	var admissionSweepRow admission.SweepRow
 	if source != nil {
@@ -2250,6 +2353,7 @@ func policyBucketToPStoragev1BucketPolicy(source admission.BucketPolicy) *v1.Buc
 	storagev1BucketPolicy.Calendar = calendarOrNil(source.Calendar)
 	storagev1BucketPolicy.Sliding = source.Sliding
 	storagev1BucketPolicy.Concurrent = source.Concurrent
+	storagev1BucketPolicy.AdaptiveMin = source.AdaptiveMin
 	return &storagev1BucketPolicy
 }
 func policyEnvoyEntryToPStoragev1EnvoyEntry(source admission.EnvoyEntry) *v1.EnvoyEntry {

@@ -13,12 +13,13 @@ from google.protobuf.internal import builder as _builder
 _sym_db = _symbol_database.Default()
 
 
+from admit.v1 import adaptive_pb2 as admit_dot_v1_dot_adaptive__pb2
 from admit.v1 import decision_pb2 as admit_dot_v1_dot_decision__pb2
 from admit.v1 import shedding_pb2 as admit_dot_v1_dot_shedding__pb2
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x61\x64mit/v1/event_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/decision.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa1\x01\n\x05\x45vent\x12\x0e\n\x06offset\x18\x01 \x01(\x04\x12(\n\x04time\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04type\x18\x03 \x01(\t\x12\x0e\n\x06tenant\x18\x04 \x01(\t\x12\x0b\n\x03key\x18\x05 \x01(\t\x12\n\n\x02id\x18\x06 \x01(\t\x12\x11\n\tworker_id\x18\x07 \x01(\t\x12\x14\n\x0c\x66\x61ilure_code\x18\x08 \x01(\t\"B\n\tEventSpec\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0b\n\x03key\x18\x04 \x01(\t\"C\n\x0ePublishRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12#\n\x06\x65vents\x18\x02 \x03(\x0b\x32\x13.admit.v1.EventSpec\"a\n\x0fPublishResponse\x12(\n\x07results\x18\x01 \x03(\x0b\x32\x17.admit.v1.PublishResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\"V\n\rPublishResult\x12\x0e\n\x06offset\x18\x01 \x01(\x04\x12\x11\n\tduplicate\x18\x02 \x01(\x08\x12\"\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x13.admit.v1.ItemError\"\x9e\x01\n\x12WatchEventsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05types\x18\x02 \x03(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x15\n\x0b\x66rom_offset\x18\x04 \x01(\x04H\x00\x12\x14\n\nfrom_start\x18\x05 \x01(\x08H\x00\x12\x12\n\x08\x63onsumer\x18\x06 \x01(\tH\x00\x12\x11\n\tstream_id\x18\x07 \x01(\tB\x07\n\x05start\"^\n\x13WatchEventsResponse\x12\x1f\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Event\x12\x13\n\x0bnext_offset\x18\x02 \x01(\x04\x12\x11\n\tstream_id\x18\x03 \x01(\t\"^\n\x11ListEventsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05types\x18\x02 \x03(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\r\n\x05limit\x18\x04 \x01(\x05\x12\r\n\x05stale\x18\x05 \x01(\x08\"`\n\x12ListEventsResponse\x12\x1f\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Event\x12\x14\n\x0c\x66irst_offset\x18\x02 \x01(\x04\x12\x13\n\x0bnext_offset\x18\x03 \x01(\x04\"h\n\x13\x43ommitOffsetRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x08\x63onsumer\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0e\n\x06offset\x18\x04 \x01(\x04\x12\x11\n\tstream_id\x18\x05 \x01(\t\"&\n\x14\x43ommitOffsetResponse\x12\x0e\n\x06offset\x18\x01 \x01(\x04\"C\n\x14ListConsumersRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\r\n\x05stale\x18\x03 \x01(\x08\"i\n\x15ListConsumersResponse\x12%\n\tconsumers\x18\x01 \x03(\x0b\x32\x12.admit.v1.Consumer\x12\x14\n\x0c\x66irst_offset\x18\x02 \x01(\x04\x12\x13\n\x0bnext_offset\x18\x03 \x01(\x04\"8\n\x08\x43onsumer\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0e\n\x06offset\x18\x03 \x01(\x04\"G\n\x15\x44\x65leteConsumerRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x08\x63onsumer\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\")\n\x16\x44\x65leteConsumerResponse\x12\x0f\n\x07\x64\x65leted\x18\x01 \x01(\x08\x32\xdb\x03\n\x0c\x45ventService\x12>\n\x07Publish\x12\x18.admit.v1.PublishRequest\x1a\x19.admit.v1.PublishResponse\x12L\n\x0bWatchEvents\x12\x1c.admit.v1.WatchEventsRequest\x1a\x1d.admit.v1.WatchEventsResponse0\x01\x12G\n\nListEvents\x12\x1b.admit.v1.ListEventsRequest\x1a\x1c.admit.v1.ListEventsResponse\x12M\n\x0c\x43ommitOffset\x12\x1d.admit.v1.CommitOffsetRequest\x1a\x1e.admit.v1.CommitOffsetResponse\x12P\n\rListConsumers\x12\x1e.admit.v1.ListConsumersRequest\x1a\x1f.admit.v1.ListConsumersResponse\x12S\n\x0e\x44\x65leteConsumer\x12\x1f.admit.v1.DeleteConsumerRequest\x1a .admit.v1.DeleteConsumerResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x61\x64mit/v1/event_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/adaptive.proto\x1a\x17\x61\x64mit/v1/decision.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xce\x01\n\x05\x45vent\x12\x0e\n\x06offset\x18\x01 \x01(\x04\x12(\n\x04time\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04type\x18\x03 \x01(\t\x12\x0e\n\x06tenant\x18\x04 \x01(\t\x12\x0b\n\x03key\x18\x05 \x01(\t\x12\n\n\x02id\x18\x06 \x01(\t\x12\x11\n\tworker_id\x18\x07 \x01(\t\x12\x14\n\x0c\x66\x61ilure_code\x18\x08 \x01(\t\x12+\n\x0climit_change\x18\t \x01(\x0b\x32\x15.admit.v1.LimitChange\"B\n\tEventSpec\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0b\n\x03key\x18\x04 \x01(\t\"C\n\x0ePublishRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12#\n\x06\x65vents\x18\x02 \x03(\x0b\x32\x13.admit.v1.EventSpec\"a\n\x0fPublishResponse\x12(\n\x07results\x18\x01 \x03(\x0b\x32\x17.admit.v1.PublishResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\"V\n\rPublishResult\x12\x0e\n\x06offset\x18\x01 \x01(\x04\x12\x11\n\tduplicate\x18\x02 \x01(\x08\x12\"\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x13.admit.v1.ItemError\"\x9e\x01\n\x12WatchEventsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05types\x18\x02 \x03(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x15\n\x0b\x66rom_offset\x18\x04 \x01(\x04H\x00\x12\x14\n\nfrom_start\x18\x05 \x01(\x08H\x00\x12\x12\n\x08\x63onsumer\x18\x06 \x01(\tH\x00\x12\x11\n\tstream_id\x18\x07 \x01(\tB\x07\n\x05start\"^\n\x13WatchEventsResponse\x12\x1f\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Event\x12\x13\n\x0bnext_offset\x18\x02 \x01(\x04\x12\x11\n\tstream_id\x18\x03 \x01(\t\"^\n\x11ListEventsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05types\x18\x02 \x03(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\r\n\x05limit\x18\x04 \x01(\x05\x12\r\n\x05stale\x18\x05 \x01(\x08\"`\n\x12ListEventsResponse\x12\x1f\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Event\x12\x14\n\x0c\x66irst_offset\x18\x02 \x01(\x04\x12\x13\n\x0bnext_offset\x18\x03 \x01(\x04\"h\n\x13\x43ommitOffsetRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x08\x63onsumer\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0e\n\x06offset\x18\x04 \x01(\x04\x12\x11\n\tstream_id\x18\x05 \x01(\t\"&\n\x14\x43ommitOffsetResponse\x12\x0e\n\x06offset\x18\x01 \x01(\x04\"C\n\x14ListConsumersRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\r\n\x05stale\x18\x03 \x01(\x08\"i\n\x15ListConsumersResponse\x12%\n\tconsumers\x18\x01 \x03(\x0b\x32\x12.admit.v1.Consumer\x12\x14\n\x0c\x66irst_offset\x18\x02 \x01(\x04\x12\x13\n\x0bnext_offset\x18\x03 \x01(\x04\"8\n\x08\x43onsumer\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0e\n\x06offset\x18\x03 \x01(\x04\"G\n\x15\x44\x65leteConsumerRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x08\x63onsumer\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\")\n\x16\x44\x65leteConsumerResponse\x12\x0f\n\x07\x64\x65leted\x18\x01 \x01(\x08\x32\xdb\x03\n\x0c\x45ventService\x12>\n\x07Publish\x12\x18.admit.v1.PublishRequest\x1a\x19.admit.v1.PublishResponse\x12L\n\x0bWatchEvents\x12\x1c.admit.v1.WatchEventsRequest\x1a\x1d.admit.v1.WatchEventsResponse0\x01\x12G\n\nListEvents\x12\x1b.admit.v1.ListEventsRequest\x1a\x1c.admit.v1.ListEventsResponse\x12M\n\x0c\x43ommitOffset\x12\x1d.admit.v1.CommitOffsetRequest\x1a\x1e.admit.v1.CommitOffsetResponse\x12P\n\rListConsumers\x12\x1e.admit.v1.ListConsumersRequest\x1a\x1f.admit.v1.ListConsumersResponse\x12S\n\x0e\x44\x65leteConsumer\x12\x1f.admit.v1.DeleteConsumerRequest\x1a .admit.v1.DeleteConsumerResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -26,38 +27,38 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.event_service_pb2'
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_EVENT']._serialized_start=126
-  _globals['_EVENT']._serialized_end=287
-  _globals['_EVENTSPEC']._serialized_start=289
-  _globals['_EVENTSPEC']._serialized_end=355
-  _globals['_PUBLISHREQUEST']._serialized_start=357
-  _globals['_PUBLISHREQUEST']._serialized_end=424
-  _globals['_PUBLISHRESPONSE']._serialized_start=426
-  _globals['_PUBLISHRESPONSE']._serialized_end=523
-  _globals['_PUBLISHRESULT']._serialized_start=525
-  _globals['_PUBLISHRESULT']._serialized_end=611
-  _globals['_WATCHEVENTSREQUEST']._serialized_start=614
-  _globals['_WATCHEVENTSREQUEST']._serialized_end=772
-  _globals['_WATCHEVENTSRESPONSE']._serialized_start=774
-  _globals['_WATCHEVENTSRESPONSE']._serialized_end=868
-  _globals['_LISTEVENTSREQUEST']._serialized_start=870
-  _globals['_LISTEVENTSREQUEST']._serialized_end=964
-  _globals['_LISTEVENTSRESPONSE']._serialized_start=966
-  _globals['_LISTEVENTSRESPONSE']._serialized_end=1062
-  _globals['_COMMITOFFSETREQUEST']._serialized_start=1064
-  _globals['_COMMITOFFSETREQUEST']._serialized_end=1168
-  _globals['_COMMITOFFSETRESPONSE']._serialized_start=1170
-  _globals['_COMMITOFFSETRESPONSE']._serialized_end=1208
-  _globals['_LISTCONSUMERSREQUEST']._serialized_start=1210
-  _globals['_LISTCONSUMERSREQUEST']._serialized_end=1277
-  _globals['_LISTCONSUMERSRESPONSE']._serialized_start=1279
-  _globals['_LISTCONSUMERSRESPONSE']._serialized_end=1384
-  _globals['_CONSUMER']._serialized_start=1386
-  _globals['_CONSUMER']._serialized_end=1442
-  _globals['_DELETECONSUMERREQUEST']._serialized_start=1444
-  _globals['_DELETECONSUMERREQUEST']._serialized_end=1515
-  _globals['_DELETECONSUMERRESPONSE']._serialized_start=1517
-  _globals['_DELETECONSUMERRESPONSE']._serialized_end=1558
-  _globals['_EVENTSERVICE']._serialized_start=1561
-  _globals['_EVENTSERVICE']._serialized_end=2036
+  _globals['_EVENT']._serialized_start=151
+  _globals['_EVENT']._serialized_end=357
+  _globals['_EVENTSPEC']._serialized_start=359
+  _globals['_EVENTSPEC']._serialized_end=425
+  _globals['_PUBLISHREQUEST']._serialized_start=427
+  _globals['_PUBLISHREQUEST']._serialized_end=494
+  _globals['_PUBLISHRESPONSE']._serialized_start=496
+  _globals['_PUBLISHRESPONSE']._serialized_end=593
+  _globals['_PUBLISHRESULT']._serialized_start=595
+  _globals['_PUBLISHRESULT']._serialized_end=681
+  _globals['_WATCHEVENTSREQUEST']._serialized_start=684
+  _globals['_WATCHEVENTSREQUEST']._serialized_end=842
+  _globals['_WATCHEVENTSRESPONSE']._serialized_start=844
+  _globals['_WATCHEVENTSRESPONSE']._serialized_end=938
+  _globals['_LISTEVENTSREQUEST']._serialized_start=940
+  _globals['_LISTEVENTSREQUEST']._serialized_end=1034
+  _globals['_LISTEVENTSRESPONSE']._serialized_start=1036
+  _globals['_LISTEVENTSRESPONSE']._serialized_end=1132
+  _globals['_COMMITOFFSETREQUEST']._serialized_start=1134
+  _globals['_COMMITOFFSETREQUEST']._serialized_end=1238
+  _globals['_COMMITOFFSETRESPONSE']._serialized_start=1240
+  _globals['_COMMITOFFSETRESPONSE']._serialized_end=1278
+  _globals['_LISTCONSUMERSREQUEST']._serialized_start=1280
+  _globals['_LISTCONSUMERSREQUEST']._serialized_end=1347
+  _globals['_LISTCONSUMERSRESPONSE']._serialized_start=1349
+  _globals['_LISTCONSUMERSRESPONSE']._serialized_end=1454
+  _globals['_CONSUMER']._serialized_start=1456
+  _globals['_CONSUMER']._serialized_end=1512
+  _globals['_DELETECONSUMERREQUEST']._serialized_start=1514
+  _globals['_DELETECONSUMERREQUEST']._serialized_end=1585
+  _globals['_DELETECONSUMERRESPONSE']._serialized_start=1587
+  _globals['_DELETECONSUMERRESPONSE']._serialized_end=1628
+  _globals['_EVENTSERVICE']._serialized_start=1631
+  _globals['_EVENTSERVICE']._serialized_end=2106
 # @@protoc_insertion_point(module_scope)

@@ -1,5 +1,6 @@
 import datetime
 
+from admit.v1 import adaptive_pb2 as _adaptive_pb2
 from admit.v1 import decision_pb2 as _decision_pb2
 from admit.v1 import shedding_pb2 as _shedding_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
@@ -12,7 +13,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Event(_message.Message):
-    __slots__ = ("offset", "time", "type", "tenant", "key", "id", "worker_id", "failure_code")
+    __slots__ = ("offset", "time", "type", "tenant", "key", "id", "worker_id", "failure_code", "limit_change")
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     TIME_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -21,6 +22,7 @@ class Event(_message.Message):
     ID_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_CHANGE_FIELD_NUMBER: _ClassVar[int]
     offset: int
     time: _timestamp_pb2.Timestamp
     type: str
@@ -29,7 +31,8 @@ class Event(_message.Message):
     id: str
     worker_id: str
     failure_code: str
-    def __init__(self, offset: _Optional[int] = ..., time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., type: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., id: _Optional[str] = ..., worker_id: _Optional[str] = ..., failure_code: _Optional[str] = ...) -> None: ...
+    limit_change: _adaptive_pb2.LimitChange
+    def __init__(self, offset: _Optional[int] = ..., time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., type: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., id: _Optional[str] = ..., worker_id: _Optional[str] = ..., failure_code: _Optional[str] = ..., limit_change: _Optional[_Union[_adaptive_pb2.LimitChange, _Mapping]] = ...) -> None: ...
 
 class EventSpec(_message.Message):
     __slots__ = ("id", "type", "tenant", "key")

@@ -1,0 +1,103 @@
+package limit
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/adaptive"
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// An adaptive bucket is a concurrent one whose Capacity is a learned limit, at most the capacity in the policy.
+
+// forgetLimitAfter is how long an unused TENANT or KEY bucket keeps its limit, and so its tenant or its row.
+const forgetLimitAfter = time.Hour
+
+// Adaptive reports whether the bucket learns its limit.
+func (b *Bucket) Adaptive() bool { return b.spec.adaptiveMin > 0 }
+
+// HasAdaptive reports whether a bucket of any scope is adaptive.
+func (s *Set) HasAdaptive() bool { return s.index.hasAdaptive }
+
+// Bounds returns the range of an adaptive bucket's limit.
+func (b *Bucket) Bounds() adaptive.Bounds { return b.spec.bounds() }
+
+// bounds gives way to a tenant's capacity that is below the minimum.
+func (s *spec) bounds() adaptive.Bounds {
+	return adaptive.Bounds{Min: min(s.adaptiveMin, s.capacity), Max: s.capacity}
+}
+
+// Learned returns the state of an adaptive bucket.
+func (b *Bucket) Learned() adaptive.State {
+	if b.state.learned == nil {
+		return adaptive.Start(b.Bounds())
+	}
+	return *b.state.learned
+}
+
+// adaptiveCapacity stretches the limit to a larger charge, which then fits only the empty bucket and so runs alone.
+func (b *Bucket) adaptiveCapacity() int64 {
+	limit := b.spec.adaptiveMin
+	if b.state.learned != nil {
+		limit = b.state.learned.Limit
+	}
+	return min(max(limit, b.charge), b.spec.capacity)
+}
+
+// Adapt learns from a call that still holds its tokens, and reports whether the limit changed enough for an event.
+func (b *Bucket) Adapt(c adaptive.Call) (report bool) {
+	b.open()
+	c.Charge, c.Used, c.At = b.charge, b.state.used, b.now
+	was := b.Learned()
+	next := was.After(c, b.Bounds())
+	if next.Limit != was.Limit {
+		next, report = next.Report()
+	}
+	b.state.learned = &next
+	b.store()
+	return report
+}
+
+// ExistedIn reports whether the policy of that generation had the bucket.
+func (b *Bucket) ExistedIn(g Generation) bool { return b.spec.history.since <= g }
+
+// forgetsAt returns when the bucket drops what it has learned, if nothing uses it.
+func (b *state) forgetsAt(s *spec) logtime.Instant {
+	if b.used > 0 || s.scope == policy.ScopePool {
+		return logtime.Never
+	}
+	return b.at.Add(forgetLimitAfter)
+}
+
+// keepLearned carries the limit over to a new spec.
+func (b *state) keepLearned(next *spec, now logtime.Instant) {
+	if b.learned != nil && next.adaptiveMin > 0 {
+		b.learned = new(b.learned.Within(next.bounds(), now))
+	} else {
+		b.learned = nil
+	}
+}
+
+// keyLimit is what one row of a KEY bucket has learned. Few buckets are adaptive, so it is not part of keyRow.
+type keyLimit struct {
+	name    string
+	learned *adaptive.State
+}
+
+func keyLimitLess(a, b keyLimit) bool { return a.name < b.name }
+
+func (b *state) loadLearned(limits collection.Tree[keyLimit], name string) {
+	if limits.Len() > 0 {
+		found, _ := limits.Get(keyLimit{name: name})
+		b.learned = found.learned
+	}
+}
+
+func (t *keyTable) storeLearned(name string, learned *adaptive.State) {
+	if learned != nil {
+		t.limits.Set(keyLimit{name, learned})
+	} else if t.limits.Len() > 0 {
+		t.limits.Delete(keyLimit{name: name})
+	}
+}
