@@ -138,8 +138,8 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 func (r *run) book(g *grant) {
 	s := g.job.source
 	l, w := s.lane.ledger, s.want
-	work := s.drawWork()
-	g.amount = l.amount(s.stream, work)
+	reply := s.attempt()
+	g.amount = l.amount(s.stream, reply.takes)
 	if !g.shadow {
 		if w.in != nil {
 			w.in.book(w, g.amount)
@@ -155,7 +155,7 @@ func (r *run) book(g *grant) {
 	s.take(1, g.shadow)
 	l.charge(s.stream, g.shadow)
 	w.tenant.settle()
-	r.start(g, work)
+	r.start(g, reply)
 }
 
 // countClaim counts a claim of a poll against the lane's tenant_cycle_limit.
@@ -194,6 +194,7 @@ func (r *run) conclude(c *call, result admission.Result) {
 func (r *run) look() {
 	for i, h := range r.state.Health(r.now, r.wall(), "") {
 		r.ledgers[i].observe(&h)
+		r.ledgers[i].followLimits(h.Buckets)
 	}
 }
 

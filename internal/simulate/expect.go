@@ -27,6 +27,8 @@ type selector struct {
 	pool, lane, stream, tenant, bucket string
 	reason                             admission.Reason
 	streams                            []string
+	backend                            string
+	period
 }
 
 // unit is how the bounds of a measure are written.

@@ -75,8 +75,8 @@ type hold struct {
 }
 
 // start puts the permit into the worker's hands.
-func (r *run) start(g *grant, takes time.Duration) {
-	j := g.job
+func (r *run) start(g *grant, reply reply) {
+	j, takes := g.job, reply.takes
 	r.granted(j)
 	if j.lostAt != 0 {
 		r.counts.recovered = append(r.counts.recovered, r.now.Sub(j.lostAt))
@@ -93,7 +93,7 @@ func (r *run) start(g *grant, takes time.Duration) {
 	}
 	j.hold = h
 	w.take(h)
-	r.events.Add(r.now.Add(takes), func() { r.finish(h) })
+	r.events.Add(r.now.Add(takes), func() { r.finish(h, reply) })
 	if takes > h.ttl/2 {
 		r.events.Add(r.now.Add(h.ttl/2), func() { r.renew(h) })
 	}
@@ -131,7 +131,7 @@ func (r *run) renewed(j *job, res *admission.RenewResult) {
 }
 
 // finish ends a job: its worker vanishes with it, or gives the permit back.
-func (r *run) finish(h *hold) {
+func (r *run) finish(h *hold, reply reply) {
 	if !h.held() || h.expiring {
 		return
 	}
@@ -143,10 +143,13 @@ func (r *run) finish(h *hold) {
 	}
 	op := &admission.Release{
 		Token: h.token, Outcome: admission.OutcomeDone, RetryAfter: admission.Absent,
-		ActualCost: s.stream.ActualCost, ActualCosts: s.stream.ActualCosts, Observed: s.stream.Observed,
+		ActualCost: s.stream.ActualCost, ActualCosts: s.stream.ActualCosts, Observed: s.stream.Observed, Overloaded: reply.late,
+	}
+	if s.stream.Backend != "" { // whether it is throttled was drawn at its start
+		fate = s.stream.ThrottleRate + fate*(1-s.stream.ThrottleRate)
 	}
 	switch {
-	case fate < s.stream.ThrottleRate:
+	case reply.refused || fate < s.stream.ThrottleRate:
 		op.Outcome, op.RetryAfter, op.Bucket = admission.OutcomeThrottled, s.stream.RetryAfter, s.stream.Bucket
 	case fate < s.stream.ThrottleRate+s.stream.FailureRate:
 		op.Outcome = admission.OutcomeFailed

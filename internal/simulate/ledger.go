@@ -31,6 +31,7 @@ type ledger struct {
 	// buckets has an element for each bucket of the policy, which is zero unless its scope is POOL.
 	buckets     []poolBucket
 	bucketIndex map[string]int
+	limits      map[string][]limitFrom
 	// scarce are the buckets that may be holding work, and everScarce those that have been.
 	scarce, everScarce bucketSet
 	// mostActive is the peak of active, and claimedAt when a poll last claimed anything.
@@ -97,7 +98,7 @@ type want struct {
 
 func newLedger(r *run, p *admission.PoolPolicy) *ledger {
 	l := &ledger{
-		run: r, policy: p, name: p.Name, byName: map[string]*lane{}, tenants: map[string]*tenant{},
+		run: r, policy: p, name: p.Name, byName: map[string]*lane{}, tenants: map[string]*tenant{}, limits: map[string][]limitFrom{},
 		jobs: map[string]*job{}, taken: make([]int64, len(p.Buckets)), spans: newSpans(len(p.Buckets)), peaks: map[admission.Reason]int64{},
 	}
 	l.buckets, l.bucketIndex = make([]poolBucket, len(p.Buckets)), map[string]int{}

@@ -42,7 +42,7 @@ func Parse(name string, data []byte, p admission.Policy) (*Workload, error) {
 
 func (r *parser) workload(root *yaml.Node) {
 	parts := map[string]*yaml.Node{}
-	names := []string{"duration", "drain", "start", "seed", "streams", "workers", "expect"}
+	names := []string{"duration", "drain", "start", "seed", "backends", "streams", "workers", "expect"}
 	for _, p := range r.Known(root, "a mapping with duration, streams and workers", "key", names) {
 		parts[p.Key.Value] = p.Value
 	}
@@ -63,6 +63,7 @@ func (r *parser) workload(root *yaml.Node) {
 	if node := parts["seed"]; node != nil {
 		r.w.Seed = uint64(r.Number(node, 0, 1<<53))
 	}
+	r.list(parts["backends"], "a list of backends", r.backend)
 	r.list(parts["streams"], "a list of streams", r.stream)
 	r.list(parts["workers"], "a list of workers", r.workers)
 	if len(r.Problems) == 0 {

@@ -24,6 +24,7 @@ func (r *parser) expectation(node *yaml.Node) {
 	for _, p := range pairs {
 		e := expectation{
 			line: p.Key.Line, name: p.Key.Value, kind: checks[p.Key.Value], lo: math.Inf(-1), hi: math.Inf(1),
+			of: selector{period: r.w.whole()},
 		}
 		if e.kind.law != nil {
 			if on, _ := input.Bool(p.Value.Value); !on {
@@ -60,11 +61,14 @@ func (r *parser) bounds(key, node *yaml.Node, e *expectation) {
 			of = append(of, p.Key.Value+": "+r.selects(p, e))
 		}
 	}
+	if e.of.until < e.of.from {
+		r.Fail(key, "expected from to be at most until, which defaults to the duration")
+	}
 	e.shown = strings.Join(of, ", ")
 	if math.IsInf(e.lo, -1) && math.IsInf(e.hi, 1) && node.Kind == yaml.MappingNode {
 		r.Fail(key, "expected at_least, at_most or between")
 	}
-	for _, needed := range []string{"bucket", "streams"} {
+	for _, needed := range []string{"bucket", "streams", "backend"} {
 		if slices.Contains(e.kind.fields, needed) && !strings.Contains(e.shown, needed+": ") {
 			r.Fail(key, "expected %s", needed)
 		}
@@ -93,6 +97,14 @@ func (r *parser) selects(p policy.Pair, e *expectation) string {
 	}
 	var known []string
 	switch p.Key.Value {
+	case "from":
+		e.of.from = admission.Instant(r.Duration(p.Value, 0, r.w.Duration+r.w.Drain))
+		return name
+	case "until":
+		e.of.until = admission.Instant(r.Duration(p.Value, 0, r.w.Duration+r.w.Drain))
+		return name
+	case "backend":
+		e.of.backend, known = name, r.backendNames()
 	case "pool":
 		e.of.pool, known = name, r.poolNames()
 	case "lane":

@@ -14,7 +14,7 @@ import (
 var streamKeys = []string{
 	"name", "pool", "tenant", "tenants", "category", "cost", "routes", "arrivals", "work", "failure_rate", "throttle",
 	"costs", "keys", "report_limits", "actual_cost", "actual_costs", "observed", "deadline_at", "deadline_in",
-	"lock_key", "ordered", "max_hold", "max_attempts",
+	"lock_key", "ordered", "max_hold", "max_attempts", "backend",
 }
 
 func (r *parser) stream(node *yaml.Node) {
@@ -65,6 +65,10 @@ func (r *parser) stream(node *yaml.Node) {
 			s.Arrivals = r.arrivals(p.Value)
 		case "work":
 			s.Work = r.spread(p.Value)
+		case "backend":
+			if s.Backend = r.Text(p.Value); !slices.Contains(r.backendNames(), s.Backend) {
+				r.Fail(p.Value, "%s", unknown("backend", s.Backend, r.backendNames()))
+			}
 		case "failure_rate":
 			s.FailureRate = r.Real(p.Value, 0, 1)
 		case "throttle":
@@ -190,15 +194,15 @@ func (r *parser) arrivalFields(key, node *yaml.Node, a *arrivals) {
 	}
 }
 
-// spread reads 100ms, {exponential: 100ms} or {range: [50ms, 150ms]}.
+// spread reads 100ms, {exponential: 100ms}, {lognormal: 100ms} or {range: [50ms, 150ms]}.
 func (r *parser) spread(node *yaml.Node) spread {
 	if node.Kind != yaml.MappingNode {
 		return spread{lo: r.Duration(node, 0, maxSpan)}
 	}
 	var s spread
-	for _, p := range r.Known(node, "a duration", "distribution", []string{"exponential", "range"}) {
-		if p.Key.Value == "exponential" {
-			s = spread{exponential: true, lo: r.Duration(p.Value, 0, maxSpan)}
+	for _, p := range r.Known(node, "a duration", "distribution", []string{"exponential", "lognormal", "range"}) {
+		if kind := p.Key.Value; kind != "range" {
+			s = spread{exponential: kind == "exponential", lognormal: kind == "lognormal", lo: r.Duration(p.Value, 0, maxSpan)}
 			continue
 		}
 		ends := r.Items(p.Value, "two durations")

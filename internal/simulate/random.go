@@ -20,6 +20,9 @@ func (s spread) draw(r *rand.Rand) time.Duration {
 	switch {
 	case s.exponential:
 		return exponential(r, float64(s.lo))
+	case s.lognormal:
+		sigma := math.Log(100) / (2 * 1.96) // the middle 95% span a factor of 100
+		return time.Duration(float64(s.lo) * math.Exp(sigma*r.NormFloat64()-sigma*sigma/2))
 	case s.hi > s.lo:
 		return s.lo + time.Duration(r.Int64N(int64(s.hi-s.lo)+1))
 	}

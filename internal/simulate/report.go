@@ -18,10 +18,18 @@ type Report struct {
 	Dead int64  `json:"dead" yaml:"dead"`
 	Lost int64  `json:"lost_permits" yaml:"lost_permits"`
 	// Applies are the log entries, ticks those among them that only let time pass.
-	Applies int64        `json:"applies" yaml:"applies"`
-	Ticks   int64        `json:"ticks" yaml:"ticks"`
-	Pools   []PoolReport `json:"pools" yaml:"pools"`
-	Checks  []Check      `json:"checks" yaml:"checks"`
+	Applies  int64           `json:"applies" yaml:"applies"`
+	Ticks    int64           `json:"ticks" yaml:"ticks"`
+	Pools    []PoolReport    `json:"pools" yaml:"pools"`
+	Checks   []Check         `json:"checks" yaml:"checks"`
+	Backends []BackendReport `json:"backends,omitempty" yaml:"backends,omitempty"`
+}
+
+// BackendReport is the part of a backend's capacity that was used, and the part of its calls that were refused or late.
+type BackendReport struct {
+	Backend   string  `json:"backend" yaml:"backend"`
+	Use       float64 `json:"use" yaml:"use"`
+	Overloads float64 `json:"overloads" yaml:"overloads"`
 }
 
 // PoolReport is one pool's part. Jain is absent where nobody contended.
@@ -57,6 +65,8 @@ type BucketReport struct {
 	Bucket string  `json:"bucket" yaml:"bucket"`
 	Taken  int64   `json:"taken" yaml:"taken"`
 	Use    float64 `json:"use" yaml:"use"`
+	// Limit is absent unless it is adaptive.
+	Limit *LimitReport `json:"limit,omitempty" yaml:"limit,omitempty"`
 }
 
 // Count is how often a reason was given.
@@ -108,6 +118,10 @@ func (r *run) report(top int) *Report {
 	for _, l := range r.ledgers {
 		out.Pools = append(out.Pools, r.pool(l, top))
 	}
+	for _, b := range r.w.Backends {
+		load := r.backendLoad(selector{backend: b.Name, period: r.w.whole()})
+		out.Backends = append(out.Backends, BackendReport{b.Name, part(load.busy, load.room), part(load.overloads, load.calls)})
+	}
 	for _, e := range r.w.expect {
 		out.Checks = append(out.Checks, e.check(r))
 	}
@@ -131,7 +145,7 @@ func (r *run) pool(l *ledger, top int) PoolReport {
 			if use == nil {
 				continue
 			}
-			p.Buckets = append(p.Buckets, BucketReport{Bucket: b.Name, Taken: l.taken[i], Use: *use})
+			p.Buckets = append(p.Buckets, BucketReport{Bucket: b.Name, Taken: l.taken[i], Use: *use, Limit: r.limitReport(l.name, b.Name)})
 		}
 	}
 	p.Tenants, p.Others = r.tenantRows(l, p.Grants, top)

@@ -10,16 +10,17 @@ import (
 
 // run is one simulation on its way.
 type run struct {
-	w       *Workload
-	state   *simleader.Leader
-	now     admission.Instant
-	nonce   uint64
-	turns   int
-	events  simleader.Timers
-	ledgers []*ledger
-	sources []*source
-	fleets  []*fleet
-	groups  []*pollGroup
+	w        *Workload
+	state    *simleader.Leader
+	now      admission.Instant
+	nonce    uint64
+	turns    int
+	events   simleader.Timers
+	ledgers  []*ledger
+	sources  []*source
+	fleets   []*fleet
+	groups   []*pollGroup
+	backends map[string]*backend
 	// asks are the Acquires in line, by their place in the log.
 	asks map[admission.WaiterKey]*job
 
@@ -75,7 +76,10 @@ func (r *run) fail(s *Stream, why *admission.Error) {
 }
 
 func newRun(w *Workload) *run {
-	r := &run{w: w, state: simleader.New(w.Start), asks: map[admission.WaiterKey]*job{}}
+	r := &run{w: w, state: simleader.New(w.Start), asks: map[admission.WaiterKey]*job{}, backends: map[string]*backend{}}
+	for _, b := range w.Backends {
+		r.backends[b.Name] = newBackend(w, b)
+	}
 	for i := range w.policy.Pools {
 		r.ledgers = append(r.ledgers, newLedger(r, &w.policy.Pools[i]))
 	}

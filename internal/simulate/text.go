@@ -13,6 +13,9 @@ func (r *Report) WriteText(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "%s of virtual time: %d jobs, %d done, %d given up, %d permits lost; %d log entries, %d of them ticks\n",
 		r.Span, r.Jobs, r.Done, r.Dead, r.Lost, r.Applies, r.Ticks)
+	for _, b := range r.Backends {
+		fmt.Fprintf(t, "backend %s: use %.4f, calls refused or late %.4f\n", b.Backend, b.Use, b.Overloads)
+	}
 	for i := range r.Pools {
 		r.Pools[i].write(t)
 	}
@@ -43,6 +46,9 @@ func (p *PoolReport) write(w io.Writer) {
 	}
 	for _, b := range p.Buckets {
 		fmt.Fprintf(w, "bucket %s: %d tokens taken, %.4f of those available\n", b.Bucket, b.Taken, b.Use)
+		if b.Limit != nil {
+			fmt.Fprintf(w, "bucket %s: adaptive limit %d at the end, %d at most\n", b.Bucket, b.Limit.Last, b.Limit.Highest)
+		}
 	}
 	fmt.Fprintln(w, "\nLANE\tGRANTS\tWAIT P50\tP99\tMAX\tYIELD SWITCHES")
 	for _, l := range p.Lanes {

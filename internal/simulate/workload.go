@@ -16,10 +16,11 @@ type Workload struct {
 	// Drain is how much longer it goes on, at most, until all work is done.
 	Drain time.Duration
 	// Start is the wall-clock time at which it begins.
-	Start   admission.Wall
-	Seed    uint64
-	Streams []*Stream
-	Workers []*Workers
+	Start    admission.Wall
+	Seed     uint64
+	Streams  []*Stream
+	Workers  []*Workers
+	Backends []*Backend
 	// Watch is told now and then how far a run has got, of Duration. It may be nil.
 	Watch func(at time.Duration)
 
@@ -63,6 +64,8 @@ type Stream struct {
 	// RetryAfter is what the provider asks for when it throttles, or Absent.
 	RetryAfter time.Duration
 	Bucket     string
+	// Backend names the one that its jobs call, or is empty.
+	Backend string
 
 	keys  map[string]keyValues
 	locks keyValues
@@ -111,11 +114,11 @@ func (a arrivals) jobs(tenants int) float64 {
 	}
 }
 
-// spread is how long something takes: always lo, exponential with mean lo, or
+// spread is how long something takes: always lo, exponential or log-normal with mean lo, or
 // any time from lo to hi.
 type spread struct {
-	exponential bool
-	lo, hi      time.Duration
+	exponential, lognormal bool
+	lo, hi                 time.Duration
 }
 
 // workerKind is how workers ask.

@@ -1,0 +1,104 @@
+package simulate
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"testing"
+)
+
+const adaptivePolicy = `
+pools:
+- name: p
+  permit_ttl: 10m
+  buckets: [{name: calls, scope: POOL, concurrent: true, charge: PERMIT, capacity: 1000, adaptive: {min: 1}}]`
+
+// adaptiveWorkload has four tenants with a backlog of calls that take 1 s on average. The backend's capacity is halved
+// for the second of three phases. throttle is the part of the first tenant's calls, and of the others', that fail anyway.
+func adaptiveWorkload(size, phase int, backend string, throttle [2]float64) string {
+	streams, workers := "", ""
+	for i := range 4 {
+		streams += fmt.Sprintf(`
+- {name: s%d, tenant: t%[1]d, backend: b, arrivals: {burst: {count: %d}}, work: {lognormal: 1s}, throttle: {rate: %v}}`, i, size*phase, throttle[min(i, 1)])
+		workers += fmt.Sprintf("\n- {name: w%d, kind: wait, max_wait: 1m, streams: [s%[1]d], count: %d}", i, size/2+4)
+	}
+	return fmt.Sprintf(`
+duration: %ds
+backends: [{name: b, capacity: %d, changes: [{at: %ds, capacity: %d}, {at: %ds, capacity: %[2]d}], %[6]s}]
+streams:%s
+workers:%s
+expect:`, 3*phase, size, phase, size/2, 2*phase, backend, streams, workers)
+}
+
+// These are the figures of docs/guides/adaptive.md.
+func TestAdaptiveTargets(t *testing.T) {
+	sizes := []int{2, 8, 50}
+	if os.Getenv("ADMIT_NIGHTLY") != "" {
+		sizes = append(sizes, 400)
+	}
+	for _, size := range sizes {
+		phase, most := max(100, 4000/size), int(math.Ceil(0.9*float64(size)))
+		follows := func(queued float64) string {
+			return fmt.Sprintf(`
+- limit_max: {bucket: calls, until: 30s, at_least: %d}
+- limit_min: {bucket: calls, from: %ds, until: %ds, at_most: %d}
+- limit_max: {bucket: calls, from: %ds, until: %ds, at_least: %[1]d}`, most, phase, phase+10, int(1.1*float64(size/2)*(1+queued))+1, 2*phase, 2*phase+40)
+		}
+		for name, c := range map[string]struct {
+			backend        string
+			throttle       [2]float64
+			use, overloads float64
+			more           string
+		}{
+			"refuses":        {"", [2]float64{}, 0.95, 0.04, follows(0)},
+			"queues":         {"late_after: 250ms", [2]float64{}, 0.95, 0.07, follows(0.25)},
+			"other errors":   {"", [2]float64{0.01, 0.01}, 0.85, 0.04, ""},
+			"failing tenant": {"", [2]float64{1, 0}, 0.95, 0.04, ""},
+		} {
+			t.Run(fmt.Sprint(name, " ", size), func(t *testing.T) {
+				r := replay(t, adaptivePolicy, adaptiveWorkload(size, phase, c.backend, c.throttle)+fmt.Sprintf(`
+- backend_use: {backend: b, from: 30s, at_least: %v}
+- backend_overloads: {backend: b, from: 30s, at_most: %v}`, c.use, c.overloads)+c.more)
+				r.expectAll(t)
+				t.Log(r.report(0).Checks)
+			})
+		}
+	}
+}
+
+func TestAdaptiveLimitRestsInAnIdleHour(t *testing.T) {
+	got := replay(t, adaptivePolicy, `
+duration: 62m
+backends: [{name: b, capacity: 50}]
+streams:
+- {name: rush, tenant: a, backend: b, arrivals: {burst: {count: 2000}}, work: {lognormal: 1s}}
+- {name: calm, tenant: a, backend: b, arrivals: {poisson: {rate: 2, from: 2m}}, work: {lognormal: 1s}}
+workers: [{name: w, kind: long_poll, count: 10, max_items: 10}]
+expect:
+- limit_min: {bucket: calls, from: 2m, between: [45, 56]}
+- limit_max: {bucket: calls, from: 2m, between: [45, 56]}
+- left: {stream: rush, at_most: 0}`)
+	got.expectAll(t)
+	if checks := got.report(0).Checks; checks[0].Got != checks[1].Got {
+		t.Errorf("the limit moved: %v", checks)
+	}
+}
+
+// Four calls of 1 s meet a backend that takes two.
+func TestBackends(t *testing.T) {
+	for backend, c := range map[string]struct{ grants, use, overloads float64 }{
+		"refusal: 1500ms":   {6, 0.5, 1. / 3},
+		"late_after: 500ms": {4, 0.5, 0.5},
+		"late_after: 500ms, changes: [{at: 500ms, capacity: 4}]": {4, 4. / 15, 0},
+	} {
+		replay(t, "pools: [{name: p}]", fmt.Sprintf(`
+duration: 4s
+backends: [{name: b, capacity: 2, %s}]
+streams: [{name: s, tenant: a, backend: b, arrivals: {burst: {count: 4}}, work: 1s}]
+workers: [{name: w, kind: wait, max_wait: 1m, streams: [s]}]
+expect:
+- grants: {between: [%[2]v, %[2]v]}
+- backend_use: {backend: b, between: [%[3]v, %[3]v]}
+- backend_overloads: {backend: b, between: [%[4]v, %[4]v]}`, backend, c.grants, c.use, c.overloads)).expectAll(t)
+	}
+}

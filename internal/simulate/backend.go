@@ -1,0 +1,144 @@
+package simulate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// Backend is a server with a concurrency that the policy need not know.
+type Backend struct {
+	Name string
+	// capacities is in order of time, and begins at 0.
+	capacities []capacityFrom
+	// Queues makes excess calls wait instead of being refused. One that waits for more than LateAfter is overloaded.
+	Queues    bool
+	LateAfter time.Duration
+	// Refusal is how long a refused call takes.
+	Refusal time.Duration
+}
+
+type capacityFrom struct {
+	at    admission.Instant
+	calls int
+}
+
+// period is the part of a run that an expectation measures.
+type period struct{ from, until admission.Instant }
+
+func (p period) has(at admission.Instant) bool { return p.from <= at && at <= p.until }
+
+// backend is a Backend during a run. It serves calls in order, so a call's fate is known when it arrives.
+type backend struct {
+	*Backend
+	// clock is when the last call started, which is in the future while calls are queued.
+	clock admission.Instant
+	// ends are those of the running calls, in order, and ahead the capacities from the one at clock on.
+	ends  []admission.Instant
+	ahead []capacityFrom
+	loads map[period]*backendLoad
+}
+
+// backendLoad is what a backend did in a period. busy and room are in call-seconds.
+type backendLoad struct{ busy, room, calls, overloads float64 }
+
+func newBackend(w *Workload, b *Backend) *backend {
+	loads := map[period]*backendLoad{w.whole(): {}}
+	for _, e := range w.expect {
+		loads[e.of.period] = &backendLoad{}
+	}
+	return &backend{Backend: b, ahead: b.capacities, loads: loads}
+}
+
+func (w *Workload) whole() period { return period{until: admission.Instant(w.Duration)} }
+
+// reply is how a call ends. takes includes its time in a backend's queue.
+type reply struct {
+	takes         time.Duration
+	refused, late bool
+}
+
+// attempt returns the reply to the source's next job.
+func (s *source) attempt() reply {
+	r, work := s.lane.ledger.run, s.drawWork()
+	switch b := r.backends[s.stream.Backend]; {
+	case b == nil:
+		return reply{takes: work}
+	case s.work.Float64() < s.stream.ThrottleRate: // not for its load, so it is no overload
+		return reply{takes: b.Refusal, refused: true}
+	default:
+		return b.call(r.now, work)
+	}
+}
+
+func (b *backend) call(now admission.Instant, work time.Duration) reply {
+	for b.advance(now); b.full() && b.Queues; {
+		b.advance(b.nextChange())
+	}
+	out := reply{takes: b.Refusal, refused: true}
+	if !b.full() {
+		end := b.clock.Add(work)
+		i, _ := slices.BinarySearch(b.ends, end)
+		b.ends, out = slices.Insert(b.ends, i, end), reply{takes: end.Sub(now), late: b.clock.Sub(now) > b.LateAfter}
+	}
+	for p, load := range b.loads {
+		if p.has(now) {
+			if load.calls++; out.refused || out.late {
+				load.overloads++
+			}
+		}
+	}
+	return out
+}
+
+func (b *backend) full() bool { return len(b.ends) >= b.ahead[0].calls }
+
+// nextChange returns when a call ends or the capacity changes.
+func (b *backend) nextChange() admission.Instant {
+	at := never
+	if len(b.ends) > 0 {
+		at = b.ends[0]
+	}
+	if len(b.ahead) > 1 {
+		at = min(at, b.ahead[1].at)
+	}
+	return at
+}
+
+func (b *backend) advance(to admission.Instant) {
+	for next := b.nextChange(); next <= to; next = b.nextChange() {
+		if b.spend(next); len(b.ends) > 0 && b.ends[0] == next {
+			b.ends = b.ends[1:]
+		} else {
+			b.ahead = b.ahead[1:]
+		}
+	}
+	b.spend(to)
+}
+
+// spend moves the clock over a span in which nothing changes.
+func (b *backend) spend(to admission.Instant) {
+	for p, load := range b.loads {
+		seconds := max(min(to, p.until).Sub(max(b.clock, p.from)), 0).Seconds()
+		load.busy += seconds * float64(min(len(b.ends), b.ahead[0].calls))
+		load.room += seconds * float64(b.ahead[0].calls)
+	}
+	b.clock = max(b.clock, to)
+}
+
+func (r *run) backendLoad(of selector) *backendLoad {
+	b := r.backends[of.backend]
+	b.advance(r.now)
+	return b.loads[of.period]
+}
+
+func backendUse(r *run, of selector) float64 {
+	load := r.backendLoad(of)
+	return load.busy / load.room
+}
+
+func backendOverloads(r *run, of selector) float64 {
+	load := r.backendLoad(of)
+	return load.overloads / load.calls // NaN without any
+}
