@@ -166,8 +166,13 @@ func proxyWelcome(cfg config.Proxy, p *proxy.Proxy, n *node.Node) string {
 	}
 	b.WriteString("\nthe proxy is ready:\n")
 	for _, r := range cfg.Routes {
-		target, _, _ := strings.Cut(r.Target, "?") // a query may hold a key
-		fmt.Fprintf(&b, "  %s://%s%s forwards to %s, in the pool %s\n", scheme, p.Addr(), strings.TrimSuffix(r.Path, "/"), target, r.Pool)
+		var targets []string
+		for _, t := range r.AllTargets() {
+			target, _, _ := strings.Cut(t.URL, "?") // a query may hold a key
+			targets = append(targets, target)
+		}
+		forwards := strings.TrimSpace("forwards " + strings.Join(r.Models, ", "))
+		fmt.Fprintf(&b, "  %s://%s%s %s to %s, in the pool %s\n", scheme, p.Addr(), strings.TrimSuffix(r.Path, "/"), forwards, strings.Join(targets, " or "), r.Pool)
 	}
 	if n != nil {
 		fmt.Fprintf(&b, "Watch it with `%s top %s`, or at http://%s/\n", admitctl(n.GRPCAddr()), cfg.Routes[0].Pool, n.HTTPAddr())

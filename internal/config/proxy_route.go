@@ -28,7 +28,10 @@ const (
 )
 
 func defaultRoute() proxy.Route {
-	return proxy.Route{Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute, DefaultMaxTokens: 16384}
+	return proxy.Route{
+		Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute, DefaultMaxTokens: 16384,
+		TokenTime: 50 * time.Millisecond,
+	}
 }
 
 func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
@@ -37,6 +40,8 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.StringVar(&r.Provider, "provider", r.Provider, "how calls are counted and errors worded: generic, openai, anthropic or gemini")
 	input.EnumFlag(f.Lookup("provider"), provider.Names...)
 	f.StringVar(&r.Path, "path", r.Path, "path prefix that selects the route, and is not forwarded")
+	f.Var((*addresses)(&r.Models), "models", "comma-separated names or patterns of the models that select the route (default: all others)")
+	f.StringVar(&r.TargetModel, "target-model", r.TargetModel, "model to ask the target for, in place of the caller's")
 	f.Var((*addresses)(&r.AllowPaths), "allow-paths", "comma-separated patterns of the only paths to forward, such as /v1/chat/* (default: all)")
 	f.StringVar(&r.ProviderKeyFile, "provider-key-file", r.ProviderKeyFile, "file with the API key to send to the target")
 	f.StringVar(&r.ProviderKeyHeader, "provider-key-header", r.ProviderKeyHeader, "header that carries that key as it is (default: the provider's own, or a bearer token)")
@@ -48,8 +53,11 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.BoolVar(&r.RefuseUncounted, "refuse-uncounted", r.RefuseUncounted, "refuse calls whose tokens cannot be estimated, such as images and batches, unless call_prices has them")
 	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429, 503 or 529")
 	f.DurationVar(&r.TargetTimeout, "target-timeout", r.TargetTimeout, "longest time until the target's response begins, and between its pieces")
+	f.DurationVar(&r.FirstByteTarget, "first-byte-target", r.FirstByteTarget, "a later first token lowers the pool's adaptive limit, for servers that queue instead of refusing (default: off)")
+	f.DurationVar(&r.TokenTime, "token-time", r.TokenTime, "time per output token that a call without a stream may take beyond --first-byte-target")
 	f.BoolVar(&r.FailOpen, "fail-open", r.FailOpen, "forward requests without a permit while the cluster is unavailable")
 	f.BoolVar(&r.Shares, "shares", r.Shares, "grant requests in process, without a slot, if all their buckets have share; not for calls that have keys or can use LLM tokens")
+	bindSection(f, "targets", &targetList{&r.Targets})
 	bindSection(f, "categories", &ruleList{&r.Categories})
 	bindSection(f, "prices", &priceTable{&r.Prices})
 	bindSection(f, "call-prices", &numberTable{&r.CallPrices, "/v1/images/*: 0.04"})
@@ -57,6 +65,7 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 
 	refuseEmpty(f, map[string]string{
 		"allow-paths":      "forward every path",
+		"models":           "take every model",
 		"categories":       "turn the category rules off",
 		"keys":             "turn the limits per key off",
 		"call-prices":      "make uncounted calls free",
@@ -110,28 +119,21 @@ func (c Proxy) checkRoutes(wrong *problems) {
 		wrong.add("routes", "has %d routes, the limit is %d", len(c.Routes), maxRoutes)
 		return
 	}
-	paths := map[string]bool{}
 	for i, r := range c.Routes {
 		var at string
 		if len(c.Routes) > 1 {
 			at = fmt.Sprintf("routes[%d].", i)
 		}
-		if path := strings.TrimSuffix(r.Path, "/"); paths[path] {
-			wrong.add(at+"path", "%q belongs to an earlier route; give each route its own", r.Path)
-		} else {
-			paths[path] = true
-		}
+		checkReachable(wrong, at, r, c.Routes[:i])
 		checkRoute(wrong, at, r)
-		if r.PassCredentials && (c.KeysFile != "" || r.ProviderKeyFile != "") {
+		if r.PassCredentials && (c.KeysFile != "" || r.SuppliesKey()) {
 			wrong.add(at+"pass_credentials", "cannot be combined with keys_file or provider_key_file")
 		}
 	}
 }
 
 func checkRoute(wrong *problems, at string, r proxy.Route) {
-	if err := checkTarget(r.Target); err != nil {
-		wrong.add(at+"target", "%w", err)
-	}
+	checkTargets(wrong, at, r)
 	if r.Pool == "" {
 		wrong.add(at+"pool", "is required")
 	}
@@ -150,6 +152,8 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 	checkHeaderName(wrong, at+"provider_key_header", r.ProviderKeyHeader)
 	between(wrong, at+"max_wait", r.MaxWait, 0, time.Hour)
 	between(wrong, at+"target_timeout", r.TargetTimeout, time.Millisecond, 24*time.Hour)
+	between(wrong, at+"first_byte_target", r.FirstByteTarget, 0, time.Hour)
+	between(wrong, at+"token_time", r.TokenTime, 0, time.Minute)
 	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 1, 10_000_000)
 	checkKeys(wrong, at, r.Keys)
 	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.RefuseUncounted ||

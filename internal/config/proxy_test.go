@@ -65,6 +65,36 @@ func TestTheGuidesProxyFile(t *testing.T) {
 	}
 }
 
+func TestTheRoutingGuidesFile(t *testing.T) {
+	page, err := os.ReadFile("../../docs/guides/routing.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg, err := loadProxyText(t, regexp.MustCompile("# proxy.yaml\n[^`]*").FindString(string(page)), noEnv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if all := cfg.Routes[0].AllTargets(); all[1].Model != "Llama-3.1-8B-Instruct" || all[1].ProviderKeyFile != "" || all[2].Model != "gpt-4o-mini" {
+		t.Errorf("the targets are %+v", all)
+	}
+}
+
+func TestInvalidTargets(t *testing.T) {
+	const route = "\n- {target: 'http://127.0.0.1:1', pool: p, provider: openai, "
+	for file, want := range map[string]string{
+		oneRoute + "targets: [{url: 'http://127.0.0.1:1'}]":                 "target: cannot be combined with targets",
+		oneRoute + "targets: [{url: gpu1}]":                                 "targets[0].url: must be a URL",
+		oneRoute + "targets: [{priority: -1}]":                              "targets[0].priority: is -1",
+		oneRoute + "models: [chat]":                                         "provider: is generic",
+		"routes:" + route + "models: [gpt-*]}" + route + "models: [gpt-4]}": `routes[1].models: "gpt-4" belongs to an earlier route`,
+		"routes:" + route + "models: [a]}" + route + "tenant: b}":           "routes[1].tenant",
+	} {
+		if _, err := loadProxyText(t, file, noEnv); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", file, err, want)
+		}
+	}
+}
+
 func TestInvalidProxyFiles(t *testing.T) {
 	const routes = "tenant_header: X-Tenant\nroutes:\n- {path: /a, target: 'http://127.0.0.1:1', pool: p}\n"
 	for file, want := range map[string]string{

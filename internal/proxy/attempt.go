@@ -23,7 +23,7 @@ const (
 
 var errTargetFailed = errors.New("the provider failed")
 
-// attempt sends the request at most once, and returns the permit's outcome. p is nil for a call without one.
+// attempt sends the request at most once to each target, and returns the permit's outcome. p is nil for a call without one.
 func (x *exchange) attempt(ctx context.Context, p *client.Permit) error {
 	if p == nil {
 		p = new(client.Permit) // takes the settlement, for nobody
@@ -39,24 +39,45 @@ func (x *exchange) attempt(ctx context.Context, p *client.Permit) error {
 		x.answer(nil, err)
 		return client.NotStarted{}
 	}
+	defer sent()
 	x.route.metrics.running.Inc()
 	defer x.route.metrics.running.Dec()
-	call, cancel := context.WithCancel(context.WithoutCancel(paced))
+	for i := range x.visits {
+		x.visits[i].tried = false
+	}
+	if !x.chooseNext() {
+		return client.NotStarted{}
+	}
+	for {
+		if outcome := x.send(paced, p, sent); x.next == nil {
+			return outcome
+		}
+		x.route.metrics.moved.Inc()
+	}
+}
+
+// send calls the next target. Its result is the permit's outcome, unless it has chosen another.
+func (x *exchange) send(ctx context.Context, p *client.Permit, sent func()) error {
+	x.target, x.next = x.next, nil
+	defer x.route.targets.done(x.target)
+	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(x.grace(), cancel) })()
 
-	body := x.body
-	x.waited = time.Since(x.arrived)
-	if x.askedForUsage = x.call.OmitsUsage && !x.unedited && x.route.streamOptions.usable(x.scope.model); x.askedForUsage {
-		body = provider.AskForUsage(body)
+	req, body := x.request()
+	x.visit().tried, x.sentAt, x.waited = true, time.Now(), time.Since(x.arrived)
+	resp, written, err := sendOnce(x.watchConnection(call), x.route.transport, req, body)
+	if written {
+		sent()
 	}
-	resp, written, err := sendOnce(call, x.route.transport, x.out, body)
-	if sent(); err != nil {
+	if err != nil {
 		return x.failed(p, written, err)
 	}
 	defer resp.Body.Close()
 	x.ownsBucket = x.noteScope()
-	x.observe(p, resp.Header)
+	if len(x.visits) == 1 { // otherwise the headers describe a part of the pool's limit
+		x.observe(p, resp.Header)
+	}
 	return x.relay(p, resp, x.open(resp, cancel))
 }
 
@@ -88,7 +109,17 @@ func (x *exchange) failed(p *client.Permit, written bool, err error) error {
 	abandoned := x.out.Context().Err() != nil // read first: the answer ends the request
 	if !abandoned {
 		x.route.metrics.targetErrors.Inc()
-		x.route.log.Warn("the call to the target failed", "tenant", x.work.Tenant, "sent", written, "error", err)
+		x.route.log.Warn("the call to the target failed", "tenant", x.work.Tenant, "target", x.target.index, "sent", written, "error", err)
+	}
+	switch {
+	case abandoned || errors.Is(err, context.Canceled):
+		x.checkFirstByte(p, time.Time{}, x.bill.estimate())
+	case !written:
+		return x.unreachable(p, err)
+	default:
+		if x.avoidTarget(); timedOut(err) {
+			p.SetOverloaded()
+		}
 	}
 	switch x.answer(nil, err); {
 	case !written:
@@ -104,11 +135,14 @@ func (x *exchange) failed(p *client.Permit, written bool, err error) error {
 // open prepares a response for its caller, and reads the start of an error.
 func (x *exchange) open(resp *http.Response, cancel func()) *responseBody {
 	usage := provider.NewUsageReader(&x.call, resp)
-	if usage.HideUsage = x.askedForUsage; x.route.ProviderKeyFile != "" {
+	if usage.HideUsage = x.askedForUsage; x.target.ProviderKeyFile != "" {
 		usage.OnError = hideAccount(resp.Header)
 	}
 	body := newResponseBody(usage, x.writer, x.route.TargetTimeout, cancel)
-	body.accepted = func() { x.route.backoffs.succeeded(x.scope, x.work.Tenant) }
+	body.accepted = func() {
+		x.target.refusals.succeeded(x.scope, x.work.Tenant)
+		x.target.failures.succeeded(x.scope, x.work.Tenant)
+	}
 	if resp.StatusCode >= http.StatusBadRequest && x.call.Kind != provider.Plain {
 		if body.readStart(); usage.OnError != nil {
 			usage.OnError(body.start)
@@ -122,7 +156,13 @@ func (x *exchange) relay(p *client.Permit, resp *http.Response, body *responseBo
 	if resp.StatusCode == http.StatusTooManyRequests {
 		x.route.metrics.throttled.Inc()
 	}
-	outcome := x.checkRefusal(p, body)
+	outcome, turnedAway := x.checkRefusal(p, body), x.turnedAway(resp.StatusCode)
+	if outcome == nil && (turnedAway || resp.StatusCode >= http.StatusInternalServerError) {
+		x.avoidTarget()
+	}
+	if turnedAway && x.out.Context().Err() == nil && x.chooseNext() {
+		return nil
+	}
 	if !x.sendsAgain(resp.StatusCode, body, outcome != nil) {
 		x.route.metrics.forwarded(resp.StatusCode, x.waited)
 		x.route.log.Debug("forwarded a request", "tenant", x.work.Tenant, "category", x.work.Category, "status", resp.StatusCode, "waited", x.waited)
@@ -135,21 +175,32 @@ func (x *exchange) relay(p *client.Permit, resp *http.Response, body *responseBo
 	if outcome == nil {
 		outcome = x.checkRefusal(p, body)
 	}
-	if outcome == nil && (body.usage.Failed() || body.broken()) {
-		outcome = errTargetFailed
+	if outcome != nil || body.stalled.Load() || resp.StatusCode == http.StatusGatewayTimeout {
+		p.SetOverloaded()
 	}
+	if body.broken() {
+		x.avoidTarget()
+	}
+	if x.settle(p, body); outcome == nil && (body.usage.Failed() || body.broken()) {
+		return errTargetFailed
+	}
+	return outcome
+}
+
+// settle reports what a response has cost, and whether it was late.
+func (x *exchange) settle(p *client.Permit, body *responseBody) {
 	report, billed := body.usage.Report(body.abandoned())
 	if !billed || body.broken() && !x.call.Generates() {
 		x.bill.waive(p)
-		return outcome
+		return
 	}
+	x.checkFirstByte(p, body.acceptedAt, report)
 	if body.abandoned() && x.call.Kind == provider.Counted && !x.call.Streams && !report.Reported {
-		return outcome // it keeps its reservation, as in failed
+		return // it keeps its reservation, as in failed
 	}
 	if x.bill.settle(p, report); x.call.Kind == provider.Uncounted && !report.Reported {
 		x.route.noteUncounted(x.work.Tenant, x.in.Method, x.url.Path, x.bill.priced)
 	}
-	return outcome
 }
 
 // checkRefusal returns the outcome for a refusal in the response so far, or nil.
@@ -167,10 +218,10 @@ func (x *exchange) sendsAgain(status int, body *responseBody, refused bool) bool
 	case refused:
 		return (status == http.StatusTooManyRequests || x.call.Kind == provider.Counted) && time.Until(x.heldUntil()) < x.waitLeft()
 	case x.askedForUsage:
-		x.unedited = x.route.streamOptions.mayExplain(status, body.start)
-		return x.unedited
-	case x.unedited && status == http.StatusOK:
-		x.route.streamOptions.reject(x.scope.model)
+		x.visit().unedited = x.target.streamOptions.mayExplain(status, body.start)
+		return x.visit().unedited
+	case x.visit().unedited && status == http.StatusOK:
+		x.target.streamOptions.reject(x.scope.model)
 	}
 	return false
 }

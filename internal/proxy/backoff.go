@@ -11,8 +11,10 @@ const (
 	// The wait after a refusal that names none starts at firstBackoff, and doubles up to longestBackoff.
 	firstBackoff   = time.Second
 	longestBackoff = 8 * time.Second
-	// maxBackoffs bounds a route's pairs of tenant and scope. Beyond it, only the refused request waits.
+	// maxBackoffs bounds a target's pairs of tenant and scope. Beyond it, only the refused request waits.
 	maxBackoffs = 10_000
+	// anyTenant has no refusals of its own.
+	anyTenant = ""
 )
 
 // scope is the calls of a route that one limit of the provider covers.

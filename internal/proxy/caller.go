@@ -20,8 +20,8 @@ var keyHeaders = []string{"Authorization", "X-Api-Key", "Api-Key", "X-Goog-Api-K
 // caller is who a request is from.
 type caller struct {
 	tenant string
-	// categories limits the caller's key.
-	categories access.Scope
+	// pools and categories limit the caller's key.
+	pools, categories access.Scope
 }
 
 func (h *handler) identify(req *http.Request, r *route) (caller, *refusal) {
@@ -34,9 +34,6 @@ func (h *handler) identify(req *http.Request, r *route) (caller, *refusal) {
 	permissions, refused := h.authenticate(req)
 	if refused != nil {
 		return caller{}, refused
-	}
-	if !permissions.Pools.Allows(r.Pool) {
-		return caller{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use this route")
 	}
 	if len(permissions.Tenants) == 1 {
 		named = cmp.Or(named, permissions.Tenants[0])
@@ -51,7 +48,7 @@ func (h *handler) identify(req *http.Request, r *route) (caller, *refusal) {
 	case !permissions.Tenants.Allows(named):
 		return caller{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not act for the tenant %q", named)
 	}
-	return caller{named, permissions.Categories}, nil
+	return caller{named, permissions.Pools, permissions.Categories}, nil
 }
 
 // authenticate returns what the request's key allows. Without a keys file, that is everything.

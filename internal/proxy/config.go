@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -36,11 +38,16 @@ type Config struct {
 	DrainDelay, ShutdownTimeout time.Duration
 }
 
-// Route forwards the requests under one path to one target.
+// Route forwards the requests under one path, or those for some models, to targets of one API format.
 type Route struct {
 	// Path is a prefix of whole segments, which is removed.
 	Path                   string
 	Target, Pool, Provider string
+	// Models are patterns. Empty takes the models that no other route of the path has.
+	Models []string
+	// Targets replace Target. TargetModel and the provider key are their defaults.
+	Targets     []Target
+	TargetModel string
 	// AllowPaths are patterns for the rest of the path. Empty allows all.
 	AllowPaths []string
 
@@ -65,9 +72,54 @@ type Route struct {
 
 	MaxWait       time.Duration
 	TargetTimeout time.Duration
-	FailOpen      bool
+	// FirstByteTarget, unless 0, makes a later first token a sign of overload. A call without a stream gets TokenTime
+	// more for each output token.
+	FirstByteTarget, TokenTime time.Duration
+	FailOpen                   bool
 	// Shares grants unmetered calls from leased tokens, without a slot, if all their buckets allow it.
 	Shares bool
+}
+
+// Target is one server of a route.
+type Target struct {
+	URL string
+	// Model, unless empty, replaces the caller's.
+	Model                              string
+	ProviderKeyFile, ProviderKeyHeader string
+	// Priority 0 is the highest. A lower one gets the calls that no higher one can take.
+	Priority int
+}
+
+// AllTargets returns the route's targets, with its defaults.
+func (r *Route) AllTargets() []Target {
+	all := slices.Clone(r.Targets)
+	if len(all) == 0 {
+		all = []Target{{URL: r.Target}}
+	}
+	for i := range all {
+		t := &all[i]
+		t.Model = cmp.Or(t.Model, r.TargetModel)
+		t.ProviderKeyFile, t.ProviderKeyHeader = cmp.Or(t.ProviderKeyFile, r.ProviderKeyFile), cmp.Or(t.ProviderKeyHeader, r.ProviderKeyHeader)
+	}
+	return all
+}
+
+// SuppliesKey reports whether the proxy has a key for any of the route's targets.
+func (r *Route) SuppliesKey() bool {
+	return slices.ContainsFunc(r.AllTargets(), func(t Target) bool { return t.ProviderKeyFile != "" })
+}
+
+// NamesModel reports whether one of the route's patterns matches.
+func (r *Route) NamesModel(model string) bool {
+	return slices.ContainsFunc(r.Models, func(pattern string) bool { return matches(pattern, model) })
+}
+
+// Name identifies the route in logs and metrics: its path, and its first model if it has any.
+func (r *Route) Name() string {
+	if len(r.Models) == 0 {
+		return r.Path
+	}
+	return r.Path + "#" + r.Models[0]
 }
 
 // CategoryRule gives a category to the requests that match all its patterns. An empty one matches anything.

@@ -32,14 +32,18 @@ func loadCredentials(cfg *Config) (c *credentials, err error) {
 			return nil, fmt.Errorf("keys_file: %w", err)
 		}
 	}
+	var targets []Target
 	for _, r := range cfg.Routes {
+		targets = append(targets, r.AllTargets()...)
+	}
+	for _, t := range targets {
 		read := input.Token
-		if r.ProviderKeyHeader != "" {
+		if t.ProviderKeyHeader != "" {
 			read = input.HeaderValue
 		}
 		// A file may be a pipe, so it is read again only to refuse another route's scheme as a bearer token.
-		file := r.ProviderKeyFile
-		if key := c.providerKeys[file]; file != "" && (key == "" || r.ProviderKeyHeader == "" && strings.Contains(key, " ")) {
+		file := t.ProviderKeyFile
+		if key := c.providerKeys[file]; file != "" && (key == "" || t.ProviderKeyHeader == "" && strings.Contains(key, " ")) {
 			if c.providerKeys[file], err = read(file); err != nil {
 				return nil, fmt.Errorf("provider_key_file: %w", err)
 			}

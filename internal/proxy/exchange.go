@@ -18,13 +18,13 @@ import (
 // httputil.ReverseProxy, which takes care of HTTP.
 type exchange struct {
 	handler *handler
-	route   *route
-	writer  http.ResponseWriter
-	in      *http.Request
+	group   routeGroup
+	// route is the first of the group until the body has been read.
+	route  *route
+	writer http.ResponseWriter
+	in     *http.Request
 	// url is the request's, without the route's path.
-	url *url.URL
-	// target is the URL that is called.
-	target  *url.URL
+	url     *url.URL
 	arrived time.Time
 
 	caller            caller
@@ -37,21 +37,25 @@ type exchange struct {
 	waiting, buffered claim
 	// byModel means that its category stands for its model.
 	byModel bool
+	// impatient means that it has no max_wait.
+	listsModels, impatient bool
 
 	// These belong to the goroutine that holds the permit. It sends one result.
 	out        *http.Request
 	result     chan result
 	answered   bool
-	notBefore  time.Time
-	backoff    time.Duration
 	lateGrants int
 	waited     time.Duration
+	// visits are by target. It was sent to target at sentAt, and moves on to next unless that is nil.
+	visits       []visit
+	target, next *target
+	sentAt       time.Time
 	// ownsBucket means that a refusal of its last attempt may pause its model's bucket.
 	ownsBucket bool
 	// leaveLine is set while it asks for all that is left of a budget.
 	leaveLine func()
-	// askedForUsage is about the last attempt. unedited means that the target may have rejected that.
-	askedForUsage, unedited bool
+	// askedForUsage is about the last attempt.
+	askedForUsage bool
 }
 
 type result struct {
@@ -61,15 +65,19 @@ type result struct {
 
 func (x *exchange) forward() {
 	reverse := httputil.ReverseProxy{
-		Rewrite: x.rewrite, Transport: x, BufferPool: copyBuffers, ErrorLog: discardLog,
+		Rewrite: func(pr *httputil.ProxyRequest) { x.rewrite(pr.Out) }, Transport: x, BufferPool: copyBuffers, ErrorLog: discardLog,
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { x.refuse(x.refusalOf(err)) },
+	}
+	if x.listsModels {
+		reverse.ModifyResponse = x.filterModels
 	}
 	reverse.ServeHTTP(x.writer, x.in)
 }
 
-func (x *exchange) rewrite(pr *httputil.ProxyRequest) {
-	r, h := x.route, pr.Out.Header
-	pr.Out.URL, pr.Out.Host = x.target, ""
+// rewrite removes what no target may see.
+func (x *exchange) rewrite(out *http.Request) {
+	r, h := x.route, out.Header
+	out.Host = ""
 	for _, name := range []string{x.handler.cfg.TenantHeader, r.CategoryHeader, "Expect", "Upgrade", "Connection"} {
 		h.Del(name)
 	}
@@ -77,13 +85,6 @@ func (x *exchange) rewrite(pr *httputil.ProxyRequest) {
 		for _, name := range append([]string{"Cookie", r.ProviderKeyHeader}, keyHeaders...) {
 			h.Del(name)
 		}
-	}
-	switch key := x.handler.credentials.Load().providerKeys[r.ProviderKeyFile]; {
-	case key == "":
-	case r.ProviderKeyHeader != "":
-		h.Set(r.ProviderKeyHeader, key)
-	default:
-		r.provider.Authorize(h, key)
 	}
 	if x.call.Kind != provider.Plain { // usage and errors are read from the response
 		h.Set("Accept-Encoding", "identity")
@@ -214,7 +215,12 @@ func (x *exchange) replan(err error) *refusal {
 	return refusalFor(err)
 }
 
-func (x *exchange) waitLeft() time.Duration { return x.route.MaxWait - time.Since(x.arrived) }
+func (x *exchange) waitLeft() time.Duration {
+	if x.impatient {
+		return 0
+	}
+	return x.route.MaxWait - time.Since(x.arrived)
+}
 
 // refusalOf explains an error of RoundTrip, without the target's address.
 func (x *exchange) refusalOf(err error) *refusal {

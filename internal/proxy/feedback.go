@@ -16,6 +16,8 @@ const (
 	maxObserved = 32
 	// mixedFor is how long a bucket counts as shared after two scopes have used it.
 	mixedFor = 10 * time.Minute
+	// firstAdaptiveBackoff is short, because an adaptive limit has a few calls in each hundred refused.
+	firstAdaptiveBackoff = 50 * time.Millisecond
 )
 
 // scopeOf goes by buckets for a generic API, whose paths say nothing of its limits.
@@ -41,25 +43,28 @@ func (x *exchange) noteScope() bool {
 // backOff slows the calls that a refusal concerns, and returns the permit's outcome.
 func (x *exchange) backOff(p *client.Permit, r provider.Refusal, now time.Time) error {
 	x.route.throttledAt.Store(&now)
-	l := x.bill.limits
-	ownBuckets := x.call.Kind == provider.Plain && l.pausable || x.ownsBucket
-	pause := x.route.backoffs.refused(refusedCall{
-		Refusal: r, scope: x.scope, tenant: x.work.Tenant, maxPause: x.policy.maxPause,
-		canPause: ownBuckets && p.Token != "" && !x.work.RateOnly,
-	}, now)
-	if r.Wait == 0 {
-		x.backoff = max(2*x.backoff, firstBackoff)
-		r.Wait = x.backoff
+	l, at := x.bill.limits, x.visit()
+	if l.adaptive && r == (provider.Refusal{}) { // the lower limit slows the other calls
+		x.avoidTarget()
+		at.backoff = min(max(2*at.backoff, firstAdaptiveBackoff), longestBackoff)
+		at.notBefore = now.Add(at.backoff)
+		return errTargetFailed
 	}
-	if x.notBefore = now.Add(r.Wait); pause > 0 {
-		return client.Throttled{RetryAfter: pause, Bucket: l.own}
+	canPause := (x.call.Kind == provider.Plain && l.pausable || x.ownsBucket) && p.Token != "" && !x.work.RateOnly
+	pause := x.target.refusals.refused(refusedCall{
+		Refusal: r, scope: x.scope, tenant: x.work.Tenant, maxPause: x.policy.maxPause, canPause: canPause && len(x.visits) == 1,
+	}, now)
+	if canPause && len(x.visits) > 1 {
+		pause = x.route.targets.freeAt(func(t *target) time.Time { return t.refusals.until(x.scope, anyTenant) }).Sub(now)
+	}
+	if r.Wait == 0 {
+		at.backoff = max(2*at.backoff, firstBackoff)
+		r.Wait = at.backoff
+	}
+	if at.notBefore = now.Add(r.Wait); pause > 0 {
+		return client.Throttled{RetryAfter: pause, Bucket: l.toPause()}
 	}
 	return errTargetFailed
-}
-
-// heldUntil returns the time before which the call must not be sent.
-func (x *exchange) heldUntil() time.Time {
-	return latest(x.notBefore, x.route.backoffs.until(x.scope, x.work.Tenant))
 }
 
 // observe reports what the provider says is left of the model's limits. A bucket that is not the model's own stands for

@@ -24,9 +24,9 @@ const callerTimeout = time.Minute
 
 // handler serves the routes.
 type handler struct {
-	cfg *Config
-	// routes has the longest path first.
+	cfg         *Config
 	routes      []*route
+	groups      []routeGroup
 	credentials atomic.Pointer[credentials]
 	// unrouted counts the requests that have no route.
 	unrouted routeMetrics
@@ -39,9 +39,9 @@ type handler struct {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	for _, r := range h.routes {
-		if rest := r.strip(req.URL); rest != nil {
-			x := &exchange{handler: h, route: r, writer: w, in: req, url: rest, arrived: time.Now()}
+	for _, g := range h.groups {
+		if rest := g[0].strip(req.URL); rest != nil {
+			x := &exchange{handler: h, group: g, route: g[0], writer: w, in: req, url: rest, arrived: time.Now()}
 			if refused := x.serve(); refused != nil {
 				x.refuse(refused)
 			}
@@ -65,15 +65,15 @@ func (x *exchange) refuse(refused *refusal) {
 
 // serve checks a request and forwards it, or returns why not.
 func (x *exchange) serve() *refusal {
-	h, r := x.handler, x.route
-	who, refused := h.identify(x.in, r)
+	h := x.handler
+	who, refused := h.identify(x.in, x.route)
 	if refused != nil {
 		return refused
 	}
+	x.caller = who
 	if refused := x.checkRequest(); refused != nil {
 		return refused
 	}
-	x.caller = who
 	running := claim{limit: h.requests, tenant: who.tenant}
 	x.waiting, x.buffered = claim{limit: h.waiting, tenant: who.tenant}, claim{limit: h.buffered, tenant: who.tenant}
 	defer running.release()
@@ -81,39 +81,61 @@ func (x *exchange) serve() *refusal {
 	if !running.grow(1) || !x.waiting.grow(1) {
 		return refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant has too many requests in the proxy").shortly()
 	}
-	if refused := x.read(); refused != nil {
+	if x.body, refused = x.readBody(); refused != nil {
 		return refused
 	}
-	p, refused := r.policy()
-	if refused != nil {
+	req := x.providerRequest()
+	if name, lists := req.ListsModels(); lists && x.group.byModel() {
+		return x.listModels(name)
+	}
+	if refused := x.chooseRoute(req); refused != nil {
 		return refused
 	}
-	if refused := x.plan(p); refused != nil {
+	if refused := x.prepare(req); refused != nil {
 		return refused
 	}
 	x.forward()
 	return nil
 }
 
-// read finds out what the request asks of the target.
-func (x *exchange) read() (refused *refusal) {
-	if x.body, refused = x.readBody(); refused != nil {
-		return refused
-	}
+func (x *exchange) providerRequest() *provider.Request {
+	return &provider.Request{Method: x.in.Method, Path: x.url.Path, ContentType: x.in.Header.Get("Content-Type"), Body: x.body}
+}
+
+func (x *exchange) chooseRoute(req *provider.Request) *refusal {
 	r := x.route
-	x.target = r.resolve(x.in.URL, x.url)
-	req := &provider.Request{
-		Method: x.in.Method, Path: x.target.Path, ContentType: x.in.Header.Get("Content-Type"), Body: x.body,
-		DefaultMaxTokens: int64(r.DefaultMaxTokens),
+	if x.group.byModel() {
+		if r = x.group.routeFor(req.Model()); r == nil {
+			return unknownModel(req.Model())
+		}
 	}
+	x.useRoute(r)
+	return x.checkRoute(r)
+}
+
+func (x *exchange) useRoute(r *route) {
+	x.route, x.visits, x.work = r, make([]visit, len(r.targets.all)), client.Work{Pool: r.Pool, Tenant: x.caller.tenant}
+}
+
+// prepare finds out what the request asks of the target, and of admit. The first target's URL stands for all.
+func (x *exchange) prepare(req *provider.Request) (refused *refusal) {
+	r := x.route
+	req.Path, req.DefaultMaxTokens = r.targets.all[0].resolve(x.in.URL, x.url).Path, int64(r.DefaultMaxTokens)
 	var err error
 	if x.call, err = r.provider.Read(req); err != nil {
 		return refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)
 	}
-	if x.work = (client.Work{Pool: r.Pool, Tenant: x.caller.tenant}); x.call.Kind != provider.Free {
-		x.work.Keys, refused = r.keysOf(x.in.Header, req)
+	if x.call.Kind == provider.Free {
+		name, lists := req.ListsModels()
+		x.listsModels = lists && name == ""
+	} else if x.work.Keys, refused = r.keysOf(x.in.Header, req); refused != nil {
+		return refused
 	}
-	return refused
+	p, refused := r.policy()
+	if refused != nil {
+		return refused
+	}
+	return x.plan(p)
 }
 
 // plan decides what to ask admit for under a policy.
@@ -121,7 +143,7 @@ func (x *exchange) plan(p *pool) (refused *refusal) {
 	category, byModel := x.route.category(x.in.Header, x.url.Path, &x.call, p)
 	l := p.limits[category]
 	switch {
-	case !x.caller.categories.Allows(category):
+	case !x.caller.categories.Allows(category) && !x.listsModels:
 		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use the category %.128q", category)
 	case p == unknownPool:
 		l = p.limits[""]
@@ -148,8 +170,18 @@ func (x *exchange) checkRequest() *refusal {
 		return refuse(http.StatusBadRequest, "UNSUPPORTED", "the proxy does not forward TRACE, CONNECT or WebSockets")
 	case slices.ContainsFunc(strings.FieldsFunc(path, func(r rune) bool { return r == '/' || r == '\\' }), dots):
 		return refuse(http.StatusBadRequest, "INVALID_FIELD", "the path must not have a . or .. segment")
-	case !x.route.allows(path):
-		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", path)
+	case !slices.ContainsFunc(x.group, func(r *route) bool { return x.checkRoute(r) == nil }):
+		return x.checkRoute(x.route)
+	}
+	return nil
+}
+
+func (x *exchange) checkRoute(r *route) *refusal {
+	switch {
+	case !x.caller.pools.Allows(r.Pool):
+		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use this route")
+	case !r.allows(x.url.Path):
+		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", x.url.Path)
 	}
 	return nil
 }

@@ -44,6 +44,9 @@ type limits struct {
 	own string
 	// pausable says that it has a POOL bucket for a 429 to pause.
 	pausable bool
+	// adaptive says that it has an adaptive bucket, and common is a POOL bucket to pause if it has none of its own.
+	adaptive bool
+	common   string
 	sliding  bool
 	pacers   []*pacer
 	// shared says that it has buckets, and that the proxy may lease tokens of all but the KEY buckets.
@@ -73,7 +76,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 		} else if b.GetScope() != admitv1.Bucket_KEY {
 			others++
 		}
-		l.sliding = l.sliding || b.GetSliding()
+		l.sliding, l.adaptive = l.sliding || b.GetSliding(), l.adaptive || b.GetAdaptive() != nil
 		if pacer := p.pacers[b.GetName()]; pacer != nil {
 			l.pacers = append(l.pacers, pacer)
 		}
@@ -83,11 +86,21 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 		if own && (l.own == "" || ownIsCap && !b.GetConcurrent()) { // a rate must not refill during the pause
 			l.own, ownIsCap = b.GetName(), b.GetConcurrent()
 		}
-		l.pausable = l.pausable || own || !b.GetConcurrent()
+		if own || !b.GetConcurrent() || b.GetAdaptive() != nil {
+			l.pausable, l.common = true, cmp.Or(l.common, b.GetName())
+		}
 		l.addObserved(b)
 	}
 	l.shared = leasable > 0 && others == 0
 	return l
+}
+
+// toPause returns the bucket for a THROTTLED release. Without a name that goes to the adaptive ones, whatever their scope.
+func (l *limits) toPause() string {
+	if l.adaptive {
+		return cmp.Or(l.own, l.common)
+	}
+	return l.own
 }
 
 func (l *limits) addMeter(b *admitv1.Bucket, refunds bool) {

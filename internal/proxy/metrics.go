@@ -16,7 +16,8 @@ type routeMetrics struct {
 	responses, refusals, tokens                   *prometheus.CounterVec
 	throttled, targetErrors, abandoned, uncounted prometheus.Counter
 	waiting, running                              prometheus.Gauge
-	wait                                          prometheus.Histogram
+	moved                                         prometheus.Counter
+	wait, firstByte                               prometheus.Histogram
 }
 
 func newRouteMetrics(reg prometheus.Registerer, path string, stats *middleware.Stats) routeMetrics {
@@ -34,10 +35,32 @@ func newRouteMetrics(reg prometheus.Registerer, path string, stats *middleware.S
 		uncounted:    with.NewCounter(counter("admit_proxy_uncounted_total", "Calls to a model API whose tokens could not be counted.")),
 		waiting:      with.NewGauge(prometheus.GaugeOpts{Name: "admit_proxy_waiting", Help: "Requests that wait for a permit."}),
 		running:      with.NewGauge(prometheus.GaugeOpts{Name: "admit_proxy_running", Help: "Calls to the target in progress."}),
+		moved:        with.NewCounter(counter("admit_proxy_failovers_total", "Calls that moved to another target.")),
+		firstByte: with.NewHistogram(prometheus.HistogramOpts{
+			Name: "admit_proxy_first_byte_seconds", Help: "Time from sending a call to its first token, on routes with first_byte_target.",
+			Buckets: prometheus.ExponentialBuckets(0.0125, 2, 13),
+		}),
 		wait: with.NewHistogram(prometheus.HistogramOpts{
 			Name: "admit_proxy_wait_seconds", Help: "Time from a request's arrival until it was sent for the last time.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 4, 10),
 		}),
+	}
+}
+
+// registerTargets names targets by their position, because a URL may hold a key.
+func registerTargets(reg prometheus.Registerer, route string, targets *balancer) {
+	for _, t := range targets.all {
+		with := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"route": route, "target": strconv.Itoa(t.index)}, reg))
+		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "admit_proxy_target_running", Help: "Calls in progress at one target."}, func() float64 {
+			running, _ := targets.status(t)
+			return float64(running)
+		})
+		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "admit_proxy_target_down", Help: "1 while a target is left out because it cannot be reached."}, func() float64 {
+			if _, up := targets.status(t); up {
+				return 0
+			}
+			return 1
+		})
 	}
 }
 

@@ -18,6 +18,12 @@ func (w *poolWatcher) warnOfMismatch() {
 		case p.counts(provider.MeterMoney) && len(r.prices.Load().tokens) == 0:
 			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices to the configuration file")
 		}
+		switch adaptive := slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return b.GetAdaptive() != nil }); {
+		case adaptive && r.FirstByteTarget == 0 && !r.generic():
+			r.log.Warn("the pool's adaptive limit falls only when the target refuses calls; for a server that queues them, such as vLLM or llama.cpp, set first_byte_target")
+		case !adaptive && r.FirstByteTarget > 0 && p != unknownPool:
+			r.log.Warn("first_byte_target has no effect, because the pool has no adaptive bucket")
+		}
 	}
 	for _, b := range p.buckets {
 		log := w.log.With("pool", w.name, "bucket", b.GetName())

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -148,29 +146,30 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 	}
 	h.credentials.Store(secrets)
 	for _, r := range cfg.Routes {
-		target, err := url.Parse(r.Target)
+		targets, err := newBalancer(r.AllTargets())
 		if err != nil {
-			return errors.New("target: is not a URL")
+			return err
 		}
 		if p.pools[r.Pool] == nil {
 			p.pools[r.Pool] = &poolWatcher{client: p.client, name: r.Pool, timeout: cfg.DecisionTimeout, log: p.log, lines: lines{open: map[lineID]*line{}}}
 		}
-		log, stats := p.log.With("route", r.Path), new(middleware.Stats)
+		log, stats := p.log.With("route", r.Name()), new(middleware.Stats)
 		opts := []middleware.Option{middleware.WithTimeout(cfg.DecisionTimeout), middleware.WithStats(stats), middleware.WithLogger(log)}
 		if r.FailOpen {
 			opts = append(opts, middleware.WithFailOpen())
 		}
-		if r.ProviderKeyFile == "" && !r.PassCredentials && r.Provider != "generic" {
+		if !r.SuppliesKey() && !r.PassCredentials && r.Provider != "generic" {
 			log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
 		}
 		served := &route{
-			Route: r, target: target, provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log, backoffs: newBackoffs(),
-			limiter: middleware.NewLimiter(p.client, opts...), transport: newTransport(r.TargetTimeout), metrics: newRouteMetrics(reg, r.Path, stats),
+			Route: r, targets: targets, provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
+			limiter: middleware.NewLimiter(p.client, opts...), transport: newTransport(r.TargetTimeout), metrics: newRouteMetrics(reg, r.Name(), stats),
 		}
+		registerTargets(reg, r.Name(), targets)
 		served.prices.Store(&prices{r.Prices, r.CallPrices})
 		h.routes, served.pool.routes = append(h.routes, served), append(served.pool.routes, served)
 	}
-	slices.SortFunc(h.routes, func(a, b *route) int { return cmp.Compare(len(b.Path), len(a.Path)) })
+	h.groups = groupRoutes(h.routes)
 	h.draining, p.drain = context.WithCancel(context.Background())
 	p.handler = h
 	return nil
@@ -278,10 +277,10 @@ func (p *Proxy) Reload() {
 	}
 }
 
-// SetPrices gives each route the prices of the one with its path, for the calls that arrive from now on.
+// SetPrices gives each route the prices of the one with its name, for the calls that arrive from now on.
 func (p *Proxy) SetPrices(routes []Route) {
 	for _, r := range p.handler.routes {
-		if i := slices.IndexFunc(routes, func(next Route) bool { return next.Path == r.Path }); i >= 0 {
+		if i := slices.IndexFunc(routes, func(next Route) bool { return next.Name() == r.Name() }); i >= 0 {
 			r.prices.Store(&prices{routes[i].Prices, routes[i].CallPrices})
 		}
 	}

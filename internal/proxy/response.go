@@ -19,8 +19,9 @@ const maxErrorBytes = 64 << 10
 type responseBody struct {
 	usage  *provider.UsageReader
 	caller *http.ResponseController
-	// accepted is called once the provider has begun the work.
-	accepted func()
+	// accepted is called once the provider has begun the work, at acceptedAt.
+	accepted   func()
+	acceptedAt time.Time
 	// silence cancels the call, and sets stalled, if a read takes longer than timeout.
 	silence *time.Timer
 	timeout time.Duration
@@ -55,7 +56,7 @@ func (b *responseBody) readTarget(p []byte) (n int, err error) {
 	b.silence.Stop()
 	if b.accepted != nil && b.usage.Accepted() {
 		b.accepted()
-		b.accepted = nil
+		b.accepted, b.acceptedAt = nil, time.Now()
 	}
 	return n, b.err
 }

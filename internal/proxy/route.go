@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"net/http/httputil"
 	"net/url"
 	"slices"
 	"strings"
@@ -19,7 +18,7 @@ import (
 // route is a Route in service.
 type route struct {
 	Route
-	target    *url.URL
+	targets   *balancer
 	provider  provider.Provider
 	pool      *poolWatcher
 	limiter   *middleware.Limiter
@@ -27,9 +26,7 @@ type route struct {
 	metrics   routeMetrics
 	log       *slog.Logger
 
-	prices        atomic.Pointer[prices]
-	backoffs      *backoffs
-	streamOptions streamOptions
+	prices atomic.Pointer[prices]
 	// throttledAt is when the target last refused a call, or nil.
 	throttledAt atomic.Pointer[time.Time]
 	// uncountedMinute is when an uncounted call was last logged as a warning.
@@ -53,16 +50,6 @@ func (r *route) strip(u *url.URL) *url.URL {
 		return nil
 	}
 	return &url.URL{Path: rest, RawPath: strings.TrimPrefix(u.RawPath, prefix)}
-}
-
-// resolve returns the target's URL for a request, given what strip has left of it. The query stays as it is.
-func (r *route) resolve(in, rest *url.URL) *url.URL {
-	out := &url.URL{Path: rest.Path, RawPath: rest.RawPath, RawQuery: in.RawQuery, ForceQuery: in.ForceQuery}
-	(&httputil.ProxyRequest{Out: &http.Request{URL: out}}).SetURL(r.target)
-	if rest.Path == "" || in.Path == "/" { // the target may be one endpoint
-		out.Path, out.RawPath = r.target.Path, r.target.RawPath
-	}
-	return out
 }
 
 func (r *route) allows(path string) bool {

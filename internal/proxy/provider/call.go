@@ -95,9 +95,14 @@ func AskForUsage(body []byte) []byte {
 	options := r.object("stream_options")
 	options["include_usage"] = json.RawMessage("true")
 	r["stream_options"], _ = json.Marshal(options) // all parts are valid JSON
+	return encode(r)
+}
+
+// encode is for values that are valid JSON. It leaves the text of prompts as it is.
+func encode(value any) []byte {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(r)
+	_ = encoder.Encode(value)
 	return out.Bytes()
 }

@@ -53,7 +53,7 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 func (r *UsageReader) Read(p []byte) (int, error) {
 	if !r.stream {
 		n, err := r.body.Read(p)
-		if r.call.Generates() || r.call.Kind != Plain && isBusy(r.status) {
+		if r.call.Generates() || r.call.Kind != Plain && IsBusy(r.status) {
 			r.scanner.scan(p[:n])
 		}
 		return n, err
@@ -121,6 +121,8 @@ type Report struct {
 	Model, Tier string
 	// Reported is false if the provider gave no usage.
 	Reported bool
+	// WritingSeconds is how long the output took, if the server says so.
+	WritingSeconds float64
 }
 
 // Total returns the usage of all models.
@@ -142,6 +144,7 @@ func (r *UsageReader) Report(abandoned bool) (report Report, billed bool) {
 	report = Report{
 		Usage: seen.counts.usage().beyond(seen.steps.inTotal), Steps: seen.steps.byModel,
 		Model: seen.model, Tier: TierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
+		WritingSeconds: seen.writingMillis / 1000,
 	}
 	if !report.Reported {
 		if r.Failed() && seen.textBytes == 0 {

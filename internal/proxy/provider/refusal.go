@@ -56,8 +56,8 @@ type Refusal struct {
 	LimitSpent bool
 }
 
-// isBusy reports whether a status stands for a rate limit or overload.
-func isBusy(status int) bool {
+// IsBusy reports whether a status stands for a rate limit or overload.
+func IsBusy(status int) bool {
 	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable || status == statusOverloaded
 }
 
@@ -65,7 +65,7 @@ func isBusy(status int) bool {
 // above the limit.
 func (r *UsageReader) Refusal(now time.Time) (refusal Refusal, refused bool) {
 	h, f := r.header, r.response.failure
-	if f.final || h.Get("X-Should-Retry") == "false" || !isBusy(r.status) && !(f.busy && r.billable() && r.status < http.StatusBadRequest) {
+	if f.final || h.Get("X-Should-Retry") == "false" || !IsBusy(r.status) && !(f.busy && r.billable() && r.status < http.StatusBadRequest) {
 		return refusal, false
 	}
 	refusal.Wait = cmp.Or(RetryAfter(h, now), f.wait)

@@ -27,6 +27,8 @@ type response struct {
 	failure failure
 
 	event event
+	// writingMillis is llama.cpp's time from the first token to the last.
+	writingMillis float64
 }
 
 // event is what is known of the current JSON document.
@@ -96,6 +98,8 @@ func (r *response) value(path, start []byte, size int64) {
 		setString(&r.model, start)
 	case "service_tier":
 		setString(&r.tier, start)
+	case "timings.predicted_ms":
+		r.writingMillis, _ = strconv.ParseFloat(string(start), 64)
 	case "type":
 		e.failed = e.failed || string(start) == "error"
 	case "code", "error.code", "error.type", "error.status", "error.details.error_code":
