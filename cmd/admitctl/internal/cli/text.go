@@ -22,9 +22,21 @@ func BucketState(b *admitv1.BucketHealth, rest string) string {
 		return "blocked"
 	}
 	if b.GetConcurrent() && !b.GetPaused() {
-		return fmt.Sprintf("%d in use", b.GetCapacity()-b.GetLevel())
+		return strings.TrimSuffix(fmt.Sprintf("%d in use; %s", b.GetCapacity()-b.GetLevel(), AdaptiveText(b.GetAdaptive())), "; ")
 	}
 	return PausedText(b.GetPaused(), rest)
+}
+
+// AdaptiveText returns an adaptive limit with its last change, or "" for nil.
+func AdaptiveText(a *admitv1.AdaptiveLimit) string {
+	if a == nil {
+		return ""
+	}
+	text := fmt.Sprintf("adaptive limit %d (%d to %d)", a.GetLimit(), a.GetMin(), a.GetMax())
+	if a.GetChangedAgo() != nil {
+		text += fmt.Sprintf(", was %d until %s %s ago", a.GetPrevious(), APIName(a.GetCause(), "LIMIT_CAUSE_"), Rough(a.GetChangedAgo()))
+	}
+	return text
 }
 
 func PausedText(paused bool, rest string) string {

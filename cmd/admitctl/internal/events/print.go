@@ -39,6 +39,9 @@ func (a *app) printEvent(e *admitv1.Event, wide bool) error {
 	if wide {
 		fields = append(fields, field(e.GetWorkerId()), field(e.GetFailureCode()))
 	}
+	if c := e.GetLimitChange(); c != nil {
+		fields = append(fields, fmt.Sprintf("%d->%d", c.GetPrevious(), c.GetLimit()), cli.APIName(c.GetCause(), "LIMIT_CAUSE_"), field(c.GetKeyValue()))
+	}
 	_, err := fmt.Fprintln(a.Stdout, fields...)
 	return err
 }

@@ -10,15 +10,35 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 )
 
+// feedback is what the release of a command's permit says about the backend.
+type feedback struct {
+	bucket          string
+	overloadedAfter time.Duration
+}
+
+func (f *feedback) add(flags *pflag.FlagSet) {
+	flags.StringVar(&f.bucket, "bucket", "", "bucket that exit code 75 concerns (default: the adaptive ones, or else every POOL bucket charged)")
+	flags.DurationVar(&f.overloadedAfter, "overloaded-after", 0, "lower the adaptive buckets if the command takes longer than this")
+}
+
+func (f *feedback) check() error {
+	if f.overloadedAfter < 0 {
+		return &cli.UsageError{Problem: fmt.Sprintf("--overloaded-after: expected a positive duration, got %s", f.overloadedAfter)}
+	}
+	return nil
+}
+
 // child is a command that is run under a permit.
 type child struct {
 	*app
-	argv   []string
-	bucket string
+	argv []string
+	feedback
 	// keep lets it go on when the permit is lost.
 	keep bool
 
@@ -28,7 +48,7 @@ type child struct {
 
 // run runs the command, with env on top of this program's. The error is the outcome of
 // the work; the code is the command's, and 128 + n if signal n ended it.
-func (c *child) run(ctx context.Context, env ...string) (code int, err error) {
+func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code int, err error) {
 	if ctx.Err() != nil {
 		return cli.ExitFailure, client.NotStarted{Err: context.Cause(ctx)}
 	}
@@ -51,6 +71,9 @@ func (c *child) run(ctx context.Context, env ...string) (code int, err error) {
 		return code, client.NotStarted{Err: exitFailure(code, err)}
 	}
 	c.process.Store(cmd.Process)
+	if c.overloadedAfter > 0 {
+		defer time.AfterFunc(c.overloadedAfter, p.SetOverloaded).Stop()
+	}
 	err = cmd.Wait()
 	c.process.Store(nil)
 	code, err = c.outcome(cmd.ProcessState, err)

@@ -34,7 +34,7 @@ var (
 func (a *app) execCommand() *cobra.Command {
 	var f workFlags
 	var wait time.Duration
-	var bucket string
+	var report feedback
 	var keep bool
 	cmd := &cobra.Command{
 		Use:   "exec POOL --tenant TENANT -- COMMAND [ARGUMENT...]",
@@ -43,7 +43,7 @@ func (a *app) execCommand() *cobra.Command {
 and exit with the command's exit code. The exit code sets the outcome:
 
   0         DONE
-  75        THROTTLED: rate-limited by the provider; pauses the bucket
+  75        THROTTLED: rate-limited by the provider; pauses or lowers the bucket
   126, 127  NOT_STARTED: the command is not executable or was not found
   others    FAILED
 
@@ -57,17 +57,20 @@ the permit's fencing token. If no node responds, admitctl gives up after
 	}
 	f.add(cmd)
 	cmd.Flags().DurationVar(&wait, "wait", 0, "maximum wait for a permit; 0 tries once (default: no limit)")
-	cmd.Flags().StringVar(&bucket, "bucket", "", "bucket to pause on exit code 75 (default: every POOL bucket charged)")
+	report.add(cmd.Flags())
 	cmd.Flags().BoolVar(&keep, "keep", false, "keep the command running if the permit is lost")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		work, err := f.read(cmd, args[0])
 		if err != nil {
 			return err
 		}
+		if err := report.check(); err != nil {
+			return err
+		}
 		if cmd.ArgsLenAtDash() != 1 {
 			return &cli.UsageError{Problem: "expected POOL -- COMMAND"}
 		}
-		e := &execution{child: child{app: a, argv: args[1:], bucket: bucket, keep: keep}}
+		e := &execution{child: child{app: a, argv: args[1:], feedback: report, keep: keep}}
 		e.need = workNeed(cmd)
 		if cmd.Flags().Changed("wait") {
 			e.wait = &wait
@@ -188,7 +191,7 @@ func (e *execution) passSignals(cancel context.CancelCauseFunc) (stop func()) {
 // work runs the command; its error is the outcome.
 func (e *execution) work(ctx context.Context, p *client.Permit) (err error) {
 	e.ran = ctx.Err() == nil
-	e.code, err = e.run(ctx, fmt.Sprintf("ADMIT_FENCE=%d", p.Fence))
+	e.code, err = e.run(ctx, p, fmt.Sprintf("ADMIT_FENCE=%d", p.Fence))
 	return err
 }
 

@@ -262,6 +262,7 @@ ignored with a warning.`,
 	flags.StringToInt64Var(&r.ActualCosts, "actual-costs", nil, "actual costs by meter, as `METER=N,...`")
 	flags.StringToInt64Var(&r.Observed, "observed", nil, "tokens that the provider reported as left, as `BUCKET=N,...`")
 	flags.BoolVar(&r.Unbilled, "unbilled", false, "the provider does not bill the call: refund window and one_shot buckets")
+	flags.BoolVar(&r.Overloaded, "overloaded", false, "the backend was slow or unreachable: lower the adaptive buckets")
 	flags.DurationVar(&retryAfter, "retry-after", 0, "with --outcome THROTTLED: the provider's retry delay")
 	flags.StringVar(&r.Bucket, "bucket", "", "with --outcome THROTTLED: bucket to pause (default: every POOL bucket charged)")
 	flags.StringVar(&r.FailureCode, "failure-code", "", "with an outcome other than DONE: why the work failed, such as smtp.550")

@@ -1,6 +1,7 @@
 package permit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -48,7 +49,7 @@ other workers can claim its entries when their permits expire.`,
 	flags.DurationVar(&w.MaxHold, "max-hold", 0, "longest time for one command, 1s to 366d; a shorter max_hold of the pool or entry applies")
 	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in permit listings")
 	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "maximum wait for running commands on shutdown (default: no limit)")
-	flags.StringVar(&c.bucket, "bucket", "", "bucket to pause on exit code 75 (default: every POOL bucket charged)")
+	c.feedback.add(flags)
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		switch {
 		case cmd.ArgsLenAtDash() != 1:
@@ -56,7 +57,7 @@ other workers can claim its entries when their permits expire.`,
 		case w.Concurrency < 1:
 			return &cli.UsageError{Problem: fmt.Sprintf("--concurrency: expected 1 or more, got %d", w.Concurrency)}
 		}
-		if err := checkMaxHold(cmd, w.MaxHold); err != nil {
+		if err := cmp.Or(checkMaxHold(cmd, w.MaxHold), c.feedback.check()); err != nil {
 			return err
 		}
 		conn, err := a.Dial(client.WithRetryFor(a.Timeout))
@@ -69,8 +70,8 @@ other workers can claim its entries when their permits expire.`,
 		}
 		w.Client, w.Pool = conn, args[0]
 		w.Handler = func(ctx context.Context, claim *client.Claim) error {
-			one := &child{app: a, argv: args[1:], bucket: c.bucket}
-			_, err := one.run(ctx, claimEnv(claim)...)
+			one := &child{app: a, argv: args[1:], feedback: c.feedback}
+			_, err := one.run(ctx, claim.Permit, claimEnv(claim)...)
 			return err
 		}
 		w.Log = slog.New(slog.NewTextHandler(a.Stderr, &slog.HandlerOptions{ReplaceAttr: withoutTime}))

@@ -20,9 +20,10 @@ const maxLimit = 1e12
 func (a *app) policyInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Write a policy from a provider account's limits",
+		Short: "Write a policy for a provider account or your own servers",
 		Long: `Print a commented policy file that keeps "admitd proxy" within the limits of a
-provider account, and shares them fairly between tenants. Works offline.`,
+provider account or of your own servers, and shares them fairly between tenants.
+Works offline.`,
 		Example: "  admitctl policy init openai --rpm 500 --tpm 200000 > openai.yaml",
 	}
 	cmd.AddCommand(
@@ -30,7 +31,7 @@ provider account, and shares them fairly between tenants. Works offline.`,
   admitctl policy init openai --model gpt-4o:rpm=500,tpm=30000 --model gpt-4o-mini:rpm=500,tpm=200000 --budget 50`),
 		a.llmInitCommand("anthropic", "an Anthropic", []llmLimit{rpm, itpm, otpm}, `  admitctl policy init anthropic --rpm 1000 --itpm 450000 --otpm 90000 > anthropic.yaml
   admitctl policy init anthropic --model claude-opus-4,claude-3-opus:rpm=50,itpm=30000,otpm=8000`),
-		a.emailInitCommand())
+		a.emailInitCommand(), a.selfHostedInitCommand())
 	return cli.Group(cmd)
 }
 

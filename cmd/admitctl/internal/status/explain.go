@@ -310,4 +310,9 @@ func limitsText(w io.Writer, limits []*admitv1.ConsultedLimit) {
 			row(l.GetName(), cli.APIName(l.GetScope(), "SCOPE_"), l.GetUsed(), l.GetAsked(), l.GetCapacity(), l.GetReserve(), blocks, cli.Rough(l.GetRetryAfter()))
 		}
 	})
+	for _, c := range limits {
+		if c.GetAdaptive() != nil {
+			fmt.Fprintf(w, "%s: %s\n", c.GetLimit().GetName(), cli.AdaptiveText(c.GetAdaptive()))
+		}
+	}
 }
