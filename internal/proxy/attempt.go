@@ -66,7 +66,7 @@ func (x *exchange) send(ctx context.Context, p *client.Permit, sent func()) erro
 
 	req, body := x.request()
 	x.visit().tried, x.sentAt, x.waited = true, time.Now(), time.Since(x.arrived)
-	resp, written, err := sendOnce(x.watchConnection(call), x.route.transport, req, body)
+	resp, written, err := sendOnce(x.watchConnection(call), x.target.transport, req, body)
 	if written {
 		sent()
 	}

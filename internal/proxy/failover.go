@@ -111,6 +111,7 @@ func (x *exchange) request() (_ *http.Request, body []byte) {
 		body = provider.AskForUsage(body)
 	}
 	out.URL, out.Header = t.resolve(x.in.URL, rest), out.Header.Clone() // the next target must not get this one's key
+	out.Close = x.call.Streams && t.url.Scheme == "http"                // llama.cpp hangs up after a stream without saying so
 	switch key := x.handler.credentials.Load().providerKeys[t.ProviderKeyFile]; {
 	case key == "":
 	case t.ProviderKeyHeader != "":

@@ -146,7 +146,7 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 	}
 	h.credentials.Store(secrets)
 	for _, r := range cfg.Routes {
-		targets, err := newBalancer(r.AllTargets())
+		targets, err := newBalancer(&r)
 		if err != nil {
 			return err
 		}
@@ -163,7 +163,7 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 		}
 		served := &route{
 			Route: r, targets: targets, provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
-			limiter: middleware.NewLimiter(p.client, opts...), transport: newTransport(r.TargetTimeout), metrics: newRouteMetrics(reg, r.Name(), stats),
+			limiter: middleware.NewLimiter(p.client, opts...), metrics: newRouteMetrics(reg, r.Name(), stats),
 		}
 		registerTargets(reg, r.Name(), targets)
 		served.prices.Store(&prices{r.Prices, r.CallPrices})
@@ -305,7 +305,9 @@ func (p *Proxy) stop() {
 	p.handler.exchanges.Wait()
 	giveUp.Stop()
 	for _, r := range p.handler.routes {
-		r.transport.CloseIdleConnections()
+		for _, t := range r.targets.all {
+			t.transport.CloseIdleConnections()
+		}
 	}
 	if p.metricsServer != nil {
 		_ = p.metricsServer.Close()

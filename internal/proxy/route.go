@@ -18,13 +18,12 @@ import (
 // route is a Route in service.
 type route struct {
 	Route
-	targets   *balancer
-	provider  provider.Provider
-	pool      *poolWatcher
-	limiter   *middleware.Limiter
-	transport *http.Transport
-	metrics   routeMetrics
-	log       *slog.Logger
+	targets  *balancer
+	provider provider.Provider
+	pool     *poolWatcher
+	limiter  *middleware.Limiter
+	metrics  routeMetrics
+	log      *slog.Logger
 
 	prices atomic.Pointer[prices]
 	// throttledAt is when the target last refused a call, or nil.

@@ -13,8 +13,9 @@ import (
 // target is a Target in service.
 type target struct {
 	Target
-	index int
-	url   *url.URL
+	index     int
+	url       *url.URL
+	transport *http.Transport
 	// refusals hold calls back. failures only make them prefer another target.
 	refusals, failures *backoffs
 	streamOptions      streamOptions
@@ -44,14 +45,16 @@ type balancer struct {
 	turns uint64
 }
 
-func newBalancer(targets []Target) (*balancer, error) {
+func newBalancer(r *Route) (*balancer, error) {
 	b := new(balancer)
-	for i, t := range targets {
+	for i, t := range r.AllTargets() {
 		u, err := url.Parse(t.URL)
 		if err != nil {
 			return nil, errors.New("target: is not a URL")
 		}
-		b.all = append(b.all, &target{Target: t, index: i, url: u, refusals: newBackoffs(), failures: newBackoffs()})
+		b.all = append(b.all, &target{
+			Target: t, index: i, url: u, transport: newTransport(u, r.TargetTimeout), refusals: newBackoffs(), failures: newBackoffs(),
+		})
 	}
 	return b, nil
 }

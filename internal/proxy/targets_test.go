@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -182,4 +183,19 @@ func TestALoneRouteListsOnlyUsableModels(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, blockedModel, listsModels).start("provider: openai")
 	r.want(r.do(http.MethodGet, "/v1/models", "", "X-Tenant: a"), 200, `{"data":[{"context":8,"id":"gpt-a"},{"id":"whisper"}],"object":"list"}`)
+}
+
+// llama.cpp offers to keep the connection of a stream, and then closes it. Here the next call always loses that race.
+func TestAStreamsConnectionIsNotReused(t *testing.T) {
+	t.Parallel()
+	var used sync.Map
+	r := newRig(t, "", func(w http.ResponseWriter, req *http.Request) {
+		if _, again := used.LoadOrStore(req.RemoteAddr, true); again {
+			panic(http.ErrAbortHandler)
+		}
+		ok(w, req)
+	}).start("provider: openai")
+	for range 3 {
+		r.want(r.post("a", completions, `{"stream":true}`), 200, "done")
+	}
 }

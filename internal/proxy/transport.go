@@ -19,12 +19,17 @@ import (
 const (
 	connectTimeout   = 10 * time.Second
 	idleTimeout      = 50 * time.Second // below the minute after which many servers hang up
+	plainIdleTimeout = 4 * time.Second  // llama.cpp, uvicorn and Node.js hang up after 5, and without TLS a connection is cheap
 	maxHeaderBytes   = 64 << 10
 	copyBufferBytes  = 8 << 10
 	maxIdlePerTarget = 1024
 )
 
-func newTransport(targetTimeout time.Duration) *http.Transport {
+func newTransport(target *url.URL, targetTimeout time.Duration) *http.Transport {
+	idle := idleTimeout
+	if target.Scheme == "http" {
+		idle = plainIdleTimeout
+	}
 	return &http.Transport{
 		Proxy:                  vetoResend,
 		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
@@ -33,7 +38,7 @@ func newTransport(targetTimeout time.Duration) *http.Transport {
 		HTTP2:                  &http.HTTP2Config{SendPingTimeout: idleTimeout},
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    maxIdlePerTarget,
-		IdleConnTimeout:        idleTimeout,
+		IdleConnTimeout:        idle,
 		ResponseHeaderTimeout:  targetTimeout,
 		MaxResponseHeaderBytes: maxHeaderBytes,
 	}
