@@ -183,9 +183,9 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 ##@ Nightly checks (need an idle machine)
 
 # NIGHTLY_IDLE check times and rates. NIGHTLY_SHARED mostly wait, so properties runs beside them at a low priority.
-NIGHTLY_IDLE   := faults blast bench soak
+NIGHTLY_IDLE   := faults blast bench soak self-hosted-test
 NIGHTLY_SHARED := upgrade-test k8s-test java-test release-test bench-test
-# These sizes fit into 90 minutes on two cores. A target that is made alone runs at its full size.
+# These sizes keep a run short. A target that is made alone runs at its full size.
 NIGHTLY_SIZES := KILLS=25 LLM_CALLS=400 BENCHTIME=200ms HISTORIES=15000 SOAK_FOR=3m SEED=0
 
 # The pipe carries nothing. It runs both sides at once, and unlike with &, Ctrl-C stops both.
@@ -217,6 +217,16 @@ soak: ## run each SDK at full speed for SOAK_FOR=15m and check refusals and memo
 	@$(call each-release,$(lastword $(RELEASES)),cp -R e2e/soak/driver "$$release/soak-driver" && \
 		go build -C "$$release" -o driver ./soak-driver && \
 		go test ./e2e/soak -count=1 -v -timeout 0 -benchtime 1x -bench 'Soak/($(SOAK))' -soak-for $(SOAK_FOR) -release-driver "$$release/driver")
+
+.PHONY: self-hosted-test
+self-hosted-test: e2e/selfhosted/.venv/model.gguf bench/proxy/.venv/installed ## run the proxy in front of llama.cpp and LiteLLM (needs llama-server, Python)
+	ADMIT_NIGHTLY=1 go test ./e2e/selfhosted -count=1 -v -timeout 30m -run LiteLLM -benchtime 1x -bench Llama
+
+e2e/selfhosted/.venv/model.gguf: e2e/selfhosted/requirements.txt e2e/selfhosted/to_gguf.py
+	python3 -m venv --clear $(@D)
+	$(@D)/bin/pip install --quiet -r $<
+	$(@D)/bin/python e2e/selfhosted/to_gguf.py $@.part
+	mv $@.part $@
 
 .PHONY: upgrade-test
 upgrade-test: ## upgrade from each of RELEASES and roll back, under load (needs Python, nginx, curl)
@@ -259,8 +269,8 @@ properties: ## run the property tests on HISTORIES=100000 histories from SEED=1 
 ##@ On demand
 
 .PHONY: fairness
-fairness: ## check every fairness figure in docs/reference/simulation-profiles.md (properties does too)
-	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -timeout 1h -run 'FairnessUnits|Protect'
+fairness: ## check the figures in docs/reference/simulation-profiles.md and docs/guides/adaptive.md (properties does too)
+	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -timeout 1h -run 'FairnessUnits|Protect|AdaptiveTargets'
 
 .PHONY: fuzz
 fuzz: ## run each fuzz test for FUZZTIME=10s

@@ -1,0 +1,139 @@
+// Package selfhosted puts the proxy in front of two model servers whose number of slots it is not told.
+package selfhosted
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+func TestMain(m *testing.M) {
+	defer harness.RemoveBinaries()
+	m.Run()
+}
+
+// The mocks count calls and not time, since the machine may be busy.
+func TestMocks(t *testing.T) {
+	t.Parallel()
+	for name, refuses := range map[string]bool{"queues": false, "refuses": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, b := startMock(t, "a", refuses), startMock(t, "b", refuses)
+			p := startProxy(t, []server{a.server, b.server}, 100*time.Millisecond)
+			l := startLoad(t, 200*time.Millisecond, p.url)
+			harness.WaitFor(t, 5*time.Minute, "both servers to be full", func() bool { return a.wasFull() && b.wasFull() })
+			l.await(t, 250)
+			most := a.mostCalls() + b.mostCalls()
+			harness.Figure(t, "mocks with %d slots: at most %d of %d calls at once; %v", 2*slots, most, flooders, l.since(l.began))
+			if most > flooders/2 {
+				t.Errorf("%d calls were at the servers at once; the queue belongs in admit", most)
+			}
+			killFirst(t, l, p, a.server)
+		})
+	}
+}
+
+// BenchmarkLlama measures the figures of docs/guides/self-hosted.md.
+func BenchmarkLlama(b *testing.B) {
+	const warmUp, measured, shortEvery, firstByte = 30 * time.Second, 90 * time.Second, time.Second, 500 * time.Millisecond
+	servers := []server{startLlama(b, "a"), startLlama(b, "b")}
+	measure := func(name string, urls ...string) (*load, figures) {
+		l := startLoad(b, shortEvery, urls...)
+		time.Sleep(warmUp + measured)
+		l.wantNoFailure(b)
+		got := l.since(l.began.Add(warmUp))
+		harness.Figure(b, "llama-server, %s: %v", name, got)
+		return l, got
+	}
+	l, _ := measure("direct", servers[0].url, servers[1].url)
+	l.stop()
+	l, known := measure("the right --slots", startProxy(b, servers, 0, "--slots", strconv.Itoa(2*slots)).url)
+	l.stop()
+	p := startProxy(b, servers, firstByte)
+	l, found := measure("adaptive", p.url)
+	killFirst(b, l, p, servers[0])
+	l.stop()
+	b.ReportMetric(found.tokensPerSecond/known.tokensPerSecond, "throughput-ratio")
+	b.ReportMetric(found.meanWait.Seconds()/known.meanWait.Seconds(), "wait-ratio")
+}
+
+// killFirst checks that killing the first target fails only the calls that it had.
+func killFirst(t testing.TB, l *load, p proxy, first server) {
+	l.wantNoFailure(t)
+	var had int
+	harness.WaitFor(t, time.Minute, "a call to the first target", func() bool {
+		had = p.runningAtFirst(t)
+		return had > 0
+	})
+	first.kill()
+	l.await(t, 20)
+	failed := l.failures()
+	harness.Figure(t, "a server was killed with %d calls, and %d failed", had, len(failed))
+	for _, c := range failed {
+		if c.server != "" && c.server != first.name {
+			t.Errorf("a stream of the other server failed: %v", c.err)
+		}
+	}
+	if len(failed) > had+slots { // some may be sent between the count and the kill
+		t.Errorf("it had %d calls, and these failed: %v", had, failed)
+	}
+}
+
+type proxy struct{ url, metrics string }
+
+func startProxy(t testing.TB, servers []server, firstByte time.Duration, initArgs ...string) proxy {
+	policy, err := exec.Command(harness.Binary(t, "admitctl"), append([]string{"policy", "init", "self-hosted"}, initArgs...)...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := "provider: openai\npool: self-hosted\ntenant_header: X-Tenant\nmax_wait: 10m\ntargets:\n"
+	for _, s := range servers {
+		config += fmt.Sprintf("- {url: %q}\n", s.url)
+	}
+	dir, metrics := harness.Folder(t), harness.FreeAddr(t)
+	_, url := harness.StartProxy(t, filepath.Join(dir, "proxy.log"), "--first-byte-target", firstByte.String(),
+		"--provider-key-file", write(t, dir, "key", serverKey),
+		"--config", write(t, dir, "proxy.yaml", config), "--policy-file", write(t, dir, "policy.yaml", string(policy)),
+		"--data", filepath.Join(dir, "data"), "--grpc-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0", "--metrics-addr", metrics)
+	return proxy{url, "http://" + metrics + "/metrics"}
+}
+
+func (p proxy) runningAtFirst(t testing.TB) int {
+	found := regexp.MustCompile(`admit_proxy_target_running\{route="/",target="0"\} (\d+)`).FindStringSubmatch(get(p.metrics))
+	if found == nil {
+		t.Fatal("the proxy does not report its first target")
+	}
+	n, _ := strconv.Atoi(found[1])
+	return n
+}
+
+// get returns the body of a successful response, or "".
+func get(url string) string {
+	resp, err := http.Get(url)
+	if err != nil {
+		return ""
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
+		return ""
+	}
+	return string(body)
+}
+
+func write(t testing.TB, dir, name, text string) (path string) {
+	path = filepath.Join(dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
