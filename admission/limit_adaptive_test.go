@@ -149,3 +149,19 @@ func TestOverloadedIsIgnoredBelowLevel4(t *testing.T) {
 	Level3.DropHints(op)
 	want(t, "refused as a hint", Level3.Check(op) != nil, false)
 }
+
+func TestAdaptiveLimitDoublesAtTheStartAndAfterAnOutage(t *testing.T) {
+	s := tell(t, adaptivePool(ScopePool, 1, 100))
+	for range 2 {
+		for limit := 1; limit <= 16; limit *= 2 {
+			held := s.fill()
+			want(t, "calls in a round", len(held), limit)
+			for _, token := range held {
+				s.release(token)
+			}
+		}
+		for range 40 {
+			s.call("a", with(OutcomeThrottled))
+		}
+	}
+}

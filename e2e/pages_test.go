@@ -27,7 +27,9 @@ func TestDocsSingleNode(t *testing.T) {
 				if strings.Contains(b.lines[0], "sh backlog.sh") {
 					o.shell.export(t, startQueues(t)...)
 				}
-				o.follow(t, b)
+				if page != "guides/adaptive.md" || b.lang != "python" { // test_webhook_recipe runs that one
+					o.follow(t, b)
+				}
 			})
 		})
 	}

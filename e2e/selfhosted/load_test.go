@@ -123,27 +123,28 @@ func (l *load) await(t testing.TB, n int) {
 }
 
 type figures struct {
-	tokensPerSecond       float64
-	meanWait, longestWait time.Duration
-	shortCalls            int
+	tokens, shortCalls        int
+	span, waited, longestWait time.Duration
 }
 
-// since covers the calls that ended after a time.
-func (l *load) since(from time.Time) (f figures) {
+// add counts the calls that have ended since a time.
+func (f *figures) add(l *load, since time.Time) {
+	f.span += time.Since(since)
 	for _, c := range l.calls() {
-		if c.end.Before(from) {
+		if c.end.Before(since) {
 			continue
 		}
-		if f.tokensPerSecond += float64(c.tokens) / time.Since(from).Seconds(); c.tokens == shortTokens {
+		if f.tokens += c.tokens; c.tokens == shortTokens {
 			f.shortCalls++
-			f.meanWait, f.longestWait = f.meanWait+c.wait, max(f.longestWait, c.wait)
+			f.waited, f.longestWait = f.waited+c.wait, max(f.longestWait, c.wait)
 		}
 	}
-	f.meanWait /= time.Duration(max(f.shortCalls, 1))
-	return f
 }
+
+func (f figures) tokensPerSecond() float64 { return float64(f.tokens) / f.span.Seconds() }
+func (f figures) meanWait() float64        { return f.waited.Seconds() / float64(f.shortCalls) }
 
 func (f figures) String() string {
 	return fmt.Sprintf("%.1f tokens/s; %d short calls waited %.2f s on average and %.2f s at most",
-		f.tokensPerSecond, f.shortCalls, f.meanWait.Seconds(), f.longestWait.Seconds())
+		f.tokensPerSecond(), f.shortCalls, f.meanWait(), f.longestWait.Seconds())
 }

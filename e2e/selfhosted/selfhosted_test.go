@@ -32,8 +32,10 @@ func TestMocks(t *testing.T) {
 			l := startLoad(t, 200*time.Millisecond, p.url)
 			harness.WaitFor(t, 5*time.Minute, "both servers to be full", func() bool { return a.wasFull() && b.wasFull() })
 			l.await(t, 250)
+			var got figures
+			got.add(l, l.began)
 			most := a.mostCalls() + b.mostCalls()
-			harness.Figure(t, "mocks with %d slots: at most %d of %d calls at once; %v", 2*slots, most, flooders, l.since(l.began))
+			harness.Figure(t, "mocks with %d slots: at most %d of %d calls at once; %v", 2*slots, most, flooders, got)
 			if most > flooders/2 {
 				t.Errorf("%d calls were at the servers at once; the queue belongs in admit", most)
 			}
@@ -42,28 +44,32 @@ func TestMocks(t *testing.T) {
 	}
 }
 
-// BenchmarkLlama measures the figures of docs/guides/self-hosted.md.
+// BenchmarkLlama measures the figures of docs/guides/self-hosted.md. The two proxies take turns, because a machine's
+// speed drifts. The cold start is reported apart.
 func BenchmarkLlama(b *testing.B) {
-	const warmUp, measured, shortEvery, firstByte = 30 * time.Second, 90 * time.Second, time.Second, 500 * time.Millisecond
+	const turns, turn, settle = 4, 30 * time.Second, 5 * time.Second
 	servers := []server{startLlama(b, "a"), startLlama(b, "b")}
-	measure := func(name string, urls ...string) (*load, figures) {
-		l := startLoad(b, shortEvery, urls...)
-		time.Sleep(warmUp + measured)
+	measure := func(into *figures, warmUp time.Duration, urls ...string) {
+		l := startLoad(b, time.Second, urls...)
+		defer l.stop()
+		time.Sleep(warmUp + turn)
 		l.wantNoFailure(b)
-		got := l.since(l.began.Add(warmUp))
-		harness.Figure(b, "llama-server, %s: %v", name, got)
-		return l, got
+		into.add(l, l.began.Add(warmUp))
 	}
-	l, _ := measure("direct", servers[0].url, servers[1].url)
-	l.stop()
-	l, known := measure("the right --slots", startProxy(b, servers, 0, "--slots", strconv.Itoa(2*slots)).url)
-	l.stop()
-	p := startProxy(b, servers, firstByte)
-	l, found := measure("adaptive", p.url)
-	killFirst(b, l, p, servers[0])
-	l.stop()
-	b.ReportMetric(found.tokensPerSecond/known.tokensPerSecond, "throughput-ratio")
-	b.ReportMetric(found.meanWait.Seconds()/known.meanWait.Seconds(), "wait-ratio")
+	fixed, adaptive := startProxy(b, servers, 0, "--slots", strconv.Itoa(2*slots)), startProxy(b, servers, 500*time.Millisecond)
+	var direct, cold, known, found figures
+	measure(&direct, turn, servers[0].url, servers[1].url)
+	measure(&cold, 0, adaptive.url)
+	for range turns {
+		measure(&known, settle, fixed.url)
+		measure(&found, settle, adaptive.url)
+	}
+	harness.Figure(b, "llama-server\n direct: %v\n the right --slots: %v\n adaptive: %v\n adaptive, cold: %v", direct, known, found, cold)
+	l := startLoad(b, time.Second, adaptive.url)
+	l.await(b, 5)
+	killFirst(b, l, adaptive, servers[0])
+	b.ReportMetric(found.tokensPerSecond()/known.tokensPerSecond(), "throughput-ratio")
+	b.ReportMetric(found.meanWait()/known.meanWait(), "wait-ratio")
 }
 
 // killFirst checks that killing the first target fails only the calls that it had.

@@ -16,6 +16,11 @@ const maxTargets, maxModels = 64, 1000
 type targetList struct{ into *[]proxy.Target }
 
 func (l *targetList) decode(node *yaml.Node) error {
+	for _, item := range node.Content {
+		if node.Kind == yaml.SequenceNode && item.Kind == yaml.ScalarNode {
+			return fmt.Errorf(`line %d: expected a target such as {url: "http://127.0.0.1:8080"}`, item.Line)
+		}
+	}
 	return decodeList(node, l.into, func(t *proxy.Target) *pflag.FlagSet {
 		f := pflag.NewFlagSet("", pflag.ContinueOnError)
 		for name, field := range map[string]*string{

@@ -85,6 +85,7 @@ func TestInvalidTargets(t *testing.T) {
 		oneRoute + "targets: [{url: 'http://127.0.0.1:1'}]":                 "target: cannot be combined with targets",
 		oneRoute + "targets: [{url: gpu1}]":                                 "targets[0].url: must be a URL",
 		oneRoute + "targets: [{priority: -1}]":                              "targets[0].priority: is -1",
+		oneRoute + "targets: [gpu1]":                                        "expected a target such as {url:",
 		oneRoute + "models: [chat]":                                         "provider: is generic",
 		"routes:" + route + "models: [gpt-*]}" + route + "models: [gpt-4]}": `routes[1].models: "gpt-4" belongs to an earlier route`,
 		"routes:" + route + "models: [a]}" + route + "tenant: b}":           "routes[1].tenant",

@@ -83,7 +83,7 @@ func (l *linter) limits() {
 	if l.pool.Shadow {
 		l.say(l.at+".enforcement", "the pool is in shadow mode: requests over a limit are admitted")
 	}
-	if l.pool.MaxActive > 0 && l.pool.Defaults.MaxActive == 0 && len(l.scoped(admission.ScopeTenant)) == 0 {
+	if l.slotsBind() && l.pool.Defaults.MaxActive == 0 && len(l.scoped(admission.ScopeTenant)) == 0 {
 		l.say(l.at+".tenants.defaults", "no per-tenant limit: one tenant can hold every slot while the others wait")
 	}
 }
@@ -129,12 +129,12 @@ func (l *linter) lanes() {
 func (l *linter) leaves(at string, rank int, slots int64, tokens map[string]int64) {
 	lane := l.pool.Lanes[rank].Name
 	var all []string
-	if l.pool.MaxActive > 0 && slots == 0 {
+	if l.slotsBind() && slots == 0 {
 		all = append(all, "slots (leave_slots)")
 	}
 	for _, b := range l.pool.Buckets {
 		contested := l.charges(b, l.pool.Lanes[rank:rank+1]) && l.charges(b, l.pool.Lanes[:rank])
-		if b.Scope == admission.ScopePool && tokens[b.Name] == 0 && contested {
+		if b.Scope == admission.ScopePool && tokens[b.Name] == 0 && contested && b.AdaptiveMin == 0 {
 			all = append(all, fmt.Sprintf("tokens of bucket %s (leave_tokens)", b.Name))
 		}
 	}

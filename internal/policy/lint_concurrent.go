@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -26,4 +27,11 @@ func (l *linter) concurrent() {
 			l.say(at+".concurrent", "fairness.protect reserves no tokens of a concurrent bucket; let callers wait, or add a concurrent TENANT bucket")
 		}
 	}
+}
+
+// slotsBind is false if max_active is only the ceiling of an adaptive limit, so that keeping some of it would not help.
+func (l *linter) slotsBind() bool {
+	return l.pool.MaxActive > 0 && !slices.ContainsFunc(l.pool.Buckets, func(b admission.BucketPolicy) bool {
+		return b.AdaptiveMin > 0 && b.Scope == admission.ScopePool && b.Categories == "" && b.Capacity <= l.pool.MaxActive
+	})
 }

@@ -225,6 +225,10 @@ func (x *exchange) waitLeft() time.Duration {
 // refusalOf explains an error of RoundTrip, without the target's address.
 func (x *exchange) refusalOf(err error) *refusal {
 	if refused, ok := errors.AsType[*refusal](err); ok {
+		if wait := x.route.targets.downFor(); wait > 0 && refused.reason == "PROVIDER_PAUSED" {
+			refused = refuse(http.StatusServiceUnavailable, "TARGET_DOWN", "no target can be reached; the request was not sent")
+			refused.retryIn(wait)
+		}
 		return refused
 	}
 	if timedOut(err) {

@@ -53,6 +53,8 @@ func (x *exchange) turnedAway(status int) bool {
 	switch status {
 	case http.StatusTooManyRequests, http.StatusUnauthorized, http.StatusPaymentRequired:
 		return true
+	case http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed: // it lacks the model
+		return x.call.Kind == provider.Counted
 	}
 	return provider.IsBusy(status) && (x.call.Kind == provider.Counted || x.call.Kind == provider.Free)
 }
@@ -87,10 +89,10 @@ func (x *exchange) unreachable(p *client.Permit, err error) error {
 		}
 	}
 	p.SetOverloaded()
-	if !waits || time.Until(x.heldUntil()) >= x.waitLeft() {
+	if !waits {
 		x.answer(nil, err)
 	}
-	allDown := time.Until(x.route.targets.freeAt(func(*target) time.Time { return time.Time{} }))
+	allDown := x.route.targets.downFor()
 	if l := x.bill.limits; allDown > 0 && l.pausable && len(x.route.pool.routes) == 1 {
 		return client.Throttled{RetryAfter: allDown, Bucket: l.toPause(), Err: err}
 	}

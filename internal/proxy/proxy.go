@@ -158,7 +158,7 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 		if r.FailOpen {
 			opts = append(opts, middleware.WithFailOpen())
 		}
-		if !r.SuppliesKey() && !r.PassCredentials && r.Provider != "generic" {
+		if !r.SuppliesKey() && !r.PassCredentials && r.Provider != "generic" && targets.all[0].url.Scheme == "https" {
 			log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
 		}
 		served := &route{

@@ -72,7 +72,7 @@ func unavailable() *refusal {
 }
 
 func heldBack(wait time.Duration) *refusal {
-	r := refuse(http.StatusTooManyRequests, "PROVIDER_PAUSED", "not admitted: PROVIDER_PAUSED; the target has refused such calls, or is down")
+	r := refuse(http.StatusTooManyRequests, "PROVIDER_PAUSED", "not admitted: PROVIDER_PAUSED; the target has refused such calls")
 	r.retryIn(wait)
 	return r
 }

@@ -130,3 +130,8 @@ func (b *balancer) freeAt(heldUntil func(*target) time.Time) (first time.Time) {
 	}
 	return first
 }
+
+// downFor returns the time until the next probe. It is positive only if every target is down.
+func (b *balancer) downFor() time.Duration {
+	return time.Until(b.freeAt(func(*target) time.Time { return time.Time{} }))
+}

@@ -60,6 +60,7 @@ func TestACallMovesOnlyIfItWasNotProcessed(t *testing.T) {
 	}{
 		"429":              {status(429), "/v1/files", true},
 		"a revoked key":    {status(401), completions, true},
+		"no such model":    {status(404), completions, true},
 		"529":              {status(529), completions, true},
 		"503 of an upload": {status(503), "/v1/files", false},
 		"500":              {status(500), completions, false},
@@ -198,4 +199,11 @@ func TestAStreamsConnectionIsNotReused(t *testing.T) {
 	for range 3 {
 		r.want(r.post("a", completions, `{"stream":true}`), 200, "done")
 	}
+}
+
+func TestCallersAreToldThatAllTargetsAreDown(t *testing.T) {
+	r := newRig(t, wideRate, ok)
+	r.startTargets("max_wait: 0s", "[{url: %s}, {url: %[1]s}]", r.target.URL)
+	r.target.Close()
+	r.want(r.post("a", "/", ""), 503, "no target can be reached")
 }

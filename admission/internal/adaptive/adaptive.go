@@ -109,7 +109,10 @@ func (s State) Within(b Bounds, at logtime.Instant) State {
 
 func (s *State) grow(c Call, b Bounds) {
 	credit := min(c.Charge, s.Limit)
-	if s.Stress = max(s.Stress-1, 0); s.Stress < calmBelow {
+	switch s.Stress = max(s.Stress-1, 0); {
+	case s.Cut == 0 && s.CutFence == 0: // slow start: until the first cut, the limit doubles with each round of calls
+		credit *= slowStep
+	case s.Stress < calmBelow:
 		credit *= slowStep / fastStep
 	}
 	s.Credit += credit
@@ -120,6 +123,10 @@ func (s *State) grow(c Call, b Bounds) {
 func (s *State) shrink(c Call, b Bounds) {
 	s.Stress = min(s.Stress+signalStress, 2*calmBelow+stressPerCall*(s.Limit/c.Charge))
 	if c.Fence <= s.CutFence {
+		return
+	}
+	if s.Limit == b.Min { // the backend is down, which says nothing of what it takes once it is back
+		s.Stress, s.Cut, s.CutFence = 0, 0, 0
 		return
 	}
 	cut := min(c.Charge, max(s.Limit/4, 1))

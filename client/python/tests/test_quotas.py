@@ -43,12 +43,12 @@ def test_unbilled_call_costs_no_allowance(client: admit.Client) -> None:
 
 def test_overloaded_lowers_an_adaptive_limit(client):
     limits = []
-    for call in range(6):
+    for call in range(3):
         with client.permit("adaptive", "acme", report_limits=True) as permit:
             limits.append(permit.limits[0].capacity)
-            if call == 4:
+            if call == 1:
                 permit.set_overloaded()
-    assert limits == [1, 1, 1, 1, 2, 1]
+    assert limits == [1, 2, 1]
 
 
 def test_meters_with_asyncio(node):

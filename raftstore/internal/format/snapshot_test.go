@@ -141,9 +141,13 @@ func everyRow() []admission.Row {
 	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
 	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}, Edits: []admission.EditRow{{Before: 4, Meter: "m", Categories: "c,"}}, LastReset: 5}
 	charge.BlockedCalendar, charge.BlockedOneShot = admission.Calendar{Window: admission.WindowDay, TimeZone: "Asia/Tokyo"}, true
+	learned := &admission.AdaptiveRow{
+		Limit: 1, Previous: 2, ChangedAt: 3, Cause: 4, Credit: 5, Stress: 6, FullFence: 7, Cut: 8, CutFence: 9, Successes: 10,
+		Runs: []admission.SignalRunRow{{Tenant: "t", Signals: 1, Since: 2}}, Reported: 11, NextRise: 12, NextFall: 13,
+	}
 	bucket := admission.BucketRow{
 		Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01",
-		PacedUntil: 9, DrainsAt: 10,
+		PacedUntil: 9, DrainsAt: 10, Adaptive: learned,
 	}
 	pair, fronts := [2]int64{1, -2}, []admission.FrontRow{{Mark: 1, Weight: 2, Later: 3}}
 	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4, Spare: true, Polled: 5, LackedBeyond: "40,"}
@@ -167,7 +171,7 @@ func everyRow() []admission.Row {
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
-		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4, Log: "\xff\x01", PausedUntil: 5, Throttles: 6},
+		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4, Log: "\xff\x01", PausedUntil: 5, Throttles: 6, Adaptive: learned},
 		admission.FlowRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
 			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,", Totals: [2]int64{10, 11}, EntryArrival: 12, PassedOver: true, Lease: lease,
@@ -207,7 +211,7 @@ func everyRow() []admission.Row {
 		admission.StreamRow{Pool: "p", First: 1},
 		admission.EventRow{Pool: "p", Event: admission.Event{
 			Offset: 1, Time: 2, At: 3, EventSpec: admission.EventSpec{ID: "i", Type: "paid", Tenant: "t", Key: "k"},
-			WorkerID: "w", FailureCode: "Timeout",
+			WorkerID: "w", FailureCode: "Timeout", LimitChange: &admission.LimitChange{Limit: 1, Previous: 2, Cause: 3, KeyValue: "v"},
 		}},
 		admission.ConsumerRow{Pool: "p", Consumer: admission.Consumer{Tenant: "t", Name: "c", Offset: 1}},
 		admission.OpenPauseRow{Pool: "p", Tenant: "t", Bucket: "b", Until: 1},

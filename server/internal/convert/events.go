@@ -80,7 +80,7 @@ func (f EventFilter) Matches(e *admission.Event) bool {
 
 var builtInTypes = []string{
 	admission.EventEntryDead, admission.EventPermitExpired, admission.EventProviderPaused, admission.EventProviderResumed,
-	admission.EventLaneYielding, admission.EventLaneResumed, admission.EventPolicyChanged,
+	admission.EventLaneYielding, admission.EventLaneResumed, admission.EventPolicyChanged, admission.EventLimitChanged,
 }
 
 func matchesBuiltIn(pattern string) bool {

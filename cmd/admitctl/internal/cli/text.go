@@ -21,17 +21,18 @@ func BucketState(b *admitv1.BucketHealth, rest string) string {
 	if b.GetBlocked() {
 		return "blocked"
 	}
+	state := PausedText(b.GetPaused(), rest)
 	if b.GetConcurrent() && !b.GetPaused() {
-		return strings.TrimSuffix(fmt.Sprintf("%d in use; %s", b.GetCapacity()-b.GetLevel(), AdaptiveText(b.GetAdaptive())), "; ")
+		state = fmt.Sprintf("%d in use", b.GetCapacity()-b.GetLevel())
 	}
-	return PausedText(b.GetPaused(), rest)
+	if b.GetAdaptive() != nil {
+		state += "; " + AdaptiveText(b.GetAdaptive())
+	}
+	return state
 }
 
-// AdaptiveText returns an adaptive limit with its last change, or "" for nil.
+// AdaptiveText returns an adaptive limit with its last change.
 func AdaptiveText(a *admitv1.AdaptiveLimit) string {
-	if a == nil {
-		return ""
-	}
 	text := fmt.Sprintf("adaptive limit %d (%d to %d)", a.GetLimit(), a.GetMin(), a.GetMax())
 	if a.GetChangedAgo() != nil {
 		text += fmt.Sprintf(", was %d until %s %s ago", a.GetPrevious(), APIName(a.GetCause(), "LIMIT_CAUSE_"), Rough(a.GetChangedAgo()))

@@ -264,7 +264,7 @@ ignored with a warning.`,
 	flags.BoolVar(&r.Unbilled, "unbilled", false, "the provider does not bill the call: refund window and one_shot buckets")
 	flags.BoolVar(&r.Overloaded, "overloaded", false, "the backend was slow or unreachable: lower the adaptive buckets")
 	flags.DurationVar(&retryAfter, "retry-after", 0, "with --outcome THROTTLED: the provider's retry delay")
-	flags.StringVar(&r.Bucket, "bucket", "", "with --outcome THROTTLED: bucket to pause (default: every POOL bucket charged)")
+	flags.StringVar(&r.Bucket, "bucket", "", "with --outcome THROTTLED: bucket that it concerns (default: the adaptive ones, or else every POOL bucket charged)")
 	flags.StringVar(&r.FailureCode, "failure-code", "", "with an outcome other than DONE: why the work failed, such as smtp.550")
 	flags.BoolVar(&miss, "miss", false, "with --outcome DONE: the job found nothing to do, so its cadence backs off")
 	cli.Complete(cmd, "outcome", names...)

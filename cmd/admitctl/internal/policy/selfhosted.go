@@ -39,8 +39,9 @@ func selfHostedPolicy(pool string, slots int64) string {
 	if slots == 0 {
 		limit = `max_active: 1000
   buckets:
-  # The limit moves between min and capacity. For servers that queue, start the proxy with --first-byte-target.
-  - {name: slots, scope: POOL, concurrent: true, charge: PERMIT, capacity: 1000, adaptive: {min: 1}}`
+  # The limit starts at min, so raise that to what the servers can surely run at once.
+  # For servers that queue, start the proxy with --first-byte-target.
+  - {name: slots, scope: POOL, concurrent: true, charge: PERMIT, capacity: 1000, adaptive: {min: 2}}`
 	}
 	return fmt.Sprintf(`# For admitd proxy --provider openai, in front of your own model servers.
 pools:
