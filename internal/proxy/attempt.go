@@ -114,8 +114,10 @@ func (x *exchange) failed(p *client.Permit, written bool, err error) error {
 	switch {
 	case abandoned || errors.Is(err, context.Canceled):
 		x.checkFirstByte(p, time.Time{}, x.bill.estimate())
-	case !written:
+	case !written && errors.Is(err, errNoConnection):
 		return x.unreachable(p, err)
+	case !written && x.chooseNext():
+		return nil
 	default:
 		if x.avoidTarget(); timedOut(err) {
 			p.SetOverloaded()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
@@ -45,11 +46,15 @@ func newTransport(target *url.URL, targetTimeout time.Duration) *http.Transport 
 }
 
 // delivery is how far one call to the target has got.
-type delivery struct{ written, http2 atomic.Bool }
+type delivery struct{ connecting, written, http2 atomic.Bool }
 
 type deliveryKey struct{}
 
-var errNotResent = errors.New("the connection closed before the response")
+var (
+	errNotResent = errors.New("the connection closed before the response")
+	// errNoConnection is the target's fault. Other errors before the first byte can be the request's.
+	errNoConnection = errors.New("no connection")
+)
 
 // vetoResend stops net/http from repeating a GET, or a request with an Idempotency-Key, whose connection
 // broke: the target may have acted on it. Transport.Proxy is the only hook that can fail a repeat.
@@ -65,7 +70,9 @@ func vetoResend(req *http.Request) (*url.URL, error) {
 func sendOnce(ctx context.Context, t *http.Transport, req *http.Request, body []byte) (resp *http.Response, written bool, err error) {
 	d := new(delivery)
 	req = req.WithContext(httptrace.WithClientTrace(context.WithValue(ctx, deliveryKey{}, d), &httptrace.ClientTrace{
+		GetConn: func(string) { d.connecting.Store(true) },
 		GotConn: func(info httptrace.GotConnInfo) {
+			d.connecting.Store(false)
 			conn, secure := info.Conn.(*tls.Conn)
 			d.http2.Store(secure && conn.ConnectionState().NegotiatedProtocol == "h2")
 		},
@@ -80,7 +87,9 @@ func sendOnce(ctx context.Context, t *http.Transport, req *http.Request, body []
 		req.GetBody = func() (io.ReadCloser, error) { return &requestBody{rest: *held.Load()}, nil }
 		req.Body, _ = req.GetBody()
 	}
-	resp, err = t.RoundTrip(req)
+	if resp, err = t.RoundTrip(req); err != nil && d.connecting.Load() {
+		err = fmt.Errorf("%w: %w", errNoConnection, err)
+	}
 	return resp, d.written.Load(), err
 }
 
