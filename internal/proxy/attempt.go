@@ -162,10 +162,11 @@ func (x *exchange) relay(p *client.Permit, resp *http.Response, body *responseBo
 	if outcome == nil && (turnedAway || resp.StatusCode >= http.StatusInternalServerError) {
 		x.avoidTarget()
 	}
+	awaitsOther := outcome == nil && turnedAway && x.ruleOutTarget()
 	if turnedAway && x.out.Context().Err() == nil && x.chooseNext() {
 		return nil
 	}
-	if !x.sendsAgain(resp.StatusCode, body, outcome != nil) {
+	if !awaitsOther && !x.sendsAgain(resp.StatusCode, body, outcome != nil) {
 		x.route.metrics.forwarded(resp.StatusCode, x.waited)
 		x.route.log.Debug("forwarded a request", "tenant", x.work.Tenant, "category", x.work.Category, "status", resp.StatusCode, "waited", x.waited)
 		resp.Body, resp.Header = body, resp.Header.Clone()

@@ -226,8 +226,7 @@ func (x *exchange) waitLeft() time.Duration {
 func (x *exchange) refusalOf(err error) *refusal {
 	if refused, ok := errors.AsType[*refusal](err); ok {
 		if wait := x.route.targets.downFor(); wait > 0 && refused.reason == "PROVIDER_PAUSED" {
-			refused = refuse(http.StatusServiceUnavailable, "TARGET_DOWN", "no target can be reached; the request was not sent")
-			refused.retryIn(wait)
+			return targetsDown(wait)
 		}
 		return refused
 	}

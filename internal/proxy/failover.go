@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/admitd/admit/client"
@@ -59,6 +60,16 @@ func (x *exchange) turnedAway(status int) bool {
 	return provider.IsBusy(status) && (x.call.Kind == provider.Counted || x.call.Kind == provider.Free)
 }
 
+// ruleOutTarget is for a target that lacks the call's model or key. It reports whether another, which is only busy, will
+// be free in time.
+func (x *exchange) ruleOutTarget() (worthWaiting bool) {
+	x.visit().notBefore = time.Now().Add(x.route.MaxWait + longestBackoff)
+	return slices.ContainsFunc(x.route.targets.all, func(t *target) bool {
+		_, up := x.route.targets.status(t)
+		return up && max(time.Until(x.heldAt(t)), 0) < x.waitLeft()
+	})
+}
+
 // avoidTarget is for a failure. A target that fails fast has the fewest calls in flight, and would attract them all.
 // The call may be at fault, so other tenants follow only once a second one has failed.
 func (x *exchange) avoidTarget() {
@@ -89,10 +100,12 @@ func (x *exchange) unreachable(p *client.Permit, err error) error {
 		}
 	}
 	p.SetOverloaded()
+	allDown := x.route.targets.downFor()
 	if !waits {
 		x.answer(nil, err)
+	} else if x.waitLeft() <= 0 {
+		x.answer(nil, targetsDown(allDown))
 	}
-	allDown := x.route.targets.downFor()
 	if l := x.bill.limits; allDown > 0 && l.pausable && len(x.route.pool.routes) == 1 {
 		return client.Throttled{RetryAfter: allDown, Bucket: l.toPause(), Err: err}
 	}

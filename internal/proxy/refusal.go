@@ -77,6 +77,12 @@ func heldBack(wait time.Duration) *refusal {
 	return r
 }
 
+func targetsDown(wait time.Duration) *refusal {
+	r := refuse(http.StatusServiceUnavailable, "TARGET_DOWN", "no target can be reached; the request was not sent")
+	r.retryIn(wait)
+	return r
+}
+
 func (r *refusal) retryIn(wait time.Duration) {
 	r.retryAfter = max(wait, time.Second)
 	r.message += fmt.Sprintf("; retry in %s", (r.retryAfter + time.Second - 1).Truncate(time.Second))

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/internal/proxy/provider"
 )
@@ -206,4 +207,37 @@ func TestCallersAreToldThatAllTargetsAreDown(t *testing.T) {
 	r.startTargets("max_wait: 0s", "[{url: %s}, {url: %[1]s}]", r.target.URL)
 	r.target.Close()
 	r.want(r.post("a", "/", ""), 503, "no target can be reached")
+}
+
+func TestACallWaitsForABusyTargetIfTheOtherLacksItsModel(t *testing.T) {
+	t.Parallel()
+	var refused atomic.Bool
+	r := newRig(t, "", func(w http.ResponseWriter, _ *http.Request) {
+		if !refused.Swap(true) {
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	})
+	r.startTargets("provider: openai", "[{url: %s}, {url: %s}]", r.target.URL, r.serve(http.NotFound).URL)
+	r.want(r.post("a", completions, "{}"), 200, "")
+}
+
+// Each connection takes so long to fail that the other target is due for its next probe.
+func TestMaxWaitEndsTheSearchForATarget(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "", ok)
+	var connections atomic.Int64
+	slow := httptest.NewUnstartedServer(nil)
+	slow.Config.ConnState = func(c net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+			time.Sleep(1200 * time.Millisecond)
+			c.Close()
+		}
+	}
+	slow.Start()
+	defer slow.Close()
+	r.startTargets("max_wait: 1s", "[{url: 'https://%s'}, {url: 'https://%[1]s'}]", slow.Listener.Addr())
+	if r.want(r.post("a", "/", ""), 503, "no target can be reached"); connections.Load() != 2 {
+		t.Errorf("%d connections were tried, want one to each target", connections.Load())
+	}
 }
