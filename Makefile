@@ -103,11 +103,12 @@ test: build ## run the unit, SDK and quick end-to-end tests
 		test-go test-python test-quick-e2e test-typescript
 	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
 
-# -count=1 because the test cache does not track the binaries that tests run. The bursts run alone, since
-# they take all of the CPU.
+# -count=1 because the test cache does not track the binaries that tests run. The browsers and the bursts
+# run alone, since they take all of the CPU.
 .PHONY: test-all
 test-all: build test ## run make test, then the conformance table and the slow end-to-end tests
-	go test -count=1 -timeout 20m -skip $(QUICK_E2E)'|^TestBursts$$' ./e2e/...
+	go test -count=1 -timeout 20m -skip $(QUICK_E2E)'|^TestBursts$$|^TestPage' ./e2e/...
+	go test -count=1 -timeout 20m -parallel 2 -run '^TestPage' ./e2e
 	go test -count=1 -timeout 20m -run '^TestBursts$$' ./e2e/conformance
 	$(call python-sdk,test-oldest)
 

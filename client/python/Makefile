@@ -25,7 +25,7 @@ api-check: deps
 	$(BIN)/python scripts/api_check.py "$(RELEASE_DIR)/client/python/src" src
 
 # The other scripts in e2e/python are older than this check.
-E2E_SCRIPTS := $(addprefix ../../e2e/python/,page_traffic.py page_api.py page_jobs.py page_access.py llm_caller.py) ../../e2e/selfhosted/to_gguf.py
+E2E_SCRIPTS := $(wildcard ../../e2e/python/page_*.py) ../../e2e/python/llm_caller.py ../../e2e/selfhosted/to_gguf.py
 
 lint: deps
 	$(BIN)/ruff check --config pyproject.toml $(E2E_SCRIPTS)

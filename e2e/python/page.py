@@ -11,6 +11,7 @@ import sys
 import time
 import urllib.request
 
+from page_browser import new_page
 from playwright.sync_api import expect, sync_playwright
 
 chromium, admitctl, addr, url, folder = sys.argv[1:]
@@ -134,7 +135,7 @@ def works_without_a_leader(page):
 
 
 def look(browser):
-    page = browser.new_page(viewport={"width": 1280, "height": 1400}, color_scheme="light")
+    page = new_page(browser, viewport={"width": 1280, "height": 1400}, color_scheme="light")
     wrong = []
     page.on("pageerror", lambda e: wrong.append(str(e)))
     wait_for_a_past()

@@ -9,6 +9,7 @@ import sys
 import threading
 
 from page_api import Api
+from page_browser import new_page
 from playwright.sync_api import Page, expect, sync_playwright
 
 chromium, open_url, secured_url, admin, reader, otp = sys.argv[1:]
@@ -97,11 +98,11 @@ def another_site_cannot_act(page: Page, api: Api) -> None:
 with sync_playwright() as playwright:
     chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
     expect.set_options(timeout=30000)
-    roles(chrome.new_page(ignore_https_errors=True))  # the test's own CA
+    roles(new_page(chrome, ignore_https_errors=True))  # the test's own CA
     fill(Api(open_url))
-    another_site_cannot_act(chrome.new_page(), Api(open_url))
-    expect_buttons(chrome.new_page(extra_http_headers={"X-Forwarded-Proto": "https"}), open_url, [])
+    another_site_cannot_act(new_page(chrome), Api(open_url))
+    expect_buttons(new_page(chrome, extra_http_headers={"X-Forwarded-Proto": "https"}), open_url, [])
     print("read-only", flush=True)
     sys.stdin.readline()
-    expect_buttons(chrome.new_page(), open_url, [])
+    expect_buttons(new_page(chrome), open_url, [])
     chrome.close()
