@@ -26,9 +26,7 @@ func TestQuotaLaws(t *testing.T) {
 			}
 		}
 		concurrent := rapid.Bool().Draw(t, "concurrent")
-		if !concurrent {
-			runQuotas(t, n, Level2, quotaKinds{}, seed, steps)
-		}
+		runQuotas(t, n, Level2, quotaKinds{}, seed, steps)
 		runQuotas(t, n, LatestLevel(), quotaKinds{concurrent, concurrent && rapid.Bool().Draw(t, "adaptive")}, seed, steps)
 	})
 	n.Report(t)
@@ -340,6 +338,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	}
 	// A tenant that is evicted meanwhile comes back as new, and may take the protected tokens.
 	forgettable := p.protected.Any() && t.registered() && t.unconfigured()
+	expired := p.expired
 	if r.after(shed.RetryAfter-time.Millisecond, op)[0].(*AcquireResult).Decision.Shed == nil {
 		if forgettable && slices.ContainsFunc(shed.Blocking, func(l Limit) bool { return l.Reserve > 0 }) && p.tenant(op.Tenant) != t {
 			return
@@ -348,7 +347,11 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	}
 	// Granted waiters can overfill a key table. A key that refills completely then loses its place.
 	overfull := p.buckets.MostKeys() > p.limits.Keys
-	if again := r.after(time.Millisecond, op)[0].(*AcquireResult).Decision.Shed; again != nil && (!overfull || again.Reason != Cardinality) {
+	switch again := r.after(time.Millisecond, op)[0].(*AcquireResult).Decision.Shed; {
+	case again == nil, overfull && again.Reason == Cardinality:
+	case p.expired > expired && again.Reason == FairShare && len(again.Blocking) == 1 && again.Blocking[0].Name == "max_active":
+		// The reserve of slots depends on what the other tenants hold, and that has changed.
+	default:
 		r.Fatalf("retry_after does not come true:\n%+v\n%+v", shed, again)
 	}
 }

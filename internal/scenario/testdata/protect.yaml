@@ -119,3 +119,19 @@ tests:
   - {schedule: {pool: p, tenant: urgent, category: high, key: "k{n}"}, times: 500}
   - {schedule: {pool: p, tenant: "bulk{n}", key: k}, times: 200}
   - {next_due: {pool: p, max_items: 100}, times: 50, every: 1s, expect: {claims: {urgent: {between: [212, 216]}}}}
+
+- name: the end of a heavier tenant's permit can raise the reserve of slots before retry_after
+  policy:
+    pools:
+    - name: p
+      max_active: 4
+      permit_ttl: 1h
+      fairness: {protect: true}
+      buckets: [{name: rate, scope: TENANT, capacity: 2, refill: 1, period: 1s}]
+  steps:
+  - {acquire: {pool: p, tenant: heavy, ttl: 1s, max_wait: 1s}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: heavy, max_wait: 1s}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: light, cost: 2}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: light}, expect: {reason: TENANT_RATE, retry_after: 1s}}
+  - {at: 1s, acquire: {pool: p, tenant: light}, expect: {reason: FAIR_SHARE}}
+  - {acquire: {pool: p, tenant: light, max_wait: 1s}, expect: {granted: 1}}
