@@ -37,7 +37,7 @@ type exchange struct {
 	waiting, buffered claim
 	// byModel means that its category stands for its model.
 	byModel bool
-	// impatient means that it has no max_wait.
+	// impatient means that it does not wait for a permit.
 	listsModels, impatient bool
 
 	// These belong to the goroutine that holds the permit. It sends one result.
