@@ -160,6 +160,7 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	f, op := a.flow, a.op
 	a.result.Decision.WouldShed = shed
 	if op.RateOnly || !f.tenant.mayRegister(f.lane, s.t) {
+		f.tenant.pool.recordSpent(op.Tenant, new(op.usage()))
 		a.result.Decision.Permit = Permit{
 			Pool: op.Pool, Tenant: op.Tenant, Lane: f.lane.name, State: PermitSpent,
 		}
@@ -167,6 +168,9 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	}
 	s.registerFlow(f)
 	terms := requestTerms{Usage: limit.Usage{Cost: op.Cost, Slotless: true}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID}
+	if f.tenant.pool.usage.Enabled() {
+		terms.Category, terms.Costs, terms.Keys = op.Category, op.Costs, op.Keys
+	}
 	p := s.permits.newPermit(f, grantSpec{requestTerms: terms})
 	s.permits.limitHold(p, op.MaxHold)
 	s.insertPermit(p)

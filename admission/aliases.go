@@ -3,11 +3,13 @@ package admission
 import (
 	"github.com/admitd/admit/admission/internal/adaptive"
 	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/ident"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/packed"
 	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/admission/internal/usage"
 )
 
 // These types are defined in internal packages, which document their fields.
@@ -185,4 +187,37 @@ const (
 	CauseThrottled  = adaptive.Throttled
 	CauseOverloaded = adaptive.Overloaded
 	CausePolicy     = adaptive.Policy
+)
+
+// The types of the usage ledger.
+type (
+	// UsagePolicy enables a pool's ledger and bounds it.
+	UsagePolicy = policy.Usage
+	// UsageLedger is an immutable copy of a ledger.
+	UsageLedger = usage.Snapshot
+	// UsageDay is the rows of one day.
+	UsageDay = usage.Day
+	// UsagePeriod says which day that is.
+	UsagePeriod = usage.Period
+	// UsageKey identifies a row within its day.
+	UsageKey = usage.Key
+	// UsageTotals are the sums of a row.
+	UsageTotals = usage.Totals
+	// MeterTotal is the sum of one meter.
+	MeterTotal = usage.Meter
+)
+
+// UsageOther stands for the detail that a full day of a ledger has folded.
+const UsageOther = usage.Other
+
+// The types of the record of finished jobs.
+type (
+	// FinishedJobsPolicy enables a pool's record and bounds it.
+	FinishedJobsPolicy = policy.FinishedJobs
+	// FinishedJob is the record of one job.
+	FinishedJob = finished.Job
+	// FinishedOutcome is how it ended.
+	FinishedOutcome = finished.Outcome
+	// FinishedFilter selects records.
+	FinishedFilter = finished.Filter
 )

@@ -76,6 +76,7 @@ func (s *State) advance(e *Entry) {
 	s.boundaries = e.Boundaries
 	for _, p := range s.pools.list {
 		s.openWindows(p, jump)
+		s.openUsageDay(p)
 	}
 }
 
@@ -133,11 +134,14 @@ func (s *State) applyTokenOp(op Op) Result {
 // runTimers does the time-driven work: it expires permits and reports, wakes flows and waiters whose tokens
 // have refilled, and drops old records.
 func (s *State) runTimers() {
-	budget, sweeps := MaxExpiries, sweepLimit
+	budget, sweeps, records := MaxExpiries, sweepLimit, sweepLimit
 	for _, p := range s.pools.list {
 		budget = s.expire(p, budget)
 		s.endReports(p)
 		sweeps = s.sweep(p, sweeps)
+		if p.finished.Enabled() {
+			records = p.finished.Trim(s.t, records)
+		}
 		s.fair.wake(p)
 		s.forgetOld(p)
 		s.forgetDone(p)

@@ -286,6 +286,8 @@ type Release struct {
 	FailureCode string
 	// Overloaded lowers the adaptive buckets that the permit holds. It needs Level4; see DropHints.
 	Overloaded bool
+	// ShareGrants is how many requests a token share granted, for the usage ledger. It needs Level4; see DropHints.
+	ShareGrants int64
 }
 
 // EntrySpec is a due entry as its producer describes it.

@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 	"time"
 
+	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
@@ -13,6 +14,9 @@ import (
 // outcome, time and failure code.
 func (s *State) finishClaim(ref permitRef, ended Attempt, hit bool) {
 	e, outcome, at := s.due.claimed(ref), ended.Outcome, ended.EndedAt
+	if outcome == OutcomeDone {
+		s.recordFinished(e, finished.Done, ref.permit)
+	}
 	if outcome == OutcomeDone && e.dedupe {
 		t := e.flow().tenant
 		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
@@ -47,13 +51,14 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, hit bool) {
 		s.due.queueAgain(e, e.due)
 	default:
 		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: ref.permit.worker, FailureCode: ended.FailureCode})
-		s.retry(e, outcome, at)
+		s.retry(e, ref.permit, outcome, at)
 	}
 }
 
 // retry queues an entry whose attempt failed at that time, or dead-letters it.
-func (s *State) retry(e *dueEntry, outcome Outcome, at Wall) {
+func (s *State) retry(e *dueEntry, by *permitRow, outcome Outcome, at Wall) {
 	if outcome == OutcomeDead || e.attempts >= e.maxAttempts {
+		s.recordFinished(e, finished.Dead, by)
 		s.deadLetter(e, at)
 		return
 	}

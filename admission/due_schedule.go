@@ -197,6 +197,7 @@ func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	for _, e := range s.due.occurrences(p.tenant(op.Tenant), op.Key) {
 		if e.occurrence == 0 || e.state != entryDead {
 			found = true
+			s.recordCancelled(e)
 			res.WasClaimed = s.withdraw(e) || res.WasClaimed
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
@@ -177,5 +178,6 @@ func (s *State) giveUp(e *dueEntry, outcome Outcome, at Wall) {
 	e = s.due.writeEntry(e)
 	s.due.skipMissed(e) // as at a claim, so that it too catches up on a bounded number
 	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: outcome, EndedAt: at})
+	s.recordFinished(e, finished.Dead, nil)
 	s.deadLetter(e, s.w)
 }

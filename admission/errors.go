@@ -30,6 +30,7 @@ const (
 	UpgradeRequired  ErrorReason = "UPGRADE_REQUIRED"
 	EventsDisabled   ErrorReason = "EVENTS_DISABLED"
 	EventsExpired    ErrorReason = "EVENTS_EXPIRED"
+	UsageDisabled    ErrorReason = "USAGE_DISABLED"
 	OffsetAhead      ErrorReason = "OFFSET_AHEAD"
 	StreamChanged    ErrorReason = "STREAM_CHANGED"
 )

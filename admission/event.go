@@ -24,6 +24,8 @@ const (
 	EventLaneResumed     = "admit.lane.resumed"
 	EventPolicyChanged   = "admit.policy.changed"
 	EventLimitChanged    = "admit.limit.changed"
+	EventBudgetWarning   = "admit.budget.warning"
+	EventBudgetSpent     = "admit.budget.spent"
 )
 
 // trimLimit bounds the events that one log entry drops for their age or for a lowered max_count.

@@ -41,8 +41,8 @@ func (l FeatureLevel) DropHints(op Op) {
 	if ok && l < Level3 {
 		release.FailureCode = ""
 	}
-	if ok && l < Level4 { // no bucket can be adaptive yet
-		release.Overloaded = false
+	if ok && l < Level4 { // there is no adaptive bucket and no ledger yet
+		release.Overloaded, release.ShareGrants = false, 0
 	}
 }
 
@@ -99,6 +99,8 @@ func (op *Release) requiredLevel() (FeatureLevel, string) {
 	switch {
 	case op.Overloaded:
 		return Level4, "overloaded"
+	case op.ShareGrants != 0:
+		return Level4, "share_grants"
 	case op.Unbilled:
 		return Level3, "unbilled"
 	case op.FailureCode != "":

@@ -130,6 +130,8 @@ const (
 	readyInTurns
 	// throttleKeys: THROTTLED that names a KEY bucket pauses the permit's key.
 	throttleKeys
+	// reportBudgets: results mark amounts of money, and a budget that is nearly or wholly spent emits an event.
+	reportBudgets
 	// yieldWithinKeys: a lane yields to backlog only as far as its locks and KEY buckets would admit it.
 	yieldWithinKeys
 	// wakeByBucket: a boundary or a refund wakes only the work that is parked on its bucket, within a budget.
@@ -195,6 +197,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	rerunKeepsOrder:        Level4,
 	readyInTurns:           Level4,
 	throttleKeys:           Level4,
+	reportBudgets:          Level4,
 	yieldWithinKeys:        Level4,
 	wakeByBucket:           Level4,
 	waitForRefunds:         Level4,
@@ -215,6 +218,7 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		RememberBlocked:      l.has(guardUsage),
 		PaceWhenLacked:       l.has(boundedSetAsides),
 		FollowZones:          l.has(followTimeZones),
+		MarkMoney:            l.has(reportBudgets),
 	}
 }
 

@@ -32,6 +32,8 @@ type CreditResult struct {
 	// Returned is how many tokens came back, and Available what the bucket then held, which is negative in debt.
 	Returned, Available, Capacity int64
 	Err                           *Error
+	// Money means that the amounts are millionths of a currency unit.
+	Money bool
 }
 
 // creditBucket applies a CreditBucket. The later stages of the log entry wake and serve the work that then fits.
@@ -61,7 +63,7 @@ func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 	} else if op.Tenant != "" && !t.registered() && t.refused() != nil {
 		return &CreditResult{Err: t.refused()}
 	}
-	return &CreditResult{Returned: b.Available() - before, Available: b.Available(), Capacity: b.Capacity()}
+	return &CreditResult{Returned: b.Available() - before, Available: b.Available(), Capacity: b.Capacity(), Money: b.Money()}
 }
 
 // checkScope requires exactly the fields that select one bucket, so that a mistake cannot credit a wider one.

@@ -26,7 +26,7 @@ func (s *State) settle(ref permitRef, op *Release) (ignored bool) {
 }
 
 // settleCost corrects the estimates in the COST buckets that charged them, and reports whether
-// the release named a meter that none of them has.
+// the release named a meter that neither they nor the ledger have.
 func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 	if op.ActualCost != Absent {
 		s.fair.billCost(p, op.ActualCost)
@@ -53,7 +53,7 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		}
 	}
 	for meter := range op.ActualCosts.All() {
-		ignored = ignored || !slices.Contains(settled, meter)
+		ignored = ignored || !slices.Contains(settled, meter) && !p.flow.tenant.pool.usage.Records(meter)
 	}
 	return ignored
 }

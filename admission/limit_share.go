@@ -20,6 +20,9 @@ import (
 // therefore never exceed its capacity, and actual spending stays within the rate limit in any interval,
 // however late a sidecar spends.
 
+// RuleTenantPrefix starts the tenant that holds the token shares of an Envoy rule without one.
+const RuleTenantPrefix = "envoy:"
+
 // shareTerms are the combined share settings of a token share's buckets.
 type shareTerms struct {
 	ttl, idleReturn time.Duration

@@ -205,6 +205,7 @@ func (s *State) take(op *Take) *TakeResult {
 	for i := range op.Parts {
 		if k.charges(i) {
 			k.chargeKeys(&op.Parts[i])
+			k.pool.recordTake(&op.Parts[i], !k.result.Refused)
 		}
 	}
 	if k.result.Refused {
@@ -248,6 +249,7 @@ func (k *takeCheck) charge(part *TakePart) {
 	if own {
 		k.register(t)
 	}
+	defer k.emitBudgets(k.watchBudgets(t, part.Category))
 	for b := range k.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
 		b.Take(b.Charge())
 	}
@@ -287,6 +289,7 @@ func (s *State) creditTake(op *Take) {
 		if part.Tokens >= 0 {
 			continue
 		}
+		p.recordTake(part, false)
 		t := p.tenant(part.Tenant)
 		for b := range s.writeBuckets(t).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
 			b.Credit(b.Charge())
@@ -332,7 +335,11 @@ var descriptorLimitPeriods = [...]time.Duration{
 
 // DescriptorLimitBucket names the built-in KEY bucket for a unit of Envoy's protocol. Pools
 // with EnvoyOptions.DescriptorLimits have them. No policy can use such a name.
-func DescriptorLimitBucket(unit time.Duration) string { return "limit/" + policy.FormatDuration(unit) }
+func DescriptorLimitBucket(unit time.Duration) string {
+	return descriptorLimitPrefix + policy.FormatDuration(unit)
+}
+
+const descriptorLimitPrefix = "limit/"
 
 // withDescriptorLimits appends the built-in buckets.
 func withDescriptorLimits(buckets []BucketPolicy) []BucketPolicy {

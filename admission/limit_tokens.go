@@ -64,10 +64,10 @@ func (f *flow) grantable(u *limit.Usage, now Instant) bool {
 	return true
 }
 
-// checkMeters rejects a meter that no bucket has: its tokens would go uncounted.
+// checkMeters rejects a meter that neither a bucket nor the ledger has: its tokens would go uncounted.
 func (p *pool) checkMeters(costs Amounts) *Error {
 	for meter := range costs.All() {
-		if !p.buckets.HasMeter(meter) {
+		if !p.buckets.HasMeter(meter) && !p.usage.Records(meter) {
 			return &Error{
 				Reason: InvalidField, Field: "costs", Meta: []string{"pool", p.name, "meter", meter},
 				Message: fmt.Sprintf("expected a meter of pool %q, which has %q; got %q", p.name, slices.Collect(p.buckets.Meters().All()), meter),
@@ -121,10 +121,14 @@ func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 		for c := range p.buckets.MissingBoundaries(w) {
 			add(c)
 		}
+		if p.usage.NeedsDay(w) {
+			add(p.usage.Policy().Calendar())
+		}
 	}
 	for _, op := range ops {
 		if apply, ok := op.(ApplyPolicy); ok {
 			for i := range apply.Policy.Pools {
+				add(apply.Policy.Pools[i].Usage.Calendar())
 				for _, b := range apply.Policy.Pools[i].Buckets {
 					add(b.Calendar)
 				}

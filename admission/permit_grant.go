@@ -39,6 +39,11 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	s.registerFlow(f)
 	kind := f.kind()
 	amount := f.amountOf(&spec.Usage, kind)
+	spent := spec.Slotless && !spec.settle
+	if spent {
+		f.tenant.pool.recordSpent(f.tenant.id, &spec.Usage)
+		defer s.emitBudgets(s.watchBudgets(f.tenant, spec.Category))
+	}
 	s.takeTokens(f, &spec.Usage)
 	s.fair.charge(f, kind, amount)
 	p := s.permits.newPermit(f, spec)
@@ -50,7 +55,7 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 		p.billedUnit, p.billed = unit, amount
 	}
 	p.generation, p.borrowed = f.tenant.pool.buckets.Generation(), kind == borrowing
-	if spec.Slotless && !spec.settle {
+	if spent {
 		p.token = Token{}
 		s.noteIdle(f.tenant)
 		return p

@@ -65,6 +65,8 @@ func (s *State) release(op *Release) *ReleaseResult {
 	if p.flow.tenant.pool.buckets.HasAdaptive() {
 		s.adapt(ref, op)
 	}
+	s.recordRelease(ref, op)
+	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
 	s.featureLevel.reservation().releasing(s, ref)
 	s.endLoan(p)
 	res.BucketIgnored = s.settle(ref, op) || res.BucketIgnored
@@ -125,12 +127,14 @@ func (s *State) endRef(ref permitRef, done bool) {
 func (s *State) expirePermit(p *permitRow, why LossReason) int {
 	ended := Attempt{Outcome: OutcomeExpired, EndedAt: s.w.Add(-max(s.lease().Sub(p.expires), 0)), FailureCode: why.failureCode()}
 	p.flow.tenant.pool.expired++
+	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
 	s.endLoan(p)
 	n := 0
 	for ref := (permitRef{permit: p}); ; n++ {
 		if p.batch {
 			ref.part = s.permits.firstPart(p)
 		}
+		s.recordExpiry(ref)
 		s.emitExpired(ref, ended.FailureCode)
 		if !ref.cancelled() && ref.entry() != "" {
 			s.finishClaim(ref, ended, false)

@@ -54,6 +54,9 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 		erased = s.ErasedBy(op.Policy)
 	}
 	res.Err = s.checkRemoval(&op, left)
+	if !op.Force {
+		res.Err = cmp.Or(res.Err, s.checkLedgers(&op.Policy))
+	}
 	if len(erased) > 0 && !op.Force {
 		res.Err, res.Erased = cmp.Or(res.Err, usageInUse(erased[0])), erased
 	}
@@ -131,6 +134,9 @@ func (s *State) configurePool(p *pool) {
 	}
 	s.fair.configureFairness(p, cfg)
 	s.configureBuckets(p, cfg)
+	p.finished.Configure(cfg.FinishedJobs)
+	p.usage.Configure(cfg.Usage, p.buckets.Meters(), s.t)
+	s.openUsageDay(p)
 	p.configureTracks(cfg)
 	p.resolveConfigs(cfg)
 	s.reconfigureTenants(p)

@@ -27,7 +27,7 @@ func (s *State) ErasedBy(next Policy) (erased []ErasedUsage) {
 		for _, l := range p.buckets.Losses(cfg.Buckets, holders, s.t) {
 			if l.Used > 0 || drains {
 				erased = append(erased, ErasedUsage{
-					Pool: p.name, Bucket: l.Bucket, Scope: l.Scope, Used: l.Used, Holders: l.Holders, Until: l.Until, Draining: drains,
+					Pool: p.name, Bucket: l.Bucket, Scope: l.Scope, Used: l.Used, Holders: l.Holders, Until: l.Until, Draining: drains, Money: l.Money,
 				})
 			}
 		}

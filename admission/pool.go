@@ -5,9 +5,11 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/slots"
+	"github.com/admitd/admit/admission/internal/usage"
 )
 
 // pool is an independent capacity domain. It has everything that a decision reads.
@@ -22,9 +24,11 @@ type pool struct {
 	tracks []*track
 	used   usedTracks
 
-	buckets *limit.Set
-	events  eventlog.Log
-	seen    *idempotency.Store
+	buckets  *limit.Set
+	events   eventlog.Log
+	usage    usage.Ledger
+	finished finished.Log
+	seen     *idempotency.Store
 	// narrow is buckets.Narrow.
 	narrow limit.Mask
 	protection

@@ -55,7 +55,8 @@ type quotaRun struct {
 	// expiring are the deadlines of due entries, by tenant and key.
 	expiring map[[2]string]Wall
 	// granted counts all grants so far.
-	granted int
+	granted  int
+	recorder recorder
 }
 
 func runQuotas(t tester, n Tally, level FeatureLevel, kinds quotaKinds, seed uint64, steps []uint64) {
@@ -66,10 +67,14 @@ func runQuotas(t tester, n Tally, level FeatureLevel, kinds quotaKinds, seed uin
 	g := quotaDice{Rand: rand.New(rand.NewPCG(seed, 0)), quotaKinds: kinds}
 	r.audit.live = func(token Token) bool { return r.permits.lookup(token).permit != nil }
 	g.scale = pick[int64](g, 1, 1, 1, 1, 1<<50)
+	if level >= Level4 {
+		r.recorder.State = NewAt(level)
+	}
 	r.w = Wall(1400 * time.Second)
 	r.after(1, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{g.pool()}}, ExpectedRevision: AnyRevision})
 	if g.oneIn(4) {
 		r.age()
+		r.recorder.State = nil
 	}
 	for _, step := range steps {
 		r.step(quotaDice{rand.New(rand.NewPCG(seed, step+1)), g.scale, kinds})
@@ -147,11 +152,16 @@ func (r *quotaRun) after(d time.Duration, ops ...Op) []Result {
 	return r.apply(Entry{Index: r.index + 1, T: r.t.Add(d), W: r.w.Add(d), Ops: ops})
 }
 
+func shortWindows(s *State, e Entry) (ends []Boundary) {
+	for _, c := range s.MissingBoundaries(e.W, e.Ops) {
+		ends = append(ends, Boundary{Calendar: c, End: (e.W/windowLength(c) + 1) * windowLength(c)})
+	}
+	return ends
+}
+
 // apply applies a log entry as the leader would, and checks the laws that hold after each.
 func (r *quotaRun) apply(e Entry) []Result {
-	for _, c := range r.MissingBoundaries(e.W, e.Ops) {
-		e.Boundaries = append(e.Boundaries, Boundary{Calendar: c, End: (e.W/windowLength(c) + 1) * windowLength(c)})
-	}
+	e.Boundaries = shortWindows(r.State, e)
 	r.Logf("%v", lazyEntry(e))
 	revision := r.revision
 	results := r.Apply(e)
@@ -177,6 +187,9 @@ func (r *quotaRun) apply(e Entry) []Result {
 	}
 	check(r, r.State)
 	r.checkTwin(e, results)
+	if r.recorder.State != nil {
+		r.checkRecords(e, results)
+	}
 	return results
 }
 

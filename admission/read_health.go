@@ -64,11 +64,13 @@ type BucketHealth struct {
 	// Concurrent means that live permits hold the tokens that it lacks.
 	Concurrent bool
 	Adaptive   AdaptiveLimit
+	// Money means that the amounts are millionths of a currency unit.
+	Money bool
 }
 
 func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {
 	h := BucketHealth{
-		Bucket: b.Name(), Level: b.Available(), Capacity: b.Capacity(), Lent: b.Lent(), Concurrent: b.Concurrent(),
+		Bucket: b.Name(), Level: b.Available(), Capacity: b.Capacity(), Lent: b.Lent(), Concurrent: b.Concurrent(), Money: b.Money(),
 		Paused: b.Numbers().Blocked || b.Paused(), PausedFor: Absent, Blocked: b.Numbers().Blocked, Adaptive: adaptiveLimit(b, now),
 	}
 	if b.Paused() {
@@ -144,6 +146,9 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 		{"dedupe_keys", max(int64(p.dedupeKeys.Len()), p.seen.DedupeKeys.Total()), p.limits.DedupeKeys},
 		{"paused_groups", p.pausedGroups, p.limits.PausedGroups},
 		{"shares", int64(p.shares.Len()), p.limits.Shares},
+	}
+	if p.usage.Enabled() {
+		all = append(all, LimitUse{"usage.rows_per_day", p.usage.RowsToday(), p.usage.Policy().RowsPerDay})
 	}
 	if p.buckets.Len(ScopeKey) == 0 {
 		return all

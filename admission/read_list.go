@@ -63,9 +63,10 @@ type ListedEntry struct {
 	Keys                   Keys
 	MaxHold                time.Duration
 	Ordered, CatchUpLatest bool
-	// Fence and WorkerID are those of its claim, if it is claimed.
-	Fence    int64
-	WorkerID string
+	// Fence, WorkerID and ClaimedAt are those of its claim, if it is claimed.
+	Fence     int64
+	WorkerID  string
+	ClaimedAt Wall
 	// GroupPaused means that it is not claimed until its group is resumed.
 	GroupPaused bool
 }
@@ -87,9 +88,9 @@ func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	}
 	e := s.due.entry(p.tenant(tenant), key)
 	if e == nil {
-		return ListedEntry{}, entryNotFound(pool, tenant, key)
+		return ListedEntry{}, s.entryGone(pool, tenant, key)
 	}
-	return e.listed(s.permits.live, s.permits.parts, s.due.pausedGroups), nil
+	return e.listed(s.w-Wall(s.t), s.permits.live, s.permits.parts, s.due.pausedGroups), nil
 }
 
 // ListEntries returns up to limit queued and claimed entries after the cursor, ordered by due time and then
@@ -124,7 +125,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	slices.SortFunc(page, func(a, b *dueEntry) int { return a.duePlace().compare(b.duePlace()) })
 	rows := make([]ListedEntry, len(page))
 	for i, e := range page {
-		rows[i] = e.listed(im.permits, im.parts, im.pausedGroups)
+		rows[i] = e.listed(im.header.W-Wall(im.header.T), im.permits, im.parts, im.pausedGroups)
 	}
 	return rows, nil
 }
@@ -149,7 +150,7 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 	after.Letter++
 	err := im.entriesOf(pool, f.Tenant, after, func(e *dueEntry) bool {
 		if e.state == entryDead && e.matches(&f) && len(rows) < limit {
-			rows = append(rows, e.listed(im.permits, im.parts, im.pausedGroups))
+			rows = append(rows, e.listed(im.header.W-Wall(im.header.T), im.permits, im.parts, im.pausedGroups))
 		}
 		return len(rows) < limit
 	})
@@ -197,7 +198,8 @@ func (im *Image) tenantNumber(pool, id string) (num uint64) {
 
 func (e *dueEntry) duePlace() place { return place{e.due, e.seq} }
 
-func (e *dueEntry) listed(permits collection.Tree[permitItem], parts collection.Tree[partItem], paused collection.Tree[pausedGroup]) ListedEntry {
+// listed takes the wall time at cluster time 0, as of the last log entry.
+func (e *dueEntry) listed(origin Wall, permits collection.Tree[permitItem], parts collection.Tree[partItem], paused collection.Tree[pausedGroup]) ListedEntry {
 	row := ListedEntry{
 		Tenant: e.flow().tenant.id, Key: e.key, Category: e.category, Lane: e.flow().lane.name,
 		Route: e.queue.route.name, Group: e.queue.group, Claimed: e.state == entryClaimed,
@@ -211,6 +213,7 @@ func (e *dueEntry) listed(permits collection.Tree[permitItem], parts collection.
 	_, row.GroupPaused = paused.Get(pausedGroup{e.flow().tenant, row.Group})
 	if row.Claimed {
 		ref := (&permitTable{live: permits, parts: parts}).claimOn(e)
+		row.ClaimedAt = origin + Wall(ref.permit.granted)
 		if row.Fence, row.WorkerID = ref.permit.fence, ref.permit.worker; ref.part != nil {
 			row.Fence = ref.part.fence
 		}

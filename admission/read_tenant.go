@@ -178,6 +178,8 @@ type TakeLevel struct {
 	FullIn time.Duration
 	// NoRoom reports that a KEY bucket does not track the value and has no room for it.
 	NoRoom bool
+	// Money means that the amounts are millionths of a currency unit.
+	Money bool
 }
 
 // TakeLevels returns the bucket levels for each part of a Take at an instant, in the order in which the
@@ -208,7 +210,7 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 // level returns a bucket's status for the tenant in a lane.
 func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	n := b.Numbers()
-	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Refill: b.Rate(), Period: n.Period}
+	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Refill: b.Rate(), Period: n.Period, Money: b.Money()}
 	if !n.Blocked && !b.Paused() {
 		v.Left = max(b.Available()-t.displayedReserve(l, b), 0)
 	}

@@ -29,6 +29,8 @@ type ErasedUsage struct {
 	Until Wall
 	// Draining means that the pool drains first, so its work may use more. Only then can Used be 0.
 	Draining bool
+	// Money means that the amounts are millionths of a currency unit.
+	Money bool
 }
 
 // Draining is a removed pool or lane that accepts no new work, and is deleted once it is empty.

@@ -106,6 +106,8 @@ type Limit struct {
 	Holders    int64
 	// Refundable is the part of Used that live permits have reserved in a window or one_shot bucket.
 	Refundable int64
+	// Money means that the amounts are millionths of a currency unit.
+	Money bool
 }
 
 // full reports whether the limit has no room for Asked.

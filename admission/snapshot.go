@@ -11,9 +11,11 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/admission/internal/usage"
 )
 
 // Image is an immutable snapshot of the state at one index. It clones the trees without copying a row, and
@@ -61,19 +63,28 @@ func (s *State) cloneRows() rows {
 	}
 }
 
-// poolImage is the snapshot of a pool's buckets, request IDs and events.
+// poolImage is the snapshot of a pool's buckets, request IDs, events and records.
 type poolImage struct {
 	name    string
 	num     uint32
 	buckets limit.Snapshot
 	seen    idempotency.Snapshot
 	events  *eventlog.Snapshot // nil if the pool never had events
+	// These are nil unless the policy has them.
+	usage    *usage.Snapshot
+	finished *finished.Snapshot
 }
 
 func (p *pool) image() poolImage {
 	im := poolImage{name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), seen: p.seen.Snapshot()}
 	if p.events.Exists() {
 		im.events = new(p.events.Snapshot())
+	}
+	if p.usage.Enabled() {
+		im.usage = p.usage.Snapshot()
+	}
+	if p.finished.Enabled() {
+		im.finished = p.finished.Snapshot()
 	}
 	return im
 }
@@ -124,7 +135,7 @@ func (im *Image) Header() Header { return im.header }
 // Rows returns the image's rows in the order that Restore needs: the policy, earlier revisions, pools,
 // runtime overrides, keys, tenants, paused groups, flows, queues, due entries, permits, batch parts, refund
 // layers, waiters, ended permits, request IDs, done dedupe keys and receipts, each sorted by key, and last
-// the event streams.
+// the event streams, the usage ledgers and the finished jobs.
 func (im *Image) Rows() iter.Seq[Row] {
 	return im.rowsWith(func(i entryItem) Row { return i.export() })
 }
@@ -144,7 +155,7 @@ func (im *Image) Len() int64 {
 	n := 1 + len(im.revisions) + len(im.pools) + im.overrides.Len() + im.tenants.Len() + im.pausedGroups.Len() + im.flows.Len() +
 		im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.waiters.Len() + im.ended.Len() + im.dones.Len()
 	for _, p := range im.perPool {
-		if n += p.buckets.Len() + p.seen.Len(); p.events != nil {
+		if n += p.buckets.Len() + p.seen.Len() + p.countRecords(); p.events != nil {
 			n += 1 + p.events.Len()
 		}
 	}
@@ -172,7 +183,8 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 			exportPools(byNum, yield, (*poolImage).exportRequests) &&
 			exportAll(im.dones, yield, (*doneRow).export) &&
 			exportPools(byNum, yield, (*poolImage).exportReceipts) &&
-			exportPools(im.perPool, yield, (*poolImage).exportStream)
+			exportPools(im.perPool, yield, (*poolImage).exportStream) &&
+			exportPools(im.perPool, yield, (*poolImage).exportRecords)
 	}
 }
 

@@ -47,12 +47,14 @@ func (s *State) Fork(minFence int64) ForkSummary {
 
 // dropPermit drops a permit with all its parts and returns how many entries it requeued.
 func (s *State) dropPermit(p *permitRow) (requeued int64) {
+	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
 	s.endLoan(p)
 	for s.permits.get(p.token.key()) != nil {
 		ref := permitRef{permit: p}
 		if p.batch {
 			ref.part = s.permits.firstPart(p)
 		}
+		s.recordExpiry(ref)
 		if !ref.cancelled() && ref.entry() != "" {
 			s.unclaim(s.due.claimed(ref))
 			requeued++

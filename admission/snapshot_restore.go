@@ -107,6 +107,12 @@ func (r *restorer) add(row Row) error {
 		return r.addReceipt(row)
 	case StreamRow, EventRow, ConsumerRow, OpenPauseRow:
 		return r.addStreamRow(row)
+	case UsageDayRow:
+		return r.inPool(row.Pool, func(p *pool) error { return p.usage.RestoreDay(row.Period) })
+	case UsageRow:
+		return r.inPool(row.Pool, func(p *pool) error { return p.usage.RestoreRow(row.Key, row.Totals) })
+	case FinishedRow:
+		return r.inPool(row.Pool, func(p *pool) error { return p.finished.Restore(row.Job) })
 	}
 	return fmt.Errorf("unknown row")
 }
@@ -245,6 +251,9 @@ func (r *restorer) buildIndexes() error {
 	}
 	for _, p := range r.pools.list {
 		r.countReserved(p)
+		if p.usage.Enabled() {
+			p.usage.EndRestore()
+		}
 	}
 	r.fair.dirty = nil
 	for _, f := range r.flows {

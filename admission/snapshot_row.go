@@ -6,8 +6,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// Row is one row of an Image: a unit of replicated state, as Restore reads it. Only RevisionRow and types
-// in this file implement it.
+// Row is one row of an Image: a unit of replicated state, as Restore reads it. Only types of this
+// package implement it.
 type Row interface{ isRow() }
 
 // PolicyRow is the current policy. Draining holds the removed pools and lanes that are not empty yet.

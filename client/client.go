@@ -25,6 +25,7 @@ type Client struct {
 	admission admitv1.AdmissionServiceClient
 	dueWork   admitv1.DueWorkServiceClient
 	events    admitv1.EventServiceClient
+	usage     admitv1.UsageServiceClient
 	policy    admitv1.PolicyServiceClient
 	status    admitv1.StatusServiceClient
 	cluster   admitv1.ClusterServiceClient
@@ -103,6 +104,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		admission: admitv1.NewAdmissionServiceClient(conn),
 		dueWork:   admitv1.NewDueWorkServiceClient(conn),
 		events:    admitv1.NewEventServiceClient(conn),
+		usage:     admitv1.NewUsageServiceClient(conn),
 		policy:    admitv1.NewPolicyServiceClient(conn),
 		status:    admitv1.NewStatusServiceClient(conn),
 		cluster:   admitv1.NewClusterServiceClient(conn),

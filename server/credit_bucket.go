@@ -17,7 +17,7 @@ func (s *policyService) ResetBucket(ctx context.Context, in *admitv1.ResetBucket
 	if err != nil {
 		return nil, err
 	}
-	return &admitv1.ResetBucketResponse{Returned: res.Returned, Available: res.Available, Capacity: res.Capacity, Decided: at}, nil
+	return &admitv1.ResetBucketResponse{Returned: res.Returned, Available: res.Available, Capacity: res.Capacity, Decided: at, Money: res.Money}, nil
 }
 
 func (s *policyService) CreditBucket(ctx context.Context, in *admitv1.CreditBucketRequest) (*admitv1.CreditBucketResponse, error) {
@@ -29,7 +29,7 @@ func (s *policyService) CreditBucket(ctx context.Context, in *admitv1.CreditBuck
 	if err != nil {
 		return nil, err
 	}
-	return &admitv1.CreditBucketResponse{Returned: res.Returned, Available: res.Available, Capacity: res.Capacity, Decided: at}, nil
+	return &admitv1.CreditBucketResponse{Returned: res.Returned, Available: res.Available, Capacity: res.Capacity, Decided: at, Money: res.Money}, nil
 }
 
 func (s *policyService) credit(ctx context.Context, op *admission.CreditBucket) (*admission.CreditResult, *admitv1.LogPosition, error) {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"runtime"
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -13,31 +12,11 @@ import (
 type dueWorkService struct {
 	admitv1.UnsafeDueWorkServiceServer
 	store Store
-	reads reads
-	// listing has a place for each list that may be made at a time. A list goes
-	// through all entries: many at once would leave decisions no time, and would
-	// be made even for callers that have long gone.
-	listing chan struct{}
+	longReads
 }
 
 func newDueWorkService(store Store, reads reads) *dueWorkService {
-	return &dueWorkService{store: store, reads: reads, listing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
-}
-
-// image returns the picture to make a list of, once it is the list's turn. The
-// caller calls done after that.
-func (s *dueWorkService) image(ctx context.Context, stale bool) (im *admission.Image, old convert.Age, done func(), err error) {
-	select {
-	case s.listing <- struct{}{}:
-	case <-ctx.Done():
-		return nil, nil, nil, ctx.Err()
-	}
-	done = func() { <-s.listing }
-	if im, old, err = s.reads.image(ctx, stale); err != nil {
-		done()
-		return nil, nil, nil, err
-	}
-	return im, old, done, nil
+	return &dueWorkService{store: store, longReads: newLongReads(reads)}
 }
 
 func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
@@ -186,5 +165,28 @@ func (s *dueWorkService) ListPausedGroups(ctx context.Context, in *admitv1.ListP
 	}
 	out := convert.WritePausedGroups(index, l, rows)
 	out.Age = old
+	return out, nil
+}
+
+func (s *dueWorkService) ListFinished(ctx context.Context, in *admitv1.ListFinishedRequest) (*admitv1.ListFinishedResponse, error) {
+	l, err := convert.ReadListFinished(in)
+	if err != nil {
+		return nil, err
+	}
+	var page admission.FinishedPage
+	var failed *admission.Error
+	var index uint64
+	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, _ admission.Wall) {
+		index = st.Index()
+		page, failed = st.ListFinished(at, l.Pool, l.Filter, l.Size+1)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if failed != nil {
+		return nil, failed
+	}
+	out := convert.WriteFinished(l, page)
+	out.LogIndex, out.Age = index, old
 	return out, nil
 }

@@ -52,6 +52,10 @@ var uiMethods = map[string]bool{
 	admitv1.EventService_ListEvents_FullMethodName:    true,
 	admitv1.PolicyService_GetPolicy_FullMethodName:    true,
 	admitv1.ClusterService_ListMembers_FullMethodName: true,
+
+	admitv1.DueWorkService_ListFinished_FullMethodName: true,
+	admitv1.UsageService_GetUsage_FullMethodName:       true,
+	admitv1.UsageService_ListBudgets_FullMethodName:    true,
 }
 
 // httpAPI serves POST /SERVICE/METHOD with the handlers and interceptors of gRPC.

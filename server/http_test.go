@@ -19,7 +19,7 @@ func TestReadsOverHTTP(t *testing.T) {
 	h, _ := startWithPolicy(t)
 	handler := h.server.HTTP(nil)
 	withEvents := apitest.Policy()
-	withEvents.Pools[0].Events = &admitv1.Events{}
+	withEvents.Pools[0].Events, withEvents.Pools[0].Usage = &admitv1.Events{}, &admitv1.UsageLedger{}
 	if _, err := h.Policy.ApplyPolicy(apitest.Soon(t), &admitv1.ApplyPolicyRequest{Policy: withEvents}); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestReadsOverHTTP(t *testing.T) {
 	for method := range uiMethods { //unordered: each by itself
 		body := `{}`
 		if strings.Contains(method, "StatusService") && !strings.HasSuffix(method, "QueueHealth") || strings.Contains(method, "EventService") ||
-			strings.Contains(method, "DueWorkService") {
+			strings.Contains(method, "DueWorkService") || strings.Contains(method, "UsageService") {
 			body = `{"pool": "email"}`
 		}
 		if strings.HasSuffix(method, "GetTenant") || strings.HasSuffix(method, "Explain") {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"runtime"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -80,4 +81,31 @@ func (r reads) picture(ctx context.Context, stale bool, pool string) (*admission
 	}
 	picture, err := r.replica.Picture(p, pool)
 	return picture, old, err
+}
+
+// longReads makes the reads that scan an image take turns. Many at once would leave decisions no CPU time, and would
+// be made even for callers that have gone.
+type longReads struct {
+	reads reads
+	// listing has a place for each read in progress.
+	listing chan struct{}
+}
+
+func newLongReads(r reads) longReads {
+	return longReads{r, make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
+}
+
+// image waits for a turn, which the caller ends with done.
+func (s longReads) image(ctx context.Context, stale bool) (im *admission.Image, old convert.Age, done func(), err error) {
+	select {
+	case s.listing <- struct{}{}:
+	case <-ctx.Done():
+		return nil, nil, nil, ctx.Err()
+	}
+	done = func() { <-s.listing }
+	if im, old, err = s.reads.image(ctx, stale); err != nil {
+		done()
+		return nil, nil, nil, err
+	}
+	return im, old, done, nil
 }

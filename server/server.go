@@ -114,7 +114,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
 	past, envoy, shares := lanehistory.New(store), newEnvoyMetrics(), newShareMetrics()
 	collectors := slices.Concat(decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
-		past.Collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store)})
+		past.Collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store), usageCollector{store}})
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}
@@ -144,6 +144,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events, clusterID: clusterID})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
+	admitv1.RegisterUsageServiceServer(api, &usageService{longReads: newLongReads(reads)})
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
 	s.shares = share.New(loopback{api, chains.own()}, share.Options{
 		MaxKeys: share.DefaultMaxKeys, Node: &admitv1.NodeShare{Id: share.NewNodeID(), Owned: 1, Total: 1}, Log: log,

@@ -162,7 +162,7 @@ func coreCode(r admission.ErrorReason) codes.Code {
 	case admission.PoolNotFound, admission.EntryNotFound, admission.RevisionNotFound, admission.TargetNotFound, admission.UnknownTenant:
 		return codes.NotFound
 	case admission.RevisionConflict, admission.RequestMismatch, admission.StaleRequest, admission.InUse,
-		admission.LimitReached, admission.NotShared, admission.UpgradeRequired, admission.EventsDisabled, admission.StreamChanged:
+		admission.LimitReached, admission.NotShared, admission.UpgradeRequired, admission.EventsDisabled, admission.UsageDisabled, admission.StreamChanged:
 		return codes.FailedPrecondition
 	case admission.EventsExpired, admission.OffsetAhead:
 		return codes.OutOfRange

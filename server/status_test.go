@@ -60,6 +60,7 @@ var errorTable = []struct {
 		want: told{code: codes.FailedPrecondition, reason: "UPGRADE_REQUIRED", meta: map[string]string{"feature": "rerun"}}},
 	{name: "not shared", err: coreError(admission.NotShared, "", "pool", "p"),
 		want: told{code: codes.FailedPrecondition, reason: "NOT_SHARED", meta: map[string]string{"pool": "p"}}},
+	{name: "usage disabled", err: coreError(admission.UsageDisabled, ""), want: told{code: codes.FailedPrecondition, reason: "USAGE_DISABLED"}},
 	{name: "events disabled", err: coreError(admission.EventsDisabled, ""), want: told{code: codes.FailedPrecondition, reason: "EVENTS_DISABLED"}},
 	{name: "events expired", err: coreError(admission.EventsExpired, ""), want: told{code: codes.OutOfRange, reason: "EVENTS_EXPIRED"}},
 	{name: "offset ahead", err: coreError(admission.OffsetAhead, ""), want: told{code: codes.OutOfRange, reason: "OFFSET_AHEAD"}},

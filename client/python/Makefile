@@ -1,6 +1,6 @@
 PYTHON ?= python3
 BIN := .venv/bin
-PROTOS := adaptive admission_service decision due_work_service entry event_service log_position permit session_service shedding
+PROTOS := adaptive admission_service decision due_work_service entry event_service finished log_position permit session_service shedding usage_service
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 

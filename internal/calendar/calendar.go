@@ -3,6 +3,7 @@
 package calendar
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -105,4 +106,16 @@ func nextStart(window admission.Window, face time.Time) time.Time {
 func clockFace(t time.Time) time.Time {
 	_, offset := t.Zone()
 	return t.UTC().Add(time.Duration(offset) * time.Second)
+}
+
+// Dates finds the dates of instants. It loads each time zone once.
+type Dates map[string]*time.Location
+
+// Of returns the date at w, as 2027-01-31. An unknown zone counts as UTC, as in Boundaries.
+func (d Dates) Of(w admission.Wall, zone string) string {
+	if d[zone] == nil {
+		loaded, _ := load(zone)
+		d[zone] = cmp.Or(loaded, time.UTC)
+	}
+	return time.Unix(0, int64(w)).In(d[zone]).Format(time.DateOnly)
 }

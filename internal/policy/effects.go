@@ -49,6 +49,7 @@ func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 				e.wasTenants, e.isTenants = indexTenants(e.was), indexTenants(e.is)
 				e.pool()
 				e.events()
+				e.records()
 				e.buckets()
 				e.tenants()
 				e.oversized()
@@ -56,7 +57,7 @@ func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 			}
 		}
 	}
-	return all
+	return append(all, deletedLedgers(was, is)...)
 }
 
 type effects struct {
@@ -249,7 +250,7 @@ func pace(b admission.BucketPolicy) string {
 	case b.Sliding:
 		return fmt.Sprintf("%d in any %s", b.Capacity, shortDuration(b.Period))
 	case b.Calendar.Window != 0:
-		return fmt.Sprintf("%d per calendar %s", b.Capacity, windows[b.Calendar.Window].name)
+		return fmt.Sprintf("%s per calendar %s", Amount(b.Capacity, admission.IsMoney(b.Meter)), windows[b.Calendar.Window].name)
 	}
 	return fmt.Sprintf("%d in %s", b.Refill, shortDuration(b.Period))
 }

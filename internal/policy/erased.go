@@ -14,7 +14,7 @@ import (
 // ErasedToProto converts usage that a policy erases to its API message.
 func ErasedToProto(u admission.ErasedUsage) *admitv1.ErasedUsage {
 	out := &admitv1.ErasedUsage{
-		Pool: u.Pool, Bucket: u.Bucket, Scope: scopeToProto(u.Scope), Used: u.Used, Holders: u.Holders, Draining: u.Draining,
+		Pool: u.Pool, Bucket: u.Bucket, Scope: scopeToProto(u.Scope), Used: u.Used, Holders: u.Holders, Draining: u.Draining, Money: u.Money,
 	}
 	if u.Until != 0 {
 		out.Until = timestamppb.New(time.Unix(0, int64(u.Until)))
@@ -24,7 +24,11 @@ func ErasedToProto(u admission.ErasedUsage) *admitv1.ErasedUsage {
 
 // ErasedText describes erased usage, without its pool.
 func ErasedText(u *admitv1.ErasedUsage) string {
-	text := "bucket " + u.GetBucket() + " has " + countOf(u.GetUsed(), "token") + " used"
+	used := countOf(u.GetUsed(), "token")
+	if u.GetMoney() {
+		used = Amount(u.GetUsed(), true)
+	}
+	text := "bucket " + u.GetBucket() + " has " + used + " used"
 	switch u.GetScope() {
 	case admitv1.Bucket_TENANT:
 		text += " by " + countOf(u.GetHolders(), "tenant")
@@ -49,7 +53,7 @@ func Refusal(res *admission.PolicyResult) *admission.Error {
 		return res.Err
 	}
 	e, first := *res.Err, ErasedToProto(res.Erased[0])
-	if secondKey := e.Meta[2]; secondKey != "bucket" { // the error is that --drain is missing too
+	if secondKey := e.Meta[2]; secondKey != "bucket" { // the error is about --drain or a ledger
 		e.Message += " (the policy also needs --force, because it erases the usage of bucket " + first.GetBucket() + " of pool " + first.GetPool() + ")"
 		return &e
 	}

@@ -56,6 +56,9 @@ func (c *converter) pool(path string, p *admitv1.Pool) admission.PoolPolicy {
 		EnvoyOptions:  envoyOptions(p.GetEnvoy()),
 		Fairness:      c.fairness(path+".fairness", p.GetFairness()),
 		Events:        events(p.GetEvents()),
+		Usage:         c.usage(path+".usage", p.GetUsage()),
+		FinishedJobs:  finishedJobs(p.GetFinishedJobs()),
+		JobURL:        p.GetJobUrl(),
 	}
 }
 
@@ -141,7 +144,7 @@ func (c *converter) bucket(path string, b *admitv1.Bucket) admission.BucketPolic
 		Share:      tokenShare(b.GetShare()),
 
 		Meter:      b.GetMeter(),
-		Categories: c.categories(path+".categories", b.GetCategories()),
+		Categories: c.names(path+".categories", "category", b.GetCategories()),
 		Key:        b.GetKey(),
 		Calendar:   c.calendar(path, b),
 	}
@@ -162,27 +165,31 @@ func (c *converter) bucket(path string, b *admitv1.Bucket) admission.BucketPolic
 	return out
 }
 
-// categories refuses a comma here, because the packed set would read it as two names.
-func (c *converter) categories(path string, names []string) admission.Names {
+// names refuses a comma here, because the packed set would read it as two names.
+func (c *converter) names(path, kind string, names []string) admission.Names {
 	for i, name := range names {
 		if strings.Contains(name, ",") {
-			c.fail(fmt.Sprintf("%s[%d]", path, i), "expected one category name without a comma")
+			c.fail(fmt.Sprintf("%s[%d]", path, i), "expected one %s name without a comma", kind)
 			return ""
 		}
 	}
 	return admission.NewNames(names)
 }
 
-// calendar checks the time zone, because the engine has no time zone database.
+// timeZone is checked here, because the engine has no time zone database.
+func (c *converter) timeZone(path, name string) {
+	if calendar.CheckZone(name) != nil {
+		c.fail(path+".time_zone", "expected an IANA time zone such as America/Los_Angeles")
+	}
+}
+
 func (c *converter) calendar(path string, b *admitv1.Bucket) admission.Calendar {
 	out := admission.Calendar{TimeZone: b.GetTimeZone()}
 	switch w := b.GetWindow(); w {
 	case admitv1.Bucket_WINDOW_UNSPECIFIED:
 	case admitv1.Bucket_MINUTE, admitv1.Bucket_HOUR, admitv1.Bucket_DAY, admitv1.Bucket_WEEK, admitv1.Bucket_MONTH:
 		out.Window = admission.Window(w)
-		if out.TimeZone != "" && calendar.CheckZone(out.TimeZone) != nil {
-			c.fail(path+".time_zone", "expected an IANA time zone such as America/Los_Angeles")
-		}
+		c.timeZone(path, out.TimeZone)
 	default:
 		c.fail(path+".window", "expected MINUTE, HOUR, DAY, WEEK or MONTH, got %d", w)
 	}

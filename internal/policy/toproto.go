@@ -37,6 +37,9 @@ func poolMessage(p admission.PoolPolicy) *admitv1.Pool {
 		Envoy:         envoyMessage(p.Envoy, p.EnvoyOptions),
 		Fairness:      fairnessMessage(p.Fairness),
 		Events:        eventsMessage(p.Events),
+		Usage:         usageMessage(p.Usage),
+		FinishedJobs:  finishedJobsMessage(p.FinishedJobs),
+		JobUrl:        p.JobURL,
 	}
 }
 

@@ -38,7 +38,9 @@ type share struct {
 	key           Key
 	token         string
 	tokens, spent int64
-	revision      int64
+	// grants counts the requests that took their first token from it.
+	grants   int64
+	revision int64
 	// end is when nothing is granted from it any more, lost when the cluster takes it
 	// as spent, so that there is nothing to give back.
 	end, lost time.Time
@@ -134,6 +136,7 @@ func (a *account) note(cost int64, now time.Time) {
 // used up.
 func (a *account) spend(cost int64) (used []*share) {
 	a.left -= cost
+	a.held[0].grants++
 	for cost > 0 {
 		s := a.held[0]
 		n := min(cost, s.tokens-s.spent)

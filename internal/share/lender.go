@@ -136,7 +136,7 @@ func (l *lender) pause(wait time.Duration, wake <-chan struct{}) {
 func (l *lender) release(ctx context.Context, batch []*share) bool {
 	req := &admitv1.BatchReleaseRequest{}
 	for _, s := range batch {
-		req.Requests = append(req.Requests, &admitv1.ReleaseRequest{Token: s.token, ActualCost: &s.spent})
+		req.Requests = append(req.Requests, &admitv1.ReleaseRequest{Token: s.token, ActualCost: &s.spent, ShareGrants: s.grants})
 	}
 	ctx, cancel := context.WithTimeout(ctx, giveBackWithin)
 	defer cancel()

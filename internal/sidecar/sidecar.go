@@ -111,7 +111,7 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	admitv1.RegisterAdmissionServiceServer(s.grpc, answers)
 	sessionrpc.Register(s.grpc, &sessions{gate: s.gate, admission: answers})
 	for _, desc := range []*grpc.ServiceDesc{
-		&admitv1.DueWorkService_ServiceDesc, &admitv1.StatusService_ServiceDesc, &admitv1.EventService_ServiceDesc,
+		&admitv1.DueWorkService_ServiceDesc, &admitv1.StatusService_ServiceDesc, &admitv1.EventService_ServiceDesc, &admitv1.UsageService_ServiceDesc,
 	} {
 		passed, err := calls.pass(desc)
 		if err != nil {

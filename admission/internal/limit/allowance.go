@@ -59,6 +59,8 @@ type Loss struct {
 	Used, Holders int64
 	// Until is the end of the window, or 0 if the usage does not expire.
 	Until logtime.Wall
+	// Money means that the amounts are millionths of a currency unit.
+	Money bool
 }
 
 func (l *Loss) add(st state, s *spec, now logtime.Instant) {
@@ -119,7 +121,7 @@ func (s *Set) loss(was *spec, next *policy.Bucket, tenants iter.Seq[Holder], now
 	if a == (allowance{}) || kept && !(next.Blocked && was.scope == policy.ScopeTenant) {
 		return Loss{}, false
 	}
-	loss = Loss{Bucket: was.name, Scope: was.scope}
+	loss = Loss{Bucket: was.name, Scope: was.scope, Money: was.money()}
 	if was.calendar != nil {
 		loss.Until = was.calendar.End
 	}

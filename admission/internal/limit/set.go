@@ -40,6 +40,8 @@ type Rules struct {
 	PaceWhenLacked bool
 	// FollowZones continues a window when its time zone changes.
 	FollowZones bool
+	// MarkMoney lets Bucket.Money be true, which changes results.
+	MarkMoney bool
 }
 
 // NewSet returns a set without buckets.

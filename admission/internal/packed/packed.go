@@ -90,6 +90,19 @@ func (k Keys) Get(name string) (string, bool) {
 	return "", false
 }
 
+// Select returns the keys that have one of the names. It allocates only if they are not adjacent.
+func Select(k Keys, names Names) (kept Keys) {
+	var from, to int // of the latest run of kept keys
+	for name, value := range k.All() {
+		end := to + strings.IndexByte(string(k[to:]), ':') + len(":,") + len(value)
+		if !names.Has(name) {
+			kept, from = kept+k[from:to], end
+		}
+		to = end
+	}
+	return kept + k[from:to]
+}
+
 // Overlap reports whether k and o have the same value for some name.
 func Overlap(k, o Keys) bool {
 	for name, value := range k.All() {

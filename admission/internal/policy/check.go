@@ -164,6 +164,7 @@ func (c *checker) pool(at string, p *Pool) {
 	c.limits(at+".limits", &p.Limits)
 	c.envoy(at+".envoy", p)
 	c.quotas(at, p)
+	c.records(at, p)
 }
 
 func (c *checker) lanes(at string, p *Pool) {

@@ -18,6 +18,7 @@ func WithDefaults(pool *Pool) *Pool {
 	p.DoneRetention = cmp.Or(p.DoneRetention, 24*time.Hour)
 	p.DeadRetention = cmp.Or(p.DeadRetention, 7*24*time.Hour)
 	p.Retry, p.Limits, p.Events = p.Retry.withDefaults(), p.Limits.withDefaults(), p.Events.WithDefaults()
+	p.Usage, p.FinishedJobs = p.Usage.WithDefaults(), p.FinishedJobs.WithDefaults()
 	p.Buckets, p.Lanes, p.Cadences = slices.Clone(p.Buckets), slices.Clone(Lanes(pool)), slices.Clone(p.Cadences)
 	for i, b := range p.Buckets {
 		if b.Share.Max > 0 {

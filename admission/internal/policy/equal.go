@@ -36,6 +36,7 @@ func PoolsEqual(p, q Pool) bool {
 		p.MaxPause == q.MaxPause && p.MaxHold == q.MaxHold && p.Retry == q.Retry && p.Limits == q.Limits &&
 		p.LockMaxActive == q.LockMaxActive && p.DoneRetention == q.DoneRetention && p.DeadRetention == q.DeadRetention && p.Shadow == q.Shadow &&
 		p.RefuseUnknown == q.RefuseUnknown && p.Fairness == q.Fairness && p.Events == q.Events && p.EnvoyOptions == q.EnvoyOptions &&
+		p.Usage == q.Usage && p.FinishedJobs == q.FinishedJobs && p.JobURL == q.JobURL &&
 		slices.Equal(p.Buckets, q.Buckets) && slices.Equal(p.Cadences, q.Cadences) && slices.EqualFunc(p.Lanes, q.Lanes, Lane.equal) &&
 		maps.Equal(p.Categories, q.Categories) && TenantsEqual(p.Defaults, q.Defaults) &&
 		slices.EqualFunc(p.Overrides, q.Overrides, TenantsEqual) && slices.EqualFunc(p.Envoy, q.Envoy, EnvoyRule.equal)
@@ -74,7 +75,9 @@ func Describe(w io.Writer, p Policy) {
 		tenants := append([]Tenant{pool.Defaults}, pool.Overrides...)
 		lanes := pool.Lanes
 		pool.Defaults, pool.Overrides, pool.Lanes = Tenant{}, nil, nil
-		fmt.Fprintln(w, strings.Replace(fmt.Sprintf("%+v", pool), " MaxHold:0s}", "}", 1)) // as before level 3
+		// The fields of levels 4 and 3 count only if they are set.
+		text := strings.Replace(fmt.Sprintf("%+v", pool), fmt.Sprintf(" Usage:%+v FinishedJobs:%+v JobURL:}", Usage{}, FinishedJobs{}), "}", 1)
+		fmt.Fprintln(w, strings.Replace(text, " MaxHold:0s}", "}", 1))
 		for _, l := range lanes {
 			yield := Yield{}
 			if l.Yield != nil {

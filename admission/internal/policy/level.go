@@ -5,6 +5,14 @@ import "cmp"
 // Level4Field returns the first field in use that needs feature level 4, or "".
 func Level4Field(p Policy) string {
 	for i := range p.Pools {
+		switch pool := &p.Pools[i]; {
+		case pool.Usage != Usage{}:
+			return "usage"
+		case pool.FinishedJobs != FinishedJobs{}:
+			return "finished_jobs"
+		case pool.JobURL != "":
+			return "job_url"
+		}
 		for _, b := range p.Pools[i].Buckets {
 			if b.AdaptiveMin != 0 {
 				return "adaptive"

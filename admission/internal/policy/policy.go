@@ -44,6 +44,11 @@ type Pool struct {
 	Events       Events
 	// MaxHold, if set, is when a permit expires although it is renewed.
 	MaxHold time.Duration
+
+	Usage        Usage
+	FinishedJobs FinishedJobs
+	// JobURL is the template of a job's link, or empty.
+	JobURL string
 }
 
 // Fairness is what tenant weights divide, and which callers they cover.

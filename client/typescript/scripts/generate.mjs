@@ -7,12 +7,13 @@ const services = {
   DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead'],
   EventService: ['Publish', 'WatchEvents', 'CommitOffset'],
   SessionService: ['Session'],
+  UsageService: ['GetUsage'],
 };
 const native = { Duration: 'number', Timestamp: 'Date' };
 
 const root = new protobuf.Root();
 root.resolvePath = (_, file) => fileURLToPath(new URL(`../../../proto/${file}`, import.meta.url));
-root.loadSync(['admission', 'due_work', 'event', 'session'].map((name) => `admit/v1/${name}_service.proto`)).resolveAll();
+root.loadSync(['admission', 'due_work', 'event', 'session', 'usage'].map((name) => `admit/v1/${name}_service.proto`)).resolveAll();
 
 const types = new Set();
 function nameOf(type) {

@@ -4,10 +4,11 @@ import { Cluster } from './cluster';
 import { Credentials, type SecurityOptions } from './credentials';
 import { PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
 import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } from './events';
-import type { PublishResult, ScheduleResult } from './generated';
+import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { Keeper } from './keeper';
 import type { Grant, Permit } from './lease';
 import { type Entry, schedule } from './schedule';
+import { usage, type UsageOptions } from './usage';
 import { Acquirer } from './wait/acquirer';
 import { type Claim, Worker, type WorkOptions, workRules } from './worker';
 
@@ -86,6 +87,11 @@ export class Client {
     await this.keeper.cluster.call('Unschedule', { pool, ...entry }).catch((error) => {
       if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
     });
+  }
+
+  /** Adds up the pool's usage ledger, by default for this month. A row's `money` is a decimal in currency units. */
+  usage(pool: string, options: UsageOptions = {}): Promise<UsageRow[]> {
+    return usage(this.keeper.cluster, pool, options);
   }
 
   /** Appends an event to the pool's stream. Throws PublishError if its ID was used for another event. */

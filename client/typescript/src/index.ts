@@ -4,7 +4,8 @@ export {
   AdmitError, Dead, Drained, EventsExpired, LeaseLost, NothingFound, NotStarted, PublishError, RpcError, ScheduleError, ShedError, Throttled,
 } from './errors';
 export type { AdmitEvent, EventsOptions, EventSpec } from './events';
-export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding } from './generated';
+export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
 export type { Grant, Permit } from './lease';
 export type { Entry } from './schedule';
+export type { UsageOptions } from './usage';
 export type { Claim, WorkOptions } from './worker';

@@ -16,6 +16,7 @@ const node = await startNode([
   ...['meters', 'keys', 'entries', 'deadlines', 'http'].map((name) => ({ name, buckets })),
   { name: 'protected', fairness: { protect: true }, buckets: [{ ...hourly, name: 'provider', capacity: 10 }] },
   { name: 'single', max_active: 1 },
+  { name: 'billed', usage: { by: ['model'] } },
   { name: 'trial', buckets: [{ name: 'calls', scope: 'TENANT', capacity: 5, one_shot: true }] },
   { name: 'adaptive', buckets: [{ name: 'calls', scope: 'POOL', capacity: 2, concurrent: true, adaptive: { min: 1 } }] },
 ]);
@@ -145,4 +146,12 @@ test('Express writes RateLimit headers', async (t) => {
   assert.deepEqual([await get('/off?user=ada'), await get('/off?user=eve')], ['429', '200']);
   assert.equal(await get(`/on?user=${'x'.repeat(257)}`), '400');
   await client.permit('single', { tenant }, async () => assert.equal(await get('/single'), '429'));
+});
+
+test('usage follows the pages of a report', async (t) => {
+  const client = connect(t);
+  for (const model of ['small', 'large', 'large']) await client.take('billed', { tenant, keys: { model }, costs: { input: 7, money: 100_000 } });
+  const rows = await client.usage('billed', { by: ['model'], fromDate: '2020-01', pageSize: 1 });
+  assert.deepEqual(rows.map((r) => [r.group.model, r.grants, r.meters.input, r.money]), [['large', 2, 14, '0.20'], ['small', 1, 7, '0.10']]);
+  await assert.rejects(client.usage('single'), { reason: 'USAGE_DISABLED' });
 });

@@ -91,6 +91,7 @@ var layers = []layer{
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
 	{pkg: "./internal/node/page", why: leafWhy},
 	{pkg: "./internal/dev/steps", why: "an instrumented core imports it", tests: []string{"./admission", "./internal/simleader"}},
+	{pkg: "./internal/dev/sample/...", why: "it builds states, and saves them as backups", may: []string{"./admission", "./raftstore", "./internal/calendar"}},
 	{pkg: "./internal/dev/nightly", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
@@ -128,7 +129,8 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/ratelimit", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
+		may:   []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/ratelimit", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
+		tests: []string{"./internal/dev/sample"},
 		never: []ban{
 			{pkg: "./server/internal/apitest", why: "the fake store must not ship", tests: true},
 		}},

@@ -14,9 +14,6 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// ruleTenant starts the tenant that holds the leases of a rule without one.
-const ruleTenant = "envoy:"
-
 // sharedRules returns the enforced rules whose buckets all have `share`.
 func sharedRules(p *admission.PoolPolicy) map[string]string {
 	unshared := func(name string) bool {
@@ -83,7 +80,7 @@ func (q *RateLimitQuery) charges() (charges []share.Charge) {
 		if !shared || part.Tokens <= 0 {
 			return nil
 		}
-		key := share.Key{Pool: q.Op.Pool, Tenant: cmp.Or(part.Tenant, ruleTenant+rule), Category: part.Category, Buckets: buckets}
+		key := share.Key{Pool: q.Op.Pool, Tenant: cmp.Or(part.Tenant, admission.RuleTenantPrefix+rule), Category: part.Category, Buckets: buckets}
 		charges = append(charges, share.Charge{Key: key, Tokens: part.Tokens})
 	}
 	return charges

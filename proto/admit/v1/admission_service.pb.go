@@ -853,7 +853,10 @@ type ReleaseRequest struct {
 	FailureCode string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	// The backend was slow or unreachable, whatever the outcome. It lowers the adaptive buckets
 	// that the permit holds, as THROTTLED does, and pauses nothing. Ignored if there are none.
-	Overloaded    bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
+	Overloaded bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
+	// For a token share: how many requests it granted, 0 to 2^53, for the usage ledger. Ignored
+	// for any other permit.
+	ShareGrants   int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -970,6 +973,13 @@ func (x *ReleaseRequest) GetOverloaded() bool {
 		return x.Overloaded
 	}
 	return false
+}
+
+func (x *ReleaseRequest) GetShareGrants() int64 {
+	if x != nil {
+		return x.ShareGrants
+	}
+	return 0
 }
 
 // ReleaseResponse is the result of a Release.
@@ -1757,7 +1767,7 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\x12\x1e\n" +
 	"\vat_max_hold\x18\x03 \x01(\bR\tatMaxHold\x125\n" +
 	"\vloss_reason\x18\x04 \x01(\x0e2\x14.admit.v1.LossReasonR\n" +
-	"lossReason\"\x97\x05\n" +
+	"lossReason\"\xba\x05\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1776,7 +1786,8 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\ffailure_code\x18\v \x01(\tR\vfailureCode\x12\x1e\n" +
 	"\n" +
 	"overloaded\x18\f \x01(\bR\n" +
-	"overloaded\x1a>\n" +
+	"overloaded\x12!\n" +
+	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\x1a>\n" +
 	"\x10ActualCostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a;\n" +

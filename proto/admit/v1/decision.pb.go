@@ -405,7 +405,9 @@ type BucketLimit struct {
 	// The tokens that the request's lane may still take.
 	Remaining int64 `protobuf:"varint,4,opt,name=remaining,proto3" json:"remaining,omitempty"`
 	// Time until the bucket is full again. Unset if time alone does not fill it.
-	FullIn        *durationpb.Duration `protobuf:"bytes,5,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
+	FullIn *durationpb.Duration `protobuf:"bytes,5,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
+	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	Money         bool `protobuf:"varint,6,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -475,6 +477,13 @@ func (x *BucketLimit) GetFullIn() *durationpb.Duration {
 	return nil
 }
 
+func (x *BucketLimit) GetMoney() bool {
+	if x != nil {
+		return x.Money
+	}
+	return false
+}
+
 // Limit describes a limit that blocks a request.
 type Limit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -509,7 +518,9 @@ type Limit struct {
 	Holders int64 `protobuf:"varint,8,opt,name=holders,proto3" json:"holders,omitempty"`
 	// For a window or `one_shot` bucket: the part of `used` that live permits have
 	// reserved and may still refund. The rest is spent. Set from feature level 4.
-	Refundable    int64 `protobuf:"varint,9,opt,name=refundable,proto3" json:"refundable,omitempty"`
+	Refundable int64 `protobuf:"varint,9,opt,name=refundable,proto3" json:"refundable,omitempty"`
+	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	Money         bool `protobuf:"varint,10,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -607,6 +618,13 @@ func (x *Limit) GetRefundable() int64 {
 	return 0
 }
 
+func (x *Limit) GetMoney() bool {
+	if x != nil {
+		return x.Money
+	}
+	return false
+}
+
 // ItemError is the error for one batch item, in place of a gRPC status.
 type ItemError struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -701,13 +719,14 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\x04lane\x18\a \x01(\tR\x04lane\x12\x1c\n" +
 	"\ttruncated\x18\b \x01(\bR\ttruncated\x12\x16\n" +
 	"\x06queued\x18\t \x01(\bR\x06queuedB\x10\n" +
-	"\x0e_max_grantable\"\xc0\x01\n" +
+	"\x0e_max_grantable\"\xd6\x01\n" +
 	"\vBucketLimit\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
 	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12\x1c\n" +
 	"\tremaining\x18\x04 \x01(\x03R\tremaining\x122\n" +
-	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\"\xff\x02\n" +
+	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\x12\x14\n" +
+	"\x05money\x18\x06 \x01(\bR\x05money\"\x95\x03\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -720,7 +739,9 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\aholders\x18\b \x01(\x03R\aholders\x12\x1e\n" +
 	"\n" +
 	"refundable\x18\t \x01(\x03R\n" +
-	"refundable\"_\n" +
+	"refundable\x12\x14\n" +
+	"\x05money\x18\n" +
+	" \x01(\bR\x05money\"_\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +

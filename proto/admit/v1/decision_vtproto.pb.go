@@ -343,6 +343,16 @@ func (m *BucketLimit) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Money {
+		i--
+		if m.Money {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
+	}
 	if m.FullIn != nil {
 		size, err := (*durationpb.Duration)(m.FullIn).MarshalToSizedBufferVT(dAtA[:i])
 		if err != nil {
@@ -407,6 +417,16 @@ func (m *Limit) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Money {
+		i--
+		if m.Money {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x50
 	}
 	if m.Refundable != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Refundable))
@@ -663,6 +683,9 @@ func (m *BucketLimit) SizeVT() (n int) {
 		l = (*durationpb.Duration)(m.FullIn).SizeVT()
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.Money {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -701,6 +724,9 @@ func (m *Limit) SizeVT() (n int) {
 	}
 	if m.Refundable != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Refundable))
+	}
+	if m.Money {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1519,6 +1545,26 @@ func (m *BucketLimit) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Money", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Money = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -1771,6 +1817,26 @@ func (m *Limit) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Money", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Money = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

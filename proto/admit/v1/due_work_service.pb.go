@@ -1484,7 +1484,7 @@ var File_admit_v1_due_work_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/v1/due_work_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"s\n" +
+	"\x1fadmit/v1/due_work_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x17admit/v1/finished.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"s\n" +
 	"\x0fScheduleRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12-\n" +
 	"\aentries\x18\x02 \x03(\v2\x13.admit.v1.EntrySpecR\aentries\x12\x1d\n" +
@@ -1602,14 +1602,15 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x06groups\x18\x01 \x03(\v2\x15.admit.v1.PausedGroupR\x06groups\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age2\xcf\x04\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age2\x9e\x05\n" +
 	"\x0eDueWorkService\x12A\n" +
 	"\bSchedule\x12\x19.admit.v1.ScheduleRequest\x1a\x1a.admit.v1.ScheduleResponse\x12G\n" +
 	"\n" +
 	"Unschedule\x12\x1b.admit.v1.UnscheduleRequest\x1a\x1c.admit.v1.UnscheduleResponse\x12J\n" +
 	"\vListEntries\x12\x1c.admit.v1.ListEntriesRequest\x1a\x1d.admit.v1.ListEntriesResponse\x12A\n" +
 	"\bGetEntry\x12\x19.admit.v1.GetEntryRequest\x1a\x1a.admit.v1.GetEntryResponse\x12A\n" +
-	"\bListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12>\n" +
+	"\bListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12M\n" +
+	"\fListFinished\x12\x1d.admit.v1.ListFinishedRequest\x1a\x1e.admit.v1.ListFinishedResponse\x12>\n" +
 	"\aRedrive\x12\x18.admit.v1.RedriveRequest\x1a\x19.admit.v1.RedriveResponse\x12D\n" +
 	"\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponse\x12Y\n" +
 	"\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
@@ -1659,6 +1660,8 @@ var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(*durationpb.Duration)(nil),      // 27: google.protobuf.Duration
 	(Outcome)(0),                     // 28: admit.v1.Outcome
 	(*PausedGroup)(nil),              // 29: admit.v1.PausedGroup
+	(*ListFinishedRequest)(nil),      // 30: admit.v1.ListFinishedRequest
+	(*ListFinishedResponse)(nil),     // 31: admit.v1.ListFinishedResponse
 }
 var file_admit_v1_due_work_service_proto_depIdxs = []int32{
 	19, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
@@ -1690,19 +1693,21 @@ var file_admit_v1_due_work_service_proto_depIdxs = []int32{
 	6,  // 26: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
 	8,  // 27: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
 	11, // 28: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
-	13, // 29: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
-	15, // 30: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
-	17, // 31: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
-	2,  // 32: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
-	5,  // 33: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
-	7,  // 34: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
-	9,  // 35: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
-	12, // 36: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
-	14, // 37: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
-	16, // 38: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
-	18, // 39: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
-	32, // [32:40] is the sub-list for method output_type
-	24, // [24:32] is the sub-list for method input_type
+	30, // 29: admit.v1.DueWorkService.ListFinished:input_type -> admit.v1.ListFinishedRequest
+	13, // 30: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
+	15, // 31: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
+	17, // 32: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
+	2,  // 33: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
+	5,  // 34: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
+	7,  // 35: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
+	9,  // 36: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
+	12, // 37: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
+	31, // 38: admit.v1.DueWorkService.ListFinished:output_type -> admit.v1.ListFinishedResponse
+	14, // 39: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
+	16, // 40: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
+	18, // 41: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
+	33, // [33:42] is the sub-list for method output_type
+	24, // [24:33] is the sub-list for method input_type
 	24, // [24:24] is the sub-list for extension type_name
 	24, // [24:24] is the sub-list for extension extendee
 	0,  // [0:24] is the sub-list for field type_name
@@ -1715,6 +1720,7 @@ func file_admit_v1_due_work_service_proto_init() {
 	}
 	file_admit_v1_decision_proto_init()
 	file_admit_v1_entry_proto_init()
+	file_admit_v1_finished_proto_init()
 	file_admit_v1_log_position_proto_init()
 	file_admit_v1_permit_proto_init()
 	file_admit_v1_shedding_proto_init()

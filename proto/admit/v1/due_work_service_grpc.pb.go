@@ -24,6 +24,7 @@ const (
 	DueWorkService_ListEntries_FullMethodName      = "/admit.v1.DueWorkService/ListEntries"
 	DueWorkService_GetEntry_FullMethodName         = "/admit.v1.DueWorkService/GetEntry"
 	DueWorkService_ListDead_FullMethodName         = "/admit.v1.DueWorkService/ListDead"
+	DueWorkService_ListFinished_FullMethodName     = "/admit.v1.DueWorkService/ListFinished"
 	DueWorkService_Redrive_FullMethodName          = "/admit.v1.DueWorkService/Redrive"
 	DueWorkService_PurgeDead_FullMethodName        = "/admit.v1.DueWorkService/PurgeDead"
 	DueWorkService_ListPausedGroups_FullMethodName = "/admit.v1.DueWorkService/ListPausedGroups"
@@ -77,6 +78,11 @@ type DueWorkServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListDead(ctx context.Context, in *ListDeadRequest, opts ...grpc.CallOption) (*ListDeadResponse, error)
+	// ListFinished lists the jobs that ended recently, newest first, if the pool's
+	// policy has `finished_jobs`.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
+	ListFinished(ctx context.Context, in *ListFinishedRequest, opts ...grpc.CallOption) (*ListFinishedResponse, error)
 	// Redrive requeues dead entries, longest dead first. Each keeps its
 	// retry settings and category, has its attempts reset, and queues as if
 	// scheduled now. An occurrence of a recurring entry runs once more in
@@ -153,6 +159,16 @@ func (c *dueWorkServiceClient) ListDead(ctx context.Context, in *ListDeadRequest
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListDeadResponse)
 	err := c.cc.Invoke(ctx, DueWorkService_ListDead_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *dueWorkServiceClient) ListFinished(ctx context.Context, in *ListFinishedRequest, opts ...grpc.CallOption) (*ListFinishedResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListFinishedResponse)
+	err := c.cc.Invoke(ctx, DueWorkService_ListFinished_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -237,6 +253,11 @@ type DueWorkServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListDead(context.Context, *ListDeadRequest) (*ListDeadResponse, error)
+	// ListFinished lists the jobs that ended recently, newest first, if the pool's
+	// policy has `finished_jobs`.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
+	ListFinished(context.Context, *ListFinishedRequest) (*ListFinishedResponse, error)
 	// Redrive requeues dead entries, longest dead first. Each keeps its
 	// retry settings and category, has its attempts reset, and queues as if
 	// scheduled now. An occurrence of a recurring entry runs once more in
@@ -283,6 +304,9 @@ func (UnimplementedDueWorkServiceServer) GetEntry(context.Context, *GetEntryRequ
 }
 func (UnimplementedDueWorkServiceServer) ListDead(context.Context, *ListDeadRequest) (*ListDeadResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDead not implemented")
+}
+func (UnimplementedDueWorkServiceServer) ListFinished(context.Context, *ListFinishedRequest) (*ListFinishedResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListFinished not implemented")
 }
 func (UnimplementedDueWorkServiceServer) Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Redrive not implemented")
@@ -404,6 +428,24 @@ func _DueWorkService_ListDead_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DueWorkService_ListFinished_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListFinishedRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DueWorkServiceServer).ListFinished(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DueWorkService_ListFinished_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DueWorkServiceServer).ListFinished(ctx, req.(*ListFinishedRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _DueWorkService_Redrive_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RedriveRequest)
 	if err := dec(in); err != nil {
@@ -484,6 +526,10 @@ var DueWorkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListDead",
 			Handler:    _DueWorkService_ListDead_Handler,
+		},
+		{
+			MethodName: "ListFinished",
+			Handler:    _DueWorkService_ListFinished_Handler,
 		},
 		{
 			MethodName: "Redrive",

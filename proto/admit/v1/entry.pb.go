@@ -691,7 +691,9 @@ type Entry struct {
 	// The claim holder's worker_id. Empty unless it is claimed.
 	WorkerId string `protobuf:"bytes,27,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// Its group is paused, so it is not claimed until the group is resumed.
-	GroupPaused   bool `protobuf:"varint,28,opt,name=group_paused,json=groupPaused,proto3" json:"group_paused,omitempty"`
+	GroupPaused bool `protobuf:"varint,28,opt,name=group_paused,json=groupPaused,proto3" json:"group_paused,omitempty"`
+	// For a claimed entry: when it was claimed.
+	ClaimedAt     *timestamppb.Timestamp `protobuf:"bytes,29,opt,name=claimed_at,json=claimedAt,proto3" json:"claimed_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -933,6 +935,13 @@ func (x *Entry) GetGroupPaused() bool {
 	return false
 }
 
+func (x *Entry) GetClaimedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ClaimedAt
+	}
+	return nil
+}
+
 type isEntry_Recurrence interface {
 	isEntry_Recurrence()
 }
@@ -1157,7 +1166,7 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xf9\b\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xb4\t\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -1189,7 +1198,9 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\bcatch_up\x18\x19 \x01(\x0e2\x11.admit.v1.CatchUpR\acatchUp\x12\x14\n" +
 	"\x05fence\x18\x1a \x01(\x03R\x05fence\x12\x1b\n" +
 	"\tworker_id\x18\x1b \x01(\tR\bworkerId\x12!\n" +
-	"\fgroup_paused\x18\x1c \x01(\bR\vgroupPaused\x1a8\n" +
+	"\fgroup_paused\x18\x1c \x01(\bR\vgroupPaused\x129\n" +
+	"\n" +
+	"claimed_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\tclaimedAt\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -1276,13 +1287,14 @@ var file_admit_v1_entry_proto_depIdxs = []int32{
 	11, // 20: admit.v1.Entry.keys:type_name -> admit.v1.Entry.KeysEntry
 	13, // 21: admit.v1.Entry.max_hold:type_name -> google.protobuf.Duration
 	1,  // 22: admit.v1.Entry.catch_up:type_name -> admit.v1.CatchUp
-	15, // 23: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
-	12, // 24: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	12, // 23: admit.v1.Entry.claimed_at:type_name -> google.protobuf.Timestamp
+	15, // 24: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
+	12, // 25: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
+	26, // [26:26] is the sub-list for method output_type
+	26, // [26:26] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_entry_proto_init() }

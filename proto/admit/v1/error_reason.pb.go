@@ -109,6 +109,8 @@ const (
 	// OUT_OF_RANGE. The offset is beyond the end of the stream, as after restoring an
 	// older backup. Metadata: `pool`, `offset`, `next_offset`.
 	ErrorReason_ERROR_REASON_OFFSET_AHEAD ErrorReason = 32
+	// FAILED_PRECONDITION. The pool's policy has no `usage`. Metadata: `pool`.
+	ErrorReason_ERROR_REASON_USAGE_DISABLED ErrorReason = 33
 )
 
 // Enum value maps for ErrorReason.
@@ -144,6 +146,7 @@ var (
 		30: "ERROR_REASON_EVENTS_DISABLED",
 		31: "ERROR_REASON_EVENTS_EXPIRED",
 		32: "ERROR_REASON_OFFSET_AHEAD",
+		33: "ERROR_REASON_USAGE_DISABLED",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED":         0,
@@ -176,6 +179,7 @@ var (
 		"ERROR_REASON_EVENTS_DISABLED":     30,
 		"ERROR_REASON_EVENTS_EXPIRED":      31,
 		"ERROR_REASON_OFFSET_AHEAD":        32,
+		"ERROR_REASON_USAGE_DISABLED":      33,
 	}
 )
 
@@ -210,7 +214,7 @@ var File_admit_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xdc\a\n" +
+	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xfd\a\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aERROR_REASON_INVALID_FIELD\x10\x01\x12!\n" +
@@ -242,7 +246,8 @@ const file_admit_v1_error_reason_proto_rawDesc = "" +
 	" ERROR_REASON_PERMISSIONS_CHANGED\x10\x1d\x12 \n" +
 	"\x1cERROR_REASON_EVENTS_DISABLED\x10\x1e\x12\x1f\n" +
 	"\x1bERROR_REASON_EVENTS_EXPIRED\x10\x1f\x12\x1d\n" +
-	"\x19ERROR_REASON_OFFSET_AHEAD\x10 B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x19ERROR_REASON_OFFSET_AHEAD\x10 \x12\x1f\n" +
+	"\x1bERROR_REASON_USAGE_DISABLED\x10!B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_error_reason_proto_rawDescOnce sync.Once

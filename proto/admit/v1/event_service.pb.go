@@ -39,6 +39,8 @@ type Event struct {
 	//	admit.lane.resumed      the lane
 	//	admit.policy.changed    the revision
 	//	admit.limit.changed     the adaptive bucket
+	//	admit.budget.warning    the budget, of which 80% is spent
+	//	admit.budget.spent      the budget
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	// The tenant. Empty for an event of the whole pool.
 	Tenant string `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`

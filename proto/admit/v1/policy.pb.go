@@ -521,7 +521,14 @@ type Pool struct {
 	// The longest that a permit can be held, 1 s to 366 d. It then expires although it is
 	// renewed. A change applies to new permits. Unset means no limit. Requires feature
 	// level 3.
-	MaxHold       *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// Keep a ledger of daily usage. Unset means none. Requires feature level 4.
+	Usage *UsageLedger `protobuf:"bytes,20,opt,name=usage,proto3" json:"usage,omitempty"`
+	// Keep a record of finished jobs. Unset means none. Requires feature level 4.
+	FinishedJobs *FinishedJobs `protobuf:"bytes,21,opt,name=finished_jobs,json=finishedJobs,proto3" json:"finished_jobs,omitempty"`
+	// Links a job to your logs: an http or https URL of up to 2000 bytes, with {pool}, {tenant} or
+	// {key} after the host. Requires feature level 4.
+	JobUrl        string `protobuf:"bytes,22,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -689,6 +696,27 @@ func (x *Pool) GetMaxHold() *durationpb.Duration {
 	return nil
 }
 
+func (x *Pool) GetUsage() *UsageLedger {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
+func (x *Pool) GetFinishedJobs() *FinishedJobs {
+	if x != nil {
+		return x.FinishedJobs
+	}
+	return nil
+}
+
+func (x *Pool) GetJobUrl() string {
+	if x != nil {
+		return x.JobUrl
+	}
+	return ""
+}
+
 // Envoy maps rate limit descriptors to buckets. All descriptors in a request
 // are charged atomically.
 type Envoy struct {
@@ -697,8 +725,7 @@ type Envoy struct {
 	// applies. Unmatched descriptors are allowed.
 	Rules []*EnvoyRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
 	// The Envoy domain that the pool serves, if it is not the pool's name: up to
-	// 256 bytes, unique among the pools' names and domains. Requires feature
-	// level 2.
+	// 256 bytes, unique among the pools' names and domains. Requires feature level 2.
 	Domain string `protobuf:"bytes,2,opt,name=domain,proto3" json:"domain,omitempty"`
 	// Enforce the `limit` that a descriptor carries, instead of any rule. Each
 	// distinct descriptor has its own bucket, which can be overdrawn as with a
@@ -788,16 +815,13 @@ type EnvoyRule struct {
 	// value; separate placeholders with `/`. Defaults to the rule name and the
 	// wildcard values in key order, joined by `/`, so each distinct value gets
 	// its own bucket. A value that has characters outside `A-Z a-z 0-9 . _ : / -`,
-	// or is one of several and contains `/`, becomes `sha256:` plus a truncated
-	// hash.
+	// or is one of several and contains `/`, becomes `sha256:` plus a truncated hash.
 	Tenant string `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The category, which selects the lane. Unset means the tenant's default
-	// lane.
+	// The category, which selects the lane. Unset means the tenant's default lane.
 	Category string `protobuf:"bytes,5,opt,name=category,proto3" json:"category,omitempty"`
 	// Always allow, and report the descriptor as unlimited. Takes no buckets.
 	Unlimited bool `protobuf:"varint,6,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
-	// Report denials without enforcing them. Tokens are charged only if
-	// available.
+	// Report denials without enforcing them. Tokens are charged only if available.
 	Shadow bool `protobuf:"varint,7,opt,name=shadow,proto3" json:"shadow,omitempty"`
 	// The descriptor's exact entries, 1 to 16, in order. Keys may repeat. Use
 	// either this or `match`. Requires feature level 2.
@@ -1195,8 +1219,7 @@ func (x *Bucket) GetAdaptive() *Adaptive {
 // allow sharing.
 type TokenShare struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Maximum tokens leased across all holders, 1 to the bucket's capacity.
-	// Required.
+	// Maximum tokens leased across all holders, 1 to the bucket's capacity. Required.
 	Max *int64 `protobuf:"varint,1,opt,name=max,proto3,oneof" json:"max,omitempty"`
 	// The lease duration, 1 s to 1 h. Tokens not returned by then count as spent.
 	// Defaults to 10 s.
@@ -1206,8 +1229,7 @@ type TokenShare struct {
 	IdleReturn *durationpb.Duration `protobuf:"bytes,3,opt,name=idle_return,json=idleReturn,proto3" json:"idle_return,omitempty"`
 	// Defaults to CLOSED. With several buckets, the strictest setting applies.
 	OnLoss TokenShare_OnLoss `protobuf:"varint,4,opt,name=on_loss,json=onLoss,proto3,enum=admit.v1.TokenShare_OnLoss" json:"on_loss,omitempty"`
-	// Only with SAFE: tokens per period for each holder and tenant, 1 to
-	// capacity.
+	// Only with SAFE: tokens per period for each holder and tenant, 1 to capacity.
 	Safe          *int64 `protobuf:"varint,5,opt,name=safe,proto3,oneof" json:"safe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1707,8 +1729,7 @@ type BucketOverride struct {
 	Refill *int64 `protobuf:"varint,2,opt,name=refill,proto3,oneof" json:"refill,omitempty"`
 	// As in Bucket. Defaults to the bucket's value.
 	Period *durationpb.Duration `protobuf:"bytes,3,opt,name=period,proto3" json:"period,omitempty"`
-	// Deny all of this tenant's requests. Cannot be combined with the other
-	// fields.
+	// Deny all of this tenant's requests. Cannot be combined with the other fields.
 	Blocked       bool `protobuf:"varint,4,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1848,8 +1869,7 @@ type Cadence struct {
 	Base *durationpb.Duration `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
 	// The delay multiplier per consecutive miss, 1 to 1000. Defaults to 2.
 	Factor *int64 `protobuf:"varint,3,opt,name=factor,proto3,oneof" json:"factor,omitempty"`
-	// The longest delay, base to 366 d. Defaults to 1 h, or base if that is
-	// longer.
+	// The longest delay, base to 366 d. Defaults to 1 h, or base if that is longer.
 	Max           *durationpb.Duration `protobuf:"bytes,4,opt,name=max,proto3" json:"max,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2208,9 +2228,9 @@ var File_admit_v1_policy_proto protoreflect.FileDescriptor
 
 const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x1egoogle/protobuf/duration.proto\".\n" +
+	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x16admit/v1/records.proto\x1a\x1egoogle/protobuf/duration.proto\".\n" +
 	"\x06Policy\x12$\n" +
-	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xbc\b\n" +
+	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xbf\t\n" +
 	"\x04Pool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -2235,7 +2255,10 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x05envoy\x18\x10 \x01(\v2\x0f.admit.v1.EnvoyR\x05envoy\x12.\n" +
 	"\bfairness\x18\x11 \x01(\v2\x12.admit.v1.FairnessR\bfairness\x12(\n" +
 	"\x06events\x18\x12 \x01(\v2\x10.admit.v1.EventsR\x06events\x124\n" +
-	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x1a=\n" +
+	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x12+\n" +
+	"\x05usage\x18\x14 \x01(\v2\x15.admit.v1.UsageLedgerR\x05usage\x12;\n" +
+	"\rfinished_jobs\x18\x15 \x01(\v2\x16.admit.v1.FinishedJobsR\ffinishedJobs\x12\x17\n" +
+	"\ajob_url\x18\x16 \x01(\tR\x06jobUrl\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"C\n" +
@@ -2498,7 +2521,9 @@ var file_admit_v1_policy_proto_goTypes = []any{
 	nil,                         // 28: admit.v1.Tenant.BucketsEntry
 	nil,                         // 29: admit.v1.Tenant.LaneMaxActiveEntry
 	(*durationpb.Duration)(nil), // 30: google.protobuf.Duration
-	(*Adaptive)(nil),            // 31: admit.v1.Adaptive
+	(*UsageLedger)(nil),         // 31: admit.v1.UsageLedger
+	(*FinishedJobs)(nil),        // 32: admit.v1.FinishedJobs
+	(*Adaptive)(nil),            // 33: admit.v1.Adaptive
 }
 var file_admit_v1_policy_proto_depIdxs = []int32{
 	8,  // 0: admit.v1.Policy.pools:type_name -> admit.v1.Pool
@@ -2518,42 +2543,44 @@ var file_admit_v1_policy_proto_depIdxs = []int32{
 	23, // 14: admit.v1.Pool.fairness:type_name -> admit.v1.Fairness
 	24, // 15: admit.v1.Pool.events:type_name -> admit.v1.Events
 	30, // 16: admit.v1.Pool.max_hold:type_name -> google.protobuf.Duration
-	10, // 17: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
-	26, // 18: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
-	11, // 19: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
-	1,  // 20: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
-	30, // 21: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
-	3,  // 22: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
-	13, // 23: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
-	2,  // 24: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
-	31, // 25: admit.v1.Bucket.adaptive:type_name -> admit.v1.Adaptive
-	30, // 26: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
-	30, // 27: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
-	4,  // 28: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	27, // 29: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
-	16, // 30: admit.v1.Lane.yield:type_name -> admit.v1.Yield
-	15, // 31: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	30, // 32: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	30, // 33: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	30, // 34: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
-	18, // 35: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
-	18, // 36: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
-	5,  // 37: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	28, // 38: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	29, // 39: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	30, // 40: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	30, // 41: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	30, // 42: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	30, // 43: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	30, // 44: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	6,  // 45: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
-	30, // 46: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
-	19, // 47: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	48, // [48:48] is the sub-list for method output_type
-	48, // [48:48] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	31, // 17: admit.v1.Pool.usage:type_name -> admit.v1.UsageLedger
+	32, // 18: admit.v1.Pool.finished_jobs:type_name -> admit.v1.FinishedJobs
+	10, // 19: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
+	26, // 20: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
+	11, // 21: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
+	1,  // 22: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
+	30, // 23: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
+	3,  // 24: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
+	13, // 25: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
+	2,  // 26: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
+	33, // 27: admit.v1.Bucket.adaptive:type_name -> admit.v1.Adaptive
+	30, // 28: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
+	30, // 29: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
+	4,  // 30: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	27, // 31: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
+	16, // 32: admit.v1.Lane.yield:type_name -> admit.v1.Yield
+	15, // 33: admit.v1.Lane.batch:type_name -> admit.v1.Batch
+	30, // 34: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	30, // 35: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	30, // 36: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	18, // 37: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
+	18, // 38: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
+	5,  // 39: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
+	28, // 40: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	29, // 41: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	30, // 42: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	30, // 43: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	30, // 44: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	30, // 45: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	30, // 46: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 47: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	30, // 48: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
+	19, // 49: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }
@@ -2562,6 +2589,7 @@ func file_admit_v1_policy_proto_init() {
 		return
 	}
 	file_admit_v1_adaptive_proto_init()
+	file_admit_v1_records_proto_init()
 	file_admit_v1_policy_proto_msgTypes[1].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[5].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[6].OneofWrappers = []any{}

@@ -207,7 +207,9 @@ type ErasedUsage struct {
 	// The end of the window. Unset if the usage does not expire.
 	Until *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
 	// The pool drains first, so its work may use more. Only then can `used` be 0.
-	Draining      bool `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
+	Draining bool `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
+	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	Money         bool `protobuf:"varint,8,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -287,6 +289,13 @@ func (x *ErasedUsage) GetUntil() *timestamppb.Timestamp {
 func (x *ErasedUsage) GetDraining() bool {
 	if x != nil {
 		return x.Draining
+	}
+	return false
+}
+
+func (x *ErasedUsage) GetMoney() bool {
+	if x != nil {
+		return x.Money
 	}
 	return false
 }
@@ -1214,7 +1223,9 @@ type ResetBucketResponse struct {
 	// The tokens that it holds when it is full.
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	// The log position of the decision.
-	Decided       *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
+	Decided *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
+	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	Money         bool `protobuf:"varint,5,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1275,6 +1286,13 @@ func (x *ResetBucketResponse) GetDecided() *LogPosition {
 		return x.Decided
 	}
 	return nil
+}
+
+func (x *ResetBucketResponse) GetMoney() bool {
+	if x != nil {
+		return x.Money
+	}
+	return false
 }
 
 // CreditBucketRequest selects one bucket and an amount.
@@ -1369,7 +1387,9 @@ type CreditBucketResponse struct {
 	// The tokens that it holds when it is full.
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	// The log position of the decision.
-	Decided       *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
+	Decided *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
+	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	Money         bool `protobuf:"varint,5,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1430,6 +1450,13 @@ func (x *CreditBucketResponse) GetDecided() *LogPosition {
 		return x.Decided
 	}
 	return nil
+}
+
+func (x *CreditBucketResponse) GetMoney() bool {
+	if x != nil {
+		return x.Money
+	}
+	return false
 }
 
 // PauseRequest selects the target to pause.
@@ -2016,7 +2043,7 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12.\n" +
 	"\bdraining\x18\x03 \x03(\v2\x12.admit.v1.DrainingR\bdraining\x12/\n" +
 	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12-\n" +
-	"\x06erased\x18\x05 \x03(\v2\x15.admit.v1.ErasedUsageR\x06erased\"\xe3\x01\n" +
+	"\x06erased\x18\x05 \x03(\v2\x15.admit.v1.ErasedUsageR\x06erased\"\xf9\x01\n" +
 	"\vErasedUsage\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12,\n" +
@@ -2024,7 +2051,8 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x04used\x18\x04 \x01(\x03R\x04used\x12\x18\n" +
 	"\aholders\x18\x05 \x01(\x03R\aholders\x120\n" +
 	"\x05until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x1a\n" +
-	"\bdraining\x18\a \x01(\bR\bdraining\"\x80\x01\n" +
+	"\bdraining\x18\a \x01(\bR\bdraining\x12\x14\n" +
+	"\x05money\x18\b \x01(\bR\x05money\"\x80\x01\n" +
 	"\bDraining\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x18\n" +
@@ -2083,23 +2111,25 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\tR\x03key\"\x9c\x01\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\"\xb2\x01\n" +
 	"\x13ResetBucketResponse\x12\x1a\n" +
 	"\breturned\x18\x01 \x01(\x03R\breturned\x12\x1c\n" +
 	"\tavailable\x18\x02 \x01(\x03R\tavailable\x12\x1a\n" +
 	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12/\n" +
-	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\x83\x01\n" +
+	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12\x14\n" +
+	"\x05money\x18\x05 \x01(\bR\x05money\"\x83\x01\n" +
 	"\x13CreditBucketRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x16\n" +
-	"\x06tokens\x18\x05 \x01(\x03R\x06tokens\"\x9d\x01\n" +
+	"\x06tokens\x18\x05 \x01(\x03R\x06tokens\"\xb3\x01\n" +
 	"\x14CreditBucketResponse\x12\x1a\n" +
 	"\breturned\x18\x01 \x01(\x03R\breturned\x12\x1c\n" +
 	"\tavailable\x18\x02 \x01(\x03R\tavailable\x12\x1a\n" +
 	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12/\n" +
-	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xa5\x01\n" +
+	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12\x14\n" +
+	"\x05money\x18\x05 \x01(\bR\x05money\"\xa5\x01\n" +
 	"\fPauseRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x18\n" +
 	"\x06tenant\x18\x02 \x01(\tH\x00R\x06tenant\x12\x14\n" +

@@ -1126,8 +1126,7 @@ type WatchSheddingRequest struct {
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Minimum time between responses, 100 ms to 60 s. Defaults to 1 s.
 	Interval *durationpb.Duration `protobuf:"bytes,2,opt,name=interval,proto3" json:"interval,omitempty"`
-	// Held tenants to return, 0 to 1000. Defaults to 16. If there are more, the
-	// selection rotates every second.
+	// Held tenants to return, 0 to 1000. Defaults to 16. If there are more, the selection rotates every second.
 	HeldRows *int32 `protobuf:"varint,3,opt,name=held_rows,json=heldRows,proto3,oneof" json:"held_rows,omitempty"`
 	// Read local state without contacting the leader. Works without a leader;
 	// `age` in the response reports the staleness.
@@ -2217,7 +2216,9 @@ type BucketHealth struct {
 	// Whether it is a concurrent bucket, of which live permits hold `capacity` minus `level`.
 	Concurrent bool `protobuf:"varint,8,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	// Set for an adaptive bucket, whose `capacity` here is its current limit.
-	Adaptive      *AdaptiveLimit `protobuf:"bytes,9,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	Adaptive *AdaptiveLimit `protobuf:"bytes,9,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	Money         bool `protobuf:"varint,10,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2313,6 +2314,13 @@ func (x *BucketHealth) GetAdaptive() *AdaptiveLimit {
 		return x.Adaptive
 	}
 	return nil
+}
+
+func (x *BucketHealth) GetMoney() bool {
+	if x != nil {
+		return x.Money
+	}
+	return false
 }
 
 var File_admit_v1_status_service_proto protoreflect.FileDescriptor
@@ -2495,7 +2503,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\vreclaim_age\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"reclaimAge\x12\x1a\n" +
-	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xad\x02\n" +
+	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xc3\x02\n" +
 	"\fBucketHealth\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x03R\x05level\x12\x1a\n" +
@@ -2508,7 +2516,9 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
 	"concurrent\x18\b \x01(\bR\n" +
 	"concurrent\x123\n" +
-	"\badaptive\x18\t \x01(\v2\x17.admit.v1.AdaptiveLimitR\badaptive2\xed\x05\n" +
+	"\badaptive\x18\t \x01(\v2\x17.admit.v1.AdaptiveLimitR\badaptive\x12\x14\n" +
+	"\x05money\x18\n" +
+	" \x01(\bR\x05money2\xed\x05\n" +
 	"\rStatusService\x12J\n" +
 	"\vQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n" +
 	"\vLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12D\n" +

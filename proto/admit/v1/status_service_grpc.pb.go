@@ -86,8 +86,7 @@ type StatusServiceClient interface {
 	// Explain returns why a request would be denied, why an entry is unclaimed,
 	// or a permit's status. It changes nothing.
 	//
-	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT
-	// (UNKNOWN_CATEGORY).
+	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
 	// DebugPool makes the leader temporarily log every decision for a pool: one
 	// info line per operation, with the blocking limit. Lines beyond 100 per
@@ -281,8 +280,7 @@ type StatusServiceServer interface {
 	// Explain returns why a request would be denied, why an entry is unclaimed,
 	// or a permit's status. It changes nothing.
 	//
-	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT
-	// (UNKNOWN_CATEGORY).
+	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
 	// DebugPool makes the leader temporarily log every decision for a pool: one
 	// info line per operation, with the blocking limit. Lines beyond 100 per

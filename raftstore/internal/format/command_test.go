@@ -23,7 +23,7 @@ func everyOp() []admission.Op {
 			ops[i] = fullSchedule()
 		case *admission.Release:
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
-			op.Overloaded = true
+			op.Overloaded, op.ShareGrants = true, 3
 			op.FailureCode = "Timeout"
 		case *admission.LeaseShare:
 			op.Buckets = "a,b,"
@@ -112,6 +112,8 @@ func fullPolicy() admission.Policy {
 	p.Pools[0].Buckets[0].Sliding = true
 	p.Pools[0].Buckets[0].Concurrent = true
 	p.Pools[0].Buckets[0].AdaptiveMin = 2
+	pool.Usage = admission.UsagePolicy{Enabled: true, Retention: 1, By: "model,", TimeZone: "UTC", RowsPerDay: 2, Meters: "in,", MetricsTenants: 3}
+	pool.FinishedJobs, pool.JobURL = admission.FinishedJobsPolicy{Enabled: true, MaxCount: 1, MaxAge: 2}, "https://logs.example/{key}"
 	return p
 }
 

@@ -13,14 +13,14 @@ import (
 
 // pinnedDigests has the digest of each result type with every field set.
 var pinnedDigests = map[reflect.Type]uint64{
-	reflect.TypeFor[admission.AcquireResult]():    0x1aa3a6bedc1dac23,
+	reflect.TypeFor[admission.AcquireResult]():    0x916d4ce138da6ffb,
 	reflect.TypeFor[admission.ConsumerResult]():   0x060c2d0e18a32647,
-	reflect.TypeFor[admission.CreditResult]():     0x8c7a94f49dc57895,
+	reflect.TypeFor[admission.CreditResult]():     0x5b9e0c61058d391d,
 	reflect.TypeFor[admission.DeadResult]():       0x624b5ba9fb4cc43a,
-	reflect.TypeFor[admission.LeaseShareResult](): 0xdaae81690f98a648,
+	reflect.TypeFor[admission.LeaseShareResult](): 0xaaaa902b50ef7ecc,
 	reflect.TypeFor[admission.NextDueResult]():    0xdac2f467aa933e7d,
 	reflect.TypeFor[admission.PauseResult]():      0x588ba801b27afe36,
-	reflect.TypeFor[admission.PolicyResult]():     0x7629dfa15287be0b,
+	reflect.TypeFor[admission.PolicyResult]():     0x9a69129f497cec0c,
 	reflect.TypeFor[admission.PublishResult]():    0x0db9a521aea61a56,
 	reflect.TypeFor[admission.PutTenantsResult](): 0x469d70ab6fe89085,
 	reflect.TypeFor[admission.ReleaseResult]():    0x8675d771c142aa83,
@@ -28,10 +28,10 @@ var pinnedDigests = map[reflect.Type]uint64{
 	reflect.TypeFor[admission.ReportResult]():     0x588ba801b27afe36,
 	reflect.TypeFor[admission.RevokeResult]():     0x9f4dce7ed48e15ce,
 	reflect.TypeFor[admission.ScheduleResult]():   0xf3f56c5539b8aeaf,
-	reflect.TypeFor[admission.TakeResult]():       0x2f9463a3bb4a9e13,
+	reflect.TypeFor[admission.TakeResult]():       0x5b26eb6f8a6533cb,
 	reflect.TypeFor[admission.UnscheduleResult](): 0x5f655e88e48399a3,
 	reflect.TypeFor[admission.UpgradeResult]():    0x32aceddf66c14fbf,
-	reflect.TypeFor[admission.WaitEnd]():          0x95dffb7c5dc127d3,
+	reflect.TypeFor[admission.WaitEnd]():          0x56f14db3c7589530,
 }
 
 // The digest hashes field names, so after a rename old and new nodes appear to diverge.

@@ -92,6 +92,12 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_Consumer{Consumer: mapper.ConsumerRowToStorage(r)}}, nil
 	case admission.OpenPauseRow:
 		return &storagev1.Row{Kind: &storagev1.Row_OpenPause{OpenPause: mapper.OpenPauseRowToStorage(r)}}, nil
+	case admission.UsageDayRow:
+		return &storagev1.Row{Kind: &storagev1.Row_UsageDay{UsageDay: mapper.UsageDayRowToStorage(r)}}, nil
+	case admission.UsageRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Usage{Usage: mapper.UsageRowToStorage(r)}}, nil
+	case admission.FinishedRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Finished{Finished: mapper.FinishedRowToStorage(r)}}, nil
 	case admission.DoneRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Done{Done: mapper.DoneRowToStorage(r)}}, nil
 	}
@@ -145,6 +151,12 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.DueEntryRow) (admissi
 		return mapper.ConsumerRowFromStorage(k.Consumer), nil
 	case *storagev1.Row_OpenPause:
 		return mapper.OpenPauseRowFromStorage(k.OpenPause), nil
+	case *storagev1.Row_UsageDay:
+		return mapper.UsageDayRowFromStorage(k.UsageDay), nil
+	case *storagev1.Row_Usage:
+		return mapper.UsageRowFromStorage(k.Usage), nil
+	case *storagev1.Row_Finished:
+		return mapper.FinishedRowFromStorage(k.Finished), nil
 	case *storagev1.Row_Done:
 		return mapper.DoneRowFromStorage(k.Done), nil
 	}

@@ -98,6 +98,22 @@ func addEvents(st *admission.State) {
 	}})
 }
 
+// addRecords upgrades a state to level 4, and adds a pool with usage and a finished job.
+func addRecords(st *admission.State) {
+	p, _, _ := st.Policy()
+	p.Pools = append(slices.Clone(p.Pools), admission.PoolPolicy{
+		Name: "billed", Usage: admission.UsagePolicy{Enabled: true}, FinishedJobs: admission.FinishedJobsPolicy{Enabled: true},
+	})
+	at, wall := st.Now()
+	st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: []admission.Op{
+		admission.Upgrade{Level: admission.Level4},
+		admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision},
+		&admission.Schedule{Pool: "billed", Entries: []admission.EntrySpec{{Tenant: "t", Key: "k"}}},
+		admission.Unschedule{Pool: "billed", Tenant: "t", Key: "k"},
+		&admission.Acquire{Pool: "billed", Tenant: "t", Cost: 1, Costs: "money=5,", RateOnly: true},
+	}})
+}
+
 func snapshotBytes(t testing.TB, st *admission.State) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -116,6 +132,7 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 	}})
 	addKeys(st, 3)
 	addEvents(st)
+	addRecords(st)
 	kinds := map[string]int{}
 	for row := range st.Snapshot().Rows() {
 		kinds[fmt.Sprintf("%T", row)]++
@@ -215,6 +232,14 @@ func everyRow() []admission.Row {
 		}},
 		admission.ConsumerRow{Pool: "p", Consumer: admission.Consumer{Tenant: "t", Name: "c", Offset: 1}},
 		admission.OpenPauseRow{Pool: "p", Tenant: "t", Bucket: "b", Until: 1},
+		admission.UsageDayRow{Pool: "p", Period: admission.UsagePeriod{TimeZone: "UTC", End: 1, Opened: 2, ClosesAt: 3}},
+		admission.UsageRow{Pool: "p", Key: admission.UsageKey{Tenant: "t", Category: "c", Keys: "user=2:u7,"}, Totals: admission.UsageTotals{
+			Grants: 1, Done: 2, Failed: 3, Throttled: 4, NotStarted: 5, Expired: 6, SlotMicros: 7, Cost: -8, ExpiredCost: 9,
+			Meters: []admission.MeterTotal{{Name: "in", Amount: 1, Expired: 2}},
+		}},
+		admission.FinishedRow{Pool: "p", Job: admission.FinishedJob{
+			Tenant: "t", Key: "k", Category: "c", Outcome: 1, Attempts: 2, WorkerID: "w", FailureCode: "f", DueAt: 3, StartedAt: 4, FinishedAt: 5, At: 6, Seq: 7,
+		}},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
 		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true, Loss: admission.LossRevoked},
 		admission.RequestRow{

@@ -75,6 +75,9 @@ var rules = map[string]Rule{
 	admitv1.StatusService_WatchShedding_FullMethodName:     read,
 	admitv1.StatusService_TopShed_FullMethodName:           read,
 	admitv1.StatusService_Explain_FullMethodName:           read,
+	admitv1.DueWorkService_ListFinished_FullMethodName:     read,
+	admitv1.UsageService_GetUsage_FullMethodName:           read,
+	admitv1.UsageService_ListBudgets_FullMethodName:        read,
 	admitv1.ClusterService_ListMembers_FullMethodName:      read,
 
 	admitv1.StatusService_QueueHealth_FullMethodName: readPool,

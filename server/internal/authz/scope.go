@@ -118,6 +118,12 @@ func (c *check) request(req any) {
 			r.Filter = &admitv1.DeadFilter{}
 		}
 		c.filter(r.GetPool(), &r.Filter.Tenant)
+	case *admitv1.ListFinishedRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.GetUsageRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.ListBudgetsRequest:
+		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.ListPermitsRequest:
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.ListPausedGroupsRequest:

@@ -15,14 +15,18 @@ import (
 // used with another filter or made up by mistake; it is no secret.
 
 const (
-	entryKind   = 'e'
-	deadKind    = 'd'
-	RedriveKind = 'r'
-	PurgeKind   = 'p'
-	tenantKind  = 't'
-	permitKind  = 'l'
-	groupKind   = 'g'
-	sumBytes    = 8
+	entryKind    = 'e'
+	deadKind     = 'd'
+	RedriveKind  = 'r'
+	PurgeKind    = 'p'
+	tenantKind   = 't'
+	permitKind   = 'l'
+	groupKind    = 'g'
+	usageKind    = 'u'
+	finishedKind = 'f'
+	sumBytes     = 8
+
+	invalidPage = "is invalid; pass the previous next_page_token and keep the same filters"
 )
 
 // entryKey is the place of an entry in ListEntries. The zero key is before all.
@@ -43,7 +47,7 @@ func (c Checker) entryPage(field, token string, f admission.ListFilter) entryKey
 	}
 	key, ok := openPage(entryKind, entryScope(f), token)
 	if !ok || len(key) != 16 {
-		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
+		c.Fail(field, invalidPage)
 		return entryKey{}
 	}
 	return entryKey{
@@ -64,7 +68,7 @@ func (c Checker) deadPage(field, token, pool string, f admission.DeadFilter) adm
 	}
 	key, ok := openPage(deadKind, deadScope(pool, f), token)
 	if !ok || len(key) < 16 {
-		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
+		c.Fail(field, invalidPage)
 		return admission.DeadPlace{}
 	}
 	return admission.DeadPlace{
@@ -91,7 +95,7 @@ func (c Checker) cursor(kind byte, field, token, pool string, f admission.DeadFi
 	}
 	key, ok := openPage(kind, deadScope(pool, f), token)
 	if !ok || len(key) != 24 {
-		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
+		c.Fail(field, invalidPage)
 		return admission.DeadCursor{}
 	}
 	return admission.DeadCursor{
@@ -110,7 +114,7 @@ func (c Checker) tenantPage(field, token, pool string) string {
 	}
 	id, ok := openPage(tenantKind, []byte(pool), token)
 	if !ok {
-		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
+		c.Fail(field, invalidPage)
 	}
 	return string(id)
 }
@@ -126,7 +130,7 @@ func (c Checker) permitPage(field, token string, f admission.PermitFilter) admis
 	}
 	key, ok := openPage(permitKind, permitScope(f), token)
 	if !ok || len(key) != 12 {
-		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
+		c.Fail(field, invalidPage)
 		return admission.PermitPlace{}
 	}
 	return admission.PermitPlace{Index: binary.BigEndian.Uint64(key), Position: binary.BigEndian.Uint32(key[8:])}
@@ -142,7 +146,7 @@ func (c Checker) groupPage(field, token string, f admission.GroupFilter) admissi
 	}
 	key, ok := openPage(groupKind, groupScope(f), token)
 	if !ok || len(key) < 8 {
-		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
+		c.Fail(field, invalidPage)
 		return admission.GroupPlace{}
 	}
 	return admission.GroupPlace{Tenant: binary.BigEndian.Uint64(key), Group: string(key[8:])}

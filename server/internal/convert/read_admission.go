@@ -123,14 +123,15 @@ func ReadBatchRelease(in *admitv1.BatchReleaseRequest) ([]raftstore.Request, err
 
 func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 	op := &admission.Release{
-		Token:      c.token("token", in.GetToken()),
-		Outcome:    c.outcome("outcome", in.GetOutcome()),
-		ActualCost: admission.Absent,
-		RetryAfter: c.duration("retry_after", in.GetRetryAfter(), 0, MaxDelay, admission.Absent),
-		Bucket:     c.optional(c.name, "bucket", in.GetBucket()),
-		TenantOnly: in.GetTenantOnly(),
-		Unbilled:   in.GetUnbilled(),
-		Overloaded: in.GetOverloaded(),
+		Token:       c.token("token", in.GetToken()),
+		Outcome:     c.outcome("outcome", in.GetOutcome()),
+		ActualCost:  admission.Absent,
+		RetryAfter:  c.duration("retry_after", in.GetRetryAfter(), 0, MaxDelay, admission.Absent),
+		Bucket:      c.optional(c.name, "bucket", in.GetBucket()),
+		TenantOnly:  in.GetTenantOnly(),
+		Unbilled:    in.GetUnbilled(),
+		Overloaded:  in.GetOverloaded(),
+		ShareGrants: c.Between("share_grants", in.GetShareGrants(), 0, admission.MaxTokens),
 
 		ActualCosts: c.amounts("actual_costs", in.GetActualCosts()),
 		Observed:    c.amounts("observed", in.GetObserved()),

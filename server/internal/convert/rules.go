@@ -21,7 +21,7 @@ const (
 	maxLabelBytes = 128
 	maxRequestID  = 256
 	MaxNodeParts  = 10_000
-	maxPageToken  = 512
+	maxPageToken  = 2048
 	MinTTL        = time.Second
 	MaxTTL        = 24 * time.Hour
 	maxWait       = time.Minute

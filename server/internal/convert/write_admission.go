@@ -24,6 +24,14 @@ func writeWall(w admission.Wall) *timestamppb.Timestamp {
 	return timestamppb.New(time.Unix(0, int64(w)))
 }
 
+// optionalWall leaves out a time of 0.
+func optionalWall(w admission.Wall) *timestamppb.Timestamp {
+	if w == 0 {
+		return nil
+	}
+	return writeWall(w)
+}
+
 func WritePlace(p raftstore.Place) *admitv1.LogPosition {
 	out := &admitv1.LogPosition{Index: p.Index, WaitEnd: p.WaitEnd}
 	if p.Position != raftstore.OffLog {
@@ -43,7 +51,7 @@ func WriteAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.Acqui
 	}
 	for _, l := range a.Limits {
 		out.Limits = append(out.Limits, &admitv1.BucketLimit{
-			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn),
+			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn), Money: l.Money,
 		})
 	}
 	return out
@@ -124,6 +132,7 @@ func writeLimit(l admission.Limit) *admitv1.Limit {
 		RetryAfter: Given(l.RetryAfter),
 		Holders:    l.Holders,
 		Refundable: l.Refundable,
+		Money:      l.Money,
 	}
 }
 

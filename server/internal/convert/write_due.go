@@ -84,6 +84,7 @@ func WriteEntry(e admission.ListedEntry) *admitv1.Entry {
 		Keys:         e.Keys.Map(),
 		Ordered:      e.Ordered,
 		Fence:        e.Fence,
+		ClaimedAt:    optionalWall(e.ClaimedAt),
 		WorkerId:     e.WorkerID,
 	}
 	if e.MaxHold > 0 {

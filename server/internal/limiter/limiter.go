@@ -112,7 +112,7 @@ func kindOf(service, method string) callKind {
 		}
 		return refusable
 	case admitv1.DueWorkService_ServiceDesc.ServiceName, admitv1alpha1.ShareService_ServiceDesc.ServiceName,
-		admitv1.EventService_ServiceDesc.ServiceName, ratelimitv3.RateLimitService_ServiceDesc.ServiceName:
+		admitv1.EventService_ServiceDesc.ServiceName, admitv1.UsageService_ServiceDesc.ServiceName, ratelimitv3.RateLimitService_ServiceDesc.ServiceName:
 		return refusable
 	}
 	return uncounted

@@ -17,6 +17,7 @@ from ._events import Event
 from ._limits import BucketLimit
 from ._options import Entry, EventSpec
 from ._permit import Claim, Permit
+from ._usage import Usage
 
 __all__ = [
     "AdmitError",
@@ -36,4 +37,5 @@ __all__ = [
     "RpcError",
     "ShedError",
     "Throttled",
+    "Usage",
 ]

@@ -6,7 +6,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, contextmanager, suppress
 from typing import Any, Self, Unpack
 
-from . import _events, _schedule
+from . import _events, _schedule, _usage
 from ._connection import BaseClient
 from ._errors import AdmitError, LeaseLost
 from ._options import (
@@ -70,6 +70,10 @@ class AsyncClient(BaseClient):
     async def unschedule(self, pool: str, tenant: str, key: str) -> None:
         """Remove a due entry if it exists, and cancel its claim."""
         await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
+
+    async def usage(self, pool: str, **options: Unpack[_usage.UsageOptions]) -> list[_usage.Usage]:
+        """Add up the pool's usage ledger, by default for this month, in one row for each group in `by`."""
+        return await _usage.report(self._connection.aio.rpc, pool, options)
 
     async def publish(self, pool: str, type: str, **options: Unpack[PublishOptions]) -> int:
         """Append an event and return its offset. An `id` that is still retained is not appended again."""

@@ -6,7 +6,7 @@ from collections.abc import Callable, Coroutine, Generator, Iterable
 from concurrent import futures
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
-from . import _events, _schedule
+from . import _events, _schedule, _usage
 from ._connection import BaseClient
 from ._errors import AdmitError
 from ._options import (
@@ -56,6 +56,10 @@ class Client(BaseClient):
     def unschedule(self, pool: str, tenant: str, key: str) -> None:
         """Remove a due entry if it exists, and cancel its claim."""
         run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
+
+    def usage(self, pool: str, **options: Unpack[_usage.UsageOptions]) -> list[_usage.Usage]:
+        """Add up the pool's usage ledger, by default for this month, in one row for each group in `by`."""
+        return run_blocking(_usage.report(self._connection.blocking.rpc, pool, options))
 
     def publish(self, pool: str, type: str, **options: Unpack[PublishOptions]) -> int:
         """Append an event and return its offset. An `id` that is still retained is not appended again."""

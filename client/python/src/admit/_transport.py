@@ -24,7 +24,7 @@ from ._errors import AdmitError
 from ._fork import guard
 from ._overflow import Overflow
 from ._wait import may_wait
-from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2
+from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2, usage_service_pb2
 from .v1.session_service_pb2 import SessionRequest, SessionResponse
 
 T = TypeVar("T")
@@ -50,7 +50,7 @@ _CHANNEL_OPTIONS = (
 
 _METHOD_BY_REQUEST = {
     method.input_type: method
-    for module in (admission_service_pb2, due_work_service_pb2, event_service_pb2)
+    for module in (admission_service_pb2, due_work_service_pb2, event_service_pb2, usage_service_pb2)
     for service in module.DESCRIPTOR.services_by_name.values()
     for method in service.methods
 }

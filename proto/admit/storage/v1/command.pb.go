@@ -1879,7 +1879,9 @@ type Release struct {
 	// Why the attempt failed. Level 3.
 	FailureCode string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	// Whether it lowers adaptive buckets. Level 4.
-	Overloaded    bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
+	Overloaded bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
+	// The requests that a token share granted.
+	ShareGrants   int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1996,6 +1998,13 @@ func (x *Release) GetOverloaded() bool {
 		return x.Overloaded
 	}
 	return false
+}
+
+func (x *Release) GetShareGrants() int64 {
+	if x != nil {
+		return x.ShareGrants
+	}
+	return 0
 }
 
 // Token names a permit.
@@ -2537,7 +2546,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05total\x18\x03 \x01(\x03R\x05total\"J\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
-	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xff\x02\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xa2\x03\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -2556,7 +2565,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\ffailure_code\x18\v \x01(\tR\vfailureCode\x12\x1e\n" +
 	"\n" +
 	"overloaded\x18\f \x01(\bR\n" +
-	"overloaded\"e\n" +
+	"overloaded\x12!\n" +
+	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +

@@ -1827,6 +1827,11 @@ func (m *Release) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ShareGrants != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ShareGrants))
+		i--
+		dAtA[i] = 0x68
+	}
 	if m.Overloaded {
 		i--
 		if m.Overloaded {
@@ -3108,6 +3113,9 @@ func (m *Release) SizeVT() (n int) {
 	}
 	if m.Overloaded {
 		n += 2
+	}
+	if m.ShareGrants != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ShareGrants))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -7628,6 +7636,25 @@ func (m *Release) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Overloaded = bool(v != 0)
+		case 13:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ShareGrants", wireType)
+			}
+			m.ShareGrants = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ShareGrants |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -124,7 +124,13 @@ type PoolPolicy struct {
 	// How long events are retained. Level 2.
 	EventsMaxAge int64 `protobuf:"varint,29,opt,name=events_max_age,json=eventsMaxAge,proto3" json:"events_max_age,omitempty"`
 	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
-	MaxHold       int64 `protobuf:"varint,30,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	MaxHold int64 `protobuf:"varint,30,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// The usage ledger.
+	Usage *UsagePolicy `protobuf:"bytes,31,opt,name=usage,proto3" json:"usage,omitempty"`
+	// The record of finished jobs.
+	FinishedJobs *FinishedJobsPolicy `protobuf:"bytes,32,opt,name=finished_jobs,json=finishedJobs,proto3" json:"finished_jobs,omitempty"`
+	// The template of a job's link.
+	JobUrl        string `protobuf:"bytes,33,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -346,6 +352,27 @@ func (x *PoolPolicy) GetMaxHold() int64 {
 		return x.MaxHold
 	}
 	return 0
+}
+
+func (x *PoolPolicy) GetUsage() *UsagePolicy {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
+func (x *PoolPolicy) GetFinishedJobs() *FinishedJobsPolicy {
+	if x != nil {
+		return x.FinishedJobs
+	}
+	return nil
+}
+
+func (x *PoolPolicy) GetJobUrl() string {
+	if x != nil {
+		return x.JobUrl
+	}
+	return ""
 }
 
 // EnvoyRule says what a descriptor of Envoy's takes.
@@ -1563,9 +1590,10 @@ var File_admit_storage_v1_policy_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\"<\n" +
+	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/records.proto\"<\n" +
 	"\x06Policy\x122\n" +
-	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xde\t\n" +
+	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xf7\n" +
+	"\n" +
 	"\n" +
 	"PoolPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
@@ -1599,7 +1627,10 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x06events\x18\x1b \x01(\bR\x06events\x12(\n" +
 	"\x10events_max_count\x18\x1c \x01(\x03R\x0eeventsMaxCount\x12$\n" +
 	"\x0eevents_max_age\x18\x1d \x01(\x03R\feventsMaxAge\x12\x19\n" +
-	"\bmax_hold\x18\x1e \x01(\x03R\amaxHold\x1a=\n" +
+	"\bmax_hold\x18\x1e \x01(\x03R\amaxHold\x123\n" +
+	"\x05usage\x18\x1f \x01(\v2\x1d.admit.storage.v1.UsagePolicyR\x05usage\x12I\n" +
+	"\rfinished_jobs\x18  \x01(\v2$.admit.storage.v1.FinishedJobsPolicyR\ffinishedJobs\x12\x17\n" +
+	"\ajob_url\x18! \x01(\tR\x06jobUrl\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x03\n" +
@@ -1744,26 +1775,28 @@ func file_admit_storage_v1_policy_proto_rawDescGZIP() []byte {
 
 var file_admit_storage_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_admit_storage_v1_policy_proto_goTypes = []any{
-	(*Policy)(nil),         // 0: admit.storage.v1.Policy
-	(*PoolPolicy)(nil),     // 1: admit.storage.v1.PoolPolicy
-	(*EnvoyRule)(nil),      // 2: admit.storage.v1.EnvoyRule
-	(*EnvoyEntry)(nil),     // 3: admit.storage.v1.EnvoyEntry
-	(*CadencePolicy)(nil),  // 4: admit.storage.v1.CadencePolicy
-	(*BucketPolicy)(nil),   // 5: admit.storage.v1.BucketPolicy
-	(*TokenShare)(nil),     // 6: admit.storage.v1.TokenShare
-	(*LanePolicy)(nil),     // 7: admit.storage.v1.LanePolicy
-	(*BatchPolicy)(nil),    // 8: admit.storage.v1.BatchPolicy
-	(*YieldPolicy)(nil),    // 9: admit.storage.v1.YieldPolicy
-	(*TenantPolicy)(nil),   // 10: admit.storage.v1.TenantPolicy
-	(*BucketOverride)(nil), // 11: admit.storage.v1.BucketOverride
-	(*RetryPolicy)(nil),    // 12: admit.storage.v1.RetryPolicy
-	(*LimitsPolicy)(nil),   // 13: admit.storage.v1.LimitsPolicy
-	(*Calendar)(nil),       // 14: admit.storage.v1.Calendar
-	nil,                    // 15: admit.storage.v1.PoolPolicy.CategoriesEntry
-	nil,                    // 16: admit.storage.v1.EnvoyRule.MatchEntry
-	nil,                    // 17: admit.storage.v1.LanePolicy.LeaveTokensEntry
-	nil,                    // 18: admit.storage.v1.TenantPolicy.BucketsEntry
-	nil,                    // 19: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	(*Policy)(nil),             // 0: admit.storage.v1.Policy
+	(*PoolPolicy)(nil),         // 1: admit.storage.v1.PoolPolicy
+	(*EnvoyRule)(nil),          // 2: admit.storage.v1.EnvoyRule
+	(*EnvoyEntry)(nil),         // 3: admit.storage.v1.EnvoyEntry
+	(*CadencePolicy)(nil),      // 4: admit.storage.v1.CadencePolicy
+	(*BucketPolicy)(nil),       // 5: admit.storage.v1.BucketPolicy
+	(*TokenShare)(nil),         // 6: admit.storage.v1.TokenShare
+	(*LanePolicy)(nil),         // 7: admit.storage.v1.LanePolicy
+	(*BatchPolicy)(nil),        // 8: admit.storage.v1.BatchPolicy
+	(*YieldPolicy)(nil),        // 9: admit.storage.v1.YieldPolicy
+	(*TenantPolicy)(nil),       // 10: admit.storage.v1.TenantPolicy
+	(*BucketOverride)(nil),     // 11: admit.storage.v1.BucketOverride
+	(*RetryPolicy)(nil),        // 12: admit.storage.v1.RetryPolicy
+	(*LimitsPolicy)(nil),       // 13: admit.storage.v1.LimitsPolicy
+	(*Calendar)(nil),           // 14: admit.storage.v1.Calendar
+	nil,                        // 15: admit.storage.v1.PoolPolicy.CategoriesEntry
+	nil,                        // 16: admit.storage.v1.EnvoyRule.MatchEntry
+	nil,                        // 17: admit.storage.v1.LanePolicy.LeaveTokensEntry
+	nil,                        // 18: admit.storage.v1.TenantPolicy.BucketsEntry
+	nil,                        // 19: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	(*UsagePolicy)(nil),        // 20: admit.storage.v1.UsagePolicy
+	(*FinishedJobsPolicy)(nil), // 21: admit.storage.v1.FinishedJobsPolicy
 }
 var file_admit_storage_v1_policy_proto_depIdxs = []int32{
 	1,  // 0: admit.storage.v1.Policy.pools:type_name -> admit.storage.v1.PoolPolicy
@@ -1776,21 +1809,23 @@ var file_admit_storage_v1_policy_proto_depIdxs = []int32{
 	13, // 7: admit.storage.v1.PoolPolicy.limits:type_name -> admit.storage.v1.LimitsPolicy
 	4,  // 8: admit.storage.v1.PoolPolicy.cadences:type_name -> admit.storage.v1.CadencePolicy
 	2,  // 9: admit.storage.v1.PoolPolicy.envoy:type_name -> admit.storage.v1.EnvoyRule
-	16, // 10: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
-	3,  // 11: admit.storage.v1.EnvoyRule.entries:type_name -> admit.storage.v1.EnvoyEntry
-	6,  // 12: admit.storage.v1.BucketPolicy.share:type_name -> admit.storage.v1.TokenShare
-	14, // 13: admit.storage.v1.BucketPolicy.calendar:type_name -> admit.storage.v1.Calendar
-	17, // 14: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
-	9,  // 15: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
-	8,  // 16: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
-	18, // 17: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
-	19, // 18: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
-	11, // 19: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
-	20, // [20:20] is the sub-list for method output_type
-	20, // [20:20] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	20, // 10: admit.storage.v1.PoolPolicy.usage:type_name -> admit.storage.v1.UsagePolicy
+	21, // 11: admit.storage.v1.PoolPolicy.finished_jobs:type_name -> admit.storage.v1.FinishedJobsPolicy
+	16, // 12: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
+	3,  // 13: admit.storage.v1.EnvoyRule.entries:type_name -> admit.storage.v1.EnvoyEntry
+	6,  // 14: admit.storage.v1.BucketPolicy.share:type_name -> admit.storage.v1.TokenShare
+	14, // 15: admit.storage.v1.BucketPolicy.calendar:type_name -> admit.storage.v1.Calendar
+	17, // 16: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
+	9,  // 17: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
+	8,  // 18: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
+	18, // 19: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
+	19, // 20: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	11, // 21: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_policy_proto_init() }
@@ -1798,6 +1833,7 @@ func file_admit_storage_v1_policy_proto_init() {
 	if File_admit_storage_v1_policy_proto != nil {
 		return
 	}
+	file_admit_storage_v1_records_proto_init()
 	file_admit_storage_v1_policy_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -262,6 +262,9 @@ type Row struct {
 	//	*Row_Event
 	//	*Row_Consumer
 	//	*Row_OpenPause
+	//	*Row_UsageDay
+	//	*Row_Usage
+	//	*Row_Finished
 	Kind          isRow_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -502,6 +505,33 @@ func (x *Row) GetOpenPause() *OpenPauseRow {
 	return nil
 }
 
+func (x *Row) GetUsageDay() *UsageDayRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_UsageDay); ok {
+			return x.UsageDay
+		}
+	}
+	return nil
+}
+
+func (x *Row) GetUsage() *UsageRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Usage); ok {
+			return x.Usage
+		}
+	}
+	return nil
+}
+
+func (x *Row) GetFinished() *FinishedRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Finished); ok {
+			return x.Finished
+		}
+	}
+	return nil
+}
+
 type isRow_Kind interface {
 	isRow_Kind()
 }
@@ -616,6 +646,21 @@ type Row_OpenPause struct {
 	OpenPause *OpenPauseRow `protobuf:"bytes,24,opt,name=open_pause,json=openPause,proto3,oneof"`
 }
 
+type Row_UsageDay struct {
+	// A day of a usage ledger.
+	UsageDay *UsageDayRow `protobuf:"bytes,25,opt,name=usage_day,json=usageDay,proto3,oneof"`
+}
+
+type Row_Usage struct {
+	// A row of that day.
+	Usage *UsageRow `protobuf:"bytes,26,opt,name=usage,proto3,oneof"`
+}
+
+type Row_Finished struct {
+	// A finished job.
+	Finished *FinishedRow `protobuf:"bytes,27,opt,name=finished,proto3,oneof"`
+}
+
 func (*Row_Policy) isRow_Kind() {}
 
 func (*Row_Revision) isRow_Kind() {}
@@ -659,6 +704,12 @@ func (*Row_Event) isRow_Kind() {}
 func (*Row_Consumer) isRow_Kind() {}
 
 func (*Row_OpenPause) isRow_Kind() {}
+
+func (*Row_UsageDay) isRow_Kind() {}
+
+func (*Row_Usage) isRow_Kind() {}
+
+func (*Row_Finished) isRow_Kind() {}
 
 // PolicyRow is the policy in force.
 type PolicyRow struct {
@@ -2746,7 +2797,7 @@ var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
+	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x0eformat_version\x18\x01 \x01(\rR\rformatVersion\x12#\n" +
 	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\x12\x14\n" +
@@ -2765,7 +2816,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aresults\x18\r \x01(\x06R\aresults\x120\n" +
 	"\x05clock\x18\x0e \x01(\v2\x1a.admit.storage.v1.ClockRowR\x05clock\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xc0\t\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xef\n" +
+	"\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -2790,7 +2842,10 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05event\x18\x10 \x01(\v2\x1a.admit.storage.v1.EventRowH\x00R\x05event\x12;\n" +
 	"\bconsumer\x18\x17 \x01(\v2\x1d.admit.storage.v1.ConsumerRowH\x00R\bconsumer\x12?\n" +
 	"\n" +
-	"open_pause\x18\x18 \x01(\v2\x1e.admit.storage.v1.OpenPauseRowH\x00R\topenPauseB\x06\n" +
+	"open_pause\x18\x18 \x01(\v2\x1e.admit.storage.v1.OpenPauseRowH\x00R\topenPause\x12<\n" +
+	"\tusage_day\x18\x19 \x01(\v2\x1d.admit.storage.v1.UsageDayRowH\x00R\busageDay\x122\n" +
+	"\x05usage\x18\x1a \x01(\v2\x1a.admit.storage.v1.UsageRowH\x00R\x05usage\x12;\n" +
+	"\bfinished\x18\x1b \x01(\v2\x1d.admit.storage.v1.FinishedRowH\x00R\bfinishedB\x06\n" +
 	"\x04kind\"\x92\x01\n" +
 	"\tPolicyRow\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x124\n" +
@@ -3036,12 +3091,15 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
 	(*ConsumerRow)(nil),    // 33: admit.storage.v1.ConsumerRow
 	(*OpenPauseRow)(nil),   // 34: admit.storage.v1.OpenPauseRow
-	(*Policy)(nil),         // 35: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 37: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 38: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 39: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 40: admit.storage.v1.ParkingRow
+	(*UsageDayRow)(nil),    // 35: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 36: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 37: admit.storage.v1.FinishedRow
+	(*Policy)(nil),         // 38: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 39: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 40: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 41: admit.storage.v1.SweepRow
+	(*AdaptiveRow)(nil),    // 42: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 43: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
@@ -3067,36 +3125,39 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	32, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
 	33, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
 	34, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	35, // 23: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	35, // 24: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	35, // 25: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	36, // 26: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	7,  // 27: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	37, // 28: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	10, // 29: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	11, // 30: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 31: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	11, // 32: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 33: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	18, // 34: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	19, // 35: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	20, // 36: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	38, // 37: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	20, // 38: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	9,  // 39: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	6,  // 40: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	39, // 41: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	11, // 42: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	15, // 43: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	9,  // 44: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	40, // 45: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	37, // 46: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	39, // 47: admit.storage.v1.KeyRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	48, // [48:48] is the sub-list for method output_type
-	48, // [48:48] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	35, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	36, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	37, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	38, // 26: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	38, // 27: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	38, // 28: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	39, // 29: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	7,  // 30: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
+	40, // 31: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	10, // 32: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	11, // 33: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 34: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	11, // 35: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 36: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	18, // 37: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	19, // 38: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	20, // 39: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	41, // 40: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	20, // 41: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	9,  // 42: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	6,  // 43: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	42, // 44: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	11, // 45: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	15, // 46: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 47: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	43, // 48: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	40, // 49: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	42, // 50: admit.storage.v1.KeyRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	51, // [51:51] is the sub-list for method output_type
+	51, // [51:51] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3107,6 +3168,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	file_admit_storage_v1_adaptive_proto_init()
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
+	file_admit_storage_v1_records_proto_init()
 	file_admit_storage_v1_work_rows_proto_init()
 	file_admit_storage_v1_snapshot_proto_msgTypes[2].OneofWrappers = []any{
 		(*Row_Policy)(nil),
@@ -3131,6 +3193,9 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_Event)(nil),
 		(*Row_Consumer)(nil),
 		(*Row_OpenPause)(nil),
+		(*Row_UsageDay)(nil),
+		(*Row_Usage)(nil),
+		(*Row_Finished)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -60,6 +60,23 @@ func batchOrNil(b admission.BatchPolicy) *storagev1.BatchPolicy {
 	return &storagev1.BatchPolicy{Size: b.Size, Only: b.Only, Linger: int64(b.Linger)}
 }
 
+func usageOrNil(u admission.UsagePolicy) *storagev1.UsagePolicy {
+	if u == (admission.UsagePolicy{}) {
+		return nil
+	}
+	return &storagev1.UsagePolicy{
+		Enabled: u.Enabled, Retention: int64(u.Retention), By: string(u.By), TimeZone: u.TimeZone, RowsPerDay: u.RowsPerDay,
+		Meters: string(u.Meters), MetricsTenants: u.MetricsTenants,
+	}
+}
+
+func finishedJobsOrNil(f admission.FinishedJobsPolicy) *storagev1.FinishedJobsPolicy {
+	if f == (admission.FinishedJobsPolicy{}) {
+		return nil
+	}
+	return &storagev1.FinishedJobsPolicy{Enabled: f.Enabled, MaxCount: f.MaxCount, MaxAge: int64(f.MaxAge)}
+}
+
 // chargeOrNil leaves out the charge of a bucket that does not tell permits apart.
 func chargeOrNil(c admission.ChargeRow) *storagev1.ChargeRow {
 	if c.ID == 0 {

@@ -27,7 +27,7 @@ import (
 // goverter:useZeroValueOnPointerInconsistency
 // goverter:useUnderlyingTypeMethods
 // goverter:enum no
-// goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil sweepOrNil clockOrNil LeaseOrNil parkingOrNil
+// goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil sweepOrNil clockOrNil LeaseOrNil parkingOrNil usageOrNil finishedJobsOrNil
 // goverter:extend (widen|narrow).*
 type Mappers interface {
 	// Operations.
@@ -116,6 +116,12 @@ type Mappers interface {
 	StreamRowFromStorage(*storagev1.StreamRow) admission.StreamRow
 	OpenPauseRowToStorage(admission.OpenPauseRow) *storagev1.OpenPauseRow
 	OpenPauseRowFromStorage(*storagev1.OpenPauseRow) admission.OpenPauseRow
+	UsageDayRowToStorage(admission.UsageDayRow) *storagev1.UsageDayRow
+	UsageDayRowFromStorage(*storagev1.UsageDayRow) admission.UsageDayRow
+	UsageRowToStorage(admission.UsageRow) *storagev1.UsageRow
+	UsageRowFromStorage(*storagev1.UsageRow) admission.UsageRow
+	FinishedRowToStorage(admission.FinishedRow) *storagev1.FinishedRow
+	FinishedRowFromStorage(*storagev1.FinishedRow) admission.FinishedRow
 	DoneRowToStorage(admission.DoneRow) *storagev1.DoneRow
 	DoneRowFromStorage(*storagev1.DoneRow) admission.DoneRow
 	RequestRowToStorage(admission.RequestRow) *storagev1.RequestRow

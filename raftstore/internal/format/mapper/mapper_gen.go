@@ -575,6 +575,20 @@ func FillRetryPolicy(target *v1.RetryPolicy, source admission.RetryPolicy) {
 	target.Base = timeDurationToInt64(source.Base)
 	target.Max = timeDurationToInt64(source.Max)
 }
+func FinishedRowFromStorage(source *v1.FinishedRow) admission.FinishedRow {
+	var admissionFinishedRow admission.FinishedRow
+	if source != nil {
+		admissionFinishedRow.Pool = (*source).Pool
+		admissionFinishedRow.Job = pStoragev1FinishedJobToFinishedJob((*source).Job)
+	}
+	return admissionFinishedRow
+}
+func FinishedRowToStorage(source admission.FinishedRow) *v1.FinishedRow {
+	var storagev1FinishedRow v1.FinishedRow
+	storagev1FinishedRow.Pool = source.Pool
+	storagev1FinishedRow.Job = finishedJobToPStoragev1FinishedJob(source.Job)
+	return &storagev1FinishedRow
+}
 func HeaderFromStorage(source *v1.SnapshotHeader) admission.Header {
 	var admissionHeader admission.Header
 	if source != nil {
@@ -943,6 +957,9 @@ func PoolPolicyFromStorage(source *v1.PoolPolicy) admission.PoolPolicy {
 		policyPool.Fairness = fairnessOfPool(source)
 		policyPool.Events = eventsOfPool(source)
 		policyPool.MaxHold = time.Duration((*source).MaxHold)
+		policyPool.Usage = pStoragev1UsagePolicyToPolicyUsage((*source).Usage)
+		policyPool.FinishedJobs = pStoragev1FinishedJobsPolicyToPolicyFinishedJobs((*source).FinishedJobs)
+		policyPool.JobURL = (*source).JobUrl
 	}
 	return policyPool
 }
@@ -1000,6 +1017,9 @@ func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 	storagev1PoolPolicy.EventsMaxCount = source.Events.MaxCount
 	storagev1PoolPolicy.EventsMaxAge = timeDurationToInt64(source.Events.MaxAge)
 	storagev1PoolPolicy.MaxHold = timeDurationToInt64(source.MaxHold)
+	storagev1PoolPolicy.Usage = usageOrNil(source.Usage)
+	storagev1PoolPolicy.FinishedJobs = finishedJobsOrNil(source.FinishedJobs)
+	storagev1PoolPolicy.JobUrl = source.JobURL
 	return &storagev1PoolPolicy
 }
 func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
@@ -1312,6 +1332,7 @@ func ReleaseFromStorage(source *v1.Release) *admission.Release {
 		admissionRelease.Unbilled = (*source).Unbilled
 		admissionRelease.FailureCode = (*source).FailureCode
 		admissionRelease.Overloaded = (*source).Overloaded
+		admissionRelease.ShareGrants = (*source).ShareGrants
 		pAdmissionRelease = &admissionRelease
 	}
 	return pAdmissionRelease
@@ -1332,6 +1353,7 @@ func ReleaseToStorage(source *admission.Release) *v1.Release {
 		storagev1Release.Unbilled = (*source).Unbilled
 		storagev1Release.FailureCode = (*source).FailureCode
 		storagev1Release.Overloaded = (*source).Overloaded
+		storagev1Release.ShareGrants = (*source).ShareGrants
 		pStoragev1Release = &storagev1Release
 	}
 	return pStoragev1Release
@@ -1658,6 +1680,36 @@ func UpgradeToStorage(source admission.Upgrade) *v1.Upgrade {
 	storagev1Upgrade.Level = uint32(source.Level)
 	return &storagev1Upgrade
 }
+func UsageDayRowFromStorage(source *v1.UsageDayRow) admission.UsageDayRow {
+	var admissionUsageDayRow admission.UsageDayRow
+	if source != nil {
+		admissionUsageDayRow.Pool = (*source).Pool
+		admissionUsageDayRow.Period = pStoragev1UsagePeriodToUsagePeriod((*source).Period)
+	}
+	return admissionUsageDayRow
+}
+func UsageDayRowToStorage(source admission.UsageDayRow) *v1.UsageDayRow {
+	var storagev1UsageDayRow v1.UsageDayRow
+	storagev1UsageDayRow.Pool = source.Pool
+	storagev1UsageDayRow.Period = usagePeriodToPStoragev1UsagePeriod(source.Period)
+	return &storagev1UsageDayRow
+}
+func UsageRowFromStorage(source *v1.UsageRow) admission.UsageRow {
+	var admissionUsageRow admission.UsageRow
+	if source != nil {
+		admissionUsageRow.Pool = (*source).Pool
+		admissionUsageRow.Key = pStoragev1UsageKeyToUsageKey((*source).Key)
+		admissionUsageRow.Totals = pStoragev1UsageTotalsToUsageTotals((*source).Totals)
+	}
+	return admissionUsageRow
+}
+func UsageRowToStorage(source admission.UsageRow) *v1.UsageRow {
+	var storagev1UsageRow v1.UsageRow
+	storagev1UsageRow.Pool = source.Pool
+	storagev1UsageRow.Key = usageKeyToPStoragev1UsageKey(source.Key)
+	storagev1UsageRow.Totals = usageTotalsToPStoragev1UsageTotals(source.Totals)
+	return &storagev1UsageRow
+}
 func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 	var admissionWaiterRow admission.WaiterRow
 	if source != nil {
@@ -1797,6 +1849,22 @@ func eventlogEventSpecToPStoragev1EventSpec(source admission.EventSpec) *v1.Even
 	storagev1EventSpec.Tenant = source.Tenant
 	storagev1EventSpec.Key = source.Key
 	return &storagev1EventSpec
+}
+func finishedJobToPStoragev1FinishedJob(source admission.FinishedJob) *v1.FinishedJob {
+	var storagev1FinishedJob v1.FinishedJob
+	storagev1FinishedJob.Tenant = source.Tenant
+	storagev1FinishedJob.Key = source.Key
+	storagev1FinishedJob.Category = source.Category
+	storagev1FinishedJob.Outcome = widenUint8(uint8(source.Outcome))
+	storagev1FinishedJob.Attempts = source.Attempts
+	storagev1FinishedJob.WorkerId = source.WorkerID
+	storagev1FinishedJob.FailureCode = source.FailureCode
+	storagev1FinishedJob.DueAt = logtimeWallToInt64(source.DueAt)
+	storagev1FinishedJob.StartedAt = logtimeWallToInt64(source.StartedAt)
+	storagev1FinishedJob.FinishedAt = logtimeWallToInt64(source.FinishedAt)
+	storagev1FinishedJob.At = logtimeInstantToInt64(source.At)
+	storagev1FinishedJob.Seq = source.Seq
+	return &storagev1FinishedJob
 }
 func limitBoundaryToPStoragev1Boundary(source admission.Boundary) *v1.Boundary {
 	var storagev1Boundary v1.Boundary
@@ -2142,6 +2210,33 @@ func pStoragev1EventSpecToEventlogEventSpec2(source *v1.EventSpec) admission.Eve
 	}
 	return eventlogEventSpec
 }
+func pStoragev1FinishedJobToFinishedJob(source *v1.FinishedJob) admission.FinishedJob {
+	var finishedJob admission.FinishedJob
+	if source != nil {
+		finishedJob.Tenant = (*source).Tenant
+		finishedJob.Key = (*source).Key
+		finishedJob.Category = (*source).Category
+		finishedJob.Outcome = admission.FinishedOutcome(narrowUint8((*source).Outcome))
+		finishedJob.Attempts = (*source).Attempts
+		finishedJob.WorkerID = (*source).WorkerId
+		finishedJob.FailureCode = (*source).FailureCode
+		finishedJob.DueAt = admission.Wall((*source).DueAt)
+		finishedJob.StartedAt = admission.Wall((*source).StartedAt)
+		finishedJob.FinishedAt = admission.Wall((*source).FinishedAt)
+		finishedJob.At = admission.Instant((*source).At)
+		finishedJob.Seq = (*source).Seq
+	}
+	return finishedJob
+}
+func pStoragev1FinishedJobsPolicyToPolicyFinishedJobs(source *v1.FinishedJobsPolicy) admission.FinishedJobsPolicy {
+	var policyFinishedJobs admission.FinishedJobsPolicy
+	if source != nil {
+		policyFinishedJobs.Enabled = (*source).Enabled
+		policyFinishedJobs.MaxCount = (*source).MaxCount
+		policyFinishedJobs.MaxAge = time.Duration((*source).MaxAge)
+	}
+	return policyFinishedJobs
+}
 func pStoragev1FrontRowToAdmissionFrontRow(source *v1.FrontRow) admission.FrontRow {
 	var admissionFrontRow admission.FrontRow
 	if source != nil {
@@ -2181,6 +2276,15 @@ func pStoragev1LimitsPolicyToPolicyLimits(source *v1.LimitsPolicy) admission.Lim
 		policyLimits.Keys = (*source).Keys
 	}
 	return policyLimits
+}
+func pStoragev1MeterTotalToUsageMeter(source *v1.MeterTotal) admission.MeterTotal {
+	var usageMeter admission.MeterTotal
+	if source != nil {
+		usageMeter.Name = (*source).Name
+		usageMeter.Amount = (*source).Amount
+		usageMeter.Expired = (*source).Expired
+	}
+	return usageMeter
 }
 func pStoragev1NodeToAdmissionNode(source *v1.Node) admission.Node {
 	var admissionNode admission.Node
@@ -2304,6 +2408,59 @@ func pStoragev1TokenToAdmissionToken(source *v1.Token) admission.Token {
 		admissionToken.Nonce = (*source).Nonce
 	}
 	return admissionToken
+}
+func pStoragev1UsageKeyToUsageKey(source *v1.UsageKey) admission.UsageKey {
+	var usageKey admission.UsageKey
+	if source != nil {
+		usageKey.Tenant = (*source).Tenant
+		usageKey.Category = (*source).Category
+		usageKey.Keys = admission.Keys((*source).Keys)
+	}
+	return usageKey
+}
+func pStoragev1UsagePeriodToUsagePeriod(source *v1.UsagePeriod) admission.UsagePeriod {
+	var usagePeriod admission.UsagePeriod
+	if source != nil {
+		usagePeriod.TimeZone = (*source).TimeZone
+		usagePeriod.End = admission.Wall((*source).End)
+		usagePeriod.Opened = admission.Wall((*source).Opened)
+		usagePeriod.ClosesAt = admission.Instant((*source).ClosesAt)
+	}
+	return usagePeriod
+}
+func pStoragev1UsagePolicyToPolicyUsage(source *v1.UsagePolicy) admission.UsagePolicy {
+	var policyUsage admission.UsagePolicy
+	if source != nil {
+		policyUsage.Enabled = (*source).Enabled
+		policyUsage.Retention = time.Duration((*source).Retention)
+		policyUsage.By = admission.Names((*source).By)
+		policyUsage.TimeZone = (*source).TimeZone
+		policyUsage.RowsPerDay = (*source).RowsPerDay
+		policyUsage.Meters = admission.Names((*source).Meters)
+		policyUsage.MetricsTenants = (*source).MetricsTenants
+	}
+	return policyUsage
+}
+func pStoragev1UsageTotalsToUsageTotals(source *v1.UsageTotals) admission.UsageTotals {
+	var usageTotals admission.UsageTotals
+	if source != nil {
+		usageTotals.Grants = (*source).Grants
+		usageTotals.Done = (*source).Done
+		usageTotals.Failed = (*source).Failed
+		usageTotals.Throttled = (*source).Throttled
+		usageTotals.NotStarted = (*source).NotStarted
+		usageTotals.Expired = (*source).Expired
+		usageTotals.SlotMicros = (*source).SlotMicros
+		usageTotals.Cost = (*source).Cost
+		usageTotals.ExpiredCost = (*source).ExpiredCost
+		if (*source).Meters != nil {
+			usageTotals.Meters = make([]admission.MeterTotal, len((*source).Meters))
+			for i := 0; i < len((*source).Meters); i++ {
+				usageTotals.Meters[i] = pStoragev1MeterTotalToUsageMeter((*source).Meters[i])
+			}
+		}
+	}
+	return usageTotals
 }
 func pStoragev1WaiterKeyToAdmissionWaiterKey(source *v1.WaiterKey) admission.WaiterKey {
 	var admissionWaiterKey admission.WaiterKey
@@ -2445,4 +2602,45 @@ func policyTenantToPStoragev1TenantPolicy(source admission.TenantPolicy) *v1.Ten
 }
 func timeDurationToInt64(source time.Duration) int64 {
 	return int64(source)
+}
+func usageKeyToPStoragev1UsageKey(source admission.UsageKey) *v1.UsageKey {
+	var storagev1UsageKey v1.UsageKey
+	storagev1UsageKey.Tenant = source.Tenant
+	storagev1UsageKey.Category = source.Category
+	storagev1UsageKey.Keys = string(source.Keys)
+	return &storagev1UsageKey
+}
+func usageMeterToPStoragev1MeterTotal(source admission.MeterTotal) *v1.MeterTotal {
+	var storagev1MeterTotal v1.MeterTotal
+	storagev1MeterTotal.Name = source.Name
+	storagev1MeterTotal.Amount = source.Amount
+	storagev1MeterTotal.Expired = source.Expired
+	return &storagev1MeterTotal
+}
+func usagePeriodToPStoragev1UsagePeriod(source admission.UsagePeriod) *v1.UsagePeriod {
+	var storagev1UsagePeriod v1.UsagePeriod
+	storagev1UsagePeriod.TimeZone = source.TimeZone
+	storagev1UsagePeriod.End = logtimeWallToInt64(source.End)
+	storagev1UsagePeriod.Opened = logtimeWallToInt64(source.Opened)
+	storagev1UsagePeriod.ClosesAt = logtimeInstantToInt64(source.ClosesAt)
+	return &storagev1UsagePeriod
+}
+func usageTotalsToPStoragev1UsageTotals(source admission.UsageTotals) *v1.UsageTotals {
+	var storagev1UsageTotals v1.UsageTotals
+	storagev1UsageTotals.Grants = source.Grants
+	storagev1UsageTotals.Done = source.Done
+	storagev1UsageTotals.Failed = source.Failed
+	storagev1UsageTotals.Throttled = source.Throttled
+	storagev1UsageTotals.NotStarted = source.NotStarted
+	storagev1UsageTotals.Expired = source.Expired
+	storagev1UsageTotals.SlotMicros = source.SlotMicros
+	storagev1UsageTotals.Cost = source.Cost
+	storagev1UsageTotals.ExpiredCost = source.ExpiredCost
+	if source.Meters != nil {
+		storagev1UsageTotals.Meters = make([]*v1.MeterTotal, len(source.Meters))
+		for i := 0; i < len(source.Meters); i++ {
+			storagev1UsageTotals.Meters[i] = usageMeterToPStoragev1MeterTotal(source.Meters[i])
+		}
+	}
+	return &storagev1UsageTotals
 }

@@ -150,7 +150,7 @@ class RenewResult(_message.Message):
     def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded")
+    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded", "share_grants")
     class ActualCostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -177,6 +177,7 @@ class ReleaseRequest(_message.Message):
     UNBILLED_FIELD_NUMBER: _ClassVar[int]
     FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     OVERLOADED_FIELD_NUMBER: _ClassVar[int]
+    SHARE_GRANTS_FIELD_NUMBER: _ClassVar[int]
     token: str
     outcome: _permit_pb2.Outcome
     actual_cost: int
@@ -189,7 +190,8 @@ class ReleaseRequest(_message.Message):
     unbilled: bool
     failure_code: str
     overloaded: bool
-    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ...) -> None: ...
+    share_grants: int
+    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ..., share_grants: _Optional[int] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ("result", "shedding", "decided", "bucket_ignored", "loss_reason")

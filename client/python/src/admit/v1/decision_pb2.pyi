@@ -57,21 +57,23 @@ class Shed(_message.Message):
     def __init__(self, reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., blocking: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., poll_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., earliest_expiry: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_grantable: _Optional[int] = ..., lane: _Optional[str] = ..., truncated: _Optional[bool] = ..., queued: _Optional[bool] = ...) -> None: ...
 
 class BucketLimit(_message.Message):
-    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in")
+    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in", "money")
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
     REMAINING_FIELD_NUMBER: _ClassVar[int]
     FULL_IN_FIELD_NUMBER: _ClassVar[int]
+    MONEY_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     scope: Limit.Scope
     capacity: int
     remaining: int
     full_in: _duration_pb2.Duration
-    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    money: bool
+    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., money: _Optional[bool] = ...) -> None: ...
 
 class Limit(_message.Message):
-    __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders", "refundable")
+    __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders", "refundable", "money")
     class Scope(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         SCOPE_UNSPECIFIED: _ClassVar[Limit.Scope]
@@ -93,6 +95,7 @@ class Limit(_message.Message):
     RETRY_AFTER_FIELD_NUMBER: _ClassVar[int]
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
     REFUNDABLE_FIELD_NUMBER: _ClassVar[int]
+    MONEY_FIELD_NUMBER: _ClassVar[int]
     name: str
     scope: Limit.Scope
     capacity: int
@@ -102,7 +105,8 @@ class Limit(_message.Message):
     retry_after: _duration_pb2.Duration
     holders: int
     refundable: int
-    def __init__(self, name: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., used: _Optional[int] = ..., asked: _Optional[int] = ..., reserve: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., holders: _Optional[int] = ..., refundable: _Optional[int] = ...) -> None: ...
+    money: bool
+    def __init__(self, name: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., used: _Optional[int] = ..., asked: _Optional[int] = ..., reserve: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., holders: _Optional[int] = ..., refundable: _Optional[int] = ..., money: _Optional[bool] = ...) -> None: ...
 
 class ItemError(_message.Message):
     __slots__ = ("reason", "message", "field")

@@ -15,6 +15,7 @@ _sym_db = _symbol_database.Default()
 
 from admit.v1 import decision_pb2 as admit_dot_v1_dot_decision__pb2
 from admit.v1 import entry_pb2 as admit_dot_v1_dot_entry__pb2
+from admit.v1 import finished_pb2 as admit_dot_v1_dot_finished__pb2
 from admit.v1 import log_position_pb2 as admit_dot_v1_dot_log__position__pb2
 from admit.v1 import permit_pb2 as admit_dot_v1_dot_permit__pb2
 from admit.v1 import shedding_pb2 as admit_dot_v1_dot_shedding__pb2
@@ -22,7 +23,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1f\x61\x64mit/v1/due_work_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/decision.proto\x1a\x14\x61\x64mit/v1/entry.proto\x1a\x1b\x61\x64mit/v1/log_position.proto\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"Y\n\x0fScheduleRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x13.admit.v1.EntrySpec\x12\x12\n\nrequest_id\x18\x03 \x01(\t\"\x8b\x01\n\x10ScheduleResponse\x12)\n\x07results\x18\x01 \x03(\x0b\x32\x18.admit.v1.ScheduleResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x03(\x0b\x32\x15.admit.v1.LogPosition\"\xd6\x02\n\x0eScheduleResult\x12/\n\x06status\x18\x01 \x01(\x0e\x32\x1f.admit.v1.ScheduleResult.Status\x12 \n\x06reason\x18\x02 \x01(\x0e\x32\x10.admit.v1.Reason\x12\"\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x13.admit.v1.ItemError\x12\x10\n\x08replayed\x18\x04 \x01(\x08\x12\x0c\n\x04\x64\x65\x61\x64\x18\x05 \x01(\x08\"\xac\x01\n\x06Status\x12\x16\n\x12STATUS_UNSPECIFIED\x10\x00\x12\x14\n\x10STATUS_SCHEDULED\x10\x01\x12\x14\n\x10STATUS_UNCHANGED\x10\x02\x12\x13\n\x0fSTATUS_REPLACED\x10\x03\x12\x0f\n\x0bSTATUS_SHED\x10\x04\x12\x10\n\x0cSTATUS_ERROR\x10\x05\x12\x14\n\x10STATUS_DUPLICATE\x10\x06\x12\x10\n\x0cSTATUS_RERUN\x10\x07\">\n\x11UnscheduleRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0b\n\x03key\x18\x03 \x01(\t\"Q\n\x12UnscheduleResponse\x12\x13\n\x0bwas_claimed\x18\x01 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\xf2\x01\n\x12ListEntriesRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12.\n\ndue_before\x18\x04 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x11\n\tpage_size\x18\x05 \x01(\x05\x12\x12\n\npage_token\x18\x06 \x01(\t\x12\r\n\x05stale\x18\x07 \x01(\x08\x12#\n\x05state\x18\x08 \x01(\x0e\x32\x14.admit.v1.EntryState\x12\x12\n\nkey_prefix\x18\t \x01(\t\x12\x11\n\texact_key\x18\n \x01(\x08\"\x8b\x01\n\x13ListEntriesResponse\x12 \n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Entry\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"K\n\x0fGetEntryRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0b\n\x03key\x18\x03 \x01(\t\x12\r\n\x05stale\x18\x04 \x01(\x08\"m\n\x10GetEntryResponse\x12\x1e\n\x05\x65ntry\x18\x01 \x01(\x0b\x32\x0f.admit.v1.Entry\x12\x11\n\tlog_index\x18\x02 \x01(\x04\x12&\n\x03\x61ge\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x8b\x01\n\nDeadFilter\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\x0c\n\x04lane\x18\x02 \x01(\t\x12\x12\n\nkey_prefix\x18\x03 \x01(\t\x12\"\n\x07outcome\x18\x04 \x01(\x0e\x32\x11.admit.v1.Outcome\x12\x14\n\x0c\x66\x61ilure_code\x18\x05 \x01(\t\x12\x11\n\texact_key\x18\x06 \x01(\x08\"{\n\x0fListDeadRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x06\x66ilter\x18\x02 \x01(\x0b\x32\x14.admit.v1.DeadFilter\x12\x11\n\tpage_size\x18\x03 \x01(\x05\x12\x12\n\npage_token\x18\x04 \x01(\t\x12\r\n\x05stale\x18\x05 \x01(\x08\"\x88\x01\n\x10ListDeadResponse\x12 \n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Entry\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"{\n\x0eRedriveRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x06\x66ilter\x18\x02 \x01(\x0b\x32\x14.admit.v1.DeadFilter\x12\r\n\x05limit\x18\x03 \x01(\x05\x12\x12\n\nper_second\x18\x04 \x01(\x05\x12\x12\n\npage_token\x18\x05 \x01(\t\"d\n\x0fRedriveResponse\x12\x10\n\x08redriven\x18\x01 \x01(\x05\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\"i\n\x10PurgeDeadRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x06\x66ilter\x18\x02 \x01(\x0b\x32\x14.admit.v1.DeadFilter\x12\r\n\x05limit\x18\x03 \x01(\x05\x12\x12\n\npage_token\x18\x04 \x01(\t\"d\n\x11PurgeDeadResponse\x12\x0e\n\x06purged\x18\x01 \x01(\x05\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\x81\x01\n\x17ListPausedGroupsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x12\n\nskip_empty\x18\x03 \x01(\x08\x12\x11\n\tpage_size\x18\x04 \x01(\x05\x12\x12\n\npage_token\x18\x05 \x01(\t\x12\r\n\x05stale\x18\x06 \x01(\x08\"\x95\x01\n\x18ListPausedGroupsResponse\x12%\n\x06groups\x18\x01 \x03(\x0b\x32\x15.admit.v1.PausedGroup\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration2\xcf\x04\n\x0e\x44ueWorkService\x12\x41\n\x08Schedule\x12\x19.admit.v1.ScheduleRequest\x1a\x1a.admit.v1.ScheduleResponse\x12G\n\nUnschedule\x12\x1b.admit.v1.UnscheduleRequest\x1a\x1c.admit.v1.UnscheduleResponse\x12J\n\x0bListEntries\x12\x1c.admit.v1.ListEntriesRequest\x1a\x1d.admit.v1.ListEntriesResponse\x12\x41\n\x08GetEntry\x12\x19.admit.v1.GetEntryRequest\x1a\x1a.admit.v1.GetEntryResponse\x12\x41\n\x08ListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12>\n\x07Redrive\x12\x18.admit.v1.RedriveRequest\x1a\x19.admit.v1.RedriveResponse\x12\x44\n\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponse\x12Y\n\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1f\x61\x64mit/v1/due_work_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/decision.proto\x1a\x14\x61\x64mit/v1/entry.proto\x1a\x17\x61\x64mit/v1/finished.proto\x1a\x1b\x61\x64mit/v1/log_position.proto\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"Y\n\x0fScheduleRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x13.admit.v1.EntrySpec\x12\x12\n\nrequest_id\x18\x03 \x01(\t\"\x8b\x01\n\x10ScheduleResponse\x12)\n\x07results\x18\x01 \x03(\x0b\x32\x18.admit.v1.ScheduleResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x03(\x0b\x32\x15.admit.v1.LogPosition\"\xd6\x02\n\x0eScheduleResult\x12/\n\x06status\x18\x01 \x01(\x0e\x32\x1f.admit.v1.ScheduleResult.Status\x12 \n\x06reason\x18\x02 \x01(\x0e\x32\x10.admit.v1.Reason\x12\"\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x13.admit.v1.ItemError\x12\x10\n\x08replayed\x18\x04 \x01(\x08\x12\x0c\n\x04\x64\x65\x61\x64\x18\x05 \x01(\x08\"\xac\x01\n\x06Status\x12\x16\n\x12STATUS_UNSPECIFIED\x10\x00\x12\x14\n\x10STATUS_SCHEDULED\x10\x01\x12\x14\n\x10STATUS_UNCHANGED\x10\x02\x12\x13\n\x0fSTATUS_REPLACED\x10\x03\x12\x0f\n\x0bSTATUS_SHED\x10\x04\x12\x10\n\x0cSTATUS_ERROR\x10\x05\x12\x14\n\x10STATUS_DUPLICATE\x10\x06\x12\x10\n\x0cSTATUS_RERUN\x10\x07\">\n\x11UnscheduleRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0b\n\x03key\x18\x03 \x01(\t\"Q\n\x12UnscheduleResponse\x12\x13\n\x0bwas_claimed\x18\x01 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\xf2\x01\n\x12ListEntriesRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12.\n\ndue_before\x18\x04 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x11\n\tpage_size\x18\x05 \x01(\x05\x12\x12\n\npage_token\x18\x06 \x01(\t\x12\r\n\x05stale\x18\x07 \x01(\x08\x12#\n\x05state\x18\x08 \x01(\x0e\x32\x14.admit.v1.EntryState\x12\x12\n\nkey_prefix\x18\t \x01(\t\x12\x11\n\texact_key\x18\n \x01(\x08\"\x8b\x01\n\x13ListEntriesResponse\x12 \n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Entry\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"K\n\x0fGetEntryRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0b\n\x03key\x18\x03 \x01(\t\x12\r\n\x05stale\x18\x04 \x01(\x08\"m\n\x10GetEntryResponse\x12\x1e\n\x05\x65ntry\x18\x01 \x01(\x0b\x32\x0f.admit.v1.Entry\x12\x11\n\tlog_index\x18\x02 \x01(\x04\x12&\n\x03\x61ge\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x8b\x01\n\nDeadFilter\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\x0c\n\x04lane\x18\x02 \x01(\t\x12\x12\n\nkey_prefix\x18\x03 \x01(\t\x12\"\n\x07outcome\x18\x04 \x01(\x0e\x32\x11.admit.v1.Outcome\x12\x14\n\x0c\x66\x61ilure_code\x18\x05 \x01(\t\x12\x11\n\texact_key\x18\x06 \x01(\x08\"{\n\x0fListDeadRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x06\x66ilter\x18\x02 \x01(\x0b\x32\x14.admit.v1.DeadFilter\x12\x11\n\tpage_size\x18\x03 \x01(\x05\x12\x12\n\npage_token\x18\x04 \x01(\t\x12\r\n\x05stale\x18\x05 \x01(\x08\"\x88\x01\n\x10ListDeadResponse\x12 \n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Entry\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"{\n\x0eRedriveRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x06\x66ilter\x18\x02 \x01(\x0b\x32\x14.admit.v1.DeadFilter\x12\r\n\x05limit\x18\x03 \x01(\x05\x12\x12\n\nper_second\x18\x04 \x01(\x05\x12\x12\n\npage_token\x18\x05 \x01(\t\"d\n\x0fRedriveResponse\x12\x10\n\x08redriven\x18\x01 \x01(\x05\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\"i\n\x10PurgeDeadRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12$\n\x06\x66ilter\x18\x02 \x01(\x0b\x32\x14.admit.v1.DeadFilter\x12\r\n\x05limit\x18\x03 \x01(\x05\x12\x12\n\npage_token\x18\x04 \x01(\t\"d\n\x11PurgeDeadResponse\x12\x0e\n\x06purged\x18\x01 \x01(\x05\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\x81\x01\n\x17ListPausedGroupsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x12\n\nskip_empty\x18\x03 \x01(\x08\x12\x11\n\tpage_size\x18\x04 \x01(\x05\x12\x12\n\npage_token\x18\x05 \x01(\t\x12\r\n\x05stale\x18\x06 \x01(\x08\"\x95\x01\n\x18ListPausedGroupsResponse\x12%\n\x06groups\x18\x01 \x03(\x0b\x32\x15.admit.v1.PausedGroup\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration2\x9e\x05\n\x0e\x44ueWorkService\x12\x41\n\x08Schedule\x12\x19.admit.v1.ScheduleRequest\x1a\x1a.admit.v1.ScheduleResponse\x12G\n\nUnschedule\x12\x1b.admit.v1.UnscheduleRequest\x1a\x1c.admit.v1.UnscheduleResponse\x12J\n\x0bListEntries\x12\x1c.admit.v1.ListEntriesRequest\x1a\x1d.admit.v1.ListEntriesResponse\x12\x41\n\x08GetEntry\x12\x19.admit.v1.GetEntryRequest\x1a\x1a.admit.v1.GetEntryResponse\x12\x41\n\x08ListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12M\n\x0cListFinished\x12\x1d.admit.v1.ListFinishedRequest\x1a\x1e.admit.v1.ListFinishedResponse\x12>\n\x07Redrive\x12\x18.admit.v1.RedriveRequest\x1a\x19.admit.v1.RedriveResponse\x12\x44\n\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponse\x12Y\n\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -30,44 +31,44 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.due_work_service_p
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_SCHEDULEREQUEST']._serialized_start=234
-  _globals['_SCHEDULEREQUEST']._serialized_end=323
-  _globals['_SCHEDULERESPONSE']._serialized_start=326
-  _globals['_SCHEDULERESPONSE']._serialized_end=465
-  _globals['_SCHEDULERESULT']._serialized_start=468
-  _globals['_SCHEDULERESULT']._serialized_end=810
-  _globals['_SCHEDULERESULT_STATUS']._serialized_start=638
-  _globals['_SCHEDULERESULT_STATUS']._serialized_end=810
-  _globals['_UNSCHEDULEREQUEST']._serialized_start=812
-  _globals['_UNSCHEDULEREQUEST']._serialized_end=874
-  _globals['_UNSCHEDULERESPONSE']._serialized_start=876
-  _globals['_UNSCHEDULERESPONSE']._serialized_end=957
-  _globals['_LISTENTRIESREQUEST']._serialized_start=960
-  _globals['_LISTENTRIESREQUEST']._serialized_end=1202
-  _globals['_LISTENTRIESRESPONSE']._serialized_start=1205
-  _globals['_LISTENTRIESRESPONSE']._serialized_end=1344
-  _globals['_GETENTRYREQUEST']._serialized_start=1346
-  _globals['_GETENTRYREQUEST']._serialized_end=1421
-  _globals['_GETENTRYRESPONSE']._serialized_start=1423
-  _globals['_GETENTRYRESPONSE']._serialized_end=1532
-  _globals['_DEADFILTER']._serialized_start=1535
-  _globals['_DEADFILTER']._serialized_end=1674
-  _globals['_LISTDEADREQUEST']._serialized_start=1676
-  _globals['_LISTDEADREQUEST']._serialized_end=1799
-  _globals['_LISTDEADRESPONSE']._serialized_start=1802
-  _globals['_LISTDEADRESPONSE']._serialized_end=1938
-  _globals['_REDRIVEREQUEST']._serialized_start=1940
-  _globals['_REDRIVEREQUEST']._serialized_end=2063
-  _globals['_REDRIVERESPONSE']._serialized_start=2065
-  _globals['_REDRIVERESPONSE']._serialized_end=2165
-  _globals['_PURGEDEADREQUEST']._serialized_start=2167
-  _globals['_PURGEDEADREQUEST']._serialized_end=2272
-  _globals['_PURGEDEADRESPONSE']._serialized_start=2274
-  _globals['_PURGEDEADRESPONSE']._serialized_end=2374
-  _globals['_LISTPAUSEDGROUPSREQUEST']._serialized_start=2377
-  _globals['_LISTPAUSEDGROUPSREQUEST']._serialized_end=2506
-  _globals['_LISTPAUSEDGROUPSRESPONSE']._serialized_start=2509
-  _globals['_LISTPAUSEDGROUPSRESPONSE']._serialized_end=2658
-  _globals['_DUEWORKSERVICE']._serialized_start=2661
-  _globals['_DUEWORKSERVICE']._serialized_end=3252
+  _globals['_SCHEDULEREQUEST']._serialized_start=259
+  _globals['_SCHEDULEREQUEST']._serialized_end=348
+  _globals['_SCHEDULERESPONSE']._serialized_start=351
+  _globals['_SCHEDULERESPONSE']._serialized_end=490
+  _globals['_SCHEDULERESULT']._serialized_start=493
+  _globals['_SCHEDULERESULT']._serialized_end=835
+  _globals['_SCHEDULERESULT_STATUS']._serialized_start=663
+  _globals['_SCHEDULERESULT_STATUS']._serialized_end=835
+  _globals['_UNSCHEDULEREQUEST']._serialized_start=837
+  _globals['_UNSCHEDULEREQUEST']._serialized_end=899
+  _globals['_UNSCHEDULERESPONSE']._serialized_start=901
+  _globals['_UNSCHEDULERESPONSE']._serialized_end=982
+  _globals['_LISTENTRIESREQUEST']._serialized_start=985
+  _globals['_LISTENTRIESREQUEST']._serialized_end=1227
+  _globals['_LISTENTRIESRESPONSE']._serialized_start=1230
+  _globals['_LISTENTRIESRESPONSE']._serialized_end=1369
+  _globals['_GETENTRYREQUEST']._serialized_start=1371
+  _globals['_GETENTRYREQUEST']._serialized_end=1446
+  _globals['_GETENTRYRESPONSE']._serialized_start=1448
+  _globals['_GETENTRYRESPONSE']._serialized_end=1557
+  _globals['_DEADFILTER']._serialized_start=1560
+  _globals['_DEADFILTER']._serialized_end=1699
+  _globals['_LISTDEADREQUEST']._serialized_start=1701
+  _globals['_LISTDEADREQUEST']._serialized_end=1824
+  _globals['_LISTDEADRESPONSE']._serialized_start=1827
+  _globals['_LISTDEADRESPONSE']._serialized_end=1963
+  _globals['_REDRIVEREQUEST']._serialized_start=1965
+  _globals['_REDRIVEREQUEST']._serialized_end=2088
+  _globals['_REDRIVERESPONSE']._serialized_start=2090
+  _globals['_REDRIVERESPONSE']._serialized_end=2190
+  _globals['_PURGEDEADREQUEST']._serialized_start=2192
+  _globals['_PURGEDEADREQUEST']._serialized_end=2297
+  _globals['_PURGEDEADRESPONSE']._serialized_start=2299
+  _globals['_PURGEDEADRESPONSE']._serialized_end=2399
+  _globals['_LISTPAUSEDGROUPSREQUEST']._serialized_start=2402
+  _globals['_LISTPAUSEDGROUPSREQUEST']._serialized_end=2531
+  _globals['_LISTPAUSEDGROUPSRESPONSE']._serialized_start=2534
+  _globals['_LISTPAUSEDGROUPSRESPONSE']._serialized_end=2683
+  _globals['_DUEWORKSERVICE']._serialized_start=2686
+  _globals['_DUEWORKSERVICE']._serialized_end=3356
 # @@protoc_insertion_point(module_scope)

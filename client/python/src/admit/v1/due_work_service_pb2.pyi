@@ -2,6 +2,7 @@ import datetime
 
 from admit.v1 import decision_pb2 as _decision_pb2
 from admit.v1 import entry_pb2 as _entry_pb2
+from admit.v1 import finished_pb2 as _finished_pb2
 from admit.v1 import log_position_pb2 as _log_position_pb2
 from admit.v1 import permit_pb2 as _permit_pb2
 from admit.v1 import shedding_pb2 as _shedding_pb2

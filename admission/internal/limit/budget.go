@@ -1,0 +1,29 @@
+package limit
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/packed"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// IsBudget reports whether the bucket is one_shot, or has a window that is too long to be a rate limit.
+func (b *Bucket) IsBudget() bool { return b.spec.isBudget() }
+
+func (s *spec) isBudget() bool {
+	return !s.blocked && (s.oneShot || s.calendar != nil && s.calendar.Calendar.Window != policy.WindowMinute)
+}
+
+// HasTenantBudget reports whether a TENANT bucket is a budget.
+func (s *Set) HasTenantBudget() bool { return slices.ContainsFunc(s.tenant, (*spec).isBudget) }
+
+// Spent returns the part of a budget that no release can refund.
+func (b *Bucket) Spent() int64 { return b.Capacity() - b.Unspent() }
+
+// Categories returns the categories that the bucket is restricted to, if any.
+func (b *Bucket) Categories() packed.Names { return b.spec.categories }
+
+// Money reports whether the bucket's tokens are millionths of a currency unit.
+func (b *Bucket) Money() bool { return b.spec.money() }
+
+func (s *spec) money() bool { return policy.IsMoney(s.meter) && s.rules.MarkMoney }

@@ -1,0 +1,100 @@
+package usage
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/occupancy"
+	"github.com/admitd/admit/admission/internal/packed"
+)
+
+// today is the day that is being written, with its indexes.
+//
+// A full day makes room by folding a row of the tenant with the most into that tenant's Other row. So the rows are
+// shared max-min fairly, and a tenant's total stays exact. A tenant that has folded a row is never again far enough
+// behind to get a new one, so a row that has a name has all of that key's usage, unless the limit was raised.
+type today struct {
+	Day
+	byKey  collection.Map[Key, *Row]
+	counts occupancy.Ranking
+	// version is that of the rows that can be written in place.
+	version uint32
+}
+
+// open makes a day the current one.
+func (d *today) open(day Day) {
+	*d = today{Day: day, version: d.version + 1}
+	for r := range day.Rows("") {
+		d.index(r)
+	}
+}
+
+func (d *today) index(r *Row) {
+	d.byKey.Set(r.Key, r)
+	d.counts.Add(r.Tenant, 1)
+}
+
+// rowFor returns the writable row that a key's usage goes to.
+func (d *today) rowFor(k Key, limit int64) *Row {
+	if r := d.byKey.Get(k); r != nil {
+		return d.writable(r)
+	}
+	if int64(d.Len()) < limit {
+		return d.insert(k)
+	}
+	own := d.counts.Held(k.Tenant)
+	switch largest, most := d.counts.Largest(); {
+	case most > own+1:
+		d.other(largest).Add(d.removeDetail(largest))
+		return d.insert(k)
+	case own > 0:
+		return d.other(k.Tenant)
+	}
+	return d.other(Other)
+}
+
+// other returns a tenant's Other row. A new one takes the place of one of its rows, if it has any.
+func (d *today) other(tenant string) *Row {
+	k := Key{Tenant: tenant, Category: Other}
+	if r := d.byKey.Get(k); r != nil {
+		return d.writable(r)
+	}
+	r := d.insert(k)
+	if d.counts.Held(tenant) > 1 {
+		r.Add(d.removeDetail(tenant))
+	}
+	return r
+}
+
+// removeDetail removes the tenant's first row that is not its Other row, and returns its totals.
+func (d *today) removeDetail(tenant string) *Totals {
+	var r *Row
+	for r = range d.Rows(tenant) {
+		if r.Category != Other {
+			break
+		}
+	}
+	d.rows.Delete(r)
+	d.byKey.Delete(r.Key)
+	d.counts.Add(tenant, -1)
+	return &r.Totals
+}
+
+func (d *today) insert(k Key) *Row {
+	k.Keys = packed.Keys(strings.Clone(string(k.Keys))) // not to retain the request's other keys
+	r := &Row{Key: k, version: d.version}
+	d.rows.Set(r)
+	d.index(r)
+	return r
+}
+
+func (d *today) writable(r *Row) *Row {
+	if r.version != d.version {
+		r = &Row{r.Key, r.Totals, d.version}
+		r.Meters = slices.Clone(r.Meters)
+		d.rows.Set(r)
+		d.byKey.Set(r.Key, r)
+	}
+	return r
+}

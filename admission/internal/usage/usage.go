@@ -1,0 +1,169 @@
+// Package usage is one pool's usage ledger: a row for each day, tenant, category and value of the recorded keys.
+// No admission decision reads it.
+//
+// Each day has a tree of its own, and only the current one is written. So a snapshot clones one tree, an old day is
+// dropped in one step, and a report visits only its own days.
+package usage
+
+import (
+	"iter"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/packed"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Ledger is a pool's usage. The zero Ledger is switched off.
+type Ledger struct {
+	policy policy.Usage
+	// meters interns the names of the recorded meters.
+	meters map[string]string
+	// past is replaced and never written, because snapshots share it.
+	past  []Day
+	today today
+}
+
+// Configure applies a policy that has its defaults. Switching the ledger off deletes it.
+func (l *Ledger) Configure(p policy.Usage, bucketMeters packed.Names, now logtime.Instant) {
+	if !p.Enabled {
+		*l = Ledger{}
+		return
+	}
+	if !l.Enabled() {
+		l.today.open(newDay(Period{}))
+	}
+	l.policy, l.meters = p, map[string]string{}
+	for name := range (p.Meters + bucketMeters).All() {
+		l.meters[name] = name
+	}
+	l.past = l.retained(p, now)
+}
+
+func newDay(p Period) Day { return Day{p, collection.NewTree(rowLess)} }
+
+// Enabled reports whether the ledger records usage. Only Configure, Records, NeedsDay and Erased work without.
+func (l *Ledger) Enabled() bool { return l.policy.Enabled }
+
+// Records reports whether the ledger records a meter.
+func (l *Ledger) Records(meter string) bool { return l.meters[meter] != "" }
+
+// Policy returns the settings in force.
+func (l *Ledger) Policy() policy.Usage { return l.policy }
+
+// RowsToday returns the number of rows of the current day.
+func (l *Ledger) RowsToday() int64 { return int64(l.today.Len()) }
+
+// Record adds usage to the current day, without the keys and meters that are not recorded. It overwrites the meters.
+func (l *Ledger) Record(k Key, used *Totals) {
+	recorded := used.Meters[:0]
+	for _, m := range used.Meters {
+		if m.Name = l.meters[m.Name]; m.Name != "" && m.Amount != 0 {
+			recorded = append(recorded, m)
+		}
+	}
+	used.Meters, k.Keys = used.Meters[:len(recorded)], packed.Select(k.Keys, l.policy.By)
+	l.today.rowFor(k, l.policy.RowsPerDay).Add(used)
+}
+
+// longestDay allows for daylight saving time.
+const longestDay = 26 * time.Hour
+
+// NeedsDay reports whether w is outside the current day.
+func (l *Ledger) NeedsDay(w logtime.Wall) bool {
+	return l.Enabled() && (w >= l.today.End || w.Add(longestDay) < l.today.End || l.today.TimeZone != l.policy.TimeZone)
+}
+
+// OpenDay starts the day with that end, or continues it if a corrected clock has returned to it. It also drops old days.
+func (l *Ledger) OpenDay(end logtime.Wall, now logtime.Instant, w logtime.Wall) {
+	next := newDay(Period{TimeZone: l.policy.TimeZone, End: end, Opened: w})
+	l.closeDay()
+	l.past = l.retained(l.policy, now)
+	if i := slices.IndexFunc(l.past, func(d Day) bool { return d.End == end && d.TimeZone == next.TimeZone }); i >= 0 {
+		next.Opened = l.past[i].Opened
+		for r := range l.past[i].Rows("") { // Clone would write to a tree that readers have
+			next.rows.Load(r)
+		}
+		l.past = slices.Delete(l.past, i, i+1)
+	}
+	next.ClosesAt = now.Add(end.Sub(w))
+	l.today.open(next)
+}
+
+func (l *Ledger) closeDay() {
+	if l.today.Len() > 0 {
+		l.past = append(slices.Clip(l.past), l.today.Day)
+	}
+}
+
+// retained returns a new list of the past days that a policy keeps.
+func (l *Ledger) retained(p policy.Usage, now logtime.Instant) []Day {
+	return slices.DeleteFunc(slices.Clone(l.past), func(d Day) bool { return now.Sub(d.ClosesAt) >= p.Retention })
+}
+
+// Erased returns how many days with usage the next policy would delete early.
+func (l *Ledger) Erased(next policy.Usage, now logtime.Instant) int {
+	if !l.Enabled() {
+		return 0
+	}
+	kept := len(l.retained(l.policy, now))
+	if !next.Enabled {
+		return kept + min(l.today.Len(), 1)
+	}
+	return max(kept-len(l.retained(next.WithDefaults(), now)), 0)
+}
+
+// Snapshot is an immutable copy of a ledger, which any goroutine may read.
+type Snapshot struct {
+	Policy policy.Usage
+	past   []Day
+	today  Day
+}
+
+// Snapshot copies no row.
+func (l *Ledger) Snapshot() *Snapshot {
+	l.today.version++
+	return &Snapshot{l.policy, l.past, Day{l.today.Period, collection.Clone(l.today.rows)}}
+}
+
+// Days yields the days in the order in which they were last written. A nil Snapshot has none.
+func (s *Snapshot) Days() iter.Seq[Day] {
+	return func(yield func(Day) bool) {
+		if s == nil {
+			return
+		}
+		for _, d := range s.past {
+			if !yield(d) {
+				return
+			}
+		}
+		yield(s.today)
+	}
+}
+
+var errDisabled = errors.New("the policy has no usage ledger")
+
+// RestoreDay begins the next day of a snapshot.
+func (l *Ledger) RestoreDay(p Period) error {
+	if !l.Enabled() {
+		return errDisabled
+	}
+	l.closeDay()
+	l.today.open(newDay(p))
+	return nil
+}
+
+// RestoreRow adds a row to that day.
+func (l *Ledger) RestoreRow(k Key, t Totals) error {
+	if !l.Enabled() {
+		return errDisabled
+	}
+	l.today.rows.Load(&Row{Key: k, Totals: t}) // of no version, since an image may share its meters
+	return nil
+}
+
+// EndRestore indexes the last day.
+func (l *Ledger) EndRestore() { l.today.open(l.today.Day) }

@@ -1,0 +1,90 @@
+package admission
+
+import (
+	"github.com/admitd/admit/admission/internal/finished"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// This file feeds and reads a pool's record of finished jobs.
+
+// recordFinished records how a job ended. by is the permit that held it, or nil.
+func (s *State) recordFinished(e *dueEntry, outcome finished.Outcome, by *permitRow) {
+	t := e.flow().tenant
+	if !t.pool.finished.Enabled() {
+		return
+	}
+	j := &FinishedJob{
+		Tenant: t.id, Key: e.key, Category: e.category, Outcome: outcome, Attempts: e.attempts, DueAt: e.firstDue(), FinishedAt: s.w, At: s.t,
+	}
+	if by != nil {
+		j.WorkerID, j.StartedAt = by.worker, s.w.Add(by.granted.Sub(s.t))
+	}
+	if outcome == finished.Dead {
+		j.FailureCode = e.lastAttempt().failureCode()
+	}
+	t.pool.finished.Add(j)
+}
+
+// failureCode gives an attempt that no worker ended a code too.
+func (a *Attempt) failureCode() string {
+	switch {
+	case a.FailureCode != "":
+	case a.Outcome == OutcomeExpired:
+		return ReservedFailurePrefix + "expired"
+	case a.Outcome == OutcomeDeadlineExceeded:
+		return ReservedFailurePrefix + "deadline_exceeded"
+	case a.Outcome == OutcomeNeverGrantable:
+		return ReservedFailurePrefix + "never_grantable"
+	}
+	return a.FailureCode
+}
+
+// recordCancelled records a job that Unschedule is about to remove. A dead letter had ended already.
+func (s *State) recordCancelled(e *dueEntry) {
+	switch e.state {
+	case entryQueued:
+		s.recordFinished(e, finished.Cancelled, nil)
+	case entryClaimed:
+		holder := e.claim
+		if part, ok := s.permits.parts.Get(partItem{permitKey: holder}); ok {
+			holder = part.row.permit
+		}
+		s.recordFinished(e, finished.Cancelled, s.permits.get(holder))
+	}
+}
+
+// entryGone is entryNotFound for a read, which says so if the job has finished.
+func (s *State) entryGone(pool, tenant, key string) *Error {
+	err := entryNotFound(pool, tenant, key)
+	if page, _ := s.ListFinished(s.t, pool, FinishedFilter{Tenant: tenant, Key: key}, 1); len(page.Jobs) > 0 {
+		err.Message += "; the job has ended as " + page.Jobs[0].Outcome.String() + ", see admitctl due finished"
+	}
+	return err
+}
+
+// FinishedPage is the result of ListFinished.
+type FinishedPage struct {
+	Jobs []*FinishedJob
+	// Recorded means that the pool keeps finished jobs.
+	Recorded bool
+	// JobURL is the pool's template, or empty.
+	JobURL string
+}
+
+// ListFinished returns up to limit finished jobs, newest first.
+func (s *State) ListFinished(at Instant, pool string, f FinishedFilter, limit int) (FinishedPage, *Error) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return FinishedPage{}, poolNotFound(pool)
+	}
+	page := FinishedPage{Recorded: p.finished.Enabled(), JobURL: s.effectivePolicy(p).JobURL}
+	if page.Recorded {
+		page.Jobs = p.finished.List(f, limit, max(at, s.t))
+	}
+	return page, nil
+}
+
+// FillJobURL replaces the placeholders of a job_url with values that the caller has escaped.
+func FillJobURL(template, pool, tenant, key string) string {
+	return policy.FillJobURL(template, pool, tenant, key)
+}

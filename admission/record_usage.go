@@ -1,0 +1,158 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/admission/internal/usage"
+)
+
+// This file feeds a pool's usage ledger. A permit is recorded when it ends, which it does once, with what a budget
+// would be charged for it if its debt had no limit.
+
+// usualMeters is how many meters a record holds without allocating.
+const usualMeters = 6
+
+// recordSpent records a grant that has no permit to end.
+func (p *pool) recordSpent(tenant string, u *limit.Usage) {
+	if p.usage.Enabled() {
+		used := usage.Totals{Grants: 1, Cost: u.Cost, Meters: appendMeters(make([]usage.Meter, 0, usualMeters), u.Costs)}
+		p.usage.Record(usage.Key{Tenant: tenant, Category: u.Category, Keys: u.Keys}, &used)
+	}
+}
+
+// appendMeters appends the amounts whose meter is not in the list yet.
+func appendMeters(meters []usage.Meter, amounts Amounts) []usage.Meter {
+	for name, n := range amounts.All() {
+		if !slices.ContainsFunc(meters, func(m usage.Meter) bool { return m.Name == name }) {
+			meters = append(meters, usage.Meter{Name: name, Amount: n})
+		}
+	}
+	return meters
+}
+
+// recordRelease records a permit, or a part of a batch, that is being released.
+func (s *State) recordRelease(ref permitRef, op *Release) {
+	p := ref.permit
+	if !p.flow.tenant.pool.usage.Enabled() {
+		return
+	}
+	used := usage.Totals{Grants: 1}
+	meters := appendMeters(make([]usage.Meter, 0, usualMeters), op.ActualCosts)
+	if !s.spentNothing(p, op) && !s.unbilled(p, op) {
+		if used.Cost, meters = p.Cost, appendMeters(meters, p.Costs); op.ActualCost != Absent {
+			used.Cost = op.ActualCost
+		}
+	}
+	switch used.Meters = meters; {
+	case p.shareAsked > 0:
+		used.Grants = op.ShareGrants
+	case op.Outcome == OutcomeDone:
+		used.Done = 1
+	case op.Outcome == OutcomeThrottled:
+		used.Throttled = 1
+	case op.Outcome == OutcomeNotStarted:
+		used.NotStarted = 1
+	default:
+		used.Failed = 1
+	}
+	if used.Grants > 0 || used.Cost > 0 { // not an unused token share
+		s.recordEnd(ref, &used)
+	}
+}
+
+// recordExpiry records a permit, or a part of a batch, that ends without a release.
+func (s *State) recordExpiry(ref permitRef) {
+	p := ref.permit
+	if !p.flow.tenant.pool.usage.Enabled() {
+		return
+	}
+	used := usage.Totals{Cost: p.Cost, ExpiredCost: p.Cost, Meters: appendMeters(nil, p.Costs)}
+	for i, m := range used.Meters {
+		used.Meters[i].Expired = m.Amount
+	}
+	if p.shareAsked == 0 {
+		used.Grants, used.Expired = 1, 1
+	}
+	s.recordEnd(ref, &used)
+}
+
+// recordEnd adds the slot time. It must come before the claim is finished.
+func (s *State) recordEnd(ref permitRef, used *usage.Totals) {
+	p, t := ref.permit, ref.permit.flow.tenant
+	if !p.Slotless && s.permits.isLast(ref) {
+		used.SlotMicros = int64(min(s.t, p.expires.Add(s.leaseOffset)).Sub(p.granted) / time.Microsecond)
+	}
+	key := usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}
+	if ref.part != nil && !ref.cancelled() { // a batch can mix categories
+		key.Category = s.due.claimed(ref).category
+	}
+	if p.Only != "" && strings.HasPrefix(t.id, RuleTenantPrefix) { // as for the rule's Takes
+		key.Tenant = ""
+	}
+	t.pool.usage.Record(key, used)
+}
+
+// recordTake records a part of a Take that is charged or refunded.
+func (p *pool) recordTake(part *TakePart, granted bool) {
+	if !p.usage.Enabled() {
+		return
+	}
+	used := usage.Totals{Cost: part.Tokens}
+	if granted {
+		used.Grants = 1
+	}
+	if len(part.Buckets) > 0 && strings.HasPrefix(part.Buckets[0], descriptorLimitPrefix) { // its tokens are not hits
+		used.Cost = used.Grants
+	}
+	p.usage.Record(usage.Key{Tenant: part.Tenant, Category: part.Category}, &used)
+}
+
+// openUsageDay starts the ledger's next day, if this log entry is in it.
+func (s *State) openUsageDay(p *pool) {
+	for _, b := range s.boundaries {
+		if p.usage.NeedsDay(s.w) && b.Calendar == p.usage.Policy().Calendar() && b.End > s.w {
+			p.usage.OpenDay(b.End, s.t, s.w)
+		}
+	}
+}
+
+// checkLedgers refuses a policy that would delete days of a ledger.
+func (s *State) checkLedgers(next *Policy) *Error {
+	for _, p := range s.pools.list {
+		var settings UsagePolicy
+		if cfg := policy.FindPool(next, p.name); cfg != nil {
+			settings = cfg.Usage
+		} else if p.draining {
+			continue // decided when it began to drain
+		}
+		if days := p.usage.Erased(settings, s.t); days > 0 {
+			return &Error{
+				Reason: InUse, Field: "policy", Meta: []string{"pool", p.name, "usage_days", strconv.Itoa(days)},
+				Message: fmt.Sprintf("the policy would delete %d of the days in the usage ledger of pool %s; "+
+					"keep its usage and retention, or export them with admitctl usage and apply it with --force", days, p.name),
+			}
+		}
+	}
+	return nil
+}
+
+// Usage returns a pool's ledger. It fails with PoolNotFound or UsageDisabled.
+func (im *Image) Usage(pool string) (*UsageLedger, *Error) {
+	i := slices.IndexFunc(im.perPool, func(p poolImage) bool { return p.name == pool })
+	switch {
+	case i < 0:
+		return nil, poolNotFound(pool)
+	case im.perPool[i].usage == nil:
+		return nil, &Error{
+			Reason: UsageDisabled, Meta: []string{"pool", pool},
+			Message: fmt.Sprintf("pool %q keeps no usage ledger; add `usage: {}` to the pool in the policy", pool),
+		}
+	}
+	return im.perPool[i].usage, nil
+}

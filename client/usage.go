@@ -1,0 +1,34 @@
+package client
+
+import (
+	"context"
+	"iter"
+
+	"google.golang.org/protobuf/proto"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// Usage returns the service that reports usage and budgets.
+func (c *Client) Usage() admitv1.UsageServiceClient { return c.usage }
+
+// UsageRows yields the rows of a usage report, through all its pages. An error ends it.
+func (c *Client) UsageRows(ctx context.Context, req *admitv1.GetUsageRequest) iter.Seq2[*admitv1.UsageRow, error] {
+	return func(yield func(*admitv1.UsageRow, error) bool) {
+		for req := proto.CloneOf(req); ; {
+			page, err := c.usage.GetUsage(ctx, req)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, row := range page.GetRows() {
+				if !yield(row, nil) {
+					return
+				}
+			}
+			if req.PageToken = page.GetNextPageToken(); req.PageToken == "" {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package convert
+
+import (
+	"encoding/binary"
+	"net/url"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// FinishedListing is a checked ListFinishedRequest.
+type FinishedListing struct {
+	Pool   string
+	Filter admission.FinishedFilter
+	Size   int
+}
+
+func (l *FinishedListing) scope() []byte {
+	return []byte(l.Pool + "\x00" + l.Filter.Tenant + "\x00" + l.Filter.Key)
+}
+
+// ReadListFinished checks the request.
+func ReadListFinished(in *admitv1.ListFinishedRequest) (FinishedListing, error) {
+	c := NewChecker()
+	l := FinishedListing{
+		Pool:   c.name("pool", in.GetPool()),
+		Filter: admission.FinishedFilter{Tenant: c.optional(c.identity, "tenant", in.GetTenant()), Key: c.optional(c.identity, "key", in.GetKey())},
+		Size:   c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
+	}
+	if key, ok := openPage(finishedKind, l.scope(), in.GetPageToken()); ok && len(key) == 8 {
+		l.Filter.Before = binary.BigEndian.Uint64(key)
+	} else if in.GetPageToken() != "" {
+		c.Fail("page_token", invalidPage)
+	}
+	return l, c.Err()
+}
+
+// WriteFinished writes a page, which has one job more than its size if another follows.
+func WriteFinished(l FinishedListing, page admission.FinishedPage) *admitv1.ListFinishedResponse {
+	link := func(tenant, key string) string {
+		return admission.FillJobURL(page.JobURL, l.Pool, url.QueryEscape(tenant), url.QueryEscape(key))
+	}
+	out := &admitv1.ListFinishedResponse{Recorded: page.Recorded}
+	if l.Filter.Tenant != "" && l.Filter.Key != "" {
+		out.Url = link(l.Filter.Tenant, l.Filter.Key)
+	}
+	if len(page.Jobs) > l.Size {
+		page.Jobs = page.Jobs[:l.Size]
+		out.NextPageToken = sealPage(finishedKind, l.scope(), binary.BigEndian.AppendUint64(nil, page.Jobs[l.Size-1].Seq))
+	}
+	for _, j := range page.Jobs {
+		out.Jobs = append(out.Jobs, &admitv1.FinishedJob{
+			Tenant: j.Tenant, Key: j.Key, Category: j.Category, Outcome: admitv1.FinishedJob_Outcome(j.Outcome), Attempts: j.Attempts,
+			WorkerId: j.WorkerID, FailureCode: j.FailureCode, Url: link(j.Tenant, j.Key),
+			DueAt: writeWall(j.DueAt), StartedAt: optionalWall(j.StartedAt), FinishedAt: writeWall(j.FinishedAt),
+		})
+	}
+	return out
+}

@@ -1,0 +1,137 @@
+// Package report adds up a pool's usage ledger, and ranks its budgets. It reads an immutable copy of the ledger,
+// so a report holds no lock.
+package report
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
+)
+
+// The dimensions that every ledger has. The others are its keys.
+const (
+	Day      = "day"
+	Month    = "month"
+	Tenant   = "tenant"
+	Category = "category"
+)
+
+// Query selects and groups the rows of a ledger.
+type Query struct {
+	// Tenant is empty for all.
+	Tenant string
+	// From and To are the first and the last date.
+	From, To string
+	By       []string
+	// Top, unless 0, keeps that many values of the only dimension, by Measure.
+	Top     int
+	Measure Measure
+	// After is the last group of the previous page, or nil.
+	After Group
+	Limit int
+}
+
+// Group is a day, a month or "", followed by the values of Query.Dimensions.
+type Group []string
+
+// Row is the usage of a group.
+type Row struct {
+	Group Group
+	admission.UsageTotals
+}
+
+// Dimensions returns By without Day and Month.
+func (q *Query) Dimensions() []string {
+	return slices.DeleteFunc(slices.Clone(q.By), func(name string) bool { return name == Day || name == Month })
+}
+
+// Values returns a group's value for each name in By.
+func (q *Query) Values(g Group) map[string]string {
+	values, rest := make(map[string]string, len(q.By)), g[1:]
+	for _, name := range q.By {
+		switch name {
+		case Day:
+			values[name] = g[0]
+		case Month:
+			values[name] = MonthOf(g[0])
+		default:
+			values[name], rest = rest[0], rest[1:]
+		}
+	}
+	return values
+}
+
+// MonthOf returns the month of a date.
+func MonthOf(date string) string { return date[:len("2006-01")] }
+
+// Today returns the date at w in the ledger's time zone.
+func Today(ledger *admission.UsageLedger, w admission.Wall) string {
+	return calendar.Dates{}.Of(w, ledger.Policy.TimeZone)
+}
+
+// day is a day of the ledger, with the first element of its groups.
+type day struct {
+	admission.UsageDay
+	period string
+}
+
+// days returns the query's days, by period. A date comes twice if the time zone changed on it.
+func (q *Query) days(ledger *admission.UsageLedger) (days []day) {
+	dates := calendar.Dates{}
+	first, _ := time.Parse(time.DateOnly, q.From)
+	for d := range ledger.Days() {
+		if time.Unix(0, int64(d.End)).Before(first) { // too early in any time zone
+			continue
+		}
+		switch date := dates.Of(d.End-1, d.TimeZone); {
+		case date < q.From || date > q.To:
+		case slices.Contains(q.By, Day):
+			days = append(days, day{d, date})
+		case slices.Contains(q.By, Month):
+			days = append(days, day{d, MonthOf(date)})
+		default:
+			days = append(days, day{d, ""})
+		}
+	}
+	slices.SortFunc(days, func(a, b day) int { return cmp.Compare(a.period, b.period) })
+	return days
+}
+
+func valueOf(k *admission.UsageKey, dimension string) string {
+	switch {
+	case dimension == Tenant:
+		return k.Tenant
+	case dimension == Category, k.Category == admission.UsageOther:
+		return k.Category
+	}
+	value, _ := k.Keys.Get(dimension)
+	return value
+}
+
+// Run returns the first Limit groups after After. It holds no more than those, however many there are.
+func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) ([]*Row, error) {
+	days, dimensions := q.days(ledger), q.Dimensions()
+	kept := q.topValues(ctx, days)
+	p, group := newPage(q.After, q.Limit), make(Group, 1+len(dimensions))
+	for _, d := range days {
+		if group[0] = d.period; ctx.Err() != nil || !p.mayHave(d.period) {
+			continue
+		}
+		for r := range d.Rows(q.Tenant) {
+			for i, name := range dimensions {
+				group[1+i] = valueOf(&r.Key, name)
+			}
+			if kept != nil && !kept[group[1]] {
+				group[1] = admission.UsageOther
+			}
+			p.add(group, &r.Totals)
+		}
+		runtime.Gosched() // decisions go first
+	}
+	return p.rows.Items(), ctx.Err()
+}

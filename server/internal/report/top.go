@@ -1,0 +1,57 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/admission"
+)
+
+// Measure picks one figure of a row.
+type Measure func(*admission.UsageTotals) int64
+
+// Cost is the default Measure.
+func Cost(t *admission.UsageTotals) int64 { return t.Cost }
+
+// MeasureNamed returns the Measure with that name in the API, or nil.
+func MeasureNamed(name string) Measure {
+	switch meter, isMeter := strings.CutPrefix(name, "meters."); {
+	case isMeter:
+		return func(t *admission.UsageTotals) int64 { return t.Amount(meter) }
+	case name == "grants":
+		return func(t *admission.UsageTotals) int64 { return t.Grants }
+	case name == "slot_seconds":
+		return func(t *admission.UsageTotals) int64 { return t.SlotMicros }
+	case name == "cost", name == "":
+		return Cost
+	}
+	return nil
+}
+
+// topValues returns the values that the query keeps, or nil for all.
+func (q *Query) topValues(ctx context.Context, days []day) map[string]bool {
+	if q.Top == 0 {
+		return nil
+	}
+	sums, dimension := map[string]float64{}, q.Dimensions()[0]
+	for _, d := range days {
+		if ctx.Err() != nil {
+			return nil
+		}
+		for r := range d.Rows(q.Tenant) {
+			sums[valueOf(&r.Key, dimension)] += float64(q.Measure(&r.Totals))
+		}
+		runtime.Gosched()
+	}
+	delete(sums, admission.UsageOther)
+	ranked := slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })
+	kept := map[string]bool{}
+	for _, value := range ranked[:min(q.Top, len(ranked))] {
+		kept[value] = true
+	}
+	return kept
+}

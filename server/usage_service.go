@@ -1,0 +1,97 @@
+package server
+
+import (
+	"context"
+	"iter"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/report"
+)
+
+type usageService struct {
+	admitv1.UnsafeUsageServiceServer
+	// Reports have turns of their own, so that they hold up no list of jobs.
+	longReads
+}
+
+func (s *usageService) GetUsage(ctx context.Context, in *admitv1.GetUsageRequest) (*admitv1.GetUsageResponse, error) {
+	if err := convert.CheckUsageTarget(in); err != nil {
+		return nil, err
+	}
+	image, old, done, err := s.image(ctx, in.GetStale())
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	out, err := usageReport(ctx, image, in)
+	if err != nil {
+		return nil, err
+	}
+	out.LogIndex, out.Age = image.Header().Index, old
+	return out, nil
+}
+
+// usageReport takes today from the last log entry, since the leader writes one when a ledger's day ends.
+func usageReport(ctx context.Context, image *admission.Image, in *admitv1.GetUsageRequest) (*admitv1.GetUsageResponse, error) {
+	ledger, failed := image.Usage(in.GetPool())
+	if failed != nil {
+		return nil, failed
+	}
+	q, err := convert.ReadUsage(in, ledger, image.Header().W)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := q.Run(ctx, ledger)
+	if err != nil {
+		return nil, err
+	}
+	return convert.WriteUsage(in, q, ledger.Policy, rows), nil
+}
+
+func (s *usageService) ListBudgets(ctx context.Context, in *admitv1.ListBudgetsRequest) (*admitv1.ListBudgetsResponse, error) {
+	limit, err := convert.ReadListBudgets(in)
+	if err != nil {
+		return nil, err
+	}
+	image, old, done, err := s.image(ctx, in.GetStale())
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	ledger, failed := image.Usage(in.GetPool())
+	if failed != nil && failed.Reason != admission.UsageDisabled {
+		return nil, failed
+	}
+	var now admission.Wall
+	if _, err := s.reads.view(ctx, in.GetStale(), func(_ *admission.State, _ admission.Instant, w admission.Wall) { now = w }); err != nil {
+		return nil, err
+	}
+	most, total := report.MostUsed(budgets(s.reads.replica, in.GetPool(), in.GetTenant()), limit)
+	return &admitv1.ListBudgetsResponse{Budgets: convert.WriteBudgets(most, ledger, now), Total: total, LogIndex: image.Header().Index, Age: old}, nil
+}
+
+// budgets yields a tenant's budgets, or else the pool's own and those that tenants have spent from. It reads a few
+// hundred at a time, so that decisions go on in between.
+func budgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
+	return func(yield func(admission.Budget) bool) {
+		var list []admission.Budget
+		for next, first := "", true; first || next != ""; list, first = list[:0], false {
+			replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) {
+				if first {
+					list = st.Budgets(at, pool, tenant)
+				}
+				if tenant == "" {
+					list, next = st.TenantBudgets(list, at, pool, next)
+				}
+			})
+			for _, b := range list {
+				if (b.Tenant == tenant || b.Spent > 0) && !yield(b) {
+					return
+				}
+			}
+		}
+	}
+}
