@@ -10,6 +10,8 @@ import (
 const pageJobsPolicy = `
 pools:
 - name: jobs
+  finished_jobs: {}
+  job_url: https://logs.example/?q={key}
   permit_ttl: 1h
   buckets:
   - {name: provider, scope: POOL, capacity: 1000, refill: 1000, period: 1s}

@@ -17,7 +17,7 @@ func TestDocsSingleNode(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{
 		"start/first-policy.md", "guides/events.md", "guides/fairness.md", "guides/jobs.md", "guides/quotas.md",
-		"guides/adaptive.md", "guides/concurrency.md", "guides/recipes.md", "guides/sidecar.md", "operate/monitoring.md",
+		"guides/adaptive.md", "guides/concurrency.md", "guides/recipes.md", "guides/sidecar.md", "guides/usage.md", "operate/monitoring.md",
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()

@@ -24,6 +24,7 @@ import (
 	"github.com/admitd/admit/cmd/admitctl/internal/policy"
 	"github.com/admitd/admit/cmd/admitctl/internal/status"
 	"github.com/admitd/admit/cmd/admitctl/internal/tenant"
+	"github.com/admitd/admit/cmd/admitctl/internal/usage"
 )
 
 func main() {
@@ -80,6 +81,7 @@ Results go to stdout, diagnostics to stderr.`,
 	root.AddCommand(policy.Commands(a)...)
 	root.AddCommand(status.Commands(a)...)
 	root.AddCommand(tenant.Commands(a)...)
+	root.AddCommand(usage.Commands(a)...)
 	root.AddCommand(cli.ExitCodesTopic())
 	cli.Group(root)
 	a.AddStaleFlag(root)

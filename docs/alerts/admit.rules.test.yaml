@@ -206,3 +206,12 @@ tests:
   promql_expr_test:
   - {expr: 'count(ALERTS{alertname="AdmitEnvoyTableFull", alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
   - {expr: 'count(ALERTS{alertname="AdmitEnvoyTableFull"})', eval_time: 25m}
+- name: a budget is nearly spent, then spent, then reset
+  interval: 1m
+  input_series:
+  - {series: 'admit_budgets_passed{job="admit", instance="a", pool="llm", bucket="budget", percent="80"}', values: '1x20 stale'}
+  - {series: 'admit_budgets_passed{job="admit", instance="a", pool="llm", bucket="budget", percent="100"}', values: '_x10 1x10 stale'}
+  promql_expr_test:
+  - {expr: &budgets 'count(ALERTS{alertname=~"AdmitBudget.*", alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - {expr: *budgets, eval_time: 15m, exp_samples: [{value: 2}]}
+  - {expr: *budgets, eval_time: 25m}

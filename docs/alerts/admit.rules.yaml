@@ -196,3 +196,19 @@ groups:
       summary: "Envoy rule {{ $labels.rule }} of pool {{ $labels.pool }} has no room for new values. They are not limited, or all denied."
       cure: "Raise the pool's limits.keys, or shorten the bucket's period."
       runbook: docs/operate/runbook.md#admitenvoytablefull
+  - alert: AdmitBudgetLow
+    expr: max by (job, pool, bucket) (admit_budgets_passed{percent="80"}) > 0
+    for: 1m
+    labels: {severity: ticket}
+    annotations:
+      summary: "Budget {{ $labels.bucket }} of pool {{ $labels.pool }} is 80% spent for {{ $value }} of its holders."
+      cure: "admitctl budgets names them. Raise the budget, or let it run out."
+      runbook: docs/operate/runbook.md#admitbudgetlow
+  - alert: AdmitBudgetSpent
+    expr: max by (job, pool, bucket) (admit_budgets_passed{percent="100"}) > 0
+    for: 1m
+    labels: {severity: ticket}
+    annotations:
+      summary: "Budget {{ $labels.bucket }} of pool {{ $labels.pool }} is spent for {{ $value }} of its holders."
+      cure: "admitctl budgets names them. Raise the budget, or let it run out."
+      runbook: docs/operate/runbook.md#admitbudgetspent

@@ -18,7 +18,7 @@ chromium, open_url, secured_url, admin, reader, otp = sys.argv[1:]
 VIEWS = {
     "queued": ("report-1", ["Cancel job otp-1", "Cancel job report-1"]),
     "running": ("running-1", ["Revoke the permit of running-1", "Cancel job running-1"]),
-    "dead": ("dead-1", ["Redrive all matching jobs", "Redrive job dead-1"]),
+    "dead": ("dead-1", ["Redrive all jobs shown", "Redrive job dead-1"]),
     "job?tenant=acme&key=dead-1": ("Dead since", ["Redrive job dead-1", "Cancel job dead-1"]),
     "?show=acme": (
         "Settings come from",

@@ -68,8 +68,8 @@ def redrives(page: Page) -> None:
 
     page.get_by_role("link", name="TimeoutError").first.click()
     expect(rows(page)).to_have_text(["job-1", "job-10", "job-3", "job-2"])
-    expect(ask(page, "Redrive all matching jobs")).to_contain_text("4 dead jobs")
-    api.kill("initech", "late", "TimeoutError")  # was not confirmed
+    api.kill("initech", "late", "TimeoutError")  # is not shown
+    expect(ask(page, "Redrive all jobs shown")).to_contain_text("4 dead jobs")
     confirm(page, "Redrove 4 jobs.")
     expect(rows(page)).to_have_text(["late"])
     assert api.keys("acme", "DEAD") == ["job-20"]
@@ -175,7 +175,7 @@ def explains_revokes_and_cancels(page: Page) -> None:
     expect(page.locator(".attempts tbody tr")).to_have_text([re.compile("#1.*EXPIRED.*admit.revoked.*worker-7")])
     shoot(page, "job-retry")
     act(page, "Cancel job charge+1", "Cancelled job charge+1.")
-    expect(page.locator(".status")).to_contain_text("has no job with this key")
+    expect(page.locator(".job h3 .tag")).to_have_text("cancelled")
     assert api.keys("shop", "QUEUED") == ["ship/1"]
 
     for worker in ("worker-8", "worker-9"):
@@ -265,6 +265,33 @@ def charts_follow_the_period(page: Page) -> None:
             expect(page.locator(chart).first).to_have_attribute("data-goes-back", re.compile(seconds))
 
 
+def redrives_one_page(page: Page) -> None:
+    for i in reversed(range(52)):
+        api.kill("paged", f"p-{i:02}", "TimeoutError")
+    page.goto(url + "#jobs/dead?tenant=paged")
+    act(page, "Redrive all jobs shown", "Redrove 50 jobs.")
+    assert api.keys("paged", "DEAD") == ["p-50", "p-51"]
+
+
+def finds_a_finished_job(page: Page) -> None:
+    page.goto(url + "#jobs/job?tenant=billing&key=invoice%2B7")
+    expect(page.locator(".status")).to_contain_text("has no job with this key")
+    token = api.start("billing", "invoice+7", MARKUP)
+    page.goto(url + "#jobs/running?tenant=billing")
+    expect(page.locator("[data-label='running for']")).to_have_text(re.compile(r"^[\d.]+ m?s$"))
+    api.send("AdmissionService/Release", {"token": token})
+    page.get_by_role("link", name="Finished").click()
+    expect(page.locator("[data-label='outcome']").first).to_have_text("done")
+    shoot(page, "finished")
+    page.goto(url + "#jobs/search?key=invoice%2B7")
+    expect(rows(page)).to_have_text(["invoice+7"])
+    page.get_by_role("link", name="invoice+7").click()
+    expect(page.locator(".job h3 .tag")).to_have_text("done")
+    expect(page.locator(".job dl")).to_contain_text(MARKUP)
+    expect(page.get_by_role("link", name="Logs")).to_have_attribute("href", "https://logs.example/?q=invoice%2B7")
+    shoot(page, "done")
+
+
 def look(page: Page) -> None:
     wrong: list[str] = []
     page.on("pageerror", lambda error: wrong.append(str(error)))
@@ -277,6 +304,8 @@ def look(page: Page) -> None:
     pauses_and_resumes(page)
     knows_no_imaginary_tenant(page)
     shows_waits(page)
+    redrives_one_page(page)
+    finds_a_finished_job(page)
     charts_follow_the_period(page)
     expect(page.locator("#trouble")).to_be_hidden()
     assert not wrong, wrong

@@ -60,11 +60,17 @@ func (b *bill) costs(u provider.Usage, price float64) client.Amounts {
 			costs[meter] = 0
 		}
 	}
+	if all[meterCacheRead] = u[provider.CacheRead]; b.call.Generates() {
+		b.limits.ledger.addMeters(costs, all)
+	}
 	costs[noMeter] = total
 	return costs
 }
 
 func (b *bill) costsOf(r provider.Report) client.Amounts {
+	if _, priced := b.prices.ofModel(b.call.Model(), r.Model); !priced && !b.limits.counts(provider.MeterMoney) {
+		return b.costs(r.Total(), 0) // only a budget needs a guess
+	}
 	return b.costs(r.Total(), b.prices.ofReport(b.call.Model(), r))
 }
 

@@ -125,14 +125,14 @@ func (x *exchange) prepare(req *provider.Request) (refused *refusal) {
 	if x.call, err = r.provider.Read(req); err != nil {
 		return refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)
 	}
+	p, refused := r.policy()
+	if refused != nil {
+		return refused
+	}
 	if x.call.Kind == provider.Free {
 		name, lists := req.ListsModels()
 		x.listsModels = lists && name == ""
-	} else if x.work.Keys, refused = r.keysOf(x.in.Header, req); refused != nil {
-		return refused
-	}
-	p, refused := r.policy()
-	if refused != nil {
+	} else if x.work.Keys, refused = x.keysOf(req, p); refused != nil {
 		return refused
 	}
 	return x.plan(p)

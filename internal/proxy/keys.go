@@ -14,9 +14,10 @@ import (
 // maxKeyBytes is the longest value of a key that admit accepts.
 const maxKeyBytes = 256
 
-// keysOf returns a request's values for KEY buckets, or nil.
-func (r *route) keysOf(h http.Header, req *provider.Request) (*client.Keys, *refusal) {
-	keys := client.Keys{}
+// keysOf returns a request's values for KEY buckets and the ledger, or nil.
+func (x *exchange) keysOf(req *provider.Request, p *pool) (*client.Keys, *refusal) {
+	r, h, keys := x.route, x.in.Header, client.Keys{}
+	p.ledger.addKeys(keys, r, &x.call, req)
 	for _, k := range r.Keys {
 		if n := len(h.Values(k.Header)); n > 1 {
 			return nil, repeatedHeader(k.Header, n)

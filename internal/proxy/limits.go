@@ -51,6 +51,7 @@ type limits struct {
 	pacers   []*pacer
 	// shared says that it has buckets, and that the proxy may lease tokens of all but the KEY buckets.
 	shared bool
+	ledger *ledger
 }
 
 // meterUse describes the buckets that count one meter.
@@ -63,7 +64,7 @@ type meterUse struct {
 }
 
 func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
-	l := &limits{meters: map[string]meterUse{}, budgets: map[string]*admitv1.Bucket{}, observed: map[string][]*admitv1.Bucket{}}
+	l := &limits{ledger: &p.ledger, meters: map[string]meterUse{}, budgets: map[string]*admitv1.Bucket{}, observed: map[string][]*admitv1.Bucket{}}
 	var leasable, others int
 	var ownIsCap bool
 	for _, b := range buckets {

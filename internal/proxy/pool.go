@@ -35,6 +35,7 @@ type pool struct {
 	refunds bool
 	// maxPause is the longest that a refusal holds other calls.
 	maxPause time.Duration
+	ledger   ledger
 }
 
 func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
@@ -46,6 +47,7 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	if resp.GetPool().GetEnforcement() != admitv1.Pool_SHADOW {
 		p.pacers, p.maxPause = newPacers(buckets, old), cmp.Or(resp.GetPool().GetMaxPause().AsDuration(), defaultMaxPause)
 	}
+	p.ledger = newLedger(resp.GetPool().GetUsage())
 	p.limits = map[string]*limits{"": p.limitsOf(buckets, "")}
 	lanes := resp.GetPool().GetLanes()
 	p.limits[""].lane = max(len(lanes)-1, 0)

@@ -29,16 +29,19 @@ const (
 
 var OutputFormats = []string{OutputText, OutputJSON, OutputYAML}
 
-// OutputFlag is --output: one of the formats.
-type OutputFlag struct{ Format *string }
+// OutputFlag is --output: one of OutputFormats, or of the Extra ones of a command.
+type OutputFlag struct {
+	Format *string
+	Extra  []string
+}
 
 func (f *OutputFlag) String() string { return *f.Format }
 
 func (f *OutputFlag) Type() string { return "format" }
 
 func (f *OutputFlag) Set(s string) error {
-	if !slices.Contains(OutputFormats, s) {
-		return fmt.Errorf("expected one of %s", strings.Join(OutputFormats, ", "))
+	if formats := slices.Concat(OutputFormats, f.Extra); !slices.Contains(formats, s) {
+		return fmt.Errorf("expected one of %s", strings.Join(formats, ", "))
 	}
 	*f.Format = s
 	return nil

@@ -19,8 +19,8 @@ import (
 
 // staleReads are the commands that need nothing but a node's local state.
 var staleReads = []string{
-	"dead list", "due get", "due list", "explain", "health", "permit list",
-	"policy get", "policy history", "shed", "tenant get", "tenant list", "top",
+	"budgets", "dead list", "due finished", "due get", "due list", "explain", "health", "permit list",
+	"policy get", "policy history", "shed", "tenant get", "tenant list", "top", "usage",
 }
 
 // AddStaleFlag adds --stale to the read commands under cmd.

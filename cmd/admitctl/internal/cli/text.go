@@ -5,13 +5,17 @@ import (
 	"io"
 	"strings"
 
+	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
+
+// Amount prints tokens of a bucket, in currency units if it counts money.
+func Amount(of interface{ GetMoney() bool }, n int64) string { return policy.Amount(n, of.GetMoney()) }
 
 func BucketTable(w io.Writer, buckets []*admitv1.BucketHealth) {
 	Table(w, "BUCKET LEVEL CAPACITY STATE", func(row func(...any)) {
 		for _, b := range buckets {
-			row(b.GetBucket(), b.GetLevel(), b.GetCapacity(), BucketState(b, Rough(b.GetPausedFor())))
+			row(b.GetBucket(), Amount(b, b.GetLevel()), Amount(b, b.GetCapacity()), BucketState(b, Rough(b.GetPausedFor())))
 		}
 	})
 }
@@ -64,19 +68,19 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 		if l.GetCapacity() == 0 && l.GetUsed() == 0 {
 			continue // a pause or a yield has no amounts
 		}
-		fmt.Fprintf(&b, " (%d of %d used", l.GetUsed(), l.GetCapacity())
+		fmt.Fprintf(&b, " (%s of %s used", Amount(l, l.GetUsed()), Amount(l, l.GetCapacity()))
 		if l.GetRefundable() > 0 {
-			fmt.Fprintf(&b, ", %d of them refundable", l.GetRefundable())
+			fmt.Fprintf(&b, ", %s of them refundable", Amount(l, l.GetRefundable()))
 		}
 		own := l.GetScope() == admitv1.Limit_SCOPE_TENANT || l.GetScope() == admitv1.Limit_SCOPE_KEY
 		switch {
 		case l.GetReserve() <= 0:
 		case own && !strings.HasPrefix(l.GetName(), "limits."): // those reserve for the highest lane
-			fmt.Fprintf(&b, ", %d set aside for the tenant's earlier work", l.GetReserve())
+			fmt.Fprintf(&b, ", %s set aside for the tenant's earlier work", Amount(l, l.GetReserve()))
 		case s.GetReason() == admitv1.Reason_REASON_FAIR_SHARE:
-			fmt.Fprintf(&b, ", %d kept for others", l.GetReserve())
+			fmt.Fprintf(&b, ", %s kept for others", Amount(l, l.GetReserve()))
 		default:
-			fmt.Fprintf(&b, ", %d reserved for others", l.GetReserve())
+			fmt.Fprintf(&b, ", %s reserved for others", Amount(l, l.GetReserve()))
 		}
 		b.WriteString(")")
 	}

@@ -21,7 +21,7 @@ func (a *app) dueCommand() *cobra.Command {
 		Short:   "Schedule, show, list and cancel due work",
 		Example: "  admitctl due schedule email --tenant acme --key welcome-1 --in 10m",
 	}
-	cmd.AddCommand(a.dueScheduleCommand(), a.dueListCommand(), a.dueGetCommand(), a.dueCancelCommand())
+	cmd.AddCommand(a.dueScheduleCommand(), a.dueListCommand(), a.dueGetCommand(), a.dueFinishedCommand(), a.dueCancelCommand())
 	return cli.Group(cmd)
 }
 

@@ -165,7 +165,7 @@ func (a *app) grantText(w io.Writer, d client.Decision) {
 	if len(p.Limits()) > 0 {
 		cli.Table(cli.TextWriter(a.Stderr), "BUCKET SCOPE REMAINING CAPACITY FULL-IN", func(row func(...any)) {
 			for _, l := range p.Limits() {
-				row(l.GetBucket(), cli.APIName(l.GetScope(), "SCOPE_"), l.GetRemaining(), l.GetCapacity(), cli.Rough(l.GetFullIn()))
+				row(l.GetBucket(), cli.APIName(l.GetScope(), "SCOPE_"), cli.Amount(l, l.GetRemaining()), cli.Amount(l, l.GetCapacity()), cli.Rough(l.GetFullIn()))
 			}
 		})
 	}

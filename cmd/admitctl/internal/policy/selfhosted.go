@@ -47,6 +47,7 @@ func selfHostedPolicy(pool string, slots int64) string {
 pools:
 - name: %s
   fairness: {unit: TIME}  # tenants share slot time, by weight
+  usage: {by: [model]}  # for admitctl usage; add user to tell a tenant's users apart
   %s
   lanes: [{name: interactive}, {name: batch}]
   categories: {interactive: interactive, batch: batch}

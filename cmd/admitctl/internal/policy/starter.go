@@ -121,7 +121,11 @@ func (a *llmAccount) policy() string {
 pools:
 - name: %s
   fairness: {unit: COST}  # tenants share tokens, by weight
+  usage: {by: [model]}  # for admitctl usage; add user to tell a tenant's users apart
 `, a.provider, yamlName(a.pool))
+	if a.moneyBudget > 0 || a.tokenBudget > 0 {
+		b.WriteString("  events: {}  # also when a tenant has spent 80% and 100% of a budget\n")
+	}
 	if len(a.models) > 0 {
 		unlisted := "a model that is not listed has no limit"
 		if len(a.shared) > 0 {
@@ -196,6 +200,7 @@ func emailPolicy(pool string, limits map[string]int64) string {
 pools:
 - name: %s
   fairness: {unit: GRANT}
+  usage: {}  # for admitctl usage
   lanes:
   - {name: urgent}
   - {name: bulk, leave_tokens: {%s}}  # kept for urgent requests; remove it if you have none

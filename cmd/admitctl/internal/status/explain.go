@@ -307,7 +307,8 @@ func limitsText(w io.Writer, limits []*admitv1.ConsultedLimit) {
 			if c.GetReason() != admitv1.Reason_REASON_UNSPECIFIED {
 				blocks = cli.APIName(c.GetReason(), "REASON_")
 			}
-			row(l.GetName(), cli.APIName(l.GetScope(), "SCOPE_"), l.GetUsed(), l.GetAsked(), l.GetCapacity(), l.GetReserve(), blocks, cli.Rough(l.GetRetryAfter()))
+			row(l.GetName(), cli.APIName(l.GetScope(), "SCOPE_"), cli.Amount(l, l.GetUsed()), cli.Amount(l, l.GetAsked()),
+				cli.Amount(l, l.GetCapacity()), cli.Amount(l, l.GetReserve()), blocks, cli.Rough(l.GetRetryAfter()))
 		}
 	})
 	for _, c := range limits {

@@ -166,7 +166,7 @@ func (v topView) frame() string {
 			add("%-24s %17d %9d %8d %8s %8s", clip(l.GetLane(), 24), l.GetActive(), l.GetDepth(), l.GetWaiting(), brief(l.GetOldestAge().AsDuration()), laneText(l))
 		}
 		for _, b := range v.pool.GetBuckets()[:min(most-1, len(v.pool.GetBuckets()))] {
-			add("bucket %-17s %17s %s %s", clip(b.GetBucket(), 17), fmt.Sprintf("%d of %d", b.GetLevel(), b.GetCapacity()),
+			add("bucket %-17s %17s %s %s", clip(b.GetBucket(), 17), cli.Amount(b, b.GetLevel())+" of "+cli.Amount(b, b.GetCapacity()),
 				gauge(b.GetLevel(), b.GetCapacity(), 24), cli.BucketState(b, brief(b.GetPausedFor().AsDuration())))
 		}
 		add("")

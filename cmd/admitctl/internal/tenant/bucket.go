@@ -85,10 +85,16 @@ type credited interface {
 	GetReturned() int64
 	GetAvailable() int64
 	GetCapacity() int64
+	GetMoney() bool
 }
 
 func (a *app) printCredit(pool, bucket string, resp credited) error {
-	a.Say("bucket %s of pool %s got %d back and holds %d of %d tokens", bucket, pool, resp.GetReturned(), resp.GetAvailable(), resp.GetCapacity())
+	unit := "tokens"
+	if resp.GetMoney() {
+		unit = "in money (a token is a millionth)"
+	}
+	a.Say("bucket %s of pool %s got %s back and holds %s of %s %s", bucket, pool,
+		cli.Amount(resp, resp.GetReturned()), cli.Amount(resp, resp.GetAvailable()), cli.Amount(resp, resp.GetCapacity()), unit)
 	if resp.GetReturned() == 0 && resp.GetAvailable() < resp.GetCapacity() {
 		a.Say("live permits or token shares hold the others, which return when those end")
 	}

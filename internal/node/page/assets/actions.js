@@ -123,8 +123,33 @@ export function redriveButton(pool, entry) {
   });
 }
 
-export function redriveAllButton(pool, filter) {
-  return button("DueWorkService/Redrive", "Redrive all", "matching jobs", async () => {
+// redriveAllButtons has one for the entries that are shown, which are all that matched unless the list is `paged`.
+export function redriveAllButtons(pool, filter, entries, paged) {
+  const whole = () => redrive(pool, filter, { entries });
+  return [
+    button("DueWorkService/Redrive", "Redrive all", "jobs shown", paged ? () => ({ ...whole(), run: () => redriveEach(pool, filter, entries) }) : whole),
+    paged && redrivePagesButton(pool, filter),
+  ];
+}
+
+async function redriveEach(pool, filter, entries) {
+  let done = 0;
+  for (const { tenant, key } of entries) done += await redriveOldest(pool, { ...filter, tenant, key_prefix: key, exact_key: true }, 1);
+  return `Redrove ${plural(done, "job")}.`;
+}
+
+async function redriveOldest(pool, filter, most) {
+  let done = 0, page_token = "";
+  do {
+    const response = await write("DueWorkService/Redrive", { pool, filter, limit: most - done, page_token });
+    done += number(response.redriven);
+    page_token = response.next_page_token;
+  } while (page_token && done < most);
+  return done;
+}
+
+function redrivePagesButton(pool, filter) {
+  return button("DueWorkService/Redrive", "Redrive every page", "of matching jobs", async () => {
     const found = await matching(pool, filter);
     if (found.entries.length === 0) throw new Error("No dead jobs match.");
     return redrive(pool, filter, found, found.more && `Over ${count(mostRedriven)} jobs match, and those dead the longest go first. For all of them, use admitctl dead redrive.`);
@@ -148,13 +173,7 @@ function redrive(pool, filter, { entries, more }, warning) {
     async run() {
       const still = new Set((await matching(pool, filter)).entries.map(identity));
       if (!more && !entries.every((e) => still.has(identity(e)))) throw new Error("The matching dead jobs have changed, so nothing was redriven. Go back and try again.");
-      let done = 0, page_token = "";
-      do {
-        const response = await write("DueWorkService/Redrive", { pool, filter, limit: entries.length - done, page_token });
-        done += number(response.redriven);
-        page_token = response.next_page_token;
-      } while (page_token && done < entries.length);
-      return `Redrove ${plural(done, "job")}.`;
+      return `Redrove ${plural(await redriveOldest(pool, filter, entries.length), "job")}.`;
     },
   };
 }

@@ -9,6 +9,7 @@ const dark = matchMedia("(prefers-color-scheme: dark)");
 // chart returns a chart element. `times` are Unix seconds, and each of `series` has a name,
 // values, format (for a value) and color (a CSS variable). A series can be dashed, or use
 // the right axis. With `whole`, the axes count whole numbers, and with `durations` seconds.
+// With `days`, the times are midnights in UTC, the series are stacked bars, and `tick` formats the axis.
 export function chart(label, model) {
   const { times } = model;
   const node = h("time-chart", {
@@ -36,7 +37,7 @@ class TimeChart extends HTMLElement {
 
   connectedCallback() {
     this.#tip = h("div", { class: "tip", hidden: true });
-    this.#plot = new uPlot(options(this, (plot) => this.#showValues(plot)), columns(this.#model), this);
+    this.#plot = new uPlot((this.#model.days ? dayOptions : options)(this, (plot) => this.#showValues(plot)), columns(this.#model), this);
     this.#plot.over.append(this.#tip);
     this.#size.observe(this);
     this.onkeydown = (event) => this.#step(event);
@@ -55,7 +56,7 @@ class TimeChart extends HTMLElement {
     const { idx, left } = plot.cursor, { times, series } = this.#model;
     this.#tip.hidden = times[idx] === undefined;
     if (this.#tip.hidden) return;
-    this.#tip.replaceChildren(h("b", {}, clock(times[idx])), ...series.map((s) =>
+    this.#tip.replaceChildren(h("b", {}, (this.#model.days ? dayName : clock)(times[idx])), ...series.map((s) =>
       h("span", { class: "key " + s.color }, s.name, " ", h("b", {}, s.format(s.values[idx])))));
     const width = this.#tip.offsetWidth;
     this.#tip.style.left = Math.max(0, left + 12 + width > plot.over.clientWidth ? left - 12 - width : left + 12) + "px";
@@ -79,7 +80,27 @@ function inUnitOf(step, seconds) {
   return `${compact(seconds / (size || 1))} ${unit}`;
 }
 
-const columns = (model) => [model.times, ...model.series.map((s) => s.values)];
+const columns = (model) => [model.times, ...model.days ? stack(model.series) : model.series.map((s) => s.values)];
+
+// stack returns the running totals, tallest first: each bar is drawn over the one before.
+const stack = (series) => series.reduce((below, s) => [s.values.map((v, i) => Math.max(v, 0) + (below[0]?.[i] ?? 0)), ...below], []);
+
+const day = 86400;
+const dayName = (time) => new Date(time * 1000).toLocaleDateString("en", { month: "short", day: "numeric", timeZone: "UTC" });
+
+function dayOptions(node, onCursor) {
+  const base = options(node, onCursor), [timeAxis, valueAxis] = base.axes, paths = uPlot.paths.bars({ size: [0.8, 64] });
+  return {
+    ...base,
+    cursor: { ...base.cursor, points: { show: false } },
+    scales: { ...base.scales, x: { time: false, range: () => [node.model.times[0] - day / 2, node.model.times.at(-1) + day / 2] } },
+    axes: [
+      { ...timeAxis, space: 60, incrs: [1, 2, 7, 14, 30, 60, 120, 365].map((n) => n * day), values: (_, ticks) => ticks.map(dayName) },
+      { ...valueAxis, size: 56, values: (_, ticks) => ticks.map(node.model.tick) },
+    ],
+    series: [{}, ...base.series.slice(1).reverse().map((s) => ({ paths, fill: s.stroke, width: 0, points: { show: false } }))],
+  };
+}
 
 function options(node, onCursor) {
   const style = getComputedStyle(node), color = (name) => style.getPropertyValue("--" + name).trim();

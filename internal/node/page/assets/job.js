@@ -7,6 +7,7 @@ import { inPool } from "./route.js";
 import { tenantLink } from "./shares.js";
 import { ahead, limitTable } from "./limits.js";
 import { cancelButton, pauseButton, revokeWorkerButton } from "./actions.js";
+import { finishedFacts, logsLink, notRecorded, outcomeTag, readFinished } from "./finished.js";
 import { failureCode, jobButtons, jobLink, jobTable, outcome, stateOf, stateTag, text, time } from "./rows.js";
 
 // readJob keeps the dead runs of `before`, because listing them scans the tenant's entries.
@@ -18,21 +19,26 @@ export async function readJob({ pool, tenant, key }, before) {
   } catch (failure) {
     if (failure.reason !== "ENTRY_NOT_FOUND") throw failure;
   }
+  const finished = await readFinished({ pool, tenant, key });
   // The dead runs of a recurring job are separate entries, and outlive it.
   const entry = why?.entry.entry;
-  if (entry && !entry.every && !entry.cadence) return { why, deadRuns: [] };
+  if (entry && !entry.every && !entry.cadence) return { why, finished, deadRuns: [] };
   const deadRuns = before?.deadRuns ?? (await read("DueWorkService/ListDead", { pool, filter: { tenant, key_prefix: key, exact_key: true } })).entries;
-  return { why, deadRuns: deadRuns ?? [] };
+  return { why, finished, deadRuns: deadRuns ?? [] };
 }
 
 export function jobView({ pool }, { route, found }) {
   const title = h("bdi", {}, route.key), why = found?.why, entry = why?.entry.entry;
   if (!found) return part("job", title, "", h("p", { class: "none" }, "Loading…"));
   if (found.failure) return part("job", title, "", h("p", { class: "trouble", role: "alert" }, found.failure));
+  const { jobs: [ended] = [], url, recorded } = found.finished;
   return [
-    entry ? part("job", [title, stateTag(entry)], "", h("p", { class: "status" }, status(why, entry)), facts(entry), buttons(pool, why, entry))
-      : part("job", title, "", h("p", { class: "status" }, "Tenant ", text(route.tenant), " has no job with this key. A job is removed when it finishes or is cancelled. ",
+    entry ? part("job", [title, stateTag(entry)], logsLink(url), h("p", { class: "status" }, status(why, entry)), facts(entry), buttons(pool, why, entry))
+      : ended ? part("job", [title, outcomeTag(ended)], logsLink(url), finishedFacts(ended))
+      : part("job", title, logsLink(url), h("p", { class: "status" }, "Tenant ", text(route.tenant), " has no job with this key",
+        recorded ? ", and none has finished recently. " : [". A job is removed when it finishes or is cancelled. ", notRecorded(), " "],
         h("a", { class: "link", href: inPool("search", { key: route.key }) }, "Search all tenants"))),
+    entry && ended && stateOf(entry) !== "DEAD" && part("last-run", ["Previous run", outcomeTag(ended)], "", finishedFacts(ended)),
     entry && part("attempts", "Failed attempts", "the last 8 at most, oldest first", attempts(entry)),
     why?.limits && part("job-limits", "Limits", "", limitTable("Limits", why)),
     found.deadRuns.length > 0 && part("dead-runs", "Dead runs", "", jobTable(pool, "Dead runs", ["due", "died", "attempts", "outcome", "failure code", "worker"], found.deadRuns)),
@@ -44,7 +50,7 @@ function status(why, entry) {
   if (stateOf(entry) === "DEAD") return ["Dead since ", time(entry.died_at), `: ${outcome(last)}`, last.failure_code && [" with ", text(last.failure_code)], ". It does not run again unless it is redriven."];
   if (stateOf(entry) === "CLAIMED") {
     const permit = why.permit?.permit ?? {};
-    return ["Running", entry.worker_id && [" on ", text(entry.worker_id)], ". ",
+    return ["Running", entry.worker_id && [" on ", text(entry.worker_id)], " since ", time(entry.claimed_at), ". ",
       permit.expires_in && `Its permit expires in ${span(permit.expires_in)}${permit.at_max_hold ? ", at its max_hold" : " unless it is renewed"}.`];
   }
   const due = due_in !== undefined && `${number(entry.attempts) ? "The next attempt is due" : "Due"} in ${span(due_in)}. `;

@@ -1,7 +1,7 @@
 // The limits and the queue position in an explanation.
 
 import { h, table } from "./dom.js";
-import { count, frees, number, reason, short } from "./words.js";
+import { amount, count, frees, number, reason, short } from "./words.js";
 
 export function limitTable(caption, explanation) {
   const limits = (explanation.limits ?? []).map((l) => ({ ...l.limit, reason: l.reason, blocks: !["", "UNSPECIFIED"].includes(reason(l.reason)) }));
@@ -9,7 +9,7 @@ export function limitTable(caption, explanation) {
     limits.map((l) => ({
       key: l.name + l.scope, class: l.blocks ? "blocks" : "",
       cells: [h("span", {}, l.blocks && h("span", { class: "dot", "aria-label": "blocks: " }), l.name, h("small", {}, " " + short(l.scope, "SCOPE_").toLowerCase())),
-        count(l.used), count(l.capacity), number(l.reserve) ? count(l.reserve) : "–", frees(l)],
+        amount(l, l.used), amount(l, l.capacity), number(l.reserve) ? amount(l, l.reserve) : "–", frees(l)],
     })), "No limits apply.");
 }
 

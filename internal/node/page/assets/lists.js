@@ -4,7 +4,8 @@ import { read } from "./api.js";
 import { h, part } from "./dom.js";
 import { clock } from "./words.js";
 import { go, here, inPool } from "./route.js";
-import { redriveAllButton } from "./actions.js";
+import { redriveAllButtons } from "./actions.js";
+import { finishedTable, notRecorded, readFinished } from "./finished.js";
 import { jobTable, permitTable } from "./rows.js";
 
 const page_size = 50;
@@ -16,6 +17,11 @@ const readEntries = (r, state) => read("DueWorkService/ListEntries", {
   pool: r.pool, tenant: r.tenant, lane: r.lane, key_prefix: r.key, exact_key: r.exact_key, state, page_size, page_token: r.page,
 });
 
+async function readRunning(route) {
+  const page = await readEntries(route, "ENTRY_STATE_CLAIMED");
+  return { ...page, entries: page.entries?.map((e) => ({ ...e, seen_at: Date.now() })) };
+}
+
 const jobs = (...columns) => (pool, title, found, none) => jobTable(pool, title, columns, found.entries ?? [], none);
 
 export const lists = new Map(Object.entries({
@@ -24,12 +30,17 @@ export const lists = new Map(Object.entries({
     table: jobs("key", "tenant", "lane", "due", "attempts", "lock key", "failure code"),
   },
   running: {
-    title: "Running jobs", order: "by due time", filters: ["key", "tenant", "lane"], read: (r) => readEntries(r, "ENTRY_STATE_CLAIMED"),
-    table: jobs("key", "tenant", "lane", "due", "attempts", "lock key", "worker"),
+    title: "Running jobs", order: "by due time", filters: ["key", "tenant", "lane"], read: readRunning,
+    table: jobs("key", "tenant", "lane", "due", "running for", "attempts", "lock key", "worker"),
   },
   dead: {
     title: "Dead jobs", order: "by tenant and key", filters: ["key", "tenant", "lane", "code"], read: readDead,
     table: jobs("key", "tenant", "lane", "died", "outcome", "failure code", "worker"),
+  },
+  finished: {
+    title: "Finished jobs", order: "newest first", filters: ["job", "tenant"],
+    read: (r) => readFinished({ pool: r.pool, tenant: r.tenant, key: r.job, page_size, page_token: r.page }),
+    table: (_, title, found, none) => found.recorded ? finishedTable(title, found.jobs ?? [], none) : h("p", { class: "none" }, notRecorded()),
   },
   permits: {
     title: "Permits", order: "oldest first", filters: ["tenant"],
@@ -38,7 +49,10 @@ export const lists = new Map(Object.entries({
   },
   search: {
     title: "Jobs", order: "exact matches first", filters: ["key", "tenant"], read: search,
-    table: jobs("key", "state", "tenant", "lane", "due", "attempts", "failure code"),
+    table: (pool, title, found, none) => [
+      (found.entries.length > 0 || found.finished.length === 0) && jobTable(pool, title, ["key", "state", "tenant", "lane", "due", "attempts", "failure code"], found.entries, none),
+      found.finished.length > 0 && [h("h4", {}, "Finished"), finishedTable("Finished jobs", found.finished)],
+    ],
   },
 }));
 
@@ -48,7 +62,9 @@ async function search({ pool, tenant, key }) {
   const entriesOf = (pages) => pages.flatMap((p) => p.entries ?? []);
   const pages = await find(), more = pages.some((p) => p.next_page_token);
   const exact = entriesOf(more && key ? await find(true) : pages).filter((e) => e.key === key);
-  return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more };
+  const ended = key && (await readFinished({ pool, tenant, key })).jobs || [];
+  const finished = ended.filter((j) => !exact.some((e) => e.tenant === j.tenant));
+  return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more, finished };
 }
 
 export async function readList(route) {
@@ -62,7 +78,7 @@ export function listView(pool, { route, found }, act) {
   const none = route.page ? "This page is empty now." : `No ${list.title.toLowerCase()}${filtered ? " match" : ""}.`;
   return part("list", list.title, found?.at && `${list.order}, as of ${clock(found.at)}`,
     h("div", { class: "toolbar" }, filters(pool, route, list.filters, act),
-      h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButton(pool.pool, deadFilter(route)),
+      h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButtons(pool.pool, deadFilter(route), found.entries, Boolean(route.page || found.next_page_token)),
         h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),
     !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none),
     found?.more && h("p", { class: "note" }, "More jobs start with this text. Page through the ",
@@ -70,7 +86,7 @@ export function listView(pool, { route, found }, act) {
     pager(route.page, found?.next_page_token));
 }
 
-const labels = { key: "Key starts with", tenant: "Tenant", lane: "Lane", code: "Failure code" };
+const labels = { job: "Key", key: "Key starts with", tenant: "Tenant", lane: "Lane", code: "Failure code" };
 
 function filters(pool, route, names, act) {
   const field = (name, value = route[name] ?? "") => name !== "lane" ? h("input", { name, value, autocomplete: "off", spellcheck: "false" })

@@ -10,6 +10,7 @@ import { showTenant, refreshTenant } from "./tenant.js";
 import { current, here, href } from "./route.js";
 import { lists, readList } from "./lists.js";
 import { readJob } from "./job.js";
+import { readUsage } from "./usage.js";
 import { dismiss } from "./actions.js";
 
 const beat = 1000; // how often the page asks, in ms
@@ -54,9 +55,9 @@ async function look() {
 // contentOf is the part of a URL that decides which jobs are shown.
 const contentOf = (route) => href({ ...route, show: "", show_lane: "" });
 
-// load reads the current list or job. Only the newest call shows its result.
+// load reads the current list, report or job. Only the newest call shows its result.
 async function load(before) {
-  const { route } = seen, turn = ++loads, reader = route.view === "job" ? readJob : lists.has(route.view) && readList;
+  const { route } = seen, turn = ++loads, reader = route.view === "job" ? readJob : route.view === "usage" ? readUsage : lists.has(route.view) && readList;
   loaded = contentOf(route);
   loading = Boolean(reader);
   if (!reader) return;

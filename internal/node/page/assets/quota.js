@@ -1,7 +1,7 @@
 // What is left in a pool's and its tenants' buckets.
 
 import { h, part, bar } from "./dom.js";
-import { count, number, span } from "./words.js";
+import { amount, count, number, span } from "./words.js";
 import { tenantLink } from "./shares.js";
 import { pauseButton } from "./actions.js";
 import { adaptiveRule, limitChart } from "./adaptive.js";
@@ -30,8 +30,8 @@ export function gauge(b, policy, { tenant, owner, button, samples }) {
   const low = b.paused || left(b) < 0.1;
   return h("li", { "data-key": tenant ? `${tenant.share.id} ${b.bucket}` : b.bucket },
     h("span", {}, owner && [owner, " "], b.bucket, b.paused && h("span", { class: "tag bad" }, b.blocked ? "blocked" : b.paused_for === undefined ? "paused" : "paused for " + span(b.paused_for)), button),
-    h("span", { class: "n" }, h("b", { class: low ? "bad" : null }, count(b.level)), h("small", {}, " of " + count(b.capacity))),
-    bar(number(b.level), number(b.capacity), `${count(b.level)} of ${count(b.capacity)} tokens`, undefined, low ? "bad" : ""),
+    h("span", { class: "n" }, h("b", { class: low ? "bad" : null }, amount(b, b.level)), h("small", {}, " of " + amount(b, b.capacity))),
+    bar(number(b.level), number(b.capacity), `${amount(b, b.level)} of ${amount(b, b.capacity)}${b.money ? "" : " tokens"}`, undefined, low ? "bad" : ""),
     h("small", { class: "rule" }, b.concurrent && !b.blocked ? inUse(b) : rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`),
     b.adaptive && [adaptiveRule(b.adaptive), samples && limitChart(b.bucket, samples)]);
 }
@@ -39,7 +39,7 @@ export function gauge(b, policy, { tenant, owner, button, samples }) {
 export function quota(pool, policy, seen) {
   const lowest = (seen.tenants?.tenants ?? []).flatMap((tenant) => (tenant.buckets ?? []).map((b) => ({ tenant, b })))
     .filter(({ b }) => left(b) < 1).sort((x, y) => left(x.b) - left(y.b)).slice(0, 2);
-  return part("buckets", "Quota left", "tokens",
+  return part("buckets", "Quota left", "tokens or money",
     pool.buckets ? h("ul", { class: "gauges" }, pool.buckets.map((b) => gauge(b, policy, {
       button: !b.blocked && pauseButton(pool.pool, { bucket: b.bucket }, b.paused),
       samples: b.adaptive && pastLimits(pool.pool, b.bucket, seen.period.seconds),

@@ -20,6 +20,9 @@ export const failureCode = ({ failure_code: code }) =>
 // A dead row has no Cancel: for an occurrence of a recurring job, that would remove the job instead.
 export const jobButtons = (pool, e) => stateOf(e) === "DEAD" ? [redriveButton(pool, e)] : [e.fence && revokeButton(pool, e), cancelButton(pool, e)];
 
+// A list is read on demand, so this is the time up to then.
+const runningFor = (e) => span(Math.max(0, e.seen_at - Date.parse(e.claimed_at)) / 1000);
+
 const last = (e) => e.history?.at(-1) ?? {};
 const jobColumns = {
   key: (e) => jobLink(e.tenant, e.key),
@@ -27,6 +30,7 @@ const jobColumns = {
   tenant: (e) => tenantLink(e.tenant),
   lane: (e) => e.lane,
   due: (e) => [time(e.due_at), e.group_paused && [" ", h("span", { class: "tag warn" }, "group ", text(e.group), " paused")]],
+  "running for": runningFor,
   died: (e) => time(e.died_at),
   attempts: (e) => `${count(e.attempts)} of ${count(e.max_attempts)}`,
   "lock key": (e) => text(e.lock_key),

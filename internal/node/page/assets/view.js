@@ -8,6 +8,7 @@ import { go, here, href, inPool } from "./route.js";
 import { lanes, waits } from "./lanes.js";
 import { lists, listView } from "./lists.js";
 import { jobView } from "./job.js";
+import { usageView } from "./usage.js";
 import { permitTable } from "./rows.js";
 
 // view is the whole page: the pools, and one of them closely.
@@ -20,10 +21,10 @@ export function view(seen, act) {
   ];
 }
 
-const tabs = [["", "Overview"], ["queued", "Queued"], ["running", "Running"], ["dead", "Dead"], ["permits", "Permits"]];
+const tabs = [["", "Overview"], ["queued", "Queued"], ["running", "Running"], ["dead", "Dead"], ["finished", "Finished"], ["permits", "Permits"], ["usage", "Usage"]];
 
 function poolView(pool, seen, act) {
-  const { view } = seen.route, detail = view === "job" ? jobView : lists.has(view) && listView;
+  const { view } = seen.route, detail = view === "job" ? jobView : view === "usage" ? usageView : lists.has(view) && listView;
   return [
     h("div", { class: "pool-head", "data-key": "name" },
       h("h2", {}, pool.pool, pool.draining && h("span", { class: "tag warn" }, "draining")),

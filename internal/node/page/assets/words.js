@@ -11,6 +11,13 @@ export const plural = (v, word) => `${count(v)} ${noun(v, word)}`;
 const threeDigits = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 export const compact = (v) => threeDigits.format(v);
 
+// money writes millionths in currency units: cents, or two digits of less.
+const currency = new Intl.NumberFormat("en", { minimumFractionDigits: 2, maximumFractionDigits: 2 });
+export const money = (v) => number(v) === 0 || Math.abs(v) >= 10000 ? currency.format(number(v) / 1e6) : String(Number((v / 1e6).toPrecision(2)));
+
+// amount writes tokens of a bucket, a limit or a budget.
+export const amount = (of, v) => of.money ? money(v) : count(v);
+
 // rate and percent never round something to nothing, or a part to the whole.
 export const rate = (v) => v >= 10 ? count(Math.round(v)) : String(Number(v.toPrecision(2)));
 
@@ -25,7 +32,8 @@ export const clock = (time, withSeconds = true) => new Date(time * 1000).toTimeS
 // moment writes a timestamp, with its date unless that is today.
 export function moment(timestamp) {
   const date = new Date(timestamp), today = date.toDateString() === new Date().toDateString();
-  return (today ? "" : date.toLocaleDateString("en", { month: "short", day: "numeric" }) + " ") + clock(date / 1000, today);
+  const year = date.getFullYear() === new Date().getFullYear() ? undefined : "numeric";
+  return (today ? "" : date.toLocaleDateString("en", { month: "short", day: "numeric", year }) + " ") + clock(date / 1000, today);
 }
 
 // An Envoy descriptor may have no tenant.

@@ -1,0 +1,53 @@
+package usage
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func (a *app) budgetsCommand() *cobra.Command {
+	req := &admitv1.ListBudgetsRequest{}
+	cmd := &cobra.Command{
+		Use:   "budgets POOL",
+		Short: "Show how much of each budget is spent, and when it runs out",
+		Long: `List a pool's budgets, the most used first. A budget is a bucket that is
+one_shot, or has a window of an hour or more. RUNS-OUT assumes the pace of the
+last 7 days in the pool's usage ledger.`,
+		Example: "  admitctl budgets email --tenant acme",
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.Flags().StringVar(&req.Tenant, "tenant", "", "filter by tenant")
+	cmd.Flags().Int32Var(&req.Limit, "limit", 100, "maximum number of results, up to 1000")
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+		req.Pool = args[0]
+		resp, err := c.Usage().ListBudgets(ctx, req)
+		if err != nil {
+			return err
+		}
+		if shown := int64(len(resp.GetBudgets())); shown < resp.GetTotal() {
+			a.Say("showing %d of %d budgets", shown, resp.GetTotal())
+		}
+		return a.Print(resp, func(w io.Writer) { budgetTable(w, resp.GetBudgets()) })
+	})
+	return cmd
+}
+
+func budgetTable(w io.Writer, budgets []*admitv1.Budget) {
+	cli.Table(w, "TENANT BUCKET SPENT CAPACITY USED RUNS-OUT RESETS", func(row func(...any)) {
+		for _, b := range budgets {
+			runsOut := cli.Moment(b.GetRunsOutAt())
+			if b.GetSpent() >= b.GetCapacity() {
+				runsOut = "spent"
+			}
+			row(b.GetTenant(), b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()),
+				fmt.Sprintf("%d%%", 100*b.GetSpent()/b.GetCapacity()), runsOut, cli.Moment(b.GetResetsAt()))
+		}
+	})
+}

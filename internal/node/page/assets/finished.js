@@ -1,0 +1,34 @@
+// Jobs that have ended, from the pool's record of them.
+
+import { read } from "./api.js";
+import { fact, h, table } from "./dom.js";
+import { count, short, span } from "./words.js";
+import { tenantLink } from "./shares.js";
+import { jobLink, text, time } from "./rows.js";
+
+export const readFinished = (request) => read("DueWorkService/ListFinished", request);
+export const notRecorded = () => ["To keep finished jobs, add ", h("code", {}, "finished_jobs: {}"), " to the pool’s policy."];
+
+// The policy allows only http and https URLs.
+export const logsLink = (url) => url && h("a", { class: "link", href: url, target: "_blank", rel: "noopener noreferrer" }, "Logs");
+
+export function outcomeTag(job) {
+  const outcome = short(job.outcome, "OUTCOME_").toLowerCase();
+  return h("span", { class: "tag " + { done: "good", dead: "bad", cancelled: "warn" }[outcome] }, outcome);
+}
+
+const ranFor = (job) => job.started_at ? span((Date.parse(job.finished_at) - Date.parse(job.started_at)) / 1000) : "–";
+
+export function finishedTable(caption, jobs, none) {
+  const names = ["key", "tenant", "outcome", "finished", "ran for", "attempts", "worker", ...(jobs[0]?.url ? ["link"] : [])];
+  return table(caption, names.map((name) => ({ name })), jobs.map((j) => ({
+    key: `${j.tenant} ${j.key}`,
+    cells: [jobLink(j.tenant, j.key), tenantLink(j.tenant), outcomeTag(j), time(j.finished_at), ranFor(j), count(j.attempts), text(j.worker_id), logsLink(j.url)]
+      .slice(0, names.length),
+  })), none);
+}
+
+export const finishedFacts = (j) => h("dl", {},
+  fact("tenant", tenantLink(j.tenant)), j.category && fact("category", text(j.category)), fact("due", time(j.due_at)),
+  j.started_at && [fact("started", time(j.started_at)), fact("ran for", ranFor(j))], fact("finished", time(j.finished_at)), fact("attempts", count(j.attempts)),
+  j.worker_id && fact("worker", text(j.worker_id)), j.failure_code && fact("failure code", text(j.failure_code)));
