@@ -1,8 +1,8 @@
 package admission
 
 import (
-	"slices"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"

@@ -6,8 +6,8 @@
 package usage
 
 import (
-	"iter"
 	"errors"
+	"iter"
 	"slices"
 	"time"
 
