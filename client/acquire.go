@@ -139,7 +139,7 @@ type Decision struct {
 // then, the error is [ErrPermitLost]. If ctx ends just as the permit is granted, the client
 // releases it in the background, unless w.RequestID is set.
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
-	d, err := c.acquire(ctx, &w, w.request(), min(w.MaxWait, unlimited))
+	d, err := c.acquire(ctx, &w, w.request(), min(w.MaxWait, unlimited), withShedding)
 	if err != nil {
 		return Decision{}, err
 	}
@@ -153,7 +153,7 @@ func (c *Client) Take(ctx context.Context, w Work) error {
 	if c.shares != nil && c.shares.spend(&w) {
 		return nil
 	}
-	return c.TryDo(ctx, w, func(context.Context, *Permit) error { return nil })
+	return c.tryDo(ctx, &w, outcomeOnly, func(context.Context, *Permit) error { return nil })
 }
 
 // DryRun returns the decision that Acquire would get now. It does not wait or change
@@ -161,7 +161,7 @@ func (c *Client) Take(ctx context.Context, w Work) error {
 func (c *Client) DryRun(ctx context.Context, w Work) (Decision, error) {
 	req := w.request()
 	req.DryRun = true
-	return c.acquire(ctx, &w, req, 0)
+	return c.acquire(ctx, &w, req, 0, everything)
 }
 
 func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
@@ -288,14 +288,14 @@ func (c *Client) Release(ctx context.Context, token string, r Release) (admitv1.
 // ReleaseWithShedding is like [Client.Release], but also returns the state of the
 // permit's pool.
 func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Release) (admitv1.LeaseResult, *admitv1.Shedding, error) {
-	resp, err := c.release(ctx, token, r)
+	resp, err := c.release(&call{caller: ctx}, token, r, withShedding)
 	if resp.GetBucketIgnored() {
 		c.warnIgnored()
 	}
 	return resp.GetResult(), resp.GetShedding(), err
 }
 
-func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1.ReleaseResponse, error) {
+func (c *Client) release(rpc *call, token string, r Release, d detail) (*admitv1.ReleaseResponse, error) {
 	var resp *admitv1.ReleaseResponse
 	req := &admitv1.ReleaseRequest{
 		Token: token, Outcome: r.Outcome,
@@ -308,13 +308,13 @@ func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1
 	if r.Outcome != admitv1.Outcome_OUTCOME_UNSPECIFIED && r.Outcome != admitv1.Outcome_OUTCOME_DONE {
 		req.FailureCode = validFailureCode(r.FailureCode)
 	}
-	err := c.retry(ctx, func(ctx context.Context) (err error) {
-		resp, err = c.permits.Release(ctx, req)
+	err := c.attempts(rpc, retryPlan{waitsUntil: time.Now()}, func() (err error) {
+		resp, err = c.sendRelease(rpc, req, d)
 		return err
 	})
 	if req.FailureCode != "" && errinfo.RejectsField(err, "failure_code") { // its Unicode tables may be older
 		r.FailureCode = ""
-		return c.release(ctx, token, r)
+		return c.release(rpc, token, r, d)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("release a permit: %w", err)

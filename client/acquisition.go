@@ -15,7 +15,8 @@ import (
 // acquisition is one request for a permit, through all the calls that it takes.
 type acquisition struct {
 	client *Client
-	work   *Work
+	work   Work
+	detail detail
 	// req has no wait. It is replaced, not changed, once it has been sent.
 	req  *admitv1.AcquireRequest
 	wait longwait.Wait
@@ -31,8 +32,8 @@ type acquisition struct {
 }
 
 // acquire gets a decision, and waits up to total for a grant. With an error it returns the latest denial, if any.
-func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, total time.Duration) (_ Decision, err error) {
-	a := acquisition{client: c, work: w, req: req}
+func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, total time.Duration, d detail) (_ Decision, err error) {
+	a := acquisition{client: c, work: *w, detail: d, req: req}
 	if c.shares != nil && share.Eligible(req) {
 		if a.local = new(c.shares.Try(req)); a.local.Grant != nil {
 			return newDecision(a.local.Grant, time.Now()), nil
@@ -57,20 +58,23 @@ func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
 	if maxWait > 0 {
 		plan.waitsUntil = plan.waitsUntil.Add(max(maxWait, min(a.work.MaxWait, maxServerWait, time.Until(a.wait.Until))))
 	}
+	rpc := call{caller: ctx}
+	defer rpc.end()
 	if a.work.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, plan.waitsUntil.Add(a.work.Timeout))
-		defer cancel()
+		rpc.deadline = plan.waitsUntil.Add(a.work.Timeout)
 	}
-	mayOrphan := ctx.Err() == nil || a.last.Shed.GetQueued()
-	resp, err := a.decide(ctx, plan)
+	if !a.wait.Until.IsZero() {
+		rpc.client = a.client.lifetime
+	}
+	mayOrphan := rpc.cancelled() == nil || a.last.Shed.GetQueued()
+	resp, err := a.decide(&rpc, plan)
 	d := newDecision(resp, a.sentAt)
-	if err == nil && d.Permit.live() && !a.req.GetDryRun() {
-		err = a.client.confirm(ctx, d.Replayed, d.Permit)
+	if err == nil && d.Permit.dueOnArrival(d.Replayed) && !a.req.GetDryRun() {
+		err = a.client.confirm(rpc.context(), d.Replayed, d.Permit)
 	}
 	if err == nil {
 		a.last = d
-	} else if mayOrphan && gaveUp(ctx, err) {
+	} else if mayOrphan && gaveUp(rpc.context(), err) {
 		a.abandon()
 	}
 	return err
@@ -78,22 +82,25 @@ func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
 
 // abandon releases what the request may yet be granted. A caller with its own request ID may come back for that.
 func (a *acquisition) abandon() {
-	if w := a.work; w.RequestID == "" && !a.req.GetDryRun() && (!w.RateOnly || w.Settle) {
+	if w := &a.work; w.RequestID == "" && !a.req.GetDryRun() && (!w.RateOnly || w.Settle) {
 		a.client.orphans.search(a.sent)
 	}
 }
 
 // decide asks the cluster, unless a lease of tokens or its fallback can answer.
-func (a *acquisition) decide(ctx context.Context, plan retryPlan) (*admitv1.AcquireResponse, error) {
+func (a *acquisition) decide(rpc *call, plan retryPlan) (*admitv1.AcquireResponse, error) {
 	if a.local == nil {
-		return a.send(ctx, plan)
+		return a.send(rpc, plan)
 	}
 	req := a.work.request()
 	req.MaxWait, a.sentAt = optionalDuration(plan.longestAttempt), time.Now()
-	return a.client.shares.Forward(ctx, req, *a.local, func(ctx context.Context) (*admitv1.AcquireResponse, error) { return a.send(ctx, plan) })
+	a.detail = everything // the cache learns from the shedding
+	return a.client.shares.Forward(rpc.context(), req, *a.local, func(ctx context.Context) (*admitv1.AcquireResponse, error) {
+		return a.send(&call{caller: ctx}, plan)
+	})
 }
 
-func (a *acquisition) send(ctx context.Context, plan retryPlan) (resp *admitv1.AcquireResponse, err error) {
+func (a *acquisition) send(rpc *call, plan retryPlan) (resp *admitv1.AcquireResponse, err error) {
 	waits := plan.longestAttempt > 0
 	if a.req.GetRequestId() == "" && (waits || !a.work.spends()) {
 		if a.sent != nil {
@@ -101,11 +108,11 @@ func (a *acquisition) send(ctx context.Context, plan retryPlan) (resp *admitv1.A
 		}
 		a.req.RequestId = a.client.NewRetryID(min(time.Until(a.wait.Until), maxServerWait))
 	}
-	err = a.client.retryAs(ctx, plan, func(ctx context.Context) (err error) {
-		if a.sent, a.sentAt = a.req, time.Now(); waits {
+	err = a.client.attempts(rpc, plan, func() (err error) {
+		if a.sent, a.sentAt = a.req, rpc.sentAt; waits {
 			a.sent = a.wait.Request(a.req, plan.attemptWait())
 		}
-		if resp, err = a.client.permits.Acquire(ctx, a.sent); a.work.spends() {
+		if resp, err = a.client.sendAcquire(rpc, a.sent, a.detail); a.work.spends() {
 			err = lossBearable(err)
 		}
 		a.client.waits.noteAttempt(err)

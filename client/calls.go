@@ -35,3 +35,19 @@ func (c *Client) Permits() PermitCalls {
 func (c *Client) Retry(ctx context.Context, wait time.Duration, call func(ctx context.Context) error) error {
 	return c.retryFrom(ctx, time.Now().Add(wait), call)
 }
+
+// sendAcquire makes one attempt.
+func (c *Client) sendAcquire(rpc *call, req *admitv1.AcquireRequest, d detail) (*admitv1.AcquireResponse, error) {
+	if c.sessions == nil {
+		return c.admission.Acquire(rpc.attemptContext(), req)
+	}
+	return c.sessions.acquire(rpc, req, d)
+}
+
+// sendRelease makes one attempt.
+func (c *Client) sendRelease(rpc *call, req *admitv1.ReleaseRequest, d detail) (*admitv1.ReleaseResponse, error) {
+	if c.sessions == nil {
+		return c.admission.Release(rpc.attemptContext(), req)
+	}
+	return c.sessions.release(rpc, req, d)
+}

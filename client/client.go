@@ -57,6 +57,16 @@ func newLifetime() *lifetime {
 	return &lifetime{ctx, end}
 }
 
+// bind returns a context that also ends with the lifetime.
+func (l *lifetime) bind(ctx context.Context) (_ context.Context, free func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	if l.Err() != nil {
+		cancel()
+	}
+	stop := context.AfterFunc(l, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
 // The windows of HTTP/2 stand still: gRPC would else send a ping for nearly every answer,
 // to find out how large they should be.
 const (
@@ -121,7 +131,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	}
 	c.permits = c.admission
 	if cfg.session == allCalls || cfg.session == concurrentCalls && !cfg.custom {
-		c.sessions = newSessions(conn, cfg.session, nodes, cfg.traces)
+		c.sessions = newSessions(c.lifetime, conn, cfg.session, nodes, cfg.traces)
 		c.permits = c.sessions
 	}
 	if cfg.shares {

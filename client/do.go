@@ -44,7 +44,11 @@ func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p 
 // TryDo is like [Client.Do], but returns a [ShedError] if the work is not admitted
 // within w.MaxWait.
 func (c *Client) TryDo(ctx context.Context, w Work, fn func(ctx context.Context, p *Permit) error) error {
-	p, _, err := c.tryAdmit(ctx, w, min(w.MaxWait, unlimited))
+	return c.tryDo(ctx, &w, withShedding, fn)
+}
+
+func (c *Client) tryDo(ctx context.Context, w *Work, d detail, fn func(context.Context, *Permit) error) error {
+	p, _, err := c.tryAdmit(ctx, w, min(w.MaxWait, unlimited), d)
 	if err != nil {
 		return err
 	}
@@ -70,9 +74,9 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Dura
 
 // tryAdmit returns a usable permit, or a ShedError if there is none after a wait. With any error it also returns the
 // latest denial, if there was one.
-func (c *Client) tryAdmit(ctx context.Context, w Work, wait time.Duration) (_ *Permit, denial *ShedError, _ error) {
+func (c *Client) tryAdmit(ctx context.Context, w *Work, wait time.Duration, detail detail) (_ *Permit, denial *ShedError, _ error) {
 	for expired := 0; ; {
-		d, err := c.acquire(ctx, &w, w.request(), wait)
+		d, err := c.acquire(ctx, w, w.request(), wait, detail)
 		if d.Shed != nil || d.Permit == nil && err == nil {
 			denial = &ShedError{Shed: d.Shed, Shedding: d.Shedding}
 		}
@@ -96,7 +100,7 @@ func (c *Client) tryAdmit(ctx context.Context, w Work, wait time.Duration) (_ *P
 // admit asks for a permit until there is one.
 func (c *Client) admit(ctx context.Context, w Work) (*Permit, error) {
 	for {
-		p, denial, err := c.tryAdmit(ctx, w, unlimited)
+		p, denial, err := c.tryAdmit(ctx, &w, unlimited, withShedding)
 		if _, denied := errors.AsType[*ShedError](err); denied { // for good, or until ctx is about to end
 			wait, later := denial.RetryAfter()
 			if !later {
@@ -147,27 +151,28 @@ func (c *Client) finishWithin(ctx context.Context, p *Permit, err error, timeout
 
 // finish gives a permit back with the outcome that err means.
 func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
-	defer cancel()
-	defer context.AfterFunc(c.lifetime, cancel)()
+	rpc := call{caller: context.WithoutCancel(ctx), deadline: time.Now().Add(releaseWithin), client: c.lifetime}
+	defer rpc.end()
 	r := releaseOf(err)
 	if r.Outcome == admitv1.Outcome_OUTCOME_FAILED && p.holdEnded.Load() {
 		// The permit is about to expire. A release could come first, and would record
 		// the handler's cancellation as the cause instead of max_hold.
 		return ErrMaxHold
 	}
-	r.FailureCode = failureCodeOf(err)
+	if err != nil {
+		r.FailureCode = failureCodeOf(err)
+	}
 	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
 	r.Unbilled, r.Overloaded = p.unbilled.Load(), p.overloaded.Load()
-	resp, err := c.release(ctx, p.Token, r)
+	resp, err := c.release(&rpc, p.Token, r, outcomeOnly)
 	if r.Unbilled && upgradeRequired(err) { // level 2 still settles the amounts
 		r.Unbilled = false
-		resp, err = c.release(ctx, p.Token, r)
+		resp, err = c.release(&rpc, p.Token, r, outcomeOnly)
 	}
 	if (r.ActualCosts != nil || r.Observed != nil) && (status.Code(err) == codes.InvalidArgument || upgradeRequired(err)) {
 		// Rejected amounts must not hold the slot or make a finished entry run again.
 		r.ActualCosts, r.Observed = nil, nil
-		_, _ = c.release(ctx, p.Token, r) // the first error is the one to fix
+		_, _ = c.release(&rpc, p.Token, r, outcomeOnly) // the first error is the one to fix
 	}
 	switch {
 	case resp.GetResult() == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST:

@@ -142,14 +142,15 @@ func asOutcome[E error, P interface {
 
 // releaseOf turns the error of a function into the outcome that it means.
 func releaseOf(err error) Release {
+	if err == nil { // before the targets below are allocated
+		return Release{Outcome: admitv1.Outcome_OUTCOME_DONE}
+	}
 	var (
 		throttled  Throttled
 		notStarted NotStarted
 		dead       Dead
 	)
 	switch {
-	case err == nil:
-		return Release{Outcome: admitv1.Outcome_OUTCOME_DONE}
 	case errors.Is(err, ErrNothingFound):
 		return Release{Outcome: admitv1.Outcome_OUTCOME_DONE, Result: admitv1.Finding_FINDING_MISS}
 	case asOutcome(err, &throttled):

@@ -46,11 +46,10 @@ type probe struct {
 
 // watch returns a context for one attempt of a call. It ends with errNodeDown if the call's node fails while another
 // one is serving. The caller must call stop.
-func (h *healthChecker) watch(ctx context.Context) (attempt context.Context, stop func()) {
+func (h *healthChecker) watch(ctx context.Context, sentAt time.Time, connections *lifetime) (attempt context.Context, stop func()) {
 	node := new(pickedNode)
 	attempt, cancel := context.WithCancelCause(context.WithValue(ctx, pickedKey{}, node))
-	connections := h.reconnector.connections.Load()
-	timer := time.AfterFunc(slowCall, func() {
+	timer := time.AfterFunc(slowCall-time.Since(sentAt), func() {
 		defer context.AfterFunc(connections, func() { cancel(errNodeDown) })()
 		if h.awaitFailure(attempt, node) {
 			cancel(errNodeDown)

@@ -29,6 +29,7 @@ type keeper struct {
 	leases map[*lease]struct{}
 	// wakeAt is when the goroutine next scans the leases. A new lease wakes it only if it is due earlier.
 	wakeAt time.Time
+	closed bool
 }
 
 // lease is a held permit. keeper.mu guards it.
@@ -36,22 +37,28 @@ type lease struct {
 	token    string
 	ttl      time.Duration
 	renewAt  time.Time
-	renewing bool        // a Renew is in flight
-	expiry   *time.Timer // cancels at the time by which the holder must stop
-	holdEnd  time.Time   // that time, once it is the end of max_hold
-	cancel   context.CancelCauseFunc
+	renewing bool // a Renew is in flight
+	// stopBy is when the holder must stop, and atMaxHold whether that is the end of max_hold.
+	stopBy    time.Time
+	atMaxHold bool
+	// expiry cancels then. Most leases end before their first renewal, so it is nil until that.
+	expiry *time.Timer
+	cancel context.CancelCauseFunc
 }
 
-// stopAt sets the time by which the holder must stop.
-func (l *lease) stopAt(t time.Time, atMaxHold bool) {
+func (l *lease) startExpiry() {
 	cause := ErrPermitLost
-	if atMaxHold {
-		cause, l.holdEnd = ErrMaxHold, t
+	if l.atMaxHold {
+		cause = ErrMaxHold
 	}
+	l.stopExpiry()
+	l.expiry = time.AfterFunc(time.Until(l.stopBy), func() { l.cancel(cause) })
+}
+
+func (l *lease) stopExpiry() {
 	if l.expiry != nil {
 		l.expiry.Stop()
 	}
-	l.expiry = time.AfterFunc(time.Until(t), func() { l.cancel(cause) })
 }
 
 func newKeeper(p PermitCalls) *keeper {
@@ -70,15 +77,23 @@ func newKeeper(p PermitCalls) *keeper {
 func (k *keeper) close() {
 	k.stop()
 	<-k.done
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.closed = true
+	for l := range k.leases {
+		l.startExpiry()
+	}
 }
 
 // hold renews p until letGo is called. The context ends with the permit, with
 // ErrCancelled or a cause that matches ErrPermitLost.
 func (k *keeper) hold(ctx context.Context, p *Permit) (held context.Context, letGo func()) {
 	held, cancel := context.WithCancelCause(ctx)
-	l := &lease{token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), cancel: cancel}
+	l := &lease{token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), stopBy: p.StopBy(), atMaxHold: p.AtMaxHold, cancel: cancel}
 	k.mu.Lock()
-	l.stopAt(p.StopBy(), p.AtMaxHold)
+	if k.closed {
+		l.startExpiry()
+	}
 	k.leases[l] = struct{}{}
 	if l.renewAt.Before(k.wakeAt) {
 		k.wakeAt = l.renewAt
@@ -88,7 +103,7 @@ func (k *keeper) hold(ctx context.Context, p *Permit) (held context.Context, let
 	return held, func() {
 		k.mu.Lock()
 		_, live := k.leases[l]
-		p.holdEnded.Store(live && !l.holdEnd.IsZero() && !time.Now().Before(l.holdEnd))
+		p.holdEnded.Store(live && l.atMaxHold && !time.Now().Before(l.stopBy))
 		k.forgetLocked(l)
 		k.mu.Unlock()
 		cancel(nil)
@@ -103,7 +118,7 @@ func (k *keeper) wake() {
 }
 
 func (k *keeper) forgetLocked(l *lease) {
-	l.expiry.Stop()
+	l.stopExpiry()
 	delete(k.leases, l)
 }
 
@@ -156,7 +171,9 @@ func (k *keeper) due(now time.Time) (batch []*lease, wait time.Duration) {
 	}
 	batch = batch[:min(len(batch), maxRenew)]
 	for _, l := range batch {
-		l.renewing = true
+		if l.renewing = true; l.expiry == nil {
+			l.startExpiry()
+		}
 	}
 	k.wakeAt = now.Add(wait)
 	return batch, wait
@@ -218,7 +235,8 @@ func (k *keeper) settleLocked(l *lease, r *admitv1.RenewResult, asked time.Time)
 			l.ttl = left
 		}
 		l.renewAt = asked.Add(l.ttl / 3)
-		l.stopAt(stopBy(asked, left, r.GetAtMaxHold()), r.GetAtMaxHold())
+		l.stopBy, l.atMaxHold = stopBy(asked, left, r.GetAtMaxHold()), r.GetAtMaxHold()
+		l.startExpiry()
 	case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
 		k.forgetLocked(l)
 		l.cancel(ErrCancelled)

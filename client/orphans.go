@@ -55,14 +55,14 @@ func gaveUp(ctx context.Context, err error) bool {
 }
 
 // expect makes close wait for a request, which must end when the client closes.
-func (o *orphans) expect() (done func()) {
+// If it returns true, the caller must call waiting.Done.
+func (o *orphans) expect() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.closing {
-		return func() {}
+	if !o.closing {
+		o.waiting.Add(1)
 	}
-	o.waiting.Add(1)
-	return o.waiting.Done
+	return !o.closing
 }
 
 // search starts looking for a permit of the request.

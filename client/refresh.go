@@ -14,6 +14,10 @@ const minRemaining = 500 * time.Millisecond
 
 var errExpiredInTransit = fmt.Errorf("expired before the response arrived: %w", ErrPermitLost)
 
+func (p *Permit) dueOnArrival(replayed bool) bool {
+	return p.live() && (time.Since(p.Asked) > p.TTL/3 || replayed && p.TTL < minRemaining)
+}
+
 // refresh renews new permits that are already due for renewal, and updates them.
 // Either the response was delayed or an older server did not report its wait;
 // only the cluster knows whether such a permit is still live.
@@ -21,7 +25,7 @@ func (c *Client) refresh(ctx context.Context, replayed bool, permits ...*Permit)
 	var due []*Permit
 	var tokens []string
 	for _, p := range permits {
-		if p.live() && (time.Since(p.Asked) > p.TTL/3 || replayed && p.TTL < minRemaining) {
+		if p.dueOnArrival(replayed) {
 			due, tokens = append(due, p), append(tokens, p.Token)
 		}
 	}

@@ -1,6 +1,9 @@
 package client
 
 import (
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/hex"
 	"math"
 	"strconv"
 	"time"
@@ -22,5 +25,10 @@ const retryMargin = 15 * time.Second
 func (c *Client) NewRetryID(wait time.Duration) string {
 	const longest = 10 * time.Minute // the cluster remembers no ID for longer
 	period := min(max(wait, 0), longest) + min(max(c.retryFor, 0), longest) + retryMargin
-	return "admit-retry-" + strconv.Itoa(int(math.Ceil(period.Seconds()))) + "s-" + NewRequestID()
+	// Milliseconds and then random bits, as in NewRequestID, but in one allocation.
+	var unique [16]byte
+	binary.BigEndian.PutUint64(unique[:], uint64(time.Now().UnixMilli())<<16)
+	rand.Read(unique[6:])
+	id := strconv.AppendInt(append(make([]byte, 0, 64), "admit-retry-"...), int64(math.Ceil(period.Seconds())), 10)
+	return string(hex.AppendEncode(append(id, "s-"...), unique[:]))
 }

@@ -55,13 +55,32 @@ func (p retryPlan) attemptWait() time.Duration {
 	return min(left, cmp.Or(p.longestAttempt, left))
 }
 
-func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx context.Context) error) error {
+// attemptTimeout returns how long an attempt that is sent now may take, or 0.
+func (p retryPlan) attemptTimeout() time.Duration {
+	if p.untimed {
+		return 0
+	}
+	return p.attemptWait() + tryFor
+}
+
+func (c *Client) retryAs(ctx context.Context, plan retryPlan, send func(ctx context.Context) error) error {
+	rpc := call{caller: ctx}
+	defer rpc.end()
+	return c.attempts(&rpc, plan, func() error { return send(rpc.attemptContext()) })
+}
+
+// attempts calls send once for each attempt.
+func (c *Client) attempts(rpc *call, plan retryPlan, send func() error) error {
 	giveUp, reloaded := plan.waitsUntil.Add(c.retryFor-plan.spent), false
 	// cause is the error before a retry that began just before the deadline. That such a retry
 	// times out says nothing about the node.
 	var cause error
 	for try := 0; ; try++ {
-		silent, err := c.try(ctx, plan, call)
+		rpc.beginAttempt(c.health, plan.attemptTimeout())
+		silent, err := rpc.endAttempt(send())
+		if err == nil {
+			return nil
+		}
 		if cause != nil && (status.Code(err) == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded)) {
 			return cause
 		}
@@ -77,33 +96,20 @@ func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx cont
 			giveUp = limit
 		}
 		wait := atLeast + pause(try)
-		if time.Now().Add(wait).After(giveUp) || sleep(ctx, wait) != nil {
+		if time.Now().Add(wait).After(giveUp) || sleep(rpc.context(), wait) != nil {
 			return err
 		}
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < shortestTry {
+		if deadline, ok := rpc.context().Deadline(); ok && time.Until(deadline) < shortestTry {
 			cause = err
 		}
 	}
 }
 
-// try sends a call once. It is silent if there was no answer in time, though ctx
-// would allow for more.
-func (c *Client) try(ctx context.Context, plan retryPlan, call func(ctx context.Context) error) (silent bool, err error) {
-	trying := ctx
-	if !plan.untimed {
-		var cancel context.CancelFunc
-		trying, cancel = context.WithTimeout(ctx, plan.attemptWait()+tryFor)
-		defer cancel()
-	}
-	if c.health != nil {
-		var stop func()
-		trying, stop = c.health.watch(trying)
-		defer stop()
-	}
-	if err = call(trying); status.Code(err) == codes.Canceled && abandoned(trying) {
-		return true, errNodeDown
-	}
-	return err != nil && expired(trying) && ctx.Err() == nil, err
+// try makes a single attempt, and returns what call.endAttempt does.
+func (c *Client) try(ctx context.Context, send func(ctx context.Context) error) (silent bool, err error) {
+	rpc := call{caller: ctx}
+	rpc.beginAttempt(c.health, tryFor)
+	return rpc.endAttempt(send(rpc.attemptContext()))
 }
 
 // retriable says whether a call that failed with err may succeed when it is sent
@@ -133,10 +139,10 @@ func retriable(err error) (atLeast time.Duration, again bool) {
 
 // lossBearable has a call be sent again of which it is not known whether it had effect.
 func lossBearable(err error) error {
-	st := status.Convert(err).Proto()
-	if codes.Code(st.GetCode()) != codes.Aborted {
+	if status.Code(err) != codes.Aborted {
 		return err
 	}
+	st := status.Convert(err).Proto()
 	st.Code = int32(codes.Unavailable)
 	return status.ErrorProto(st)
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -34,7 +35,8 @@ func WithoutSession() Option {
 // sessions carry a client's calls. The current one takes new calls, and those that it replaced
 // go on until theirs are answered.
 type sessions struct {
-	conn grpc.ClientConnInterface
+	client *lifetime
+	conn   grpc.ClientConnInterface
 	// unary is for the calls that a session cannot or need not carry.
 	unary PermitCalls
 	// optional is set unless the caller asked for a session. An optional session must go
@@ -61,10 +63,10 @@ type sessions struct {
 	lastID  uint64
 }
 
-func newSessions(conn grpc.ClientConnInterface, mode sessionMode, nodes *cluster, traces *traces) *sessions {
+func newSessions(client *lifetime, conn grpc.ClientConnInterface, mode sessionMode, nodes *cluster, traces *traces) *sessions {
 	ctx, cancel := context.WithCancel(context.Background())
 	ss := &sessions{
-		conn: conn, unary: admitv1.NewAdmissionServiceClient(conn), nodes: nodes, traces: traces,
+		client: client, conn: conn, unary: admitv1.NewAdmissionServiceClient(conn), nodes: nodes, traces: traces,
 		optional: mode == concurrentCalls, support: sessionSupport{assumed: mode == allCalls},
 		waits: waitlimit.New(coldWaits), ctx: ctx, cancel: cancel,
 	}
@@ -93,11 +95,18 @@ func (ss *sessions) close() {
 
 // Acquire implements PermitCalls.
 func (ss *sessions) Acquire(ctx context.Context, in *admitv1.AcquireRequest, opts ...grpc.CallOption) (*admitv1.AcquireResponse, error) {
+	return ss.acquire(&call{caller: ctx}, in, everything, opts...)
+}
+
+func (ss *sessions) acquire(rpc *call, in *admitv1.AcquireRequest, d detail, opts ...grpc.CallOption) (*admitv1.AcquireResponse, error) {
 	defer ss.inFlight.Add(-1)
-	if ss.begin(ctx) {
-		call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Acquire{Acquire: in}}
-		if a, err := ss.do(ctx, call); !errors.Is(err, errNotCarried) {
-			return a.GetAcquire(), err
+	if ss.begin(rpc.caller) {
+		p := new(sessionCall)
+		p.acquire.Acquire, p.frame.Request = in, &p.acquire
+		if err := ss.do(rpc, p); err == nil {
+			return decodeAcquire(p.response, d)
+		} else if !errors.Is(err, errNotCarried) {
+			return nil, err
 		}
 	}
 	if ss.optional && longwait.MayWait(in) {
@@ -106,16 +115,17 @@ func (ss *sessions) Acquire(ctx context.Context, in *admitv1.AcquireRequest, opt
 			return nil, errManyWaits
 		}
 	}
-	return ss.unary.Acquire(ctx, in, opts...)
+	return ss.unary.Acquire(rpc.attemptContext(), in, opts...)
 }
 
 // Renew implements PermitCalls.
 func (ss *sessions) Renew(ctx context.Context, in *admitv1.RenewRequest, opts ...grpc.CallOption) (*admitv1.RenewResponse, error) {
 	defer ss.inFlight.Add(-1)
 	if ss.begin(ctx) {
-		call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Renew{Renew: in}}
-		if a, err := ss.do(ctx, call); !errors.Is(err, errNotCarried) {
-			return a.GetRenew(), err
+		p, resp := new(sessionCall), new(admitv1.RenewResponse)
+		p.frame.Request = &admitv1.SessionCall_Renew{Renew: in}
+		if err := ss.do(&call{caller: ctx}, p); !errors.Is(err, errNotCarried) {
+			return orNil(resp, cmp.Or(err, everything.decode(p.response, resp.UnmarshalVT)))
 		}
 	}
 	return ss.unary.Renew(ctx, in, opts...)
@@ -123,14 +133,19 @@ func (ss *sessions) Renew(ctx context.Context, in *admitv1.RenewRequest, opts ..
 
 // Release implements PermitCalls.
 func (ss *sessions) Release(ctx context.Context, in *admitv1.ReleaseRequest, opts ...grpc.CallOption) (*admitv1.ReleaseResponse, error) {
+	return ss.release(&call{caller: ctx}, in, everything, opts...)
+}
+
+func (ss *sessions) release(rpc *call, in *admitv1.ReleaseRequest, d detail, opts ...grpc.CallOption) (*admitv1.ReleaseResponse, error) {
 	defer ss.inFlight.Add(-1)
-	if ss.begin(ctx) {
-		call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Release{Release: in}}
-		if a, err := ss.do(ctx, call); !errors.Is(err, errNotCarried) {
-			return a.GetRelease(), err
+	if ss.begin(rpc.caller) {
+		p, resp := new(sessionCall), new(admitv1.ReleaseResponse)
+		p.release.Release, p.frame.Request = in, &p.release
+		if err := ss.do(rpc, p); !errors.Is(err, errNotCarried) {
+			return orNil(resp, cmp.Or(err, d.decode(p.response, resp.UnmarshalVT)))
 		}
 	}
-	return ss.unary.Release(ctx, in, opts...)
+	return ss.unary.Release(rpc.attemptContext(), in, opts...)
 }
 
 // begin counts a call as in flight, and reports whether to try it on a session.
@@ -161,34 +176,26 @@ func (ss *sessions) usableLocked() *session {
 }
 
 // do sends one call. Its errors are those of a unary call, or errNotCarried.
-func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall) (a *admitv1.SessionAnswer, err error) {
-	size, fits := weigh(call)
-	if !fits {
-		return nil, errNotCarried
+func (ss *sessions) do(rpc *call, p *sessionCall) (err error) {
+	var fits bool
+	if p.size, fits = weigh(&p.frame); !fits {
+		return errNotCarried
 	}
-	if err := ctx.Err(); err != nil {
-		return nil, status.FromContextError(err).Err()
+	if err := rpc.cancelled(); err != nil {
+		return status.FromContextError(err).Err()
 	}
-	if span := ss.traces.carry(ctx, call); span != nil {
+	if span := ss.traces.carry(rpc.caller, &p.frame); span != nil {
 		defer func() { endSpan(span, err) }()
 	}
-	p := &sessionCall{frame: call, size: size, done: make(chan struct{})}
-	p.deadline, _ = ctx.Deadline()
+	p.done, p.deadline = make(chan bool, 2), rpc.attemptDeadline()
 	s := ss.enqueue(p)
 	if s == nil {
-		return nil, errNotCarried
+		return errNotCarried
 	}
-	if picked, ok := ctx.Value(pickedKey{}).(*pickedNode); ok {
-		picked.stream.Store(&s.node)
+	if !rpc.mayWaitUntimed() || !p.await(rpc.caller) {
+		s.awaitSlow(rpc.attemptContext(), p)
 	}
-	select {
-	case <-p.done:
-	case <-ctx.Done():
-		if s.leave(p, ctx.Err()); abandoned(ctx) {
-			s.follow()
-		}
-	}
-	return p.answer, p.err
+	return p.err
 }
 
 // enqueue adds a call to the current session and returns that, or nil if there is none.
@@ -205,6 +212,7 @@ func (ss *sessions) enqueue(p *sessionCall) *session {
 	if s.bytes += p.size; s.bytes >= maxStreamBytes || len(s.queue)+len(s.sent) >= maxStreamCalls {
 		s.retireLocked()
 	}
+	s.watchSlowLocked()
 	s.notify()
 	return s
 }

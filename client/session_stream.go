@@ -12,9 +12,7 @@ import (
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
-
-	spb "google.golang.org/genproto/googleapis/rpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -50,25 +48,8 @@ type session struct {
 	queue     []*sessionCall
 	sent      map[uint64]*sessionCall
 	abandoned []uint64
-}
-
-// sessionCall is a call without an answer.
-type sessionCall struct {
-	frame  *admitv1.SessionCall
-	size   int
-	sentAt time.Time
-	// deadline is zero where there is none.
-	deadline time.Time
-
-	// done is closed when there is an outcome.
-	done   chan struct{}
-	answer *admitv1.SessionAnswer
-	err    error
-}
-
-func (p *sessionCall) finish(answer *admitv1.SessionAnswer, err error) {
-	p.answer, p.err = answer, err
-	close(p.done)
+	// slowTimer runs wakeSlow. It is nil if every open call is slow.
+	slowTimer *time.Timer
 }
 
 func (s *session) notify() {
@@ -148,6 +129,7 @@ func (s *session) run() {
 	ctx, cancel := context.WithCancel(context.WithValue(s.owner.ctx, pickedKey{}, &s.node))
 	defer cancel()
 	defer time.AfterFunc(maxStreamAge, s.retire).Stop()
+	defer context.AfterFunc(s.owner.client, s.wakeSlow)()
 	if s.ping {
 		defer time.AfterFunc(pingTimeout, func() {
 			if !s.responded() {
@@ -164,7 +146,7 @@ func (s *session) run() {
 	broken := make(chan struct{})
 	go func() {
 		defer close(broken)
-		err = s.receive(stream)
+		err = s.receive(raw)
 	}()
 	if !s.ping || stream.Send(&admitv1.SessionRequest{}) == nil { // receive learns why not
 		s.transmit(stream, broken)
@@ -261,28 +243,34 @@ func (s *session) take(now time.Time) (req *admitv1.SessionRequest, over bool) {
 	req = &admitv1.SessionRequest{Abandoned: s.abandoned[:gone:gone], Calls: make([]*admitv1.SessionCall, n)}
 	for i, p := range s.queue[:n] {
 		if !p.deadline.IsZero() {
-			p.frame.Timeout = durationpb.New(max(p.deadline.Sub(now), 0))
+			left := max(p.deadline.Sub(now), 0)
+			p.timeout.Seconds, p.timeout.Nanos, p.frame.Timeout = int64(left/time.Second), int32(left%time.Second), &p.timeout
 		}
 		p.sentAt = now
-		req.Calls[i] = p.frame
+		req.Calls[i] = &p.frame
 		s.sent[p.frame.GetId()] = p
 	}
-	clear(s.queue[:n]) // so that what was sent can be freed
-	s.queue, s.abandoned = s.queue[n:], s.abandoned[gone:]
+	s.queue, s.abandoned = slices.Delete(s.queue, 0, n), s.abandoned[gone:]
 	return req, false
 }
 
 // receive takes answers until the stream breaks, and returns why.
-func (s *session) receive(stream admitv1.SessionService_SessionClient) error {
+func (s *session) receive(stream grpc.ClientStream) error {
+	var buffer []answer
 	for {
-		resp, err := stream.Recv()
+		var encoded emptypb.Empty // keeps every field as an unknown one
+		if err := stream.RecvMsg(&encoded); err != nil {
+			return err
+		}
+		answers, leader, err := splitResponse(encoded.ProtoReflect().GetUnknown(), buffer[:0])
 		if err != nil {
 			return err
 		}
-		if failure := s.settle(resp.GetAnswers()); failure != nil {
+		if failure := s.settle(answers); failure != nil {
 			s.trouble(failure)
 		}
-		if leader := resp.GetLeaderAddr(); leader != "" && s.owner.nodes != nil {
+		clear(answers)
+		if buffer = answers; leader != "" && s.owner.nodes != nil {
 			s.owner.nodes.prefer(leader)
 			s.follow()
 		}
@@ -291,7 +279,7 @@ func (s *session) receive(stream admitv1.SessionService_SessionClient) error {
 
 // settle tells calls their answers. It returns a failure that means that the node could
 // not answer, if there is one.
-func (s *session) settle(answers []*admitv1.SessionAnswer) (trouble error) {
+func (s *session) settle(answers []answer) (trouble error) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
 	s.heard = time.Now()
@@ -300,31 +288,18 @@ func (s *session) settle(answers []*admitv1.SessionAnswer) (trouble error) {
 		s.owner.waits.SetLimit(sessionWaits)
 	}
 	for _, a := range answers {
-		p := s.sent[a.GetId()]
+		p := s.sent[a.id]
 		if p == nil {
 			continue // its caller has gone
 		}
-		delete(s.sent, a.GetId())
-		err := failureOf(a)
-		if status.Code(err) == codes.Unavailable {
-			trouble = err
+		delete(s.sent, a.id)
+		if status.Code(a.err) == codes.Unavailable {
+			trouble = a.err
 		}
-		p.finish(a, err)
+		p.finish(a.response, a.err)
 	}
 	if s.retired && len(s.sent) == 0 {
 		s.notify()
 	}
 	return trouble
-}
-
-// failureOf returns the status of a call that failed, or nil.
-func failureOf(a *admitv1.SessionAnswer) error {
-	f := a.GetFailure()
-	switch {
-	case a.GetOutcome() == nil:
-		return errNoOutcome
-	case f == nil:
-		return nil
-	}
-	return status.FromProto(&spb.Status{Code: f.GetCode(), Message: f.GetMessage(), Details: f.GetDetails()}).Err()
 }

@@ -76,10 +76,9 @@ func (w *Work) waitKey() waitlimit.Key {
 
 // waitFor asks for a decision until a time has passed. With an error, a.last is the latest denial.
 func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
-	defer a.client.orphans.expect()()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(a.client.lifetime, cancel)()
+	if a.client.orphans.expect() {
+		defer a.client.orphans.waiting.Done()
+	}
 	a.wait.Until = time.Now().Add(longwait.Within(ctx, total))
 	ticket := a.client.limiterFor(ctx).Enter(a.work.waitKey())
 	defer ticket.Leave()
@@ -94,7 +93,7 @@ func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
 	}
 	for {
 		if err := a.ask(ctx, a.wait.NextCall()); errors.Is(err, errManyWaits) {
-			if err := awaitChange(ctx, ticket, nil, min(withJitter(afterBreak/2), time.Until(a.wait.Until))); err != nil {
+			if err := a.awaitChange(ctx, ticket, nil, min(withJitter(afterBreak/2), time.Until(a.wait.Until))); err != nil {
 				a.abandon()
 				return err
 			}
@@ -128,6 +127,8 @@ func (a *acquisition) backOff(ctx context.Context, ticket *waitlimit.Ticket) boo
 		defer ticket.SetRefused(false)
 	}
 	delay, _ := comeBack(a.last.Shed)
+	ctx, free := a.client.lifetime.bind(ctx)
+	defer free()
 	return sleep(ctx, min(withJitter(delay), time.Until(a.wait.Until))) == nil
 }
 
@@ -137,7 +138,7 @@ func (a *acquisition) awaitPlace(ctx context.Context, ticket *waitlimit.Ticket) 
 	for at := ticket.Status(); at != waitlimit.Placed && err == nil; at = ticket.Status() {
 		a.heldSince = cmp.Or(a.heldSince, time.Now())
 		if left := time.Until(a.wait.Until); at == waitlimit.Behind && left > 0 {
-			err = awaitChange(ctx, ticket, nil, left)
+			err = a.awaitChange(ctx, ticket, nil, left)
 			continue
 		}
 		if asked, err := a.poll(ctx, ticket); err != nil || !asked || !a.worthRetrying() {
@@ -145,7 +146,7 @@ func (a *acquisition) awaitPlace(ctx context.Context, ticket *waitlimit.Ticket) 
 		}
 		delay, _ := comeBack(a.last.Shed)
 		delay = max(delay, time.Duration(a.client.waits.polling.Add(1))*pollSpacing)
-		err = awaitChange(ctx, ticket, nil, min(withJitter(delay), time.Until(a.wait.Until)))
+		err = a.awaitChange(ctx, ticket, nil, min(withJitter(delay), time.Until(a.wait.Until)))
 		a.client.waits.polling.Add(-1)
 	}
 	return false, err
@@ -157,7 +158,7 @@ func (a *acquisition) poll(ctx context.Context, ticket *waitlimit.Ticket) (asked
 	turn := a.client.waits.polls.Enter(a.work.waitKey())
 	defer turn.Leave()
 	for turn.Status() != waitlimit.Placed && time.Now().Before(a.wait.Until) {
-		if err := awaitChange(ctx, ticket, turn.Changed(), time.Until(a.wait.Until)); err != nil || ticket.Status() == waitlimit.Placed {
+		if err := a.awaitChange(ctx, ticket, turn.Changed(), time.Until(a.wait.Until)); err != nil || ticket.Status() == waitlimit.Placed {
 			return false, err
 		}
 	}
@@ -165,11 +166,13 @@ func (a *acquisition) poll(ctx context.Context, ticket *waitlimit.Ticket) (asked
 }
 
 // awaitChange blocks until the ticket changes, other receives or a time has passed.
-func awaitChange(ctx context.Context, ticket *waitlimit.Ticket, other <-chan struct{}, d time.Duration) error {
+func (a *acquisition) awaitChange(ctx context.Context, ticket *waitlimit.Ticket, other <-chan struct{}, d time.Duration) error {
 	select {
 	case <-ticket.Changed():
 	case <-other:
 	case <-time.After(d):
+	case <-a.client.lifetime.Done():
+		return status.FromContextError(context.Canceled).Err()
 	case <-ctx.Done():
 		return status.FromContextError(ctx.Err()).Err()
 	}

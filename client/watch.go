@@ -192,7 +192,7 @@ func (r *watcher) advance(ctx context.Context, next uint64) (more bool, err erro
 		return false, nil
 	}
 	if r.uncommitted() && !time.Now().Before(r.commitAt) {
-		silent, err := r.client.try(ctx, retryPlan{waitsUntil: time.Now()}, r.commit)
+		silent, err := r.client.try(ctx, r.commit)
 		r.commitAt = time.Now().Add(commitEvery)
 		// A later commit makes up for one that fails during an outage.
 		if _, again := retriable(err); err != nil && !again && !silent {

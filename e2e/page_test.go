@@ -105,7 +105,7 @@ func startSecured(t *testing.T, dir, policy string, credentials map[string][]str
 	return node
 }
 
-func savePagePolicy(t *testing.T, dir, policy string) string {
+func savePagePolicy(t testing.TB, dir, policy string) string {
 	t.Helper()
 	file := filepath.Join(dir, "policy.yaml")
 	if err := os.WriteFile(file, []byte(policy), 0o600); err != nil {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/types/known/emptypb"
 )
 
 // frequent is a message with such code.
@@ -49,6 +50,10 @@ func (c server) Marshal(v any) (mem.BufferSlice, error) {
 func (c client) Unmarshal(data mem.BufferSlice, v any) error {
 	if m, ok := v.(frequent); ok {
 		return decode(data, m)
+	}
+	if m, ok := v.(*emptypb.Empty); ok { // a session's response; reflection would append field by field
+		m.ProtoReflect().SetUnknown(data.Materialize())
+		return nil
 	}
 	return c.CodecV2.Unmarshal(data, v)
 }

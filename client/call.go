@@ -1,0 +1,123 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// call is one RPC through all its attempts. Most are answered on a session within milliseconds, so it makes its
+// contexts, with their timers and the health check, only when they are asked for. One goroutine uses it.
+type call struct {
+	caller context.Context
+	// deadline and client, unless they are zero, also end the call.
+	deadline time.Time
+	client   *lifetime
+	// health is nil if attempts are not watched.
+	health *healthChecker
+	whole  lazyContext
+
+	// The current attempt began at sentAt, on these connections. timeout is 0 if it has none.
+	sentAt      time.Time
+	timeout     time.Duration
+	connections *lifetime
+	attempt     lazyContext
+}
+
+// lazyContext is zero until it is made.
+type lazyContext struct {
+	context.Context
+	cleanups []func()
+}
+
+func (l *lazyContext) wrap(ctx context.Context, cleanup func()) {
+	l.Context, l.cleanups = ctx, append(l.cleanups, cleanup)
+}
+
+func (l *lazyContext) end() {
+	for _, cleanup := range slices.Backward(l.cleanups) {
+		cleanup()
+	}
+	*l = lazyContext{}
+}
+
+// context returns the context of the whole call.
+func (c *call) context() context.Context {
+	if c.whole.Context != nil {
+		return c.whole.Context
+	}
+	if c.whole.Context = c.caller; !c.deadline.IsZero() {
+		c.whole.wrap(context.WithDeadline(c.caller, c.deadline))
+	}
+	if c.client != nil {
+		c.whole.wrap(c.client.bind(c.whole.Context))
+	}
+	return c.whole.Context
+}
+
+// end frees what the call has made.
+func (c *call) end() { c.whole.end() }
+
+// cancelled returns an error if the caller or the client has ended the call.
+func (c *call) cancelled() error {
+	if err := c.caller.Err(); err != nil || c.client == nil {
+		return err
+	}
+	return c.client.Err()
+}
+
+func (c *call) beginAttempt(health *healthChecker, timeout time.Duration) {
+	if c.health, c.sentAt, c.timeout = health, time.Now(), timeout; health != nil {
+		c.connections = health.reconnector.connections.Load()
+	}
+}
+
+// attemptContext returns the context of the current attempt.
+func (c *call) attemptContext() context.Context {
+	if c.attempt.Context != nil {
+		return c.attempt.Context
+	}
+	if c.attempt.Context = c.context(); c.timeout > 0 {
+		c.attempt.wrap(context.WithDeadline(c.attempt.Context, c.sentAt.Add(c.timeout)))
+	}
+	if c.health != nil {
+		c.attempt.wrap(c.health.watch(c.attempt.Context, c.sentAt, c.connections))
+	}
+	return c.attempt.Context
+}
+
+// mayWaitUntimed reports whether the attempt would have timers, and none that fires within quickCall.
+func (c *call) mayWaitUntimed() bool {
+	return c.timeout > quickCall && (c.deadline.IsZero() || c.deadline.Sub(c.sentAt) > quickCall)
+}
+
+// attemptDeadline returns the deadline that attemptContext would have, or the zero time.
+func (c *call) attemptDeadline() time.Time {
+	first, _ := c.caller.Deadline()
+	if c.timeout > 0 {
+		first = earlier(first, c.sentAt.Add(c.timeout))
+	}
+	return earlier(first, c.deadline)
+}
+
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// endAttempt returns the attempt's error, and whether it had no response although the call has time left.
+func (c *call) endAttempt(err error) (silent bool, _ error) {
+	defer c.attempt.end()
+	switch {
+	case err == nil:
+		return false, nil
+	case status.Code(err) == codes.Canceled && abandoned(c.attemptContext()):
+		return true, errNodeDown
+	}
+	return expired(c.attemptContext()) && c.context().Err() == nil, err
+}

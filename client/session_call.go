@@ -1,0 +1,89 @@
+package client
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// quickCall is the longest that a call waits on a session without timers of its own. It is less than slowCall.
+const quickCall = 400 * time.Millisecond
+
+// sessionCall is a call without an answer.
+type sessionCall struct {
+	frame admitv1.SessionCall
+	// The frame points to these, which saves their allocations.
+	acquire admitv1.SessionCall_Acquire
+	release admitv1.SessionCall_Release
+	timeout durationpb.Duration
+
+	size   int
+	sentAt time.Time
+	// deadline is zero where there is none.
+	deadline time.Time
+
+	// done receives true when there is an outcome. Before that, it receives false when the call is slow.
+	done     chan bool
+	response []byte
+	err      error
+	// ticks counts the runs of wakeSlow that found it open, up to 2.
+	ticks uint8
+}
+
+func (p *sessionCall) finish(response []byte, err error) {
+	p.response, p.err = response, err
+	p.done <- true
+}
+
+// await reports whether the call got an outcome before it became slow or ctx ended.
+func (p *sessionCall) await(ctx context.Context) bool {
+	select {
+	case done := <-p.done:
+		return done
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (s *session) watchSlowLocked() {
+	if s.slowTimer == nil {
+		s.slowTimer = time.AfterFunc(quickCall/2, s.wakeSlow)
+	}
+}
+
+// wakeSlow has the calls that it finds open for the second time go on in awaitSlow, and all if the client is closing.
+func (s *session) wakeSlow() {
+	s.owner.mu.Lock()
+	defer s.owner.mu.Unlock()
+	s.slowTimer = nil
+	for _, p := range slices.AppendSeq(slices.Clone(s.queue), maps.Values(s.sent)) {
+		switch {
+		case p.ticks == 0 && s.owner.client.Err() == nil:
+			p.ticks = 1
+			s.watchSlowLocked()
+		case p.ticks < 2:
+			p.ticks = 2
+			p.done <- false
+		}
+	}
+}
+
+// awaitSlow waits for a call's outcome, or gives the call up when its attempt ends.
+func (s *session) awaitSlow(attempt context.Context, p *sessionCall) {
+	if picked, ok := attempt.Value(pickedKey{}).(*pickedNode); ok {
+		picked.stream.Store(&s.node)
+	}
+	for !p.await(attempt) {
+		if err := attempt.Err(); err != nil {
+			if s.leave(p, err); abandoned(attempt) {
+				s.follow()
+			}
+			return
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package e2e
+
+import (
+	"context"
+	"math"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// fromManyCallers makes n calls from 256 goroutines.
+func fromManyCallers(t testing.TB, n int, call func(client.Work) error) {
+	var made atomic.Int64
+	var callers sync.WaitGroup
+	for i := range 256 {
+		w := client.Work{Pool: "p", Tenant: "tenant-" + strconv.Itoa(i%100)}
+		callers.Go(func() {
+			for made.Add(1) <= int64(n) {
+				if err := call(w); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	callers.Wait()
+}
+
+// commonCalls go to a node in another process, so that only the client's allocations count.
+func commonCalls(t testing.TB) map[string]func(client.Work) error {
+	dir := harness.Folder(t)
+	node := harness.NewNode(t, dir)
+	harness.With("--policy-file", savePagePolicy(t, dir,
+		"pools: [{name: p, max_active: 1000, buckets: [{name: b, scope: POOL, capacity: 1000000, refill: 1000000, period: 1s}]}]"))(node)
+	node.Launch()
+	node.AwaitReady(time.Minute)
+	c := node.Dial()
+	return map[string]func(client.Work) error{
+		"Take": func(w client.Work) error { return c.Take(t.Context(), w) },
+		"Do": func(w client.Work) error {
+			return c.Do(t.Context(), w, func(context.Context, *client.Permit) error { return nil })
+		},
+	}
+}
+
+// This test is not parallel, because it counts the allocations of the whole process. A call that is slow or
+// alone makes timers and contexts, so the best round counts.
+func TestTheGoClientsAllocations(t *testing.T) {
+	const calls = 3000
+	limits := map[string]uint64{"Take": 12, "Do": 35}
+	for name, call := range commonCalls(t) {
+		best := uint64(math.MaxUint64)
+		for round := 0; round < 30 && best > limits[name]; round++ {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			fromManyCallers(t, calls, call)
+			runtime.ReadMemStats(&after)
+			best = min(best, (after.Mallocs-before.Mallocs)/calls)
+		}
+		if harness.Figure(t, "%s: %d allocations", name, best); best > limits[name] {
+			t.Errorf("%s makes %d allocations, want at most %d", name, best, limits[name])
+		}
+	}
+}
