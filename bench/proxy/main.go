@@ -1,4 +1,4 @@
-// Command proxy compares admitd proxy with LiteLLM's proxy on one loopback mock of OpenAI's chat
+// Command proxy compares admitd proxy with a bare reverse proxy and LiteLLM's, on one loopback mock of OpenAI's chat
 // completions. It prints the figures, and writes them to docs/reference/benchmarks.md. It fails
 // if a response is wrong, never because of a figure. Run it with make bench-proxy, which installs LiteLLM.
 package main
@@ -25,12 +25,16 @@ import (
 )
 
 type options struct {
-	root, venv, page     string
-	rounds, workers      int
-	round, latency, hold time.Duration
+	root, venv, page              string
+	rounds, workers               int
+	round, latency, hold, sustain time.Duration
+	rate                          float64
 }
 
 func main() {
+	if len(os.Args) == 4 && os.Args[1] == bareCommand {
+		log.Fatal(serveBare(os.Args[2], os.Args[3]))
+	}
 	var o options
 	flag.StringVar(&o.root, "root", "..", "path to the admit repository")
 	flag.StringVar(&o.venv, "venv", "proxy/.venv", "virtual environment that has LiteLLM")
@@ -40,6 +44,8 @@ func main() {
 	flag.DurationVar(&o.round, "round", 2*time.Second, "duration of each throughput round")
 	flag.DurationVar(&o.latency, "latency", 15*time.Second, "duration of each latency measurement")
 	flag.DurationVar(&o.hold, "hold", 10*time.Second, "how long the concurrent streams keep sending")
+	flag.DurationVar(&o.sustain, "sustain", 0, "only load admit for this long, and print its memory")
+	flag.Float64Var(&o.rate, "rate", 1000, "requests a second with -sustain")
 	flag.Parse()
 	if err := o.run(); err != nil {
 		fmt.Fprintln(os.Stderr, "proxy:", err)
@@ -56,6 +62,9 @@ func (o options) run() error {
 	dir, err := os.MkdirTemp("", "admit-bench-")
 	if err != nil {
 		return fmt.Errorf("make a directory: %w", err)
+	}
+	if o.sustain > 0 {
+		return errors.Join(o.watchMemory(ctx, dir), os.RemoveAll(dir))
 	}
 	r, err := o.measure(ctx, dir)
 	if err != nil {
@@ -84,14 +93,15 @@ func (o options) measure(ctx context.Context, dir string) (r report, err error) 
 	version := commit(ctx, o.root)
 	ours, fresh := admitd.NewProxy(programs, server.URL, version), admitd.NewProxy(programs, server.URL, version)
 	theirs := &liteLLM{venv: o.venv, target: server.URL, workers: o.workers}
-	defer func() { err = errors.Join(err, ours.Stop(), fresh.Stop(), theirs.Stop()) }()
+	plain := &bareProxy{target: server.URL}
+	defer func() { err = errors.Join(err, plain.Stop(), ours.Stop(), fresh.Stop(), theirs.Stop()) }()
 
-	if err := errors.Join(start(ctx, ours, dir, "admit"), start(ctx, theirs, dir, "litellm")); err != nil {
+	if err := errors.Join(start(ctx, plain, dir, "bare"), start(ctx, ours, dir, "admit"), start(ctx, theirs, dir, "litellm")); err != nil {
 		return r, err
 	}
 	r.versions = [sides]string{admit: ours.Version(), peer: theirs.Version()}
 	for _, stream := range []bool{false, true} {
-		c, err := m.compare(ctx, o, [sides]string{server.URL, ours.URL(), theirs.URL()}, stream)
+		c, err := m.compare(ctx, o, [sides]string{server.URL, plain.URL(), ours.URL(), theirs.URL()}, stream)
 		if err != nil {
 			return r, err
 		}

@@ -25,12 +25,13 @@ const (
 // The sides of a comparison, as indexes.
 const (
 	direct = iota
+	bare
 	admit
 	peer
 	sides
 )
 
-var sideNames = [sides]string{"the mock", "admit", "LiteLLM"}
+var sideNames = [sides]string{"the mock", "ReverseProxy", "admit", "LiteLLM"}
 
 // proxy is a system that takes chat completions.
 type proxy interface {

@@ -51,12 +51,12 @@ func TestHeldStreamsComplete(t *testing.T) {
 }
 
 func TestReportSubtractsTheMocksLatency(t *testing.T) {
-	c := comparison{rates: [sides][]float64{{9000}, {2000}, {100}}}
-	for side, took := range [sides]time.Duration{1, 3, 9} {
+	c := comparison{rates: [sides][]float64{{9000}, {4000}, {2000}, {100}}}
+	for side, took := range [sides]time.Duration{1, 2, 3, 9} {
 		c.latency[side].Took = []time.Duration{took * time.Millisecond}
 	}
 	text := report{comparisons: []comparison{c}}.markdown()
-	for _, want := range []string{"**20.0**", "| 1.00 ms | +2.00 ms | +8.00 ms | **0.25** |", "Did not complete"} {
+	for _, want := range []string{"**0.50**", "**20.00**", "| 1.00 ms | +1.00 ms | +2.00 ms | +8.00 ms |", "Did not complete"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report lacks %q:\n%s", want, text)
 		}

@@ -32,31 +32,34 @@ func (r report) markdown() string {
 	fmt.Fprintf(&b, "Disk fsync: p50 %v, p99 %v. Load average before the run: %.1f. Throughput has %d rounds of %v, and the %s streams send for %v.\n\n",
 		r.flush.P50.Round(time.Microsecond), r.flush.P99.Round(time.Microsecond), r.loadAverage, r.rounds, r.round, pagepart.Thousands(streams), r.hold)
 	row := func(cells ...string) { fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | ")) }
-	row("Measurement", "Mock alone", "admit", "LiteLLM", "Ratio of admit to LiteLLM", "Target")
-	b.WriteString("|---|---|---|---|---|---|\n")
+	row("Measurement", "Mock alone", "ReverseProxy", "admit", "LiteLLM", "Ratio of admit to ReverseProxy", "To LiteLLM")
+	b.WriteString("|---|---|---|---|---|---|---|\n")
 	for _, c := range r.comparisons {
 		kind := "Non-streaming"
 		if c.stream {
 			kind = "Streaming"
 		}
-		ratio := result.RatioOf(c.rates[admit], c.rates[peer])
-		row(kind+": requests/s", rate(c.rates[direct]), rate(c.rates[admit]), rate(c.rates[peer]),
-			fmt.Sprintf("**%.1f** (%.1f–%.1f)", ratio.Median, ratio.Least, ratio.Greatest), "At least 10")
+		row(kind+": requests/s", rate(c.rates[direct]), rate(c.rates[bare]), rate(c.rates[admit]), rate(c.rates[peer]),
+			ratio(c.rates[admit], c.rates[bare]), ratio(c.rates[admit], c.rates[peer]))
 		for _, percent := range []float64{50, 99} {
 			base := c.latency[direct].Quantile(percent / 100)
-			ours, theirs := c.latency[admit].Quantile(percent/100)-base, c.latency[peer].Quantile(percent/100)-base
+			added := func(side int) string { return fmt.Sprintf("%+.2f ms", ms(c.latency[side].Quantile(percent/100)-base)) }
 			row(fmt.Sprintf("%s: p%.0f latency of %s calls", kind, percent, pagepart.Thousands(float64(len(c.latency[direct].Took)))),
-				fmt.Sprintf("%.2f ms", ms(base)), fmt.Sprintf("%+.2f ms", ms(ours)), fmt.Sprintf("%+.2f ms", ms(theirs)),
-				fmt.Sprintf("**%.2f**", ms(ours)/ms(theirs)), "At most 0.33")
+				fmt.Sprintf("%.2f ms", ms(base)), added(bare), added(admit), added(peer), "", "")
 		}
 	}
-	theirs, ratio := "Did not complete", ""
+	theirs, less := "Did not complete", ""
 	if r.memory[peer] > 0 {
-		theirs, ratio = megabytes(r.memory[peer]), fmt.Sprintf("**%.2f**", float64(r.memory[admit])/float64(r.memory[peer]))
+		theirs, less = megabytes(r.memory[peer]), fmt.Sprintf("**%.2f**", float64(r.memory[admit])/float64(r.memory[peer]))
 	}
-	row("Peak RSS: the loads above, then the streams", "", megabytes(r.memory[admit]), theirs, ratio, "At most 300 MB")
-	row("Peak RSS: only the streams", "", megabytes(r.freshMemory), "", "", "At most 300 MB")
+	row("Peak RSS: the loads above, then the streams", "", "", megabytes(r.memory[admit]), theirs, "", less)
+	row("Peak RSS: only the streams", "", "", megabytes(r.freshMemory), "", "", "")
 	return b.String()
+}
+
+func ratio(ours, theirs []float64) string {
+	r := result.RatioOf(ours, theirs)
+	return fmt.Sprintf("**%.2f** (%.2f–%.2f)", r.Median, r.Least, r.Greatest)
 }
 
 func rate(rounds []float64) string {

@@ -32,7 +32,7 @@ const patience = time.Minute
 
 // rig is a real node, a target and a proxy between a test and that target.
 type rig struct {
-	t     *testing.T
+	t     testing.TB
 	dir   string
 	node  *node.Node
 	admit *client.Client
@@ -66,7 +66,7 @@ func (b *lockedBuffer) String() string {
 }
 
 // newRig starts a node whose pool "p" has these fields, and a target.
-func newRig(t *testing.T, pool string, target http.HandlerFunc) *rig {
+func newRig(t testing.TB, pool string, target http.HandlerFunc) *rig {
 	t.Helper()
 	r := &rig{t: t, dir: t.TempDir(), http: &http.Client{Transport: &http.Transport{}}}
 	cfg := config.DefaultConfig()

@@ -38,6 +38,7 @@ func newTransport(target *url.URL, targetTimeout time.Duration) *http.Transport 
 		ForceAttemptHTTP2:      true,
 		HTTP2:                  &http.HTTP2Config{SendPingTimeout: idleTimeout},
 		DisableCompression:     true,
+		WriteBufferSize:        copyBufferBytes,
 		MaxIdleConnsPerHost:    maxIdlePerTarget,
 		IdleConnTimeout:        idle,
 		ResponseHeaderTimeout:  targetTimeout,
@@ -84,13 +85,20 @@ func sendOnce(ctx context.Context, t *http.Transport, req *http.Request, body []
 		var held atomic.Pointer[[]byte]
 		held.Store(&body)
 		defer held.Store(new([]byte))
-		req.GetBody = func() (io.ReadCloser, error) { return &requestBody{rest: *held.Load()}, nil }
+		req.GetBody = func() (io.ReadCloser, error) { return newRequestBody(*held.Load()), nil }
 		req.Body, _ = req.GetBody()
 	}
 	if resp, err = t.RoundTrip(req); err != nil && d.connecting.Load() {
 		err = fmt.Errorf("%w: %w", errNoConnection, err)
 	}
 	return resp, d.written.Load(), err
+}
+
+func newRequestBody(body []byte) io.ReadCloser {
+	if len(body) < copyBufferBytes { // net/http sends this type in one write with the headers
+		return io.NopCloser(bytes.NewReader(body))
+	}
+	return &requestBody{body}
 }
 
 // requestBody forgets its bytes once they are read.

@@ -74,7 +74,9 @@ func (req *Request) Field(path string) string {
 
 // text, number and object return the zero value for a field of another type, which the provider rejects.
 func (r request) text(name string) (s string) {
-	_ = json.Unmarshal(r[name], &s)
+	if field := r[name]; field != nil {
+		_ = json.Unmarshal(field, &s)
+	}
 	return s
 }
 
@@ -143,16 +145,35 @@ func excess(rest []byte) (n int) {
 		if !found {
 			return n
 		}
-		var decoded stringSize
-		end := 0
-		for decoded.add(after[end]) {
-			end++
-		}
-		text, size := after[:end], int(decoded.bytes)
+		end, size := measureString(after)
+		text := after[:end]
 		if size > blobTokens*bytesPerToken && blobKeys[string(key)] && string(bytes.TrimSpace(before)) == ":" &&
 			!bytes.Contains(text, []byte(" ")) && !bytes.Contains(text, []byte(`\n`)) {
 			size = blobTokens * bytesPerToken
 		}
 		n, key, rest = n+len(text)-size, text, after[end+1:]
+	}
+}
+
+// measureString returns the encoded and the decoded length of the valid JSON string whose opening quote precedes text.
+func measureString(text []byte) (end, size int) {
+	var escapes stringSize
+	for quote := -1; ; {
+		if quote < end {
+			quote = end + bytes.IndexByte(text[end:], '"')
+		}
+		plain := bytes.IndexByte(text[end:quote], '\\')
+		if plain < 0 {
+			return quote, size + quote - end + int(escapes.bytes)
+		}
+		end, size = end+plain, size+plain
+		length := len(`\n`)
+		if text[end+1] == 'u' {
+			length = len(`\u0000`)
+		}
+		for _, c := range text[end : end+length] {
+			escapes.add(c)
+		}
+		end += length
 	}
 }
