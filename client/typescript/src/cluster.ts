@@ -93,8 +93,10 @@ export class Cluster {
       const sent = now();
       const { maxWaitMs, totalWaitMs }: CallWait = wait?.nextCall() ?? { maxWaitMs: Math.max(Math.floor(waitUntil - sent), 0) };
       const timeoutMs = Math.min(maxWaitMs + attemptMs, deadline - sent);
+      // The spread comes last: V8 gives `{ ...a, b }` a new shape each time, which slows down all code that reads it.
+      const timed = maxWaitMs ? { maxWaitMs, totalWaitMs, ...request } : request;
       try {
-        const response = await this.send(node, stubs[method], maxWaitMs ? { ...request, maxWaitMs, totalWaitMs } : request, timeoutMs, signal);
+        const response = await this.send(node, stubs[method], timed, timeoutMs, signal);
         this.outage = undefined;
         return [response as Methods[M]['response'], sent];
       } catch (error) {

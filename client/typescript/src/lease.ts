@@ -37,6 +37,20 @@ export interface Permit extends Grant {
 
 type Extension = Partial<Pick<api.Permit, 'expiresInMs' | 'atMaxHold'>>;
 
+const GET_SIGNAL = Symbol('getSignal');
+
+/**
+ * A signal is slow to create, and most work never reads it. All permits share this getter: with one of its own,
+ * a permit would keep its whole response in memory until a full garbage collection.
+ */
+const lazySignal: PropertyDescriptor = {
+  enumerable: true,
+  configurable: true,
+  get(this: { [GET_SIGNAL](): AbortSignal }) {
+    return this[GET_SIGNAL]();
+  },
+};
+
 /** The local state of a permit. docs/guides/grpc.md has the timing rules. */
 export class Lease {
   readonly permit: Permit;
@@ -52,17 +66,13 @@ export class Lease {
   private atMaxHold = false;
   private start = 0;
   private stopAt = -Infinity;
-  private readonly controller = new AbortController();
+  private controller?: AbortController;
 
   constructor(granted: Omit<api.Permit, 'state' | 'atMaxHold'> & Extension, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
     const { token, fence, pool, tenant, lane, waitedMs = 0 } = granted;
-    const { controller } = this;
     this.extend(Math.min(sent + waitedMs, now()), granted);
-    this.permit = {
+    const permit: Omit<Permit, 'signal'> = {
       token, fence, pool, tenant, lane, shedding, limits,
-      get signal() { // Node creates it on first use, which is slow
-        return controller.signal;
-      },
       setActualCost: (cost) => {
         check('cost', cost, is.cost);
         this.usage.actualCost = cost;
@@ -86,6 +96,8 @@ export class Lease {
         this.failureCode = code;
       },
     };
+    Object.defineProperty(permit, GET_SIGNAL, { value: () => (this.controller ??= new AbortController()).signal });
+    this.permit = Object.defineProperty(permit, 'signal', lazySignal) as Permit;
   }
 
   get renewInMs(): number {
@@ -127,6 +139,6 @@ export class Lease {
 
   stop(reason: Error): void {
     this.stopped ??= reason;
-    this.controller.abort(reason);
+    (this.controller ??= new AbortController()).abort(reason);
   }
 }

@@ -19,5 +19,11 @@ export function sleep(ms: number, signal?: AbortSignal, { ref = true } = {}): Pr
   });
 }
 
+let stamp = { ms: 0, text: '' };
+
 /** Time ordering keeps recent IDs close together in the cluster's index. */
-export const timeOrderedId = () => `${Date.now().toString(36)}-${randomUUID()}`;
+export function timeOrderedId(): string {
+  const ms = Date.now();
+  if (ms !== stamp.ms) stamp = { ms, text: `${ms.toString(36)}-` }; // slower than the UUID
+  return stamp.text + randomUUID();
+}
