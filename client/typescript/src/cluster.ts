@@ -1,5 +1,5 @@
 import { PROBE_TIMEOUT_MS } from './channel';
-import { type Stub, stubs } from './codec';
+import { stubs } from './codec';
 import { ATTEMPT_MS, Connection, MAX_UNARY_WAITS } from './connection';
 import type { Credentials } from './credentials';
 import { AdmitError, RpcError } from './errors';
@@ -82,6 +82,8 @@ export class Cluster {
     request: Input<Methods[M]['request']>,
     { waitMs = 0, wait, heldSince, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, signal }: CallOptions = {},
   ): Promise<[response: Methods[M]['response'], sent: number]> {
+    const stub = stubs[method];
+    const shareable = this.useSessions && isSessionMethod(stub);
     const waitUntil = now() + waitMs;
     let deadline = (wait?.until ?? waitUntil) + withinMs;
     let giveUp: number | undefined;
@@ -94,12 +96,16 @@ export class Cluster {
       const { maxWaitMs, totalWaitMs }: CallWait = wait?.nextCall() ?? { maxWaitMs: Math.max(Math.floor(waitUntil - sent), 0) };
       const timeoutMs = Math.min(maxWaitMs + attemptMs, deadline - sent);
       // The spread comes last: V8 gives `{ ...a, b }` a new shape each time, which slows down all code that reads it.
-      const timed = maxWaitMs ? { maxWaitMs, totalWaitMs, ...request } : request;
+      const next = { stub, request: maxWaitMs ? { maxWaitMs, totalWaitMs, ...request } : request, sent, timeoutMs, signal };
+      // A lone call is unary, because it has nothing to share a message with.
+      const shared = shareable && (this.inFlight++ > 0 || node.sessions.resuming);
       try {
-        const response = await this.send(node, stubs[method], timed, timeoutMs, signal);
+        const response = await (shared ? node.sendShared(next) : node.send(next));
+        if (shareable) this.inFlight--;
         this.outage = undefined;
         return [response as Methods[M]['response'], sent];
       } catch (error) {
+        if (shareable) this.inFlight--;
         signal?.throwIfAborted();
         if (wait && this.waitsEnded) throw closedError();
         if (!reloaded && (reloaded = this.credentials.mayFix(error))) continue;
@@ -165,16 +171,6 @@ export class Cluster {
     this.closed = true;
     this.health.close();
     this.nodes.forEach((node) => node.close());
-  }
-
-  /** A lone call is unary, because it has nothing to share a message with. */
-  private async send(node: Connection, stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
-    if (!this.useSessions || !isSessionMethod(stub)) return await node.send(stub, request, timeoutMs, signal);
-    try {
-      return await (this.inFlight++ > 0 ? node.sendShared(stub, request, timeoutMs, signal) : node.send(stub, request, timeoutMs, signal));
-    } finally {
-      this.inFlight--;
-    }
   }
 
   private connect(address: string): Connection {

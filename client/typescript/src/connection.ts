@@ -1,9 +1,10 @@
 import { connectivityState, type ServiceError } from '@grpc/grpc-js';
 import { offAbort, onAbort } from './abort';
+import { type Attempt, isWait, type OpenCall } from './attempt';
 import { Channel } from './channel';
-import { type Stub, stubs } from './codec';
+import type { Stub } from './codec';
 import type { Credentials } from './credentials';
-import { cancelled, NOT_SENT } from './session/call';
+import { cancelled } from './session/call';
 import { Sessions } from './session/sessions';
 import { toRpcError } from './status';
 import { now } from './time';
@@ -23,20 +24,12 @@ export const MAX_UNARY_WAITS = 256;
 /** The rejection of a waiting Acquire that was not sent, because it has no session and too many others are unary. */
 export const NO_ROOM = Symbol('no room');
 
-const isWait = (stub: Stub, request: object) => stub === stubs.Acquire && 'maxWaitMs' in request;
-
-interface Call {
-  cancel(): void;
-  /** Cancels without suspecting the node. */
-  abort?(): void;
-}
-
 /** The connection to one node. */
 export class Connection {
   /** The first takes all short calls. The others stay open, because a sidecar releases the permits of one that closes. */
   readonly channels: Channel[];
-  /** The calls in flight, oldest first. A long one may be queued, or is a stream. */
-  private readonly calls = new Map<Call, { sent: number; long: boolean; waits?: boolean }>();
+  /** The calls in flight that are not on a session, oldest first. */
+  private readonly calls = new Map<object, OpenCall>();
   readonly sessions: Sessions;
   private unaryWaits = 0;
   private waitsEnded = false;
@@ -49,7 +42,13 @@ export class Connection {
     onSupport: () => void,
   ) {
     this.channels = [new Channel(address, credentials)];
-    this.sessions = new Sessions({ onLeader, onSupport, hasCalls: () => this.calls.size > 0, channel: () => this.channelForLongCall() });
+    this.sessions = new Sessions({
+      onLeader,
+      onSupport,
+      hasCalls: () => this.hasCallOlderThan(0),
+      channel: () => this.channelForLongCall(),
+      resend: (attempt) => this.resend(attempt),
+    });
   }
 
   private channelForLongCall(): Channel {
@@ -64,9 +63,10 @@ export class Connection {
     return this.channels[0].client.getChannel().getConnectivityState(true) === connectivityState.READY;
   }
 
-  send(stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+  send(attempt: Attempt): Promise<unknown> {
+    const { stub, request, timeoutMs, signal } = attempt;
     return new Promise((resolve, reject) => {
-      const [long, waits] = ['maxWaitMs' in request, isWait(stub, request)];
+      const [long, waits] = ['maxWaitMs' in request, isWait(attempt)];
       if (waits && this.unaryWaits >= MAX_UNARY_WAITS) return reject(NO_ROOM);
       const channel = long ? this.channelForLongCall() : this.channels[0];
       const options = { deadline: Date.now() + Math.ceil(timeoutMs) };
@@ -84,36 +84,30 @@ export class Connection {
       });
       if (waits) this.unaryWaits++;
       onAbort(signal, cancel);
-      this.calls.set(call, { sent: now(), long: timeoutMs > ATTEMPT_MS, waits });
+      this.calls.set(call, { attempt, cancel, abort: cancel });
     });
   }
 
   /** Like `send`, but on a session if one can take the call. */
-  async sendShared(stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
-    const call = this.sessions.start(this.channels[0].client, this.credentials.metadata, stub, request, timeoutMs, signal);
-    if (!call) return await this.send(stub, request, timeoutMs, signal);
-    const waits = isWait(stub, request);
-    this.calls.set(call, { sent: call.started, long: timeoutMs > ATTEMPT_MS, waits });
-    try {
-      return await call.response;
-    } catch (error) {
-      if (error !== NOT_SENT) throw error;
-    } finally {
-      this.calls.delete(call);
-    }
-    if (this.closed || (waits && this.waitsEnded) || signal?.aborted) throw cancelled();
-    return await this.send(stub, request, call.deadline - now(), signal);
+  sendShared(attempt: Attempt): Promise<unknown> {
+    return this.sessions.start(this.channels[0].client, this.credentials.metadata, attempt) ?? this.send(attempt);
+  }
+
+  private async resend(attempt: Attempt): Promise<unknown> {
+    if (this.closed || (this.waitsEnded && isWait(attempt)) || attempt.signal?.aborted) throw cancelled();
+    const sent = now();
+    return await this.send({ ...attempt, sent, timeoutMs: attempt.sent + attempt.timeoutMs - sent });
   }
 
   /** Yields the responses of a server stream. It fails with CANCELLED if the node goes silent. */
-  async *stream({ path, encode, decode }: Stub, request: object, signal: AbortSignal): AsyncGenerator<unknown, void, undefined> {
+  async *stream(stub: Stub, request: object, signal: AbortSignal): AsyncGenerator<unknown, void, undefined> {
     const channel = this.channelForLongCall();
-    const call = channel.track(channel.client.makeServerStreamRequest(path, encode, decode, request, this.credentials.metadata), true);
+    const call = channel.track(channel.client.makeServerStreamRequest(stub.path, stub.encode, stub.decode, request, this.credentials.metadata), true);
     call.on('error', () => {}); // cancelling emits one after the loop has ended
     const cancel = () => call.cancel();
     let silence = setTimeout(cancel, ATTEMPT_MS);
     signal.addEventListener('abort', cancel);
-    this.calls.set(call, { sent: now(), long: true });
+    this.calls.set(call, { attempt: { stub, request, sent: now(), timeoutMs: Infinity }, cancel, abort: cancel });
     try {
       for await (const response of call) {
         clearTimeout(silence); // the caller may take any time
@@ -130,21 +124,25 @@ export class Connection {
     }
   }
 
+  /** The calls in flight, in groups that each start with their oldest. */
+  private openCalls(): Iterable<OpenCall>[] {
+    return [this.calls.values(), ...Array.from(this.sessions.streams, ({ calls }) => calls.values())];
+  }
+
   /** Whether a call has been in flight for this long. */
   hasCallOlderThan(ms: number): boolean {
-    const [oldest] = this.calls.values();
-    return oldest !== undefined && now() - oldest.sent >= ms;
+    return this.openCalls().some(([oldest]) => oldest !== undefined && now() - oldest.attempt.sent >= ms);
   }
 
   /** Fails waiting Acquires with CANCELLED. */
   endWaits(): void {
     this.waitsEnded = true;
-    for (const [call, { waits }] of this.calls) if (waits) (call.abort ?? call.cancel).call(call);
+    for (const calls of this.openCalls()) for (const call of calls) if (isWait(call.attempt)) call.abort();
   }
 
-  /** Fails calls with CANCELLED. */
+  /** Fails calls with CANCELLED. A long one may be queued, or is a stream. */
   cancelCalls(which: 'all' | 'long'): void {
-    for (const [call, { long }] of this.calls) if (long || which === 'all') call.cancel();
+    for (const calls of this.openCalls()) for (const call of calls) if (which === 'all' || call.attempt.timeoutMs > ATTEMPT_MS) call.cancel();
   }
 
   close(): void {

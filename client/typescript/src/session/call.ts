@@ -1,4 +1,5 @@
 import { offAbort, onAbort } from '../abort';
+import type { Attempt, OpenCall } from '../attempt';
 import type { Stub } from '../codec';
 import { RpcError } from '../errors';
 import { now } from '../time';
@@ -7,17 +8,7 @@ import type { EncodedCall } from './message';
 /** How long an aborted call waits for the server to confirm that it has ended. */
 const ABORT_MS = 250;
 
-/** The rejection of a call that had no effect, and can be sent as a unary call. */
-export const NOT_SENT = Symbol('not sent');
-
 export const cancelled = () => new RpcError('CANCELLED', 'Cancelled on client');
-
-export interface CallRequest {
-  stub: Stub;
-  body: Uint8Array;
-  timeoutMs: number;
-  signal?: AbortSignal;
-}
 
 /** The stream, as its calls see it. */
 export interface CallOwner {
@@ -25,32 +16,27 @@ export interface CallOwner {
   abandon(call: SessionCall): void;
   /** Forgets a call that ended without a response. */
   drop(call: SessionCall): void;
+  /** Looks for expired calls no later than this. */
+  expireBy(deadline: number): void;
 }
 
 /** One call on a stream, with its deadline and its signal. */
-export class SessionCall implements EncodedCall {
+export class SessionCall implements EncodedCall, OpenCall {
   readonly response: Promise<unknown>;
   readonly stub: Stub;
-  readonly body: Uint8Array;
-  readonly started = now();
-  readonly deadline: number;
+  deadline: number;
   state: 'unsent' | 'sent' | 'abandoned' | 'ended' = 'unsent';
-  private readonly signal?: AbortSignal;
-  private timer: NodeJS.Timeout;
   private onResponse!: (response: unknown) => void;
   private onError!: (error: unknown) => void;
 
-  constructor(private readonly owner: CallOwner, readonly id: number, { stub, body, timeoutMs, signal }: CallRequest) {
-    this.stub = stub;
-    this.body = body;
-    this.deadline = this.started + timeoutMs;
-    this.signal = signal;
+  constructor(private readonly owner: CallOwner, readonly id: number, readonly attempt: Attempt, readonly body: Uint8Array) {
+    this.stub = attempt.stub;
+    this.deadline = attempt.sent + attempt.timeoutMs;
     this.response = new Promise((resolve, reject) => {
       this.onResponse = resolve;
       this.onError = reject;
     });
-    this.timer = setTimeout(() => this.expire(), Math.ceil(timeoutMs));
-    onAbort(signal, this.abort);
+    onAbort(attempt.signal, this.abort);
   }
 
   /**
@@ -60,8 +46,8 @@ export class SessionCall implements EncodedCall {
   readonly abort = (): void => {
     if (this.state === 'unsent' || this.state === 'ended') return this.cancel();
     this.owner.abandon(this);
-    clearTimeout(this.timer);
-    this.timer = setTimeout(() => this.cancel(), ABORT_MS);
+    this.deadline = now() + ABORT_MS;
+    this.owner.expireBy(this.deadline);
   };
 
   cancel(): void {
@@ -74,13 +60,20 @@ export class SessionCall implements EncodedCall {
     this.onResponse(response);
   }
 
-  reject(error: RpcError | typeof NOT_SENT): void {
+  reject(error: RpcError): void {
     this.end();
     this.onError(error);
   }
 
-  private expire(): void {
-    this.giveUp(new RpcError('DEADLINE_EXCEEDED', `Deadline exceeded after ${((now() - this.started) / 1000).toFixed(3)}s`));
+  /** Takes the outcome of another call, which replaces this one. */
+  follow(response: Promise<unknown>): void {
+    this.end();
+    this.onResponse(response);
+  }
+
+  expire(): void {
+    if (this.state === 'abandoned') return this.cancel();
+    this.giveUp(new RpcError('DEADLINE_EXCEEDED', `Deadline exceeded after ${((now() - this.attempt.sent) / 1000).toFixed(3)}s`));
   }
 
   private giveUp(error: RpcError): void {
@@ -91,7 +84,6 @@ export class SessionCall implements EncodedCall {
 
   private end(): void {
     this.state = 'ended';
-    clearTimeout(this.timer);
-    offAbort(this.signal, this.abort);
+    offAbort(this.attempt.signal, this.abort);
   }
 }

@@ -1,8 +1,8 @@
 import type { Client, Metadata } from '@grpc/grpc-js';
+import type { Attempt } from '../attempt';
 import type { Channel } from '../channel';
-import type { Stub } from '../codec';
+import type { SessionResponse } from '../generated';
 import { now } from '../time';
-import type { SessionCall } from './call';
 import { encodeRequest } from './message';
 import { SessionStream, type StreamListener } from './stream';
 
@@ -21,6 +21,7 @@ export interface SessionHost {
   hasCalls(): boolean;
   /** Returns the channel for a new stream. */
   channel(): Channel;
+  resend: StreamListener['resend'];
 }
 
 /** OpenTelemetry wraps this method to trace each call and to send its trace context as metadata. */
@@ -30,6 +31,10 @@ const isInstrumented = (client: Client) => (client.makeUnaryRequest as { __wrapp
 export class Sessions implements StreamListener {
   /** Whether sessions work. */
   support: 'yes' | 'no' | 'unknown' = 'unknown';
+  /** The current stream, and retired ones that have not ended. */
+  readonly streams = new Set<SessionStream>();
+  /** Several calls got their responses in this turn of the event loop, so several more are likely to start in it. */
+  resuming = false;
   private current?: SessionStream;
   private pingAt = 0;
   private pingTimer?: NodeJS.Timeout;
@@ -43,8 +48,8 @@ export class Sessions implements StreamListener {
   }
 
   /** Returns undefined if the call must be unary. */
-  start(client: Client, metadata: Metadata, stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): SessionCall | undefined {
-    const at = now();
+  start(client: Client, metadata: Metadata, attempt: Attempt): Promise<unknown> | undefined {
+    const { stub, request, timeoutMs, sent: at } = attempt;
     if (isInstrumented(client)) this.pause(RETRY_BROKEN_MS);
     if (at < this.pingAt || timeoutMs <= 0) return undefined;
     if (this.current?.retired && at - this.usedAt > CONFIRMED_FOR_MS) this.support = 'unknown';
@@ -52,11 +57,15 @@ export class Sessions implements StreamListener {
     if (this.confirmed && !body) return undefined;
     this.usedAt = at;
     const stream = this.current?.isCurrent(client, metadata, at) ? this.current : this.open(client, metadata);
-    return body && stream.start({ stub, body, timeoutMs, signal });
+    return body && stream.start(attempt, body);
   }
 
-  onResponse(stream: SessionStream, leader: string): void {
-    if (leader) this.host.onLeader(leader);
+  onResponse(stream: SessionStream, { answers, leaderAddr }: SessionResponse): void {
+    if (leaderAddr) this.host.onLeader(leaderAddr);
+    if (answers.length > 1 && !this.resuming) {
+      this.resuming = true;
+      setImmediate(() => (this.resuming = false));
+    }
     if (stream !== this.current || this.confirmed) return;
     this.setSupport('yes');
     clearInterval(this.pingTimer);
@@ -64,6 +73,14 @@ export class Sessions implements StreamListener {
 
   onFailure(stream: SessionStream, refused: boolean): void {
     if (stream === this.current) this.pause(refused ? RETRY_UNSUPPORTED_MS : RETRY_BROKEN_MS);
+  }
+
+  onEnd(stream: SessionStream): void {
+    this.streams.delete(stream);
+  }
+
+  resend(attempt: Attempt): Promise<unknown> {
+    return this.host.resend(attempt);
   }
 
   /** Calls in flight finish, as unary calls do. */
@@ -74,6 +91,7 @@ export class Sessions implements StreamListener {
   private open(client: Client, metadata: Metadata): SessionStream {
     this.current?.retire();
     this.current = new SessionStream(this.host.channel(), client, metadata, this);
+    this.streams.add(this.current);
     if (!this.confirmed) this.ping(this.current);
     return this.current;
   }

@@ -1,11 +1,12 @@
 import { type Client, type ClientDuplexStream, type Metadata, status, type StatusObject } from '@grpc/grpc-js';
+import type { Attempt } from '../attempt';
 import type { Channel } from '../channel';
 import { stubs } from '../codec';
 import { RpcError } from '../errors';
 import type { SessionAnswer, SessionResponse } from '../generated';
 import { fromCallStatus, toRpcError } from '../status';
 import { now } from '../time';
-import { type CallOwner, type CallRequest, NOT_SENT, SessionCall } from './call';
+import { type CallOwner, SessionCall } from './call';
 import { CALL_OVERHEAD_BYTES } from './message';
 import { Outbox } from './outbox';
 
@@ -21,24 +22,30 @@ const IDLE_MS = 100;
 const CLOSE_MS = 500;
 
 export interface StreamListener {
-  onResponse(stream: SessionStream, leader: string): void;
+  onResponse(stream: SessionStream, response: SessionResponse): void;
   /** The stream broke, or its node cannot serve calls. It is `refused` if sessions are not allowed there. */
   onFailure(stream: SessionStream, refused: boolean): void;
+  onEnd(stream: SessionStream): void;
+  /** Sends an attempt that had no effect as a unary call. */
+  resend(attempt: Attempt): Promise<unknown>;
 }
 
 /** One Session stream and the calls on it. */
 export class SessionStream implements CallOwner {
   /** It takes no more calls, and closes when it is drained. */
   retired = false;
+  /** The calls in flight by ID, oldest first. */
+  readonly calls = new Map<number, SessionCall>();
   private readonly stream: ClientDuplexStream<Buffer, unknown>;
   private readonly outbox: Outbox;
-  private readonly calls = new Map<number, SessionCall>();
   private readonly opened = now();
   private lastId = 0;
   private bytes = 0;
   private heardAt?: number;
   private closing = false;
   private timer?: NodeJS.Timeout;
+  /** One timer serves all calls, because nearly all end long before their deadlines. */
+  private expiry?: { at: number; timer: NodeJS.Timeout };
 
   /** @param client The connection's first client, which changes with the certificates. */
   constructor(channel: Channel, private readonly client: Client, private readonly metadata: Metadata, private readonly listener: StreamListener) {
@@ -60,12 +67,19 @@ export class SessionStream implements CallOwner {
     this.outbox.ping();
   }
 
-  start(request: CallRequest): SessionCall {
-    const call = new SessionCall(this, ++this.lastId, request);
+  start(attempt: Attempt, body: Uint8Array): Promise<unknown> {
+    const call = new SessionCall(this, ++this.lastId, attempt, body);
     this.calls.set(call.id, call);
     this.bytes += call.body.length + CALL_OVERHEAD_BYTES;
     this.outbox.add(call);
-    return call;
+    this.expireBy(call.deadline);
+    return call.response;
+  }
+
+  expireBy(at: number): void {
+    if (at >= (this.expiry?.at ?? Infinity)) return;
+    clearTimeout(this.expiry?.timer);
+    this.expiry = { at, timer: setTimeout(() => this.expireCalls(), Math.max(Math.ceil(at - now()), 0)) };
   }
 
   abandon(call: SessionCall): void {
@@ -76,7 +90,7 @@ export class SessionStream implements CallOwner {
 
   drop(call: SessionCall): void {
     // Behind a proxy, only a new stream can reach another node. An aborted call waits too briefly to tell.
-    const silent = call.state === 'sent' && (this.heardAt ?? 0) < call.started;
+    const silent = call.state === 'sent' && (this.heardAt ?? 0) < call.attempt.sent;
     this.abandon(call);
     this.calls.delete(call.id);
     if (silent) this.listener.onFailure(this, false);
@@ -88,10 +102,19 @@ export class SessionStream implements CallOwner {
     this.closeIfDrained();
   }
 
-  private receive({ answers, leaderAddr }: SessionResponse): void {
+  private expireCalls(): void {
+    const at = now();
+    this.expiry = undefined;
+    for (const call of this.calls.values()) {
+      if (call.deadline <= at) call.expire();
+      else this.expireBy(call.deadline);
+    }
+  }
+
+  private receive(response: SessionResponse): void {
     this.heardAt = now();
-    this.listener.onResponse(this, leaderAddr);
-    for (const answer of answers) this.settle(answer);
+    this.listener.onResponse(this, response);
+    for (const answer of response.answers) this.settle(answer);
     this.closeIfDrained();
   }
 
@@ -111,23 +134,31 @@ export class SessionStream implements CallOwner {
       this.timer = this.timer?.refresh() ?? setTimeout(() => this.calls.size === 0 && this.retire(), IDLE_MS).unref();
       return;
     }
-    this.closing = true;
-    clearTimeout(this.timer);
+    this.markClosing();
     if (this.lastId === 0 && this.heardAt === undefined) return this.stream.cancel(); // an unanswered ping
     this.outbox.end();
     this.timer = setTimeout(() => this.stream.cancel(), CLOSE_MS).unref();
   }
 
-  private ended(result: StatusObject): void {
-    const expected = this.closing;
+  private markClosing(): void {
     this.retired = this.closing = true;
     clearTimeout(this.timer);
+    clearTimeout(this.expiry?.timer);
+  }
+
+  private ended(result: StatusObject): void {
+    const expected = this.closing;
+    this.markClosing();
     // A proxy may deny only this method. If the caller is denied, the unary call reports that.
     const refused = this.heardAt === undefined && (result.code === status.UNIMPLEMENTED || result.code === status.PERMISSION_DENIED);
     const pingRejected = this.lastId === 0 && this.heardAt === undefined && result.code !== status.UNAVAILABLE && result.code !== status.CANCELLED;
     if (!expected) this.listener.onFailure(this, refused || pingRejected);
-    for (const call of this.calls.values()) call.reject(refused || call.state === 'unsent' ? NOT_SENT : brokenStream(result));
+    for (const call of this.calls.values()) {
+      if (refused || call.state === 'unsent') call.follow(this.listener.resend(call.attempt));
+      else call.reject(brokenStream(result));
+    }
     this.calls.clear();
+    this.listener.onEnd(this);
   }
 }
 
