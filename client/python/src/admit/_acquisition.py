@@ -10,7 +10,7 @@ from ._orphans import Orphans
 from ._places import Key, Places, Ticket
 from ._rpc import Rpc
 from ._wait import Wait
-from .v1.admission_service_pb2 import AcquireRequest
+from .v1.admission_service_pb2 import AcquireRequest, AcquireResponse
 
 _MAX_POLLS = 32  # calls in flight of requests that have no place
 _POLL_SPACING = 0.01  # limits the rate at which they are repeated
@@ -101,9 +101,10 @@ class Acquisition:
             self._check_open()
             self._grantable = True
             response, sent = await rpc.call(self._request, wait=wait, within=self._within, since=self._held_back_at)
-            decision = response.decision
-            if decision.HasField("permit"):
+            if response.decision.HasField("permit"):
                 return response, sent
+            response = AcquireResponse.FromString(response.SerializeToString())
+            decision = response.decision
             self._grantable, self._held_back_at = decision.shed.queued, math.inf
             if not wait or not wait.continues(decision.shed, time.monotonic() - sent):
                 raise ShedError(decision.shed, response.shedding)

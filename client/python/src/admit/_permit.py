@@ -34,29 +34,42 @@ class Permit:
 
     lost = _LazyEvent()
 
-    def __init__(self, permit: permit_pb2.Permit, shedding: Shedding, sent: float) -> None:
+    # Defaults, because most permits never change them.
+    _owner: int | None = None  # the process that renews and releases the permit
+    _live = _at_max_hold = _unbilled = _overloaded = False
+    _ttl, _stop_at, _renew_at = 0.0, -math.inf, math.inf
+    _lost_reason, _lost_at = "", math.inf
+    _on_lost: Callable[[], object] | None = None
+    _actual_cost: int | None = None
+    _actual_costs: dict[str, int] | None = None
+    _observed: dict[str, int] | None = None
+    _failure: BaseException | None = None
+    _failure_code = ""
+
+    def __init__(self, permit: permit_pb2.Permit, shedding: Shedding | bytes, sent: float) -> None:
         self.token, self.fence = permit.token, permit.fence
         self.pool, self.tenant, self.lane = permit.pool, permit.tenant, permit.lane
-        self.shedding = shedding
+        self._shedding = shedding
         self.limits: list[BucketLimit] = []
-        self._lost_reason, self._lost_at = "", math.inf
-        self._on_lost: Callable[[], object] | None = None
-        self._actual_cost: int | None = None
-        self._actual_costs: dict[str, int] = {}
-        self._observed: dict[str, int] = {}
-        self._unbilled = False
-        self._overloaded = False
-        self._failure: BaseException | None = None
-        self._failure_code = ""
-        self._ttl, self._stop_at, self._renew_at, self._at_max_hold = 0.0, -math.inf, math.inf, False
         state = permit.state
-        self._live = state == permit_pb2.PERMIT_STATE_LIVE
-        # The process that renews and releases the permit, if any.
-        self._owner = os.getpid() if self._live else None
-        if self._live:
-            self._extend(min(sent + permit.waited.ToNanoseconds() / 1e9, time.monotonic()), permit)
+        if state == permit_pb2.PERMIT_STATE_LIVE:
+            self._live, self._owner = True, os.getpid()
+            if permit.HasField("waited"):
+                sent = min(sent + permit.waited.ToNanoseconds() / 1e9, time.monotonic())
+            self._extend(sent, permit)
         elif state != permit_pb2.PERMIT_STATE_SPENT:
             self._lose("EXPIRED")
+
+    @property
+    def shedding(self) -> Shedding:
+        """What the pool was shedding when it granted the permit."""
+        if isinstance(shedding := self._shedding, bytes):
+            shedding = self._shedding = Shedding.FromString(shedding)
+        return shedding
+
+    @shedding.setter
+    def shedding(self, shedding: Shedding) -> None:
+        self._shedding = shedding
 
     def check(self) -> None:
         """Raise LeaseLost if the work must stop."""

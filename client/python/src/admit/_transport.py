@@ -20,12 +20,12 @@ from google.protobuf.message_factory import GetMessageClass
 
 from ._caller import Caller, ThreadCaller
 from ._config import Config
+from ._envelopes import RequestEnvelope, ResponseEnvelope
 from ._errors import AdmitError
 from ._fork import guard
 from ._overflow import Overflow
 from ._wait import may_wait
 from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2, usage_service_pb2
-from .v1.session_service_pb2 import SessionRequest, SessionResponse
 
 T = TypeVar("T")
 
@@ -204,7 +204,7 @@ class Transport(ABC):
         if self._is_intercepted(channel):
             raise AdmitError("the channel has interceptors, which would not see the calls of a session")
         method = "/admit.v1.SessionService/Session"
-        return channel.stream_stream(method, SessionRequest.SerializeToString, SessionResponse.FromString)
+        return channel.stream_stream(method, RequestEnvelope.SerializeToString, ResponseEnvelope.FromString)
 
     def _connect(self, address: str) -> Any:
         if self._closed:
@@ -264,7 +264,7 @@ class BlockingTransport(Transport):
                 if not open_call:
                     guard.end_call(self)
 
-    def open_session(self, address: str, timeout: float, messages: Iterator[SessionRequest]) -> Any:
+    def open_session(self, address: str, timeout: float, messages: Iterator[Message]) -> Any:
         """Start a session stream. The caller must be registered with the fork guard until it ends."""
         return self._start_stream(lambda index: self._session_stub(address, index), messages, timeout)
 

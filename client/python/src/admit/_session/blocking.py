@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import grpc
+from google.protobuf.message import Message
 
 from .._credentials import Credentials
 from .._errors import AdmitError, RpcError
@@ -14,7 +15,6 @@ from .._fork import guard
 from .._status import decode
 from .._transport import BlockingTransport
 from .._wait import may_wait
-from ..v1.session_service_pb2 import SessionRequest
 from .calls import FIELDS, Call
 from .multiplexer import Multiplexer
 from .result import Relay, Result
@@ -75,7 +75,7 @@ class ThreadSession(Session):
             self._stream = None
             self._owner._forget(self)
 
-    def _messages(self) -> Iterator[SessionRequest]:
+    def _messages(self) -> Iterator[Message]:
         while True:
             with self._lock:
                 while (message := self._next_message()) is None:
@@ -112,7 +112,7 @@ class BlockingMultiplexer(Multiplexer[ThreadSession]):
                     call = Call(request, field, now + timeout, result)
                     session = self._submit(address, call, now)
             if session:
-                self._await(session, call, result, timeout)
+                self._await(session, call, result, timeout, waits)
                 if isinstance(result.outcome, tuple):
                     return result.outcome
                 if result.outcome:
@@ -122,7 +122,7 @@ class BlockingMultiplexer(Multiplexer[ThreadSession]):
         finally:
             self._in_flight.pop()
 
-    def _await(self, session: Session, call: Call, result: Result, timeout: float) -> None:
+    def _await(self, session: Session, call: Call, result: Result, timeout: float, waits: bool) -> None:
         try:
             if result.wait(timeout):
                 return
@@ -130,7 +130,7 @@ class BlockingMultiplexer(Multiplexer[ThreadSession]):
             with self._lock:
                 session.abandon(call)
             raise
-        with self._turnstile if may_wait(call.request) else self._lock, self._lock:
+        with self._turnstile if waits else self._lock, self._lock:
             session.expire(call)
 
     def _new_session(self, address: str, ping: bool) -> ThreadSession:

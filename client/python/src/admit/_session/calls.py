@@ -1,12 +1,16 @@
 """The calls of one stream, and the messages that carry them."""
 
 from collections.abc import Callable, Iterable
-from typing import Any, Protocol
+from functools import lru_cache
+from typing import Any, Protocol, cast
 
+from google.protobuf.duration_pb2 import Duration
+from google.protobuf.message import Message
+
+from .._envelopes import RequestEnvelope
 from .._errors import AdmitError, RpcError
 from .._status import decode_call
 from ..v1.admission_service_pb2 import AcquireRequest, ReleaseRequest, RenewRequest
-from ..v1.session_service_pb2 import SessionRequest, SessionResponse
 
 FIELDS: dict[type, str] = {AcquireRequest: "acquire", RenewRequest: "renew", ReleaseRequest: "release"}
 
@@ -17,7 +21,10 @@ _MAX_MESSAGE_BYTES = 256 << 10
 _FRAME_BYTES = 24  # a call's ID, timeout and lengths
 
 Outcome = tuple[Any, Any] | AdmitError | None
-"""A response and its trailers, an error, or None if the call had no effect and must be sent as a unary call."""
+"""A response and its trailers, an error, or None if the call had no effect and must be sent as a unary call.
+
+The response is part of a ResponseEnvelope, and keeps all of that in memory. Copy what must last.
+"""
 
 
 class Waiter(Protocol):
@@ -29,11 +36,12 @@ class Waiter(Protocol):
 
 
 class Call:
-    __slots__ = ("abandoned", "deadline", "field", "id", "request", "sent_at", "size", "waiter")
+    __slots__ = ("abandoned", "deadline", "encoded", "field", "id", "sent_at", "size", "waiter")
 
     def __init__(self, request: Any, field: str, deadline: float, waiter: Waiter) -> None:
-        self.request, self.field, self.deadline, self.waiter = request, field, deadline, waiter
-        self.size: int = request.ByteSize() + _FRAME_BYTES
+        self.field, self.deadline, self.waiter = field, deadline, waiter
+        self.encoded: bytes = request.SerializeToString()
+        self.size = len(self.encoded) + _FRAME_BYTES
         self.id, self.sent_at, self.abandoned = 0, 0.0, False
 
     def finish(self, outcome: Outcome) -> None:
@@ -80,10 +88,10 @@ class CallTable:
             self.abandoned += 1
             self._to_abandon.append(call.id)
 
-    def next_message(self, now: float) -> SessionRequest | None:
+    def next_message(self, now: float) -> Message | None:
         if not self._queued and not self._to_abandon:
             return None
-        message, self._to_abandon = SessionRequest(abandoned=self._to_abandon), []
+        message, self._to_abandon = RequestEnvelope(abandoned=self._to_abandon), []
         add, size = message.calls.add, 0
         for call in list(self._queued.values())[:_MAX_MESSAGE_CALLS]:
             if (size := size + call.size) > _MAX_MESSAGE_BYTES:
@@ -91,12 +99,11 @@ class CallTable:
             self._sent[call.id], call.sent_at = self._queued.pop(call.id), now
             frame = add()
             frame.id = call.id
-            getattr(frame, call.field).CopyFrom(call.request)
-            timeout, left = frame.timeout, call.deadline - now
-            timeout.seconds, timeout.nanos = divmod(int(left * 1e9) if left > 0 else 0, 1_000_000_000)
-        return message
+            frame.timeout = _encoded_timeout(int((call.deadline - now) * 1000))
+            setattr(frame, call.field, call.encoded)
+        return cast("Message", message)
 
-    def receive(self, message: SessionResponse) -> None:
+    def receive(self, message: Any) -> None:
         trailers = (("admit-leader", message.leader_addr),) if message.leader_addr else None
         for answer in message.answers:
             if (call := self._sent.pop(answer.id, None)) is None:
@@ -104,11 +111,7 @@ class CallTable:
             if call.abandoned:
                 self.abandoned -= 1
             elif answer.HasField(call.field):
-                # A copy, because a part that the caller keeps would keep the whole message in memory.
-                part = getattr(answer, call.field)
-                response = type(part)()
-                response.CopyFrom(part)
-                call.finish((response, trailers))
+                call.finish((getattr(answer, call.field), trailers))
             elif answer.HasField("failure"):
                 call.finish(decode_call(answer.failure))
             else:
@@ -120,6 +123,13 @@ class CallTable:
         _finish(self._queued.values(), queued)
         self._sent, self._queued, self._to_abandon = {}, {}, []
         self.abandoned = 0
+
+
+@lru_cache(maxsize=256)
+def _encoded_timeout(milliseconds: int) -> bytes:
+    # Never 0, which is encoded as no bytes and so would mean no deadline.
+    seconds, nanos = divmod(max(milliseconds * 1_000_000, 1), 1_000_000_000)
+    return Duration(seconds=seconds, nanos=nanos).SerializeToString()
 
 
 def _finish(calls: Iterable[Call], outcome: Callable[[], Outcome]) -> None:

@@ -7,8 +7,10 @@ import time
 from abc import ABC, abstractmethod
 from typing import Protocol
 
+from google.protobuf.message import Message
+
+from .._envelopes import RequestEnvelope
 from .._errors import AdmitError, RpcError
-from ..v1.session_service_pb2 import SessionRequest, SessionResponse
 from .calls import Call, CallTable
 
 PING_TIMEOUT = 3.0
@@ -88,16 +90,17 @@ class Session(ABC):
         self._support.pause(self.address, RETRY_BROKEN)
         self._end(error, error)
 
-    def _next_message(self) -> SessionRequest | None:
+    def _next_message(self) -> Message | None:
         if self._ping_due:
             self._ping_due, self._opened_at = False, time.monotonic()  # a burst can delay the ping
-            return SessionRequest()
+            ping: Message = RequestEnvelope()
+            return ping
         return self.calls.next_message(time.monotonic())
 
     def _done_writing(self) -> bool:
         return self.retired and self.calls.drained
 
-    def _receive(self, message: SessionResponse) -> None:
+    def _receive(self, message: Message) -> None:
         now = time.monotonic()
         if not self.ready:
             self._check(now)

@@ -8,12 +8,12 @@ from contextlib import suppress
 from typing import Any, cast
 
 import grpc
+from google.protobuf.message import Message
 
 from .._async_transport import AsyncTransport
 from .._errors import AdmitError, RpcError
 from .._status import decode
 from .._transport import run_blocking
-from ..v1.session_service_pb2 import SessionResponse
 from .calls import Call, Outcome
 from .session import STREAM_TIMEOUT, Session, Support
 
@@ -80,7 +80,7 @@ class TaskSession(Session):
         self._reading = True
         try:
             # Not `async for`: a loop that shuts down would close gRPC's generator while it runs.
-            while isinstance(message := await stream.read(), SessionResponse):
+            while isinstance(message := await stream.read(), Message):
                 self._receive(message)
             self._reading = False
             self._closed_by(None)
