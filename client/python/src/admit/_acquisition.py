@@ -3,6 +3,8 @@
 import math
 import random
 import time
+from collections.abc import Awaitable
+from functools import partial
 from typing import Any
 
 from ._errors import ShedError
@@ -72,42 +74,51 @@ class Acquisition:
     async def grant(self, fields: dict[str, Any], until: float) -> tuple[Any, float]:
         """Return a response with a permit and when its call was sent, or raise ShedError."""
         if until <= time.monotonic():
-            return await self._ask(None)
+            return await self._ask_once()
         places = self._owner.places
         ticket = places.enter(_key(fields, self._request.rate_only), self._caller.wake)
         try:
             if not ticket.placed and (granted := await self._await_place(ticket, until)):
                 return granted
-            wait = Wait(until)
+            wait, began = Wait(until), time.monotonic()
             while True:
-                began = time.monotonic()
-                try:
-                    return await self._ask(wait)
-                except ShedError as shed:
-                    now = time.monotonic()
-                    timed_out = not wait.split and now - began >= (until - began) / 2
-                    if timed_out or shed.retry_after is None or now + shed.retry_after > until:
-                        raise
-                    places.set_refused(ticket, shed.reason == "QUEUE_FULL")
-                    await self._sleep(_jittered(shed.retry_after))
-                    places.set_refused(ticket, False)
+                response, sent = await self._call(wait)
+                if response.decision.HasField("permit"):
+                    return response, sent
+                response = self._denied(response)
+                if not wait.continues(response.decision.shed, time.monotonic() - sent):
+                    await self._back_off(response, ticket, wait, began)
+                    began = time.monotonic()
         finally:
             places.leave(ticket)
 
-    async def _ask(self, wait: Wait | None) -> tuple[Any, float]:
-        """Call until the request is granted or leaves the cluster's queue."""
-        rpc = self._owner.rpc
-        while True:
-            self._check_open()
-            self._grantable = True
-            response, sent = await rpc.call(self._request, wait=wait, within=self._within, since=self._held_back_at)
-            if response.decision.HasField("permit"):
-                return response, sent
-            response = AcquireResponse.FromString(response.SerializeToString())
-            decision = response.decision
-            self._grantable, self._held_back_at = decision.shed.queued, math.inf
-            if not wait or not wait.continues(decision.shed, time.monotonic() - sent):
-                raise ShedError(decision.shed, response.shedding)
+    def _call(self, wait: Wait | None) -> Awaitable[tuple[Any, float]]:
+        self._check_open()
+        self._grantable = True
+        return self._owner.rpc.call(self._request, wait=wait, within=self._within, since=self._held_back_at)
+
+    def _denied(self, response: Any) -> AcquireResponse:
+        """Record a denial. Return a fully decoded copy, which does not keep a session's message in memory."""
+        self._grantable, self._held_back_at = response.decision.shed.queued, math.inf
+        return AcquireResponse.FromString(response.SerializeToString())
+
+    async def _ask_once(self) -> tuple[Any, float]:
+        response, sent = await self._call(None)
+        if response.decision.HasField("permit"):
+            return response, sent
+        response = self._denied(response)
+        raise ShedError(response.decision.shed, response.shedding)
+
+    async def _back_off(self, denial: AcquireResponse, ticket: Ticket, wait: Wait, began: float) -> None:
+        """Sleep until a request that has left the cluster's queue may be repeated, or raise ShedError."""
+        error, now = partial(ShedError, denial.decision.shed, denial.shedding), time.monotonic()
+        shed = error()
+        timed_out = not wait.split and now - began >= (wait.until - began) / 2
+        if timed_out or shed.retry_after is None or now + shed.retry_after > wait.until:
+            raise error()  # raising a local variable would make a reference cycle
+        self._owner.places.set_refused(ticket, shed.reason == "QUEUE_FULL")
+        await self._sleep(_jittered(shed.retry_after))
+        self._owner.places.set_refused(ticket, False)
 
     async def _await_place(self, ticket: Ticket, until: float) -> tuple[Any, float] | None:
         """Wait in the client until the request has a place or is decided.
@@ -141,7 +152,7 @@ class Acquisition:
         try:
             while not turn.placed and not ticket.placed and (left := until - time.monotonic()) > 0:
                 await self._sleep(left)
-            return None if ticket.placed else await self._ask(None)
+            return None if ticket.placed else await self._ask_once()
         finally:
             self._owner.polls.leave(turn)
 

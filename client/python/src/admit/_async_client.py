@@ -2,13 +2,14 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, contextmanager, suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
+from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, suppress
 from typing import Any, Self, Unpack
 
 from . import _events, _schedule, _usage
+from ._cancel import CancelWhenLost
 from ._connection import BaseClient
-from ._errors import AdmitError, LeaseLost
+from ._errors import AdmitError
 from ._options import (
     Entry,
     EventSpec,
@@ -42,7 +43,7 @@ class AsyncClient(BaseClient):
         permit = await leases.acquire(fields)
         error = None
         try:
-            with cancel_when_lost([permit]):
+            with CancelWhenLost([permit]):
                 yield permit
         except BaseException as failure:
             error = failure
@@ -152,50 +153,8 @@ class _TaskWorker(Worker):
         await asyncio.wait(self._running, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
 
     async def _invoke(self, argument: Claim | list[Claim], claims: list[Claim]) -> None:
-        with cancel_when_lost(claims):
+        with CancelWhenLost(claims):
             result = self._handler(argument)
             if not inspect.isawaitable(result):
                 raise TypeError("the handler is not async; use async def, or Client")
             await result
-
-
-@contextmanager
-def cancel_when_lost(permits: Sequence[Permit], confirm: Callable[[], Awaitable[bool]] | None = None) -> Iterator[None]:
-    """Cancel the block once all the permits are lost, unless `confirm` returns false, and raise LeaseLost from it."""
-    task = asyncio.current_task()
-    assert task is not None
-    earlier_cancels = task.cancelling()
-    active, cancelled = True, False
-
-    def cancel() -> None:
-        nonlocal cancelled
-        if active and not cancelled and all(p._lost_reason for p in permits):
-            cancelled = task.cancel()
-
-    async def cancel_if(confirmed: Callable[[], Awaitable[bool]]) -> None:
-        if await confirmed():
-            cancel()
-
-    def notify() -> None:
-        with suppress(RuntimeError):  # the loop is closed
-            if confirm:
-                asyncio.run_coroutine_threadsafe(cancel_if(confirm), task.get_loop())
-            else:
-                task.get_loop().call_soon_threadsafe(cancel)
-
-    for permit in permits:
-        permit._on_lost = notify
-        if permit._lost_reason:
-            notify()
-    try:
-        yield
-    except asyncio.CancelledError:
-        if cancelled and task.cancelling() == earlier_cancels + 1:
-            raise LeaseLost(permits[0]._lost_reason) from None
-        raise
-    finally:
-        active = False
-        for permit in permits:
-            permit._on_lost = None
-        if cancelled:
-            task.uncancel()

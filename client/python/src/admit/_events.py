@@ -61,7 +61,7 @@ async def publish_many(rpc: Rpc, pool: str, events: Iterable[Mapping[str, Any]])
 def _spec(rpc: Rpc, event: Mapping[str, Any]) -> pb.EventSpec:
     check_type("event", event, Mapping)
     spec = pb.EventSpec(**parse(EventSpec, event))
-    spec.id = spec.id or rpc.new_id()
+    spec.id = spec.id or rpc.ids.new()
     return spec
 
 

@@ -30,17 +30,20 @@ class Leases:
 
     async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False, within: float = math.inf) -> Permit:
         """Return a permit that is being renewed. Each call may take `within` longer than its wait."""
-        fields = for_proto(dict(fields))
-        wait = fields.pop("wait", math.inf)
+        wait = math.inf
+        if len(fields) > 2:  # more than the pool and the tenant
+            fields = for_proto(dict(fields))
+            wait = fields.pop("wait", wait)
         deadline = time.monotonic() + wait
         for _ in range(1 + _MAX_EXPIRED):
-            request = AcquireRequest(rate_only=rate_only, **fields)
+            request = AcquireRequest(**fields)
+            request.rate_only = rate_only
             if wait or not rate_only:  # a sidecar grants tokens locally only without an ID
-                request.request_id = self.rpc.retry_id(min(wait, MAX_WAIT))
+                request.request_id = self.rpc.ids.for_retries(wait if wait < MAX_WAIT else MAX_WAIT)
             with Acquisition(self.acquisitions, request, within) as acquisition:
                 response, sent = await acquisition.grant(fields, deadline)
                 permit = Permit(response.decision.permit, response.shedding, sent)
-                if request.report_limits:
+                if fields.get("report_limits"):
                     permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
                 if permit._live:
                     await self.hold([permit], within)
@@ -133,15 +136,7 @@ def _warn_ignored(permit: Permit, request: ReleaseRequest) -> None:
 
 
 def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequest:
-    request = ReleaseRequest(
-        token=permit.token,
-        outcome=pb.OUTCOME_FAILED,
-        actual_cost=permit._actual_cost,
-        actual_costs=permit._actual_costs,
-        observed=permit._observed,
-        unbilled=permit._unbilled,
-        overloaded=permit._overloaded,
-    )
+    request = ReleaseRequest(token=permit.token, outcome=pb.OUTCOME_FAILED, **permit._report)
     error = permit._failure or error
     match error:
         case None if not permit._lost_reason:  # work that was told to stop may have returned unfinished

@@ -43,7 +43,7 @@ class HealthChecker:
         """Watch a call until the result is passed to end."""
         call = object()
         self._calls[call] = address, sent, reconnector
-        if self._running.acquire(blocking=False):
+        if not self._running.locked() and self._running.acquire(blocking=False):
             try:
                 threading.Thread(target=self._watch, name="admit-health", daemon=True).start()
             except RuntimeError:  # no more threads, or the interpreter is exiting

@@ -163,14 +163,17 @@ def parse(schema: type, options: Mapping[str, Any], **names: str) -> dict[str, A
         if type(text) is not str:
             check_type(name, text, str)
     fields: dict[str, Any] = names
+    if not options:
+        return fields
     known = _types(schema)
     for name, value in options.items():
         if name not in known:
             raise TypeError(f"unknown option {name!r}; use one of: {', '.join(known)}")
-        check_type(name, value, *known[name])
+        if type(value) not in known[name]:
+            check_type(name, value, *known[name])
         if isinstance(value, datetime) and value.utcoffset() is None:
             raise ValueError(f"{name} {value} has no time zone; set tzinfo, or call astimezone() for local time")
-        if isinstance(value, Mapping):
+        if Mapping in known[name] and value is not None:
             fields[name] = named(name, value, str if name == "keys" else int)
         elif value is not None:
             fields[name] = seconds(name, value) if timedelta in known[name] else value

@@ -6,6 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
+from typing import Any
 
 from ._errors import LeaseLost
 from ._limits import BucketLimit
@@ -36,13 +37,10 @@ class Permit:
 
     # Defaults, because most permits never change them.
     _owner: int | None = None  # the process that renews and releases the permit
-    _live = _at_max_hold = _unbilled = _overloaded = False
+    _live = _at_max_hold = False
     _ttl, _stop_at, _renew_at = 0.0, -math.inf, math.inf
     _lost_reason, _lost_at = "", math.inf
     _on_lost: Callable[[], object] | None = None
-    _actual_cost: int | None = None
-    _actual_costs: dict[str, int] | None = None
-    _observed: dict[str, int] | None = None
     _failure: BaseException | None = None
     _failure_code = ""
 
@@ -51,6 +49,7 @@ class Permit:
         self.pool, self.tenant, self.lane = permit.pool, permit.tenant, permit.lane
         self._shedding = shedding
         self.limits: list[BucketLimit] = []
+        self._report: dict[str, Any] = {}  # the fields of the ReleaseRequest that the work has set
         state = permit.state
         if state == permit_pb2.PERMIT_STATE_LIVE:
             self._live, self._owner = True, os.getpid()
@@ -79,23 +78,23 @@ class Permit:
     def set_actual_cost(self, cost: int) -> None:
         """Replace the estimated cost when the permit is released."""
         check_tokens("cost", cost)
-        self._actual_cost = cost
+        self._report["actual_cost"] = cost
 
     def set_actual_costs(self, costs: Mapping[str, int]) -> None:
         """Replace the estimated costs of these meters when the permit is released."""
-        self._actual_costs = named("costs", costs, int)
+        self._report["actual_costs"] = named("costs", costs, int)
 
     def set_observed(self, remaining: Mapping[str, int]) -> None:
         """Lower these buckets to the tokens that the provider reported as left, when the permit is released."""
-        self._observed = named("remaining", remaining, int)
+        self._report["observed"] = named("remaining", remaining, int)
 
     def set_unbilled(self) -> None:
         """Report that the provider does not bill the call, so the release refunds window and one_shot buckets."""
-        self._unbilled = True
+        self._report["unbilled"] = True
 
     def set_overloaded(self) -> None:
         """Report that the backend was slow or unreachable, so the release lowers the permit's adaptive buckets."""
-        self._overloaded = True
+        self._report["overloaded"] = True
 
     def set_failure_code(self, code: str) -> None:
         """Report this code instead of the exception's type if the work fails. Invalid characters become `_`."""

@@ -1,7 +1,6 @@
 """Retries."""
 
 import math
-import os
 import random
 import time
 from collections.abc import Callable
@@ -11,6 +10,7 @@ import grpc
 
 from ._config import Config
 from ._errors import RpcError
+from ._ids import Ids
 from ._nodes import HealthChecker, Nodes
 from ._reconnect import Reconnector
 from ._status import decode
@@ -18,11 +18,7 @@ from ._transport import NoRoom, Sender, Transport
 from ._wait import MAX_WAIT, Wait
 
 ATTEMPT_TIMEOUT = 3.0
-LONGEST_RETRY = 600.0  # the cluster remembers no request ID for longer
-_RETRY_MARGIN = 15.0  # for an attempt that is still on its way when the client gives up
 _NO_ROOM_PAUSE = (1.0, 3.0)  # within the 5 s for which a disconnected request keeps its position
-_ID_BYTES = 10
-_IDS_PER_READ = 128
 
 
 class Rpc:
@@ -39,20 +35,7 @@ class Rpc:
         self.nodes, self.transport, self._sender, self._health = nodes, transport, sender, health
         self._reconnector = Reconnector(transport, sender, replaced)
         self._failing_since = math.inf  # the first failure after the last response
-        self._random: list[str] = []  # a forked child has its own Rpc
-
-    def new_id(self) -> str:
-        """Return a random ID. The time prefix keeps recent IDs together in the cluster's index."""
-        try:
-            suffix = self._random.pop()
-        except IndexError:  # in bulk, because each read is a system call that releases the GIL
-            suffix, *self._random = os.urandom(_ID_BYTES * _IDS_PER_READ).hex(" ", _ID_BYTES).split()
-        return f"{time.time_ns() // 1_000_000:012x}{suffix}"
-
-    def retry_id(self, wait: float = 0) -> str:
-        """Return a request ID that the cluster may forget when its permits or this client's retries have ended."""
-        seconds = math.ceil(min(wait + self.retry_for + _RETRY_MARGIN, LONGEST_RETRY))
-        return f"admit-retry-{seconds}s-{self.new_id()}"
+        self.ids = Ids(config.retry_for)
 
     async def call(
         self,
@@ -77,7 +60,9 @@ class Rpc:
         deadline, reloaded = wait_until + within, False
         while True:
             address, sent = self.nodes.current, time.monotonic()
-            limit = min((wait.prepare(request, sent) if wait else 0) + timeout, deadline - sent)
+            limit = wait.prepare(request, sent) + timeout if wait else timeout
+            if sent + limit > deadline:
+                limit = deadline - sent
             watched = self._health.begin(address, sent, self._reconnector)
             try:
                 response, trailers = await self._sender.send(address, request, limit)

@@ -29,7 +29,7 @@ async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]
     if not request.entries:
         return []
     timeout = ATTEMPT_TIMEOUT + len(request.entries) / 100  # a busy cluster serves large batches last
-    request.request_id = rpc.retry_id(timeout)
+    request.request_id = rpc.ids.for_retries(timeout)
     try:
         response, _ = await rpc.call(request, timeout=timeout)
     except RpcError as error:

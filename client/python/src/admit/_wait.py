@@ -1,5 +1,6 @@
 """Splits a wait into calls that are short enough for any load balancer. See AcquireRequest.total_wait."""
 
+from functools import cache
 from typing import Any
 
 from .v1.admission_service_pb2 import AcquireRequest, NextDueRequest
@@ -21,19 +22,20 @@ class Wait:
         self.until = until
 
     def prepare(self, request: Any, now: float) -> float:
-        """Set the waits of the next attempt, and return its max_wait."""
-        left, call = max(self.until - now, 0), _OLD_SERVER_CALL if self._old_server else CALL
+        """Set the waits of the next attempt, and return its max_wait. Only an Acquire can outlast one call."""
+        left, call = self.until - now, _OLD_SERVER_CALL if self._old_server else CALL
+        if left >= _LONGEST:
+            request.MergeFromString(_unlimited(call))
+            self.call, self.split = call, True
+            return call
         if left > call + SHORTEST_CALL:
-            if left < _LONGEST:
-                _set(request.total_wait, left)
-            else:
-                request.total_wait.seconds = _LONGEST
+            _set(request.total_wait, left)
             self.call, self.split = call, True
         else:
             if self.split:
                 request.ClearField("total_wait")
-            self.call, self.split = left, False
-        if left:
+            self.call, self.split = max(left, 0), False
+        if self.call:
             _set(request.max_wait, self.call)
         else:
             request.ClearField("max_wait")
@@ -50,6 +52,15 @@ class Wait:
 
 def may_wait(request: Any) -> bool:
     return type(request) in (AcquireRequest, NextDueRequest) and request.HasField("max_wait")
+
+
+@cache
+def _unlimited(call: float) -> bytes:
+    """Return the encoded fields of the default wait. Merging them is cheaper than setting them."""
+    request = AcquireRequest()
+    _set(request.max_wait, call)
+    _set(request.total_wait, _LONGEST)
+    return request.SerializeToString()
 
 
 def _set(duration: Any, seconds: float) -> None:

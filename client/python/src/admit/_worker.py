@@ -9,11 +9,11 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from ._errors import AdmitError, NothingFound, NotStarted, RpcError, Throttled
+from ._ids import LONGEST_RETRY
 from ._leases import Leases
 from ._options import WorkOptions, check_type, for_proto, parse
 from ._permit import Claim
 from ._renewer import MAX_BATCH
-from ._rpc import LONGEST_RETRY
 from ._signals import stop_event
 from ._wait import Wait
 from .v1.admission_service_pb2 import NextDueRequest
@@ -100,7 +100,7 @@ class Worker(ABC):
     async def _poll(self) -> None:
         request, rpc = self._request, self._leases.rpc
         if not self._failing:  # after a failure, the same request recovers any claims that it made
-            request.request_id = rpc.retry_id(LONGEST_RETRY)
+            request.request_id = rpc.ids.for_retries(LONGEST_RETRY)
             request.max_items = self._size or min(self._concurrency - len(self._running), MAX_BATCH)
         try:
             response, sent = await rpc.call(request, wait=Wait(time.monotonic() + _POLL), retry=False)

@@ -9,7 +9,8 @@ from functools import partial
 from http import HTTPStatus
 from typing import Any, Unpack
 
-from ._async_client import AsyncClient, cancel_when_lost
+from ._async_client import AsyncClient
+from ._cancel import CancelWhenLost
 from ._errors import AdmitError, LeaseLost, RpcError, ShedError
 from ._limits import denial_headers, grant_headers
 from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
@@ -143,7 +144,7 @@ class AdmitMiddleware:
 
         try:
             # When failing open, a permit that expires in an outage does not end its request.
-            with cancel_when_lost([permit], partial(self._responds, permit.tenant) if self._fail_open else None):
+            with CancelWhenLost([permit], partial(self._responds, permit.tenant) if self._fail_open else None):
                 await self._serve(permit, scope, receive, send_noted)
         except BaseException as failure:
             error = failure

@@ -29,7 +29,7 @@ class AsyncMultiplexer(Multiplexer[TaskSession]):
             return await self._transport.send(address, request, timeout)
         self._in_flight.append(None)
         try:
-            if self._is_concurrent():
+            if len(self._in_flight) > 1:
                 if (loop := asyncio.get_running_loop()) is not self._loop:  # a stream works only in its own loop
                     guard.add_poller(self)
                     self._loop, self._current = loop, None

@@ -105,7 +105,7 @@ class BlockingMultiplexer(Multiplexer[ThreadSession]):
         session = None
         self._in_flight.append(None)
         try:
-            if self._is_concurrent():
+            if len(self._in_flight) > 1:
                 waits = may_wait(request)
                 with self._turnstile if waits else self._lock, self._lock:
                     now, result = time.monotonic(), Result(self._relay if waits else None)

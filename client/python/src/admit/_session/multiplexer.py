@@ -35,10 +35,6 @@ class Multiplexer(ABC, Generic[S]):
     @abstractmethod
     def _new_session(self, address: str, ping: bool) -> S: ...
 
-    def _is_concurrent(self) -> bool:
-        """Whether a call that is counted in _in_flight has company."""
-        return len(self._in_flight) > 1
-
     async def _send_unary(self, address: str, request: Any, timeout: float) -> tuple[Any, Any]:
         if not may_wait(request):
             return await self._transport.send(address, request, timeout)

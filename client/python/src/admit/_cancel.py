@@ -1,0 +1,49 @@
+"""Stops asyncio work whose permits are lost."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+
+from ._errors import LeaseLost
+from ._permit import Permit
+
+
+class CancelWhenLost:
+    """Cancels its block once all the permits are lost, unless `confirm` returns false, and raises LeaseLost."""
+
+    def __init__(self, permits: Sequence[Permit], confirm: Callable[[], Awaitable[bool]] | None = None) -> None:
+        task = asyncio.current_task()
+        assert task is not None
+        self._permits, self._confirm, self._task = permits, confirm, task
+        self._earlier_cancels, self._active, self._cancelled = task.cancelling(), True, False
+
+    def __enter__(self) -> None:
+        for permit in self._permits:
+            permit._on_lost = self._notify
+            if permit._lost_reason:
+                self._notify()
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        self._active = False
+        for permit in self._permits:
+            permit._on_lost = None
+        if self._cancelled:
+            only_ours = self._task.cancelling() == self._earlier_cancels + 1
+            self._task.uncancel()
+            if only_ours and isinstance(error, asyncio.CancelledError):
+                raise LeaseLost(self._permits[0]._lost_reason) from None
+
+    def _notify(self) -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            if self._confirm:
+                asyncio.run_coroutine_threadsafe(self._cancel_if(self._confirm), self._task.get_loop())
+            else:
+                self._task.get_loop().call_soon_threadsafe(self._cancel)
+
+    async def _cancel_if(self, confirmed: Callable[[], Awaitable[bool]]) -> None:
+        if await confirmed():
+            self._cancel()
+
+    def _cancel(self) -> None:
+        if self._active and not self._cancelled and all(p._lost_reason for p in self._permits):
+            self._cancelled = self._task.cancel()
