@@ -4,6 +4,7 @@ import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Thrott
 import { typeName, validCode } from './failure';
 import type { LeaseResult, ReleaseRequest } from './generated';
 import type { Lease } from './lease';
+import { List } from './list';
 
 export const MAX_BATCH = 1000;
 // A replayed permit can arrive with too little time left for background renewal.
@@ -25,7 +26,8 @@ const tokensOf = (leases: Lease[]) => ({ tokens: leases.map((lease) => lease.per
 
 /** Renews and releases leases. */
 export class Keeper {
-  private readonly timers = new Map<Lease, NodeJS.Timeout[]>();
+  /** Not a Map, whose discarded tables would keep released leases in memory until a full garbage collection. */
+  private readonly tracked = new List<Lease>();
   private readonly due: Lease[] = [];
 
   constructor(readonly cluster: Cluster, private readonly onError: (error: Error) => void) {}
@@ -109,7 +111,7 @@ export class Keeper {
   }
 
   close(): void {
-    for (const lease of this.timers.keys()) {
+    for (let lease = this.tracked.first; lease; lease = this.tracked.first) {
       this.untrack(lease);
       lease.lose(new LeaseLost());
     }
@@ -118,12 +120,23 @@ export class Keeper {
   private track(lease: Lease, renewInMs: number): void {
     this.untrack(lease);
     if (lease.lost) return;
-    this.timers.set(lease, [setTimeout(() => this.enqueue(lease), renewInMs), setTimeout(() => this.expire(lease), lease.stopInMs)]);
+    const { stopInMs } = lease;
+    const timer = renewInMs < stopInMs ? setTimeout(() => this.startRenewal(lease), renewInMs) : setTimeout(() => this.expire(lease), stopInMs);
+    lease.tracked = { link: this.tracked.push(lease), timer };
   }
 
   private untrack(lease: Lease): void {
-    this.timers.get(lease)?.forEach(clearTimeout);
-    this.timers.delete(lease);
+    if (!lease.tracked) return;
+    clearTimeout(lease.tracked.timer);
+    this.tracked.remove(lease.tracked.link);
+    lease.tracked = undefined;
+  }
+
+  /** Most leases are released before this, and never need a timer for their expiry. */
+  private startRenewal(lease: Lease): void {
+    this.enqueue(lease);
+    if (lease.stopInMs === 0) this.expire(lease); // the event loop was blocked
+    else this.track(lease, Infinity);
   }
 
   private expire(lease: Lease): void {
@@ -153,7 +166,7 @@ export class Keeper {
       return;
     }
     leases.forEach((lease, i) => {
-      if (!this.timers.has(lease)) return;
+      if (!lease.tracked) return;
       if (!reply) return this.track(lease, denied ? lease.ttlMs / 3 : (attemptMs / 8) * (1 + Math.random()));
       const [{ results }, sent] = reply;
       lease.update(results[i], sent);

@@ -1,6 +1,7 @@
 import { check, is } from './check';
 import { LeaseLost } from './errors';
 import type * as api from './generated';
+import type { Link } from './list';
 import { now } from './time';
 
 /** A granted request. */
@@ -61,6 +62,8 @@ export class Lease {
   /** Why the lease is no longer renewed. */
   lost?: LeaseLost;
   onLost?: (lost: LeaseLost) => void;
+  /** Set while the keeper renews it. */
+  tracked?: { link: Link<Lease>; timer: NodeJS.Timeout };
   failureCode = '';
   ttlMs = 0;
   private atMaxHold = false;

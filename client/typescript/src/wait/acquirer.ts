@@ -14,21 +14,15 @@ const CLOSE_CHECK_MS = 10;
 export class Acquirer {
   private readonly closing = new AbortController();
   private readonly shared: Shared;
-  private running = 0;
 
   constructor(keeper: Keeper) {
     const closing = this.closing.signal;
-    this.shared = { keeper, closing, orphans: new Orphans(keeper.cluster, closing), polls: new Limiter(() => MAX_POLLS), polling: 0 };
+    this.shared = { keeper, closing, orphans: new Orphans(keeper.cluster, closing), polls: new Limiter(() => MAX_POLLS), polling: 0, running: 0 };
   }
 
   /** Each call may take `withinMs` longer than its wait. */
-  async acquire(options: Options, withinMs?: number): Promise<Lease> {
-    this.running++;
-    try {
-      return await new Acquisition(this.shared, options, withinMs).run();
-    } finally {
-      this.running--;
-    }
+  acquire(options: Options, withinMs?: number): Promise<Lease> {
+    return new Acquisition(this.shared, options, withinMs).run();
   }
 
   /** Cancels the waits, and releases what cancelled requests were granted. It gives up early on a silent cluster. */
@@ -38,6 +32,6 @@ export class Acquirer {
     keeper.cluster.endWaits();
     const started = now();
     const deadline = () => Math.min(Math.max(started, orphans.heardAt) + ATTEMPT_MS, started + CLOSE_WITHIN_MS);
-    while (this.running + orphans.searches > 0 && now() < deadline()) await sleep(CLOSE_CHECK_MS);
+    while (this.shared.running + orphans.searches > 0 && now() < deadline()) await sleep(CLOSE_CHECK_MS);
   }
 }

@@ -31,6 +31,8 @@ export interface Shared {
   readonly polls: Limiter;
   /** The requests that are between two polls. */
   polling: number;
+  /** The requests that have not ended. */
+  running: number;
 }
 
 const keyOf = ({ pool, category = '', tenant, lockKey = '', rateOnly, keys }: Options): Key =>
@@ -64,6 +66,7 @@ export class Acquisition {
 
   async run(): Promise<Lease> {
     if (this.wait.leftMs > 0) this.ticket = this.cluster.places.enter(keyOf(this.request), this.wake);
+    this.shared.running++;
     let search: Promise<void> | undefined;
     try {
       return await this.decide();
@@ -74,6 +77,7 @@ export class Acquisition {
       this.endPoll();
       if (this.ticket) this.cluster.places.leave(this.ticket);
       if (search) await search;
+      this.shared.running--;
     }
   }
 

@@ -1,4 +1,4 @@
-import { type Link, List } from './list';
+import { type Link, List } from '../list';
 
 /** Identifies requests that the cluster serves in order of arrival. */
 export interface Key {
