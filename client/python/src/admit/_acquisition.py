@@ -38,12 +38,13 @@ class Acquisitions:
 class Acquisition:
     """A context manager. If its block is interrupted, whatever the request is granted gets released."""
 
-    _grantable = False  # the cluster may have granted the request, or may yet
-    _held_back_at = math.inf  # when it began to wait in the client, until its next response
+    __slots__ = ("_caller", "_grantable", "_held_back_at", "_owner", "_request", "_within")
 
     def __init__(self, owner: Acquisitions, request: AcquireRequest, within: float) -> None:
         self._owner, self._request, self._within = owner, request, within
         self._caller = owner.rpc.transport.caller()
+        self._grantable = False  # the cluster may have granted the request, or may yet
+        self._held_back_at = math.inf  # when it began to wait in the client, until its next response
 
     def __enter__(self) -> "Acquisition":
         self._owner.open.add(self)

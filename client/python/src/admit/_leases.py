@@ -136,11 +136,12 @@ def _warn_ignored(permit: Permit, request: ReleaseRequest) -> None:
 
 
 def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequest:
-    request = ReleaseRequest(token=permit.token, outcome=pb.OUTCOME_FAILED, **permit._report)
+    request = ReleaseRequest(token=permit.token, outcome=pb.OUTCOME_DONE, **permit._report)
     error = permit._failure or error
+    if error is None and not permit._lost_reason:  # work that was told to stop may have returned unfinished
+        return request
+    request.outcome = pb.OUTCOME_FAILED
     match error:
-        case None if not permit._lost_reason:  # work that was told to stop may have returned unfinished
-            request.outcome = pb.OUTCOME_DONE
         case NothingFound():
             request.outcome, request.result = pb.OUTCOME_DONE, pb.FINDING_MISS
         case Throttled(retry_after=delay, bucket=bucket):

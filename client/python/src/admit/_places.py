@@ -16,13 +16,14 @@ Key = tuple[str, str, str, Hashable]
 class Ticket:
     """One request's place, or its position in the queue for one. It is the first of its key if none is `ahead`."""
 
+    __slots__ = ("ahead", "behind", "key", "placed", "refused", "tenant", "wake")
     tenant: "_Tenant"
-    placed = refused = False
-    ahead: "Ticket | None" = None
-    behind: "Ticket | None" = None
 
     def __init__(self, key: Key, wake: Callable[[], None]) -> None:
         self.key, self.wake = key, wake
+        self.placed = self.refused = False
+        self.ahead: Ticket | None = None
+        self.behind: Ticket | None = None
 
 
 class _Tenant:

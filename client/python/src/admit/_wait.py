@@ -14,12 +14,12 @@ _LONGEST = 366 * 86400
 
 
 class Wait:
-    call = 0.0  # the max_wait of the latest attempt
-    split = False  # whether the wait outlasts that attempt
-    _old_server = False
+    __slots__ = ("_old_server", "call", "split", "until")
 
     def __init__(self, until: float) -> None:
-        self.until = until
+        self.until, self._old_server = until, False
+        self.call = 0.0  # the max_wait of the latest attempt
+        self.split = False  # whether the wait outlasts that attempt
 
     def prepare(self, request: Any, now: float) -> float:
         """Set the waits of the next attempt, and return its max_wait. Only an Acquire can outlast one call."""
