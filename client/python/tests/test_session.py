@@ -24,6 +24,8 @@ import admit
 from admit._session.calls import Call, CallTable
 from admit._session.result import Relay, Result
 from admit.v1.admission_service_pb2 import RenewRequest
+from admit.v1.session_service_pb2 import SessionRequest
+from admit.v1.shedding_pb2 import Shedding
 
 
 @pytest.fixture
@@ -69,6 +71,21 @@ async def test_errors_are_those_of_unary_calls(node, connect):
         assert session_calls(node) - before == 4  # not the large one
 
 
+@both_clients
+@in_event_loop
+async def test_grants_and_denials_carry_their_shedding(node, connect):
+    async with connect() as client, busy(client, node):
+        before = session_calls(node)
+        permit = await client.take("counted", "acme", cost=1_000_000)
+        assert isinstance(permit._shedding, bytes) and permit.shedding is permit.shedding
+        denials = await asyncio.gather(
+            *(client.take("counted", "acme", wait=w) for w in (0, 0.3)), return_exceptions=True
+        )
+        assert session_calls(node) - before == 3
+    for outcome in (permit, *denials):
+        assert isinstance(outcome.shedding, Shedding) and outcome.shedding.log_index
+
+
 @in_event_loop
 async def test_cancelled_calls_leave_no_waiter_or_permit(node):
     async with admit.AsyncClient() as client, busy(client, node):
@@ -110,10 +127,18 @@ def test_message_limits(calls, size, expected):
     for _ in range(calls):
         table.add(Call(request, "renew", 12.5, Result()))
     sizes = []
-    while message := table.next_message(now=10):
+    while envelope := table.next_message(now=10):
+        message = SessionRequest.FromString(envelope.SerializeToString())
         sizes.append(len(message.calls))
         assert message.calls[0].timeout.ToMilliseconds() == 2500
     assert sizes == expected
+
+
+def test_an_overdue_call_still_has_a_timeout():
+    table = CallTable()
+    table.add(Call(RenewRequest(), "renew", 9, Result()))
+    [call] = SessionRequest.FromString(table.next_message(now=10).SerializeToString()).calls
+    assert call.HasField("renew") and call.HasField("timeout") and call.timeout.ToMilliseconds() == 0
 
 
 @both_clients
