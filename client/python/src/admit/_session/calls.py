@@ -69,6 +69,14 @@ class CallTable:
     def full(self) -> bool:
         return len(self._queued) + len(self._sent) >= MAX_CALLS
 
+    @property
+    def queued(self) -> int:
+        return len(self._queued)
+
+    @property
+    def in_flight(self) -> int:
+        return len(self._sent)
+
     def pending(self) -> list[Call]:
         return [call for call in (*self._queued.values(), *self._sent.values()) if not call.abandoned]
 

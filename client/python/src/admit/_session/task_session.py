@@ -18,6 +18,9 @@ from .calls import Call, Outcome
 from .session import STREAM_TIMEOUT, Session, Support
 
 _TIMER_RESOLUTION = 0.005  # each expiry scans all calls
+_LARGE_BATCH = 32  # calls; enough to make the fixed cost of a message small for each
+_MAX_GATHERED = 4  # responses that can delay one message
+_READ_TURNS = 4  # of the event loop, until the callers of a response that has already arrived have run
 
 
 class TaskSession(Session):
@@ -114,7 +117,21 @@ class TaskSession(Session):
                 else:
                     self._writable.clear()
                     await self._writable.wait()
+                await self._gather()
             await stream.done_writing()
+
+    async def _gather(self) -> None:
+        """Let the callers of responses that have already arrived join a small message. Never waits for the node.
+
+        Otherwise each response causes a message of its own, and batches split but never merge.
+        """
+        calls, heard_at = self.calls, None
+        for _ in range(_MAX_GATHERED):
+            if heard_at == self._heard_at or not 0 < calls.queued < min(calls.in_flight // 2, _LARGE_BATCH):
+                return
+            heard_at = self._heard_at
+            for _ in range(_READ_TURNS):
+                await asyncio.sleep(0)
 
     def _tick(self) -> None:
         now = time.monotonic()
