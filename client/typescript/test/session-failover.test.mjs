@@ -16,6 +16,22 @@ describe('sessions and failed nodes', { concurrency: true }, () => {
     await useSession(client, node);
   });
 
+  test('calls that share a timer each end at their own deadline', async (t) => {
+    const node = await startNode([{ name: 'open' }]);
+    const client = await useSession(connect(t, node.address, { retryForMs: 0 }), node);
+    const ended = [];
+    const renew = (attemptMs) => client.keeper.cluster.call('Renew', { tokens: ['a'] }, { attemptMs }).catch(({ code }) => ended.push([attemptMs, code]));
+    node.child.kill('SIGSTOP');
+    try {
+      concurrently(client, () => [3_600_000, 200, 400].forEach(renew));
+      await until(() => ended.length === 3);
+    } finally {
+      node.child.kill('SIGCONT');
+    }
+    // The health checker ends the long one.
+    assert.deepEqual(ended, [[200, 'DEADLINE_EXCEEDED'], [400, 'DEADLINE_EXCEEDED'], [3_600_000, 'CANCELLED']]);
+  });
+
   for (const signal of ['SIGKILL', 'SIGSTOP']) {
     test(`no permit is lost or doubled when the leader gets ${signal}`, async (t) => {
       const total = 1_000_000;

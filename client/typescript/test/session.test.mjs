@@ -30,6 +30,16 @@ test('concurrent calls share messages, and each gets its own response', async (t
   await until(async () => (await node.metric('admit_sessions_open')) === 0);
 });
 
+test('callers that resume together stay on the session', async (t) => {
+  const client = await connected(t);
+  const { sessions } = client.keeper.cluster.current;
+  const before = await sessionCalls(node);
+  sessions.onResponse(undefined, { answers: [{}, {}] }); // a real node may split its responses
+  await times(2, () => client.take('open', { tenant }));
+  assert.equal((await sessionCalls(node)) - before, 2);
+  await until(() => sessions.streams.size === 0);
+});
+
 test('a message has the time that is left of each deadline', () => {
   const renew = { tokens: ['a'] };
   const call = { id: 7, stub: stubs.Renew, body: stubs.Renew.encode(renew), deadline: 3500 };
