@@ -38,7 +38,7 @@ test('meters are charged, settled and lowered', async (t) => {
   const client = connect(t);
   await client.permit('meters', { tenant, costs: { input: 300, output: 50 }, reportLimits: true }, (permit) => {
     const { fullInMs, ...input } = permit.limits.find(({ bucket }) => bucket === 'input');
-    assert.deepEqual([input, hours(fullInMs / 1000)], [{ bucket: 'input', scope: 'POOL', capacity: 1000, remaining: 700 }, 300]);
+    assert.deepEqual([input, hours(fullInMs / 1000)], [{ bucket: 'input', scope: 'POOL', capacity: 1000, remaining: 700, money: false }, 300]);
     permit.setActualCosts({ output: 10 });
     permit.setObserved({ input: 200 });
   });
