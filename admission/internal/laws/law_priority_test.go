@@ -82,3 +82,20 @@ func TestPriorityWhileEntriesMove(t *testing.T) {
 		t.Errorf("served %v, want only urgent work", served)
 	}
 }
+
+// Nor do they when the policy is edited while a sliding bucket is paced.
+func TestPriorityWhileAPacedPoolIsEdited(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Period: 8 * time.Second, Sliding: true}}
+	urgent := w.addStream("urgent", high, []mode{due}, []int64{30})
+	w.addStream("bulk", low, []mode{wait}, []int64{8})
+	w.polls = []admission.NextDue{{MaxItems: 1, Tenant: urgent.tenant}}
+	for at := warmUp; at < 2*warmUp; at += time.Second {
+		w.steps = append(w.steps, step{at, "raise max_active", func(l *leader) {
+			l.edit(func(p *admission.PoolPolicy) { p.MaxActive += manySlots })
+		}})
+	}
+	if served := w.play(); served["bulk"] > 0 || served["urgent"] == 0 {
+		t.Errorf("served %v, want only urgent work", served)
+	}
+}

@@ -94,6 +94,12 @@ func (s *spec) paceable() bool {
 	return s.scope == policy.ScopePool && (s.sliding || s.calendar != nil && s.calendar.paceable())
 }
 
+// pacesLike reports whether pacing goes on across a policy edit. Ending it would release the withheld tokens in a burst.
+func (s *spec) pacesLike(old *spec) bool {
+	return s.paceable() && old.paceable() && old.rules.PaceWhenLacked &&
+		s.capacity == old.capacity && s.period == old.period && s.calendar == old.calendar
+}
+
 func (c *calendar) paceable() bool {
 	return c.Calendar.Window == policy.WindowMinute && c.rules.PaceWhenLacked
 }

@@ -167,7 +167,9 @@ func (b *state) keepUsage(old, next *spec) {
 func (b *state) reshape(old, next *spec, now logtime.Instant) {
 	b.advance(old, now)
 	b.keepLearned(next, now)
-	b.pace = pace{}
+	if !next.pacesLike(old) {
+		b.pace = pace{}
+	}
 	if b.window = 0; next.calendar != nil {
 		b.window = next.calendar.Window
 	}
