@@ -29,11 +29,21 @@ func noUselessWaiting(t *trial) error {
 	}
 	// The obstacle itself is in both runs, so they could be equally bad.
 	for _, s := range others {
-		if s.queued() && before[s.name] == 0 {
+		if s.queued() && before[s.name] == 0 && !alone.leadsInSlotTime(s) {
 			return fmt.Errorf("%s got nothing even without %s", s.name, stuck.name)
 		}
 	}
 	return nil
+}
+
+// leadsInSlotTime reports whether the unit is TIME, and the stream ends a run with more slot time for its weight than any
+// other tenant's. It then had its turns in the warm-up.
+func (w *world) leadsInSlotTime(s *stream) bool {
+	r := w.start()
+	r.runUntil(warmUp + measured)
+	weighted := func(s *stream) float64 { return r.slotTime[s.name] / float64(w.weight(s.tenant)) }
+	return w.pool.Fairness.Unit == admission.UnitTime && len(r.served) > 0 &&
+		!w.anyStream(func(o *stream) bool { return o.tenant != s.tenant && weighted(o) >= weighted(s) })
 }
 
 // drawStuckWorld returns a world in which an obstacle stops one stream, in the others' lane or above it.

@@ -29,7 +29,9 @@ type run struct {
 	*leader
 	world  *world
 	served service
-	grants int
+	// slotTime is how many seconds of work each stream has started, in the warm-up too.
+	slotTime service
+	grants   int
 	// queue has each stream's queued work, oldest first: request IDs, or the keys of due entries.
 	queue map[*stream][]string
 	sent  int
@@ -47,6 +49,7 @@ func (w *world) play() service {
 
 func (w *world) start() *run {
 	r := &run{leader: newLeader(w.trial, w.pool), world: w, served: service{}, queue: map[*stream][]string{}, spans: spanCount{}}
+	r.slotTime = service{}
 	r.onClaims = r.claimed
 	for _, op := range w.polls {
 		r.park(op, nil)
@@ -162,6 +165,7 @@ func (r *run) granted(s *stream, permit admission.Permit, requests float64) {
 	if permit.State != admission.PermitLive {
 		return
 	}
+	r.slotTime[s.name] += s.work.Seconds()
 	r.after(s.work, func() {
 		op := release(permit.Token, s.outcome)
 		op.Overloaded = true // see addAdaptiveSlots
