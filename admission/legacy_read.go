@@ -64,6 +64,9 @@ func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, re
 	soonest := logtime.Never
 	for _, first := range firsts {
 		first = first.Flow.waiterOr(first, k)
+		if w := first.Flow.headWaiter(first.Source); w != nil && w.Keys != "" && s.waiters.parkingOf(w, now).parked() {
+			return now // only the poll's dispatch takes it out of the way
+		}
 		u := first.Flow.headUsage(first.Source)
 		if !gate.reserved(first, &u, now) {
 			soonest = min(soonest, l.tokensAt(first.Flow, &u, now))

@@ -40,6 +40,23 @@ func TestPollWakesWhenWorkBecomesLate(t *testing.T) {
 	})
 }
 
+// In this history a waiter times out, and the next one, which stands before its tenant's jobs, lacks its key's tokens.
+func TestALevel2PollWakesForTheJobBehind(t *testing.T) {
+	runQuotas(t, NewTally(), Level2, quotaKinds{}, 26168412, []uint64{
+		3, 6, 7, 8, 10, 14, 17, 18, 22, 26, 28, 30, 34, 36, 37, 39, 43, 44, 45,
+		46, 47, 49, 53, 54, 55, 57, 60, 61, 62, 63, 64, 66, 67, 68, 71, 74, 75, 78,
+	})
+}
+
+// In this history level 2 refuses a request without a reason, just after a policy edit. Later levels must not.
+func TestARefusalAfterAnEditHasAReason(t *testing.T) {
+	for level := Level2; level <= LatestLevel(); level++ {
+		runQuotas(t, NewTally(), level, quotaKinds{}, 733, []uint64{
+			0, 3, 5, 12, 15, 21, 23, 24, 26, 27, 32, 36, 42, 43, 45, 51, 52, 53, 58, 59, 60, 63, 65, 68, 69, 70, 71, 72, 73, 74, 76, 77,
+		})
+	}
+}
+
 // quotaRun is one history of pool "p".
 type quotaRun struct {
 	tester
@@ -70,6 +87,7 @@ func runQuotas(t tester, n Tally, level FeatureLevel, kinds quotaKinds, seed uin
 	if level >= Level4 {
 		r.recorder.State = NewAt(level)
 	}
+	r.Logf("level %d, seed %d, steps %v", level, seed, steps)
 	r.w = Wall(1400 * time.Second)
 	r.after(1, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{g.pool()}}, ExpectedRevision: AnyRevision})
 	if g.oneIn(4) {
@@ -248,11 +266,16 @@ func (r *quotaRun) noteGrants(op Op, result Result, samePolicy bool) {
 	}
 }
 
+// releasedFault recognises a refusal without a reason at level 2, whose logs must replay to the results that it was released with.
+func (r *quotaRun) releasedFault(shed *Shed) bool {
+	return r.featureLevel == Level2 && shed != nil && shed.Reason == ReasonNone && shed.RetryAfter == time.Millisecond
+}
+
 func (r *quotaRun) noteDecision(op *Acquire, d *Decision) {
 	switch {
 	case d.Shed != nil:
 		r.Logf("\tshed %+v", d.Shed)
-		if d.Shed.Reason == ReasonNone || len(d.Shed.Blocking) == 0 {
+		if (d.Shed.Reason == ReasonNone || len(d.Shed.Blocking) == 0) && !r.releasedFault(d.Shed) {
 			r.Fatalf("a refusal has no reason: %+v", op)
 		}
 	case d.Granted():
@@ -327,6 +350,9 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	decided := r.Decide(r.t, op).Decision.Shed
 	explained, err := r.Explain(r.t, r.w, &ExplainQuery{Request: *op})
 	shed := r.after(0, op)[0].(*AcquireResult).Decision.Shed
+	if r.releasedFault(shed) {
+		return
+	}
 	if !reflect.DeepEqual(decided, shed) {
 		r.Fatalf("Decide and Apply differ:\n%+v\n%+v", decided, shed)
 	}
