@@ -18,7 +18,7 @@ func (a *agreement) lists(w admission.Wall, p *naivePool) {
 	if turn%5 == 0 {
 		f.Lane = p.lanes[0].name
 	}
-	a.same("entries of "+name, p.listEntries(f), a.pages(f))
+	a.same("entries of "+name, p.listEntries(f, a.n.w-admission.Wall(a.n.t)), a.pages(f))
 	for _, tenant := range history.Tenants {
 		dead := admission.DeadFilter{Tenant: tenant, Lane: f.Lane}
 		a.same("the dead of "+name, p.listDead(dead), a.deadPages(name, dead))

@@ -68,7 +68,7 @@ func (p *naivePool) sourceOf(tenant string) admission.ConfigSource {
 }
 
 // listEntries shows the queued and claimed entries that a filter selects.
-func (p *naivePool) listEntries(f admission.ListFilter) []admission.ListedEntry {
+func (p *naivePool) listEntries(f admission.ListFilter, origin admission.Wall) []admission.ListedEntry {
 	entries := deleteIf(p.entries, func(e *naiveEntry) bool {
 		return e.dead || f.Tenant != "" && f.Tenant != e.tenant || f.Lane != "" && f.Lane != e.lane ||
 			f.DueBefore != 0 && e.due >= f.DueBefore
@@ -76,7 +76,7 @@ func (p *naivePool) listEntries(f admission.ListFilter) []admission.ListedEntry 
 	slices.SortFunc(entries, func(a, b *naiveEntry) int {
 		return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.seq, b.seq))
 	})
-	return p.listed(entries)
+	return p.listed(entries, origin)
 }
 
 // listDead shows the dead entries of a tenant, those of one key by their occurrences.
@@ -85,10 +85,11 @@ func (p *naivePool) listDead(f admission.DeadFilter) []admission.ListedEntry {
 	slices.SortFunc(entries, func(a, b *naiveEntry) int {
 		return cmp.Or(strings.Compare(a.spec.Key, b.spec.Key), cmp.Compare(a.occurrence, b.occurrence))
 	})
-	return p.listed(entries)
+	return p.listed(entries, 0)
 }
 
-func (p *naivePool) listed(entries []*naiveEntry) (list []admission.ListedEntry) {
+// listed describes entries. origin is the wall time of the instant 0.
+func (p *naivePool) listed(entries []*naiveEntry, origin admission.Wall) (list []admission.ListedEntry) {
 	for _, e := range entries {
 		row := admission.ListedEntry{
 			Tenant: e.tenant, Key: e.spec.Key, Category: e.spec.Category, Lane: e.lane,
@@ -100,6 +101,7 @@ func (p *naivePool) listed(entries []*naiveEntry) (list []admission.ListedEntry)
 		}
 		if e.claim != nil {
 			row.Fence, row.WorkerID = e.claim.fence, e.claim.worker
+			row.ClaimedAt = origin + admission.Wall(e.claim.orWhole().granted)
 		}
 		if e.recurs() {
 			row.Every, row.Cadence, row.CatchUpLatest = e.spec.Every, e.spec.Cadence, e.spec.CatchUpLatest
