@@ -97,3 +97,26 @@ func BenchmarkBusyCategories(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkBucketKinds times an Acquire and its Release under one POOL and one TENANT bucket of each kind.
+func BenchmarkBucketKinds(b *testing.B) {
+	for _, bucket := range []BucketPolicy{
+		{Name: "refilling", Capacity: 1 << 40, Refill: 1 << 40, Period: time.Second},
+		{Name: "concurrent", Capacity: 100, Concurrent: true},
+	} {
+		b.Run(bucket.Name, func(b *testing.B) {
+			shared, own := bucket, bucket
+			shared.Scope, own.Scope, own.Name = ScopePool, ScopeTenant, "own"
+			p := modelPool(1, 1)
+			p.Buckets = []BucketPolicy{shared, own}
+			s := newBench(p)
+			for b.Loop() {
+				got := s.apply(time.Millisecond, &Acquire{Pool: "p", Tenant: "a", Cost: 1})[0].(*AcquireResult)
+				if !got.Decision.Granted() {
+					b.Fatalf("not granted: %+v", got)
+				}
+				s.apply(time.Millisecond, &Release{Token: got.Decision.Permit.Token, Outcome: OutcomeDone, ActualCost: Absent, RetryAfter: Absent})
+			}
+		})
+	}
+}

@@ -39,7 +39,7 @@ func run(out string, rounds int, skip string) error {
 	if m.free < wantedMemory && skip == "" {
 		skip = "/entries=10000000"
 	}
-	cost, err := measure(rounds, "^BenchmarkCost$", "0.3s", skip)
+	cost, err := measure(rounds, "^Benchmark(Cost|BucketKinds|BusyCategories)$", "0.3s", skip)
 	if err != nil {
 		return err
 	}

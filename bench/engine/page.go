@@ -44,6 +44,11 @@ func writePage(w io.Writer, m host, commit string, rounds int, figures []*figure
 	p.say("\n### Cost with most tenants blocked\n\nAs above, but 99 in 100 tenants are at their concurrency limit.\n")
 	p.table("Tenants", crowds[1:], func(n int) string { return loadName(1e5, n, true) })
 
+	p.say("\n### Cost by kind of limit\n\nOne tenant. A *job* is claimed, released and scheduled again.\n")
+	p.say("| Work | Cost | Ratio to the row above |\n|---|---|---|")
+	p.pair("Acquire + Release, two refilling buckets", "BucketKinds/refilling", "the same, two concurrent buckets", "BucketKinds/concurrent")
+	p.pair("A job, one model with its own bucket", "BusyCategories/categories=1", "the same, 200 busy models", "BusyCategories/categories=200")
+
 	p.say("\n### Longest pause\n\nThe longest single `Apply` call during each event.\n")
 	p.say("| Event | Duration |\n|---|---|")
 	for _, row := range []struct{ what, name string }{
@@ -88,6 +93,17 @@ func (p *page) table(what string, sizes []int, name func(int) string) {
 		p.say("| %s | %s | %.2f | %s | %.2f |", pagepart.Thousands(float64(n)), acquire.in(1e-3, "µs"), growth,
 			poll.in(1e-3, "µs"), growthPoll)
 	}
+}
+
+// pair writes the rows of two benchmarks, and compares the second with the first.
+func (p *page) pair(what, name, otherWhat, otherName string) {
+	base, other := p.figure(name, "ns/op"), p.figure(otherName, "ns/op")
+	if base == nil || other == nil {
+		p.say("| %s | not measured | |", what)
+		return
+	}
+	p.say("| %s | %s | |", what, base.in(1e-3, "µs"))
+	p.say("| %s | %s | %.2f |", otherWhat, other.in(1e-3, "µs"), other.by(base))
 }
 
 // duration writes a table row. scale converts the figure to milliseconds.
