@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
 	"github.com/admitd/admit/internal/dev/sample"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/report"
@@ -64,6 +65,18 @@ func TestUsageDatesAreLocal(t *testing.T) {
 		if got := usageText(sample.Usage(1, 1, february2, zone).Snapshot(), &admitv1.GetUsageRequest{By: []string{"day"}}); got != want {
 			t.Errorf("%s: got %s, want %s", zone, got, want)
 		}
+	}
+}
+
+func TestANewTimeZoneHidesNoUsage(t *testing.T) {
+	s := sample.Usage(1, 1, february2, "Pacific/Kiritimati")
+	policy, revision, w := s.Policy()
+	pool := policy.Pools[0]
+	pool.Usage.TimeZone = "UTC"
+	ops := []admission.Op{admission.ApplyPolicy{Policy: admission.Policy{Pools: []admission.PoolPolicy{pool}}, ExpectedRevision: revision}}
+	s.Apply(admission.Entry{Index: s.Index() + 1, W: w, Ops: ops, Boundaries: calendar.Boundaries(s.MissingBoundaries(w, ops), w)})
+	if got := usageText(s.Snapshot(), &admitv1.GetUsageRequest{}); got != "5;" {
+		t.Errorf("got %q", got)
 	}
 }
 

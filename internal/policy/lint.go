@@ -15,6 +15,9 @@ const (
 	defaultWaiting = 10_000
 )
 
+// oneCent is in the unit of money buckets.
+const oneCent = 10_000
+
 // Lint returns advice on a policy that is valid: what is allowed, and is seldom what
 // was meant. The error is that of Load.
 func Lint(name string, data []byte) ([]Problem, error) {
@@ -85,6 +88,12 @@ func (l *linter) limits() {
 	}
 	if l.slotsBind() && l.pool.Defaults.MaxActive == 0 && len(l.scoped(admission.ScopeTenant)) == 0 {
 		l.say(l.at+".tenants.defaults", "no per-tenant limit: one tenant can hold every slot while the others wait")
+	}
+	for i := range l.pool.Buckets {
+		if b := &l.pool.Buckets[i]; admission.IsMoney(b.Meter) && b.Capacity < oneCent {
+			l.say(fmt.Sprintf("%s.buckets[%d].capacity", l.at, i),
+				fmt.Sprintf("money counts in millionths, so %d is less than 0.01; write %[1]d000000 for %[1]d.00", b.Capacity))
+		}
 	}
 }
 

@@ -19,9 +19,9 @@ type ledger struct {
 }
 
 func newLedger(u *admitv1.UsageLedger) ledger {
-	l := ledger{meters: u.GetMeters(), model: slices.Contains(u.GetBy(), "model"), user: slices.Contains(u.GetBy(), "user")}
-	if u != nil && len(l.meters) == 0 {
-		l.meters = []string{provider.MeterInput, provider.MeterOutput, meterCacheRead, provider.MeterMoney}
+	l := ledger{model: slices.Contains(u.GetBy(), "model"), user: slices.Contains(u.GetBy(), "user")}
+	if u != nil {
+		l.meters = append([]string{provider.MeterInput, provider.MeterOutput, meterCacheRead, provider.MeterMoney}, u.GetMeters()...)
 	}
 	return l
 }

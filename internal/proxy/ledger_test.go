@@ -11,7 +11,7 @@ import (
 
 func TestTheLedgerGetsTheModelTheUserAndTheMoneyWithoutBuckets(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "usage: {by: [model, user]}", func(w http.ResponseWriter, _ *http.Request) {
+	r := newRig(t, "usage: {by: [model, user], meters: [pages]}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		io.WriteString(w, `{"usage": {"input_tokens": 10, "cache_read_input_tokens": 100, "output_tokens": 5}}`)
 	}).start("provider: anthropic\nprices: {big: {input: 2, output: 10, cache_read: 1}}")

@@ -19,7 +19,7 @@ type Usage struct {
 	By         packed.Names
 	TimeZone   string
 	RowsPerDay int64
-	// Meters are recorded besides those of the buckets.
+	// Meters are recorded besides those of the buckets and the standard ones.
 	Meters packed.Names
 	// MetricsTenants is how many tenants a node exports metrics for.
 	MetricsTenants int64
@@ -48,7 +48,7 @@ const (
 // WithDefaults returns the settings in force.
 func (u Usage) WithDefaults() Usage {
 	u.Retention, u.TimeZone = cmp.Or(u.Retention, 400*day), cmp.Or(u.TimeZone, "UTC")
-	u.RowsPerDay, u.Meters = cmp.Or(u.RowsPerDay, 10_000), cmp.Or(u.Meters, "cache_read,input,money,output,")
+	u.RowsPerDay = cmp.Or(u.RowsPerDay, 10_000)
 	return u
 }
 

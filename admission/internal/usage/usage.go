@@ -17,6 +17,9 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
+// standardMeters are what the proxy reports. Every ledger records them.
+const standardMeters packed.Names = "cache_read,input,money,output,"
+
 // Ledger is a pool's usage. The zero Ledger is switched off.
 type Ledger struct {
 	policy policy.Usage
@@ -37,7 +40,7 @@ func (l *Ledger) Configure(p policy.Usage, bucketMeters packed.Names, now logtim
 		l.today.open(newDay(Period{}))
 	}
 	l.policy, l.meters = p, map[string]string{}
-	for name := range (p.Meters + bucketMeters).All() {
+	for name := range (standardMeters + p.Meters + bucketMeters).All() {
 		l.meters[name] = name
 	}
 	l.past = l.retained(p, now)

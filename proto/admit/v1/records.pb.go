@@ -36,8 +36,7 @@ type UsageLedger struct {
 	// The most rows of one day, 1 to 100,000. Beyond it, the detail of the tenant with
 	// the most rows folds into `(other)`. Defaults to 10,000.
 	RowsPerDay *int64 `protobuf:"varint,4,opt,name=rows_per_day,json=rowsPerDay,proto3,oneof" json:"rows_per_day,omitempty"`
-	// Meters to record besides those of the buckets, at most 16. Defaults to input,
-	// output, cache_read and money.
+	// Up to 16 meters to record besides input, output, cache_read, money and the buckets'.
 	Meters []string `protobuf:"bytes,5,rep,name=meters,proto3" json:"meters,omitempty"`
 	// Export today's usage of this many tenants as Prometheus metrics, 1 to 1000: those
 	// with the highest cost. Unset means none.

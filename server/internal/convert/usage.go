@@ -44,7 +44,7 @@ func ReadUsage(in *admitv1.GetUsageRequest, ledger *admission.UsageLedger, now a
 	if q.Measure == nil {
 		c.Fail("top_by", "is %.64q, must be grants, slot_seconds, cost or meters.NAME", in.GetTopBy())
 	}
-	to := cmp.Or(in.GetToDate(), report.Today(ledger, now))
+	to := cmp.Or(in.GetToDate(), report.LastDate(ledger, now))
 	if in.GetPageToken() != "" {
 		to, q.After = c.usagePage(in, to)
 	}

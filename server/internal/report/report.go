@@ -74,6 +74,17 @@ func Today(ledger *admission.UsageLedger, w admission.Wall) string {
 	return calendar.Dates{}.Of(w, ledger.Policy.TimeZone)
 }
 
+// LastDate is Today, or the later date that it is in a time zone that the ledger has just left.
+func LastDate(ledger *admission.UsageLedger, w admission.Wall) string {
+	last := Today(ledger, w)
+	for d := range ledger.Days() {
+		if w < d.End && d.TimeZone != ledger.Policy.TimeZone {
+			last = max(last, calendar.Dates{}.Of(w, d.TimeZone))
+		}
+	}
+	return last
+}
+
 // day is a day of the ledger, with the first element of its groups.
 type day struct {
 	admission.UsageDay

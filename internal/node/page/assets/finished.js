@@ -23,7 +23,8 @@ export function finishedTable(caption, jobs, none) {
   const names = ["key", "tenant", "outcome", "finished", "ran for", "attempts", "worker", ...(jobs[0]?.url ? ["link"] : [])];
   return table(caption, names.map((name) => ({ name })), jobs.map((j) => ({
     key: `${j.tenant} ${j.key}`,
-    cells: [jobLink(j.tenant, j.key), tenantLink(j.tenant), outcomeTag(j), time(j.finished_at), ranFor(j), count(j.attempts), text(j.worker_id), logsLink(j.url)]
+    cells: [jobLink(j.tenant, j.key), tenantLink(j.tenant), [outcomeTag(j), j.failure_code && h("small", {}, " ", text(j.failure_code))],
+      time(j.finished_at), ranFor(j), count(j.attempts), text(j.worker_id), logsLink(j.url)]
       .slice(0, names.length),
   })), none);
 }
