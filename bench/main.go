@@ -83,16 +83,14 @@ func (o options) run(ctx context.Context) error {
 	if strings.Contains(o.only, "/") && o.results == results {
 		return errors.New("measuring one row would overwrite its group: set -results and -page to other paths")
 	}
-	this := machine.This()
 	if err := os.MkdirAll(o.results, 0o755); err != nil {
 		return fmt.Errorf("make the directory of results: %w", err)
 	}
-	file := filepath.Join(o.results, this.File())
+	file := filepath.Join(o.results, result.FileName)
 	kept, err := result.Read(file)
 	if err != nil {
 		return err
 	}
-	kept.Machine = this
 	var failed error
 	if !o.report {
 		failed = o.measure(ctx, &kept, file)
@@ -132,6 +130,7 @@ func (o options) measure(ctx context.Context, kept *result.File, file string) (e
 			failed = errors.Join(failed, err)
 			res.Failed = err.Error()
 		}
+		res.Machine = machine.This()
 		kept.Put(res)
 		order(kept, all)
 		if err := kept.Write(file); err != nil {

@@ -16,10 +16,9 @@ func TestPageSaysWhatWasMeasured(t *testing.T) {
 	var page bytes.Buffer
 	Write(&page, f)
 	for _, want := range []string{
-		"some CPU, 2 cores, 16 GB, Linux 6.1, go1.26.",
-		"`bench/results/some-cpu-2-cores.json`",
+		"`bench/results/peers.json`",
 		"## What the wire costs\n\nOne beside the other.\n",
-		"2026-11-30 on some CPU (2 cores), 3 rounds of 5s. Versions: admit, 3 nodes (abc); echo (1).",
+		"2026-11-30 on some CPU (2 cores, 16 GB, Linux 6.1, go1.26), 3 rounds of 5s. Versions: admit, 3 nodes (abc); echo (1).",
 		"Disk fsync: p50 98µs, p99 2.094ms. Load average before the run: 0.2.",
 		"| 256 callers | **0.50** (0.40–0.67) | admit, 3 nodes: Acquire | 10,000 (8,000–12,000) | 1.20 | 120.0 | 512 µs | 2.35 ms |",
 		"| | | echo: the same | 20,000 (18,000–20,000) | 0.90 | 45.0 |  |  |",

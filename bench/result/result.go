@@ -14,19 +14,22 @@ import (
 	"github.com/admitd/admit/bench/machine"
 )
 
-// File is all that was measured on one machine.
+// File has the latest measurement of each group.
 type File struct {
-	Machine machine.Machine `json:"machine"`
-	Groups  []Group         `json:"groups"`
+	Groups []Group `json:"groups"`
 }
+
+// FileName is the name of the File in the directory of results.
+const FileName = "peers.json"
 
 // Group is rows that were measured in one go, with the same servers.
 type Group struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
 	// Text says what is compared and how the systems are set.
-	Text string    `json:"text"`
-	At   time.Time `json:"at"`
+	Text    string          `json:"text"`
+	At      time.Time       `json:"at"`
+	Machine machine.Machine `json:"machine"`
 	// Rounds is how often each figure was measured, Seconds how long each time.
 	Rounds  int     `json:"rounds"`
 	Seconds float64 `json:"seconds"`
