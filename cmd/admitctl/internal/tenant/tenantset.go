@@ -121,12 +121,22 @@ func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row 
 	}
 	now := after.GetTenant().GetShare()
 	a.Say("tenant %s of pool %s has a runtime override%s: %s", row.GetId(), pool, unchanged, rowText(now))
+	a.sayBudgets(after.GetTenant(), row)
 	if refused || before.GetTenant().GetUnknown() {
 		a.Say("tenant %s is new to the pool", row.GetId())
 	} else if lost := resetText(before.GetTenant().GetShare(), now, row); lost != "" {
 		a.Say("omitted settings were reset to defaults: %s", lost)
 	}
 	return a.Print(resp, func(io.Writer) {})
+}
+
+// sayBudgets repeats the money buckets that a command set in currency units, since its flags are in millionths.
+func (a *app) sayBudgets(now *admitv1.TenantStatus, asked *admitv1.Tenant) {
+	for _, b := range now.GetBuckets() {
+		if b.GetMoney() && asked.GetBuckets()[b.GetBucket()] != nil {
+			a.Say("bucket %s counts millionths: its capacity is %s", b.GetBucket(), cli.Amount(b, b.GetCapacity()))
+		}
+	}
 }
 
 func (a *app) tenantUnsetCommand() *cobra.Command {

@@ -91,6 +91,7 @@ func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.U
 		state = "updated"
 	}
 	a.Say("tenant %s of pool %s %s: %s", id, req.GetPool(), state, rowText(after.GetTenant().GetShare()))
+	a.sayBudgets(after.GetTenant(), req.GetTenant())
 	return a.Print(resp, func(io.Writer) {})
 }
 
