@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"math"
+	"os"
 	"runtime"
 	"strconv"
 	"sync"
@@ -33,7 +34,7 @@ func fromManyCallers(t testing.TB, n int, call func(client.Work) error) {
 }
 
 // commonCalls go to a node in another process, so that only the client's allocations count.
-func commonCalls(t testing.TB) map[string]func(client.Work) error {
+func commonCalls(t testing.TB) (*harness.Node, map[string]func(client.Work) error) {
 	dir := harness.Folder(t)
 	node := harness.NewNode(t, dir)
 	harness.With("--policy-file", savePagePolicy(t, dir,
@@ -41,7 +42,7 @@ func commonCalls(t testing.TB) map[string]func(client.Work) error {
 	node.Launch()
 	node.AwaitReady(time.Minute)
 	c := node.Dial()
-	return map[string]func(client.Work) error{
+	return node, map[string]func(client.Work) error{
 		"Take": func(w client.Work) error { return c.Take(t.Context(), w) },
 		"Do": func(w client.Work) error {
 			return c.Do(t.Context(), w, func(context.Context, *client.Permit) error { return nil })
@@ -54,7 +55,8 @@ func commonCalls(t testing.TB) map[string]func(client.Work) error {
 func TestTheGoClientsAllocations(t *testing.T) {
 	const calls = 3000
 	limits := map[string]uint64{"Take": 12, "Do": 35}
-	for name, call := range commonCalls(t) {
+	_, common := commonCalls(t)
+	for name, call := range common {
 		best := uint64(math.MaxUint64)
 		for round := 0; round < 30 && best > limits[name]; round++ {
 			var before, after runtime.MemStats
@@ -66,5 +68,20 @@ func TestTheGoClientsAllocations(t *testing.T) {
 		if harness.Figure(t, "%s: %d allocations", name, best); best > limits[name] {
 			t.Errorf("%s makes %d allocations, want at most %d", name, best, limits[name])
 		}
+	}
+}
+
+// BenchmarkTheGoClientsCPU compares the CPU time of the callers' process with that of the node.
+func BenchmarkTheGoClientsCPU(b *testing.B) {
+	node, common := commonCalls(b)
+	for name, call := range common {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			own, theirs := harness.CPUTime(b, os.Getpid()), node.CPUTime()
+			fromManyCallers(b, b.N, call)
+			own, theirs = harness.CPUTime(b, os.Getpid())-own, node.CPUTime()-theirs
+			b.ReportMetric(float64(own.Microseconds())/float64(b.N), "client-µs/op")
+			b.ReportMetric(float64(own)/float64(max(theirs, 1)), "client/node")
+		})
 	}
 }
