@@ -292,7 +292,7 @@ bench-peers: ## compare admit with other systems and update docs/reference/bench
 	cd bench && go run . $(ARGS)
 
 .PHONY: bench-proxy
-bench-proxy: bench/proxy/.venv/installed ## compare admitd proxy with LiteLLM and update docs/reference/benchmarks.md (flags in ARGS)
+bench-proxy: bench/proxy/.venv/installed ## compare admitd proxy with a bare proxy and LiteLLM, and update docs/reference/benchmarks.md (flags in ARGS)
 	cd bench && go run ./proxy $(ARGS)
 
 bench/proxy/.venv/installed: bench/proxy/requirements.txt
