@@ -162,7 +162,7 @@ def explains_revokes_and_cancels(page: Page) -> None:
     expect(page.locator(".status")).to_contain_text("Its group checkout is paused")
     act(page, "Resume group checkout", "Resumed group checkout.")
     page.locator(".status").get_by_role("link", name="charge+1").click()
-    expect(page.locator(".status")).to_contain_text("Running on worker-7. Its permit expires in")
+    expect(page.locator(".status")).to_contain_text(re.compile("Running on worker-7 since .+ Its permit expires in"))
     shoot(page, "job-running")
     page.get_by_role("link", name="Running", exact=True).click()
     expect(rows(page)).to_have_text(["charge+1"])
