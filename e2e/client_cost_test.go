@@ -41,7 +41,11 @@ func commonCalls(t testing.TB) (*harness.Node, map[string]func(client.Work) erro
 		"pools: [{name: p, max_active: 1000, buckets: [{name: b, scope: POOL, capacity: 1000000, refill: 1000000, period: 1s}]}]"))(node)
 	node.Launch()
 	node.AwaitReady(time.Minute)
-	c := node.Dial()
+	c, err := client.Dial(node.Addr()) // node.Dial sets dial options, which make calls unary
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
 	return node, map[string]func(client.Work) error{
 		"Take": func(w client.Work) error { return c.Take(t.Context(), w) },
 		"Do": func(w client.Work) error {
