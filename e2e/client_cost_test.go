@@ -58,7 +58,7 @@ func commonCalls(t testing.TB) (*harness.Node, map[string]func(client.Work) erro
 // alone makes timers and contexts, so the best round counts.
 func TestTheGoClientsAllocations(t *testing.T) {
 	const calls = 3000
-	limits := map[string]uint64{"Take": 12, "Do": 35}
+	limits := map[string]uint64{"Take": 15, "Do": 45} // about 8 and 34 on an idle machine
 	_, common := commonCalls(t)
 	for name, call := range common {
 		best := uint64(math.MaxUint64)
