@@ -16,7 +16,9 @@ import (
 
 // File has the latest measurement of each group.
 type File struct {
-	Groups []Group `json:"groups"`
+	// Machine is that of the groups that name none.
+	Machine machine.Machine `json:"machine,omitzero"`
+	Groups  []Group         `json:"groups"`
 }
 
 // FileName is the name of the File in the directory of results.

@@ -44,6 +44,7 @@ func TestFileKeepsGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	f.Machine = machine.Machine{CPU: "some CPU", Cores: 2}
 	f.Put(Group{ID: "a", Rounds: 1})
 	f.Put(Group{ID: "b", Rounds: 3, Flush: machine.Flush{P50: time.Millisecond}})
 	f.Put(Group{ID: "a", Rounds: 5, Rows: []Row{{ID: "r", Admit: Side{Closed: []Sample{{Requests: 1, Failure: "no"}}}}}})
