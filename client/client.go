@@ -132,6 +132,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	c.permits = c.admission
 	if cfg.session == allCalls || cfg.session == concurrentCalls && !cfg.custom {
 		c.sessions = newSessions(c.lifetime, conn, cfg.session, nodes, cfg.traces)
+		c.sessions.intercepted = cfg.custom
 		c.permits = c.sessions
 	}
 	if cfg.shares {

@@ -42,6 +42,8 @@ type sessions struct {
 	// optional is set unless the caller asked for a session. An optional session must go
 	// unnoticed: a call is unary wherever a session would delay it or change its meaning.
 	optional bool
+	// intercepted means that the caller's interceptors or codec may see the messages, and expect their real types.
+	intercepted bool
 	// nodes is nil where gRPC alone knows them.
 	nodes  *cluster
 	traces *traces

@@ -254,15 +254,29 @@ func (s *session) take(now time.Time) (req *admitv1.SessionRequest, over bool) {
 	return req, false
 }
 
+// receiveEncoded returns the bytes of the next SessionResponse.
+func (s *session) receiveEncoded(stream grpc.ClientStream) ([]byte, error) {
+	if s.owner.intercepted {
+		var response admitv1.SessionResponse
+		if err := stream.RecvMsg(&response); err != nil {
+			return nil, err
+		}
+		return response.MarshalVT()
+	}
+	var encoded emptypb.Empty // keeps every field as an unknown one
+	err := stream.RecvMsg(&encoded)
+	return encoded.ProtoReflect().GetUnknown(), err
+}
+
 // receive takes answers until the stream breaks, and returns why.
 func (s *session) receive(stream grpc.ClientStream) error {
 	var buffer []answer
 	for {
-		var encoded emptypb.Empty // keeps every field as an unknown one
-		if err := stream.RecvMsg(&encoded); err != nil {
+		encoded, err := s.receiveEncoded(stream)
+		if err != nil {
 			return err
 		}
-		answers, leader, err := splitResponse(encoded.ProtoReflect().GetUnknown(), buffer[:0])
+		answers, leader, err := splitResponse(encoded, buffer[:0])
 		if err != nil {
 			return err
 		}
