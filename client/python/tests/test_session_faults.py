@@ -100,6 +100,7 @@ async def test_calls_are_unary_without_sessions(node, nginx, proxy, caplog, monk
             async with connect(address, retry_for=0) as client:
                 while "using unary calls" not in caplog.text:
                     await burst(client)
+                    await asyncio.sleep(0.25)  # gRPC can take a second to tell, and nginx closes after 1,000 calls
                 for _ in range(3):
                     await burst(client)
             assert caplog.text.count("using unary calls") == 1
