@@ -41,6 +41,11 @@ func Ascend[T any](tree Tree[T], from T, visit func(T) bool) {
 	tree.(*btree.BTreeG[T]).Ascend(from, visit)
 }
 
+// GetNear is Get, starting from a hint. It changes only its copy of the hint, so readers can run concurrently.
+func GetNear[T any](tree Tree[T], key T, hint Hint) (T, bool) {
+	return tree.(*btree.BTreeG[T]).GetHint(key, &hint)
+}
+
 // AtOrAfter returns the first item that is not less than key.
 func AtOrAfter[T any](tree Tree[T], key T) (first T, ok bool) {
 	Ascend(tree, key, func(item T) bool {

@@ -32,10 +32,27 @@ type Table struct {
 	largest collection.Heap[*holder]
 	spare   *holder // the last one removed, for reuse
 
+	// paths remembers where each tenant last wrote. SDKs generate ascending IDs, so the next one is
+	// nearby, and a search from there avoids most cache misses.
+	paths [pathSlots]path
+
 	// evictedUpTo is when the newest ID was stored that this process has evicted, if evicted. No
 	// decision reads it.
 	evictedUpTo logtime.Instant
 	evicted     bool
+}
+
+// pathSlots bounds Table.paths. Tenants that share a slot only search for longer.
+const pathSlots = 256
+
+type path struct{ byID, ended collection.Hint }
+
+func (t *Table) path(tenant string) *path {
+	var slot uint
+	for i := range len(tenant) {
+		slot = slot*31 + uint(tenant[i])
+	}
+	return &t.paths[slot%pathSlots]
 }
 
 // holder is a tenant that has ended rows.
@@ -68,7 +85,7 @@ func (t *Table) find(tenant, id string) (*row, bool) {
 	if t.byID.Len() == 0 {
 		return nil, false
 	}
-	return t.byID.Get(newRow(&Request{Tenant: tenant, ID: id}))
+	return collection.GetNear(t.byID, newRow(&Request{Tenant: tenant, ID: id}), t.path(tenant).byID)
 }
 
 // Get returns the request with that ID, unless there is none or it has expired.
@@ -95,7 +112,7 @@ func (t *Table) Add(request *Request, live ...Permit) {
 
 func (t *Table) add(request *Request, live []Permit) (old *row, replaced bool) {
 	r := newRow(request)
-	if old, replaced = t.byID.Set(r); replaced {
+	if old, replaced = t.byID.SetHint(r, &t.path(request.Tenant).byID); replaced {
 		t.unindex(old)
 	}
 	t.byExpiry.Set(r)
@@ -199,7 +216,7 @@ func (t *Table) countLive(r *row, n int64) {
 }
 
 func (t *Table) addEnded(r *row) {
-	t.ended.Load(r)
+	t.ended.SetHint(r, &t.path(r.holder()).ended)
 	h := t.holders.Get(r.holder())
 	if h == nil {
 		if h, t.spare = t.spare, nil; h == nil {
