@@ -43,6 +43,9 @@ type fsm struct {
 	// upgraded is called with the state's feature level when it may have risen.
 	upgraded func(admission.FeatureLevel) error
 
+	// lastApply is how long the latest entry took to apply, in nanoseconds.
+	lastApply atomic.Int64
+
 	// live is set once the store has started: snapshots that are restored later come
 	// from a leader.
 	live atomic.Bool
@@ -119,7 +122,9 @@ func (f *fsm) apply(l *raft.Log) error {
 		f.metrics.clockOffset.Set(f.clk.Now().Wall.Sub(time.Unix(0, int64(entry.W))).Seconds())
 	}
 	f.applied(entry, stamp.Proposal, results)
-	f.metrics.applySeconds.Observe(f.clk.Now().Since(began).Seconds())
+	took := f.clk.Now().Since(began)
+	f.lastApply.Store(int64(took))
+	f.metrics.applySeconds.Observe(took.Seconds())
 	return nil
 }
 

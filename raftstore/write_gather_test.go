@@ -22,6 +22,7 @@ func TestAnEntryWaitsOnlyForACrowd(t *testing.T) {
 		"most come back":      {calls: 10, inCall: 1, back: 9, took: took, want: soon},
 		"too few come back":   {calls: 10, inCall: 1, back: 8, took: took, want: took},
 		"others were queued":  {calls: 10, inCall: 1, queued: 10, back: 8, took: took, want: soon},
+		"after a fast commit": {calls: 10, inCall: 1, took: leastGathering - 1},
 		"after a slow entry":  {calls: 10, inCall: 1, took: time.Second, want: mostGathering},
 	} {
 		synctest.Test(t, func(t *testing.T) {

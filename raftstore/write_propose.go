@@ -50,7 +50,7 @@ func (t *term) run(quit <-chan struct{}) {
 			free = true
 			t.conclude(p)
 			t.answerAside(p)
-			t.gather(p.items, t.s.clk.Now().Since(p.sealed))
+			t.gather(p.items, t.s.clk.Now().Since(p.sealed)-time.Duration(t.s.fsm.lastApply.Load()))
 			tick.Reset(t.tickIn(ticked))
 		case <-t.wake:
 		case <-tick.C():
