@@ -20,8 +20,8 @@ async def turns(count):
 
 @pytest.mark.parametrize(
     ("responses", "messages"),
-    [([1], [1]), ([2, 3, 4], [9]), ([32, 32], [32, 32]), ([1] * 12, [6, 6])],
-    ids=["no wait for the node", "small ones merge", "large ones do not", "the delay is bounded"],
+    [([1], [1]), ([2, 3, 4], [9]), ([32, 32], [32, 32]), ([1] * 12, [6, 6]), ([64], [32, 32])],
+    ids=["no wait for the node", "small ones merge", "large ones do not", "the delay is bounded", "half go first"],
 )
 @in_event_loop
 async def test_message_sizes(responses, messages):

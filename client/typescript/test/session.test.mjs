@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import grpc from '@grpc/grpc-js';
 import { stubs } from '../dist/codec.js';
 import { encodeMessage } from '../dist/session/message.js';
+import { SessionStream } from '../dist/session/stream.js';
+import { now } from '../dist/time.js';
 import { admitctl, dir, startNode, until } from './servers.mjs';
 import { burst, concurrently, connect, sessionCalls, streams, tenant, times, useSession } from './session-site.mjs';
 
@@ -38,6 +41,20 @@ test('callers that resume together stay on the session', async (t) => {
   await times(2, () => client.take('open', { tenant }));
   assert.equal((await sessionCalls(node)) - before, 2);
   await until(() => sessions.streams.size === 0);
+});
+
+test('half of a large response resumes first, and the rest even if the stream ends', async () => {
+  for (const ends of [false, true]) {
+    const wire = Object.assign(new EventEmitter(), { write() {}, end() {}, cancel() {} });
+    const channel = { track: () => wire, client: { makeBidiStreamRequest() {} } };
+    const stream = new SessionStream(channel, {}, {}, { onResponse() {}, onFailure() {}, onEnd() {} });
+    const responses = times(64, () => stream.start({ stub: stubs.Acquire, sent: now(), timeoutMs: 60_000 }, Buffer.alloc(0)));
+    const ids = [...stream.calls.keys()];
+    wire.emit('data', { answers: ids.map((id) => ({ id, acquire: id })) });
+    assert.equal(stream.calls.size, 32);
+    if (ends) ['status', 'end'].forEach((event) => wire.emit(event, { code: grpc.status.OK }));
+    assert.deepEqual(await responses, ids);
+  }
 });
 
 test('a message has the time that is left of each deadline', () => {

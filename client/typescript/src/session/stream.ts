@@ -20,6 +20,8 @@ const MAX_AGE_MS = 10_000;
 const IDLE_MS = 100;
 /** How long the server may take to end a drained stream. */
 const CLOSE_MS = 500;
+/** Enough calls to make the fixed cost of a second message small for each. */
+const LARGE_BATCH = 32;
 
 export interface StreamListener {
   onResponse(stream: SessionStream, response: SessionResponse): void;
@@ -39,6 +41,8 @@ export class SessionStream implements CallOwner {
   private readonly stream: ClientDuplexStream<Buffer, unknown>;
   private readonly outbox: Outbox;
   private readonly opened = now();
+  /** Responses whose callers have not been woken yet. */
+  private readonly received: SessionAnswer[] = [];
   private lastId = 0;
   private bytes = 0;
   private heardAt?: number;
@@ -105,6 +109,7 @@ export class SessionStream implements CallOwner {
   private expireCalls(): void {
     const at = now();
     this.expiry = undefined;
+    this.wake();
     for (const call of this.calls.values()) {
       if (call.deadline <= at) call.expire();
       else this.expireBy(call.deadline);
@@ -114,7 +119,15 @@ export class SessionStream implements CallOwner {
   private receive(response: SessionResponse): void {
     this.heardAt = now();
     this.listener.onResponse(this, response);
-    for (const answer of response.answers) this.settle(answer);
+    const count = this.received.push(...response.answers);
+    if (count < LARGE_BATCH || 4 * count <= 3 * this.calls.size) return this.wake();
+    // Most callers are here. Half go first, so that the node has work while the others run. Their message leaves in the next turn.
+    this.wake(count >> 1);
+    setImmediate(() => setImmediate(() => this.wake()));
+  }
+
+  private wake(count = Infinity): void {
+    for (const answer of this.received.splice(0, count)) this.settle(answer);
     this.closeIfDrained();
   }
 
@@ -149,6 +162,7 @@ export class SessionStream implements CallOwner {
   private ended(result: StatusObject): void {
     const expected = this.closing;
     this.markClosing();
+    this.wake();
     // A proxy may deny only this method. If the caller is denied, the unary call reports that.
     const refused = this.heardAt === undefined && (result.code === status.UNIMPLEMENTED || result.code === status.PERMISSION_DENIED);
     const pingRejected = this.lastId === 0 && this.heardAt === undefined && result.code !== status.UNAVAILABLE && result.code !== status.CANCELLED;

@@ -58,7 +58,7 @@ class ThreadSession(Session):
                     stream.cancel()
             for message in stream:
                 with self._lock:
-                    self._receive(message)
+                    self._receive(message.answers, message.leader_addr)
         except grpc.RpcError as failure:
             status = decode(failure)
         except AdmitError as error:

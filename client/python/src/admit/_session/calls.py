@@ -111,9 +111,9 @@ class CallTable:
             setattr(frame, call.field, call.encoded)
         return cast("Message", message)
 
-    def receive(self, message: Any) -> None:
-        trailers = (("admit-leader", message.leader_addr),) if message.leader_addr else None
-        for answer in message.answers:
+    def receive(self, answers: Iterable[Any], leader: str) -> None:
+        trailers = (("admit-leader", leader),) if leader else None
+        for answer in answers:
             if (call := self._sent.pop(answer.id, None)) is None:
                 continue
             if call.abandoned:

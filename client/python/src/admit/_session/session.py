@@ -5,7 +5,8 @@ import logging
 import math
 import time
 from abc import ABC, abstractmethod
-from typing import Protocol
+from collections.abc import Iterable
+from typing import Any, Protocol
 
 from google.protobuf.message import Message
 
@@ -100,12 +101,12 @@ class Session(ABC):
     def _done_writing(self) -> bool:
         return self.retired and self.calls.drained
 
-    def _receive(self, message: Message) -> None:
+    def _receive(self, answers: Iterable[Any], leader: str) -> None:
         now = time.monotonic()
         if not self.ready:
             self._check(now)
         self.ready, self._heard_at, self._used_at = True, now, now
-        self.calls.receive(message)
+        self.calls.receive(answers, leader)
         if self.retired or now - self._opened_at >= _LATE_AGE:
             self.retire()
         else:

@@ -84,7 +84,7 @@ class TaskSession(Session):
         try:
             # Not `async for`: a loop that shuts down would close gRPC's generator while it runs.
             while isinstance(message := await stream.read(), Message):
-                self._receive(message)
+                await self._deliver(message)
             self._reading = False
             self._closed_by(None)
         except grpc.RpcError as failure:
@@ -96,6 +96,16 @@ class TaskSession(Session):
             writer.cancel()
             await asyncio.wait([writer])
             await self._transport.flush_events(self.address)
+
+    async def _deliver(self, message: Any) -> None:
+        """Wake the callers. If that is most of them, wake half first, so the node has work while the others run."""
+        answers = message.answers
+        if len(answers) >= _LARGE_BATCH and 4 * len(answers) > 3 * self.calls.in_flight:
+            half = len(answers) // 2
+            self._receive(answers[:half], message.leader_addr)
+            answers = answers[half:]
+            await asyncio.sleep(0)
+        self._receive(answers, message.leader_addr)
 
     def _interrupted(self, _: object) -> None:
         """End the session if its task was cancelled, as by asyncio.run. The next one may open at once."""
