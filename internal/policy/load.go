@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -95,7 +96,7 @@ func (t *tree) validated(name string, root *yaml.Node) (*admitv1.Policy, admissi
 			continue
 		}
 		node := t.nearest(p.key)
-		message := v.Message
+		message := cmp.Or(t.missingFix(v.Field, p.key), v.Message)
 		if t.isValueOf(node, p.key) && !strings.Contains(message, "found") {
 			message += ", got " + Found(node)
 		}

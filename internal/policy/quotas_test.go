@@ -42,7 +42,7 @@ func TestSlidingBucketsAreValidated(t *testing.T) {
 		"buckets: [{" + sliding + ", window: MINUTE}]":                   "no refill, window",
 		"buckets: [{" + sliding + ", one_shot: true}]":                   "no refill, window",
 		"buckets: [{" + sliding + ", share: {max: 1}}]":                  "no share on a sliding bucket",
-		"buckets: [{name: s, scope: POOL, capacity: 10, sliding: true}]": "period: expected a duration",
+		"buckets: [{name: s, scope: POOL, capacity: 10, sliding: true}]": "period: missing: add",
 
 		"buckets: [{" + strings.Replace(sliding, "POOL", "TENANT", 1) + "}], tenants: {overrides: [{id: a, buckets: {s: {refill: 1}}}]}": "no refill, since the bucket is sliding",
 	} {

@@ -58,7 +58,7 @@ func (t *tree) message(p path, node *yaml.Node, msg protoreflect.Message) {
 		key, value := node.Content[i], node.Content[i+1]
 		field := findField(desc, key)
 		if field == nil {
-			t.unknown(p, key, desc)
+			t.unknown(p, key, value, desc)
 			continue
 		}
 		at := p.field(string(field.Name()))
@@ -130,15 +130,16 @@ func (t *tree) single(p path, node *yaml.Node, field protoreflect.FieldDescripto
 // wrongValue reports a scalar that its field can't take. What else a message
 // needs may hang on a switch in it.
 func (t *tree) wrongValue(node *yaml.Node, err error) {
+	around, _ := parent(t.paths[node].key)
 	if t.fields[node].Kind() == protoreflect.BoolKind {
-		around, _ := parent(t.paths[node].key)
 		t.taint(around)
 	}
-	t.report(t.paths[node], node, "expected %s, got %s%s", expected(t.fields[node]), Found(node), cause(err))
+	fix := t.rateFix(around, t.fields[node].ContainingMessage(), "", node.Value)
+	t.report(t.paths[node], node, "expected %s, got %s%s", expected(t.fields[node]), Found(node), cause(err)+fix)
 }
 
-func (t *tree) unknown(p path, key *yaml.Node, desc protoreflect.MessageDescriptor) {
-	message, meant := Unknown("key", key.Value, fieldNames(desc))
+func (t *tree) unknown(p path, key, value *yaml.Node, desc protoreflect.MessageDescriptor) {
+	message, meant := t.unknownKey(p, key, value, desc)
 	if key.Kind != yaml.ScalarNode {
 		message = fmt.Sprintf("expected a key such as %s, got %s", fieldNames(desc)[0], Found(key))
 	}

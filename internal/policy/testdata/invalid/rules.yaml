@@ -4,9 +4,9 @@
 # 29:45: pools[0].buckets[1].capacity: expected 1 to 9007199254740992, got "0"
 # 29:68: pools[0].buckets[1].period: expected a duration from 1ms to 8784h, got "0s"
 # 30:5: pools[0].buckets[2].scope: expected POOL, TENANT or KEY
-# 30:5: pools[0].buckets[2].capacity: expected 1 to 9007199254740992
-# 30:5: pools[0].buckets[2].refill: expected 1 to 9007199254740992
-# 30:5: pools[0].buckets[2].period: expected a duration from 1ms to 8784h
+# 30:5: pools[0].buckets[2].capacity: missing: add the most tokens that the bucket holds, such as capacity: 100
+# 30:5: pools[0].buckets[2].refill: missing: add the tokens gained in each period, such as refill: 100; or use window: DAY for a quota, or concurrent: true to limit calls at once
+# 30:5: pools[0].buckets[2].period: missing: add the time span of the rate, such as period: 1m
 # 33:46: pools[0].lanes[1].leave_tokens[resend]: expected 0 to capacity - 1, which is 9
 # 33:80: pools[0].lanes[1].tenant_cycle_limit: expected 1 to 1000, got "2000"
 # 34:21: pools[0].categories[otp]: expected the name of a lane of this pool, found "urgent"
