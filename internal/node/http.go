@@ -51,6 +51,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    16 << 10,
 	}
+	refuseGRPC(srv, n.GRPCAddr())
 	if secured := n.security.httpTLS(); secured != nil {
 		n.httpListener = tls.NewListener(n.httpListener, secured)
 	}

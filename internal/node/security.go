@@ -118,7 +118,7 @@ func (s *security) peerTLS() *tls.Config { return s.now.Load().peers }
 
 // httpTLS is how the HTTP side is served; nil for plain text.
 func (s *security) httpTLS() *tls.Config {
-	return s.served(func(_ *tls.ClientHelloInfo, now *protection) *tls.Config { return now.callers })
+	return s.served(func(hello *tls.ClientHelloInfo, now *protection) *tls.Config { return offerHTTP2(hello, now.callers) })
 }
 
 // grpcTLS is how the API is served: to callers as callers, to members that ask for

@@ -140,6 +140,8 @@ func statusLine(cmd *cobra.Command, st *status.Status, addr string) string {
 		line = fmt.Sprintf("can't reach %s: %s", addr, innermost(st.Message()))
 		if strings.Contains(st.Message(), "error reading server preface") {
 			line += "; if it uses TLS, pass --ca-cert"
+		} else if strings.HasPrefix(addr, "http://") || strings.HasPrefix(addr, "https://") {
+			line += "; use the host and gRPC port without a scheme, such as 127.0.0.1:7420"
 		}
 	case st.Code() == codes.DeadlineExceeded && d.reason == "":
 		line = fmt.Sprintf("no response from %s within the timeout", addr)
