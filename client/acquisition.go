@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -68,6 +69,11 @@ func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
 	}
 	mayOrphan := rpc.cancelled() == nil || a.last.Shed.GetQueued()
 	resp, err := a.decide(&rpc, plan)
+	if warning := resp.GetWarning(); warning != "" {
+		if _, logged := a.client.warned.LoadOrStore(a.work.Pool, true); !logged {
+			slog.Warn("admit reports a likely mistake", "warning", warning)
+		}
+	}
 	d := newDecision(resp, a.sentAt)
 	if err == nil && d.Permit.dueOnArrival(d.Replayed) && !a.req.GetDryRun() {
 		err = a.client.confirm(rpc.context(), d.Replayed, d.Permit)

@@ -44,6 +44,8 @@ type Client struct {
 	lifetime *lifetime
 
 	ignoredOnce sync.Once
+	// warned has the pools for which the cluster's warning was logged.
+	warned sync.Map
 }
 
 // lifetime ends when its client or connection is closed. A Client holds it by pointer so that it stays comparable.

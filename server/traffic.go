@@ -18,6 +18,7 @@ import (
 type trafficCounter struct {
 	store    Store
 	recorder *traffic.Recorder
+	warnings rateWarnings
 	// revision is that of the policy which the recorder has.
 	revision    atomic.Int64
 	configuring sync.Mutex
@@ -91,6 +92,7 @@ func (t *trafficCounter) configure() {
 		units[policy.Pools[i].Name] = fairnessUnits[policy.Pools[i].Fairness.Unit]
 	}
 	t.recorder.Configure(units)
+	t.warnings.configure(policy)
 	t.revision.Store(revision)
 }
 
@@ -108,7 +110,7 @@ func (t *trafficCounter) show(field **admitv1.Shedding, pool, tenant string) {
 	}
 }
 
-// acquired counts the decision of an Acquire, and adds the tenant's row to out.
+// acquired counts the decision of an Acquire, and adds the tenant's row and any warning to out.
 func (t *trafficCounter) acquired(op *admission.Acquire, a *raftstore.Answer, res *admission.AcquireResult, out *admitv1.AcquireResponse) {
 	t.follow(a)
 	switch d := &res.Decision; {
@@ -123,6 +125,7 @@ func (t *trafficCounter) acquired(op *admission.Acquire, a *raftstore.Answer, re
 			g.Token, g.TTL, g.Slot = d.Permit.Token, d.Permit.ExpiresIn, !op.RateOnly
 		}
 		t.recorder.Grant(g)
+		out.Warning = t.warnings.of(op)
 	}
 	t.show(&out.Shedding, op.Pool, op.Tenant)
 }

@@ -1,5 +1,6 @@
 pools:
 - name: open
+  buckets: [{name: ample, scope: POOL, capacity: 1000000, refill: 1000000, period: 1s}]
   max_active: 1000
   tenants: {defaults: {max_active: 1000}}
 - name: single

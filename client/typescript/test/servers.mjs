@@ -79,7 +79,7 @@ export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
   const failureCodes = async (pool) =>
     Object.fromEntries(((await ctl('dead', 'list', pool)).entries ?? []).map(({ key, history }) => [key, history.at(-1).failure_code ?? '']));
   const entries = async (pool) => (await ctl('due', 'list', pool)).entries ?? [];
-  return { address, child, ctl, failureCodes, entries, metric: (name, ...labels) => metric(http, name, labels) };
+  return { address, http, child, ctl, failureCodes, entries, metric: (name, ...labels) => metric(http, name, labels) };
 }
 
 /** Returns the sum of the series that have these labels, such as `call="Acquire"`. */

@@ -346,7 +346,10 @@ type AcquireResponse struct {
 	Source DecisionSource `protobuf:"varint,4,opt,name=source,proto3,enum=admit.v1.DecisionSource" json:"source,omitempty"`
 	// With report_limits and a grant: what is left in each bucket that it charged.
 	// A tenant-scoped credential does not get the POOL buckets.
-	Limits        []*BucketLimit `protobuf:"bytes,5,rep,name=limits,proto3" json:"limits,omitempty"`
+	Limits []*BucketLimit `protobuf:"bytes,5,rep,name=limits,proto3" json:"limits,omitempty"`
+	// With a grant: a likely mistake and its fix, such as rate_only in a pool that has no
+	// bucket. Log it once. The wording can change.
+	Warning       string `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -414,6 +417,13 @@ func (x *AcquireResponse) GetLimits() []*BucketLimit {
 		return x.Limits
 	}
 	return nil
+}
+
+func (x *AcquireResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
 }
 
 // BatchAcquireRequest holds independent Acquire requests.
@@ -1739,13 +1749,14 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\tKeysEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
-	"\x05_cost\"\x83\x02\n" +
+	"\x05_cost\"\x9d\x02\n" +
 	"\x0fAcquireResponse\x12.\n" +
 	"\bdecision\x18\x01 \x01(\v2\x12.admit.v1.DecisionR\bdecision\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
 	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x120\n" +
 	"\x06source\x18\x04 \x01(\x0e2\x18.admit.v1.DecisionSourceR\x06source\x12-\n" +
-	"\x06limits\x18\x05 \x03(\v2\x15.admit.v1.BucketLimitR\x06limits\"K\n" +
+	"\x06limits\x18\x05 \x03(\v2\x15.admit.v1.BucketLimitR\x06limits\x12\x18\n" +
+	"\awarning\x18\x06 \x01(\tR\awarning\"K\n" +
 	"\x13BatchAcquireRequest\x124\n" +
 	"\brequests\x18\x01 \x03(\v2\x18.admit.v1.AcquireRequestR\brequests\"N\n" +
 	"\x14BatchAcquireResponse\x126\n" +

@@ -27,6 +27,7 @@ log = logging.getLogger("admit")
 class Leases:
     def __init__(self, acquisitions: Acquisitions, renewer: Renewer) -> None:
         self.rpc, self.acquisitions, self._renewer = acquisitions.rpc, acquisitions, renewer
+        self._warned: set[str] = set()  # pools
 
     async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False, within: float = math.inf) -> Permit:
         """Return a permit that is being renewed. Each call may take `within` longer than its wait."""
@@ -43,6 +44,9 @@ class Leases:
             with Acquisition(self.acquisitions, request, within) as acquisition:
                 response, sent = await acquisition.grant(fields, deadline)
                 permit = Permit(response.decision.permit, response.shedding, sent)
+                if response.warning and request.pool not in self._warned:
+                    self._warned.add(request.pool)
+                    log.warning("%s", response.warning)
                 if fields.get("report_limits"):
                     permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
                 if permit._live:

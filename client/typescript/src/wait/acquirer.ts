@@ -17,7 +17,8 @@ export class Acquirer {
 
   constructor(keeper: Keeper) {
     const closing = this.closing.signal;
-    this.shared = { keeper, closing, orphans: new Orphans(keeper.cluster, closing), polls: new Limiter(() => MAX_POLLS), polling: 0, running: 0 };
+    const orphans = new Orphans(keeper.cluster, closing);
+    this.shared = { keeper, closing, orphans, polls: new Limiter(() => MAX_POLLS), warnings: new Set(), polling: 0, running: 0 };
   }
 
   /** Each call may take `withinMs` longer than its wait. */

@@ -29,6 +29,8 @@ export interface Shared {
   readonly closing: AbortSignal;
   /** Limits the calls of requests that have no place. */
   readonly polls: Limiter;
+  /** The cluster's warnings that were shown, at most one for each pool. */
+  readonly warnings: Set<string>;
   /** The requests that are between two polls. */
   polling: number;
   /** The requests that have not ended. */
@@ -96,7 +98,11 @@ export class Acquisition {
       if (!local) request.requestId ??= this.cluster.retryId(Math.min(wait.leftMs, ROUND_MS));
       const reply = await this.ask(waits);
       if (!reply) continue;
-      const [{ decision, shedding, limits }, sent] = reply;
+      const [{ decision, shedding, limits, warning }, sent] = reply;
+      if (warning && !this.shared.warnings.has(warning)) {
+        this.shared.warnings.add(warning);
+        process.emitWarning(warning, 'AdmitWarning');
+      }
       if (decision?.permit) {
         const lease = new Lease(decision.permit, sent, shedding, limits);
         if (this.tokensOnly || decision.permit.state === 'SPENT') return lease;

@@ -22,7 +22,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n admit/v1/admission_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/decision.proto\x1a\x14\x61\x64mit/v1/entry.proto\x1a\x1b\x61\x64mit/v1/log_position.proto\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa6\x05\n\x0e\x41\x63quireRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61tegory\x18\x03 \x01(\t\x12\x11\n\x04\x63ost\x18\x04 \x01(\x03H\x00\x88\x01\x01\x12&\n\x03ttl\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12+\n\x08max_wait\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08lock_key\x18\x07 \x01(\t\x12\x12\n\ndedupe_key\x18\x08 \x01(\t\x12\x12\n\nrequest_id\x18\t \x01(\t\x12-\n\tissued_at\x18\n \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x11\n\trate_only\x18\x0b \x01(\x08\x12\x0e\n\x06settle\x18\x0c \x01(\x08\x12\x0f\n\x07\x62\x61\x63klog\x18\r \x01(\x03\x12\x11\n\tworker_id\x18\x0e \x01(\t\x12\x0f\n\x07\x64ry_run\x18\x0f \x01(\x08\x12\x32\n\x05\x63osts\x18\x10 \x03(\x0b\x32#.admit.v1.AcquireRequest.CostsEntry\x12\x30\n\x04keys\x18\x11 \x03(\x0b\x32\".admit.v1.AcquireRequest.KeysEntry\x12\x15\n\rreport_limits\x18\x12 \x01(\x08\x12+\n\x08max_hold\x18\x13 \x01(\x0b\x32\x19.google.protobuf.Duration\x12-\n\ntotal_wait\x18\x14 \x01(\x0b\x32\x19.google.protobuf.Duration\x1a,\n\nCostsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x1a+\n\tKeysEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x07\n\x05_cost\"\xd6\x01\n\x0f\x41\x63quireResponse\x12$\n\x08\x64\x65\x63ision\x18\x01 \x01(\x0b\x32\x12.admit.v1.Decision\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12(\n\x06source\x18\x04 \x01(\x0e\x32\x18.admit.v1.DecisionSource\x12%\n\x06limits\x18\x05 \x03(\x0b\x32\x15.admit.v1.BucketLimit\"A\n\x13\x42\x61tchAcquireRequest\x12*\n\x08requests\x18\x01 \x03(\x0b\x32\x18.admit.v1.AcquireRequest\"E\n\x14\x42\x61tchAcquireResponse\x12-\n\x07results\x18\x01 \x03(\x0b\x32\x1c.admit.v1.BatchAcquireResult\"s\n\x12\x42\x61tchAcquireResult\x12-\n\x08response\x18\x01 \x01(\x0b\x32\x19.admit.v1.AcquireResponseH\x00\x12$\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x13.admit.v1.ItemErrorH\x00\x42\x08\n\x06result\"F\n\x0cRenewRequest\x12\x0e\n\x06tokens\x18\x01 \x03(\t\x12&\n\x03ttl\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x85\x01\n\rRenewResponse\x12&\n\x07results\x18\x01 \x03(\x0b\x32\x15.admit.v1.RenewResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\xa3\x01\n\x0bRenewResult\x12%\n\x06result\x18\x01 \x01(\x0e\x32\x15.admit.v1.LeaseResult\x12-\n\nexpires_in\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x13\n\x0b\x61t_max_hold\x18\x03 \x01(\x08\x12)\n\x0bloss_reason\x18\x04 \x01(\x0e\x32\x14.admit.v1.LossReason\"\x97\x04\n\x0eReleaseRequest\x12\r\n\x05token\x18\x01 \x01(\t\x12\"\n\x07outcome\x18\x02 \x01(\x0e\x32\x11.admit.v1.Outcome\x12\x18\n\x0b\x61\x63tual_cost\x18\x03 \x01(\x03H\x00\x88\x01\x01\x12.\n\x0bretry_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06\x62ucket\x18\x05 \x01(\t\x12!\n\x06result\x18\x06 \x01(\x0e\x32\x11.admit.v1.Finding\x12\x13\n\x0btenant_only\x18\x07 \x01(\x08\x12?\n\x0c\x61\x63tual_costs\x18\x08 \x03(\x0b\x32).admit.v1.ReleaseRequest.ActualCostsEntry\x12\x38\n\x08observed\x18\t \x03(\x0b\x32&.admit.v1.ReleaseRequest.ObservedEntry\x12\x10\n\x08unbilled\x18\n \x01(\x08\x12\x14\n\x0c\x66\x61ilure_code\x18\x0b \x01(\t\x12\x12\n\noverloaded\x18\x0c \x01(\x08\x12\x14\n\x0cshare_grants\x18\r \x01(\x03\x1a\x32\n\x10\x41\x63tualCostsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x1a/\n\rObservedEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x42\x0e\n\x0c_actual_cost\"\xc9\x01\n\x0fReleaseResponse\x12%\n\x06result\x18\x01 \x01(\x0e\x32\x15.admit.v1.LeaseResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12\x16\n\x0e\x62ucket_ignored\x18\x04 \x01(\x08\x12)\n\x0bloss_reason\x18\x05 \x01(\x0e\x32\x14.admit.v1.LossReason\"A\n\x13\x42\x61tchReleaseRequest\x12*\n\x08requests\x18\x01 \x03(\x0b\x32\x18.admit.v1.ReleaseRequest\"E\n\x14\x42\x61tchReleaseResponse\x12-\n\x07results\x18\x01 \x03(\x0b\x32\x1c.admit.v1.BatchReleaseResult\"s\n\x12\x42\x61tchReleaseResult\x12-\n\x08response\x18\x01 \x01(\x0b\x32\x19.admit.v1.ReleaseResponseH\x00\x12$\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x13.admit.v1.ItemErrorH\x00\x42\x08\n\x06result\"\xb0\x03\n\x0eNextDueRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x11\n\tmax_items\x18\x02 \x01(\x05\x12+\n\x08max_wait\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12&\n\x03ttl\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tworker_id\x18\x05 \x01(\t\x12\r\n\x05lanes\x18\x06 \x03(\t\x12\x12\n\nrequest_id\x18\x07 \x01(\t\x12\x11\n\theld_rows\x18\x08 \x01(\x05\x12\x0e\n\x06tenant\x18\t \x01(\t\x12=\n\x0blane_limits\x18\n \x03(\x0b\x32(.admit.v1.NextDueRequest.LaneLimitsEntry\x12!\n\x04node\x18\x0b \x01(\x0b\x32\x13.admit.v1.NodeShare\x12\r\n\x05\x62\x61tch\x18\x0c \x01(\x08\x12+\n\x08max_hold\x18\r \x01(\x0b\x32\x19.google.protobuf.Duration\x1a\x31\n\x0fLaneLimitsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\"5\n\tNodeShare\x12\n\n\x02id\x18\x01 \x01(\t\x12\r\n\x05owned\x18\x02 \x01(\x03\x12\r\n\x05total\x18\x03 \x01(\x03\"\xc2\x01\n\x0fNextDueResponse\x12\x1f\n\x06\x63laims\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Claim\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12.\n\x0bnext_due_in\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08replayed\x18\x04 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x05 \x01(\x0b\x32\x15.admit.v1.LogPosition\"~\n\x13ReportDemandRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61tegory\x18\x03 \x01(\t\x12\x0f\n\x07\x62\x61\x63klog\x18\x04 \x01(\x03\x12&\n\x03ttl\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\"d\n\x14ReportDemandResponse\x12$\n\x08shedding\x18\x01 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition*\x87\x01\n\x0e\x44\x65\x63isionSource\x12\x1f\n\x1b\x44\x45\x43ISION_SOURCE_UNSPECIFIED\x10\x00\x12\x1b\n\x17\x44\x45\x43ISION_SOURCE_CLUSTER\x10\x01\x12\x19\n\x15\x44\x45\x43ISION_SOURCE_SHARE\x10\x02\x12\x1c\n\x18\x44\x45\x43ISION_SOURCE_FALLBACK\x10\x03\x32\xf9\x03\n\x10\x41\x64missionService\x12>\n\x07\x41\x63quire\x12\x18.admit.v1.AcquireRequest\x1a\x19.admit.v1.AcquireResponse\x12M\n\x0c\x42\x61tchAcquire\x12\x1d.admit.v1.BatchAcquireRequest\x1a\x1e.admit.v1.BatchAcquireResponse\x12\x38\n\x05Renew\x12\x16.admit.v1.RenewRequest\x1a\x17.admit.v1.RenewResponse\x12>\n\x07Release\x12\x18.admit.v1.ReleaseRequest\x1a\x19.admit.v1.ReleaseResponse\x12M\n\x0c\x42\x61tchRelease\x12\x1d.admit.v1.BatchReleaseRequest\x1a\x1e.admit.v1.BatchReleaseResponse\x12>\n\x07NextDue\x12\x18.admit.v1.NextDueRequest\x1a\x19.admit.v1.NextDueResponse\x12M\n\x0cReportDemand\x12\x1d.admit.v1.ReportDemandRequest\x1a\x1e.admit.v1.ReportDemandResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n admit/v1/admission_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/decision.proto\x1a\x14\x61\x64mit/v1/entry.proto\x1a\x1b\x61\x64mit/v1/log_position.proto\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa6\x05\n\x0e\x41\x63quireRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61tegory\x18\x03 \x01(\t\x12\x11\n\x04\x63ost\x18\x04 \x01(\x03H\x00\x88\x01\x01\x12&\n\x03ttl\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12+\n\x08max_wait\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08lock_key\x18\x07 \x01(\t\x12\x12\n\ndedupe_key\x18\x08 \x01(\t\x12\x12\n\nrequest_id\x18\t \x01(\t\x12-\n\tissued_at\x18\n \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x11\n\trate_only\x18\x0b \x01(\x08\x12\x0e\n\x06settle\x18\x0c \x01(\x08\x12\x0f\n\x07\x62\x61\x63klog\x18\r \x01(\x03\x12\x11\n\tworker_id\x18\x0e \x01(\t\x12\x0f\n\x07\x64ry_run\x18\x0f \x01(\x08\x12\x32\n\x05\x63osts\x18\x10 \x03(\x0b\x32#.admit.v1.AcquireRequest.CostsEntry\x12\x30\n\x04keys\x18\x11 \x03(\x0b\x32\".admit.v1.AcquireRequest.KeysEntry\x12\x15\n\rreport_limits\x18\x12 \x01(\x08\x12+\n\x08max_hold\x18\x13 \x01(\x0b\x32\x19.google.protobuf.Duration\x12-\n\ntotal_wait\x18\x14 \x01(\x0b\x32\x19.google.protobuf.Duration\x1a,\n\nCostsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x1a+\n\tKeysEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x07\n\x05_cost\"\xe7\x01\n\x0f\x41\x63quireResponse\x12$\n\x08\x64\x65\x63ision\x18\x01 \x01(\x0b\x32\x12.admit.v1.Decision\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12(\n\x06source\x18\x04 \x01(\x0e\x32\x18.admit.v1.DecisionSource\x12%\n\x06limits\x18\x05 \x03(\x0b\x32\x15.admit.v1.BucketLimit\x12\x0f\n\x07warning\x18\x06 \x01(\t\"A\n\x13\x42\x61tchAcquireRequest\x12*\n\x08requests\x18\x01 \x03(\x0b\x32\x18.admit.v1.AcquireRequest\"E\n\x14\x42\x61tchAcquireResponse\x12-\n\x07results\x18\x01 \x03(\x0b\x32\x1c.admit.v1.BatchAcquireResult\"s\n\x12\x42\x61tchAcquireResult\x12-\n\x08response\x18\x01 \x01(\x0b\x32\x19.admit.v1.AcquireResponseH\x00\x12$\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x13.admit.v1.ItemErrorH\x00\x42\x08\n\x06result\"F\n\x0cRenewRequest\x12\x0e\n\x06tokens\x18\x01 \x03(\t\x12&\n\x03ttl\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x85\x01\n\rRenewResponse\x12&\n\x07results\x18\x01 \x03(\x0b\x32\x15.admit.v1.RenewResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\xa3\x01\n\x0bRenewResult\x12%\n\x06result\x18\x01 \x01(\x0e\x32\x15.admit.v1.LeaseResult\x12-\n\nexpires_in\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x13\n\x0b\x61t_max_hold\x18\x03 \x01(\x08\x12)\n\x0bloss_reason\x18\x04 \x01(\x0e\x32\x14.admit.v1.LossReason\"\x97\x04\n\x0eReleaseRequest\x12\r\n\x05token\x18\x01 \x01(\t\x12\"\n\x07outcome\x18\x02 \x01(\x0e\x32\x11.admit.v1.Outcome\x12\x18\n\x0b\x61\x63tual_cost\x18\x03 \x01(\x03H\x00\x88\x01\x01\x12.\n\x0bretry_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06\x62ucket\x18\x05 \x01(\t\x12!\n\x06result\x18\x06 \x01(\x0e\x32\x11.admit.v1.Finding\x12\x13\n\x0btenant_only\x18\x07 \x01(\x08\x12?\n\x0c\x61\x63tual_costs\x18\x08 \x03(\x0b\x32).admit.v1.ReleaseRequest.ActualCostsEntry\x12\x38\n\x08observed\x18\t \x03(\x0b\x32&.admit.v1.ReleaseRequest.ObservedEntry\x12\x10\n\x08unbilled\x18\n \x01(\x08\x12\x14\n\x0c\x66\x61ilure_code\x18\x0b \x01(\t\x12\x12\n\noverloaded\x18\x0c \x01(\x08\x12\x14\n\x0cshare_grants\x18\r \x01(\x03\x1a\x32\n\x10\x41\x63tualCostsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x1a/\n\rObservedEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x42\x0e\n\x0c_actual_cost\"\xc9\x01\n\x0fReleaseResponse\x12%\n\x06result\x18\x01 \x01(\x0e\x32\x15.admit.v1.LeaseResult\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12\x16\n\x0e\x62ucket_ignored\x18\x04 \x01(\x08\x12)\n\x0bloss_reason\x18\x05 \x01(\x0e\x32\x14.admit.v1.LossReason\"A\n\x13\x42\x61tchReleaseRequest\x12*\n\x08requests\x18\x01 \x03(\x0b\x32\x18.admit.v1.ReleaseRequest\"E\n\x14\x42\x61tchReleaseResponse\x12-\n\x07results\x18\x01 \x03(\x0b\x32\x1c.admit.v1.BatchReleaseResult\"s\n\x12\x42\x61tchReleaseResult\x12-\n\x08response\x18\x01 \x01(\x0b\x32\x19.admit.v1.ReleaseResponseH\x00\x12$\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x13.admit.v1.ItemErrorH\x00\x42\x08\n\x06result\"\xb0\x03\n\x0eNextDueRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x11\n\tmax_items\x18\x02 \x01(\x05\x12+\n\x08max_wait\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12&\n\x03ttl\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tworker_id\x18\x05 \x01(\t\x12\r\n\x05lanes\x18\x06 \x03(\t\x12\x12\n\nrequest_id\x18\x07 \x01(\t\x12\x11\n\theld_rows\x18\x08 \x01(\x05\x12\x0e\n\x06tenant\x18\t \x01(\t\x12=\n\x0blane_limits\x18\n \x03(\x0b\x32(.admit.v1.NextDueRequest.LaneLimitsEntry\x12!\n\x04node\x18\x0b \x01(\x0b\x32\x13.admit.v1.NodeShare\x12\r\n\x05\x62\x61tch\x18\x0c \x01(\x08\x12+\n\x08max_hold\x18\r \x01(\x0b\x32\x19.google.protobuf.Duration\x1a\x31\n\x0fLaneLimitsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\"5\n\tNodeShare\x12\n\n\x02id\x18\x01 \x01(\t\x12\r\n\x05owned\x18\x02 \x01(\x03\x12\r\n\x05total\x18\x03 \x01(\x03\"\xc2\x01\n\x0fNextDueResponse\x12\x1f\n\x06\x63laims\x18\x01 \x03(\x0b\x32\x0f.admit.v1.Claim\x12$\n\x08shedding\x18\x02 \x01(\x0b\x32\x12.admit.v1.Shedding\x12.\n\x0bnext_due_in\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08replayed\x18\x04 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x05 \x01(\x0b\x32\x15.admit.v1.LogPosition\"~\n\x13ReportDemandRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61tegory\x18\x03 \x01(\t\x12\x0f\n\x07\x62\x61\x63klog\x18\x04 \x01(\x03\x12&\n\x03ttl\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\"d\n\x14ReportDemandResponse\x12$\n\x08shedding\x18\x01 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition*\x87\x01\n\x0e\x44\x65\x63isionSource\x12\x1f\n\x1b\x44\x45\x43ISION_SOURCE_UNSPECIFIED\x10\x00\x12\x1b\n\x17\x44\x45\x43ISION_SOURCE_CLUSTER\x10\x01\x12\x19\n\x15\x44\x45\x43ISION_SOURCE_SHARE\x10\x02\x12\x1c\n\x18\x44\x45\x43ISION_SOURCE_FALLBACK\x10\x03\x32\xf9\x03\n\x10\x41\x64missionService\x12>\n\x07\x41\x63quire\x12\x18.admit.v1.AcquireRequest\x1a\x19.admit.v1.AcquireResponse\x12M\n\x0c\x42\x61tchAcquire\x12\x1d.admit.v1.BatchAcquireRequest\x1a\x1e.admit.v1.BatchAcquireResponse\x12\x38\n\x05Renew\x12\x16.admit.v1.RenewRequest\x1a\x17.admit.v1.RenewResponse\x12>\n\x07Release\x12\x18.admit.v1.ReleaseRequest\x1a\x19.admit.v1.ReleaseResponse\x12M\n\x0c\x42\x61tchRelease\x12\x1d.admit.v1.BatchReleaseRequest\x1a\x1e.admit.v1.BatchReleaseResponse\x12>\n\x07NextDue\x12\x18.admit.v1.NextDueRequest\x1a\x19.admit.v1.NextDueResponse\x12M\n\x0cReportDemand\x12\x1d.admit.v1.ReportDemandRequest\x1a\x1e.admit.v1.ReportDemandResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -40,8 +40,8 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_RELEASEREQUEST_OBSERVEDENTRY']._serialized_options = b'8\001'
   _globals['_NEXTDUEREQUEST_LANELIMITSENTRY']._loaded_options = None
   _globals['_NEXTDUEREQUEST_LANELIMITSENTRY']._serialized_options = b'8\001'
-  _globals['_DECISIONSOURCE']._serialized_start=3677
-  _globals['_DECISIONSOURCE']._serialized_end=3812
+  _globals['_DECISIONSOURCE']._serialized_start=3694
+  _globals['_DECISIONSOURCE']._serialized_end=3829
   _globals['_ACQUIREREQUEST']._serialized_start=236
   _globals['_ACQUIREREQUEST']._serialized_end=914
   _globals['_ACQUIREREQUEST_COSTSENTRY']._serialized_start=816
@@ -49,45 +49,45 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_ACQUIREREQUEST_KEYSENTRY']._serialized_start=862
   _globals['_ACQUIREREQUEST_KEYSENTRY']._serialized_end=905
   _globals['_ACQUIRERESPONSE']._serialized_start=917
-  _globals['_ACQUIRERESPONSE']._serialized_end=1131
-  _globals['_BATCHACQUIREREQUEST']._serialized_start=1133
-  _globals['_BATCHACQUIREREQUEST']._serialized_end=1198
-  _globals['_BATCHACQUIRERESPONSE']._serialized_start=1200
-  _globals['_BATCHACQUIRERESPONSE']._serialized_end=1269
-  _globals['_BATCHACQUIRERESULT']._serialized_start=1271
-  _globals['_BATCHACQUIRERESULT']._serialized_end=1386
-  _globals['_RENEWREQUEST']._serialized_start=1388
-  _globals['_RENEWREQUEST']._serialized_end=1458
-  _globals['_RENEWRESPONSE']._serialized_start=1461
-  _globals['_RENEWRESPONSE']._serialized_end=1594
-  _globals['_RENEWRESULT']._serialized_start=1597
-  _globals['_RENEWRESULT']._serialized_end=1760
-  _globals['_RELEASEREQUEST']._serialized_start=1763
-  _globals['_RELEASEREQUEST']._serialized_end=2298
-  _globals['_RELEASEREQUEST_ACTUALCOSTSENTRY']._serialized_start=2183
-  _globals['_RELEASEREQUEST_ACTUALCOSTSENTRY']._serialized_end=2233
-  _globals['_RELEASEREQUEST_OBSERVEDENTRY']._serialized_start=2235
-  _globals['_RELEASEREQUEST_OBSERVEDENTRY']._serialized_end=2282
-  _globals['_RELEASERESPONSE']._serialized_start=2301
-  _globals['_RELEASERESPONSE']._serialized_end=2502
-  _globals['_BATCHRELEASEREQUEST']._serialized_start=2504
-  _globals['_BATCHRELEASEREQUEST']._serialized_end=2569
-  _globals['_BATCHRELEASERESPONSE']._serialized_start=2571
-  _globals['_BATCHRELEASERESPONSE']._serialized_end=2640
-  _globals['_BATCHRELEASERESULT']._serialized_start=2642
-  _globals['_BATCHRELEASERESULT']._serialized_end=2757
-  _globals['_NEXTDUEREQUEST']._serialized_start=2760
-  _globals['_NEXTDUEREQUEST']._serialized_end=3192
-  _globals['_NEXTDUEREQUEST_LANELIMITSENTRY']._serialized_start=3143
-  _globals['_NEXTDUEREQUEST_LANELIMITSENTRY']._serialized_end=3192
-  _globals['_NODESHARE']._serialized_start=3194
-  _globals['_NODESHARE']._serialized_end=3247
-  _globals['_NEXTDUERESPONSE']._serialized_start=3250
-  _globals['_NEXTDUERESPONSE']._serialized_end=3444
-  _globals['_REPORTDEMANDREQUEST']._serialized_start=3446
-  _globals['_REPORTDEMANDREQUEST']._serialized_end=3572
-  _globals['_REPORTDEMANDRESPONSE']._serialized_start=3574
-  _globals['_REPORTDEMANDRESPONSE']._serialized_end=3674
-  _globals['_ADMISSIONSERVICE']._serialized_start=3815
-  _globals['_ADMISSIONSERVICE']._serialized_end=4320
+  _globals['_ACQUIRERESPONSE']._serialized_end=1148
+  _globals['_BATCHACQUIREREQUEST']._serialized_start=1150
+  _globals['_BATCHACQUIREREQUEST']._serialized_end=1215
+  _globals['_BATCHACQUIRERESPONSE']._serialized_start=1217
+  _globals['_BATCHACQUIRERESPONSE']._serialized_end=1286
+  _globals['_BATCHACQUIRERESULT']._serialized_start=1288
+  _globals['_BATCHACQUIRERESULT']._serialized_end=1403
+  _globals['_RENEWREQUEST']._serialized_start=1405
+  _globals['_RENEWREQUEST']._serialized_end=1475
+  _globals['_RENEWRESPONSE']._serialized_start=1478
+  _globals['_RENEWRESPONSE']._serialized_end=1611
+  _globals['_RENEWRESULT']._serialized_start=1614
+  _globals['_RENEWRESULT']._serialized_end=1777
+  _globals['_RELEASEREQUEST']._serialized_start=1780
+  _globals['_RELEASEREQUEST']._serialized_end=2315
+  _globals['_RELEASEREQUEST_ACTUALCOSTSENTRY']._serialized_start=2200
+  _globals['_RELEASEREQUEST_ACTUALCOSTSENTRY']._serialized_end=2250
+  _globals['_RELEASEREQUEST_OBSERVEDENTRY']._serialized_start=2252
+  _globals['_RELEASEREQUEST_OBSERVEDENTRY']._serialized_end=2299
+  _globals['_RELEASERESPONSE']._serialized_start=2318
+  _globals['_RELEASERESPONSE']._serialized_end=2519
+  _globals['_BATCHRELEASEREQUEST']._serialized_start=2521
+  _globals['_BATCHRELEASEREQUEST']._serialized_end=2586
+  _globals['_BATCHRELEASERESPONSE']._serialized_start=2588
+  _globals['_BATCHRELEASERESPONSE']._serialized_end=2657
+  _globals['_BATCHRELEASERESULT']._serialized_start=2659
+  _globals['_BATCHRELEASERESULT']._serialized_end=2774
+  _globals['_NEXTDUEREQUEST']._serialized_start=2777
+  _globals['_NEXTDUEREQUEST']._serialized_end=3209
+  _globals['_NEXTDUEREQUEST_LANELIMITSENTRY']._serialized_start=3160
+  _globals['_NEXTDUEREQUEST_LANELIMITSENTRY']._serialized_end=3209
+  _globals['_NODESHARE']._serialized_start=3211
+  _globals['_NODESHARE']._serialized_end=3264
+  _globals['_NEXTDUERESPONSE']._serialized_start=3267
+  _globals['_NEXTDUERESPONSE']._serialized_end=3461
+  _globals['_REPORTDEMANDREQUEST']._serialized_start=3463
+  _globals['_REPORTDEMANDREQUEST']._serialized_end=3589
+  _globals['_REPORTDEMANDRESPONSE']._serialized_start=3591
+  _globals['_REPORTDEMANDRESPONSE']._serialized_end=3691
+  _globals['_ADMISSIONSERVICE']._serialized_start=3832
+  _globals['_ADMISSIONSERVICE']._serialized_end=4337
 # @@protoc_insertion_point(module_scope)

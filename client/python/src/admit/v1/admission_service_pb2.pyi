@@ -86,18 +86,20 @@ class AcquireRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., total_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
-    __slots__ = ("decision", "shedding", "decided", "source", "limits")
+    __slots__ = ("decision", "shedding", "decided", "source", "limits", "warning")
     DECISION_FIELD_NUMBER: _ClassVar[int]
     SHEDDING_FIELD_NUMBER: _ClassVar[int]
     DECIDED_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
     LIMITS_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     decision: _decision_pb2.Decision
     shedding: _shedding_pb2.Shedding
     decided: _log_position_pb2.LogPosition
     source: DecisionSource
     limits: _containers.RepeatedCompositeFieldContainer[_decision_pb2.BucketLimit]
-    def __init__(self, decision: _Optional[_Union[_decision_pb2.Decision, _Mapping]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., source: _Optional[_Union[DecisionSource, str]] = ..., limits: _Optional[_Iterable[_Union[_decision_pb2.BucketLimit, _Mapping]]] = ...) -> None: ...
+    warning: str
+    def __init__(self, decision: _Optional[_Union[_decision_pb2.Decision, _Mapping]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., source: _Optional[_Union[DecisionSource, str]] = ..., limits: _Optional[_Iterable[_Union[_decision_pb2.BucketLimit, _Mapping]]] = ..., warning: _Optional[str] = ...) -> None: ...
 
 class BatchAcquireRequest(_message.Message):
     __slots__ = ("requests",)
