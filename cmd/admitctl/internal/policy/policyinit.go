@@ -19,11 +19,9 @@ const maxLimit = 1e12
 
 func (a *app) policyInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "init",
-		Short: "Write a policy for a provider account or your own servers",
-		Long: `Print a commented policy file that keeps "admitd proxy" within the limits of a
-provider account or of your own servers, and shares them fairly between tenants.
-Works offline.`,
+		Use:     "init",
+		Short:   "Write a policy for an API, jobs, a provider account or model servers",
+		Long:    `Print a commented policy file for a common use. Works offline.`,
 		Example: "  admitctl policy init openai --rpm 500 --tpm 200000 > openai.yaml",
 	}
 	cmd.AddCommand(
@@ -32,6 +30,9 @@ Works offline.`,
 		a.llmInitCommand("anthropic", "an Anthropic", []llmLimit{rpm, itpm, otpm}, `  admitctl policy init anthropic --rpm 1000 --itpm 450000 --otpm 90000 > anthropic.yaml
   admitctl policy init anthropic --model claude-opus-4,claude-3-opus:rpm=50,itpm=30000,otpm=8000`),
 		a.emailInitCommand(), a.selfHostedInitCommand())
+	for _, kind := range applications {
+		cmd.AddCommand(a.applicationInitCommand(kind))
+	}
 	return cli.Group(cmd)
 }
 

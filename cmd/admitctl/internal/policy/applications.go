@@ -1,0 +1,103 @@
+package policy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+// application is a policy of "policy init" for code that calls admit itself.
+type application struct {
+	name, short, long string
+	limits            []applicationLimit
+	// pool returns the pool's fields after its name, given the limits by flag.
+	pool func(limits map[string]int64) string
+}
+
+type applicationLimit struct {
+	flag     string
+	fallback int64
+	help     string
+}
+
+var applications = []application{{
+	name:   "api",
+	short:  "Write a policy that limits each customer of your API",
+	long:   "Print a policy for HTTP middleware. Each tenant, such as the owner of an API key,\nhas its own rate and number of requests in flight.",
+	limits: []applicationLimit{{"rpm", 100, "requests per minute for each tenant"}, {"concurrency", 20, "requests in flight for each tenant"}},
+	pool: func(n map[string]int64) string {
+		return fmt.Sprintf(`  buckets:
+  # For each tenant: a burst of capacity requests, then refill in each period.
+  - {name: requests, scope: TENANT, capacity: %d, refill: %[1]d, period: 1m}
+  tenants:
+    defaults: {max_active: %d}  # requests in flight
+    # For a tenant on another plan:
+    # overrides:
+    # - {id: acme, buckets: {requests: {capacity: 1000, refill: 1000}}}
+`, n["rpm"], n["concurrency"])
+	},
+}, {
+	name:   "jobs",
+	short:  "Write a policy for background jobs",
+	long:   "Print a policy in which tenants share your workers' time, and jobs with the\ncategory \"urgent\" go first. One tenant can fill at most half of the slots.",
+	limits: []applicationLimit{{"slots", 8, "jobs that all workers together run at once"}},
+	pool: func(n map[string]int64) string {
+		return fmt.Sprintf(`  max_active: %d  # jobs at once, over all workers
+  fairness: {unit: TIME}  # tenants share the workers' time
+  tenants:
+    defaults: {max_active: %d}  # so that one tenant's slow jobs leave room
+  lanes: [{name: urgent}, {name: normal, leave_slots: %d}]  # kept for urgent jobs
+  categories: {urgent: urgent}  # a job without a category is normal
+  retry: {max_attempts: 5, base: 1s, max: 1h}
+  max_hold: 1h  # a job that runs for longer counts as failed
+  finished_jobs: {}  # for admitctl due finished
+`, n["slots"], (n["slots"]+1)/2, min(n["slots"]-1, 1))
+	},
+}, {
+	name:   "webhooks",
+	short:  "Write a policy for delivering webhooks",
+	long:   "Print a policy in which each endpoint finds its own concurrency limit, so a slow\none holds up no other. Schedule each delivery with the key \"endpoint\".",
+	limits: []applicationLimit{{"slots", 100, "deliveries that all workers together run at once"}},
+	pool: func(n map[string]int64) string {
+		return fmt.Sprintf(`  max_active: %d  # deliveries at once, over all workers
+  fairness: {unit: TIME}  # tenants share the workers' time
+  tenants:
+    defaults: {max_active: %d}
+  buckets:
+  # Schedule with keys: {endpoint: HOST}. An endpoint's limit grows with successes, and falls when workers report overload.
+  - {name: per-endpoint, scope: KEY, key: endpoint, concurrent: true, charge: PERMIT, capacity: %d, adaptive: {min: 1}}
+  retry: {max_attempts: 12, base: 30s, max: 6h}
+  max_hold: 1m  # a delivery that runs for longer counts as failed
+  finished_jobs: {}  # for admitctl due finished
+`, n["slots"], (n["slots"]+1)/2, max(n["slots"]/8, 1))
+	},
+}}
+
+func (a *app) applicationInitCommand(kind application) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     kind.name,
+		Short:   kind.short,
+		Long:    kind.long,
+		Example: fmt.Sprintf("  admitctl policy init %s --%s %d > %[1]s.yaml", kind.name, kind.limits[0].flag, kind.limits[0].fallback),
+		Args:    cobra.NoArgs,
+	}
+	pool := cmd.Flags().String("pool", kind.name, "name of the pool")
+	var names []string
+	for _, l := range kind.limits {
+		cmd.Flags().Int64(l.flag, l.fallback, l.help)
+		names = append(names, l.flag)
+	}
+	cmd.RunE = a.Does(func(_ context.Context, cmd *cobra.Command, _ []string) error {
+		limits, err := givenLimits(cmd, names)
+		if err != nil {
+			return err
+		}
+		for _, l := range kind.limits {
+			limits[l.flag] = cmp.Or(limits[l.flag], l.fallback)
+		}
+		return a.printStarter("pools:\n- name: " + yamlName(*pool) + "\n" + kind.pool(limits))
+	})
+	return cmd
+}
