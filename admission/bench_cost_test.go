@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// These are the benchmarks of docs/reference/benchmarks.md. BenchmarkCost measures one step for several
+// These are the benchmarks of bench/README.md. BenchmarkCost measures one step for several
 // backlog sizes and tenant counts. The Longest benchmarks measure the slowest of many steps, and
 // need -benchtime=1x.
 

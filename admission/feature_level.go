@@ -6,7 +6,7 @@ import "github.com/admitd/admit/admission/internal/limit"
 // change to a decision is gated on it, so a log always replays to the same results.
 type FeatureLevel uint32
 
-// The feature levels. docs/operate/upgrade.md lists what each one changes.
+// The feature levels. CHANGELOG.md lists what each one changes.
 const (
 	Level1 FeatureLevel = 1
 	Level2 FeatureLevel = 2
@@ -18,7 +18,7 @@ const (
 func LatestLevel() FeatureLevel { return Level4 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
-// FeatureLevel.has. The earlier behaviour, if there was any, is in a legacy_ file. docs/operate/upgrade.md
+// FeatureLevel.has. The earlier behaviour, if there was any, is in a legacy_ file. CHANGELOG.md
 // describes each rule for operators.
 type rule uint8
 

@@ -55,7 +55,7 @@ type observedWait struct {
 	peakWeight int64           // the highest total weight of those, if each is heavier
 }
 
-// No tenant waits longer than docs/guides/fairness.md says, however many new tenants arrive [I14].
+// No tenant waits longer than docs/reference/scheduling.md says, however many new tenants arrive [I14].
 func TestWaitIsBounded(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		weights := rapid.SampledFrom([]int64{1, 1, 2, 3, 7, 100})

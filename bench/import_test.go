@@ -30,7 +30,7 @@ const (
 )
 
 // TestImportDecidesAsTheReference sends the same requests to envoyproxy/ratelimit and to
-// admitd with the imported policy. Only what docs/guides/envoy-migration.md lists may differ.
+// admitd with the imported policy. Only what docs/reference/envoy.md lists may differ.
 func TestImportDecidesAsTheReference(t *testing.T) {
 	const domains, domainsPerPolicy, requests = 40, 5, 150 // a policy file has at most 256 KiB
 	g := generator{rand.New(rand.NewPCG(*importSeed, 0))}

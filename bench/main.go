@@ -1,5 +1,5 @@
 // Command bench measures admit beside systems that people know, and writes its part
-// of docs/reference/benchmarks.md from the figures. It sets all of them up itself, on loopback,
+// of bench/README.md from the figures. It sets all of them up itself, on loopback,
 // in directories of its own. It wants an idle machine.
 //
 //	go run .                          all but the sustained run
@@ -59,7 +59,7 @@ func mainError() error {
 	flag.BoolVar(&o.report, "report", false, "regenerate the page from stored results without measuring")
 	flag.StringVar(&o.dir, "dir", "", "directory for server data and logs (default: temporary)")
 	flag.StringVar(&o.results, "results", results, "the directory of the results")
-	flag.StringVar(&o.page, "page", "../docs/reference/benchmarks.md", "the page to write")
+	flag.StringVar(&o.page, "page", "README.md", "the page to write")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

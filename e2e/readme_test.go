@@ -19,8 +19,8 @@ func TestDocsReadme(t *testing.T) {
 		if !followPage(t, page, r.follow) {
 			return
 		}
-		t.Run("commands in the prose of "+page, func(t *testing.T) { r.mentioned(t, readPage(t, page)) })
 	}
+	t.Run("commands in the prose", func(t *testing.T) { r.mentioned(t, readPage(t, "README.md")+readPage(t, "docs/start/quickstart.md")) })
 	t.Run("what it prints to try next works", r.tryNext)
 	t.Run("what it leaves is ignored by git", func(t *testing.T) { checkLeftovers(t, r.dir, r.ignore) })
 	t.Run("Ctrl-C stops the node", r.stop)
@@ -63,6 +63,7 @@ func (r *reader) follow(t *testing.T, b block) {
 		r.start(t, text)
 	case b.lang == "sh" && text == "make test": // a dry run, since CI runs those tests itself
 		r.paste(t, text+" --dry-run")
+	case b.lines[0] == "# send.py": // the Python SDK's tests run it
 	case b.lang == "sh":
 		r.paste(t, text)
 	case b.lang == "console":

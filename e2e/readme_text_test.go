@@ -74,7 +74,6 @@ func readPage(t *testing.T, page string) string {
 
 // notFollowed names the section of a page whose blocks cannot be typed into the test's shell.
 var notFollowed = map[string]string{
-	"README.md":                  "Proxy",     // needs a provider; TestDocsReadmeProxy runs it
 	"docs/operate/deployment.md": "Packaging", // needs Docker or root; e2e/deploy checks the files
 }
 

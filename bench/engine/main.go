@@ -1,5 +1,5 @@
 // Command engine measures what the core costs and writes its part of
-// docs/reference/benchmarks.md from the figures. It wants an idle machine, and 6 GB of free memory for the
+// bench/README.md from the figures. It wants an idle machine, and 6 GB of free memory for the
 // largest backlog; with less it leaves that out and says so.
 //
 //	cd bench && go run ./engine
@@ -24,7 +24,7 @@ import (
 const wantedMemory = 6 << 20
 
 func main() {
-	out := flag.String("o", "../docs/reference/benchmarks.md", "the page to write")
+	out := flag.String("o", "README.md", "the page to write")
 	rounds := flag.Int("rounds", 5, "how often to measure each figure")
 	skip := flag.String("skip", "", "benchmarks to leave out, as go test -skip has them")
 	flag.Parse()

@@ -1,5 +1,5 @@
 // Command proxy compares admitd proxy with a bare reverse proxy and LiteLLM's, on one loopback mock of OpenAI's chat
-// completions. It prints the figures, and writes them to docs/reference/benchmarks.md. It fails
+// completions. It prints the figures, and writes them to bench/README.md. It fails
 // if a response is wrong, never because of a figure. Run it with make bench-proxy, which installs LiteLLM.
 package main
 
@@ -38,7 +38,7 @@ func main() {
 	var o options
 	flag.StringVar(&o.root, "root", "..", "path to the admit repository")
 	flag.StringVar(&o.venv, "venv", "proxy/.venv", "virtual environment that has LiteLLM")
-	flag.StringVar(&o.page, "page", "../docs/reference/benchmarks.md", "the page to write; empty to only print")
+	flag.StringVar(&o.page, "page", "README.md", "the page to write; empty to only print")
 	flag.IntVar(&o.workers, "workers", runtime.NumCPU(), "LiteLLM's worker processes")
 	flag.IntVar(&o.rounds, "rounds", 3, "throughput rounds, after one of warm-up")
 	flag.DurationVar(&o.round, "round", 2*time.Second, "duration of each throughput round")

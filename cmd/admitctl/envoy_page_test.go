@@ -17,11 +17,6 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	migration, err := os.ReadFile("../../docs/guides/envoy-migration.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	page = append(page, migration...)
 	policies, imported := 0, ""
 	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(page, -1) {
 		switch text := string(block[1]); {

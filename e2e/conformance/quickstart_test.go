@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// TestGoQuickStart runs the program in docs/guides/go.md and compares its output with the page.
+// TestGoQuickStart runs the program in docs/reference/go.md and compares its output with the page.
 func TestGoQuickStart(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/guides/go.md")
+	page, err := os.ReadFile("../../docs/reference/go.md")
 	check(t, err)
 	firstBlock := func(language string) string {
 		_, rest, _ := strings.Cut(string(page), "```"+language+"\n")

@@ -44,7 +44,7 @@ func TestMocks(t *testing.T) {
 	}
 }
 
-// BenchmarkLlama measures the figures of docs/guides/self-hosted.md. The two proxies take turns, because a machine's
+// BenchmarkLlama measures the self-hosted figures of bench/README.md. The two proxies take turns, because a machine's
 // speed drifts. The cold start is reported apart.
 func BenchmarkLlama(b *testing.B) {
 	const turns, turn, settle = 4, 30 * time.Second, 5 * time.Second

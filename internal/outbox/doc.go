@@ -1,5 +1,5 @@
 // Package outbox moves rows from a PostgreSQL table to admit: each row is an entry to
-// schedule or an event to publish. docs/guides/outbox.md states the guarantees.
+// schedule or an event to publish. docs/reference/outbox.md states the guarantees.
 //
 // One relay per table is active. It holds an advisory lock and makes every change on the
 // connection that holds it, so a relay that lost the lock cannot change the table. It keeps

@@ -11,7 +11,7 @@ import (
 
 const (
 	profiles = "../../docs/profiles"
-	docsFile = "../../docs/reference/simulation-profiles.md"
+	docsFile = "../../docs/profiles/README.md"
 )
 
 // profileNames returns the profiles that there are.
@@ -23,7 +23,9 @@ func profileNames(t *testing.T) []string {
 	}
 	var names []string
 	for _, d := range dirs {
-		names = append(names, d.Name())
+		if d.IsDir() {
+			names = append(names, d.Name())
+		}
 	}
 	return names
 }

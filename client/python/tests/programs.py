@@ -48,9 +48,9 @@ def failure_codes(pool):
 
 
 def save_examples(page, directory):
-    """Save the Python blocks of a page, each under the file name in its first line."""
-    for block in re.findall(r"```python\n(.*?)```", (ROOT / page).read_text(), re.S):
-        (directory / re.match(r"# (\w+\.py)", block)[1]).write_text(block)
+    """Save those Python blocks of a page that have a file name in their first line."""
+    for block, name in re.findall(r"```python\n(# (\w+\.py).*?)```", (ROOT / page).read_text(), re.S):
+        (directory / name).write_text(block)
 
 
 class Process(subprocess.Popen):

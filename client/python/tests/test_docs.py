@@ -34,7 +34,9 @@ def test_quick_start_after_install(source, start_node, spawn, tmp_path):
     run(*PIP, "--python", python, "install", "--no-compile", source(tmp_path / "source"))
     assert list(tmp_path.glob("venv/lib/*/site-packages/admit/py.typed"))
     start_node()
-    save_examples("docs/guides/python.md", tmp_path)
+    for page in ("README.md", "docs/guides/sdk.md", "docs/reference/python.md"):
+        save_examples(page, tmp_path)
+    assert run(python, "send.py", cwd=tmp_path) == "sending the login code\n"
     assert run(python, "producer.py", cwd=tmp_path) == "sending in lane transactional\n"
     worker = spawn(python, "worker.py")
     worker.expect("acme welcome")
@@ -47,7 +49,7 @@ def test_quick_start_after_install(source, start_node, spawn, tmp_path):
 def test_events_example(start_node, spawn, tmp_path):
     (tmp_path / "policy.yaml").write_text("pools: [{name: email, events: {}}]")
     start_node("--policy-file", "policy.yaml")
-    save_examples("docs/guides/python.md", tmp_path)
+    save_examples("docs/guides/sdk.md", tmp_path)
     with admit.Client() as client:
         client.schedule("email", "acme", "welcome", deadline_in=0.01)
     spawn(sys.executable, "alerts.py").expect("gave up on welcome for acme")
@@ -55,7 +57,7 @@ def test_events_example(start_node, spawn, tmp_path):
 
 def test_asgi_example(start_node, spawn, tmp_path):
     start_node()
-    save_examples("docs/guides/python.md", tmp_path)
+    save_examples("docs/guides/sdk.md", tmp_path)
     address = spawn(sys.executable, "-m", "uvicorn", "web:app", "--port=0").expect(r"http://(127\.0\.0\.1:\d+)")[1]
     connection = HTTPConnection(address, timeout=30)
 
@@ -71,7 +73,7 @@ def test_asgi_example(start_node, spawn, tmp_path):
 
 def test_celery_example(start_node, redis_url, spawn, tmp_path):
     start_node()
-    save_examples("docs/guides/celery.md", tmp_path)
+    save_examples("docs/guides/queues.md", tmp_path)
     worker = spawn(sys.executable, "-m", "celery", "-A", "tasks", "worker", "-c1", "--without-mingle")
     spawn(sys.executable, "dispatcher.py")
     run(sys.executable, "producer.py", cwd=tmp_path)

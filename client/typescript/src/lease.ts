@@ -52,7 +52,7 @@ const lazySignal: PropertyDescriptor = {
   },
 };
 
-/** The local state of a permit. docs/guides/grpc.md has the timing rules. */
+/** The local state of a permit. docs/reference/grpc.md has the timing rules. */
 export class Lease {
   readonly permit: Permit;
   /** What the work reported for the release. */

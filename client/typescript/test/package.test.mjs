@@ -11,7 +11,7 @@ const source = fileURLToPath(new URL('..', import.meta.url));
 const tarball = (await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', dir], { cwd: source })).trim();
 writeFileSync(join(dir, 'package.json'), '{}');
 await run('npm', ['install', '--prefer-offline', '--no-audit', '--ignore-scripts', `./${tarball}`]);
-for (const page of ['typescript', 'bullmq', 'testing']) {
+for (const page of ['sdk', 'queues', 'testing']) {
   const text = readFileSync(join(source, `../../docs/guides/${page}.md`), 'utf8');
   for (const [, code, file] of text.matchAll(/```js\n(\/\/ (\w+\.mjs)\n.*?)```/gs)) writeFileSync(join(dir, file), code);
 }

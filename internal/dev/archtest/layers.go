@@ -176,6 +176,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "the tool talks to a server, it is none"},
 		}},
 
+	{pkg: "./examples/...", why: "an example is a user's program", may: []string{"./client"}},
 	{pkg: "./e2e/...", why: blackWhy,
 		may: []string{"./client/...", "./proto/admit/v1", "./admission", "./internal/calendar", "./internal/logline"},
 		never: []ban{

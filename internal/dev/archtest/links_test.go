@@ -38,7 +38,7 @@ func TestMarkdownIndexListsEveryPage(t *testing.T) {
 // Regenerating the benchmark page must not leave old figures in the README.
 func TestMarkdownReadmeFiguresAreOnTheBenchmarkPage(t *testing.T) {
 	tree := os.DirFS("../../..")
-	page := readProse(t, tree, "docs/reference/benchmarks.md")
+	page := readProse(t, tree, "bench/README.md")
 	rows := headlineRow.FindAllStringSubmatch(readProse(t, tree, "README.md"), -1)
 	if len(rows) == 0 {
 		t.Fatal("README.md has no table of figures")
@@ -46,7 +46,7 @@ func TestMarkdownReadmeFiguresAreOnTheBenchmarkPage(t *testing.T) {
 	for _, row := range rows {
 		measured := regexp.MustCompile(`\| ` + row[1] + ` \(.*` + regexp.QuoteMeta(row[2]))
 		if !measured.MatchString(page) {
-			t.Errorf("README.md has figures that docs/reference/benchmarks.md does not: %s", row[0])
+			t.Errorf("README.md has figures that bench/README.md does not: %s", row[0])
 		}
 	}
 }
@@ -94,7 +94,7 @@ var (
 
 var (
 	foreignDirs = []string{".git", "venv", ".venv", "node_modules"}
-	outputDirs  = []string{"bin", "build", "dist", ".mypy_cache"} // can hold copies of older sources
+	outputDirs  = []string{"bin", "build", "dist", "site", ".mypy_cache"} // can hold copies of older sources
 )
 
 // missingPages returns the paths of the manual that a text file names and that do not exist.

@@ -22,57 +22,57 @@ class Event(Protocol):
 
 
 class ClientOptions(TypedDict, total=False):
-    tls: bool
-    ca_cert: str | PathLike[str] | None
-    cert: str | PathLike[str] | None
-    cert_key: str | PathLike[str] | None
-    token: str | None
-    token_file: str | PathLike[str] | None
-    retry_for: Duration
-    session: bool
+    tls: bool  #: Use TLS with the system's CAs.
+    ca_cert: str | PathLike[str] | None  #: CA file; enables TLS. Default: ADMIT_CA_CERT.
+    cert: str | PathLike[str] | None  #: For mutual TLS. Default: ADMIT_CERT.
+    cert_key: str | PathLike[str] | None  #: Default: ADMIT_CERT_KEY.
+    token: str | None  #: Bearer token; needs TLS. Default: ADMIT_TOKEN.
+    token_file: str | PathLike[str] | None  #: Default: ADMIT_TOKEN_FILE.
+    retry_for: Duration  #: How long to retry from the first failure, whatever `wait` is. Default: 15 s.
+    session: bool  #: Whether concurrent calls share a stream. Default: True.
 
 
 class TakeOptions(TypedDict, total=False):
-    category: str | None
-    cost: int | None
-    costs: Mapping[str, int] | None
-    keys: Mapping[str, str] | None
-    report_limits: bool
-    wait: Duration
-    backlog: int | None
+    category: str | None  #: The kind of work, which the policy maps to a lane.
+    cost: int | None  #: Bucket tokens to take. Default: 1.
+    costs: Mapping[str, int] | None  #: Tokens by meter. A bucket whose meter is missing charges `cost`.
+    keys: Mapping[str, str] | None  #: Values for KEY buckets. A bucket whose key is missing is not charged.
+    report_limits: bool  #: Fills `permit.limits`.
+    wait: Duration  #: How long to wait before raising ShedError. Default: no limit.
+    backlog: int | None  #: The number of jobs behind this one in your own queue.
 
 
 class PermitOptions(TakeOptions, total=False):
-    ttl: Duration | None
-    lock_key: str | None
-    dedupe_key: str | None
+    ttl: Duration | None  #: How long the permit outlives a crashed holder. Default: the pool's permit_ttl.
+    lock_key: str | None  #: A lock within the tenant.
+    dedupe_key: str | None  #: Denies the request while work with this key is running or recently done.
     worker_id: str | None
-    max_hold: Duration | None
+    max_hold: Duration | None  #: The longest that the permit can be held, although it is renewed.
 
 
 class JobOptions(TypedDict, total=False):
     category: str | None
-    route: str | None
-    group: str | None
-    due_at: datetime | None
+    route: str | None  #: A sub-queue. A tenant's routes take turns.
+    group: str | None  #: A label by which jobs are paused together.
+    due_at: datetime | None  #: With a time zone. Default: now.
     due_in: Duration | None
     max_attempts: int | None
     cost: int | None
     costs: Mapping[str, int] | None
-    deadline_at: datetime | None
-    deadline_in: Duration | None
+    deadline_at: datetime | None  #: When the job becomes a dead letter if it is still queued.
+    deadline_in: Duration | None  #: The deadline, counted from the due time.
     lock_key: str | None
     keys: Mapping[str, str] | None
-    ordered: bool
+    ordered: bool  #: Run after the earlier ordered jobs with this `lock_key` have finished or died.
     max_hold: Duration | None
 
 
 class ScheduleOptions(JobOptions, total=False):
-    every: Duration | None
-    catch_up: str | None
-    cadence: str | None
-    dedupe: bool
-    rerun: bool
+    every: Duration | None  #: Repeat at a fixed interval.
+    catch_up: str | None  #: After missed runs, run the "OLDEST" 64 (the default) or only the "LATEST".
+    cadence: str | None  #: Repeat by one of the pool's cadences.
+    dedupe: bool  #: Do not run the key again within the pool's done_retention.
+    rerun: bool  #: If the job is running, run it again afterwards.
 
 
 class Entry(ScheduleOptions):
@@ -87,8 +87,8 @@ class WorkOptions(TypedDict, total=False):
     ttl: Duration | None
     max_hold: Duration | None
     worker_id: str | None
-    stop: Event | None
-    drain_timeout: Duration | None
+    stop: Event | None  #: Default: SIGINT or SIGTERM, in the main thread, unless the application handles them.
+    drain_timeout: Duration | None  #: How long after a stop the handlers lose their permits. Default: never.
 
 
 class PublishOptions(TypedDict, total=False):

@@ -1,0 +1,10 @@
+pools:
+- name: api
+  buckets:
+  # For each tenant: a burst of capacity requests, then refill in each period.
+  - {name: requests, scope: TENANT, capacity: 3, refill: 3, period: 1m}
+  tenants:
+    defaults: {max_active: 20}  # requests in flight
+    # For a tenant on another plan:
+    # overrides:
+    # - {id: acme, buckets: {requests: {capacity: 1000, refill: 1000}}}

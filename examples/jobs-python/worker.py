@@ -1,0 +1,13 @@
+import time
+
+import admit
+
+
+def handle(job: admit.Claim) -> None:
+    time.sleep(0.5)  # load the payload by job.key, and do the work
+    if job.key.endswith("/charge") and job.attempt == 1:
+        raise TimeoutError("the payment provider is down")
+    print("done:", job.tenant, job.key, "attempt", job.attempt, flush=True)
+
+
+admit.Client().work("jobs", handle, concurrency=8)

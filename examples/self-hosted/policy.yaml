@@ -1,0 +1,18 @@
+# For admitd proxy --provider openai, in front of your own model servers.
+pools:
+- name: self-hosted
+  fairness: {unit: TIME}  # tenants share slot time, by weight
+  usage: {by: [model]}  # for admitctl usage; add user to tell a tenant's users apart
+  max_active: 1000
+  buckets:
+  # The limit starts at min, so raise that to what the servers can surely run at once.
+  # For servers that queue, start the proxy with --first-byte-target.
+  - {name: slots, scope: POOL, concurrent: true, charge: PERMIT, capacity: 1000, adaptive: {min: 2}}
+  lanes: [{name: interactive}, {name: batch}]
+  categories: {interactive: interactive, batch: batch}
+  tenants:
+    defaults: {lane: interactive}  # for a request without a category
+    # To give a tenant a larger share, or to make all its work batch work:
+    # overrides:
+    # - {id: acme, weight: 3}
+    # - {id: evals, lane: batch}

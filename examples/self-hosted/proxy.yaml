@@ -1,0 +1,9 @@
+target: http://127.0.0.1:8080
+provider: openai
+first_byte_target: 1s
+max_wait: 10m
+tenant_header: X-Tenant
+category_header: X-Priority
+policy_file: policy.yaml
+pool: self-hosted
+data: data
