@@ -1,4 +1,4 @@
-# Release archives for Linux and macOS. `make release-test` builds one and runs it.
+# Release archives for Linux and macOS. `make dist` runs this, and sets VERSION.
 version: 2
 project_name: admit
 
@@ -10,7 +10,7 @@ builds:
     targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64]
     env: [CGO_ENABLED=0]
     flags: [-trimpath]
-    ldflags: [-s -w] # the Go toolchain stamps the version from the git tag
+    ldflags: ["-s -w -X github.com/admitd/admit/internal/buildinfo.release=v{{ .Version }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
   - <<: *program
     id: admitctl
@@ -22,14 +22,12 @@ archives:
     name_template: "admit_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
     files:
       - README.md
+      - CHANGELOG.md
       - deploy/grafana
       - deploy/helm
       - deploy/systemd
       - docs/alerts/admit.rules.yaml
       - docs/operate/runbook.md
 
-checksum:
-  name_template: checksums.txt
-
-release:
-  draft: true
+snapshot:
+  version_template: "{{ .Env.VERSION }}"

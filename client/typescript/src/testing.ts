@@ -13,6 +13,7 @@ import type { Claim } from './worker';
 
 const START_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT = 64 << 10;
+const NOT_FOUND = 'admitd was not found; install the admitd-server tarball, put it on PATH, or set ADMITD to its path';
 
 /** A single node on a free loopback port, without TLS. */
 export class TestNode {
@@ -26,7 +27,7 @@ export class TestNode {
   private constructor() {}
 
   /**
-   * Runs the program in the variable ADMITD, or else `admitd` from PATH.
+   * Runs the program in the variable ADMITD, or else `admitd` from this platform's server package or from PATH.
    * @param policy The text of a policy file, or the same as an object.
    */
   static async start(policy: string | object, options: ClientOptions = {}): Promise<TestNode> {
@@ -55,7 +56,7 @@ export class TestNode {
     const file = (name: string) => join(this.directory, name);
     const flags = ['--data', file('data'), '--policy-file', file('policy.yaml'), '--grpc-addr', this.address, '--http-addr', '127.0.0.1:0'];
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ADMIT_')));
-    this.process = spawn(process.env.ADMITD || 'admitd', flags, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.process = spawn(process.env.ADMITD || packagedProgram() || 'admitd', flags, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.address = await awaitAddress(this.process);
   }
 
@@ -73,13 +74,22 @@ export class TestNode {
   };
 }
 
+/** Also looks from the working directory, because pnpm and linked packages cannot see the project's other packages. */
+function packagedProgram(): string | undefined {
+  try {
+    return require.resolve(`@admitd/server-${process.platform}-${process.arch}/bin/admitd`, { paths: [__dirname, process.cwd()] });
+  } catch {
+    return undefined;
+  }
+}
+
 function awaitAddress(child: ChildProcess): Promise<string> {
   return new Promise((resolve, reject) => {
     let output = '';
     const fail = () => reject(new AdmitError(`admitd did not start:\n${output}`));
     setTimeout(fail, START_TIMEOUT_MS).unref();
     child.on('close', fail);
-    child.on('error', (cause) => reject(new AdmitError('admitd was not found; put it on PATH, or set ADMITD to its path', { cause })));
+    child.on('error', (cause) => reject(new AdmitError(NOT_FOUND, { cause })));
     for (const stream of [child.stdout!, child.stderr!]) {
       stream.on('data', (chunk) => {
         if (output.length < MAX_OUTPUT) output += chunk;

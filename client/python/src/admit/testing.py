@@ -7,7 +7,9 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from importlib import metadata
 from pathlib import Path
 from typing import Self
 
@@ -23,14 +25,17 @@ _START_TIMEOUT = 60.0
 class Node:
     """A single node on a free loopback port, without TLS. `policy` is the text of a policy file.
 
-    It runs the program in the variable ADMITD, or else `admitd` from PATH. `client` is connected to `address`.
+    It runs the program in the variable ADMITD, or else `admitd` from the package admit-server or from PATH.
+    `client` is connected to `address`.
     """
 
     def __init__(self, policy: str) -> None:
         check_type("policy", policy, str)
-        program = shutil.which(os.environ.get("ADMITD") or "admitd")
+        program = shutil.which(os.environ.get("ADMITD") or _packaged_program() or "admitd")
         if not program:
-            raise AdmitError("admitd was not found; put it on PATH, or set ADMITD to its path")
+            raise AdmitError(
+                "admitd was not found; install the admit_server wheel, put it on PATH, or set ADMITD to its path"
+            )
         self._program = os.path.abspath(program)
         self._directory = tempfile.TemporaryDirectory(prefix="admit-")
         self._process: subprocess.Popen[bytes] | None = None
@@ -78,6 +83,15 @@ class Node:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def _packaged_program() -> str | None:
+    """Find the wheel's program, which is not on PATH unless its environment is activated."""
+    with suppress(metadata.PackageNotFoundError):
+        for file in metadata.files("admit-server") or ():
+            if file.name == "admitd":
+                return shutil.which(str(file.locate()))
+    return None
 
 
 def shed_error(reason: str, retry_after: Duration | None = None) -> ShedError:

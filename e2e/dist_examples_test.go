@@ -1,0 +1,125 @@
+package e2e
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// TestDistExamples finishes each example's task from its page alone, and must end with the example's files.
+func TestDistExamples(t *testing.T) {
+	t.Parallel()
+	policies, _ := filepath.Glob(filepath.Join(harness.Root(t), "examples/*/policy.yaml"))
+	if len(policies) == 0 {
+		t.Fatal("found no examples")
+	}
+	for _, policy := range policies {
+		name := filepath.Base(filepath.Dir(policy))
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			task := newTask(t)
+			if strings.HasSuffix(name, "-go") {
+				task.installGo(t)
+			}
+			for _, b := range blocks(readPage(t, "docs/start/"+name+".md")) {
+				task.follow(t, b)
+			}
+			task.run(t, "admitctl policy lint policy.yaml")
+			files, _ := filepath.Glob(filepath.Join(filepath.Dir(policy), "[a-z]*.*"))
+			for _, file := range files {
+				got, err := os.ReadFile(filepath.Join(task.dir, filepath.Base(file)))
+				if want := task.local.Replace(readPage(t, "examples/"+name+"/"+filepath.Base(file))); string(got) != want {
+					t.Errorf("%s differs from what the page gives: %v\n%s", file, err, got)
+				}
+			}
+		})
+	}
+}
+
+// task follows a page on free ports, with a local provider.
+type task struct {
+	*newcomer
+	local *strings.Replacer
+	// servers has the address at which a command listens, by a part of its text.
+	servers map[string]string
+}
+
+func newTask(t *testing.T) *task {
+	t.Helper()
+	n := newNewcomer(t)
+	node, proxy, app, provider := harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t), startUnreliableModel(t)
+	n.shell.export(t, "ADMIT_ADDR="+node, "ADMIT_GRPC_ADDR="+node, "ADMIT_HTTP_ADDR=127.0.0.1:0", "OPENAI_API_KEY=test",
+		"ADMIT_PROXY_LISTEN="+proxy, "ADMIT_PROXY_GRPC_ADDR="+node, "ADMIT_PROXY_HTTP_ADDR=127.0.0.1:0")
+	_, port, _ := net.SplitHostPort(app)
+	return &task{
+		newcomer: n,
+		local: strings.NewReplacer(":8000", ":"+port, " 8000", " "+port, "(8000", "("+port,
+			"127.0.0.1:7425", proxy, "https://api.openai.com", provider, "http://127.0.0.1:8080", provider),
+		servers: map[string]string{"admitd --": node, "admitd proxy": proxy, " app": app},
+	}
+}
+
+func (k *task) follow(t *testing.T, b block) {
+	t.Helper()
+	switch name, text := b.file(); {
+	case name != "":
+		k.save(t, name, k.local.Replace(text))
+	case b.lang == "sh":
+		for _, line := range b.lines {
+			k.run(t, k.local.Replace(line))
+			k.awaitServer(t, line)
+		}
+	case b.lang == "console":
+		for _, c := range b.commands(t) {
+			want := strings.Join(c.want, "\n")
+			if strings.HasPrefix(c.text, "grep ") { // it reads the log of a running worker
+				harness.Eventually(time.Minute, func() bool { return k.run(t, c.text+" || true") == want })
+			}
+			if got := k.run(t, k.local.Replace(c.text)); got != want {
+				t.Fatalf("line %d: $ %s\nwant:\n%s\ngot:\n%s", c.line, c.text, want, got)
+			}
+		}
+	default:
+		t.Fatalf("line %d: cannot follow a block of %s without a file name", b.line, b.lang)
+	}
+}
+
+func (k *task) awaitServer(t *testing.T, command string) {
+	t.Helper()
+	for part, addr := range k.servers {
+		if strings.HasSuffix(command, "&") && strings.Contains(command, part) {
+			harness.WaitFor(t, time.Minute, command, func() bool {
+				conn, err := net.Dial("tcp", addr)
+				return err == nil && conn.Close() == nil
+			})
+		}
+	}
+}
+
+// startUnreliableModel serves chat completions two at a time, and refuses every fifteenth call.
+func startUnreliableModel(t *testing.T) (url string) {
+	var calls atomic.Int64
+	slots := make(chan struct{}, 2)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if calls.Add(1)%15 == 0 {
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
+		slots <- struct{}{}
+		time.Sleep(300 * time.Millisecond)
+		<-slots
+		_, _ = io.WriteString(w, `{"choices": [{"message": {"content": "Hello."}}], "usage": {"prompt_tokens": 9, "completion_tokens": 2}}`)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
