@@ -9,7 +9,6 @@ HISTORIES ?= 100000
 SEED      ?= 1
 KILLS     ?= 200
 LLM_CALLS ?= 1000
-TARGETS   ?= host
 SOAK      ?= .
 SOAK_FOR  ?= 15m
 
@@ -57,7 +56,7 @@ endif
 test test-all race: export RAPID_SEED ?= 1
 
 # Tests run the binaries of `make build`. Without this, each test package builds its own.
-test test-all e2e k8s-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
+test test-all e2e k8s-test docs-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
 
 .DEFAULT_GOAL := help
 
@@ -83,6 +82,25 @@ generate: ## regenerate the protobuf code, the storage mappers, the policy schem
 	$(call typescript-sdk,generate)
 	@$(MAKE) --no-print-directory breaking promise
 
+# The scripts in tools/ run in the Python SDK's environment.
+PYTHON_TOOL := client/python/.venv/bin/python -B
+
+.PHONY: dist
+dist: ## build a release's archives, chart, wheels and npm packages into dist/ (TARGETS=host for this machine only)
+	$(MAKE) -C client/python deps
+	$(MAKE) -C client/typescript deps
+	$(PYTHON_TOOL) tools/dist/build_dist.py $(or $(TARGETS),all)
+
+.PHONY: version
+version: ## copy VERSION into the manifests of the SDKs and the chart
+	python3 -B tools/dist/version.py
+
+.PHONY: docs
+docs: build ## build the manual, its references and the OpenAPI file into site/ (needs Python, npm)
+	$(MAKE) -C client/python docs-deps
+	$(MAKE) -C client/typescript deps
+	$(PYTHON_TOOL) tools/docs/build_site.py
+
 .PHONY: promise
 promise: ## overwrite the protobuf API baseline, accepting breaking changes
 	$(BUILD_PROMISE) $(PROMISE)
@@ -96,25 +114,30 @@ e2e: build ## run only the end-to-end tests, showing their results and skips
 # QUICK_E2E matches the end-to-end tests that `make test` has time for. test-all runs the others.
 QUICK_E2E := '^Test(DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9)$$'
 
-# The parts run at the same time because all but the first mostly wait.
+# LONG are the packages that take half a minute of CPU for a few tests: simulations, step counts and the releases' logs.
+LONG := internal/dev/steps internal/simulate raftstore/internal/format
+
+# TOGETHER makes targets at the same time, which pays because the SDKs' tests mostly wait.
+TOGETHER := --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),--output-sync)
+
 .PHONY: test
 test: build ## run the unit, SDK and quick end-to-end tests
-	@$(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),--output-sync) \
-		test-go test-python test-quick-e2e test-typescript
+	@$(MAKE) $(TOGETHER) test-go test-python test-quick-e2e test-typescript
 	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
 
 # -count=1 because the test cache does not track the binaries that tests run. The browsers and the bursts
 # run alone, since they take all of the CPU.
 .PHONY: test-all
-test-all: build test ## run make test, then the conformance table and the slow end-to-end tests
+test-all: build test ## run make test, then the long tests, the conformance table and the slow end-to-end tests
+	@$(MAKE) $(TOGETHER) test-long-python test-long-typescript test-long-go
 	go test -count=1 -timeout 20m -skip $(QUICK_E2E)'|^TestBursts$$|^TestPage' ./e2e/...
 	go test -count=1 -timeout 20m -parallel 2 -run '^TestPage' ./e2e
 	go test -count=1 -timeout 20m -run '^TestBursts$$' ./e2e/conformance
 	$(call python-sdk,test-oldest)
 
-.PHONY: test-go test-quick-e2e test-python test-typescript
+.PHONY: test-go test-quick-e2e test-python test-typescript test-long-go test-long-python test-long-typescript
 test-go:
-	go test -count=1 -timeout 20m $(FAST)
+	go test -count=1 -timeout 20m $$(go list ./... | grep -v -e /e2e $(LONG:%=-e /%$$))
 	go test -count=1 -tags admit_clock ./internal/clock
 	cd bench && go test -count=1 $(BENCH_REPORT)
 test-quick-e2e:
@@ -123,10 +146,25 @@ test-python:
 	$(call python-sdk,test)
 test-typescript:
 	$(call typescript-sdk,test)
+test-long-go:
+	go test -count=1 -timeout 20m $(LONG:%=./%)
+test-long-python:
+	$(call python-sdk,test-long)
+test-long-typescript:
+	$(call typescript-sdk,test-long)
+
+.PHONY: docs-test
+docs-test: docs ## build the site, which fails on a broken link, and read it in Chromium
+	ADMIT_SITE=$(CURDIR)/site go test -count=1 -run '^TestSite' ./e2e
+
+.PHONY: release-test
+release-test: ## build this machine's packages, and follow each example's page with only those (needs GoReleaser, Helm)
+	$(MAKE) --no-print-directory dist TARGETS=$(or $(TARGETS),host)
+	ADMIT_DIST=$(CURDIR)/dist go test -count=1 -timeout 20m -parallel 2 -run '^TestDist' ./e2e
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
 # those for its concurrent commands run with the race detector. Replaying the level 3 logs starts no
-# goroutine and would take minutes, so it is left to `make test`.
+# goroutine and would take minutes, so it is left to `make test-all`.
 RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/policy ./internal/proxy ./internal/share ./internal/sidecar ./raftstore/... ./server/...
 
 .PHONY: race
@@ -185,7 +223,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 # NIGHTLY_IDLE check times and rates. NIGHTLY_SHARED mostly wait, so properties runs beside them at a low priority.
 NIGHTLY_IDLE   := faults blast bench soak self-hosted-test
-NIGHTLY_SHARED := upgrade-test k8s-test java-test release-test bench-test
+NIGHTLY_SHARED := upgrade-test k8s-test java-test dist bench-test
 # These sizes keep a run short. A target that is made alone runs at its full size.
 NIGHTLY_SIZES := KILLS=25 LLM_CALLS=400 BENCHTIME=200ms HISTORIES=15000 SOAK_FOR=3m SEED=0
 
@@ -243,10 +281,6 @@ k8s-test: build ## install, upgrade, scale and restore the Helm chart on a real 
 java-test: ## compile the Java example and run it against a node (needs Maven and JDK 17)
 	ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -run '^TestJavaExample$$'
 
-.PHONY: release-test
-release-test: ## build this machine's release archive (or TARGETS=all) and run it (needs GoReleaser, Helm)
-	CI=true ADMIT_RELEASE_TARGETS=$(TARGETS) go test ./e2e/deploy -count=1 -v -timeout 1h -run '^TestReleaseArchive$$'
-
 .PHONY: bench
 bench: ## run the Go benchmarks, except those of the blast, faults and benchmarks targets
 	go test -run '^$$' -bench . -skip '^BenchmarkCost|^BenchmarkLongest' -benchmem -benchtime $(BENCHTIME) $(FAST)
@@ -270,7 +304,7 @@ properties: ## run the property tests on HISTORIES=100000 histories from SEED=1 
 ##@ On demand
 
 .PHONY: fairness
-fairness: ## check the figures in docs/reference/simulation-profiles.md and docs/guides/adaptive.md (properties does too)
+fairness: ## check the figures in docs/profiles/README.md (properties does too)
 	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -timeout 1h -run 'FairnessUnits|Protect|AdaptiveTargets'
 
 .PHONY: fuzz
@@ -284,15 +318,15 @@ fuzz: ## run each fuzz test for FUZZTIME=10s
 	done
 
 .PHONY: benchmarks
-benchmarks: ## benchmark the core and update docs/reference/benchmarks.md (needs an idle machine)
+benchmarks: ## benchmark the core and update bench/README.md (needs an idle machine)
 	cd bench && go run ./engine
 
 .PHONY: bench-peers
-bench-peers: ## compare admit with other systems and update docs/reference/benchmarks.md (flags in ARGS)
+bench-peers: ## compare admit with other systems and update bench/README.md (flags in ARGS)
 	cd bench && go run . $(ARGS)
 
 .PHONY: bench-proxy
-bench-proxy: bench/proxy/.venv/installed ## compare admitd proxy with a bare proxy and LiteLLM, and update docs/reference/benchmarks.md (flags in ARGS)
+bench-proxy: bench/proxy/.venv/installed ## compare admitd proxy with a bare proxy and LiteLLM, and update bench/README.md (flags in ARGS)
 	cd bench && go run ./proxy $(ARGS)
 
 bench/proxy/.venv/installed: bench/proxy/requirements.txt

@@ -4,13 +4,19 @@ PROTOS := adaptive admission_service decision due_work_service entry event_servi
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 
-.PHONY: deps generate generate-check api-check lint test test-oldest bench
+.PHONY: deps docs-deps generate generate-check api-check lint test test-long test-oldest bench
 
 deps: .venv/installed
 
 .venv/installed: requirements-dev.txt pyproject.toml
 	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile -r requirements-dev.txt -e .
+	touch $@
+
+docs-deps: .venv/docs-installed
+
+.venv/docs-installed: .venv/installed ../../tools/docs/requirements.txt
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile -r ../../tools/docs/requirements.txt
 	touch $@
 
 generate: deps
@@ -27,14 +33,24 @@ api-check: deps
 # The other scripts in e2e/python are older than this check.
 E2E_SCRIPTS := $(wildcard ../../e2e/python/page_*.py) ../../e2e/python/llm_caller.py ../../e2e/selfhosted/to_gguf.py
 
-lint: deps
+OTHER_SOURCES := ../../tools ../../examples
+
+lint: docs-deps
 	$(BIN)/ruff check --config pyproject.toml $(E2E_SCRIPTS)
+	$(BIN)/ruff check $(OTHER_SOURCES)
 	$(BIN)/ruff check .
-	$(BIN)/ruff format --check .
+	$(BIN)/ruff format --check . $(OTHER_SOURCES)
 	$(BIN)/mypy
+	for example in ../../examples/*/*.py; do $(BIN)/mypy --no-error-summary $$example || exit 1; done
+
+# These start Celery workers or install the package.
+LONG := $(wildcard tests/test_celery*.py) tests/test_docs.py tests/test_job_control.py
 
 test: deps
-	$(BIN)/pytest -q
+	$(BIN)/pytest -q $(LONG:%=--ignore=%)
+
+test-long: deps
+	$(BIN)/pytest -q $(LONG)
 
 # The client's own tests, with the oldest libraries that pyproject.toml allows.
 test-oldest: .venv/oldest/installed

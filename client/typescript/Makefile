@@ -1,4 +1,4 @@
-.PHONY: build deps generate generate-check api-check lint test bench
+.PHONY: build deps generate generate-check api-check lint test test-long bench
 
 build: dist/index.js
 deps: node_modules/.package-lock.json
@@ -23,10 +23,18 @@ api-check: deps
 lint: build
 	node_modules/.bin/eslint .
 	node_modules/.bin/tsc --noEmit --allowJs --strict --skipLibCheck --module node16 --target es2022 --types node scripts/api-check.mjs
+	node_modules/.bin/tsc --project ../../examples
+	cd ../../examples && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
 	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets
 
+# These start BullMQ workers or install the package.
+LONG := $(wildcard test/bullmq*.test.mjs) test/job-control.test.mjs test/package.test.mjs
+
 test: build
-	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) sh -c 'node --test test/*.test.mjs && BULLMQ=bullmq6 node --test test/bullmq*.test.mjs'
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test $(filter-out $(LONG),$(wildcard test/*.test.mjs))
+
+test-long: build
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) sh -c 'node --test $(LONG) && BULLMQ=bullmq6 node --test test/bullmq*.test.mjs'
 
 bench: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node scripts/bench.mjs
