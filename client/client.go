@@ -45,7 +45,7 @@ type Client struct {
 
 	ignoredOnce sync.Once
 	// warned has the pools for which the cluster's warning was logged.
-	warned sync.Map
+	warned *sync.Map
 }
 
 // lifetime ends when its client or connection is closed. A Client holds it by pointer so that it stays comparable.
@@ -113,6 +113,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	}
 	c := &Client{
 		conn:      conn,
+		warned:    new(sync.Map),
 		admission: admitv1.NewAdmissionServiceClient(conn),
 		dueWork:   admitv1.NewDueWorkServiceClient(conn),
 		events:    admitv1.NewEventServiceClient(conn),
