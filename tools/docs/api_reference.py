@@ -33,7 +33,8 @@ def markdown(protos: Protos) -> str:
         lines += [_item(f"`{field.name}` ({_type(field)})", protos.comment(field)) for field in message.fields]
         for group in message.oneofs:
             if len(group.fields) > 1:
-                lines.append(f"Only one of {', '.join(f'`{field.name}`' for field in group.fields)} is set.")
+                names = ", ".join(f"`{field.name}`" for field in group.fields)
+                lines.append(f"At most one of {names}: {protos.comment(group)}")
     lines.append("## Enums")
     for enum in sorted(protos.enums(), key=short_name):
         lines += [f"### {short_name(enum)}", protos.comment(enum)]

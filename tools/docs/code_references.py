@@ -31,7 +31,8 @@ def python() -> str:
         body = "".join(f".. {directive}\n   :members:\n   :undoc-members:\n\n" for directive in directives)
         return f"## {title}\n\n```{{eval-rst}}\n{body}```\n\n"
 
-    options = [f"_options.{kind}" for kind in ("Client", "Take", "Permit", "Schedule", "Work", "Publish", "Watch")]
+    kinds = ("Client", "Take", "Permit", "Job", "Schedule", "Work", "Publish", "Watch")
+    options = [f"_options.{kind}" for kind in kinds]
     # Indexed, EventSpec.type would make the annotation `type` ambiguous.
     package = ["automodule:: admit\n   :exclude-members: EventSpec", "autoclass:: admit.EventSpec\n   :no-index:"]
     parts = [section("admit", package)]
@@ -48,6 +49,9 @@ def typescript() -> str:
         for module in ("index", "express", "bullmq", "testing"):
             text = Path(out, f"{module}.md").read_text()
             text = re.sub(r"\[(`?[\w.]+`?)\]\([^)]*\)|(?m:^\*\*\*$)", r"\1", text)  # its links assume a page per module
+            # Only modules, their exports and methods are headings.
+            text = re.sub(r"(?m)^## .*|^#{4,} (Constructors?|Methods|Call Signature)$", "", text)
+            text = re.sub(r"(?m)^#{4,} (.*)", lambda m: f"#### {m[1]}" if m[1].endswith("()") else f"**{m[1]}**", text)
             parts.append(f"## @admitd/client/{module}".removesuffix("/index") + "\n\n" + text)
     return "\n\n".join(parts)
 

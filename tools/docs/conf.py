@@ -10,6 +10,7 @@ smartquotes = False  # it would turn --flag into a dash
 highlight_language = "text"
 
 default_role = "code"
+autodoc_default_options = {"show-inheritance": True}
 autodoc_member_order = "bysource"
 toc_object_entries_show_parents = "hide"
 

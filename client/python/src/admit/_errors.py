@@ -39,7 +39,10 @@ class EventsExpired(RpcError):
 
 
 class ShedError(AdmitError):
-    """A request was denied. `retry_after` is in seconds, or None if the server suggests no retry."""
+    """A request was denied. `retry_after` is in seconds, or None if the server suggests no retry.
+
+    `reason` is a name such as POOL_RATE, `limits` lists what blocked it, and `shedding` who else is held back.
+    """
 
     def __init__(self, shed: Shed, shedding: Shedding) -> None:
         super().__init__(shed, shedding)

@@ -30,6 +30,7 @@ class _LazyEvent:
 class Permit:
     """A time-limited right to work. The `lost` event is set when the work must stop.
 
+    It has its `pool`, `tenant` and `lane`, and a `fence` by which a resource can reject an earlier holder.
     With `report_limits`, `limits` has what is left in each bucket that it charged.
     """
 
@@ -137,7 +138,10 @@ class Permit:
 
 
 class Claim(Permit):
-    """A due entry and the permit to work on it. `attempt` starts at 1."""
+    """A job and the permit to work on it.
+
+    It has the job's `key`, `category`, `route`, `group`, `due_at`, `cost` and `costs`. `attempt` starts at 1.
+    """
 
     def __init__(self, claim: entry_pb2.Claim, shedding: Shedding, sent: float) -> None:
         super().__init__(claim.permit, shedding, sent)
