@@ -30,9 +30,9 @@ func (n *Node) applyFirstPolicy(ctx context.Context) error {
 	poll := time.NewTicker(policyPoll)
 	defer poll.Stop()
 	for applied := false; ; {
-		if _, revision := n.Policy(); revision > 0 {
+		if current, revision := n.Policy(); revision > 0 {
 			if n.cfg.PolicyFile != "" && !applied {
-				n.log.Info("ignoring policy_file: a policy already exists", "policy_file", n.cfg.PolicyFile, "policy", revision)
+				n.logIgnoredFile(current, revision)
 			}
 			return nil
 		}
@@ -53,6 +53,16 @@ func (n *Node) applyFirstPolicy(ctx context.Context) error {
 			return fmt.Errorf("wait for the first policy: %w", context.Cause(ctx))
 		}
 	}
+}
+
+// logIgnoredFile warns whoever has edited the file and restarted the node.
+func (n *Node) logIgnoredFile(current admission.Policy, revision int64) {
+	log := n.log.With("policy_file", n.cfg.PolicyFile, "policy", revision)
+	if file, err := loadPolicy(n.cfg.PolicyFile); err == nil && len(policy.Diff(policy.ToProto(current), policy.ToProto(file))) == 0 {
+		log.Info("ignoring policy_file: a policy already exists")
+		return
+	}
+	log.Warn("ignoring policy_file: a policy already exists", "fix", "the file differs from it; to use the file, run admitctl policy apply")
 }
 
 // proposePolicy applies the first policy, or returns false where another node may
