@@ -1,12 +1,12 @@
 """ASGI middleware that admits HTTP requests, for FastAPI, Starlette, Django and others."""
 
+import logging
 from collections.abc import Awaitable, Callable, MutableMapping
 from typing import Any, Unpack
 
 from ._async_client import AsyncClient
 from ._errors import LeaseLost
 from ._gate import Gate, Rejected, lost
-from ._gate import log as log
 from ._options import Duration, PermitOptions
 from ._outage import Stats as Stats
 from ._permit import Permit
@@ -14,6 +14,8 @@ from ._permit import Permit
 Scope = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[MutableMapping[str, Any]]]
 Send = Callable[[MutableMapping[str, Any]], Awaitable[None]]
+
+log = logging.getLogger("admit")
 
 
 class AdmitMiddleware:
