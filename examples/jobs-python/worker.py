@@ -1,3 +1,4 @@
+import logging
 import time
 
 import admit
@@ -7,7 +8,8 @@ def handle(job: admit.Claim) -> None:
     time.sleep(0.5)  # load the payload by job.key, and do the work
     if job.key.endswith("/charge") and job.attempt == 1:
         raise TimeoutError("the payment provider is down")
-    print("done:", job.tenant, job.key, "attempt", job.attempt, flush=True)
+    logging.info("done: %s %s attempt %d", job.tenant, job.key, job.attempt)
 
 
+logging.basicConfig(level=logging.INFO, format="%(message)s")
 admit.Client().work("jobs", handle, concurrency=8)
