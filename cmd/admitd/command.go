@@ -105,6 +105,7 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 	return node.Run(ctx, cfg, log, func(n *node.Node) {
 		close(started)
 		go onSIGHUP(n.Reload)
+		n.WarnOfEditedPolicy()
 		_, _ = io.WriteString(stdout, welcome(ctx, n, cfg)) // a closed stdout is no reason to stop
 	})
 }

@@ -30,9 +30,9 @@ func (n *Node) applyFirstPolicy(ctx context.Context) error {
 	poll := time.NewTicker(policyPoll)
 	defer poll.Stop()
 	for applied := false; ; {
-		if current, revision := n.Policy(); revision > 0 {
+		if _, revision := n.Policy(); revision > 0 {
 			if n.cfg.PolicyFile != "" && !applied {
-				n.logIgnoredFile(current, revision)
+				n.log.Info("ignoring policy_file: a policy already exists", "policy_file", n.cfg.PolicyFile, "policy", revision)
 			}
 			return nil
 		}
@@ -55,14 +55,15 @@ func (n *Node) applyFirstPolicy(ctx context.Context) error {
 	}
 }
 
-// logIgnoredFile warns whoever has edited the file and restarted the node.
-func (n *Node) logIgnoredFile(current admission.Policy, revision int64) {
-	log := n.log.With("policy_file", n.cfg.PolicyFile, "policy", revision)
-	if file, err := loadPolicy(n.cfg.PolicyFile); err == nil && len(policy.Diff(policy.ToProto(current), policy.ToProto(file))) == 0 {
-		log.Info("ignoring policy_file: a policy already exists")
+// WarnOfEditedPolicy logs the fix for whoever has edited the policy file and restarted the node.
+func (n *Node) WarnOfEditedPolicy() {
+	if n.cfg.PolicyFile == "" {
 		return
 	}
-	log.Warn("ignoring policy_file: a policy already exists", "fix", "the file differs from it; to use the file, run admitctl policy apply")
+	current, _ := n.Policy()
+	if file, err := loadPolicy(n.cfg.PolicyFile); err == nil && len(policy.Diff(policy.ToProto(current), policy.ToProto(file))) > 0 {
+		n.log.Warn("policy_file differs from the policy in use; to use the file, run admitctl policy apply", "policy_file", n.cfg.PolicyFile)
+	}
 }
 
 // proposePolicy applies the first policy, or returns false where another node may

@@ -17,6 +17,7 @@ func TestARestartWithAnEditedPolicyFileWarns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		n.WarnOfEditedPolicy()
 		n.Stop()
 		if warned := strings.Contains(log.String(), "admitctl policy apply"); warned != (slots == "20") {
 			t.Errorf("start %d: warned is %t in:\n%s", start, warned, &log)
