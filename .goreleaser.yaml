@@ -30,4 +30,10 @@ archives:
       - docs/operate/runbook.md
 
 snapshot:
-  version_template: "{{ .Env.VERSION }}"
+  version_template: '{{ envOrDefault "VERSION" .ShortCommit }}'
+
+checksum:
+  name_template: checksums.txt
+
+release:
+  draft: true

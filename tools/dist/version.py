@@ -28,4 +28,4 @@ def sync(*, check: bool) -> None:
 
 
 if __name__ == "__main__":
-    sync(check="--check" in sys.argv)
+    sync(check=False)
