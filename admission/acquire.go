@@ -90,25 +90,25 @@ func (d *dispatch) decideAcquire(a *pendingAcquire) bool {
 	if d.retried(a) {
 		return true
 	}
-	defer func(was int) { d.fair.requeued = was }(d.fair.requeued) // calls have no budget
+	defer func(was int) { d.s.fair.requeued = was }(d.s.fair.requeued) // calls have no budget
 	var c limitCheck
-	c.begin(d.State, a.flow, a.op.need(), d.t)
-	c.rank, c.asides, c.carriesOver = a.flow.arrivalRank(), d.fair.passed, d.carriesOver || d.behindDeferred(a.flow, &c.need)
-	if c.run(); c.reason == ReasonNone && a.hasRoom(d.t) && a.flow.tenant.mayRegister(a.flow.lane, d.t) {
-		d.grantAcquire(a)
+	c.begin(d.s, a.flow, a.op.need(), d.s.t)
+	c.rank, c.asides, c.carriesOver = a.flow.arrivalRank(), d.s.fair.passed, d.carriesOver || d.behindDeferred(a.flow, &c.need)
+	if c.run(); c.reason == ReasonNone && a.hasRoom(d.s.t) && a.flow.tenant.mayRegister(a.flow.lane, d.s.t) {
+		d.s.grantAcquire(a)
 		return true
 	}
 	c.checkTables(a)
-	return d.refuse(a, &c)
+	return d.s.refuse(a, &c)
 }
 
 // retried handles the retry of an earlier request in this log entry, and reports whether it is one.
 func (d *dispatch) retried(a *pendingAcquire) bool {
-	if !d.replayAcquire(a, d.t) {
+	if !d.s.replayAcquire(a, d.s.t) {
 		return false
 	}
-	if w := d.waiters.get(a.result.Decision.Waiter); w != nil {
-		d.retryWaiter(w, a.op, &a.result)
+	if w := d.s.waiters.get(a.result.Decision.Waiter); w != nil {
+		d.s.retryWaiter(w, a.op, &a.result)
 	}
 	return true
 }

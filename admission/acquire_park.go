@@ -258,24 +258,24 @@ func (p *pool) appendExhausted(to []*waiter, of waiterCost, b *limit.Bucket, lea
 // shedExhausted runs endExhausted between two grants, and requeues the affected tenants immediately.
 func (d *dispatch) shedExhausted(p *pool) {
 	var tenants []*tenant
-	for _, w := range d.endExhausted(p) {
+	for _, w := range d.s.endExhausted(p) {
 		tenants = append(tenants, w.flow.tenant)
 	}
 	if tenants == nil {
 		return
 	}
-	if d.featureLevel.has(boundedWork) {
+	if d.s.featureLevel.has(boundedWork) {
 		d.requeue(tenants...)
 		return
 	}
 	for _, t := range tenants {
 		for _, f := range t.flows { // a freed lock can admit a waiter of another lane
 			if f.live() {
-				d.fair.reclassify(f, nil)
+				d.s.fair.reclassify(f, nil)
 			}
 		}
 	}
-	d.fair.enqueueEntrants(nil)
+	d.s.fair.enqueueEntrants(nil)
 	for _, t := range tenants {
 		d.moved(t)
 	}

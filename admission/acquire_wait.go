@@ -172,7 +172,7 @@ func (s *State) reviewWaiters(left int64, selected func(*tenant) bool, mayLose f
 		return
 	}
 	var lost []*waiter
-	checks := waiterChecks{State: s}
+	checks := waiterChecks{s: s}
 	collection.Scan(s.waiters.rows, func(row *waiterRow) bool {
 		w := row.waiter
 		if !selected(w.flow.tenant) {
@@ -196,7 +196,7 @@ func (s *State) endTogether(all []*waiter) {
 		s.legacyEndTogether(all)
 		return
 	}
-	sheds, checks := make([]*Shed, len(all)), waiterChecks{State: s}
+	sheds, checks := make([]*Shed, len(all)), waiterChecks{s: s}
 	for i, w := range all {
 		sheds[i] = s.shedOf(w, checks.of(w))
 	}
@@ -208,19 +208,19 @@ func (s *State) endTogether(all []*waiter) {
 
 // waiterChecks checks many waiters with one walk of their pool, while the state stays the same.
 type waiterChecks struct {
-	*State
+	s      *State
 	pool   *pool
 	asides setAsides
 	sums   ownSums
 }
 
 func (all *waiterChecks) of(w *waiter) *limitCheck {
-	if !all.featureLevel.has(boundedWork) {
-		return all.checkLimits(w.flow, w.need(), all.t)
+	if !all.s.featureLevel.has(boundedWork) {
+		return all.s.checkLimits(w.flow, w.need(), all.s.t)
 	}
-	c := all.newLimitCheck(w.flow, w.need(), all.t)
+	c := all.s.newLimitCheck(w.flow, w.need(), all.s.t)
 	if all.pool != c.pool {
-		all.pool, all.asides = c.pool, all.asidesBefore(c.pool, rank{turn: math.MaxInt}, nil, all.t)
+		all.pool, all.asides = c.pool, all.s.asidesBefore(c.pool, rank{turn: math.MaxInt}, nil, all.s.t)
 	}
 	c.rank, c.sums = w.flow.rankOf(&c.need), &all.sums
 	c.asides = all.asides.before(c.rank)

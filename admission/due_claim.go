@@ -11,13 +11,13 @@ import (
 // skips takes the flow's due entries out of the rest of the dispatch, and reports true, if no poll accepts
 // them, or if it has more overdue entries than this log entry may dead-letter.
 func (d *dispatch) skips(f *flow) bool {
-	if d.accepted(f) && (d.deadLettered < overdueLimit || !d.due.overdue(f.firstEntry())) {
+	if d.accepted(f) && (d.deadLettered < overdueLimit || !d.s.due.overdue(f.firstEntry())) {
 		return false
 	}
-	d.fair.dequeue(f, fromEntries)
-	d.fair.updateTotals(f)
+	d.s.fair.dequeue(f, fromEntries)
+	d.s.fair.updateTotals(f)
 	f.skipped = true
-	d.fair.markDirty(f)
+	d.s.fair.markDirty(f)
 	return true
 }
 
@@ -35,19 +35,19 @@ func (d *dispatch) skipSiblings(skipped *flow) {
 func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
 	switch e, ok := d.head(f); {
 	case !ok, f.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
-	case d.due.overdue(e):
+	case d.s.due.overdue(e):
 		d.deadLettered = min(d.deadLettered+1, overdueLimit)
-		d.missDeadline(e)
+		d.s.missDeadline(e)
 	default:
-		d.fair.dequeueAll(f)
+		d.s.fair.dequeueAll(f)
 		d.claim(d.pollFor(f), f, e)
 	}
-	d.fair.requeueServed(f.tenant)
+	d.s.fair.requeueServed(f.tenant)
 	d.moved(f.tenant)
 }
 
 func (d *dispatch) accepts(q *poll, f *flow) bool {
-	return q.takes(f) && !d.permits.nodeFull(q.op.Node, f.tenant)
+	return q.takes(f) && !d.s.permits.nodeFull(q.op.Node, f.tenant)
 }
 
 // pollFor returns the first poll that accepts the flow's next entry, or nil.
@@ -65,10 +65,10 @@ func (d *dispatch) pollFor(f *flow) *poll {
 func (d *dispatch) head(f *flow) (*dueEntry, bool) {
 	for !f.ring.empty() {
 		q := f.ring.front.ready[0]
-		if first, _ := d.due.firstQueued(q); first.at.first <= d.w {
+		if first, _ := d.s.due.firstQueued(q); first.at.first <= d.s.w {
 			return first.entry, true
 		}
-		d.due.unready(q)
+		d.s.due.unready(q)
 	}
 	return nil, false
 }
@@ -79,7 +79,7 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	entries := []*dueEntry{d.begin(f, e)}
 	for int64(len(entries)) < room {
 		e, ok := d.head(f)
-		if !ok || !d.due.joinsBatch(e, entries[0]) {
+		if !ok || !d.s.due.joinsBatch(e, entries[0]) {
 			break
 		}
 		entries = append(entries, d.begin(f, e))
@@ -91,14 +91,14 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	e = entries[0]
 	spec := q.grantSpec(u, e)
 	spec.nonce, spec.lockKey, spec.entry, spec.occurrence = claimNonce(q.op.Nonce, len(q.tokens)), from.keys.lock, e.key, e.occurrence
-	p := d.grant(f, spec)
+	p := d.s.grant(f, spec)
 	if from.keyed() {
-		d.due.afterClaim(from)
-		d.waiters.unparkSharing(f.tenant, from.keys.lock, from.keys.keys)
+		d.s.due.afterClaim(from)
+		d.s.waiters.unparkSharing(f.tenant, from.keys.lock, from.keys.keys)
 	}
 	e.claim = p.token.key()
 	q.count(f)
-	q.addClaim(d.claimOf(permitRef{permit: p}, e))
+	q.addClaim(d.s.claimOf(permitRef{permit: p}, e))
 }
 
 func (q *poll) grantSpec(u limit.Usage, first *dueEntry) grantSpec {
@@ -108,13 +108,13 @@ func (q *poll) grantSpec(u limit.Usage, first *dueEntry) grantSpec {
 
 // begin removes the entry from its queue and starts an attempt. It returns the writable row.
 func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
-	d.due.rotate(f.ring.front)
-	d.fair.noteArrival(f)
-	d.fair.setTokensDue(f, fromEntries, 0)
-	d.due.dequeue(e)
-	e = d.due.writeEntry(e)
+	d.s.due.rotate(f.ring.front)
+	d.s.fair.noteArrival(f)
+	d.s.fair.setTokensDue(f, fromEntries, 0)
+	d.s.due.dequeue(e)
+	e = d.s.due.writeEntry(e)
 	e.state = entryClaimed
-	d.due.skipMissed(e)
+	d.s.due.skipMissed(e)
 	e.attempts++
 	return e
 }
@@ -134,13 +134,13 @@ func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
 	}
 	u := first.usage()
 	n := min(f.lane.batch.Size, int64(q.op.MaxItems-len(q.result.Claims)))
-	for b := range f.tenant.buckets(d.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
+	for b := range f.tenant.buckets(d.s.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
 		switch {
 		case b.PerPermit():
 		case b.Scope() == ScopePool:
-			n = min(n, b.Available()-d.fair.passed.leave(f.arrivalRank(), &b, 1, false))
+			n = min(n, b.Available()-d.s.fair.passed.leave(f.arrivalRank(), &b, 1, false))
 		default:
-			n = min(n, b.Available()-f.ownAside(&need{Usage: u, seq: f.arrival(fromEntries)}, &b, d.t))
+			n = min(n, b.Available()-f.ownAside(&need{Usage: u, seq: f.arrival(fromEntries)}, &b, d.s.t))
 		}
 	}
 	return n
@@ -157,22 +157,22 @@ func (x *dueIndex) joinsBatch(e, first *dueEntry) bool {
 func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
 	spec := q.grantSpec(limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, entries[0])
 	spec.batch = true
-	p := d.grant(f, spec)
+	p := d.s.grant(f, spec)
 	p.Cost = 1 // the cost of each part
 	q.count(f)
 	q.lastBatch++
 	for _, e := range entries {
-		d.grants++
-		d.positions++
+		d.s.grants++
+		d.s.positions++
 		part := &partRow{
-			version: d.version,
-			token:   Token{Epoch: d.epoch, Index: d.index, Position: d.positions, Nonce: claimNonce(q.op.Nonce, len(q.tokens))},
-			fence:   int64(d.epoch)<<fenceBits | d.grants,
+			version: d.s.version,
+			token:   Token{Epoch: d.s.epoch, Index: d.s.index, Position: d.s.positions, Nonce: claimNonce(q.op.Nonce, len(q.tokens))},
+			fence:   int64(d.s.epoch)<<fenceBits | d.s.grants,
 			permit:  p.token.key(), entry: e.key, occurrence: e.occurrence,
 		}
-		d.permits.parts.Set(partItem{part.token.key(), part})
+		d.s.permits.parts.Set(partItem{part.token.key(), part})
 		e.claim = part.token.key()
-		c := d.claimOf(permitRef{p, part}, e)
+		c := d.s.claimOf(permitRef{p, part}, e)
 		c.Batch = q.lastBatch
 		q.addClaim(c)
 	}

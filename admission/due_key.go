@@ -292,21 +292,21 @@ func (d *dispatch) recheckKeys() bool {
 	if len(d.pool.signals) == 0 && d.pool.keyedEntries == 0 {
 		return false
 	}
-	d.due.deliverSignals(d.pool)
+	d.s.due.deliverSignals(d.pool)
 	var sums ownSums
 	var due []queueCheck
 	collection.Scan(d.pool.keyTimers, func(next queueTimer) bool {
-		if next.at > d.t || d.parked >= parkLimit {
+		if next.at > d.s.t || d.parked >= parkLimit {
 			return false
 		}
 		d.parked++
-		due = append(due, queueCheck{next.queue, next.queue.keyParking(&sums, d.t)})
-		return d.featureLevel.has(boundedWork)
+		due = append(due, queueCheck{next.queue, next.queue.keyParking(&sums, d.s.t)})
+		return d.s.featureLevel.has(boundedWork)
 	})
 	var tenants []*tenant
 	for _, c := range due {
-		if !d.due.joinLine(c.queue, c.to) {
-			d.due.park(c.queue, parking{})
+		if !d.s.due.joinLine(c.queue, c.to) {
+			d.s.due.park(c.queue, parking{})
 		}
 		if f := c.queue.route.flow; f.dirty {
 			tenants = append(tenants, f.tenant)

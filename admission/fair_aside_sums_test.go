@@ -60,7 +60,7 @@ func (c *census) checkPoolShortcuts(p *pool) {
 	if !c.featureLevel.has(setAside) {
 		return
 	}
-	checks := waiterChecks{State: c.State}
+	checks := waiterChecks{s: c.State}
 	for _, at := range p.deadlines.Items() {
 		w := at.waiter
 		c.checkSumsFor(w.flow, w.need())

@@ -23,8 +23,8 @@ type visitBudget struct {
 
 // spend adds the visits of a grant to the flow. Listing a track is a quarter of one.
 func (d *dispatch) spend(visits *int, f *flow) {
-	*visits += max(d.fair.requeued+len(d.fair.passed.ahead)+len(f.lane.busy)/4-freeVisits, 0)
-	d.fair.requeued = 0
+	*visits += max(d.s.fair.requeued+len(d.s.fair.passed.ahead)+len(f.lane.busy)/4-freeVisits, 0)
+	d.s.fair.requeued = 0
 }
 
 // affords reports whether the poll may claim more.
@@ -40,14 +40,14 @@ func (d *dispatch) overBudget(h *head) bool {
 
 // defers sets the backlog behind a head aside and reports true, unless the pool's own limits refuse the head.
 func (d *dispatch) defers(h head) bool {
-	if d.examine(&h, &setAsides{}, &d.fair.sums, d.t); !h.ready() {
+	if d.s.examine(&h, &setAsides{}, &d.s.fair.sums, d.s.t); !h.ready() {
 		return false
 	}
 	f, t := h.Flow, h.Flow.tenant
 	if d.budget.deferred == nil {
 		d.budget.deferred = map[*tenant]int64{}
 	}
-	own, slots := min(f.size(h.Source), f.headroom(f.headNeed(h.Source), d.t)), d.budget.deferred[t]
+	own, slots := min(f.size(h.Source), f.headroom(f.headNeed(h.Source), d.s.t)), d.budget.deferred[t]
 	if !h.usage.Slotless {
 		own = max(min(own, t.config.caps.Room(&t.active, f.lane.rank)-slots), 0)
 		slots, h.slots = slots+own, MaxSlots
@@ -59,7 +59,7 @@ func (d *dispatch) defers(h head) bool {
 	}
 	if h.deferred = queue - f.size(h.Source) + own; h.deferred > 0 {
 		h.lease.Lacked, h.lease.Slots = h.keeps, h.slots
-		d.fair.passed.add(&h, d.t)
+		d.s.fair.passed.add(&h, d.s.t)
 	}
 	return true
 }
@@ -86,7 +86,7 @@ func (d *dispatch) behindDeferred(f *flow, n *need) bool {
 			backlog += own.row.totals.depth
 		}
 	}
-	return f.has(n.source()) || f.ownHeadroom(*n, d.t) <= backlog
+	return f.has(n.source()) || f.ownHeadroom(*n, d.s.t) <= backlog
 }
 
 // accepted reports whether any poll takes the flow's next entry, whatever the budget.

@@ -8,7 +8,7 @@ import "slices"
 // Each grant costs a few tree operations. Flows that their tenant's own limits hold are not in the fair
 // queue and are never scanned, so the cost depends on neither the backlog nor the number of blocked flows.
 type dispatch struct {
-	*State
+	s     *State
 	pool  *pool
 	polls []*poll
 	// ordered counts the lanes whose pending Acquires have been put in order.
@@ -27,7 +27,7 @@ type dispatch struct {
 const serveLimit = 250
 
 func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
-	d := dispatch{State: s, pool: p, polls: polls}
+	d := dispatch{s: s, pool: p, polls: polls}
 	d.prepare(acquires)
 	for _, q := range polls {
 		q.notePassed()
@@ -36,8 +36,8 @@ func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, poll
 		d.shedExhausted(p)
 		d.parkHeld()
 	}
-	d.fair.passed.clear()
-	d.fair.requeueDirty() // the skipped flows
+	d.s.fair.passed.clear()
+	d.s.fair.requeueDirty() // the skipped flows
 	for _, q := range polls {
 		s.finishPoll(q)
 		s.renewLeases(q, q.nextLease)
@@ -46,9 +46,9 @@ func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, poll
 
 // prepare comes before the first pass.
 func (d *dispatch) prepare(acquires []*pendingAcquire) {
-	d.fair.requeued = 0
-	d.updateYields(d.pool, acquires)
-	d.pool.groupPending(acquires, d.seq)
+	d.s.fair.requeued = 0
+	d.s.updateYields(d.pool, acquires)
+	d.pool.groupPending(acquires, d.s.seq)
 	for d.parkHeld(); d.parkMisfit(); {
 		d.parkHeld()
 	}
@@ -60,7 +60,7 @@ func (d *dispatch) pass() bool {
 	d.beginPass()
 	for _, l := range d.pool.lanes {
 		pending := d.orderPending(l)
-		if !pending && !l.hasHeads(d.polls, d.t) {
+		if !pending && !l.hasHeads(d.polls, d.s.t) {
 			continue
 		}
 		d.notePolled(l)
@@ -74,8 +74,8 @@ func (d *dispatch) pass() bool {
 }
 
 func (d *dispatch) beginPass() {
-	d.fair.passed.clear()
-	d.fair.sums, d.carriesOver, d.budget.deferred = ownSums{}, false, nil
+	d.s.fair.passed.clear()
+	d.s.fair.sums, d.carriesOver, d.budget.deferred = ownSums{}, false, nil
 }
 
 // orderPending sorts a lane's pending Acquires when a pass first reaches it, and reports whether any are left.
@@ -88,15 +88,15 @@ func (d *dispatch) orderPending(l *lane) bool {
 }
 
 func (d *dispatch) notePolled(l *lane) {
-	d.fair.polled = l.lease.WaitsForPool(d.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.requests(l) })
+	d.s.fair.polled = l.lease.WaitsForPool(d.s.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.requests(l) })
 }
 
 // serve goes through one class of a lane, merging its heads with its pending Acquires. It reports whether it
 // changed something.
 func (d *dispatch) serve(l *lane, k classKind) bool {
 	queues := &d.pool.pending[l.rank]
-	d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
-	for heads, i := d.fair.heads, 0; ; {
+	d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, k, d.polls, d.s.t)
+	for heads, i := d.s.fair.heads, 0; ; {
 		var next *headAt
 		if i < len(heads) {
 			next = nextHead(heads, i)
@@ -111,7 +111,7 @@ func (d *dispatch) serve(l *lane, k classKind) bool {
 			}
 		case next == nil:
 			return false
-		case d.serveHead(new(next.head(d.t))):
+		case d.serveHead(new(next.head(d.s.t))):
 			return true
 		default:
 			i++
@@ -133,7 +133,7 @@ func (d *dispatch) serveHead(h *head) bool {
 	if over && d.defers(*h) {
 		return false
 	}
-	switch d.examine(h, &d.fair.passed, &d.fair.sums, d.t); {
+	switch d.s.examine(h, &d.s.fair.passed, &d.s.fair.sums, d.s.t); {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
@@ -154,8 +154,8 @@ func (d *dispatch) serveHead(h *head) bool {
 			q.passed[f.lane.rank] = q.passed[f.lane.rank] || q.takes(f)
 		}
 	}
-	d.pool.buckets.Pace(h.lacks, d.t)
-	d.fair.passed.add(h, d.t)
+	d.pool.buckets.Pace(h.lacks, d.s.t)
+	d.s.fair.passed.add(h, d.s.t)
 	return false
 }
 
@@ -163,10 +163,10 @@ func (d *dispatch) serveHead(h *head) bool {
 // has begun that sets its tenant's tokens or slots aside, or another grant took its lock or dedupe key.
 func (d *dispatch) reclassified(h *head) bool {
 	f := h.Flow
-	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.fair.queueable(f, h.Source, &d.fair.sums)) {
+	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.s.fair.queueable(f, h.Source, &d.s.fair.sums)) {
 		return false
 	}
-	d.fair.requeueTenant(f.tenant)
+	d.s.fair.requeueTenant(f.tenant)
 	d.moved(f.tenant)
 	return true
 }
@@ -175,12 +175,12 @@ func (d *dispatch) reclassified(h *head) bool {
 func (d *dispatch) serveWaiter(at position) {
 	f := at.Flow
 	w := f.headWaiter(at.Source)
-	d.fair.dequeueAll(f)
+	d.s.fair.dequeueAll(f)
 	d.served++
-	d.fair.notePassedOver(f)
-	d.fair.setTokensDue(f, at.Source, 0)
-	result := d.endWait(w, Decision{})
-	d.recordGrant(d.grant(f, grantSpec{requestTerms: w.requestTerms}), w.requestID, w.digest, &result.Decision)
+	d.s.fair.notePassedOver(f)
+	d.s.fair.setTokensDue(f, at.Source, 0)
+	result := d.s.endWait(w, Decision{})
+	d.s.recordGrant(d.s.grant(f, grantSpec{requestTerms: w.requestTerms}), w.requestID, w.digest, &result.Decision)
 	d.moved(f.tenant)
 }
 

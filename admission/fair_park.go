@@ -153,24 +153,24 @@ func (d *dispatch) park(f *flow, src source) {
 	var sums ownSums
 	var waiters []recheck
 	var queues []queueCheck
-	together := d.featureLevel.has(boundedWork)
+	together := d.s.featureLevel.has(boundedWork)
 	for other := range f.tenant.flowsIn(f.lane) {
 		switch w := other.headWaiter(src); {
 		case other != f && !together:
 		case w != nil && !together:
-			d.parkWaiter(w)
+			d.s.parkWaiter(w)
 		case w != nil:
-			if to := d.waiters.parkingWith(w, &sums, d.t); to.parked() {
+			if to := d.s.waiters.parkingWith(w, &sums, d.s.t); to.parked() {
 				waiters = append(waiters, recheck{w, to})
 			}
-		case src == fromEntries && !other.ring.empty() && (other == f || other.entryMisfits(d.t)):
-			queues = append(queues, queueCheck{other.firstQueue(), other.firstQueue().keyParking(&sums, d.t)})
+		case src == fromEntries && !other.ring.empty() && (other == f || other.entryMisfits(d.s.t)):
+			queues = append(queues, queueCheck{other.firstQueue(), other.firstQueue().keyParking(&sums, d.s.t)})
 		}
 	}
 	d.parked += max(len(waiters)+len(queues), 1)
-	d.parkWaiters(waiters)
+	d.s.parkWaiters(waiters)
 	for _, c := range queues {
-		d.due.parkFirst(c)
+		d.s.due.parkFirst(c)
 	}
 	d.requeue(f.tenant)
 }
@@ -196,8 +196,8 @@ func (d *dispatch) requeue(tenants ...*tenant) {
 			continue
 		}
 		done[t] = true
-		d.fair.requeueTenant(t)
-		if d.moved(t); d.featureLevel.has(boundedWork) {
+		d.s.fair.requeueTenant(t)
+		if d.moved(t); d.s.featureLevel.has(boundedWork) {
 			d.parked += max(t.wanting-freeVisits, 0)
 		}
 	}
@@ -211,9 +211,9 @@ func (d *dispatch) parkMisfit() bool {
 	}
 	for _, l := range d.pool.lanes {
 		for k := range classCount {
-			d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
-			for i := range d.fair.heads {
-				if at := nextHead(d.fair.heads, i); at.Source == fromEntries && at.Flow.entryMisfits(d.t) {
+			d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, k, d.polls, d.s.t)
+			for i := range d.s.fair.heads {
+				if at := nextHead(d.s.fair.heads, i); at.Source == fromEntries && at.Flow.entryMisfits(d.s.t) {
 					d.park(at.Flow, fromEntries)
 					return true
 				}
@@ -234,7 +234,7 @@ func (d *dispatch) parkHeld() {
 	}
 	for again := true; again; again = d.recheckKeys() {
 		for _, wakeups := range [...]collection.Tree[wakeup]{d.pool.waiterWakeups, d.pool.wakeups} {
-			for next, ok := wakeups.Min(); ok && next.at <= d.t && d.parked < parkLimit; next, ok = wakeups.Min() {
+			for next, ok := wakeups.Min(); ok && next.at <= d.s.t && d.parked < parkLimit; next, ok = wakeups.Min() {
 				d.park(next.flow, next.source)
 			}
 		}
@@ -244,7 +244,7 @@ func (d *dispatch) parkHeld() {
 // endEntry parks the work whose tokens the Takes and token shares have used up.
 func (setAsideRule) endEntry(s *State) {
 	for _, p := range s.pools.list {
-		(&dispatch{State: s, pool: p}).parkHeld()
+		(&dispatch{s: s, pool: p}).parkHeld()
 	}
 	s.fair.requeueDirty()
 	s.fair.endRounds()

@@ -67,7 +67,7 @@ func (tr *track) init(l *lane, name string) {
 	for k := range classCount {
 		c := &tr.classes[k]
 		c.lane, c.kind = l, k
-		c.Clear()
+		fairqueue.Clear(&c.Queue)
 	}
 	i, _ := searchTrack(l.tracks, name)
 	l.tracks = slices.Insert(l.tracks, i, tr)

@@ -149,7 +149,7 @@ func (s *scheduler) configureFairness(p *pool, cfg *PoolPolicy) {
 // rebase moves the virtual times of a lane's class to 0, and caps each tag's lead over them at lead.
 func (s *scheduler) rebase(l *lane, k classKind, lead int64) {
 	for _, tr := range l.tracks {
-		tr.classes[k].Clear()
+		fairqueue.Clear(&tr.classes[k].Queue)
 	}
 	//unordered: each flow keeps its own key and sequence number
 	for _, t := range l.pool.tenants.Unordered() {

@@ -91,7 +91,7 @@ func (s *State) wakeRefunded() {
 		}
 	}
 	for _, p := range s.pools.list {
-		(&waker{State: s, pool: p, budget: refundWakeLimit}).run(p.touched)
+		(&waker{s: s, pool: p, budget: refundWakeLimit}).run(p.touched)
 	}
 }
 
@@ -103,7 +103,7 @@ func (s *State) finishWaking() {
 	}
 	for _, p := range s.pools.list {
 		s.endExhausted(p) // for the permits that expired
-		k := waker{State: s, pool: p, budget: refundWakeLimit, last: true}
+		k := waker{s: s, pool: p, budget: refundWakeLimit, last: true}
 		for again := true; again; again = len(p.touched) > 0 {
 			touched := p.touched
 			p.touched = nil
@@ -115,7 +115,7 @@ func (s *State) finishWaking() {
 
 // waker is one pass over a pool's buckets that have parked work. last means that it comes after dispatch.
 type waker struct {
-	*State
+	s      *State
 	pool   *pool
 	budget int
 	last   bool
@@ -125,13 +125,13 @@ func (k *waker) run(touched []bucketOwner) {
 	if k.pool.parkedByNeed.Len() == 0 {
 		return
 	}
-	k.visit(k.pool.buckets.View(k.t), parkedOn{})
+	k.visit(k.pool.buckets.View(k.s.t), parkedOn{})
 	slices.SortFunc(touched, func(a, b bucketOwner) int {
 		return cmp.Or(cmp.Compare(a.tenant.num, b.tenant.num), cmp.Compare(a.value, b.value))
 	})
 	for i, o := range touched {
 		if i == 0 || o != touched[i-1] {
-			k.visit(o.tenant.buckets(k.t), parkedOn{tenant: o.tenant.num, value: o.value})
+			k.visit(o.tenant.buckets(k.s.t), parkedOn{tenant: o.tenant.num, value: o.value})
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (k *waker) wakeInTurns(on parkedOn, level int64) {
 	})
 	for ; len(turns) > 0 && k.spend(turns[0].parkedKey); turns = turns[1:] {
 		at := turns[0]
-		if k.wake(at.parkedKey); at.waiter != nil && !k.last {
+		if k.s.wake(at.parkedKey); at.waiter != nil && !k.last {
 			at.left -= at.need
 		}
 		if next, ok := k.pool.parkedByNeed.First(at.line()); ok && next.need <= at.left {
@@ -192,9 +192,9 @@ func (k *waker) spend(key parkedKey) bool {
 		return true
 	case !k.last:
 	case key.queue != nil && key.queue.row.parking.ReviewAt != reviewNow:
-		k.due.park(key.queue, key.queue.row.parking.reviewedNow())
+		k.s.due.park(key.queue, key.queue.row.parking.reviewedNow())
 	case key.waiter != nil && key.waiter.row.parking.ReviewAt != reviewNow:
-		k.waiters.park(key.waiter, key.waiter.row.parking.reviewedNow())
+		k.s.waiters.park(key.waiter, key.waiter.row.parking.reviewedNow())
 	}
 	return false
 }

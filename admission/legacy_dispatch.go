@@ -18,7 +18,7 @@ type legacyDispatch struct {
 
 func (level2Rule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
 	s.updateYields(p, acquires)
-	d := legacyDispatch{dispatch: dispatch{State: s, pool: p, polls: polls}}
+	d := legacyDispatch{dispatch: dispatch{s: s, pool: p, polls: polls}}
 	s.fair.polled = len(polls) > 0
 	p.groupPending(acquires, s.seq)
 	d.serveAll(p)
@@ -33,22 +33,22 @@ func (level2Rule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls 
 // making room on its lock; the pass then restarts from the first turn.
 func (d *legacyDispatch) serveAll(p *pool) {
 	ordered := 0
-	for d.fair.turn = 0; d.fair.turn < len(p.lanes)*int(classCount); d.fair.turn++ {
-		l, k := p.lanes[d.fair.turn/int(classCount)], classKind(d.fair.turn%int(classCount))
+	for d.s.fair.turn = 0; d.s.fair.turn < len(p.lanes)*int(classCount); d.s.fair.turn++ {
+		l, k := p.lanes[d.s.fair.turn/int(classCount)], classKind(d.s.fair.turn%int(classCount))
 		if l.rank == ordered {
 			p.pending[l.rank].init()
 			ordered++
 		}
 		if p.featureLevel.has(pollsCountByLane) {
-			d.fair.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
+			d.s.fair.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
 		}
-		d.fair.overtaken = false
+		d.s.fair.overtaken = false
 		d.serve(l, k)
-		if d.fair.overtaken {
-			d.fair.turn = -1
+		if d.s.fair.overtaken {
+			d.s.fair.turn = -1
 		}
 	}
-	d.fair.turn = 0
+	d.s.fair.turn = 0
 }
 
 // serve serves one class of one lane until its pending Acquires are decided and nothing else can be
@@ -56,7 +56,7 @@ func (d *legacyDispatch) serveAll(p *pool) {
 func (d *legacyDispatch) serve(l *lane, k classKind) {
 	queues := &l.pool.pending[l.rank]
 	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
-	for !d.fair.overtaken {
+	for !d.s.fair.overtaken {
 		pq := queues.first(k)
 		next, due, ok := d.next(l, k)
 		switch {
@@ -79,10 +79,10 @@ func (d *legacyDispatch) serve(l *lane, k classKind) {
 func (d *legacyDispatch) serveNext(next position, due bool) {
 	f, entries := next.Flow, next.Source == fromEntries
 	u := f.headUsage(next.Source)
-	short := f.lane.shortage(f, &u, d.t)
+	short := f.lane.shortage(f, &u, d.s.t)
 	switch {
 	case u.Keys != "" && d.parks(next):
-	case due && d.gate.passesOver(next, &u, short, d.t):
+	case due && d.gate.passesOver(next, &u, short, d.s.t):
 		d.passedOver = append(d.passedOver, f.track)
 	case short.Any() && entries:
 		d.short = true // later due entries must not overtake it
@@ -93,7 +93,7 @@ func (d *legacyDispatch) serveNext(next position, due bool) {
 	case short.Any() || d.served == serveLimit:
 		d.reserver, d.reserved = next, true
 	case f.headWaiter(next.Source) == nil: // another grant took its lock or dedupe key
-		d.fair.requeue(f)
+		d.s.fair.requeue(f)
 	default:
 		d.serveWaiter(next)
 	}
@@ -105,7 +105,7 @@ func (d *legacyDispatch) next(l *lane, k classKind) (first position, due, ok boo
 	if d.reserved {
 		return first, false, false
 	}
-	first, ok = l.firstWaiter(k, d.t)
+	first, ok = l.firstWaiter(k, d.s.t)
 	if len(d.polls) > 0 && !d.short && !l.yielding && l.slotFor(k) {
 		if at, found := d.nextDue(l, k); found && (!ok || at.Before(first)) {
 			return at.Flow.waiterOr(at, k), true, true
@@ -145,11 +145,11 @@ func (d *legacyDispatch) nextDue(l *lane, k classKind) (first position, found bo
 // parks parks the waiter at a position if an earlier grant has taken its key's tokens.
 func (d *legacyDispatch) parks(at position) bool {
 	w := at.Flow.headWaiter(at.Source)
-	if w == nil || !d.waiters.parkingOf(w, d.t).parked() {
+	if w == nil || !d.s.waiters.parkingOf(w, d.s.t).parked() {
 		return false
 	}
-	d.waiters.park(w, d.waiters.parkingOf(w, d.t))
-	d.fair.requeueTenant(at.Flow.tenant)
+	d.s.waiters.park(w, d.s.waiters.parkingOf(w, d.s.t))
+	d.s.fair.requeueTenant(at.Flow.tenant)
 	d.moved(at.Flow.tenant)
 	return true
 }
@@ -159,20 +159,20 @@ func (d *legacyDispatch) decideAcquire(a *pendingAcquire) {
 		return
 	}
 	f := a.flow
-	reserved := d.reserved && !f.exempt(a.op.MaxWait == 0, d.reserver, d.t)
-	if !reserved && f.tenant.mayRegister(f.lane, d.t) && a.hasRoom(d.t) && d.legacyFits(f, a.op.need(), d.t) {
-		d.grantAcquire(a)
+	reserved := d.reserved && !f.exempt(a.op.MaxWait == 0, d.reserver, d.s.t)
+	if !reserved && f.tenant.mayRegister(f.lane, d.s.t) && a.hasRoom(d.s.t) && d.s.legacyFits(f, a.op.need(), d.s.t) {
+		d.s.grantAcquire(a)
 		return
 	}
 	var c limitCheck
-	c.begin(d.State, f, a.op.need(), d.t)
+	c.begin(d.s, f, a.op.need(), d.s.t)
 	if reserved {
 		c.legacy.reserver = new(d.reserver)
 	}
 	c.legacyRun()
 	c.checkTables(a)
-	if d.refuse(a, &c); a.result.Decision.Waiter != (WaiterKey{}) && !d.reserved && c.legacy.onlyPoolTokens {
+	if d.s.refuse(a, &c); a.result.Decision.Waiter != (WaiterKey{}) && !d.reserved && c.legacy.onlyPoolTokens {
 		d.reserved = true
-		d.reserver = position{Flow: a.flow, Source: d.waiters.get(a.result.Decision.Waiter).source()}
+		d.reserver = position{Flow: a.flow, Source: d.s.waiters.get(a.result.Decision.Waiter).source()}
 	}
 }

@@ -138,7 +138,7 @@ func (level3Rule) releasing(s *State, ref permitRef) {
 // paceForSkipped paces the sliding buckets that a head's poll had waited for, when a cycle limit lets other tenants'
 // entries pass it in the burst.
 func (d *level3Dispatch) paceForSkipped(h *head) {
-	for b := range d.pool.buckets.View(d.t).Buckets(limit.PoolScope, &h.usage) {
+	for b := range d.pool.buckets.View(d.s.t).Buckets(limit.PoolScope, &h.usage) {
 		if b.Charge() > 0 && b.Bursts() && h.lease.Lacked.Has(&b) && d.pool.wanting.Len() > 1 {
 			b.Pace()
 		}

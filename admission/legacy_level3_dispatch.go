@@ -12,7 +12,7 @@ type level3Dispatch struct {
 }
 
 func (level3Rule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
-	d := level3Dispatch{dispatch: dispatch{State: s, pool: p, polls: polls}}
+	d := level3Dispatch{dispatch: dispatch{s: s, pool: p, polls: polls}}
 	d.prepare(acquires)
 	d.run()
 	for _, q := range polls {
@@ -30,8 +30,8 @@ func (d *level3Dispatch) run() {
 	for ; !d.pollsDone && d.pass(); d.parkHeld() {
 		d.shedExhausted(d.pool)
 	}
-	d.fair.passed.clear()
-	d.fair.requeueDirty() // the skipped flows
+	d.s.fair.passed.clear()
+	d.s.fair.requeueDirty() // the skipped flows
 }
 
 // pass goes through the fair order until it has changed something, and reports whether it has. Any change
@@ -40,7 +40,7 @@ func (d *level3Dispatch) pass() bool {
 	d.beginPass()
 	for _, l := range d.pool.lanes {
 		pending := d.orderPending(l)
-		if !pending && d.skipped == nil && !l.hasHeads(d.polls, d.t) {
+		if !pending && d.skipped == nil && !l.hasHeads(d.polls, d.s.t) {
 			continue
 		}
 		d.notePolled(l)
@@ -62,8 +62,8 @@ func (d *level3Dispatch) pass() bool {
 // changed something.
 func (d *level3Dispatch) serve(l *lane, k classKind) bool {
 	queues := &d.pool.pending[l.rank]
-	d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
-	for heads, i := d.fair.heads, 0; ; {
+	d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, k, d.polls, d.s.t)
+	for heads, i := d.s.fair.heads, 0; ; {
 		var next *headAt
 		if i < len(heads) {
 			next = nextHead(heads, i)
@@ -78,7 +78,7 @@ func (d *level3Dispatch) serve(l *lane, k classKind) bool {
 			}
 		case next == nil:
 			return false
-		case d.serveHead(new(next.head(d.t))):
+		case d.serveHead(new(next.head(d.s.t))):
 			return true
 		default:
 			i++
@@ -96,7 +96,7 @@ func (d *level3Dispatch) serveHead(h *head) bool {
 	if d.reclassified(h) {
 		return true
 	}
-	switch d.examine(h, &d.fair.passed, &d.fair.sums, d.t); {
+	switch d.s.examine(h, &d.s.fair.passed, &d.s.fair.sums, d.s.t); {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
@@ -113,7 +113,7 @@ func (d *level3Dispatch) serveHead(h *head) bool {
 	default:
 		d.carriesOver = true
 	}
-	d.fair.passed.add(h, d.t)
+	d.s.fair.passed.add(h, d.s.t)
 	return false
 }
 
@@ -128,7 +128,7 @@ func (d *level3Dispatch) noteSkipped(h *head) {
 	sameQueue := func(o head) bool { return o.turn == h.turn && o.Flow.track == h.Flow.track }
 	cycled := slices.ContainsFunc(d.polls, func(q *poll) bool { return q.capped(h.Flow) })
 	if cycled && h.lease.Until != 0 && !slices.ContainsFunc(d.skipped, sameQueue) {
-		d.examine(h, &d.fair.passed, &d.fair.sums, d.t)
+		d.s.examine(h, &d.s.fair.passed, &d.s.fair.sums, d.s.t)
 		d.skipped = append(d.skipped, *h)
 		d.paceForSkipped(h)
 	}
@@ -138,5 +138,5 @@ func (d *level3Dispatch) passSkipped(h *head) {
 	if h.unqueued = 0; h.Flow.skipped {
 		h.unqueued = h.Flow.due
 	}
-	d.fair.passed.add(h, d.t)
+	d.s.fair.passed.add(h, d.s.t)
 }

@@ -94,7 +94,7 @@ type legacyShedView struct {
 }
 
 func (level2Rule) findHeld(v *shedView) {
-	v.legacy.reserver, v.legacy.reserved = v.fair.reservation(v.pool, v.at)
+	v.legacy.reserver, v.legacy.reserved = v.s.fair.reservation(v.pool, v.at)
 	if v.pool.buckets.Selective().Any() {
 		v.legacy.heads = v.pool.heads(v.at)
 	}

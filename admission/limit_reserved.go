@@ -61,6 +61,6 @@ func (k *waker) endRefundWaits(on parkedOn, unspent int64) {
 		if !ok || next.parkedOn != on || !k.spend(next) {
 			return
 		}
-		k.parkWaiter(next.waiter)
+		k.s.parkWaiter(next.waiter)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // takeCheck is the working state for deciding one Take.
 type takeCheck struct {
-	*State
+	s      *State
 	op     *Take
 	pool   *pool
 	at     Instant
@@ -44,7 +44,7 @@ const maxAsked = 2 * MaxTokens
 // checkTake decides a Take without changing the state. Shadow parts are checked last, so that they cannot
 // block an enforced part.
 func (s *State) checkTake(op *Take, at Instant) *takeCheck {
-	k := &takeCheck{State: s, op: op, pool: s.pools.byName(op.Pool), at: at, result: &TakeResult{}}
+	k := &takeCheck{s: s, op: op, pool: s.pools.byName(op.Pool), at: at, result: &TakeResult{}}
 	if k.pool == nil || k.pool.draining {
 		k.result.Err = poolNotFound(op.Pool)
 		return k
@@ -69,7 +69,7 @@ func (k *takeCheck) shadowed(part *TakePart) bool { return part.Shadow || k.pool
 func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
-	c := k.newLimitCheck(t.flowOn(l.categoryTrack(part.Category)), need{
+	c := k.s.newLimitCheck(t.flowOn(l.categoryTrack(part.Category)), need{
 		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category, Slotless: true}, noWait: true, single: true,
 		turnless: true, seq: notWaiting,
 	}, k.at)
@@ -235,7 +235,7 @@ func (k *takeCheck) charges(i int) bool {
 
 // chargeKeys charges the part's KEY buckets, except those that have no room for it.
 func (k *takeCheck) chargeKeys(part *TakePart) {
-	for b := range k.pool.buckets.View(k.t).Named(part.scopes()&limit.KeyScope, part.usage(), part.Buckets, part.Key) {
+	for b := range k.pool.buckets.View(k.s.t).Named(part.scopes()&limit.KeyScope, part.usage(), part.Buckets, part.Key) {
 		if _, isNew := b.NewKey(); !isNew || k.pool.roomFor(part, &b, 0) {
 			b.Overdraw(b.Charge())
 		}
@@ -245,19 +245,19 @@ func (k *takeCheck) chargeKeys(part *TakePart) {
 // charge charges the part's POOL and TENANT buckets.
 func (k *takeCheck) charge(part *TakePart) {
 	t := k.tenant(part.Tenant)
-	own := t.charged(part, k.t)
+	own := t.charged(part, k.s.t)
 	if own {
-		k.register(t)
+		k.s.register(t)
 	}
-	defer k.emitBudgets(k.watchBudgets(t, part.Category))
-	for b := range k.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
+	defer k.s.emitBudgets(k.s.watchBudgets(t, part.Category))
+	for b := range k.s.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
 		b.Take(b.Charge())
 	}
 	t.markCharged()
 	t.touch("")
 	if own {
-		k.noteIdle(t)
-		k.fair.requeueTenant(t)
+		k.s.noteIdle(t)
+		k.s.fair.requeueTenant(t)
 	}
 }
 
@@ -269,11 +269,11 @@ func (k *takeCheck) noteProtected(part *TakePart) {
 	if part.Tenant == "" || !t.mayRegister(l, k.at) {
 		return
 	}
-	for b := range k.pool.buckets.View(k.t).Named(limit.PoolScope, part.usage(), part.Buckets, "") {
-		k.noteUse(t.flow(l), &b, b.Charge(), true)
+	for b := range k.pool.buckets.View(k.s.t).Named(limit.PoolScope, part.usage(), part.Buckets, "") {
+		k.s.noteUse(t.flow(l), &b, b.Charge(), true)
 	}
 	if t.registered() {
-		k.noteIdle(t)
+		k.s.noteIdle(t)
 	}
 }
 

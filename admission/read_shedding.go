@@ -93,7 +93,7 @@ func (s *State) Wants(pool, tenant string) bool {
 
 // shedView is the working state for one shedding report.
 type shedView struct {
-	*State
+	s    *State
 	pool *pool
 	at   Instant
 	w    Wall
@@ -109,7 +109,7 @@ type shedView struct {
 }
 
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
-	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
+	v := &shedView{s: s, pool: p, at: max(at, s.t), w: w}
 	p.reservation().findHeld(v)
 	return v
 }
@@ -275,7 +275,7 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 		return Absent
 	}
 	var c limitCheck
-	c.begin(v.State, f, n, v.at)
+	c.begin(v.s, f, n, v.at)
 	c = v.pool.reservation().checkHeld(v, c)
 	if c.reason == ReasonNone || f.queued == [2]int64{} && !f.has(fromEntries) {
 		return Absent

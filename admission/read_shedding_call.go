@@ -17,7 +17,7 @@ func (v *shedView) callReason(f *flow, why Reason) Reason {
 	if !v.asked(f) || !f.has(fromEntries) {
 		return why
 	}
-	if v.permits.nodeFull(v.call.op.Node, f.tenant) {
+	if v.s.permits.nodeFull(v.call.op.Node, f.tenant) {
 		why = firstReason(why, NodeCap)
 	}
 	if why == ReasonNone && v.call.refused == ReasonNone && v.cycleCapped(f) {
@@ -77,7 +77,7 @@ func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 	if v.call.op.Tenant != "" {
 		moveAll(v.pool.tenant(v.call.op.Tenant))
 	} else {
-		v.permits.fullOn(v.call.op.Node, v.pool, moveAll)
+		v.s.permits.fullOn(v.call.op.Node, v.pool, moveAll)
 		for _, key := range v.call.cycleCapped {
 			if key.lane == l.name {
 				move(v.flowOf(key))
@@ -95,7 +95,7 @@ func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 
 // flowOf returns the flow that a result names, or an empty one if it no longer exists.
 func (v *shedView) flowOf(key flowKey) *flow {
-	found, ok := v.State.tenants.Get(tenantItem{num: key.tenant})
+	found, ok := v.s.tenants.Get(tenantItem{num: key.tenant})
 	if !ok || found.row.pool.lane(key.lane) == nil {
 		return &flow{}
 	}

@@ -99,7 +99,7 @@ func (setAsideRule) findHeld(v *shedView) {
 	var awaited []awaitedBuckets
 	all := p.anyPoll()
 	all.observes = true
-	v.walk(p, []*poll{all}, &setAsides{}, v.at, func(h head) bool {
+	v.s.walk(p, []*poll{all}, &setAsides{}, v.at, func(h head) bool {
 		why := h.reason(v.at)
 		own, _ := v.searchTrack(h.Flow.track)
 		if v.tracks[own].add(h.class(), h.Source == fromRateWaiters, why); why == ReasonNone || h.entries() && h.lease.Until == 0 {
@@ -150,7 +150,7 @@ func (h *head) reason(now Instant) (why Reason) {
 // checkHeld walks the pool once for all rows.
 func (setAsideRule) checkHeld(v *shedView, c limitCheck) limitCheck {
 	if v.asides == nil {
-		v.asides = new(v.asidesBefore(v.pool, rank{turn: math.MaxInt}, nil, v.at))
+		v.asides = new(v.s.asidesBefore(v.pool, rank{turn: math.MaxInt}, nil, v.at))
 	}
 	c.rank, c.sums = c.flow.rankOf(&c.need), &v.sums
 	c.asides = v.asides.before(c.rank)

@@ -14,14 +14,14 @@ import (
 // does not retain a *DueEntryRow. It fails if the rows are inconsistent.
 func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
 	r := &restorer{
-		State:   NewAt(h.FeatureLevel),
+		s:       NewAt(h.FeatureLevel),
 		tenants: map[uint64]*tenant{},
 		retries: map[RetryPolicy]*RetryPolicy{}, cadences: map[CadencePolicy]*CadencePolicy{},
 		poolOf: map[string]PoolRow{}, names: map[queueName]*queue{},
 	}
-	r.index, r.t, r.w, r.leaseOffset, r.epoch = h.Index, h.T, h.W, h.LeaseOffset, h.Epoch
-	r.grants, r.seq, r.revision, r.appliedAt = h.Grants, h.Seq, h.Revision, h.AppliedAt
-	r.jumps = h.Clock
+	r.s.index, r.s.t, r.s.w, r.s.leaseOffset, r.s.epoch = h.Index, h.T, h.W, h.LeaseOffset, h.Epoch
+	r.s.grants, r.s.seq, r.s.revision, r.s.appliedAt = h.Grants, h.Seq, h.Revision, h.AppliedAt
+	r.s.jumps = h.Clock
 	for row, err := range rows {
 		if err != nil {
 			return nil, err
@@ -36,13 +36,13 @@ func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
 	if err := r.buildIndexes(); err != nil {
 		return nil, err
 	}
-	r.pools.nums = h.Pools
-	return r.State, nil
+	r.s.pools.nums = h.Pools
+	return r.s, nil
 }
 
 // restorer builds a state row by row.
 type restorer struct {
-	*State
+	s       *State
 	built   bool
 	poolOf  map[string]PoolRow
 	tenants map[uint64]*tenant
@@ -60,10 +60,10 @@ type restorer struct {
 func (r *restorer) add(row Row) error {
 	switch row := row.(type) {
 	case PolicyRow:
-		r.policy, r.draining, r.appliedBy = row.Policy, row.Draining, row.AppliedBy
+		r.s.policy, r.s.draining, r.s.appliedBy = row.Policy, row.Draining, row.AppliedBy
 		return nil
 	case RevisionRow:
-		r.revisions = append(r.revisions, row)
+		r.s.revisions = append(r.s.revisions, row)
 		return nil
 	case PoolRow:
 		r.poolOf[row.Name] = row
@@ -123,18 +123,18 @@ func (r *restorer) buildPools() error {
 		return nil
 	}
 	r.built = true
-	if bad := r.policy.Validate(); len(bad) > 0 {
+	if bad := r.s.policy.Validate(); len(bad) > 0 {
 		return fmt.Errorf("policy: %s: %s", bad[0].Field, bad[0].Message)
 	}
-	for _, name := range r.poolNames() {
+	for _, name := range r.s.poolNames() {
 		row, ok := r.poolOf[name]
 		if !ok {
 			return fmt.Errorf("no row for pool %q", name)
 		}
-		p := newPool(name, row.Num, r.featureLevel)
-		r.addPool(p)
-		r.configurePool(p)
-		if err := p.restore(r.effectivePolicy(p), row, r.moment()); err != nil {
+		p := newPool(name, row.Num, r.s.featureLevel)
+		r.s.addPool(p)
+		r.s.configurePool(p)
+		if err := p.restore(r.s.effectivePolicy(p), row, r.s.moment()); err != nil {
 			return fmt.Errorf("pool %q: %w", name, err)
 		}
 	}
@@ -185,7 +185,7 @@ func (tr *track) restore(r TrackRow) {
 }
 
 func (r *restorer) pool(name string) (*pool, error) {
-	if p := r.pools.byName(name); p != nil {
+	if p := r.s.pools.byName(name); p != nil {
 		return p, nil
 	}
 	return nil, fmt.Errorf("unknown pool %q", name)
@@ -232,41 +232,41 @@ func (r *restorer) buildIndexes() error {
 	// Queues with turn 0 wrap around and sort last, so that their routes are already in a ring.
 	slices.SortFunc(r.ready, func(a, b *queueRow) int { return cmp.Compare(a.turn-1, b.turn-1) })
 	for _, row := range r.ready {
-		first, ok := row.firstIn(r.due.queued)
+		first, ok := row.firstIn(r.s.due.queued)
 		if !ok {
 			return fmt.Errorf("ready queue %q/%q has no queued entry", row.route.name, row.group)
 		}
 		row.head, row.first = first.at, first.entry
-		r.due.offer(row.queue)
+		r.s.due.offer(row.queue)
 	}
 	//unordered: each queue is placed by itself
-	for _, route := range r.due.routes.Unordered() {
+	for _, route := range r.s.due.routes.Unordered() {
 		if route.plain != nil {
-			r.due.place(route.plain)
+			r.s.due.place(route.plain)
 		}
 	}
 	//unordered: each queue is placed by itself
-	for _, q := range r.due.otherQueues.Unordered() {
-		r.due.place(q)
+	for _, q := range r.s.due.otherQueues.Unordered() {
+		r.s.due.place(q)
 	}
-	for _, p := range r.pools.list {
-		r.countReserved(p)
+	for _, p := range r.s.pools.list {
+		r.s.countReserved(p)
 		if p.usage.Enabled() {
 			p.usage.EndRestore()
 		}
 	}
-	r.fair.dirty = nil
+	r.s.fair.dirty = nil
 	for _, f := range r.flows {
 		f.dirty = false
-		r.fair.restoreFlow(f)
+		r.s.fair.restoreFlow(f)
 	}
 	slices.SortFunc(r.ended, func(a, b *endedRow) int { return cmp.Compare(a.seq, b.seq) })
 	for _, e := range r.ended {
-		r.permits.insertEnded(e)
+		r.s.permits.insertEnded(e)
 	}
 	slices.SortFunc(r.dones, func(a, b *doneRow) int { return cmp.Compare(a.seq, b.seq) })
 	for _, d := range r.dones {
-		r.insertDone(d)
+		r.s.insertDone(d)
 	}
 	return nil
 }

@@ -15,9 +15,9 @@ import (
 
 func (r *restorer) addLayer(row LayerRow) error {
 	return r.inPool(row.Pool, func(p *pool) error {
-		view := p.buckets.View(r.t)
+		view := p.buckets.View(r.s.t)
 		if t := r.tenants[row.Tenant]; t != nil {
-			view = t.buckets(r.t)
+			view = t.buckets(r.s.t)
 		}
 		return view.RestoreLayer(limit.LayerRow(row))
 	})
@@ -40,7 +40,7 @@ func (r *restorer) addReceipt(row ReceiptRow) error {
 func (r *restorer) addPutRow(row PutRow) error {
 	p, err := r.pool(row.Pool)
 	if err == nil {
-		r.addOverride(&overrideRow{p, row.Tenant})
+		r.s.addOverride(&overrideRow{p, row.Tenant})
 	}
 	return err
 }
@@ -55,7 +55,7 @@ func (r *restorer) addTenant(row TenantRow) error {
 		return fmt.Errorf("tenant %q: %w", row.ID, err)
 	}
 	t := p.tenant(row.ID)
-	r.insertTenant(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, evictable: row.Spare, account: account}, row.Num)
+	r.s.insertTenant(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, evictable: row.Spare, account: account}, row.Num)
 	t.indexIdle()
 	r.tenants[row.Num] = t
 	return nil
@@ -79,7 +79,7 @@ func (r *restorer) addFlow(row FlowRow) error {
 		}
 	}
 	own.sources[fromEntries].tokensDue, own.sources[fromWaiters].tokensDue = row.EntryTokensDue, row.WaiterTokensDue
-	r.fair.addFlow(f, own)
+	r.s.fair.addFlow(f, own)
 	if own.reportedUntil != 0 {
 		f.tenant.pool.reports.Set(flowTimer{own.reportedUntil, f})
 		f.tenant.reports++
@@ -96,7 +96,7 @@ func (r *restorer) addPausedGroup(row PausedGroupRow) error {
 	if t == nil || row.Group == "" {
 		return fmt.Errorf("group %q of tenant %d, which is unknown or has no such", row.Group, row.Tenant)
 	}
-	r.due.insertPausedGroup(pausedGroup{t, row.Group})
+	r.s.due.insertPausedGroup(pausedGroup{t, row.Group})
 	return nil
 }
 
@@ -108,12 +108,12 @@ func (r *restorer) addQueue(row QueueRow) error {
 	if Reason(row.Parking.Reason) >= reasonCount {
 		return fmt.Errorf("unknown reason %d", row.Parking.Reason)
 	}
-	q := r.due.queueOf(queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}})
+	q := r.s.due.queueOf(queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}})
 	q.row = &queueRow{
 		queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}, parking: parking{row.RecheckAt, row.ParkedOn, row.Parking}, arrival: row.Arrival,
 		freedAt: row.FreedAt,
 	}
-	r.due.dueQueues.Set(q.row.item())
+	r.s.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
 	return nil
 }
@@ -145,12 +145,12 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 	key := queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}}
 	if e.state != entryQueued {
 		e.queue = r.named(key)
-		r.due.insertEntry(e)
+		r.s.due.insertEntry(e)
 		return nil
 	}
-	e.queue = r.due.queueOf(key)
-	r.due.insertEntry(e)
-	r.due.link(e)
+	e.queue = r.s.due.queueOf(key)
+	r.s.due.insertEntry(e)
+	r.s.due.link(e)
 	return nil
 }
 
@@ -199,10 +199,10 @@ func (r *restorer) addPermit(row PermitRow) error {
 		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Only: row.Only, Slotless: row.Uncounted},
 		billed: row.Billed, billedUnit: row.BilledIn, holdUntil: row.HoldUntil,
 	}
-	if p.entry != "" && !p.cancelled && r.due.claimed(permitRef{permit: p}) == nil {
+	if p.entry != "" && !p.cancelled && r.s.due.claimed(permitRef{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
 	}
-	r.insertPermit(p)
+	r.s.insertPermit(p)
 	return nil
 }
 
@@ -211,14 +211,14 @@ func (r *restorer) addPart(row PartRow) error {
 		cancelled: row.Cancelled, token: row.Token, fence: row.Fence, entry: row.Entry, occurrence: row.Letter,
 		permit: permitKey{row.Token.Index, row.Permit},
 	}
-	p := r.permits.get(part.permit)
+	p := r.s.permits.get(part.permit)
 	if p == nil || !p.batch {
 		return fmt.Errorf("no batch at position %d", row.Permit)
 	}
-	if !part.cancelled && r.due.claimed(permitRef{p, part}) == nil {
+	if !part.cancelled && r.s.due.claimed(permitRef{p, part}) == nil {
 		return fmt.Errorf("claims unknown entry %q", part.entry)
 	}
-	r.permits.parts.Set(partItem{part.token.key(), part})
+	r.s.permits.parts.Set(partItem{part.token.key(), part})
 	return nil
 }
 
@@ -235,7 +235,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 			row.TTL, row.MaxHold, row.Nonce, row.Worker, row.LockKey, row.DedupeKey, row.Settle,
 		},
 	}
-	r.insertWaiter(w, &waiterRow{
+	r.s.insertWaiter(w, &waiterRow{
 		waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{until: row.ParkedUntil, key: row.ParkedOn, ParkingRow: row.Parking},
 		freedAt: row.FreedAt,
 	})
@@ -262,7 +262,7 @@ func (r *restorer) addRequest(row RequestRow) error {
 	}
 	var live []idempotency.Permit
 	for _, token := range row.Tokens {
-		if r.permits.lookup(token).permit != nil {
+		if r.s.permits.lookup(token).permit != nil {
 			live = append(live, token.held())
 		}
 	}
@@ -298,18 +298,18 @@ func (r *restorer) addStreamRow(row Row) error {
 	case StreamRow:
 		return r.inPool(row.Pool, func(p *pool) error { return p.events.Restore(row.First) })
 	case EventRow:
-		if _, err := streamOf(r.pools.byName(row.Pool), row.Pool); err != nil {
+		if _, err := streamOf(r.s.pools.byName(row.Pool), row.Pool); err != nil {
 			return err
 		}
 		return r.inPool(row.Pool, func(p *pool) error { return p.events.RestoreEvent(row.Event) })
 	case ConsumerRow:
-		p := r.pools.byName(row.Pool)
+		p := r.s.pools.byName(row.Pool)
 		if p == nil || !p.events.Exists() {
 			return fmt.Errorf("pool %q has no stream", row.Pool)
 		}
 		p.events.Commit(row.Consumer)
 	case OpenPauseRow:
-		log, err := streamOf(r.pools.byName(row.Pool), row.Pool)
+		log, err := streamOf(r.s.pools.byName(row.Pool), row.Pool)
 		if err != nil {
 			return err
 		}

@@ -48,10 +48,18 @@ func (c *callTimer) needed(until admission.Instant, t *term) bool {
 
 // callTimers are the running timers, earliest first. waits.mu guards them.
 type callTimers struct {
-	running *btree.BTreeG[*callTimer]
+	running timerQueue
 	lastSeq uint64
 	// earlier receives when a timer becomes the first.
 	earlier chan struct{}
+}
+
+// timerQueue hides the B-tree's type, which every importer would otherwise compile again.
+type timerQueue interface {
+	Len() int
+	Set(*callTimer) (*callTimer, bool)
+	Delete(*callTimer) (*callTimer, bool)
+	Min() (*callTimer, bool)
 }
 
 func newCallTimers() callTimers {

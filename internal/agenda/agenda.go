@@ -10,10 +10,18 @@ import (
 
 // Agenda is guarded by its owner's lock, except for Wake and Woken.
 type Agenda[T comparable] struct {
-	tree *btree.BTreeG[T]
+	tree sorted[T]
 	// at is an item's time, which is zero while it is not in the agenda.
 	at   func(T) *time.Time
 	wake chan struct{}
+}
+
+// sorted hides the B-tree's type, which every importer would otherwise compile again.
+type sorted[T any] interface {
+	Set(T) (T, bool)
+	Delete(T) (T, bool)
+	Min() (T, bool)
+	Scan(func(T) bool)
 }
 
 // New returns an empty agenda. compare orders items with the same time.

@@ -41,7 +41,7 @@ type group struct {
 	held    int
 	tenants map[string]*tenant
 	// queue has the tenants that want a place, those with the fewest first. It is made on first use.
-	queue *btree.BTreeG[*tenant]
+	queue tenantQueue
 }
 
 type tenant struct {
@@ -51,6 +51,14 @@ type tenant struct {
 	backlog       list.List // of *Ticket
 	// turn orders tenants that hold equally many. It is 0 outside the group's queue.
 	turn uint64
+}
+
+// tenantQueue hides the B-tree's type, which every importer would otherwise compile again.
+type tenantQueue interface {
+	Len() int
+	Set(*tenant) (*tenant, bool)
+	Delete(*tenant) (*tenant, bool)
+	Min() (*tenant, bool)
 }
 
 func tenantLess(a, b *tenant) bool {

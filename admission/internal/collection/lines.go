@@ -9,6 +9,8 @@ type Lines[K comparable, T any] struct {
 	rest   Tree[T]
 	lineOf func(T) K
 	less   func(a, b T) bool
+	// next searches rest. It is a field, for the reason that [Tree] gives.
+	next func(T) (T, bool)
 }
 
 // NewLines returns an empty set. lineLess may be any total order: no result depends on it.
@@ -19,7 +21,8 @@ func NewLines[K comparable, T any](less func(a, b T) bool, lineOf func(T) K, lin
 		}
 		return less(a, b)
 	})
-	return Lines[K, T]{Firsts: NewTree(less), rest: rest, lineOf: lineOf, less: less}
+	next := func(item T) (T, bool) { return AtOrAfter(rest, item) }
+	return Lines[K, T]{Firsts: NewTree(less), rest: rest, lineOf: lineOf, less: less, next: next}
 }
 
 // Len returns the number of items in all lines.
@@ -61,7 +64,7 @@ func (l *Lines[K, T]) Delete(item T) {
 		return
 	}
 	line := l.lineOf(item)
-	next, ok := AtOrAfter(l.rest, item)
+	next, ok := l.next(item)
 	if !ok || l.lineOf(next) != line {
 		l.first.Delete(line)
 		return

@@ -7,7 +7,8 @@ import (
 )
 
 // Tree is a B-tree whose copies share their nodes. It is an interface to keep builds fast:
-// Go compiles every method of a generic type again in each package that can reach it.
+// Go compiles every method of a generic type again in each package that can reach it. For the same
+// reason, no method of a generic type should call the functions of this file, which name the B-tree.
 type Tree[T any] interface {
 	Len() int
 	Get(key T) (T, bool)

@@ -68,8 +68,8 @@ type Queue[F any] struct {
 	clock
 }
 
-// Clear removes all flows and keeps the virtual time.
-func (q *Queue[F]) Clear() {
+// Clear removes all flows and keeps the virtual time. It is not a method, for the reason that [collection.Tree] gives.
+func Clear[F any](q *Queue[F]) {
 	clear(q.lens[:])
 	for src := range q.sources {
 		q.sources[src] = collection.NewTree(func(a, b Position[F]) bool {

@@ -20,7 +20,7 @@ type server struct {
 
 func newServer() *server {
 	s := &server{}
-	s.Clear()
+	Clear(&s.Queue)
 	return s
 }
 
