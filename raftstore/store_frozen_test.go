@@ -77,6 +77,65 @@ func TestFrozenLevel3BackupRestores(t *testing.T) {
 	wantFrozen(t, "level3-backup", n.contents()+n.budgets())
 }
 
+// afterLevel4 is afterRecording for the files of level 4.
+var afterLevel4 = time.Date(2026, 12, 30, 12, 0, 0, 0, time.UTC)
+
+func TestFrozenLevel4DirectoriesOpen(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"level4-datadir", "level4-upgraded-datadir", "level4-proxy-datadir", "level4-clock-datadir"} {
+		t.Run(name, func(t *testing.T) {
+			dir := unpack(t, filepath.Join("testdata", name+".tar.zst"))
+			n := startNode(t, Config{Dir: dir}, clock.NewManual(afterLevel4))
+			wantFrozen(t, name, n.contents()+n.budgets()+n.records())
+		})
+	}
+}
+
+func TestFrozenLevel4BackupRestores(t *testing.T) {
+	t.Parallel()
+	cfg := SeedConfig{Dir: t.TempDir(), Now: afterLevel4}
+	if _, err := Restore(t.Context(), cfg, filepath.Join("internal", "format", "testdata", "level4", "level4-backup.bin")); err != nil {
+		t.Fatal(err)
+	}
+	n := startNode(t, Config{Dir: cfg.Dir}, clock.NewManual(afterLevel4))
+	wantFrozen(t, "level4-backup", n.contents()+n.budgets()+n.records())
+}
+
+// records lists the ledger, the finished jobs, and the adaptive limits that apply to acme's endpoint.
+func (n *node) records() string {
+	n.t.Helper()
+	var b strings.Builder
+	image := n.Image()
+	n.View(func(st *admission.State, at admission.Instant, wall admission.Wall) {
+		policy, _, _ := st.Policy()
+		for _, pool := range policy.Pools {
+			ledger, _ := image.Usage(pool.Name)
+			for day := range ledger.Days() {
+				for row := range day.Rows("") {
+					fmt.Fprintf(&b, "usage of %s/%s %q until %d: %d grants, %d done, %d failed, %d throttled, %d µs, cost %d",
+						pool.Name, row.Tenant, row.Keys, day.End, row.Grants, row.Done, row.Failed, row.Throttled, row.SlotMicros, row.Cost)
+					for _, m := range row.Meters {
+						fmt.Fprintf(&b, ", %s %d", m.Name, m.Amount)
+					}
+					b.WriteByte('\n')
+				}
+			}
+			finished, _ := st.ListFinished(at, pool.Name, admission.FinishedFilter{}, 100)
+			for _, job := range finished.Jobs {
+				fmt.Fprintf(&b, "finished %s/%s/%s: outcome %d %q at %d\n", pool.Name, job.Tenant, job.Key, job.Outcome, job.FailureCode, job.FinishedAt)
+			}
+			keys := admission.NewKeys(map[string]string{"endpoint": "acme.example.com"})
+			explained, _ := st.Explain(at, wall, &admission.ExplainQuery{Request: admission.Acquire{Pool: pool.Name, Tenant: "acme", Cost: 1, Keys: keys}})
+			for _, l := range explained.Limits {
+				if l.Adaptive.Limit > 0 {
+					fmt.Fprintf(&b, "%s/%s has learned the limit %d\n", pool.Name, l.Name, l.Adaptive.Limit)
+				}
+			}
+		}
+	})
+	return b.String()
+}
+
 // budgets lists what the tenant acme has left in its buckets.
 func (n *node) budgets() string {
 	var b strings.Builder

@@ -17,6 +17,8 @@ func TestFrozenSnapshotsRestore(t *testing.T) {
 		"level2/restored-snapshot.bin": {Index: 58},
 		"level3/node-snapshot.bin":     {Index: 16389, Digest: 0x06302f2863a31e77},
 		"level3/restored-snapshot.bin": {Index: 16620},
+		"level4/node-snapshot.bin":     {Index: 16389, Digest: 0xf5fadbbe412c52e2},
+		"level4/restored-snapshot.bin": {Index: 16725},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := readFrozenFile(t, name)
@@ -36,7 +38,7 @@ func TestFrozenSnapshotsRestore(t *testing.T) {
 
 // `admitd restore` wrote each restored-snapshot.bin from that level's backup, and reported the first fence.
 func TestFrozenBackupForksAsReleased(t *testing.T) {
-	for level, firstFence := range map[string]int64{"level2": 1798272078966064, "level3": 1798512179541776} {
+	for level, firstFence := range map[string]int64{"level2": 1798272078966064, "level3": 1798512179541776, "level4": 1798630277712833} {
 		backup := readFrozenFile(t, level+"/"+level+"-backup.bin")
 		state, err := ReadBackup(bytes.NewReader(backup), int64(len(backup)))
 		if err != nil {
