@@ -67,6 +67,8 @@ type fsm struct {
 	entries uint64
 	bytes   int64
 	backlog backlogGrowth
+	// raised is set while a restart would replay entries of an earlier feature level.
+	raised atomic.Bool
 }
 
 // ApplyBatch applies committed entries. A response is nil or an error.
@@ -102,7 +104,7 @@ func (f *fsm) apply(l *raft.Log) error {
 	if err != nil {
 		return f.stop(l.Index, err)
 	}
-	level := f.st.FeatureLevel()
+	level, isFirst := f.st.FeatureLevel(), f.st.Index() == 0
 	f.mu.Lock()
 	results := f.st.Apply(entry)
 	f.mu.Unlock()
@@ -113,6 +115,7 @@ func (f *fsm) apply(l *raft.Log) error {
 		if err := f.upgraded(f.st.FeatureLevel()); err != nil {
 			return f.stop(l.Index, err)
 		}
+		f.raised.Store(!isFirst) // the first entry of a new cluster sets its level
 	}
 	f.entries++
 	f.bytes += int64(len(l.Data))
@@ -161,6 +164,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.entries, f.bytes = 0, 0
+	f.raised.Store(false)
 	write := format.WriteSnapshot
 	if f.backlog.urgent.Load() {
 		write = format.WriteUrgentSnapshot
@@ -171,6 +175,9 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 		image: f.st.Snapshot(), results: f.digests.Last.Digest, clk: f.clk, took: f.metrics.snapshotSeconds.Observe,
 	}, nil
 }
+
+// wantsSnapshot reports whether a snapshot is due however little the log has grown, and however recent the last one is.
+func (f *fsm) wantsSnapshot() bool { return f.backlog.urgent.Load() || f.raised.Load() }
 
 // Restore replaces the state by a snapshot's, or changes nothing.
 func (f *fsm) Restore(r io.ReadCloser) error {
@@ -190,6 +197,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	f.st, f.replay.base = st, st.Index()
 	f.digests.Reset(format.Check{Index: st.Index(), Digest: results})
 	f.entries, f.bytes = 0, 0
+	f.raised.Store(false)
 	f.backlog.reset(st.EntryCount())
 	f.metrics.appliedIndex.Set(float64(st.Index()))
 	f.seen.Store(f.opened())

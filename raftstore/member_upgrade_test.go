@@ -45,6 +45,42 @@ func TestExistingDataKeepsItsLevelUntilUpgraded(t *testing.T) {
 	wantLevel(admission.Level2)
 }
 
+func TestEveryMemberTakesASnapshotAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 3, 3)
+	for _, n := range c.nodes {
+		n.cfg.maxLevel = admission.Level2
+		n.begin()
+	}
+	c.leader().applyPolicy(testPolicy())
+	c.agree()
+	for _, n := range c.nodes {
+		if taken, err := n.snapshots.Whole(); len(taken) > 0 || err != nil {
+			t.Fatalf("a new cluster has the snapshots %v (%v)", taken, err)
+		}
+	}
+	for _, n := range c.nodes {
+		n.kill()
+		n.cfg.maxLevel = admission.Level3
+		n.comeBack()
+	}
+	var before uint64
+	c.eventually("upgraded", func() bool {
+		leader := c.leader()
+		if leader.featureLevel() == admission.Level2 {
+			before = leader.fsm.index()
+		}
+		_, err := leader.Do(t.Context(), Request{Op: admission.Upgrade{Level: admission.Level3}})
+		return err == nil
+	})
+	for _, n := range c.nodes {
+		c.eventually("a snapshot covers the upgrade", func() bool {
+			taken, _ := n.snapshots.Whole()
+			return len(taken) > 0 && taken[0].Index > before
+		})
+	}
+}
+
 func TestUpgradeNeedsEveryMember(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 4, 3)

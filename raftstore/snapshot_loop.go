@@ -39,7 +39,7 @@ func (g *backlogGrowth) reset(size int) {
 
 // snapshotLoop takes a snapshot when the log has grown by enough since the
 // last, until the store closes. Large states take long to write, so it leaves
-// time between two, except during a bulk load.
+// time between two, except during a bulk load and after an upgrade.
 func (s *Store) snapshotLoop() {
 	var last, took time.Duration
 	timer := s.clk.NewTimer(s.clk.Now(), never)
@@ -52,7 +52,7 @@ func (s *Store) snapshotLoop() {
 		case <-timer.C():
 		}
 		start := s.clk.Now()
-		if wait := last + (snapshotShare-1)*took - start.Mono; wait > 0 && !s.fsm.backlog.urgent.Load() {
+		if wait := last + (snapshotShare-1)*took - start.Mono; wait > 0 && !s.fsm.wantsSnapshot() {
 			timer.Reset(start, wait)
 			continue
 		}
@@ -85,7 +85,7 @@ func (s *Store) takeSnapshot() (postponed bool) {
 // noteGrowth asks for a snapshot if the log has grown enough. While a start still applies
 // what the log held it does not: the next start would have to apply the rest again.
 func (s *Store) noteGrowth(entries uint64, bytes int64) {
-	enough := entries >= s.cfg.SnapshotEntries || bytes >= s.cfg.SnapshotBytes || s.fsm.backlog.urgent.Load()
+	enough := entries >= s.cfg.SnapshotEntries || bytes >= s.cfg.SnapshotBytes || s.fsm.wantsSnapshot()
 	if enough && s.fsm.seen.Load() >= s.held {
 		notify(s.grown)
 	}
