@@ -59,7 +59,7 @@ func newCommand(lookup func(string) (string, bool)) *cobra.Command {
 			return usageError{err}
 		}
 		if check {
-			return checkConfig(cmd.OutOrStdout(), cfg)
+			return checkConfig(cmd.OutOrStdout(), cmd.ErrOrStderr(), cfg)
 		}
 		if err := cfg.Validate(); err != nil {
 			return usageError{err}
@@ -80,11 +80,14 @@ func newCommand(lookup func(string) (string, bool)) *cobra.Command {
 	return cmd
 }
 
-func checkConfig(out io.Writer, cfg config.Config) error {
+func checkConfig(stdout, stderr io.Writer, cfg config.Config) error {
 	if err := node.Check(cfg); err != nil {
 		return usageError{err}
 	}
-	_, err := fmt.Fprintln(out, "the configuration is valid")
+	if warning := cfg.Warning(); warning != "" {
+		_, _ = fmt.Fprintln(stderr, "warning:", warning)
+	}
+	_, err := fmt.Fprintln(stdout, "the configuration is valid")
 	return err
 }
 
@@ -94,6 +97,9 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 	log, err := logging.New(stderr, cfg.LogLevel, cfg.LogFormat)
 	if err != nil {
 		return usageError{err}
+	}
+	if warning := cfg.Warning(); warning != "" {
+		log.Warn("check the configuration", "problem", warning)
 	}
 	manageProcessors(lookup)
 	started := make(chan struct{})

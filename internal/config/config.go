@@ -36,6 +36,8 @@ type Config struct {
 	BackupDir      string        `yaml:"backup_dir"`
 	BackupInterval time.Duration `yaml:"backup_interval"`
 	BackupKeep     int           `yaml:"backup_keep"`
+	// backupDirCleared is set if BackupDir was given, but empty.
+	backupDirCleared bool
 
 	// TLSCert and TLSKey encrypt the API and the HTTP side. Empty means plain text,
 	// on loopback only unless InsecurePlaintext is set.

@@ -8,7 +8,8 @@ import (
 )
 
 // An empty value usually comes from an unset template variable or a list that was commented out. Where
-// it would turn a protection off, it is an error: only leaving the setting out does that.
+// it would turn a protection off, it is an error: only leaving the setting out does that. backup_dir only
+// warns, because the shipped service files set it and an empty override is how users turn it off.
 
 const emptyEffect = "empty-effect"
 
@@ -25,4 +26,26 @@ func checkEmpty(flag *pflag.Flag, text string) error {
 		return fmt.Errorf("is empty, which would %s; give it a value, or leave the setting out", effect[0])
 	}
 	return nil
+}
+
+// clearable is a string setting that may be empty, and records when it was given so.
+type clearable struct {
+	value   *string
+	cleared *bool
+}
+
+func (c clearable) Type() string   { return "string" }
+func (c clearable) String() string { return *c.value }
+
+func (c clearable) Set(text string) error {
+	*c.value, *c.cleared = text, text == ""
+	return nil
+}
+
+// Warning returns what an operator should know of settings that are valid, or "".
+func (c Config) Warning() string {
+	if c.backupDirCleared {
+		return "backup_dir is empty, so no scheduled backups are taken"
+	}
+	return ""
 }

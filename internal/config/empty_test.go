@@ -51,7 +51,7 @@ func refusesEmpty[C any](t *testing.T, f form[C], keys ...string) {
 }
 
 func TestEmptySettingsTurnNoProtectionOff(t *testing.T) {
-	refusesEmpty(t, nodeForm, "tls_cert", "tls_client_ca", "tokens_file", "backup_dir")
+	refusesEmpty(t, nodeForm, "tls_cert", "tls_client_ca", "tokens_file")
 	refusesEmpty(t, sidecarForm, "ca_cert")
 	refusesEmpty(t, proxyForm, "tls_cert", "ca_cert", "keys_file", "allow_paths", "tenant_header", "cluster", "policy_file")
 	wantEmptyError(t, "http_read_only", loadError(t, nodeForm, "http_read_only:", ""))
@@ -65,5 +65,18 @@ func TestEmptySettingsTurnNoProtectionOff(t *testing.T) {
 	}
 	if err := loadError(t, sidecarForm, `http_addr: ""`, "", "--http-addr="); err != nil {
 		t.Errorf("an empty http_addr disables the sidecar's HTTP port: got %v", err)
+	}
+}
+
+func TestAnEmptyBackupDirWarns(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	for text, warns := range map[string]bool{"backup_dir:": true, `backup_dir: ""`: true, "backup_dir: /x": false, "log_level: info": false} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		cfg, err := Load(file, func(string) (string, bool) { return "", false }, pflag.NewFlagSet("", pflag.ContinueOnError))
+		if err != nil || (cfg.Warning() != "") != warns {
+			t.Errorf("%s: error %v, warning %q", text, err, cfg.Warning())
+		}
 	}
 }

@@ -87,7 +87,7 @@ func set(flag *pflag.Flag, node *yaml.Node) error {
 	}
 	text := strings.Join(texts, ",")
 	err := checkEmpty(flag, text)
-	if err != nil || texts == nil && !isList {
+	if emptyByDefault := flag.Value.Type() == "string" && flag.DefValue == ""; err != nil || texts == nil && !isList && !emptyByDefault {
 		return err
 	}
 	switch flag.Value.Type() {

@@ -44,6 +44,9 @@ func TestEveryKeyHasAFlag(t *testing.T) {
 func checkFlags[C any](t *testing.T, f form[C]) {
 	t.Helper()
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[C]()) {
+		if !field.IsExported() {
+			continue
+		}
 		var cfg C
 		name, value := strings.ReplaceAll(field.Tag.Get("yaml"), "_", "-"), "1"
 		if field.Type.Name() == "Duration" {

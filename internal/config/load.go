@@ -24,7 +24,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.BoolVar(&c.Profiles, "profiles", c.Profiles, "serve pprof profiles at /debug/pprof on --http-addr")
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy file to apply on the first start (default: a sample policy)")
 
-	f.StringVar(&c.BackupDir, "backup-dir", c.BackupDir, "directory for scheduled backups (default: none are taken)")
+	f.Var(clearable{&c.BackupDir, &c.backupDirCleared}, "backup-dir", "directory for scheduled backups (default: none are taken)")
 	f.DurationVar(&c.BackupInterval, "backup-interval", c.BackupInterval, "time between scheduled backups")
 	f.IntVar(&c.BackupKeep, "backup-keep", c.BackupKeep, "number of scheduled backups to keep")
 
@@ -56,7 +56,6 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 		"tls-client-ca":  "turn the check of client certificates off",
 		"tokens-file":    "turn bearer tokens and roles off",
 		"http-read-only": "allow writes over HTTP",
-		"backup-dir":     "turn scheduled backups off",
 	})
 }
 
