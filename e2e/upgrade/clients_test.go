@@ -96,6 +96,21 @@ func (c *cluster) checkSliding(v version) {
 	c.mustAdmitctl(v, strings.Fields("due schedule sliding --tenant acme --in 1h --lock order --ordered --key "+client.NewRequestID())...)
 }
 
+// checkConcurrent fills a concurrent bucket, signals to an adaptive one and reads the ledger. It needs feature level 4.
+func (c *cluster) checkConcurrent(v version) {
+	c.t.Helper()
+	tenant := client.NewRequestID()
+	acquire := strings.Fields("acquire gpus --cost 5 --keys endpoint=a --wait 200ms --tenant " + tenant)
+	token := c.mustAdmitctl(v, acquire...)
+	if _, err := c.admitctl(v, acquire...); err == nil || !strings.Contains(err.Error(), "POOL_CAP") {
+		c.t.Errorf("%s admitctl: a request for 5 of the last 3 tokens got %v, want POOL_CAP", v.name, err)
+	}
+	c.mustAdmitctl(v, "release", token, "--overloaded")
+	if out := c.mustAdmitctl(v, "usage", "gpus", "--tenant", tenant); !strings.Contains(out, tenant) {
+		c.t.Errorf("%s admitctl usage: output lacks the tenant:\n%s", v.name, out)
+	}
+}
+
 // checkGoClient makes calls that the release has, with and without a session.
 func (c *cluster) checkGoClient() {
 	c.t.Helper()

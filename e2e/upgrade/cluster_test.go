@@ -54,7 +54,7 @@ func startCluster(t *testing.T, dir string, v version) *cluster {
 	c.mustAdmitctl(v, "policy", "apply", c.policy)
 	// A new cluster has its level by its first write. A level 1 binary does not report one.
 	c.level = max(int(c.status(c.Leader()).GetFeatureLevel()), 1)
-	for level := 2; level <= min(c.level, 3); level++ {
+	for level := 2; level <= c.level; level++ {
 		c.addPools(v, fmt.Sprintf("testdata/level%d.yaml", level))
 	}
 	return c

@@ -23,18 +23,27 @@ const timeout = 3 * time.Minute
 // version is one build of the programs.
 type version struct{ name, admitd, admitctl string }
 
-// TestRollingUpgrade upgrades, rolls back and upgrades again as docs/operate/upgrade.md
-// describes, while workers send through nginx. If the release is below the latest
-// feature level, it then raises the level.
-func TestRollingUpgrade(t *testing.T) {
+func versions(t *testing.T) (release, current version) {
+	t.Helper()
 	bin := os.Getenv(releaseEnv)
 	if bin == "" {
 		t.Skipf("%s is not set: run make upgrade-test", releaseEnv)
 	}
-	t.Cleanup(harness.RemoveBinaries)
-	release := version{"release", filepath.Join(bin, "admitd"), filepath.Join(bin, "admitctl")}
-	current := version{"current", harness.Binary(t, "admitd"), harness.Binary(t, "admitctl")}
+	release = version{"release", filepath.Join(bin, "admitd"), filepath.Join(bin, "admitctl")}
+	current = version{"current", harness.Binary(t, "admitd"), harness.Binary(t, "admitctl")}
+	return release, current
+}
 
+func TestMain(m *testing.M) {
+	defer harness.RemoveBinaries()
+	m.Run()
+}
+
+// TestRollingUpgrade upgrades, rolls back and upgrades again as docs/operate/upgrade.md
+// describes, while workers send through nginx. If the release is below the latest
+// feature level, it then raises the level.
+func TestRollingUpgrade(t *testing.T) {
+	release, current := versions(t)
 	dir := harness.Folder(t)
 	c := startCluster(t, dir, release)
 	released, latest := c.level, int(admission.LatestLevel())
@@ -60,6 +69,10 @@ func TestRollingUpgrade(t *testing.T) {
 		if released >= 3 {
 			c.checkSliding(release)
 			c.checkSliding(current)
+		}
+		if released >= 4 {
+			c.checkConcurrent(release)
+			c.checkConcurrent(current)
 		}
 	}
 	roll := func(v version, nodes ...int) {

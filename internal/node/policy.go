@@ -75,8 +75,10 @@ func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
 	}
 	op := admission.ApplyPolicy{Policy: first, ExpectedRevision: 0, AppliedBy: appliedAtStartup}
 	answers, err := n.store.Do(ctx, raftstore.Request{Op: op})
-	if needsUpgrade(err) && n.cfg.PolicyFile == "" {
-		refillInsteadOfSliding(op.Policy) // the sample must also work below level 3
+	if needsUpgrade(err) {
+		if op.Policy = n.forLevel(first); n.cfg.PolicyFile == "" {
+			refillInsteadOfSliding(op.Policy) // the sample must also work below level 3
+		}
 		answers, err = n.store.Do(ctx, raftstore.Request{Op: op})
 	}
 	if needsUpgrade(err) {
@@ -114,8 +116,11 @@ func (n *Node) ApplyPolicyFile(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	op := admission.ApplyPolicy{Policy: next, ExpectedRevision: admission.AnyRevision, AppliedBy: "(policy_file)", Drain: true, Force: force}
+	op := admission.ApplyPolicy{Policy: n.forLevel(next), ExpectedRevision: admission.AnyRevision, AppliedBy: "(policy_file)", Drain: true, Force: force}
 	answers, err := n.store.Do(ctx, raftstore.Request{Op: op})
+	if needsUpgrade(err) {
+		return fmt.Errorf("apply %s: %w. That command needs a running node, so start with the previous policy file first", n.cfg.PolicyFile, err)
+	}
 	if err != nil {
 		return fmt.Errorf("apply %s: %w", n.cfg.PolicyFile, err)
 	}
@@ -128,6 +133,18 @@ func (n *Node) ApplyPolicyFile(ctx context.Context, force bool) error {
 		n.log.Info("applied the policy file", "policy", res.Revision, "policy_file", n.cfg.PolicyFile)
 	}
 	return nil
+}
+
+// forLevel lets a policy from a newer `admitctl policy init` start a node whose level has not been raised yet.
+func (n *Node) forLevel(p admission.Policy) admission.Policy {
+	var level admission.FeatureLevel
+	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) { level = st.FeatureLevel() })
+	p, omitted := policy.ForLevel(p, level)
+	if len(omitted) > 0 {
+		n.log.Warn("leaving out policy fields that need a higher feature level; to use them, run `admitctl cluster upgrade` and apply the file again",
+			"fields", omitted, "feature_level", level, "policy_file", n.cfg.PolicyFile)
+	}
+	return p
 }
 
 func needsUpgrade(err error) bool {

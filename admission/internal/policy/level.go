@@ -13,6 +13,8 @@ func Level4Field(p Policy) string {
 		case pool.JobURL != "":
 			return "job_url"
 		}
+	}
+	for i := range p.Pools {
 		for _, b := range p.Pools[i].Buckets {
 			if b.AdaptiveMin != 0 {
 				return "adaptive"
