@@ -30,6 +30,7 @@ daemon off; master_process off; pid nginx.pid; error_log stderr;
 events {}
 http {
   access_log access.log;
+  keepalive_requests 1000000;  # the default closes a connection under a test that loops with retries off
   client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
   server {
     listen 127.0.0.1:%d http2;
@@ -100,7 +101,6 @@ async def test_calls_are_unary_without_sessions(node, nginx, proxy, caplog, monk
             async with connect(address, retry_for=0) as client:
                 while "using unary calls" not in caplog.text:
                     await burst(client)
-                    await asyncio.sleep(0.25)  # gRPC can take a second to tell, and nginx closes after 1,000 calls
                 for _ in range(3):
                     await burst(client)
             assert caplog.text.count("using unary calls") == 1
