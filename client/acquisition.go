@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -30,6 +31,8 @@ type acquisition struct {
 	sent   *admitv1.AcquireRequest
 	sentAt time.Time
 	last   Decision
+	// unsent counts the latest attempts in a row that had no room.
+	unsent int
 }
 
 // acquire gets a decision, and waits up to total for a grant. With an error it returns the latest denial, if any.
@@ -120,6 +123,9 @@ func (a *acquisition) send(rpc *call, plan retryPlan) (resp *admitv1.AcquireResp
 		}
 		if resp, err = a.client.sendAcquire(rpc, a.sent, a.detail); a.work.spends() {
 			err = lossBearable(err)
+		}
+		if a.unsent++; !errors.Is(err, errManyWaits) {
+			a.unsent = 0
 		}
 		a.client.waits.noteAttempt(err)
 		return err

@@ -97,21 +97,23 @@ func (o *orphans) run(req *admitv1.AcquireRequest) {
 func (o *orphans) release(req *admitv1.AcquireRequest) bool {
 	ctx, cancel := context.WithTimeout(o.ctx, tryFor)
 	defer cancel()
-	repeat := func(dryRun bool) *admitv1.Decision {
-		again := proto.CloneOf(req)
-		again.MaxWait, again.TotalWait, again.DryRun = nil, nil, dryRun
-		resp, _ := o.calls.Acquire(ctx, again) // the next look retries
-		return resp.GetDecision()
-	}
-	if !repeat(true).GetReplayed() {
+	if !o.repeat(ctx, req, true).GetReplayed() {
 		return false
 	}
-	token := repeat(false).GetPermit().GetToken()
+	token := o.repeat(ctx, req, false).GetPermit().GetToken()
 	if token == "" {
 		return false
 	}
 	_, err := o.calls.Release(ctx, &admitv1.ReleaseRequest{Token: token, Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED})
 	return err == nil
+}
+
+// repeat sends a request once more, without its wait. It returns nil on failure.
+func (o *orphans) repeat(ctx context.Context, req *admitv1.AcquireRequest, dryRun bool) *admitv1.Decision {
+	again := proto.CloneOf(req)
+	again.MaxWait, again.TotalWait, again.DryRun = nil, nil, dryRun
+	resp, _ := o.calls.Acquire(ctx, again)
+	return resp.GetDecision()
 }
 
 // close lets the searches take their first looks, and waits until they have ended.

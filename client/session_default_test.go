@@ -222,3 +222,33 @@ func TestWaitsOutliveSessions(t *testing.T) {
 		r.burst(r.Context(), 300, client.Work{MaxWait: time.Hour})
 	})
 }
+
+func TestAWaitWithoutRoomCollectsALostGrant(t *testing.T) {
+	var broken atomic.Bool
+	handle := func(r *transportRig, method string, stream grpc.ServerStream) error {
+		if broken.Load() {
+			return status.Error(codes.Unavailable, "no")
+		}
+		return serveSession(r, method, stream)
+	}
+	withTransport(t, handle, nil, func(r *transportRig) {
+		// The slot belongs to a request without room, and the others wait until it is fetched.
+		var holder atomic.Pointer[string]
+		var fetched atomic.Bool
+		r.fake.onAcquire = func(_ int, req *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+			d := granted(permit("p", time.Minute))
+			switch id := req.GetRequestId(); {
+			case req.GetDryRun():
+				d.Replayed = holder.CompareAndSwap(nil, &id)
+			case holder.Load() != nil && *holder.Load() == id:
+				d.Replayed = true
+				fetched.Store(true)
+			case !fetched.Load():
+				return stayQueued(req), nil
+			}
+			return d, nil
+		}
+		time.AfterFunc(time.Second, func() { broken.Store(true) })
+		r.burst(r.Context(), 300, client.Work{MaxWait: time.Minute})
+	})
+}

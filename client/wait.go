@@ -30,6 +30,8 @@ const (
 	// maxPolls limits the calls of requests that have no place, and pollSpacing the rate at which they are repeated.
 	maxPolls    = 32
 	pollSpacing = 10 * time.Millisecond
+	// lookAfterUnsent attempts without room, a broken session has been replaced if that is possible.
+	lookAfterUnsent = 4
 )
 
 // waitLimits decide which of a client's requests wait in the cluster. The others wait in the client.
@@ -93,6 +95,9 @@ func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
 	}
 	for {
 		if err := a.ask(ctx, a.wait.NextCall()); errors.Is(err, errManyWaits) {
+			if a.unsent == lookAfterUnsent && a.wasGranted(ctx, ticket) {
+				return a.ask(ctx, 0)
+			}
 			if err := a.awaitChange(ctx, ticket, nil, min(withJitter(afterBreak/2), time.Until(a.wait.Until))); err != nil {
 				a.abandon()
 				return err
@@ -163,6 +168,21 @@ func (a *acquisition) poll(ctx context.Context, ticket *waitlimit.Ticket) (asked
 		}
 	}
 	return true, a.ask(ctx, 0)
+}
+
+// wasGranted reports whether an earlier attempt was granted, and its response lost. The calls that have the room
+// for unary waits may be waiting for that slot.
+func (a *acquisition) wasGranted(ctx context.Context, ticket *waitlimit.Ticket) bool {
+	turn := a.client.waits.polls.Enter(a.work.waitKey())
+	defer turn.Leave()
+	for turn.Status() != waitlimit.Placed {
+		if left := time.Until(a.wait.Until); left <= 0 || a.awaitChange(ctx, ticket, turn.Changed(), left) != nil {
+			return false
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, tryFor)
+	defer cancel()
+	return a.client.orphans.repeat(ctx, a.req, true).GetReplayed()
 }
 
 // awaitChange blocks until the ticket changes, other receives or a time has passed.

@@ -10,7 +10,7 @@ from typing import Any
 
 import grpc
 import pytest
-from concurrency import POLICY, both_clients, eventually, in_event_loop, metric, use_slot
+from concurrency import POLICY, both_clients, eventually, in_event_loop, metric, open_session, use_slot
 from programs import TESTS, Process, run
 
 import admit
@@ -120,6 +120,24 @@ async def test_few_waits_of_a_broken_session_become_unary(node: Process, monkeyp
         assert metric(node, "admit_acquires_open") == 12
         run("admitctl", "release", token)
         await asyncio.gather(*waiters)
+
+
+@in_event_loop
+async def test_a_wait_without_room_collects_a_lost_grant(node: Process, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("admit._rpc._NO_ROOM_PAUSE", (0.1, 0.3))
+    monkeypatch.setattr("admit._session.session.RETRY_BROKEN", 600)
+    token = hold_slot()
+    async with balancer([node]) as (address, connections), admit.AsyncClient(address) as client:
+        await open_session(client, node)
+        waiters = await queue(client, node, 8, calls=8)
+        monkeypatch.setattr("admit._session.multiplexer.UNARY_WAITS", 0)
+        for connection in connections:
+            monkeypatch.setattr(connection, "write", lambda _: None)
+        run("admitctl", "release", token)
+        for connection in connections:
+            connection.close()
+        done, _ = await asyncio.wait(waiters, return_when=asyncio.FIRST_COMPLETED)
+        assert [task.result() for task in done] == [None]
 
 
 @both_clients

@@ -66,6 +66,28 @@ test('when sessions stop working, 256 waits become unary and all finish', { skip
   });
 });
 
+test('a request that finds no room collects the grant that a broken session lost', { skip: noNginx }, async (t) => {
+  const deny = join(dir, 'deny-after-grant');
+  const nginx = await startNginx(node.address, `if (-f ${deny}) { return 404; } grpc_pass ${node.address};`);
+  const balancer = await startBalancer(t, () => nginx.address);
+  const client = await useSession(connect(t, balancer.address), node);
+  const [waiters] = await whileFull(t, async () => {
+    const all = times(300, () => client.permit('one', { tenant, ttlMs: 600_000 }, () => {}));
+    await waiting(300);
+    balancer.sockets.forEach((socket) => socket.cork());
+    return [[all]];
+  });
+  await waiting(299);
+  // The first request has the slot. It retries last, when the others have taken all the room.
+  let failures = 0;
+  t.mock.method(client.keeper.cluster, 'failed', () => (failures++ === 0 ? 1000 : 0));
+  writeFileSync(deny, '');
+  balancer.sockets.forEach((socket) => socket.destroy());
+  let finished = false;
+  void waiters[0].then(() => (finished = true), () => {});
+  await until(() => finished);
+});
+
 test('an outage ends the waits in the client together', async (t) => {
   const client = connect(t, `unix:${join(dir, 'absent.sock')}`, { retryForMs: 100, session: false });
   const sent = t.mock.method(grpc.Client.prototype, 'makeUnaryRequest');

@@ -11,7 +11,7 @@ from ._errors import ShedError
 from ._orphans import Orphans
 from ._places import Key, Places, Ticket
 from ._rpc import Rpc
-from ._wait import Wait
+from ._wait import MAX_WAIT, Wait
 from .v1.admission_service_pb2 import AcquireRequest, AcquireResponse
 
 _MAX_POLLS = 32  # calls in flight of requests that have no place
@@ -96,7 +96,26 @@ class Acquisition:
     def _call(self, wait: Wait | None) -> Awaitable[tuple[Any, float]]:
         self._check_open()
         self._grantable = True
-        return self._owner.rpc.call(self._request, wait=wait, within=self._within, since=self._held_back_at)
+        return self._owner.rpc.call(
+            self._request, wait=wait, within=self._within, since=self._held_back_at, collect=self._collect
+        )
+
+    async def _collect(self) -> tuple[Any, float] | None:
+        """Fetch a grant whose response was lost. The calls that have the room may be waiting for its slot."""
+        again = AcquireRequest()
+        again.CopyFrom(self._request)
+        again.ClearField("max_wait")
+        again.ClearField("total_wait")
+        turn = self._owner.polls.enter((again.pool, again.category, again.tenant, None), self._caller.wake)
+        try:
+            while not turn.placed:
+                await self._sleep(MAX_WAIT)
+            again.dry_run = True
+            response, _ = await self._owner.rpc.call(again, within=self._within)
+            again.dry_run = False
+            return await self._owner.rpc.call(again, within=self._within) if response.decision.replayed else None
+        finally:
+            self._owner.polls.leave(turn)
 
     def _denied(self, response: Any) -> AcquireResponse:
         """Record a denial. Return a fully decoded copy, which does not keep a session's message in memory."""

@@ -3,7 +3,7 @@
 import math
 import random
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 import grpc
@@ -46,18 +46,20 @@ class Rpc:
         retry: bool = True,
         within: float = math.inf,
         since: float = math.inf,
+        collect: Callable[[], Awaitable[tuple[Any, float] | None]] | None = None,
     ) -> tuple[Any, float]:
         """Return the response, and the time at which the successful attempt was sent.
 
         Each attempt may take `timeout` longer than its part of `wait`, and the whole call `within` longer than
         `wait`. Retries also end `within` after the first failure. For a request that has waited in the client
-        `since` some time, the failures of other calls count too.
+        `since` some time, the failures of other calls count too. If there is still no room for an attempt after
+        a pause, `collect` may return the result of an earlier one.
         """
         called = time.monotonic()
         wait_until = wait.until if wait and wait.until > called else called
         backoff = 0.05
         give_up: float | None = None
-        deadline, reloaded = wait_until + within, False
+        deadline, reloaded, unsent = wait_until + within, False, 0
         while True:
             address, sent = self.nodes.current, time.monotonic()
             limit = wait.prepare(request, sent) + timeout if wait else timeout
@@ -67,6 +69,9 @@ class Rpc:
             try:
                 response, trailers = await self._sender.send(address, request, limit)
             except NoRoom:
+                unsent += 1
+                if unsent == 2 and collect and (collected := await collect()):
+                    return collected
                 await self.transport.sleep(min(random.uniform(*_NO_ROOM_PAUSE), wait.call if wait else 0))
                 continue
             except grpc.RpcError as failure:
@@ -81,6 +86,7 @@ class Rpc:
                 return response, sent
             finally:
                 self._health.end(watched)
+            unsent = 0
             if not reloaded and self.credentials.may_fix(error):
                 reloaded = True
                 continue

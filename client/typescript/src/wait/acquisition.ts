@@ -19,6 +19,8 @@ const MAX_EXPIRED_IN_TRANSIT = 3;
 const [MIN_POLL_SPACING_MS, MAX_POLL_SPACING_MS] = [10, 100];
 /** How often a request looks for a new session before it gives up its place. */
 const [NO_ROOM_PAUSE_MS, MAX_NO_ROOM_PAUSES] = [500, 20];
+/** By then a broken session has been replaced, if that is possible. */
+const LOOK_AFTER_PAUSES = 4;
 
 export type Options = Partial<AcquireRequest> & TakeOptions;
 
@@ -55,6 +57,8 @@ export class Acquisition {
   /** The cluster may have queued or granted it. */
   private undecided = false;
   private noRoomPauses = 0;
+  /** The cluster has a grant for it, which a call without a wait fetches. */
+  private granted = false;
   private resume?: () => void;
   private readonly wake = () => this.resume?.();
 
@@ -94,7 +98,7 @@ export class Acquisition {
       while (!this.cancelled && !this.mayAsk()) await this.pause(wait.leftMs || Infinity);
       this.signal?.throwIfAborted();
       if (this.cancelled) throw closedError();
-      const waits = !local && !!this.ticket?.placed && wait.leftMs > 0;
+      const waits = !local && !this.granted && !!this.ticket?.placed && wait.leftMs > 0;
       if (!local) request.requestId ??= this.cluster.retryId(Math.min(wait.leftMs, ROUND_MS));
       const reply = await this.ask(waits);
       if (!reply) continue;
@@ -151,7 +155,7 @@ export class Acquisition {
     this.undecided = true;
     try {
       const reply = await this.cluster.call('Acquire', this.request, { wait, waitMs, heldSince, withinMs, signal });
-      this.noRoomPauses = 0;
+      [this.noRoomPauses, this.granted] = [0, false];
       this.endPoll();
       return reply;
     } catch (error) {
@@ -159,7 +163,10 @@ export class Acquisition {
     }
     this.heldSince ??= now();
     await this.pause(Math.min(NO_ROOM_PAUSE_MS, this.wait.leftMs));
-    if (++this.noRoomPauses >= MAX_NO_ROOM_PAUSES) { // sessions are gone, so the fewer places are shared out again
+    const givesUpPlace = ++this.noRoomPauses >= MAX_NO_ROOM_PAUSES;
+    // The calls that have the room may be waiting for a slot that this request was granted, in a lost response.
+    if (!this.cancelled && (this.noRoomPauses === LOOK_AFTER_PAUSES || givesUpPlace)) this.granted = await this.shared.orphans.wasGranted(this.request);
+    if (givesUpPlace && !this.granted) { // sessions are gone, so the fewer places are shared out again
       this.cluster.places.leave(this.ticket!);
       this.ticket = this.cluster.places.enter(this.ticket!.key, this.wake);
     }

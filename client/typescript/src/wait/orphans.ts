@@ -32,6 +32,11 @@ export class Orphans {
     await Promise.race([first, sleep(2 * ATTEMPT_MS, undefined, { ref: false })]);
   }
 
+  /** Returns whether the request has a permit, and leaves that with it. */
+  wasGranted(request: Request): Promise<boolean> {
+    return this.inTurn(async () => !!(await this.repeat(request, true))?.replayed);
+  }
+
   /** A waiter can be granted until the cluster has applied its cancellation. */
   private async lookAgain(request: Request): Promise<boolean> {
     await sleep(SECOND_LOOK_MS);
@@ -48,15 +53,21 @@ export class Orphans {
   }
 
   /** Returns whether the request had a permit, which is now released. */
-  private async look(request: Request, dryRunFirst: boolean): Promise<boolean> {
-    const stale = now() + STALE_MS;
-    if (++this.looks > MAX_LOOKS) await new Promise<void>((resolve) => this.turns.push(resolve));
-    try {
-      if (now() > stale || (dryRunFirst && !(await this.repeat(request, true))?.replayed)) return false;
+  private look(request: Request, dryRunFirst: boolean): Promise<boolean> {
+    return this.inTurn(async () => {
+      if (dryRunFirst && !(await this.repeat(request, true))?.replayed) return false;
       const permit = (await this.repeat(request, false))?.permit;
       const actualCosts = Object.fromEntries(Object.keys(request.costs ?? {}).map((meter) => [meter, 0]));
       if (permit?.token) await this.cluster.call('Release', { token: permit.token, outcome: 'NOT_STARTED', actualCost: 0, actualCosts }, { retryForMs: 0 });
       return permit !== undefined;
+    });
+  }
+
+  private async inTurn(look: () => Promise<boolean>): Promise<boolean> {
+    const stale = now() + STALE_MS;
+    if (++this.looks > MAX_LOOKS) await new Promise<void>((resolve) => this.turns.push(resolve));
+    try {
+      return now() <= stale && (await look());
     } catch {
       return false; // any permit expires by itself
     } finally {
