@@ -1,6 +1,8 @@
 package conformance
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,10 +23,17 @@ var burstCases = []testCase{
 	{"blocked pool without sessions", unary(behind(haproxy)), oneSlot, blockedPool},
 }
 
-// TestBursts runs one case at a time, and before TestConformance, because each takes all of the CPU.
+// TestBursts runs one SDK at a time, and before TestConformance, because each takes all of the CPU. Several at once
+// starve each other beyond the SDKs' default timeouts, which the cases keep.
 func TestBursts(t *testing.T) {
 	for _, tc := range burstCases {
-		t.Run(tc.name, tc.runAll)
+		t.Run(tc.name, func(t *testing.T) {
+			d := tc.deploy(t)
+			d.applyPolicy(t, poolsWith(tc.pool)...)
+			for _, sdk := range slices.Sorted(maps.Keys(sdks)) {
+				t.Run(sdk, func(t *testing.T) { tc.runOne(t, d, sdk, nil) })
+			}
+		})
 	}
 }
 

@@ -47,31 +47,35 @@ func (tc testCase) runAll(t *testing.T) {
 	var running, beforeFault sync.WaitGroup
 	var fault sync.Once
 	beforeFault.Add(len(sdks))
-	for name, driverArgs := range sdks {
+	for name := range sdks {
 		ready := sync.OnceFunc(beforeFault.Done)
 		running.Go(func() {
 			defer ready() // also if the subtest fails, skips or is filtered out
 			t.Run(name, func(t *testing.T) {
-				f := &fixture{pool: name, admin: d.admin, injectFault: func() {
+				tc.runOne(t, d, name, func() {
 					ready()
 					beforeFault.Wait()
 					fault.Do(d.fault)
-				}}
-				addr := d.addr
-				if d.proxied {
-					f.proxy = startProxy(t, addr)
-					addr = f.proxy.addr
-				}
-				if d.front != nil {
-					addr = d.front(t)
-				}
-				f.driver = startDriver(t, append(driverArgs(t), name), d.environ(addr))
-				tc.run(f)
-				f.close()
+				})
 			})
 		})
 	}
 	running.Wait()
+}
+
+func (tc testCase) runOne(t *testing.T, d deployment, sdk string, injectFault func()) {
+	f := &fixture{pool: sdk, admin: d.admin, injectFault: injectFault}
+	addr := d.addr
+	if d.proxied {
+		f.proxy = startProxy(t, addr)
+		addr = f.proxy.addr
+	}
+	if d.front != nil {
+		addr = d.front(t)
+	}
+	f.driver = startDriver(t, append(sdks[sdk](t), sdk), d.environ(addr))
+	tc.run(f)
+	f.close()
 }
 
 // poolsWith returns a pool with these settings for each SDK, and otherPool.
