@@ -11,7 +11,7 @@ import sys
 import time
 import urllib.request
 
-from page_browser import new_page
+from page_browser import launch, new_page
 from playwright.sync_api import expect, sync_playwright
 
 chromium, admitctl, addr, url, folder = sys.argv[1:]
@@ -173,7 +173,7 @@ def look(browser):
 
 
 with sync_playwright() as playwright:
-    chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
+    chrome = launch(playwright, chromium)
     expect.set_options(timeout=30000)
     look(chrome)
     chrome.close()

@@ -9,7 +9,7 @@ import sys
 import threading
 
 from page_api import Api
-from page_browser import new_page
+from page_browser import launch, new_page
 from playwright.sync_api import Page, expect, sync_playwright
 
 chromium, open_url, secured_url, admin, reader, otp = sys.argv[1:]
@@ -96,7 +96,7 @@ def another_site_cannot_act(page: Page, api: Api) -> None:
 
 
 with sync_playwright() as playwright:
-    chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
+    chrome = launch(playwright, chromium)
     expect.set_options(timeout=30000)
     roles(new_page(chrome, ignore_https_errors=True))  # the test's own CA
     fill(Api(open_url))

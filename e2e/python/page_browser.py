@@ -2,11 +2,17 @@
 
 from typing import Any
 
-from playwright.sync_api import Browser, Page
+from playwright.sync_api import Browser, Page, Playwright
+
+
+def launch(playwright: Playwright, chromium: str) -> Browser:
+    """Starts a browser that resolves no outside name. Otherwise it looks for its own updates."""
+    loopback_only = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"
+    return playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu", loopback_only])
 
 
 def new_page(browser: Browser, **options: Any) -> Page:
-    """Opens a page that allows for a slow first load, for which Chromium starts several processes."""
+    """Opens a page that allows for a slow first load, whose time grows with the load on the machine."""
     page = browser.new_page(**options)
     page.set_default_navigation_timeout(120_000)
     return page

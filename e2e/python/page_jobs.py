@@ -9,7 +9,7 @@ import sys
 import threading
 
 from page_api import Api
-from page_browser import new_page
+from page_browser import launch, new_page
 from playwright.sync_api import Locator, Page, expect, sync_playwright
 
 chromium, url, folder = sys.argv[1:]
@@ -312,7 +312,7 @@ def look(page: Page) -> None:
 
 
 with sync_playwright() as playwright:
-    chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
+    chrome = launch(playwright, chromium)
     expect.set_options(timeout=30000)
     look(new_page(chrome, viewport={"width": 1280, "height": 800}))
     chrome.close()

@@ -3,13 +3,14 @@
 import sys
 from pathlib import Path
 
+from page_browser import launch
 from playwright.sync_api import expect, sync_playwright
 
 chromium, site = sys.argv[1], Path(sys.argv[2])
 expect.set_options(timeout=60_000)
 
 with sync_playwright() as playwright:
-    browser = playwright.chromium.launch(executable_path=chromium)
+    browser = launch(playwright, chromium)
     page = browser.new_page(viewport={"width": 375, "height": 700}, offline=True)
     page.set_default_timeout(120_000)
     problems = []

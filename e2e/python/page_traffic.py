@@ -9,7 +9,7 @@ import re
 import sys
 import time
 
-from page_browser import new_page
+from page_browser import launch, new_page
 from playwright.sync_api import Page, expect, sync_playwright
 
 chromium, url, reader, scoped, folder = sys.argv[1:]
@@ -173,7 +173,7 @@ def look(page: Page) -> None:
 
 
 with sync_playwright() as playwright:
-    chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
+    chrome = launch(playwright, chromium)
     expect.set_options(timeout=30000)
     look(new_page(chrome, viewport={"width": 1280, "height": 1000}, ignore_https_errors=True))  # the test's own CA
     chrome.close()

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 from page_api import Api
-from page_browser import new_page
+from page_browser import launch, new_page
 from playwright.sync_api import Page, expect, sync_playwright
 
 chromium, admitctl, addr, url, folder = sys.argv[1:]
@@ -53,7 +53,7 @@ def downloads_one_tenant(page: Page) -> None:
 
 
 with sync_playwright() as playwright:
-    chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
+    chrome = launch(playwright, chromium)
     expect.set_options(timeout=60000)
     tab, wrong = new_page(chrome), []
     tab.on("pageerror", lambda error: wrong.append(str(error)))
