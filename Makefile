@@ -25,15 +25,16 @@ BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path 
 # MAPPERS is the generated code that copies fields to and from the storage messages.
 MAPPERS := raftstore/internal/format/mapper/mapper_gen.go
 
-# RELEASES are the released commits, of feature levels 1 to 3. To check against one:
+# RELEASES are the released commits, of feature levels 1 to 4. To check against one:
 # make upgrade-test RELEASES=f6632de
-RELEASES := d816dfa f6632de c154805d
+RELEASES := d816dfa f6632de c154805d 97d4fb88
 
 # $(call each-release,COMMITS,COMMAND) runs a command for each commit, with its source in $release.
-each-release = for commit in $(1); do ( \
+each-release = failed=; for commit in $(1); do ( \
 	echo "release $$commit" && release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && \
 	{ git cat-file -e $$commit || { echo "commit $$commit is missing: run git fetch --unshallow" >&2; exit 1; }; } && \
-	git archive $$commit | tar -x -C "$$release" && $(2) ) || exit 1; done
+	git archive $$commit | tar -x -C "$$release" && $(2) ) || failed="$$failed $$commit"; done; \
+	[ -z "$$failed" ] || { echo "FAILED for the releases$$failed" >&2; exit 1; }
 
 # $(call python-sdk,TARGET) makes a target of the Python SDK, unless Python is missing outside CI.
 python-sdk = @if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
@@ -44,19 +45,28 @@ typescript-sdk = @if [ "$$CI" = true ] || command -v npm >/dev/null; \
 	then $(MAKE) -C client/typescript $(1); else echo "Skipping the TypeScript SDK: it needs Node.js and npm."; fi
 
 # All test clusters share one disk, so a slow fsync can stall every member at once and unseat
-# leaders. The checks for every change keep their files in memory where there is room
-# (4 GiB); the nightly checks use the disk.
+# leaders. These checks keep their files in memory where there is room (4 GiB); the benchmarks and the
+# full-size fault scenarios use the disk.
 MEMORY_DIR := $(shell grep -qs '^tmpfs /dev/shm ' /proc/mounts && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
 	[ "$$(df -Pk /dev/shm | awk 'NR == 2 {print $$4}')" -ge 4194304 ] && echo /dev/shm)
+TESTING := check test test-all test-main-e2e replay race nightly-long nightly-e2e nightly-sdks
 ifneq ($(MEMORY_DIR),)
-test test-all race: export TMPDIR := $(MEMORY_DIR)
+$(TESTING): export TMPDIR := $(MEMORY_DIR)
 endif
 
 # Property tests draw the same inputs in every run of these checks.
-test test-all race: export RAPID_SEED ?= 1
+$(TESTING): export RAPID_SEED ?= 1
 
 # Tests run the binaries of `make build`. Without this, each test package builds its own.
-test test-all e2e k8s-test docs-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
+$(TESTING) e2e k8s-test docs-test upgrade-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
+
+# -count=1 runs a test afresh. The test cache cannot see into the programs that a test starts.
+GO_TEST := go test -count=1 -timeout 30m
+
+# EVERY makes targets in turn, and TOGETHER at the same time, which pays because many tests mostly wait.
+# Both go on after a failure.
+EVERY    := --no-print-directory --keep-going
+TOGETHER := $(EVERY) -j3 $(if $(filter output-sync,$(.FEATURES)),--output-sync)
 
 .DEFAULT_GOAL := help
 
@@ -64,7 +74,7 @@ test test-all e2e k8s-test docs-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^##@/ {print substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-16s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@/ {print substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-20s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: all
 all: generate lint build test ## generate, lint, build and test
@@ -109,78 +119,109 @@ promise: ## overwrite the protobuf API baseline, accepting breaking changes
 e2e: build ## run only the end-to-end tests, showing their results and skips
 	go test -count=1 -v -timeout 20m ./e2e/...
 
+##@ While you work
+
+BASE ?= HEAD
+
+# internal/dev/affected sets PACKAGES and E2E for the targets that it prints.
+comma := ,
+CHECKED = $(if $(PACKAGES),$(subst $(comma), ,$(PACKAGES)),./...)
+
+# STARTS_PROGRAMS are the packages outside e2e/ whose tests run bin/admitd.
+STARTS_PROGRAMS := ./cmd/admitctl
+
+.PHONY: check check-go check-e2e
+check: ## lint and test what the changes since BASE=HEAD can affect, with Go's test cache
+	@args=$$(go run ./internal/dev/affected -base '$(BASE)') && if [ -n "$$args" ]; then \
+		set -f && $(MAKE) $(EVERY) build && $(MAKE) $(TOGETHER) -j4 $$args; fi
+check-go:
+	go test -timeout 30m $(filter-out ./e2e ./e2e/% $(STARTS_PROGRAMS),$(CHECKED)) $(filter ./e2e/judge ./e2e/oracle,$(CHECKED))
+check-go: $(if $(filter $(STARTS_PROGRAMS),$(CHECKED)),check-programs)
+.PHONY: check-programs
+check-programs:
+	$(GO_TEST) $(STARTS_PROGRAMS)
+check-e2e:
+	$(GO_TEST) -run '^Test($(E2E))' $$(grep -lE '^func Test($(E2E))' e2e/*_test.go e2e/*/*_test.go | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+
+.PHONY: conformance-go conformance-python conformance-typescript
+conformance-go: SDKS := go
+conformance-python: SDKS := python|asyncio
+conformance-typescript: SDKS := typescript
+conformance-go:
+	$(conformance)
+conformance-python:
+	$(conformance)
+conformance-typescript:
+	$(conformance)
+conformance = $(GO_TEST) -run '^TestConformance$$//^($(SDKS))$$' ./e2e/conformance
+
 ##@ Checks for every change (.ci/run)
 
-# QUICK_E2E matches the end-to-end tests that `make test` has time for. test-all runs the others.
-QUICK_E2E := '^Test(DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9)$$'
+# QUICK_E2E are the end-to-end tests of `make test`, and MAIN_E2E the others of .ci/run. The rest run nightly.
+QUICK_E2E := DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9
+MAIN_E2E  := Conformance|DocsCluster|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|Page|WorkersBehindASidecar
+MAIN_E2E  := $(MAIN_E2E)|EmbeddedProxy.*|ProxyMisbehavingProvider|ProxyStarts.*|TheLedgerEqualsTheProvidersBill
 
-# LONG are the packages that take half a minute of CPU for a few tests: simulations, step counts and the releases' logs.
-LONG := internal/dev/steps internal/simulate raftstore/internal/format
-
-# TOGETHER makes targets at the same time, which pays because the SDKs' tests mostly wait.
-TOGETHER := --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),--output-sync)
+# LONG are the packages that take a minute of CPU for a few tests. REPLAY is another, with the releases' logs.
+LONG   := internal/dev/steps internal/simulate
+REPLAY := raftstore/internal/format
 
 .PHONY: test
 test: build ## run the unit, SDK and quick end-to-end tests
-	@$(MAKE) $(TOGETHER) test-go test-python test-quick-e2e test-typescript
+	@$(MAKE) $(TOGETHER) test-go test-python test-typescript test-quick-e2e test-clock test-bench-report
 	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
 
-# -count=1 because the test cache does not track the binaries that tests run. The browsers and the bursts
-# run alone, since they take all of the CPU.
-.PHONY: test-all
-test-all: build test ## run make test, then the long tests, the conformance table and the slow end-to-end tests
-	@$(MAKE) $(TOGETHER) test-long-python test-long-typescript test-long-go
-	go test -count=1 -timeout 20m -skip $(QUICK_E2E)'|^TestBursts$$|^TestPage' ./e2e/...
-	go test -count=1 -timeout 20m -parallel 2 -run '^TestPage' ./e2e
-	go test -count=1 -timeout 20m -run '^TestBursts$$' ./e2e/conformance
-	$(call python-sdk,test-oldest)
-
-.PHONY: test-go test-quick-e2e test-python test-typescript test-long-go test-long-python test-long-typescript
+.PHONY: test-go test-clock test-bench-report test-quick-e2e test-python test-typescript
 test-go:
-	go test -count=1 -timeout 20m $$(go list ./... | grep -v -e /e2e $(LONG:%=-e /%$$))
-	go test -count=1 -tags admit_clock ./internal/clock
-	cd bench && go test -count=1 $(BENCH_REPORT)
+	$(GO_TEST) $$(go list ./... | grep -v -e /e2e $(LONG:%=-e /%$$) -e /$(REPLAY)$$)
+test-clock:
+	$(GO_TEST) -tags admit_clock ./internal/clock
+test-bench-report:
+	cd bench && $(GO_TEST) $(BENCH_REPORT)
 test-quick-e2e:
-	go test -count=1 -timeout 20m -run $(QUICK_E2E) ./e2e/...
+	$(GO_TEST) -run '^Test($(QUICK_E2E))$$' ./e2e ./e2e/conformance
 test-python:
 	$(call python-sdk,test)
 test-typescript:
 	$(call typescript-sdk,test)
-test-long-go:
-	go test -count=1 -timeout 20m $(LONG:%=./%)
-test-long-python:
-	$(call python-sdk,test-long)
-test-long-typescript:
-	$(call typescript-sdk,test-long)
 
-.PHONY: docs-test
-docs-test: docs ## build the site, which fails on a broken link, and read it in Chromium
-	ADMIT_SITE=$(CURDIR)/site go test -count=1 -run '^TestSite' ./e2e
+.PHONY: replay
+replay: ## replay the logs of every release, and test the storage formats
+	$(GO_TEST) ./$(REPLAY)
 
-.PHONY: release-test
-release-test: ## build this machine's packages, and follow each example's page with only those (needs GoReleaser, Helm)
-	$(MAKE) --no-print-directory dist TARGETS=$(or $(TARGETS),host)
-	ADMIT_DIST=$(CURDIR)/dist go test -count=1 -timeout 20m -parallel 2 -run '^TestDist' ./e2e
+.PHONY: test-main-e2e
+test-main-e2e: build ## run the SDK conformance table and the main end-to-end tests
+	$(GO_TEST) -run '^Test($(MAIN_E2E))$$' ./e2e ./e2e/conformance ./e2e/deploy
 
-# RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
-# those for its concurrent commands run with the race detector. Replaying the level 3 logs starts no
-# goroutine and would take minutes, so it is left to `make test-all`.
+# RACED lists the packages that start goroutines. The admitctl scripts are slow, so only those for its concurrent
+# commands run with the race detector. Replaying the releases' logs starts no goroutine: nightly-long does that
+# with the race detector for levels 1 and 2, and later levels would take too long.
 RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/policy ./internal/proxy ./internal/share ./internal/sidecar ./raftstore/... ./server/...
 
-.PHONY: race
+.PHONY: race race-packages race-admitctl race-engine
 race: ## test the concurrent packages with the race detector
-	go test -race -timeout 20m -skip '^TestFrozenLogsReplay$$/^level3$$' $(RACED)
-	go test -race -run '^TestScripts$$/^(exec|progress|signal|wait|work)' ./cmd/admitctl
-	go test -race -run '^TestImagesAreReadBesideApply$$' ./admission
+	@$(MAKE) $(TOGETHER) race-packages race-admitctl race-engine
+race-packages:
+	$(GO_TEST) -race -skip '^TestFrozenLogsReplay$$' $(RACED)
+race-admitctl:
+	$(GO_TEST) -race -run '^TestScripts$$/^(exec|progress|signal|wait|work)' ./cmd/admitctl
+race-engine:
+	$(GO_TEST) -race -run '^TestImagesAreReadBesideApply$$' ./admission
 
-.PHONY: lint
+.PHONY: lint lint-go lint-bench lint-proto lint-python lint-typescript
 lint: ## run gofmt, go vet, staticcheck, buf lint and the SDKs' linters
+	@$(MAKE) $(TOGETHER) lint-go lint-bench lint-proto lint-python lint-typescript
+lint-go:
 	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
-	go vet ./...
-	$(TOOL) staticcheck ./...
+	go vet $(CHECKED)
+	$(TOOL) staticcheck $(CHECKED)
+lint-bench:
 	staticcheck=$$($(TOOL) -n staticcheck) && cd bench && go vet $(BENCH_REPORT) && "$$staticcheck" $(BENCH_REPORT)
+lint-proto:
 	$(BUF) lint
+lint-python:
 	$(call python-sdk,lint)
+lint-typescript:
 	$(call typescript-sdk,lint)
 
 .PHONY: breaking
@@ -221,24 +262,75 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 ##@ Nightly checks (need an idle machine)
 
-# NIGHTLY_IDLE check times and rates. NIGHTLY_SHARED mostly wait, so properties runs beside them at a low priority.
-NIGHTLY_IDLE   := faults blast bench soak self-hosted-test
-NIGHTLY_SHARED := upgrade-test k8s-test java-test dist bench-test
-# These sizes keep a run short. A target that is made alone runs at its full size.
+# Each part takes less than 45 minutes on two cores, and can run alone: make nightly-e2e
+NIGHTLY := nightly-long nightly-e2e nightly-sdks nightly-release nightly-upgrade nightly-k8s nightly-faults nightly-soak nightly-bench nightly-properties
+# These sizes keep a part short. A target that is made alone runs at its full size.
 NIGHTLY_SIZES := KILLS=25 LLM_CALLS=400 BENCHTIME=200ms HISTORIES=15000 SOAK_FOR=3m SEED=0
+part = @$(MAKE) $(EVERY) -j1 $(NIGHTLY_SIZES)
 
-# The pipe carries nothing. It runs both sides at once, and unlike with &, Ctrl-C stops both.
-.PHONY: nightly
-nightly: ## run every target in this group, continuing after a failure, and print the time of each
-	@summary=$$(mktemp) && trap 'rm -f "$$summary"' EXIT; \
-	run() { \
+.PHONY: nightly $(NIGHTLY)
+nightly: ## run every part below, continuing after a failure, and print the time of each
+	@summary=; for part in $(NIGHTLY); do \
 		began=$$(date +%s) result=ok; \
-		$$2 $(MAKE) -j1 $$1 $(NIGHTLY_SIZES) </dev/null || result=FAILED; \
-		printf '%-7s %4ds  make %s\n' $$result $$(($$(date +%s) - began)) $$1 | tee -a "$$summary"; \
-	}; \
-	for target in $(NIGHTLY_IDLE); do run $$target; done; \
-	run properties 'nice -n 19' >&2 | for target in $(NIGHTLY_SHARED); do run $$target; done; \
-	echo; cat "$$summary"; ! grep -q ^FAILED "$$summary"
+		$(MAKE) --no-print-directory $$part </dev/null || result=FAILED; \
+		summary="$$summary$$(printf '%-7s %4ds  make %s' $$result $$(($$(date +%s) - began)) $$part)\n"; \
+	done; \
+	printf "\n$$summary"; case $$summary in *FAILED*) exit 1; esac
+
+nightly-long: ## simulations, step counts, and the replay with the race detector
+	$(part) test-long-go race-replay
+nightly-e2e: build ## the end-to-end tests that .ci/run leaves out
+	$(part) test-other-e2e test-browser
+nightly-sdks: build ## the SDKs' long tests, Python on its oldest libraries, and the bursts
+	$(part) test-long-python test-long-typescript test-oldest-python test-bursts
+nightly-release: ## docs-test, release-test, dist and java-test
+	$(part) docs-test release-test dist java-test
+nightly-upgrade: ## upgrade-test
+	$(part) upgrade-test
+nightly-k8s: ## k8s-test
+	$(part) k8s-test
+nightly-faults: ## faults and blast
+	$(part) faults blast
+nightly-soak: ## soak and self-hosted-test
+	$(part) soak self-hosted-test
+nightly-bench: ## bench and bench-test
+	$(part) bench bench-test
+nightly-properties: ## properties, from a new seed
+	$(part) properties
+
+# The browsers and the bursts run apart from other tests, because they take all of the CPU.
+.PHONY: test-long-go race-replay test-other-e2e test-browser test-long-python test-long-typescript test-oldest-python test-bursts
+test-long-go:
+	$(GO_TEST) $(LONG:%=./%)
+race-replay:
+	$(GO_TEST) -race -run '^TestFrozenLogsReplay$$/^level[12]$$' ./$(REPLAY)
+test-other-e2e:
+	$(GO_TEST) -p 1 -skip '^Test($(QUICK_E2E)|$(MAIN_E2E)|Page.*|Bursts)$$' ./e2e/...
+test-browser:
+	$(GO_TEST) -parallel 2 -run '^TestPage.' ./e2e
+test-long-python:
+	$(call python-sdk,test-long)
+test-long-typescript:
+	$(call typescript-sdk,test-long)
+test-oldest-python:
+	$(call python-sdk,test-oldest)
+test-bursts:
+	$(GO_TEST) -run '^TestBursts$$' ./e2e/conformance
+
+##@ Parts of the nightly checks
+
+.PHONY: test-all
+test-all: ## run every test that needs no idle machine: test, replay, all end-to-end tests and the long tests
+	@$(MAKE) $(EVERY) -j1 test replay test-main-e2e test-long-go nightly-e2e nightly-sdks
+
+.PHONY: docs-test
+docs-test: docs ## build the site, which fails on a broken link, and read it in Chromium
+	ADMIT_SITE=$(CURDIR)/site go test -count=1 -run '^TestSite' ./e2e
+
+.PHONY: release-test
+release-test: ## build this machine's packages, and follow each example's page with only those (needs GoReleaser, Helm)
+	$(MAKE) --no-print-directory dist TARGETS=$(or $(TARGETS),host)
+	ADMIT_DIST=$(CURDIR)/dist go test -count=1 -timeout 20m -parallel 2 -run '^TestDist' ./e2e
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
@@ -268,7 +360,7 @@ e2e/selfhosted/.venv/model.gguf: e2e/selfhosted/requirements.txt e2e/selfhosted/
 	mv $@.part $@
 
 .PHONY: upgrade-test
-upgrade-test: ## upgrade from each of RELEASES and roll back, under load (needs Python, nginx, curl)
+upgrade-test: build ## upgrade from each of RELEASES and roll back under load, and follow its README on its data (needs Python, nginx, curl)
 	@$(call each-release,$(RELEASES),go build -C "$$release" -o bin/ ./cmd/... && \
 		CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade)
 

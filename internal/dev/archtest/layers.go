@@ -87,6 +87,7 @@ var layers = []layer{
 		may: []string{"./admission", "./internal/calendar"}},
 	{pkg: "./internal/node/backup", why: leafWhy},
 	{pkg: "./internal/node/tracing", why: leafWhy},
+	{pkg: "./internal/dev/affected", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
 	{pkg: "./internal/node/page", why: leafWhy},
@@ -171,6 +172,7 @@ var layers = []layer{
 		may: []string{"./client", "./internal/input", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider"},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
+			"./admission", // for the feature levels
 		},
 		never: []ban{
 			{pkg: "./server/...", why: "the tool talks to a server, it is none"},
