@@ -37,11 +37,11 @@ each-release = failed=; for commit in $(1); do ( \
 	[ -z "$$failed" ] || { echo "FAILED for the releases$$failed" >&2; exit 1; }
 
 # $(call python-sdk,TARGET) makes a target of the Python SDK, unless Python is missing outside CI.
-python-sdk = @if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
+python-sdk = +@if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
 	then $(MAKE) -C client/python $(1); else echo "Skipping the Python SDK: it needs Python 3.11 or later with venv."; fi
 
 # $(call typescript-sdk,TARGET) does the same for the TypeScript SDK.
-typescript-sdk = @if [ "$$CI" = true ] || command -v npm >/dev/null; \
+typescript-sdk = +@if [ "$$CI" = true ] || command -v npm >/dev/null; \
 	then $(MAKE) -C client/typescript $(1); else echo "Skipping the TypeScript SDK: it needs Node.js and npm."; fi
 
 # All test clusters share one disk, so a slow fsync can stall every member at once and unseat
@@ -185,6 +185,15 @@ test-python:
 test-typescript:
 	$(call typescript-sdk,test)
 
+# Targets that run at the same time must not each install an SDK.
+.PHONY: python-deps typescript-build
+lint-python test-python test-long-python conformance-python: python-deps
+lint-typescript test-typescript test-long-typescript conformance-typescript: typescript-build
+python-deps:
+	$(call python-sdk,deps)
+typescript-build:
+	$(call typescript-sdk,build)
+
 .PHONY: replay
 replay: ## replay the logs of every release, and test the storage formats
 	$(GO_TEST) ./$(REPLAY)
@@ -200,6 +209,7 @@ RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/
 
 .PHONY: race race-packages race-admitctl race-engine
 race: ## test the concurrent packages with the race detector
+	go build -race ./cmd/... # once, since the three would each compile it
 	@$(MAKE) $(TOGETHER) race-packages race-admitctl race-engine
 race-packages:
 	$(GO_TEST) -race -skip '^TestFrozenLogsReplay$$' $(RACED)
