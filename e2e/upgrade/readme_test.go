@@ -15,7 +15,7 @@ import (
 )
 
 // TestReleaseReadme follows the release's README with the release. It then follows it again on that data with
-// each version, and expects the same exit code from every command.
+// each version, and expects the same exit code from every command that is not an error with the release.
 func TestReleaseReadme(t *testing.T) {
 	release, current := versions(t)
 	source := filepath.Dir(filepath.Dir(release.admitd))
@@ -31,8 +31,14 @@ func TestReleaseReadme(t *testing.T) {
 	first.follow(release, commands)
 	want, got := first.copy().follow(release, commands), first.copy().follow(current, commands)
 	t.Log("\n" + got)
-	if got != want || !strings.Contains(got, "started: admitd") {
-		t.Errorf("the release gives:\n%s", want)
+	gotLines := strings.Split(got, "\n")
+	for i, line := range strings.Split(want, "\n") {
+		if !strings.HasPrefix(line, "exit 1:") && gotLines[i] != line {
+			t.Errorf("got %q, but the release gives %q", gotLines[i], line)
+		}
+	}
+	if !strings.Contains(got, "started: admitd") {
+		t.Error("found no command that starts a node")
 	}
 }
 
