@@ -235,11 +235,12 @@ func TestAWaitWithoutRoomCollectsALostGrant(t *testing.T) {
 		// The slot belongs to a request without room, and the others wait until it is fetched.
 		var holder atomic.Pointer[string]
 		var fetched atomic.Bool
+		began := time.Now()
 		r.fake.onAcquire = func(_ int, req *admitv1.AcquireRequest) (*admitv1.Decision, error) {
 			d := granted(permit("p", time.Minute))
 			switch id := req.GetRequestId(); {
-			case req.GetDryRun():
-				d.Replayed = holder.CompareAndSwap(nil, &id)
+			case req.GetDryRun(): // the first looks come before the grant
+				d.Replayed = time.Since(began) > 20*time.Second && holder.CompareAndSwap(nil, &id)
 			case holder.Load() != nil && *holder.Load() == id:
 				d.Replayed = true
 				fetched.Store(true)

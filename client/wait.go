@@ -30,8 +30,6 @@ const (
 	// maxPolls limits the calls of requests that have no place, and pollSpacing the rate at which they are repeated.
 	maxPolls    = 32
 	pollSpacing = 10 * time.Millisecond
-	// lookAfterUnsent attempts without room, a broken session has been replaced if that is possible.
-	lookAfterUnsent = 4
 )
 
 // waitLimits decide which of a client's requests wait in the cluster. The others wait in the client.
@@ -95,7 +93,7 @@ func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
 	}
 	for {
 		if err := a.ask(ctx, a.wait.NextCall()); errors.Is(err, errManyWaits) {
-			if a.unsent == lookAfterUnsent && a.wasGranted(ctx, ticket) {
+			if looksNow(a.unsent) && a.wasGranted(ctx, ticket) {
 				return a.ask(ctx, 0)
 			}
 			if err := a.awaitChange(ctx, ticket, nil, min(withJitter(afterBreak/2), time.Until(a.wait.Until))); err != nil {
@@ -169,6 +167,10 @@ func (a *acquisition) poll(ctx context.Context, ticket *waitlimit.Ticket) (asked
 	}
 	return true, a.ask(ctx, 0)
 }
+
+// looksNow spaces the looks for a lost grant by doubling. The first comes when a broken session has been replaced, if
+// that is possible. One is not enough: it can fail, or come before the grant.
+func looksNow(unsent int) bool { return unsent >= 4 && unsent&(unsent-1) == 0 }
 
 // wasGranted reports whether an earlier attempt was granted, and its response lost. The calls that have the room
 // for unary waits may be waiting for that slot.

@@ -11,7 +11,7 @@ from ._errors import ShedError
 from ._orphans import Orphans
 from ._places import Key, Places, Ticket
 from ._rpc import Rpc
-from ._wait import MAX_WAIT, Wait
+from ._wait import Wait
 from .v1.admission_service_pb2 import AcquireRequest, AcquireResponse
 
 _MAX_POLLS = 32  # calls in flight of requests that have no place
@@ -100,7 +100,7 @@ class Acquisition:
             self._request, wait=wait, within=self._within, since=self._held_back_at, collect=self._collect
         )
 
-    async def _collect(self) -> tuple[Any, float] | None:
+    async def _collect(self, until: float) -> tuple[Any, float] | None:
         """Fetch a grant whose response was lost. The calls that have the room may be waiting for its slot."""
         again = AcquireRequest()
         again.CopyFrom(self._request)
@@ -109,7 +109,9 @@ class Acquisition:
         turn = self._owner.polls.enter((again.pool, again.category, again.tenant, None), self._caller.wake)
         try:
             while not turn.placed:
-                await self._sleep(MAX_WAIT)
+                if (left := until - time.monotonic()) <= 0:
+                    return None
+                await self._sleep(left)
             again.dry_run = True
             response, _ = await self._owner.rpc.call(again, within=self._within)
             again.dry_run = False

@@ -46,7 +46,7 @@ class Rpc:
         retry: bool = True,
         within: float = math.inf,
         since: float = math.inf,
-        collect: Callable[[], Awaitable[tuple[Any, float] | None]] | None = None,
+        collect: Callable[[float], Awaitable[tuple[Any, float] | None]] | None = None,
     ) -> tuple[Any, float]:
         """Return the response, and the time at which the successful attempt was sent.
 
@@ -70,7 +70,8 @@ class Rpc:
                 response, trailers = await self._sender.send(address, request, limit)
             except NoRoom:
                 unsent += 1
-                if unsent == 2 and collect and (collected := await collect()):
+                looks = unsent > 1 and unsent.bit_count() == 1  # doubling, since a look can come before the grant
+                if looks and collect and (collected := await collect(wait_until)):
                     return collected
                 await self.transport.sleep(min(random.uniform(*_NO_ROOM_PAUSE), wait.call if wait else 0))
                 continue

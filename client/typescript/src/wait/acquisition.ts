@@ -19,8 +19,8 @@ const MAX_EXPIRED_IN_TRANSIT = 3;
 const [MIN_POLL_SPACING_MS, MAX_POLL_SPACING_MS] = [10, 100];
 /** How often a request looks for a new session before it gives up its place. */
 const [NO_ROOM_PAUSE_MS, MAX_NO_ROOM_PAUSES] = [500, 20];
-/** By then a broken session has been replaced, if that is possible. */
-const LOOK_AFTER_PAUSES = 4;
+/** By the first, a broken session has been replaced if that is possible. It can come before the grant. */
+const LOOK_AFTER_PAUSES = [4, 8];
 
 export type Options = Partial<AcquireRequest> & TakeOptions;
 
@@ -165,7 +165,7 @@ export class Acquisition {
     await this.pause(Math.min(NO_ROOM_PAUSE_MS, this.wait.leftMs));
     const givesUpPlace = ++this.noRoomPauses >= MAX_NO_ROOM_PAUSES;
     // The calls that have the room may be waiting for a slot that this request was granted, in a lost response.
-    if (!this.cancelled && (this.noRoomPauses === LOOK_AFTER_PAUSES || givesUpPlace)) this.granted = await this.shared.orphans.wasGranted(this.request);
+    if (!this.cancelled && (LOOK_AFTER_PAUSES.includes(this.noRoomPauses) || givesUpPlace)) this.granted = await this.shared.orphans.wasGranted(this.request);
     if (givesUpPlace && !this.granted) { // sessions are gone, so the fewer places are shared out again
       this.cluster.places.leave(this.ticket!);
       this.ticket = this.cluster.places.enter(this.ticket!.key, this.wake);
