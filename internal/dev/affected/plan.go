@@ -19,7 +19,7 @@ type rule struct {
 var rules = []rule{
 	{paths: []string{"client/python/"}, targets: []string{"lint-python", "test-python", "test-long-python", "conformance-python"}},
 	{paths: []string{"client/typescript/"}, targets: []string{"lint-typescript", "test-typescript", "test-long-typescript", "conformance-typescript"}},
-	{paths: []string{"client/"}, targets: []string{"conformance-go"}, e2e: []string{"Go", "Admittest", "Cancelled", "TheGoClient"}},
+	{paths: []string{"client/"}, targets: []string{"conformance-go"}, e2e: []string{"Go", "Admittest", "Cancelled", "TheGoClient", "EmbeddedProxy", "WorkersBehindASidecar", "OutboxThroughKills"}},
 	{paths: []string{"internal/proxy/"}, e2e: []string{"Proxy", "EmbeddedProxy", "TheLedgerEquals"}},
 	{paths: []string{"internal/sidecar/"}, e2e: []string{".*Sidecar"}},
 	{paths: []string{"internal/outbox/"}, e2e: []string{".*Outbox"}},
@@ -28,7 +28,8 @@ var rules = []rule{
 	{paths: []string{"e2e/python/"}, targets: []string{"lint-python", "test-main-e2e"}, e2e: []string{"Page"}},
 	{paths: []string{"e2e/"}, targets: []string{"test-main-e2e"}},
 	{paths: []string{"deploy/", "docs/alerts/", ".dockerignore"}, e2e: []string{"Helm", "Compose", "Docker", "Systemd", "Monitoring", "Alert"}},
-	{paths: []string{"docs/", "README.md"}, e2e: []string{"Docs", "GoQuickStart", "TheEnvoyPage"}},
+	{paths: []string{"docs/", "README.md"}, targets: []string{"test-python", "test-long-python", "test-long-typescript"},
+		e2e: []string{"Docs", "GoQuickStart", "TheEnvoyPage", "AlertsHaveRunbookEntries"}},
 	{paths: []string{"examples/", "tools/"}, targets: []string{"lint-python", "lint-typescript", "tidy-check"}},
 	{paths: []string{"bench/"}, targets: []string{"lint-bench", "test-bench-report"}},
 	{paths: []string{"proto/", "buf."}, targets: append([]string{"lint-proto", "breaking", "generate-check"}, everyProgram...)},
@@ -36,7 +37,7 @@ var rules = []rule{
 }
 
 // everyProgram checks a change to what all clients depend on, such as the engine or the server.
-var everyProgram = []string{"test-python", "test-typescript", "test-quick-e2e", "test-main-e2e"}
+var everyProgram = []string{"check-programs", "test-python", "test-typescript", "test-quick-e2e", "test-main-e2e"}
 
 // archtest checks the whole tree, so any file can affect it.
 const archtest = "internal/dev/archtest"

@@ -28,6 +28,7 @@ func TestPlan(t *testing.T) {
 		"internal/node/sample.yaml":               "internal/node cmd/admitd test-quick-e2e",
 		"docs/reference/policy.md":                "internal/policy internal/dev/archtest Docs !admission",
 		"e2e/crash_test.go":                       `e2e Kill9\b !test-main-e2e`,
+		"server/status.go":                        "server check-programs",
 		"go.mod":                                  "admission client tidy-check",
 	} {
 		p := m.plan([]string{file})
