@@ -49,8 +49,11 @@ LONG := $(wildcard tests/test_celery*.py) tests/test_docs.py tests/test_job_cont
 test: deps
 	$(BIN)/pytest -q $(LONG:%=--ignore=%)
 
-test-long: deps
-	$(BIN)/pytest -q $(LONG)
+# One target for each file, because they mostly wait and make -j can overlap them.
+.PHONY: $(LONG:%=run/%)
+test-long: $(LONG:%=run/%)
+$(LONG:%=run/%): deps
+	$(BIN)/pytest -q $(@:run/%=%)
 
 # The client's own tests, with the oldest libraries that pyproject.toml allows.
 test-oldest: .venv/oldest/installed
