@@ -133,7 +133,7 @@ STARTS_PROGRAMS := ./cmd/admitctl
 .PHONY: check check-go check-e2e
 check: ## lint and test what the changes since BASE=HEAD can affect, with Go's test cache
 	@args=$$(go run ./internal/dev/affected -base '$(BASE)') && if [ -n "$$args" ]; then \
-		set -f && $(MAKE) $(EVERY) build && $(MAKE) $(TOGETHER) -j8 $$args; fi
+		set -f && $(MAKE) $(EVERY) build && $(MAKE) $(TOGETHER) -j4 $$args; fi
 check-go:
 	go test -timeout 30m $(filter-out ./e2e ./e2e/% $(STARTS_PROGRAMS),$(CHECKED)) $(filter ./e2e/judge ./e2e/oracle,$(CHECKED))
 check-go: $(if $(filter $(STARTS_PROGRAMS),$(CHECKED)),check-programs)

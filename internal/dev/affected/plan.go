@@ -17,8 +17,17 @@ type rule struct {
 
 // rules are tried in order, and the first that matches applies. A file of the programs without one gets everyProgram.
 var rules = []rule{
-	{paths: []string{"client/python/"}, targets: []string{"lint-python", "test-python", "test-long-python", "conformance-python"}},
-	{paths: []string{"client/typescript/"}, targets: []string{"lint-typescript", "test-typescript", "test-long-typescript", "conformance-typescript"}},
+	// The SDKs' long tests take minutes, so they run only for their own subjects, and nightly.
+	{paths: []string{
+		"client/python/src/admit/celery", "client/python/src/admit/_celery", "client/python/pyproject.toml",
+		"client/python/tests/test_celery", "client/python/tests/test_docs.py", "client/python/tests/test_job_control.py",
+	}, targets: []string{"lint-python", "test-long-python"}},
+	{paths: []string{
+		"client/typescript/src/bullmq", "client/typescript/package", "client/typescript/test/bullmq",
+		"client/typescript/test/job-control", "client/typescript/test/package",
+	}, targets: []string{"lint-typescript", "test-long-typescript"}},
+	{paths: []string{"client/python/"}, targets: []string{"lint-python", "test-python", "conformance-python"}},
+	{paths: []string{"client/typescript/"}, targets: []string{"lint-typescript", "test-typescript", "conformance-typescript"}},
 	{paths: []string{"client/"}, targets: []string{"conformance-go"}, e2e: []string{"Go", "Admittest", "Cancelled", "TheGoClient", "EmbeddedProxy", "WorkersBehindASidecar", "OutboxThroughKills"}},
 	{paths: []string{"internal/proxy/"}, e2e: []string{"Proxy", "EmbeddedProxy", "TheLedgerEquals"}},
 	{paths: []string{"internal/sidecar/"}, e2e: []string{".*Sidecar"}},

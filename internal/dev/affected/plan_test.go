@@ -29,6 +29,7 @@ func TestPlan(t *testing.T) {
 		"docs/reference/policy.md":                "internal/policy internal/dev/archtest Docs !admission",
 		"e2e/crash_test.go":                       `e2e Kill9\b !test-main-e2e`,
 		"server/status.go":                        "server check-programs",
+		"client/typescript/src/bullmq/store.ts":   "lint-typescript test-long-typescript !test-python",
 		"go.mod":                                  "admission client tidy-check",
 	} {
 		p := m.plan([]string{file})
