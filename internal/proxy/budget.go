@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -13,21 +14,48 @@ import (
 // A call reserves the most that it can cost in each budget, and the cluster has it wait for other calls' refunds. One that
 // can cost more than is left reserves all that is left, and so runs alone. Only such a call can exceed the budget.
 
+// budgetTurn is what one call asks of its budgets.
+type budgetTurn struct {
+	call *call
+	plan *plan
+	// reserved is nil until it is needed.
+	reserved billing.Costs
+	// leaveLine is set while the call asks for all that is left of a budget.
+	leaveLine func()
+}
+
+func (t *budgetTurn) reservation() billing.Costs {
+	if t.reserved == nil {
+		t.reserved = t.plan.bill.Reservation()
+	}
+	return t.reserved
+}
+
+// reserveAtMost reports whether it has lowered the reservation.
+func (t *budgetTurn) reserveAtMost(budget *admitv1.Bucket, n int64) bool {
+	meter := billing.MeterOf(budget)
+	if t.reserved[meter] <= n {
+		return false
+	}
+	t.reserved[meter] = n
+	return true
+}
+
 // unspent returns what a budget would have if all its reservations were refunded.
 func unspent(l *admitv1.Limit) int64 {
 	return l.GetCapacity() - l.GetReserve() - l.GetUsed() + l.GetRefundable()
 }
 
 // overBudget returns the refusal for a shed, or nil if the call is to ask again for less.
-func (x *exchange) overBudget(ctx context.Context, shed *client.ShedError) *refusal {
+func (t *budgetTurn) overBudget(ctx context.Context, shed *client.ShedError) *refusal {
 	refused := shedRefusal(shed)
 	var tooSmall []*admitv1.Limit
 	for _, l := range shed.Shed.GetBlocking() {
-		switch b := x.bill.limits.budgets[l.GetName()]; {
+		switch b := t.plan.limits.meters.Budgets[l.GetName()]; {
 		case b == nil || shed.Shed.GetReason() == admitv1.Reason_REASON_BLOCKED || l.GetUsed()+l.GetAsked()+l.GetReserve() <= l.GetCapacity():
-		case unspent(l) <= 0 && b.GetCharge() != admitv1.Bucket_PERMIT && x.bill.reserveAtMost(meterOf(b), max(l.GetCapacity()-l.GetReserve(), 1)):
+		case unspent(l) <= 0 && b.GetCharge() != admitv1.Bucket_PERMIT && t.reserveAtMost(b, max(l.GetCapacity()-l.GetReserve(), 1)):
 			return nil // only a call that could fit is told when the budget returns
-		case unspent(l) <= 0 || !x.policy.refunds:
+		case unspent(l) <= 0 || !t.plan.policy.refunds:
 			return spentRefusal(shed, l, b)
 		case unspent(l) < l.GetAsked():
 			tooSmall = append(tooSmall, l)
@@ -39,12 +67,12 @@ func (x *exchange) overBudget(ctx context.Context, shed *client.ShedError) *refu
 	if tooSmall == nil {
 		return refused
 	}
-	if x.leaveLine == nil { // what is left may change while it waits
-		x.leaveLine = x.joinLine(ctx, x.bill.limits.budgets[tooSmall[0].GetName()], x.bill.limits.lane, true)
+	if t.leaveLine == nil { // what is left may change while it waits
+		t.leaveLine = t.joinLine(ctx, t.plan.limits.meters.Budgets[tooSmall[0].GetName()], t.plan.limits.lane, true)
 		return nil
 	}
 	for _, l := range tooSmall {
-		if x.bill.reserveAtMost(meterOf(x.bill.limits.budgets[l.GetName()]), unspent(l)) {
+		if t.reserveAtMost(t.plan.limits.meters.Budgets[l.GetName()], unspent(l)) {
 			refused = nil
 		}
 	}
@@ -53,7 +81,7 @@ func (x *exchange) overBudget(ctx context.Context, shed *client.ShedError) *refu
 
 func spentRefusal(shed *client.ShedError, l *admitv1.Limit, b *admitv1.Bucket) *refusal {
 	amount := func(n int64) string {
-		if quantity(b.GetMeter()) == provider.MeterMoney {
+		if billing.Quantity(b.GetMeter()) == provider.MeterMoney {
 			return strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64)
 		}
 		return strconv.FormatInt(n, 10)
@@ -65,28 +93,27 @@ func spentRefusal(shed *client.ShedError, l *admitv1.Limit, b *admitv1.Bucket) *
 }
 
 // awaitLines waits behind the calls of higher lanes that must run alone. A new call waits behind those of its own lane too.
-func (x *exchange) awaitLines(ctx context.Context, isNew bool) {
-	l := x.bill.limits
-	for _, budget := range l.budgets {
+func (t *budgetTurn) awaitLines(ctx context.Context, isNew bool) {
+	l := t.plan.limits
+	for _, budget := range l.meters.Budgets {
 		for lane := l.lane; lane >= 0; lane-- {
 			if lane < l.lane || isNew {
-				x.joinLine(ctx, budget, lane, false)()
+				t.joinLine(ctx, budget, lane, false)()
 			}
 		}
 	}
 }
 
 // joinLine waits for the call's turn at a budget, or until its wait ends.
-func (x *exchange) joinLine(ctx context.Context, b *admitv1.Bucket, lane int, open bool) (leave func()) {
-	id := lineID{x.work.Tenant, b.GetName(), x.work.Keys.Map()[b.GetKey()], lane}
-	return x.route.pool.lines.join(ctx, id, open, x.waitLeft())
+func (t *budgetTurn) joinLine(ctx context.Context, b *admitv1.Bucket, lane int, open bool) (leave func()) {
+	id := lineID{t.call.caller.tenant, b.GetName(), t.call.keys.Map()[b.GetKey()], lane}
+	return t.call.route.pool.lines.join(ctx, id, open, t.call.waitLeft())
 }
 
-// endTurn lets the next call ask for what is left. This one starts from its full reservation if it asks again.
-func (x *exchange) endTurn() {
-	if x.leaveLine != nil {
-		x.leaveLine()
-		x.leaveLine = nil
-		x.bill.reserve()
+// end lets the next call ask for what is left. This one starts from its full reservation if it asks again.
+func (t *budgetTurn) end() {
+	if t.leaveLine != nil {
+		t.leaveLine()
+		t.leaveLine, t.reserved = nil, nil
 	}
 }

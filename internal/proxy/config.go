@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
 // Config is how a proxy runs. Package config fills and validates it.
@@ -111,7 +112,7 @@ func (r *Route) SuppliesKey() bool {
 
 // NamesModel reports whether one of the route's patterns matches.
 func (r *Route) NamesModel(model string) bool {
-	return slices.ContainsFunc(r.Models, func(pattern string) bool { return matches(pattern, model) })
+	return slices.ContainsFunc(r.Models, func(pattern string) bool { return wildcard.Match(pattern, model) })
 }
 
 // Name identifies the route in logs and metrics: its path, and its first model if it has any.

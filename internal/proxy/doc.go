@@ -2,13 +2,11 @@
 //
 // A request passes through these files in order:
 //
-//   - handler.go finds its route (router.go), and bounds what it may hold (fair_limit.go);
-//   - caller.go finds its tenant, route.go its category, and keys.go its user;
-//   - bill.go prices it, from the [provider], prices.go and the pool's policy (pool.go, limits.go);
-//   - exchange.go waits for a permit, behind refusals (backoff.go) and within the budgets (budget.go);
-//   - failover.go chooses its target (target.go);
-//   - attempt.go sends it (pacer.go, transport.go), passes the response on (response.go) and settles the permit;
-//   - feedback.go applies what the response says of the provider's limits, and overload.go whether it was late.
+//   - handler.go finds its route (router.go) and tenant (caller.go), and reads it into a call (call.go);
+//   - plan.go gives it a category and a [billing.Bill] under the pool's policy (pool.go, limits.go);
+//   - serve.go is the loop: wait for a permit (admit.go, budget.go), attempt, and then answer, move on or wait again;
+//   - attempt.go sends it to the target that [targets.Search] chose (upstream.go, transport.go), and names the outcome;
+//   - outcome.go has the next step, the blame (feedback.go) and the charge (charge.go) for each outcome.
 //
-// docs/guides/proxy.md is the manual.
+// docs/reference/proxy.md has the rules as users see them.
 package proxy

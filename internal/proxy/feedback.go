@@ -1,70 +1,96 @@
 package proxy
 
 import (
+	"cmp"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// This file applies what a response says of the provider's limits, to the calls and buckets that it concerns.
+// This file applies what an attempt says of its target and the provider's limits, to the calls and buckets that it concerns.
 
 const (
 	// maxObserved is the most buckets that a release may name.
 	maxObserved = 32
 	// mixedFor is how long a bucket counts as shared after two scopes have used it.
 	mixedFor = 10 * time.Minute
-	// firstAdaptiveBackoff is short, because an adaptive limit has a few calls in each hundred refused.
-	firstAdaptiveBackoff = 50 * time.Millisecond
 )
 
-// scopeOf goes by buckets for a generic API, whose paths say nothing of its limits.
-func scopeOf(call *provider.Call, l *limits) scope {
-	if call.Kind == provider.Plain {
-		return scope{model: l.own}
+// learn takes in the start of an attempt. It returns what blame does.
+func (x *exchange) learn(p *client.Permit, a *attempt) (pause time.Duration) {
+	switch {
+	case a.resp != nil:
+		x.learnOfResponse(p, a)
+	case !a.callerHadLeft:
+		x.route.metrics.targetErrors.Inc()
+		x.route.log.Warn("the call to the target failed", "tenant", x.caller.tenant, "target", a.to.index,
+			"sent", rules[a.outcome].charge != notStarted, "error", a.err)
 	}
-	return scope{short(call.Endpoint), short(call.Model()), short(call.Tier)}
+	return x.blame(p, a)
+}
+
+func (x *exchange) learnOfResponse(p *client.Permit, a *attempt) {
+	if x.ownsBucket(); len(x.route.upstreams) == 1 { // otherwise the headers describe a part of the pool's limit
+		x.observe(p, a.resp.Header)
+	}
+	switch bit := uint64(1) << a.to.index; {
+	case a.resp.StatusCode == http.StatusTooManyRequests:
+		x.route.metrics.throttled.Inc()
+	case a.outcome == editRejected:
+		x.unedited |= bit
+	case x.unedited&bit != 0 && a.resp.StatusCode == http.StatusOK:
+		a.to.streamOptions.reject(x.plan.scope.Model)
+	}
+}
+
+// blame applies an outcome to its target. If the result is positive, a permit that ends now pauses its buckets for that long.
+func (x *exchange) blame(p *client.Permit, a *attempt) (pause time.Duration) {
+	b, target := rules[a.outcome].blame, a.to.index
+	if b&avoid != 0 {
+		x.search.Avoid(target)
+	}
+	switch {
+	case b&ruleOut != 0:
+		x.search.RuleOut(target, x.route.MaxWait)
+	case b&backOff != 0:
+		return x.backOff(p, a)
+	case b&markDown != 0 && x.probesTargets():
+		if x.route.targets.SetDown(target, true); x.plan.limits.pausable && len(x.route.pool.routes) == 1 {
+			return x.route.targets.DownFor()
+		}
+	}
+	return 0
+}
+
+// probesTargets reports whether calls wait for a target that is down. Otherwise each one tries it, and fails.
+func (x *exchange) probesTargets() bool { return len(x.route.upstreams) > 1 || x.plan.limits.adaptive }
+
+func (x *exchange) backOff(p *client.Permit, a *attempt) (pause time.Duration) {
+	now, l := time.Now(), x.plan.limits
+	x.route.throttledAt.Store(&now)
+	if l.adaptive && a.refusal == (provider.Refusal{}) { // the lower limit slows the other calls
+		x.search.Delay(a.to.index)
+		return 0
+	}
+	canPause := (x.api.Kind == provider.Plain && l.pausable || x.ownsBucket()) && p.State == admitv1.PermitState_PERMIT_STATE_LIVE
+	return x.search.Refused(a.to.index, a.refusal, canPause, x.plan.policy.maxPause)
 }
 
 // standard reports whether the call is of the kind that a policy's rate limits describe.
-func (x *exchange) standard() bool { return x.call.Kind == provider.Counted && x.call.Tier == "" }
+func (c *call) standard() bool { return c.api.Kind == provider.Counted && c.api.Tier == "" }
 
-// noteScope reports whether only the call's scope uses its model's bucket, so that a pause would hold no other.
-func (x *exchange) noteScope() bool {
-	at, users := x.scope, x.policy.users[x.bill.limits.own]
-	if x.byModel {
-		at.model = "" // the policy says that these models share a limit
+// ownsBucket records the call's use of its model's bucket, and reports whether a pause of that would hold no other scope.
+func (x *exchange) ownsBucket() bool {
+	at, users := x.plan.scope, x.plan.policy.users[x.plan.limits.own]
+	if x.plan.byModel {
+		at.Model = "" // the policy says that these models share a limit
 	}
-	return users != nil && users.scopes.only(at, time.Now()) && x.standard() && x.byModel
-}
-
-// backOff slows the calls that a refusal concerns, and returns the permit's outcome.
-func (x *exchange) backOff(p *client.Permit, r provider.Refusal, now time.Time) error {
-	x.route.throttledAt.Store(&now)
-	l, at := x.bill.limits, x.visit()
-	if l.adaptive && r == (provider.Refusal{}) { // the lower limit slows the other calls
-		x.avoidTarget()
-		at.backoff = min(max(2*at.backoff, firstAdaptiveBackoff), longestBackoff)
-		at.notBefore = now.Add(at.backoff)
-		return errTargetFailed
-	}
-	canPause := (x.call.Kind == provider.Plain && l.pausable || x.ownsBucket) && p.Token != "" && !x.work.RateOnly
-	pause := x.target.refusals.refused(refusedCall{
-		Refusal: r, scope: x.scope, tenant: x.work.Tenant, maxPause: x.policy.maxPause, canPause: canPause && len(x.visits) == 1,
-	}, now)
-	if canPause && len(x.visits) > 1 {
-		pause = x.route.targets.freeAt(func(t *target) time.Time { return t.refusals.until(x.scope, anyTenant) }).Sub(now)
-	}
-	if r.Wait == 0 {
-		at.backoff = max(2*at.backoff, firstBackoff)
-		r.Wait = at.backoff
-	}
-	if at.notBefore = now.Add(r.Wait); pause > 0 {
-		return client.Throttled{RetryAfter: pause, Bucket: l.toPause()}
-	}
-	return errTargetFailed
+	return users != nil && users.scopes.only(at, time.Now()) && x.standard() && x.plan.byModel
 }
 
 // observe reports what the provider says is left of the model's limits. A bucket that is not the model's own stands for
@@ -75,10 +101,10 @@ func (x *exchange) observe(p *client.Permit, h http.Header) {
 	}
 	left := client.Amounts{}
 	for meter, level := range x.route.provider.Remaining(h) {
-		for _, b := range x.bill.limits.observed[meter] {
-			sole := x.policy.users[b.GetName()].models.only(scope{model: x.scope.model}, time.Now())
+		for _, b := range x.plan.limits.observed[meter] {
+			sole := x.plan.policy.users[b.GetName()].models.only(targets.Scope{Model: x.plan.scope.Model}, time.Now())
 			fits := level.PerMinute <= 0 || level.PerMinute >= int64(perMinute(b))
-			if (x.byModel && hasCategories(b) || sole && fits) && len(left) < maxObserved {
+			if (x.plan.byModel && hasCategories(b) || sole && fits) && len(left) < maxObserved {
 				left[b.GetName()] = level.Left
 			}
 		}
@@ -86,20 +112,38 @@ func (x *exchange) observe(p *client.Permit, h http.Header) {
 	p.SetObserved(left)
 }
 
+// checkFirstByte reports overload if a call's first token came late, or had not come when the call ended. That is the
+// only sign of a server that queues instead of refusing.
+//
+// A response that is not streamed shows no first token, so the time to write its output is deducted.
+func (c *call) checkFirstByte(p *client.Permit, a *attempt, firstByte time.Time, r provider.Report) {
+	if c.route.FirstByteTarget == 0 {
+		return
+	}
+	waited := cmp.Or(firstByte, time.Now()).Sub(a.sentAt).Seconds()
+	if c.api.Kind == provider.Counted && !c.api.Streams {
+		waited -= cmp.Or(r.WritingSeconds, float64(r.Total().AllOutput())*c.route.TokenTime.Seconds())
+	}
+	c.route.metrics.firstByte.Observe(max(waited, 0))
+	if waited > c.route.FirstByteTarget.Seconds() {
+		p.SetOverloaded()
+	}
+}
+
 // bucketUsers tracks whether several models, or several scopes, use a bucket.
 type bucketUsers struct{ models, scopes recentUse }
 
 type recentUse struct {
 	mu      sync.Mutex
-	last    scope
+	last    targets.Scope
 	mixedAt time.Time
 }
 
 // only records a use, and reports whether no other scope's was recent.
-func (u *recentUse) only(at scope, now time.Time) bool {
+func (u *recentUse) only(at targets.Scope, now time.Time) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.last != (scope{}) && u.last != at {
+	if u.last != (targets.Scope{}) && u.last != at {
 		u.mixedAt = now
 	}
 	u.last = at

@@ -1,9 +1,11 @@
 package proxy
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -15,9 +17,11 @@ import (
 const maxKeyBytes = 256
 
 // keysOf returns a request's values for KEY buckets and the ledger, or nil.
-func (x *exchange) keysOf(req *provider.Request, p *pool) (*client.Keys, *refusal) {
-	r, h, keys := x.route, x.in.Header, client.Keys{}
-	p.ledger.addKeys(keys, r, &x.call, req)
+func (c *call) keysOf(req *provider.Request, p *pool) (*client.Keys, *refusal) {
+	r, h, keys := c.route, c.in.Header, client.Keys{}
+	if !r.generic() && c.api.Generates() {
+		c.addLedgerKeys(keys, req, p)
+	}
 	for _, k := range r.Keys {
 		if n := len(h.Values(k.Header)); n > 1 {
 			return nil, repeatedHeader(k.Header, n)
@@ -36,6 +40,26 @@ func (x *exchange) keysOf(req *provider.Request, p *pool) (*client.Keys, *refusa
 		return nil, nil
 	}
 	return &keys, nil
+}
+
+// addLedgerKeys adds the call's model and user if the ledger records them, unless the route has its own source for that key.
+func (c *call) addLedgerKeys(keys client.Keys, req *provider.Request, p *pool) {
+	set := func(key, value string) {
+		if value != "" && !c.route.fills(key) {
+			keys[key] = short(value)
+		}
+	}
+	if p.records("model") {
+		set("model", c.api.Model())
+	}
+	if p.records("user") {
+		set("user", cmp.Or(req.Field("user"), req.Field("safety_identifier"), req.Field("metadata.user_id")))
+	}
+}
+
+// records reports whether the pool's ledger has a key that the proxy fills by itself.
+func (p *pool) records(key string) bool {
+	return (key == "model" || key == "user") && slices.Contains(p.ledger.GetBy(), key)
 }
 
 func (k KeySource) describe() string {

@@ -3,41 +3,18 @@ package proxy
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-const (
-	// noMeter stands for a request's cost, which fairness and the buckets without a known meter count.
-	noMeter = ""
-	// budgetSuffix makes a second meter for a quantity, so that a budget and a rate limit can reserve different amounts.
-	budgetSuffix = ".budget"
-)
-
-var quantities = []string{provider.MeterInput, provider.MeterOutput, provider.MeterTokens, provider.MeterTotal, provider.MeterMoney}
-
-func quantity(meter string) string { return strings.TrimSuffix(meter, budgetSuffix) }
-
-func meterOf(b *admitv1.Bucket) string {
-	if slices.Contains(quantities, quantity(b.GetMeter())) {
-		return b.GetMeter()
-	}
-	return noMeter
-}
-
-func isBudget(b *admitv1.Bucket) bool {
-	return b.GetOneShot() || b.GetWindow() != 0 && b.GetWindow() != admitv1.Bucket_MINUTE
-}
-
 // limits describes the buckets that one category takes from.
 type limits struct {
 	// lane is the rank of its lane, from 0 for the highest. Work without a category counts as the lowest.
-	lane    int
-	meters  map[string]meterUse
-	budgets map[string]*admitv1.Bucket
+	lane   int
+	meters *billing.Meters
 	// observed maps a limit that providers report to the buckets that stand for it.
 	observed map[string][]*admitv1.Bucket
 	// own is a POOL bucket of this category, which a 429 pauses instead of all. It may be empty.
@@ -51,22 +28,13 @@ type limits struct {
 	pacers   []*pacer
 	// shared says that it has buckets, and that the proxy may lease tokens of all but the KEY buckets.
 	shared bool
-	ledger *ledger
-}
-
-// meterUse describes the buckets that count one meter.
-type meterUse struct {
-	// budget names one that is a budget, and rate one that is not. Either may be empty.
-	budget, rate string
-	// poolRate is the smallest capacity of a POOL bucket that reserves the estimate, or 0.
-	poolRate     int64
-	reservesMost bool
 }
 
 func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
-	l := &limits{ledger: &p.ledger, meters: map[string]meterUse{}, budgets: map[string]*admitv1.Bucket{}, observed: map[string][]*admitv1.Bucket{}}
+	l := &limits{observed: map[string][]*admitv1.Bucket{}}
 	var leasable, others int
 	var ownIsCap bool
+	var charged []*admitv1.Bucket
 	for _, b := range buckets {
 		own := slices.Contains(b.GetCategories(), category)
 		if !own && len(b.GetCategories()) > 0 {
@@ -81,7 +49,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 		if pacer := p.pacers[b.GetName()]; pacer != nil {
 			l.pacers = append(l.pacers, pacer)
 		}
-		if l.addMeter(b, p.refunds); b.GetScope() != admitv1.Bucket_POOL {
+		if charged = append(charged, b); b.GetScope() != admitv1.Bucket_POOL {
 			continue
 		}
 		if own && (l.own == "" || ownIsCap && !b.GetConcurrent()) { // a rate must not refill during the pause
@@ -92,7 +60,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 		}
 		l.addObserved(b)
 	}
-	l.shared = leasable > 0 && others == 0
+	l.meters, l.shared = billing.NewMeters(charged, p.ledger, p.refunds), leasable > 0 && others == 0
 	return l
 }
 
@@ -102,21 +70,6 @@ func (l *limits) toPause() string {
 		return cmp.Or(l.own, l.common)
 	}
 	return l.own
-}
-
-func (l *limits) addMeter(b *admitv1.Bucket, refunds bool) {
-	use := l.meters[meterOf(b)]
-	if isBudget(b) {
-		l.budgets[b.GetName()], use.budget = b, b.GetName()
-	} else {
-		use.rate = b.GetName()
-	}
-	if b.GetScope() == admitv1.Bucket_POOL && !(isBudget(b) && refunds) {
-		use.poolRate = min(cmp.Or(use.poolRate, b.GetCapacity()), b.GetCapacity())
-	}
-	if use.reservesMost = refunds && use.rate == ""; b.GetCharge() != admitv1.Bucket_PERMIT {
-		l.meters[meterOf(b)] = use
-	}
 }
 
 // addObserved prefers the category's own buckets, since a provider's headers describe the model's limit.
@@ -147,9 +100,4 @@ func perMinute(b *admitv1.Bucket) float64 {
 		return 0
 	}
 	return float64(cmp.Or(b.GetRefill(), b.GetCapacity())) / period.Minutes()
-}
-
-// counts reports whether a bucket has a meter for the quantity.
-func (l *limits) counts(quantity string) bool {
-	return l.meters[quantity] != meterUse{} || l.meters[quantity+budgetSuffix] != meterUse{}
 }

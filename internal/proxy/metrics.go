@@ -48,15 +48,15 @@ func newRouteMetrics(reg prometheus.Registerer, path string, stats *middleware.S
 }
 
 // registerTargets names targets by their position, because a URL may hold a key.
-func registerTargets(reg prometheus.Registerer, route string, targets *balancer) {
-	for _, t := range targets.all {
-		with := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"route": route, "target": strconv.Itoa(t.index)}, reg))
+func registerTargets(reg prometheus.Registerer, r *route) {
+	for target := range r.upstreams {
+		with := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"route": r.Name(), "target": strconv.Itoa(target)}, reg))
 		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "admit_proxy_target_running", Help: "Calls in progress at one target."}, func() float64 {
-			running, _ := targets.status(t)
+			running, _ := r.targets.Status(target)
 			return float64(running)
 		})
 		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "admit_proxy_target_down", Help: "1 while a target is left out because it cannot be reached."}, func() float64 {
-			if _, up := targets.status(t); up {
+			if _, up := r.targets.Status(target); up {
 				return 0
 			}
 			return 1

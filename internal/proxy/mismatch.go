@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -13,9 +14,9 @@ func (w *poolWatcher) warnOfMismatch() {
 	p, routes := cmp.Or(w.last.Load(), unknownPool), w.routes
 	for _, r := range routes {
 		switch {
-		case r.generic() && slices.ContainsFunc(quantities, p.counts):
+		case r.generic() && slices.ContainsFunc(billing.Quantities, p.counts):
 			r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai, anthropic or gemini")
-		case p.counts(provider.MeterMoney) && len(r.prices.Load().tokens) == 0:
+		case p.counts(provider.MeterMoney) && len(r.terms.Load().Prices.Tokens) == 0:
 			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices to the configuration file")
 		}
 		switch adaptive := slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return b.GetAdaptive() != nil }); {
@@ -31,14 +32,14 @@ func (w *poolWatcher) warnOfMismatch() {
 		switch rate := p.rateOnMeterOf(b); {
 		case len(reaching) == 0:
 			log.Warn("no request reaches this bucket; select one of its categories with categories or category_header")
-		case b.GetKey() != "" && !slices.ContainsFunc(reaching, func(r *route) bool { return r.fills(b.GetKey()) || !r.generic() && p.ledger.fills(b.GetKey()) }):
+		case b.GetKey() != "" && !slices.ContainsFunc(reaching, func(r *route) bool { return r.fills(b.GetKey()) || !r.generic() && p.records(b.GetKey()) }):
 			log.Warn("no request reaches this KEY bucket; add its key to the route's keys", "key", b.GetKey())
-		case !isBudget(b) || b.GetCharge() == admitv1.Bucket_PERMIT || !slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() }):
+		case !billing.IsBudget(b) || b.GetCharge() == admitv1.Bucket_PERMIT || !slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() }):
 		case !p.refunds:
 			log.Warn("concurrent calls can exceed this budget below feature level 4; run admitctl cluster upgrade")
 		case rate != "":
-			fix := "give it the meter " + quantity(b.GetMeter()) + budgetSuffix
-			if meterOf(b) == noMeter { // a one_shot bucket cannot have one
+			fix := "give it the meter " + billing.Quantity(b.GetMeter()) + billing.BudgetSuffix
+			if billing.MeterOf(b) == billing.NoMeter { // a one_shot bucket cannot have one
 				fix = "give that the meter " + provider.MeterTotal
 			}
 			log.Warn("concurrent calls can exceed this budget, because it shares its meter with a rate limit; "+fix, "rate_limit", rate)
@@ -61,8 +62,8 @@ func (r *route) fills(key string) bool {
 // rateOnMeterOf returns a rate limit that some call charges by the same meter as a budget, or "".
 func (p *pool) rateOnMeterOf(budget *admitv1.Bucket) (rate string) {
 	for _, l := range p.limits {
-		if l.budgets[budget.GetName()] != nil {
-			rate = max(rate, l.meters[meterOf(budget)].rate)
+		if l.meters.Budgets[budget.GetName()] != nil {
+			rate = max(rate, l.meters.RateLimitOn(billing.MeterOf(budget)))
 		}
 	}
 	return rate
@@ -70,5 +71,5 @@ func (p *pool) rateOnMeterOf(budget *admitv1.Bucket) (rate string) {
 
 // counts reports whether a bucket of any category has a meter for the quantity.
 func (p *pool) counts(what string) bool {
-	return slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return quantity(b.GetMeter()) == what })
+	return slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return billing.Quantity(b.GetMeter()) == what })
 }

@@ -23,40 +23,39 @@ const (
 )
 
 // usableModels returns a test of whether the route would admit the caller's calls to a model, now or after a wait.
-func (x *exchange) usableModels(r *route) func(model string) bool {
-	p, refused := r.policy()
+func (h *handler) usableModels(c *call, r *route) func(model string) bool {
+	p, noPolicy := r.policy()
 	blocked := map[string]bool{}
 	return func(model string) bool {
-		trial := x.on(r)
-		trial.call.Kind, trial.call.BodyModel = provider.Counted, model
-		if refused != nil || x.group.routeFor(model) != r || trial.plan(p) != nil {
+		if noPolicy != nil || c.group.routeFor(model) != r {
 			return false
 		}
-		category := trial.work.Category
-		if _, known := blocked[category]; !known {
-			refused := trial.checkTenant(x.in.Context())
-			blocked[category] = refused != nil && refused.reason != "PAUSED"
+		trial := c.on(r)
+		trial.api.Kind, trial.api.BodyModel = provider.Counted, model
+		plan, refused := trial.planUnder(p)
+		if refused != nil {
+			return false
 		}
-		return !blocked[category]
+		if _, known := blocked[plan.category]; !known {
+			refused := h.checkTenant(c.in.Context(), trial, plan.category)
+			blocked[plan.category] = refused != nil && refused.reason != "PAUSED"
+		}
+		return !blocked[plan.category]
 	}
 }
 
-// on returns a new exchange for the same request on a route of its group. It does not wait for a target.
-func (x *exchange) on(r *route) *exchange {
-	other := &exchange{
-		handler: x.handler, group: x.group, writer: x.writer, in: x.in, url: x.url, caller: x.caller, arrived: time.Now(), impatient: true,
-	}
-	other.useRoute(r)
-	return other
+// on returns a new call for the same request on a route of its group. It does not wait for a target.
+func (c *call) on(r *route) *call {
+	return &call{in: c.in, url: c.url, arrived: time.Now(), caller: c.caller, group: c.group, route: r, impatient: true}
 }
 
 // filterModels edits the list of a lone route's target.
-func (x *exchange) filterModels(resp *http.Response) error {
+func (h *handler) filterModels(c *call, resp *http.Response) error {
 	if resp.StatusCode != http.StatusOK {
 		return nil
 	}
 	list, err := readModelList(resp)
-	list = provider.FilterModels(list, x.usableModels(x.route))
+	list = provider.FilterModels(list, h.usableModels(c, c.route))
 	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(list)), int64(len(list))
 	resp.Header.Del("Content-Length")
 	return err
@@ -68,55 +67,56 @@ func readModelList(resp *http.Response) ([]byte, error) {
 }
 
 // listModels answers for routes that are chosen by model. With a name, it describes only that model.
-func (x *exchange) listModels(name string) *refusal {
+func (h *handler) listModels(w http.ResponseWriter, c *call, name string) *refusal {
 	var models []string
-	for _, r := range x.group {
-		if x.checkRoute(r) != nil {
+	for _, r := range c.group {
+		if c.checkRoute(r) != nil {
 			continue
 		}
 		if _, refused := r.policy(); refused != nil {
 			return refused
 		}
-		usable := x.usableModels(r)
-		models = append(models, slices.DeleteFunc(x.modelsOf(r, name), func(model string) bool { return !usable(model) })...)
+		usable := h.usableModels(c, r)
+		models = append(models, slices.DeleteFunc(h.modelsOf(w, c.on(r), name), func(model string) bool { return !usable(model) })...)
 	}
 	slices.Sort(models)
-	body := provider.ModelList(x.route.Provider, slices.Compact(models))
+	body := provider.ModelList(c.route.Provider, slices.Compact(models))
 	if name != "" {
 		if !slices.Contains(models, name) {
 			return unknownModel(name)
 		}
-		body = provider.ModelInfo(x.route.Provider, name)
+		body = provider.ModelInfo(c.route.Provider, name)
 	}
-	x.writer.Header().Set("Content-Type", "application/json")
-	_, _ = x.writer.Write(body) // the caller may have left
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(body) // the caller may have left
 	return nil
 }
 
 // modelsOf returns the models that a route names, and for its patterns those that a target lists. name ends the request's path.
-func (x *exchange) modelsOf(r *route, name string) []string {
+func (h *handler) modelsOf(w http.ResponseWriter, c *call, name string) []string {
+	r := c.route
 	named := slices.DeleteFunc(slices.Clone(r.Models), func(pattern string) bool { return strings.Contains(pattern, "*") })
 	if len(named) > 0 && len(named) == len(r.Models) {
 		return named
 	}
-	call := x.on(r)
-	call.url = &url.URL{Path: strings.TrimSuffix(x.url.Path, "/"+name)}
-	list, err := call.fetchModels()
+	c.url = &url.URL{Path: strings.TrimSuffix(c.url.Path, "/"+name)}
+	list, err := h.fetchModels(w, c)
 	if err != nil {
 		r.log.Warn("the list of models lacks those of this route's target", "error", err)
 	}
 	return append(named, provider.ModelNames(list)...)
 }
 
-func (x *exchange) fetchModels() ([]byte, error) {
-	if refused := x.prepare(x.providerRequest()); refused != nil {
+func (h *handler) fetchModels(w http.ResponseWriter, c *call) ([]byte, error) {
+	plan, refused := c.read(c.providerRequest(nil))
+	if refused != nil {
 		return nil, refused
 	}
-	ctx, cancel := context.WithTimeout(x.in.Context(), modelListTimeout)
+	ctx, cancel := context.WithTimeout(c.in.Context(), modelListTimeout)
 	defer cancel()
-	out := x.in.Clone(ctx)
-	x.rewrite(out)
-	resp, err := x.RoundTrip(out)
+	out := c.in.Clone(ctx)
+	h.rewrite(c, out)
+	resp, err := h.newExchange(w, c, plan, nil).start(out)
 	if err != nil {
 		return nil, err
 	}

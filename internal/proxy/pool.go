@@ -35,7 +35,8 @@ type pool struct {
 	refunds bool
 	// maxPause is the longest that a refusal holds other calls.
 	maxPause time.Duration
-	ledger   ledger
+	// ledger is nil if the pool has none.
+	ledger *admitv1.UsageLedger
 }
 
 func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
@@ -47,7 +48,7 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	if resp.GetPool().GetEnforcement() != admitv1.Pool_SHADOW {
 		p.pacers, p.maxPause = newPacers(buckets, old), cmp.Or(resp.GetPool().GetMaxPause().AsDuration(), defaultMaxPause)
 	}
-	p.ledger = newLedger(resp.GetPool().GetUsage())
+	p.ledger = resp.GetPool().GetUsage()
 	p.limits = map[string]*limits{"": p.limitsOf(buckets, "")}
 	lanes := resp.GetPool().GetLanes()
 	p.limits[""].lane = max(len(lanes)-1, 0)

@@ -23,7 +23,9 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/client/middleware"
+	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
 )
 
 const (
@@ -138,7 +140,7 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 	cfg := &p.cfg
 	h := &handler{
 		cfg: cfg, unrouted: newRouteMetrics(reg, "", new(middleware.Stats)),
-		requests: newFairLimit(cfg.MaxRequests), waiting: newFairLimit(cfg.MaxWaiting), buffered: newFairLimit(cfg.MaxBufferBytes),
+		requests: fairlimit.New(cfg.MaxRequests), waiting: fairlimit.New(cfg.MaxWaiting), buffered: fairlimit.New(cfg.MaxBufferBytes),
 	}
 	secrets, err := loadCredentials(cfg)
 	if err != nil {
@@ -146,7 +148,7 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 	}
 	h.credentials.Store(secrets)
 	for _, r := range cfg.Routes {
-		targets, err := newBalancer(&r)
+		upstreams, priorities, err := newUpstreams(&r)
 		if err != nil {
 			return err
 		}
@@ -158,15 +160,15 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 		if r.FailOpen {
 			opts = append(opts, middleware.WithFailOpen())
 		}
-		if !r.SuppliesKey() && !r.PassCredentials && r.Provider != "generic" && targets.all[0].url.Scheme == "https" {
+		if !r.SuppliesKey() && !r.PassCredentials && r.Provider != "generic" && upstreams[0].url.Scheme == "https" {
 			log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
 		}
 		served := &route{
-			Route: r, targets: targets, provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
+			Route: r, upstreams: upstreams, targets: targets.NewSet(priorities), provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
 			limiter: middleware.NewLimiter(p.client, opts...), metrics: newRouteMetrics(reg, r.Name(), stats),
 		}
-		registerTargets(reg, r.Name(), targets)
-		served.prices.Store(&prices{r.Prices, r.CallPrices})
+		registerTargets(reg, served)
+		served.setPrices(&r)
 		h.routes, served.pool.routes = append(h.routes, served), append(served.pool.routes, served)
 	}
 	h.groups = groupRoutes(h.routes)
@@ -281,7 +283,7 @@ func (p *Proxy) Reload() {
 func (p *Proxy) SetPrices(routes []Route) {
 	for _, r := range p.handler.routes {
 		if i := slices.IndexFunc(routes, func(next Route) bool { return next.Name() == r.Name() }); i >= 0 {
-			r.prices.Store(&prices{routes[i].Prices, routes[i].CallPrices})
+			r.setPrices(&routes[i])
 		}
 	}
 	for _, w := range p.pools {
@@ -305,7 +307,7 @@ func (p *Proxy) stop() {
 	p.handler.exchanges.Wait()
 	giveUp.Stop()
 	for _, r := range p.handler.routes {
-		for _, t := range r.targets.all {
+		for _, t := range r.upstreams {
 			t.transport.CloseIdleConnections()
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -140,4 +141,23 @@ func shedRefusal(e *client.ShedError) *refusal {
 		}
 	}
 	return r
+}
+
+// refusalOf explains an error of an exchange, without the target's address.
+func (r *route) refusalOf(err error) *refusal {
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		if wait := r.targets.DownFor(); wait > 0 && refused.reason == "PROVIDER_PAUSED" {
+			return targetsDown(wait)
+		}
+		return refused
+	}
+	if isTimeout(err) {
+		return refuse(http.StatusGatewayTimeout, "TARGET_TIMEOUT", "the target did not respond in time")
+	}
+	return refuse(http.StatusBadGateway, "TARGET_FAILED", "the call to the target failed, and was not repeated")
+}
+
+func isTimeout(err error) bool {
+	timeout, ok := errors.AsType[net.Error](err)
+	return ok && timeout.Timeout()
 }

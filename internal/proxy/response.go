@@ -18,6 +18,7 @@ const maxErrorBytes = 64 << 10
 // responseBody passes the target's response to the caller. Close only hands it back to the permit's holder.
 type responseBody struct {
 	usage  *provider.UsageReader
+	source io.Closer
 	caller *http.ResponseController
 	// accepted is called once the provider has begun the work, at acceptedAt.
 	accepted   func()
@@ -33,8 +34,8 @@ type responseBody struct {
 	once   sync.Once
 }
 
-func newResponseBody(usage *provider.UsageReader, caller http.ResponseWriter, timeout time.Duration, cancel func()) *responseBody {
-	b := &responseBody{usage: usage, caller: http.NewResponseController(caller), closed: make(chan struct{})}
+func newResponseBody(usage *provider.UsageReader, source io.Closer, timeout time.Duration, cancel func()) *responseBody {
+	b := &responseBody{usage: usage, source: source, closed: make(chan struct{})}
 	b.timeout, b.silence = timeout, time.AfterFunc(timeout, func() {
 		b.stalled.Store(true)
 		cancel()

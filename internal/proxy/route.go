@@ -11,34 +11,50 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/admitd/admit/client/middleware"
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
+	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
 // route is a Route in service.
 type route struct {
 	Route
-	targets  *balancer
-	provider provider.Provider
-	pool     *poolWatcher
-	limiter  *middleware.Limiter
-	metrics  routeMetrics
-	log      *slog.Logger
+	// upstreams and targets have the same order.
+	upstreams []*upstream
+	targets   *targets.Set
+	provider  provider.Provider
+	pool      *poolWatcher
+	limiter   *middleware.Limiter
+	metrics   routeMetrics
+	log       *slog.Logger
 
-	prices atomic.Pointer[prices]
+	// terms are replaced when prices are reloaded.
+	terms atomic.Pointer[billing.Terms]
 	// throttledAt is when the target last refused a call, or nil.
 	throttledAt atomic.Pointer[time.Time]
 	// uncountedMinute is when an uncounted call was last logged as a warning.
 	uncountedMinute atomic.Int64
 }
 
+func (r *route) setPrices(from *Route) {
+	r.terms.Store(&billing.Terms{
+		Provider: r.provider, Prices: billing.Prices{Tokens: from.Prices, Calls: from.CallPrices},
+		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted,
+	})
+}
+
 // permitsAfter429 is how long requests take permits after a 429. Only the release of a permit can pause a bucket.
 const permitsAfter429 = 10 * time.Second
 
 // usesShares reports whether a call may be granted from leased tokens.
-func (r *route) usesShares(b *bill) bool {
+func (r *route) usesShares(l *limits, call *provider.Call) bool {
 	throttled := r.throttledAt.Load()
-	return r.Shares && b.limits.shared && !b.call.Generates() && (throttled == nil || time.Since(*throttled) >= permitsAfter429)
+	return r.Shares && l.shared && !call.Generates() && (throttled == nil || time.Since(*throttled) >= permitsAfter429)
 }
 
 // strip returns the URL without the route's prefix, or nil if it has another.
@@ -52,7 +68,7 @@ func (r *route) strip(u *url.URL) *url.URL {
 }
 
 func (r *route) allows(path string) bool {
-	return len(r.AllowPaths) == 0 || slices.ContainsFunc(r.AllowPaths, func(pattern string) bool { return matches(pattern, path) })
+	return len(r.AllowPaths) == 0 || slices.ContainsFunc(r.AllowPaths, func(pattern string) bool { return wildcard.Match(pattern, path) })
 }
 
 // category returns a call's category, and whether that stands for its model. The body's model counts if the route and
@@ -61,7 +77,7 @@ func (r *route) category(h http.Header, path string, call *provider.Call, p *poo
 	var model string
 	if call.Kind == provider.Counted {
 		model = call.Model()
-		named := func(rule CategoryRule) bool { return rule.Model != "" && matches(rule.Model, model) }
+		named := func(rule CategoryRule) bool { return rule.Model != "" && wildcard.Match(rule.Model, model) }
 		if call.PathModel != "" && call.BodyModel != "" && p.categoryOf(model) == "" && !slices.ContainsFunc(r.Categories, named) {
 			model = call.BodyModel
 		}
@@ -73,8 +89,8 @@ func (r *route) category(h http.Header, path string, call *provider.Call, p *poo
 // categoryFor takes the first rule that matches, else the category header, else the model's category.
 func (r *route) categoryFor(h http.Header, path, model string, p *pool) (category string, byModelRule bool) {
 	for _, rule := range r.Categories {
-		hasValue := func(value string) bool { return matches(rule.Value, value) }
-		if matches(rule.Path, path) && matches(rule.Model, model) && (rule.Header == "" || slices.ContainsFunc(h.Values(rule.Header), hasValue)) {
+		hasValue := func(value string) bool { return wildcard.Match(rule.Value, value) }
+		if wildcard.Match(rule.Path, path) && wildcard.Match(rule.Model, model) && (rule.Header == "" || slices.ContainsFunc(h.Values(rule.Header), hasValue)) {
 			return rule.Category, rule.Model != ""
 		}
 	}
@@ -83,23 +99,6 @@ func (r *route) categoryFor(h http.Header, path, model string, p *pool) (categor
 		category = provider.OtherModels
 	}
 	return category, false
-}
-
-// matches reports whether text fits a pattern in which * stands for anything. An empty pattern fits all.
-func matches(pattern, text string) bool {
-	first, rest, wild := strings.Cut(pattern, "*")
-	if !wild {
-		return pattern == "" || pattern == text
-	}
-	text, ok := strings.CutPrefix(text, first)
-	for ok {
-		var part string
-		if part, rest, wild = strings.Cut(rest, "*"); !wild {
-			return strings.HasSuffix(text, part)
-		}
-		_, text, ok = strings.Cut(text, part)
-	}
-	return false
 }
 
 // noteUncounted warns of a call without a price, at most once in each minute.
@@ -111,4 +110,19 @@ func (r *route) noteUncounted(tenant, method, path string, priced bool) {
 	}
 	r.log.Log(context.Background(), level, "a call reported no tokens, so only call_prices can charge it; refuse_uncounted refuses those without a price",
 		"tenant", tenant, "method", method, "path", short(path))
+}
+
+// policy returns the pool's last known policy. Without one a request could pass the meters, so it
+// runs only if the route fails open.
+func (r *route) policy() (*pool, *refusal) {
+	if p := r.pool.last.Load(); p != nil {
+		return p, nil
+	}
+	switch code := status.Code(r.pool.err()); {
+	case code != codes.Unavailable && code != codes.DeadlineExceeded:
+		return nil, refusalFor(r.pool.err())
+	case r.FailOpen:
+		return unknownPool, nil
+	}
+	return nil, unavailable()
 }

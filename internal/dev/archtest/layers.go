@@ -146,8 +146,11 @@ var layers = []layer{
 			{pkg: "./raftstore/...", why: "it asks nodes, it is none"},
 		}},
 
+	{pkg: "./internal/proxy/billing", why: "it computes costs, and knows nothing of a request's way",
+		may: []string{"./internal/proxy/provider", "./internal/proxy/wildcard", "./proto/admit/v1"}},
+	{pkg: "./internal/proxy/targets", why: "it sees only outcomes", may: []string{"./internal/proxy/fairlimit", "./internal/proxy/provider"}},
 	{pkg: "./internal/proxy/...", why: "a proxy is a client that forwards HTTP: it decides nothing",
-		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/provider"},
+		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/..."},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/proxy", // to run beside a real node
 		},

@@ -47,6 +47,9 @@ type Call struct {
 // Model returns the model that the target will use.
 func (c *Call) Model() string { return cmp.Or(c.PathModel, c.BodyModel) }
 
+// Expected returns the report of a call that uses its estimate.
+func (c *Call) Expected() Report { return Report{Usage: c.Estimate, Tier: c.Tier} }
+
 // readCall describes a request to any model API.
 func readCall(req *Request) (Call, error) {
 	c := Call{endpoint: endpointOf(req.Method, req.Path), Choices: 1}

@@ -1,9 +1,10 @@
-package proxy
+package targets
 
 import (
 	"sync"
 	"time"
 
+	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -17,15 +18,15 @@ const (
 	anyTenant = ""
 )
 
-// scope is the calls of a route that one limit of the provider covers.
-type scope struct{ endpoint, model, tier string }
+// Scope is the calls of a route that one limit of the provider covers.
+type Scope struct{ Endpoint, Model, Tier string }
 
 // backoffs decides whom a refusal slows. That is its tenant's calls in its scope, and everyone's if the limit is
 // spent or two tenants are refused with no success between.
 type backoffs struct {
 	mu      sync.Mutex
-	scopes  map[scope]*refusedScope
-	room    *fairLimit
+	scopes  map[Scope]*refusedScope
+	room    *fairlimit.Limit
 	sweptAt time.Time
 }
 
@@ -44,7 +45,7 @@ type backoff struct {
 }
 
 func newBackoffs() *backoffs {
-	return &backoffs{scopes: map[scope]*refusedScope{}, room: newFairLimit(maxBackoffs)}
+	return &backoffs{scopes: map[Scope]*refusedScope{}, room: fairlimit.New(maxBackoffs)}
 }
 
 // extend does not double for the calls that were in flight when it began.
@@ -59,7 +60,7 @@ func (b *backoff) extend(now time.Time, wait, longest time.Duration) {
 func (b *backoff) forgotten(now time.Time) bool { return now.Sub(b.until) > longestBackoff }
 
 // until returns the time before which a tenant must not call.
-func (b *backoffs) until(at scope, tenant string) (until time.Time) {
+func (b *backoffs) until(at Scope, tenant string) (until time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.scopes[at]
@@ -78,7 +79,7 @@ func (b *backoffs) until(at scope, tenant string) (until time.Time) {
 // refusedCall is a refusal, and what its call may do about it.
 type refusedCall struct {
 	provider.Refusal
-	scope  scope
+	scope  Scope
 	tenant string
 	// canPause means that its permit can pause buckets that stand for the scope.
 	canPause bool
@@ -95,7 +96,7 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 		s = &refusedScope{tenants: map[string]*backoff{}}
 	}
 	if s.tenants[c.tenant] == nil {
-		if !b.room.take(c.tenant, 1) {
+		if !b.room.Take(c.tenant, 1) {
 			return 0
 		}
 		b.scopes[c.scope], s.tenants[c.tenant] = s, new(backoff)
@@ -118,7 +119,7 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 }
 
 // succeeded ends the doubling.
-func (b *backoffs) succeeded(at scope, tenant string) {
+func (b *backoffs) succeeded(at Scope, tenant string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if s := b.scopes[at]; s != nil {
@@ -137,7 +138,7 @@ func (b *backoffs) sweep(now time.Time) {
 		for tenant, own := range s.tenants {
 			if own.forgotten(now) && s.shared.forgotten(now) {
 				delete(s.tenants, tenant)
-				b.room.give(tenant, 1)
+				b.room.Return(tenant, 1)
 			}
 		}
 		if len(s.tenants) == 0 {

@@ -1,15 +1,18 @@
-package proxy
+package billing
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
-// prices are a route's Prices and CallPrices. A reload replaces them as a whole.
-type prices struct {
-	tokens map[string]provider.Price
-	calls  map[string]float64
+// Prices are a route's prices.
+type Prices struct {
+	// Tokens are by pattern of the model. Calls are for uncounted calls, by pattern of the model or the path.
+	Tokens map[string]provider.Price
+	Calls  map[string]float64
 }
 
 // bestPattern returns the longest pattern that matches a name, or "".
@@ -18,7 +21,7 @@ func bestPattern[V any](byPattern map[string]V, name string) (best string) {
 		return name
 	}
 	for pattern := range byPattern {
-		if matches(pattern, name) && cmp.Or(cmp.Compare(len(pattern), len(best)), cmp.Compare(pattern, best)) > 0 {
+		if wildcard.Match(pattern, name) && cmp.Or(cmp.Compare(len(pattern), len(best)), cmp.Compare(pattern, best)) > 0 {
 			best = pattern
 		}
 	}
@@ -26,9 +29,9 @@ func bestPattern[V any](byPattern map[string]V, name string) (best string) {
 }
 
 // ofModel returns the price of the first model that has one.
-func (p *prices) ofModel(models ...string) (price provider.Price, found bool) {
+func (p *Prices) ofModel(models ...string) (price provider.Price, found bool) {
 	for _, model := range models {
-		if price, found = p.tokens[bestPattern(p.tokens, model)]; found {
+		if price, found = p.Tokens[bestPattern(p.Tokens, model)]; found {
 			break
 		}
 	}
@@ -36,10 +39,10 @@ func (p *prices) ofModel(models ...string) (price provider.Price, found bool) {
 }
 
 // ofCall returns the price of the first name that has its own, or else that of "*".
-func (p *prices) ofCall(names ...string) (price float64, found bool) {
-	for _, name := range names {
-		pattern := bestPattern(p.calls, name)
-		if price, found = p.calls[pattern]; found && pattern != "*" {
+func (p *Prices) ofCall(model, prefix, path string) (price float64, found bool) {
+	for _, name := range []string{model, path, prefix + path, strings.TrimPrefix(path, "/")} {
+		pattern := bestPattern(p.Calls, name)
+		if price, found = p.Calls[pattern]; found && pattern != "*" {
 			break
 		}
 	}
@@ -47,18 +50,18 @@ func (p *prices) ofCall(names ...string) (price float64, found bool) {
 }
 
 // cost applies the price of the first model that has one, or else the price that gives the highest cost.
-func (p *prices) cost(of func(provider.Price) float64, models ...string) (cost float64) {
+func (p *Prices) cost(of func(provider.Price) float64, models ...string) (cost float64) {
 	if price, found := p.ofModel(models...); found {
 		return of(price)
 	}
-	for _, price := range p.tokens {
+	for _, price := range p.Tokens {
 		cost = max(cost, of(price))
 	}
 	return cost
 }
 
 // ofReport returns the cost of a call's tokens, in millionths.
-func (p *prices) ofReport(model string, r provider.Report) float64 {
+func (p *Prices) ofReport(model string, r provider.Report) float64 {
 	of := func(u provider.Usage, models ...string) float64 {
 		return p.cost(func(price provider.Price) float64 { return price.Of(u, r.Tier) }, models...)
 	}

@@ -1,0 +1,123 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// This file gets a call its permit.
+
+const (
+	// A sliding bucket counts a call at its grant, and the provider when it arrives. So a grant that
+	// is older than maxGrantAge, as after a failover, is given back, at most maxLateGrants times.
+	// A pacer absorbs longer delays, without the cost of queueing again.
+	maxGrantAge      = 50 * time.Millisecond
+	maxPacedGrantAge = 250 * time.Millisecond
+	maxLateGrants    = 3
+)
+
+// admit waits for the call's turn, and then runs use. It returns nil without that if the call is to ask again.
+func (x *exchange) admit(ctx context.Context, first bool, use func(context.Context, *client.Permit) error) *refusal {
+	if refused := x.awaitBackoff(ctx); refused != nil {
+		return refused
+	}
+	if x.api.Kind == provider.Free {
+		refused := x.handler.checkTenant(ctx, x.call, x.plan.category)
+		if refused == nil {
+			_ = use(ctx, nil) // there is no permit to take its outcome
+		}
+		return refused
+	}
+	x.turn.awaitLines(ctx, first)
+	err := x.route.limiter.Do(ctx, x.work(), use)
+	if shed, ok := errors.AsType[*client.ShedError](err); ok && ctx.Err() == nil {
+		return x.turn.overBudget(ctx, shed)
+	} else if err != nil {
+		return x.replan(err)
+	}
+	return nil
+}
+
+func (x *exchange) work() client.Work {
+	w := client.Work{Pool: x.route.Pool, Tenant: x.caller.tenant, Category: x.plan.category, Keys: x.keys, MaxWait: max(x.waitLeft(), 0)}
+	cost, meters := x.turn.reservation().Split()
+	if w.Cost = cost; len(meters) > 0 {
+		w.Costs = (*client.Amounts)(&meters)
+	}
+	if w.RateOnly = x.keys == nil && x.route.usesShares(x.plan.limits, &x.api); x.handler.cfg.Embedded && !w.RateOnly {
+		w.WorkerID = embeddedWorker
+	}
+	return w
+}
+
+// awaitBackoff waits without a permit while a refusal holds the call back.
+func (x *exchange) awaitBackoff(ctx context.Context) *refusal {
+	for held := x.search.HeldFor(); held > 0; held = x.search.HeldFor() {
+		if held >= x.waitLeft() {
+			return heldBack(held)
+		}
+		x.turn.end()
+		select {
+		case <-ctx.Done():
+			return heldBack(held)
+		case <-time.After(held):
+		}
+	}
+	return nil
+}
+
+// checkTenant refuses a call without a permit if the pool does not know its tenant, or an operator has stopped it.
+// An outage does not stop it.
+func (h *handler) checkTenant(ctx context.Context, c *call, category string) *refusal {
+	if c.route.pool.err() != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.cfg.DecisionTimeout)
+	defer cancel()
+	d, err := c.route.pool.client.DryRun(ctx, client.Work{Pool: c.route.Pool, Tenant: c.caller.tenant, Category: category})
+	if why := d.Shed.GetReason(); why == admitv1.Reason_REASON_PAUSED || why == admitv1.Reason_REASON_BLOCKED {
+		return shedRefusal(&client.ShedError{Shed: d.Shed})
+	}
+	if refused := refusalFor(err); err != nil && refused.status < http.StatusInternalServerError {
+		return refused
+	}
+	return nil
+}
+
+// replan returns the refusal for an error, or nil if it came from a policy that has just changed.
+func (x *exchange) replan(err error) *refusal {
+	if v := violation(err); v.GetField() == "category" || v.GetField() == "costs" {
+		if x.route.pool.last.Load() == x.plan.policy {
+			x.route.pool.refresh(x.out.req.Context())
+		}
+		if p := x.route.pool.last.Load(); p != nil && p != x.plan.policy {
+			next, refused := x.planUnder(p)
+			if refused == nil {
+				x.follow(next)
+			}
+			return refused
+		}
+	}
+	return refusalFor(err)
+}
+
+func (x *exchange) late(p *client.Permit) bool {
+	l, maxAge := x.plan.limits, maxGrantAge
+	if len(l.pacers) > 0 {
+		maxAge = maxPacedGrantAge
+	}
+	return l.sliding && x.lateGrants < maxLateGrants && x.waitLeft() > 0 && (p.Replayed || time.Since(p.Asked) > maxAge)
+}
+
+func (x *exchange) pace(ctx context.Context) (_ context.Context, sent func(), err error) {
+	if x.api.Kind == provider.Free {
+		return ctx, func() {}, ctx.Err()
+	}
+	return x.route.pool.pace(ctx, x.plan.category)
+}

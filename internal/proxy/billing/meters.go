@@ -1,0 +1,105 @@
+package billing
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// NoMeter stands for a request's cost, which fairness and the buckets without a known meter count.
+	NoMeter = ""
+	// BudgetSuffix makes a second meter for a quantity, so that a budget and a rate limit can reserve different amounts.
+	BudgetSuffix = ".budget"
+	// meterCacheRead is for the ledger alone, where it completes Anthropic's input.
+	meterCacheRead = "cache_read"
+)
+
+// Quantities are what the proxy can count in a bucket.
+var Quantities = []string{provider.MeterInput, provider.MeterOutput, provider.MeterTokens, provider.MeterTotal, provider.MeterMoney}
+
+// Quantity returns what a meter counts.
+func Quantity(meter string) string { return strings.TrimSuffix(meter, BudgetSuffix) }
+
+// MeterOf returns a bucket's meter if the proxy knows it, or else NoMeter.
+func MeterOf(b *admitv1.Bucket) string {
+	if slices.Contains(Quantities, Quantity(b.GetMeter())) {
+		return b.GetMeter()
+	}
+	return NoMeter
+}
+
+// IsBudget reports whether a bucket is one_shot, or has a window of an hour or more.
+func IsBudget(b *admitv1.Bucket) bool {
+	return b.GetOneShot() || b.GetWindow() != 0 && b.GetWindow() != admitv1.Bucket_MINUTE
+}
+
+// Meters describes what the buckets of one category count, and what the pool's ledger records.
+type Meters struct {
+	// Budgets are by name.
+	Budgets map[string]*admitv1.Bucket
+
+	uses   map[string]meterUse
+	ledger []string
+}
+
+// meterUse describes the buckets that count one meter.
+type meterUse struct {
+	// budget names one that is a budget, and rate one that is not. Either may be empty.
+	budget, rate string
+	// poolRate is the smallest capacity of a POOL bucket that reserves the estimate, or 0.
+	poolRate     int64
+	reservesMost bool
+}
+
+// NewMeters takes a category's buckets, and a ledger that may be nil. refunds means that requests can wait for a budget's refunds.
+func NewMeters(buckets []*admitv1.Bucket, ledger *admitv1.UsageLedger, refunds bool) *Meters {
+	m := &Meters{Budgets: map[string]*admitv1.Bucket{}, uses: map[string]meterUse{}}
+	for _, b := range buckets {
+		m.add(b, refunds)
+	}
+	if ledger != nil {
+		m.ledger = append([]string{provider.MeterInput, provider.MeterOutput, meterCacheRead, provider.MeterMoney}, ledger.GetMeters()...)
+	}
+	return m
+}
+
+func (m *Meters) add(b *admitv1.Bucket, refunds bool) {
+	use := m.uses[MeterOf(b)]
+	if IsBudget(b) {
+		m.Budgets[b.GetName()], use.budget = b, b.GetName()
+	} else {
+		use.rate = b.GetName()
+	}
+	if b.GetScope() == admitv1.Bucket_POOL && !(IsBudget(b) && refunds) {
+		use.poolRate = min(cmp.Or(use.poolRate, b.GetCapacity()), b.GetCapacity())
+	}
+	if use.reservesMost = refunds && use.rate == ""; b.GetCharge() != admitv1.Bucket_PERMIT {
+		m.uses[MeterOf(b)] = use
+	}
+}
+
+// RateLimitOn returns a rate limit that has the meter, or "".
+func (m *Meters) RateLimitOn(meter string) string { return m.uses[meter].rate }
+
+// counts reports whether a bucket has a meter for the quantity.
+func (m *Meters) counts(quantity string) bool {
+	return m.uses[quantity] != meterUse{} || m.uses[quantity+BudgetSuffix] != meterUse{}
+}
+
+// Costs are amounts by meter, including NoMeter.
+type Costs map[string]int64
+
+// Split separates the cost from the named meters.
+func (c Costs) Split() (cost int64, meters map[string]int64) {
+	meters = make(map[string]int64, len(c)-1)
+	for meter, n := range c {
+		if meter != NoMeter {
+			meters[meter] = n
+		}
+	}
+	return c[NoMeter], meters
+}

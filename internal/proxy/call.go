@@ -1,0 +1,104 @@
+package proxy
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+// call is what a caller asked for. The handler fills it in, and it does not change once an exchange has it.
+type call struct {
+	in *http.Request
+	// url is the request's, without the route's path.
+	url     *url.URL
+	arrived time.Time
+	caller  caller
+
+	group routeGroup
+	// route is the first of the group until the body has been read.
+	route *route
+	// api is what the request asks of the target.
+	api  provider.Call
+	keys *client.Keys
+	// listsModels means that it asks for the whole list.
+	listsModels bool
+	// impatient means that it does not wait for a permit or a target.
+	impatient bool
+}
+
+func (c *call) callerLeft() bool { return c.in.Context().Err() != nil }
+
+func (c *call) waitLeft() time.Duration {
+	if c.impatient {
+		return 0
+	}
+	return c.route.MaxWait - time.Since(c.arrived)
+}
+
+// check refuses what could reach beyond the target's path, or echo the provider's key.
+func (c *call) check() *refusal {
+	dots := func(segment string) bool {
+		segment, _, _ = strings.Cut(segment, ";") // some servers drop parameters first
+		return segment == "." || segment == ".."
+	}
+	switch {
+	case c.in.Method == http.MethodTrace || c.in.Method == http.MethodConnect || strings.EqualFold(c.in.Header.Get("Upgrade"), "websocket"):
+		return refuse(http.StatusBadRequest, "UNSUPPORTED", "the proxy does not forward TRACE, CONNECT or WebSockets")
+	case slices.ContainsFunc(strings.FieldsFunc(c.url.Path, func(r rune) bool { return r == '/' || r == '\\' }), dots):
+		return refuse(http.StatusBadRequest, "INVALID_FIELD", "the path must not have a . or .. segment")
+	case !slices.ContainsFunc(c.group, func(r *route) bool { return c.checkRoute(r) == nil }):
+		return c.checkRoute(c.route)
+	}
+	return nil
+}
+
+func (c *call) checkRoute(r *route) *refusal {
+	switch {
+	case !c.caller.pools.Allows(r.Pool):
+		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use this route")
+	case !r.allows(c.url.Path):
+		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", c.url.Path)
+	}
+	return nil
+}
+
+func (c *call) providerRequest(body []byte) *provider.Request {
+	return &provider.Request{Method: c.in.Method, Path: c.url.Path, ContentType: c.in.Header.Get("Content-Type"), Body: body}
+}
+
+func (c *call) chooseRoute(req *provider.Request) *refusal {
+	if c.group.byModel() {
+		r := c.group.routeFor(req.Model())
+		if r == nil {
+			return unknownModel(req.Model())
+		}
+		c.route = r
+	}
+	return c.checkRoute(c.route)
+}
+
+// read completes the call from its body, and plans it. The first target's URL stands for all.
+func (c *call) read(req *provider.Request) (*plan, *refusal) {
+	r := c.route
+	req.Path, req.DefaultMaxTokens = r.upstreams[0].resolve(c.in.URL, c.url).Path, int64(r.DefaultMaxTokens)
+	var err error
+	if c.api, err = r.provider.Read(req); err != nil {
+		return nil, refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)
+	}
+	p, refused := r.policy()
+	if refused != nil {
+		return nil, refused
+	}
+	if c.api.Kind == provider.Free {
+		name, lists := req.ListsModels()
+		c.listsModels = lists && name == ""
+	} else if c.keys, refused = c.keysOf(req, p); refused != nil {
+		return nil, refused
+	}
+	return c.planUnder(p)
+}

@@ -1,0 +1,111 @@
+package proxy
+
+// outcome is how an attempt went.
+type outcome int
+
+const (
+	// The target has responded, and may have processed the request.
+
+	served outcome = iota
+	// failed is a 5xx that none of the others describes.
+	failed
+	gatewayTimeout
+	// busy is a refusal after which the request may not be repeated: a 503 to an upload, or an error inside a stream.
+	busy
+	// interrupted and stalled are responses that the target broke off, or left unfinished for target_timeout.
+	interrupted
+	stalled
+
+	// The target has refused the request, and done nothing.
+
+	// limited is a rate limit or overload, which waiting ends.
+	limited
+	// rejected means that the target lacks the model, or that its key or account is unusable.
+	rejected
+	// editRejected means that it may not know the field that makes a stream report its usage.
+	editRejected
+
+	// The request was not sent.
+
+	unreachable
+	unsendable
+	withdrawn
+
+	// The request was sent, and it is unknown what became of it.
+
+	disconnected
+	timedOut
+	// cancelled means that the caller left, or that the permit was lost.
+	cancelled
+
+	outcomes
+)
+
+// rule is what follows from an outcome.
+type rule struct {
+	name   string
+	next   next
+	blame  blame
+	charge charge
+}
+
+// next is where a call may go after an attempt. It moves if it can, waits if it cannot, and is otherwise answered.
+type next uint8
+
+const (
+	answer next = 0
+	move   next = 1 << iota
+	wait
+)
+
+// blame is what an outcome says of the target.
+type blame uint8
+
+const (
+	nobody blame = 0
+	// avoid makes calls prefer other targets, and ruleOut keeps this call from it.
+	avoid blame = 1 << iota
+	ruleOut
+	// backOff holds back the calls that share the provider's limit: the tenant's, or everyone's.
+	backOff
+	markDown
+	// overload lowers the adaptive buckets, unless the call moves.
+	overload
+)
+
+// charge is what an attempt costs.
+type charge uint8
+
+const (
+	// asReported goes by the response. An error without usage or output is unbilled.
+	asReported charge = iota
+	// unbilled counts against rate limits, but not against budgets.
+	unbilled
+	// notStarted counts against nothing.
+	notStarted
+	// unknown is for a call that the provider may bill.
+	unknown
+)
+
+var rules = [outcomes]rule{
+	served:         {"served", answer, nobody, asReported},
+	failed:         {"failed", answer, avoid, asReported},
+	gatewayTimeout: {"gateway_timeout", answer, avoid | overload, asReported},
+	busy:           {"busy", answer, backOff | overload, asReported},
+	interrupted:    {"interrupted", answer, avoid, asReported},
+	stalled:        {"stalled", answer, avoid | overload, asReported},
+
+	limited:      {"limited", move | wait, backOff | overload, asReported},
+	rejected:     {"rejected", move | wait, avoid | ruleOut, asReported},
+	editRejected: {"edit_rejected", wait, nobody, asReported},
+
+	unreachable: {"unreachable", move | wait, markDown | overload, notStarted},
+	unsendable:  {"unsendable", move, nobody, notStarted},
+	withdrawn:   {"withdrawn", answer, nobody, notStarted},
+
+	disconnected: {"disconnected", answer, avoid, unbilled},
+	timedOut:     {"timed_out", answer, avoid | overload, unknown},
+	cancelled:    {"cancelled", answer, nobody, unknown},
+}
+
+func (o outcome) String() string { return rules[o].name }

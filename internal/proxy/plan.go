@@ -1,0 +1,48 @@
+package proxy
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/admitd/admit/internal/proxy/billing"
+	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
+)
+
+// plan is what a call asks admit for under one policy. It is immutable.
+type plan struct {
+	policy   *pool
+	category string
+	// byModel means that the category stands for the call's model.
+	byModel bool
+	limits  *limits
+	scope   targets.Scope
+	bill    *billing.Bill
+}
+
+func (c *call) planUnder(p *pool) (*plan, *refusal) {
+	r := c.route
+	category, byModel := r.category(c.in.Header, c.url.Path, &c.api, p)
+	l := p.limits[category]
+	switch {
+	case !c.caller.categories.Allows(category) && !c.listsModels:
+		return nil, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use the category %.128q", category)
+	case p == unknownPool:
+		l = p.limits[""]
+	case l == nil:
+		return nil, refuse(http.StatusBadRequest, "INVALID_FIELD", "the pool has no category %.128q", category)
+	}
+	bill, err := billing.New(r.terms.Load(), l.meters, &c.api, strings.TrimSuffix(r.Path, "/"), c.url.Path)
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "NO_PRICE", "%v", err)
+	}
+	return &plan{policy: p, category: category, byModel: byModel, limits: l, scope: scopeOf(&c.api, l), bill: bill}, nil
+}
+
+// scopeOf goes by buckets for a generic API, whose paths say nothing of its limits.
+func scopeOf(call *provider.Call, l *limits) targets.Scope {
+	if call.Kind == provider.Plain {
+		return targets.Scope{Model: l.own}
+	}
+	return targets.Scope{Endpoint: short(call.Endpoint), Model: short(call.Model()), Tier: short(call.Tier)}
+}

@@ -1,0 +1,259 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptrace"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
+)
+
+// This file is the proxy's one loop: wait for a permit, attempt, and then answer, move on or wait again.
+// The rules in outcome.go say which.
+
+// usageGrace is how long a call outlives its caller. Many leave between the last text and the usage.
+const usageGrace = time.Second
+
+// exchange is the state of that loop for one call. One goroutine owns it, and gives the handler's one reply.
+type exchange struct {
+	*call
+	handler *handler
+	plan    *plan
+	out     outbound
+	search  targets.Search
+	turn    budgetTurn
+	// unedited has the targets that may have rejected the request for usage, as bits.
+	unedited   uint64
+	lateGrants int
+
+	writer  http.ResponseWriter
+	replies chan reply
+}
+
+// reply has a response or an error.
+type reply struct {
+	resp *http.Response
+	err  error
+}
+
+// step is how a turn of the loop ends.
+type step int
+
+const (
+	answered step = iota
+	askAgain
+)
+
+func (h *handler) newExchange(w http.ResponseWriter, c *call, p *plan, body []byte) *exchange {
+	x := &exchange{call: c, handler: h, out: outbound{body: body}, search: c.route.targets.Search(c.caller.tenant, p.scope), writer: w}
+	x.follow(p)
+	return x
+}
+
+func (x *exchange) follow(p *plan) {
+	x.turn.end()
+	x.plan, x.search.Scope, x.turn = p, p.scope, budgetTurn{call: x.call, plan: p}
+}
+
+// start returns the target's response, under a permit that lasts until the body is closed.
+// Another goroutine holds the permit, so that the caller does not wait for its release.
+func (x *exchange) start(out *http.Request) (*http.Response, error) {
+	replies := make(chan reply, 1)
+	x.out.req, x.replies = out, replies
+	x.handler.exchanges.Go(x.run)
+	r := <-replies
+	return r.resp, r.err
+}
+
+func (x *exchange) run() {
+	for first := true; x.takeTurn(first) == askAgain; {
+		first = false
+	}
+	x.turn.end()
+}
+
+func (x *exchange) reply(resp *http.Response, err error) step {
+	x.out.body = nil // a stream must not keep it
+	x.replies <- reply{resp, err}
+	return answered
+}
+
+// takeTurn waits for one permit, and uses it.
+func (x *exchange) takeTurn(first bool) (then step) {
+	ctx, cancel := context.WithCancel(x.out.req.Context())
+	defer cancel()
+	stillServing := context.AfterFunc(x.handler.draining, cancel)
+	x.route.metrics.waiting.Inc()
+	granted := false
+	refused := x.admit(ctx, first, func(ctx context.Context, p *client.Permit) (release error) {
+		granted = true
+		x.route.metrics.waiting.Dec()
+		if x.turn.end(); !stillServing() {
+			then = x.reply(nil, shuttingDown())
+			return client.NotStarted{}
+		}
+		then, release = x.usePermit(ctx, p)
+		return release
+	})
+	if granted {
+		return then
+	}
+	x.route.metrics.waiting.Dec()
+	switch {
+	case !stillServing():
+		return x.reply(nil, shuttingDown())
+	case refused != nil:
+		return x.reply(nil, refused)
+	}
+	return askAgain
+}
+
+// usePermit sends the request at most once to each target. release sets the permit's outcome. p is nil for a call without one.
+func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, release error) {
+	if p == nil {
+		p = new(client.Permit) // takes the settlement, for nobody
+	} else if x.late(p) {
+		x.lateGrants++
+		return askAgain, client.NotStarted{}
+	}
+	if x.search.HeldFor() > 0 { // by a refusal while it was queued
+		return askAgain, client.NotStarted{}
+	}
+	ctx, sent, err := x.pace(ctx)
+	if err != nil {
+		return x.reply(nil, err), client.NotStarted{}
+	}
+	defer sent()
+	x.route.metrics.running.Inc()
+	defer x.route.metrics.running.Dec()
+
+	x.search.Restart()
+	target, found := x.search.Next()
+	if !found {
+		return askAgain, client.NotStarted{}
+	}
+	for {
+		a, end := x.attempt(ctx, target)
+		if rules[a.outcome].charge != notStarted {
+			sent()
+		}
+		pause := x.learn(p, a)
+		if target, found = x.nextTarget(a); !found {
+			defer end()
+			return x.conclude(p, a, pause)
+		}
+		end()
+		x.route.metrics.moved.Inc()
+	}
+}
+
+// attempt calls a target that the search has returned. The caller must call end.
+func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end func()) {
+	to := x.route.upstreams[target]
+	a = &attempt{call: x.call, to: to, edited: x.api.OmitsUsage && x.unedited>>target&1 == 0 && to.streamOptions.usable(x.plan.scope.Model)}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(permit))
+	stopWatching := context.AfterFunc(permit, func() { time.AfterFunc(x.grace(), cancel) })
+	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
+	return a, func() {
+		a.close()
+		stopWatching()
+		cancel()
+		x.route.targets.Done(target)
+	}
+}
+
+// grace is 0 for a lost permit.
+func (c *call) grace() time.Duration {
+	if c.api.Generates() && c.callerLeft() {
+		return usageGrace
+	}
+	return 0
+}
+
+// watchConnection ends a probe as soon as it has a connection, since its response can take minutes.
+func (r *route) watchConnection(ctx context.Context, target int) context.Context {
+	if _, up := r.targets.Status(target); up {
+		return ctx
+	}
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		if r.targets.SetDown(target, false) {
+			r.log.Info("the target is reachable again", "target", target)
+		}
+	}})
+}
+
+// nextTarget returns where the call moves after an attempt, if it does.
+func (x *exchange) nextTarget(a *attempt) (target int, found bool) {
+	if rules[a.outcome].next&move == 0 || x.out.req.Context().Err() != nil {
+		return 0, false
+	}
+	return x.search.Next()
+}
+
+// conclude ends a permit after its last attempt: it answers the caller unless the call can wait, and settles.
+func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (then step, release error) {
+	switch {
+	case rules[a.outcome].next&wait != 0 && x.canWait(a):
+		then = askAgain
+	case a.outcome == unreachable && x.probesTargets():
+		then = x.reply(nil, targetsDown(x.route.targets.DownFor()))
+	case a.err != nil:
+		then = x.reply(nil, a.err)
+	default:
+		if then = x.relay(a); a.finish() {
+			pause = x.blame(p, a)
+		}
+	}
+	if rules[a.outcome].blame&overload != 0 {
+		p.SetOverloaded()
+	}
+	x.charge(p, a)
+	return then, x.release(a, pause)
+}
+
+// canWait reports whether another attempt can follow in time.
+func (x *exchange) canWait(a *attempt) bool {
+	switch a.outcome {
+	case limited:
+		return (a.resp.StatusCode == http.StatusTooManyRequests || x.api.Kind == provider.Counted) && x.search.HeldFor() < x.waitLeft()
+	case rejected: // another target may only be busy
+		return x.search.FreeWithin(x.waitLeft())
+	case unreachable:
+		return x.probesTargets() && x.waitLeft() > 0
+	}
+	return true
+}
+
+// relay passes a response to the caller, and returns when the caller has closed it.
+func (x *exchange) relay(a *attempt) step {
+	waited := a.sentAt.Sub(x.arrived)
+	x.route.metrics.forwarded(a.resp.StatusCode, waited)
+	x.route.log.Debug("forwarded a request", "tenant", x.caller.tenant, "category", x.plan.category, "status", a.resp.StatusCode, "waited", waited)
+	a.body.caller = http.NewResponseController(x.writer)
+	a.body.accepted = func() { x.search.Accepted(a.to.index) }
+	a.resp.Body, a.resp.Header = a.body, a.resp.Header.Clone()
+	then := x.reply(a.resp, nil)
+	<-a.body.closed
+	return then
+}
+
+var errTargetFailed = errors.New("the provider failed")
+
+// release returns the error that gives a permit its outcome.
+func (x *exchange) release(a *attempt, pause time.Duration) error {
+	switch {
+	case pause > 0:
+		return client.Throttled{RetryAfter: pause, Bucket: x.plan.limits.toPause(), Err: a.err}
+	case rules[a.outcome].charge == notStarted:
+		return client.NotStarted{Err: a.err}
+	case a.err != nil:
+		return a.err
+	case a.outcome != served || a.body.usage.Failed():
+		return errTargetFailed
+	}
+	return nil
+}

@@ -1,0 +1,21 @@
+// Package wildcard matches the patterns in a proxy's configuration.
+package wildcard
+
+import "strings"
+
+// Match reports whether text fits a pattern in which * stands for anything. An empty pattern fits all.
+func Match(pattern, text string) bool {
+	first, rest, wild := strings.Cut(pattern, "*")
+	if !wild {
+		return pattern == "" || pattern == text
+	}
+	text, ok := strings.CutPrefix(text, first)
+	for ok {
+		var part string
+		if part, rest, wild = strings.Cut(rest, "*"); !wild {
+			return strings.HasSuffix(text, part)
+		}
+		_, text, ok = strings.Cut(text, part)
+	}
+	return false
+}
