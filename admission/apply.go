@@ -95,6 +95,8 @@ func (s *State) applyAdminOp(op Op) Result {
 		return s.updateTenant(op)
 	case *CreditBucket:
 		return s.creditBucket(op)
+	case *CorrectUsage:
+		return s.correctUsage(op)
 	case *Revoke:
 		return s.revoke(op)
 	case Pause:

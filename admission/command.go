@@ -178,6 +178,9 @@ type Renew struct {
 	Tokens []Token
 	// TTL 0 means each permit's own.
 	TTL time.Duration
+	// Cost, unless 0, and Costs lower those of each permit. They need Level5; see DropHints.
+	Cost  int64
+	Costs Amounts
 }
 
 // Outcome is how the work under a permit ended.
@@ -288,6 +291,8 @@ type Release struct {
 	Overloaded bool
 	// ShareGrants is how many requests a token share granted, for the usage ledger. It needs Level4; see DropHints.
 	ShareGrants int64
+	// Estimated marks the costs as estimates in the usage ledger. It needs Level5; see DropHints.
+	Estimated bool
 }
 
 // EntrySpec is a due entry as its producer describes it.

@@ -37,12 +37,19 @@ func (l FeatureLevel) Check(op Op) *Error {
 // DropHints clears the fields of op that l does not have, if they only inform: a failure code must not keep a
 // permit from being released.
 func (l FeatureLevel) DropHints(op Op) {
-	release, ok := op.(*Release)
-	if ok && l < Level3 {
-		release.FailureCode = ""
-	}
-	if ok && l < Level4 { // there is no adaptive bucket and no ledger yet
-		release.Overloaded, release.ShareGrants = false, 0
+	switch op := op.(type) {
+	case *Release:
+		if l < Level3 {
+			op.FailureCode = ""
+		}
+		if l < Level4 { // there is no adaptive bucket and no ledger yet
+			op.Overloaded, op.ShareGrants = false, 0
+		}
+		op.Estimated = op.Estimated && l >= Level5
+	case *Renew:
+		if l < Level5 { // the permit keeps its reservation
+			op.Cost, op.Costs = 0, ""
+		}
 	}
 }
 
@@ -95,8 +102,17 @@ func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
+func (op *Renew) requiredLevel() (FeatureLevel, string) {
+	if op.lowers() {
+		return Level5, "a renewal's costs"
+	}
+	return Level1, ""
+}
+
 func (op *Release) requiredLevel() (FeatureLevel, string) {
 	switch {
+	case op.Estimated:
+		return Level5, "estimated"
 	case op.Overloaded:
 		return Level4, "overloaded"
 	case op.ShareGrants != 0:

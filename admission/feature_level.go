@@ -12,10 +12,11 @@ const (
 	Level2 FeatureLevel = 2
 	Level3 FeatureLevel = 3
 	Level4 FeatureLevel = 4
+	Level5 FeatureLevel = 5
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level4 }
+func LatestLevel() FeatureLevel { return Level5 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
 // FeatureLevel.has. The earlier behaviour, if there was any, is in a legacy_ file. CHANGELOG.md
@@ -143,6 +144,11 @@ const (
 	// boundedWork: a tenant's work is parked and checked again together, and a log entry's budgets count its categories.
 	boundedWork
 
+	// Level 5.
+
+	// ledgerKeepsTenants: unless usage.rows_per_day is set, a full day still gives each further tenant a row.
+	ledgerKeepsTenants
+
 	ruleCount
 )
 
@@ -203,6 +209,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	waitForRefunds:         Level4,
 	boundedWork:            Level4,
 	shedEverySuccessor:     Level4,
+
+	ledgerKeepsTenants: Level5,
 }
 
 // has reports whether a rule applies at this level.

@@ -27,13 +27,30 @@ func (pt *permitTable) indexHolder(p *permitRow, add bool) {
 
 // returnHeld returns the tokens of a permit, or of one part of a batch. Only the last part has the PERMIT tokens.
 func (s *State) returnHeld(p *permitRow, last bool) {
+	s.returnTokens(p, func(b limit.Bucket) int64 {
+		if !last && b.PerPermit() {
+			return 0
+		}
+		return b.Charge()
+	})
+}
+
+// lowerHeld returns the tokens that a permit no longer holds with a lower usage.
+func (s *State) lowerHeld(p *permitRow, to *limit.Usage) {
+	s.returnTokens(p, func(b limit.Bucket) int64 {
+		kept, _ := b.ChargeFor(to)
+		return b.Charge() - kept
+	})
+}
+
+func (s *State) returnTokens(p *permitRow, amount func(limit.Bucket) int64) {
 	if !p.mayHoldTokens() {
 		return
 	}
 	t, keyed := p.flow.tenant, false
 	for b := range s.writeBuckets(t).Held(&p.Usage) {
-		if last || !b.PerPermit() {
-			b.Return(b.Charge())
+		if n := amount(b); n > 0 {
+			b.Return(n)
 			keyed = keyed || b.Scope() == ScopeKey
 		}
 	}

@@ -1,6 +1,6 @@
 package admission
 
-import "time"
+import "cmp"
 
 // This file renews, releases and expires permits, and remembers the ones that ended recently.
 
@@ -9,7 +9,7 @@ func (s *State) renew(op *Renew) *RenewResult {
 	res := &RenewResult{Renewals: make([]Renewal, len(op.Tokens))}
 	for i, token := range op.Tokens {
 		ref := s.permits.lookup(token)
-		res.Renewals[i] = s.renewOne(ref, token, op.TTL)
+		res.Renewals[i] = s.renewOne(ref, token, op)
 		if res.Pool == "" {
 			res.Pool, res.Tenant = s.permits.ownerOf(ref.permit, token)
 		}
@@ -19,7 +19,7 @@ func (s *State) renew(op *Renew) *RenewResult {
 
 // renewOne extends one permit. Renewing any part of a batch extends the whole permit. A token share is
 // never extended, because leased tokens do not refill.
-func (s *State) renewOne(ref permitRef, token Token, ttl time.Duration) Renewal {
+func (s *State) renewOne(ref permitRef, token Token, op *Renew) Renewal {
 	p := ref.permit
 	switch {
 	case p == nil && s.permits.released(token) != nil:
@@ -31,11 +31,10 @@ func (s *State) renewOne(ref permitRef, token Token, ttl time.Duration) Renewal 
 	case ref.cancelled() || p.shareAsked > 0:
 		return Renewal{Result: LeaseCancelled}
 	}
-	if ttl == 0 {
-		ttl = p.ttl
+	if p = s.billRenewal(p); op.lowers() {
+		p = s.lower(p, op)
 	}
-	p = s.billRenewal(p)
-	if until := p.within(s.lease().Add(ttl)); until > p.expires {
+	if until := p.within(s.lease().Add(cmp.Or(op.TTL, p.ttl))); until > p.expires {
 		s.permits.removeExpiry(p)
 		p = s.permits.writePermit(p)
 		p.expires = until

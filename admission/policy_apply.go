@@ -135,6 +135,7 @@ func (s *State) configurePool(p *pool) {
 	s.fair.configureFairness(p, cfg)
 	s.configureBuckets(p, cfg)
 	p.finished.Configure(cfg.FinishedJobs)
+	p.ledgerFollowsTenants = s.effectivePolicy(p).Usage.RowsPerDay == 0
 	p.usage.Configure(cfg.Usage, p.buckets.Meters(), s.t)
 	s.openUsageDay(p)
 	p.configureTracks(cfg)

@@ -29,6 +29,8 @@ type pool struct {
 	usage    usage.Ledger
 	finished finished.Log
 	seen     *idempotency.Store
+	// ledgerFollowsTenants means that the policy leaves usage.rows_per_day unset.
+	ledgerFollowsTenants bool
 	// narrow is buckets.Narrow.
 	narrow limit.Mask
 	protection

@@ -148,7 +148,7 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 		{"shares", int64(p.shares.Len()), p.limits.Shares},
 	}
 	if p.usage.Enabled() {
-		all = append(all, LimitUse{"usage.rows_per_day", p.usage.RowsToday(), p.usage.Policy().RowsPerDay})
+		all = append(all, LimitUse{"usage.rows_per_day", min(p.usage.RowsToday(), p.usage.Policy().RowsPerDay), p.usage.Policy().RowsPerDay})
 	}
 	if p.buckets.Len(ScopeKey) == 0 {
 		return all

@@ -173,6 +173,8 @@ type TakeLevel struct {
 	Period time.Duration
 	// Left is the number of tokens that can be taken now, excluding reserves.
 	Left int64
+	// Refundable is what a window or one_shot bucket would have more if all live permits were refunded.
+	Refundable int64
 	// FullIn is the time until it is full, rounded up to milliseconds. It is 0 if the bucket is full, and
 	// Absent if time alone does not fill it.
 	FullIn time.Duration
@@ -214,6 +216,7 @@ func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	if !n.Blocked && !b.Paused() {
 		v.Left = max(b.Available()-t.displayedReserve(l, b), 0)
 	}
+	v.Refundable = max(min(b.Reserved(), b.Unspent()), 0)
 	if full := b.ReadyAt(v.Capacity, 0); full > at {
 		v.FullIn = untilMillis(at, full)
 	}

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -15,6 +16,10 @@ type Budget struct {
 	// Tenant is empty for a POOL bucket.
 	Bucket, Tenant  string
 	Capacity, Spent int64
+	// Reserved is what live permits hold besides, and may refund. Waiting counts the requests that lack only that, and
+	// Waiters has some of their tenants.
+	Reserved, Waiting int64
+	Waiters           Names
 	// ResetsAt is 0 for a one_shot bucket, and for a window that no log entry has opened yet.
 	ResetsAt Wall
 	// These say what it is charged.
@@ -34,16 +39,49 @@ func (b *Budget) Passed(percent int64) bool {
 // IsMoney reports whether a meter counts millionths of a currency unit.
 func IsMoney(meter string) bool { return policy.IsMoney(meter) }
 
+func budgetOf(tenant string, b *limit.Bucket) Budget {
+	own := Budget{
+		Bucket: b.Name(), Capacity: b.Capacity(), Spent: b.Spent(), Reserved: b.Reserved(), ResetsAt: b.WindowEnd(),
+		Meter: b.Meter(), Categories: b.Categories(), PerPermit: b.PerPermit(),
+	}
+	if b.Scope() != ScopePool {
+		own.Tenant = tenant
+	}
+	return own
+}
+
 func appendBudgets(list []Budget, tenant string, buckets iter.Seq[limit.Bucket]) []Budget {
 	for b := range buckets {
-		if !b.IsBudget() {
-			continue
+		if b.IsBudget() {
+			list = append(list, budgetOf(tenant, &b))
 		}
-		own := Budget{b.Name(), "", b.Capacity(), b.Spent(), b.WindowEnd(), b.Meter(), b.Categories(), b.PerPermit()}
-		if b.Scope() == ScopeTenant {
-			own.Tenant = tenant
+	}
+	return list
+}
+
+// maxBudgetWaiters is how many tenants Budget.Waiters has at most.
+const maxBudgetWaiters = 5
+
+// appendStatus appends the tenant's budgets of one scope, with their waiters.
+func (t *tenant) appendStatus(list []Budget, scope limit.Scopes, at Instant) []Budget {
+	from := len(list)
+	list = appendBudgets(list, t.id, t.buckets(at).All(scope))
+	for i := from; i < len(list); i++ {
+		b, on := &list[i], parkedOn{bucket: list[i].Bucket}
+		if scope == limit.TenantScope {
+			on.tenant = t.num
 		}
-		list = append(list, own)
+		var tenants []string
+		collection.Ascend(t.pool.refundWaiters, parkedKey{parkedOn: on}, func(k parkedKey) bool {
+			if k.parkedOn != on {
+				return false
+			}
+			if b.Waiting++; len(tenants) < maxBudgetWaiters && !slices.Contains(tenants, k.flow.tenant.id) {
+				tenants = append(tenants, k.flow.tenant.id)
+			}
+			return true
+		})
+		b.Waiters = NewNames(tenants)
 	}
 	return list
 }
@@ -93,7 +131,7 @@ func (s *State) Budgets(at Instant, pool, tenant string) []Budget {
 	if tenant != "" {
 		scope = limit.TenantScope
 	}
-	return appendBudgets(nil, tenant, p.tenant(tenant).buckets(max(at, s.t)).All(scope))
+	return p.tenant(tenant).appendStatus(nil, scope, max(at, s.t))
 }
 
 // budgetScanLimit bounds the buckets that one TenantBudgets visits.
@@ -112,7 +150,7 @@ func (s *State) TenantBudgets(list []Budget, at Instant, pool, from string) (_ [
 			return false
 		}
 		visited += p.buckets.Len(ScopeTenant)
-		list = appendBudgets(list, t.id, t.buckets(max(at, s.t)).All(limit.TenantScope))
+		list = t.appendStatus(list, limit.TenantScope, max(at, s.t))
 		return true
 	})
 	return list, next

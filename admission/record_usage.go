@@ -18,11 +18,19 @@ import (
 // usualMeters is how many meters a record holds without allocating.
 const usualMeters = 6
 
+func (p *pool) record(k usage.Key, used *usage.Totals) {
+	var tenants int64
+	if p.ledgerFollowsTenants && p.featureLevel.has(ledgerKeepsTenants) {
+		tenants = p.limits.Tenants + p.limits.TenantRows
+	}
+	p.usage.Record(k, used, tenants)
+}
+
 // recordSpent records a grant that has no permit to end.
 func (p *pool) recordSpent(tenant string, u *limit.Usage) {
 	if p.usage.Enabled() {
 		used := usage.Totals{Grants: 1, Cost: u.Cost, Meters: appendMeters(make([]usage.Meter, 0, usualMeters), u.Costs)}
-		p.usage.Record(usage.Key{Tenant: tenant, Category: u.Category, Keys: u.Keys}, &used)
+		p.record(usage.Key{Tenant: tenant, Category: u.Category, Keys: u.Keys}, &used)
 	}
 }
 
@@ -49,7 +57,10 @@ func (s *State) recordRelease(ref permitRef, op *Release) {
 			used.Cost = op.ActualCost
 		}
 	}
-	switch used.Meters = meters; {
+	if used.Meters = meters; op.Estimated {
+		used.MarkEstimated()
+	}
+	switch {
 	case p.shareAsked > 0:
 		used.Grants = op.ShareGrants
 	case op.Outcome == OutcomeDone:
@@ -95,7 +106,7 @@ func (s *State) recordEnd(ref permitRef, used *usage.Totals) {
 	if p.Only != "" && strings.HasPrefix(t.id, RuleTenantPrefix) { // as for the rule's Takes
 		key.Tenant = ""
 	}
-	t.pool.usage.Record(key, used)
+	t.pool.record(key, used)
 }
 
 // recordTake records a part of a Take that is charged or refunded.
@@ -110,7 +121,7 @@ func (p *pool) recordTake(part *TakePart, granted bool) {
 	if len(part.Buckets) > 0 && strings.HasPrefix(part.Buckets[0], descriptorLimitPrefix) { // its tokens are not hits
 		used.Cost = used.Grants
 	}
-	p.usage.Record(usage.Key{Tenant: part.Tenant, Category: part.Category}, &used)
+	p.record(usage.Key{Tenant: part.Tenant, Category: part.Category}, &used)
 }
 
 // openUsageDay starts the ledger's next day, if this log entry is in it.
@@ -149,10 +160,14 @@ func (im *Image) Usage(pool string) (*UsageLedger, *Error) {
 	case i < 0:
 		return nil, poolNotFound(pool)
 	case im.perPool[i].usage == nil:
-		return nil, &Error{
-			Reason: UsageDisabled, Meta: []string{"pool", pool},
-			Message: fmt.Sprintf("pool %q keeps no usage ledger; add `usage: {}` to the pool in the policy", pool),
-		}
+		return nil, usageDisabled(pool)
 	}
 	return im.perPool[i].usage, nil
+}
+
+func usageDisabled(pool string) *Error {
+	return &Error{
+		Reason: UsageDisabled, Meta: []string{"pool", pool},
+		Message: fmt.Sprintf("pool %q keeps no usage ledger; add `usage: {}` to the pool in the policy", pool),
+	}
 }

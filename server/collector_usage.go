@@ -74,8 +74,8 @@ func collectToday(gauge func(*prometheus.Desc, float64, ...string), image *admis
 	}
 	today := report.Today(ledger, image.Header().W)
 	q := report.Query{From: today, To: today, By: []string{report.Tenant}, Top: tenants, Measure: report.Cost, Limit: tenants + 1}
-	rows, _ := q.Run(context.Background(), ledger) // only its context can make it fail
-	for _, r := range rows {
+	page, _ := q.Run(context.Background(), ledger) // only its context can make it fail
+	for _, r := range page.Rows {
 		tenant := q.Values(r.Group)[report.Tenant]
 		gauge(todayGrants, float64(r.Grants), pool, tenant)
 		gauge(todaySlotTime, float64(r.SlotMicros)/1e6, pool, tenant)

@@ -96,6 +96,9 @@ func (s *policyService) checkPolicy(ctx context.Context, op admission.ApplyPolic
 }
 
 func (s *policyService) PutTenants(ctx context.Context, in *admitv1.PutTenantsRequest) (*admitv1.PutTenantsResponse, error) {
+	if err := s.resolveRowsMoney(ctx, in); err != nil {
+		return nil, err
+	}
 	op, err := convert.ReadPutTenants(in)
 	if err != nil {
 		return nil, err

@@ -144,7 +144,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events, clusterID: clusterID})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
-	admitv1.RegisterUsageServiceServer(api, &usageService{longReads: newLongReads(reads)})
+	admitv1.RegisterUsageServiceServer(api, &usageService{longReads: newLongReads(reads), store: store, log: log})
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
 	s.shares = share.New(loopback{api, chains.own()}, share.Options{
 		MaxKeys: share.DefaultMaxKeys, Node: &admitv1.NodeShare{Id: share.NewNodeID(), Owned: 1, Total: 1}, Log: log,

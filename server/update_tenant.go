@@ -9,6 +9,9 @@ import (
 )
 
 func (s *policyService) UpdateTenant(ctx context.Context, in *admitv1.UpdateTenantRequest) (*admitv1.UpdateTenantResponse, error) {
+	if err := s.resolveMoney(ctx, in.GetPool(), func(int) string { return "tenant" }, in.GetTenant()); err != nil {
+		return nil, err
+	}
 	op, err := convert.ReadUpdateTenant(in)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"iter"
+	"log/slog"
+	"slices"
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -15,6 +17,8 @@ type usageService struct {
 	admitv1.UnsafeUsageServiceServer
 	// Reports have turns of their own, so that they hold up no list of jobs.
 	longReads
+	store Store
+	log   *slog.Logger
 }
 
 func (s *usageService) GetUsage(ctx context.Context, in *admitv1.GetUsageRequest) (*admitv1.GetUsageResponse, error) {
@@ -44,11 +48,56 @@ func usageReport(ctx context.Context, image *admission.Image, in *admitv1.GetUsa
 	if err != nil {
 		return nil, err
 	}
-	rows, err := q.Run(ctx, ledger)
+	page, err := q.Run(ctx, ledger)
 	if err != nil {
 		return nil, err
 	}
-	return convert.WriteUsage(in, q, ledger.Policy, rows), nil
+	return convert.WriteUsage(in, q, ledger.Policy, page), nil
+}
+
+func (s *usageService) CorrectUsage(ctx context.Context, in *admitv1.CorrectUsageRequest) (*admitv1.CorrectUsageResponse, error) {
+	op, err := s.readCorrection(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	answer, res, err := do[*admission.CorrectionResult](ctx, s.store, op)
+	if err != nil {
+		return nil, err
+	}
+	if res.Err != nil {
+		return nil, res.Err
+	}
+	s.log.InfoContext(ctx, "corrected usage", "pool", op.Pool, "tenant", op.Row.Tenant, "date", in.GetDate(),
+		"cost", op.Cost, "meters", string(op.Meters), "budgets", len(res.Budgets))
+	out := convert.WriteCorrection(in, res)
+	out.Decided = convert.WritePlace(answer.Place)
+	return out, nil
+}
+
+func (s *usageService) readCorrection(ctx context.Context, in *admitv1.CorrectUsageRequest) (*admission.CorrectUsage, error) {
+	if err := convert.CheckCorrection(in); err != nil {
+		return nil, err
+	}
+	image, _, done, err := s.image(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	ledger, failed := image.Usage(in.GetPool())
+	if failed != nil {
+		return nil, failed
+	}
+	var current admission.Policy
+	var now admission.Wall
+	_, err = s.reads.view(ctx, true, func(st *admission.State, _ admission.Instant, w admission.Wall) {
+		current, _, _ = st.Policy()
+		now = w
+	})
+	var buckets []admission.BucketPolicy
+	if i := slices.IndexFunc(current.Pools, func(p admission.PoolPolicy) bool { return p.Name == in.GetPool() }); i >= 0 {
+		buckets = current.Pools[i].Buckets
+	}
+	return convert.ReadCorrection(in, ledger, buckets, now), err
 }
 
 func (s *usageService) ListBudgets(ctx context.Context, in *admitv1.ListBudgetsRequest) (*admitv1.ListBudgetsResponse, error) {
@@ -73,7 +122,7 @@ func (s *usageService) ListBudgets(ctx context.Context, in *admitv1.ListBudgetsR
 	return &admitv1.ListBudgetsResponse{Budgets: convert.WriteBudgets(most, ledger, now), Total: total, LogIndex: image.Header().Index, Age: old}, nil
 }
 
-// budgets yields a tenant's budgets, or else the pool's own and those that tenants have spent from. It reads a few
+// budgets yields a tenant's budgets, or else the pool's own and those that tenants have spent or reserved from. It reads a few
 // hundred at a time, so that decisions go on in between.
 func budgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
 	return func(yield func(admission.Budget) bool) {
@@ -88,7 +137,7 @@ func budgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
 				}
 			})
 			for _, b := range list {
-				if (b.Tenant == tenant || b.Spent > 0) && !yield(b) {
+				if (b.Tenant == tenant || b.Spent+b.Reserved > 0) && !yield(b) {
 					return
 				}
 			}

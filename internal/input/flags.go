@@ -86,7 +86,7 @@ func rewriteAmounts(s string) (string, error) {
 		if !ok {
 			continue
 		}
-		n, err := Decimal(value)
+		n, err := MeterAmount(name, value)
 		if err != nil {
 			return "", err
 		}

@@ -92,7 +92,7 @@ func (l *linter) limits() {
 	for i := range l.pool.Buckets {
 		if b := &l.pool.Buckets[i]; admission.IsMoney(b.Meter) && 0 < b.Capacity && b.Capacity < oneCent {
 			l.say(fmt.Sprintf("%s.buckets[%d].capacity", l.at, i),
-				fmt.Sprintf("money counts in millionths, so %d is less than 0.01; write %[1]d000000 for %[1]d.00", b.Capacity))
+				fmt.Sprintf("money counts in millionths, so %d is less than 0.01; for currency units, write money: %[1]d.00", b.Capacity))
 		}
 	}
 }

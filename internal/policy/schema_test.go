@@ -127,8 +127,12 @@ func fits(root, schema map[string]any, at string, value any) string {
 			(!patterned || regexp.MustCompile(pattern).MatchString(v)) {
 			return ""
 		}
+	case float64:
+		if slices.Contains(kinds, any("number")) {
+			return ""
+		}
 	case int:
-		if slices.Contains(kinds, any("integer")) {
+		if slices.Contains(kinds, any("integer")) || slices.Contains(kinds, any("number")) {
 			return ""
 		}
 	case bool:
@@ -205,6 +209,9 @@ func (g *generator) single(f protoreflect.FieldDescriptor) map[string]any {
 	case protoreflect.BoolKind:
 		return map[string]any{"type": "boolean"}
 	case protoreflect.StringKind:
+		if strings.HasSuffix(string(f.Name()), "money") {
+			return map[string]any{"type": []string{"number", "string"}}
+		}
 		return map[string]any{"type": "string"}
 	}
 	return map[string]any{"type": "integer"}

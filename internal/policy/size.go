@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -93,10 +94,12 @@ func Oversize(p *admitv1.Policy) string {
 	return fmt.Sprintf("%s; %d tenant overrides take %d of them: %s", problem, count, total, bulkAdvice(fmt.Sprintf("%.64s", largest)))
 }
 
-// Validate converts a policy and returns every rule that it breaks, except for its size.
+// Validate converts a policy and returns every rule that it breaks, except for its size. It rewrites the
+// amounts in currency units as millionths.
 func Validate(p *admitv1.Policy) (admission.Policy, []admission.Violation) {
+	inMoney := resolveMoney(p)
 	core, violations := FromProto(p)
-	violations = append(violations, core.Validate()...)
+	violations = slices.Concat(inMoney, violations, core.Validate())
 	for i, v := range violations {
 		var pool int
 		// The list as a whole has one rule: its length.

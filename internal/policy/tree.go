@@ -40,6 +40,7 @@ func newTree(root *yaml.Node) *tree {
 		around:  map[string]bool{},
 	}
 	t.message(path{}, root, t.policy.ProtoReflect())
+	t.refuseCurrency()
 	return t
 }
 

@@ -100,7 +100,7 @@ func New(t *rapid.T, allowed Features) *Generator {
 	g := &Generator{t: t, features: allowed &^ Quotas}
 	g.level = admission.LatestLevel()
 	if g.Uses(EarlierLevels) {
-		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level3, admission.Level2, admission.Level1)
+		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level4, admission.Level3, admission.Level2, admission.Level1)
 	}
 	if allowed&Quotas == 0 || g.level < admission.Level3 || !g.oneIn(16, "many buckets") {
 		g.features &^= ManyBuckets

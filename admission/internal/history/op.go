@@ -59,7 +59,7 @@ func (g *Generator) opOf(kind string) admission.Op {
 	case "Release":
 		return g.release()
 	case "Renew":
-		return &admission.Renew{TTL: g.ttl(), Tokens: list(g, "tokens", 1, 3, g.token)}
+		return g.renew()
 	case "Detach":
 		if len(g.waiters) == 0 || g.oneIn(8, "no waiter") {
 			return admission.Detach{Waiter: admission.WaiterKey{Index: g.s.Index(), Position: pick[uint32](g, "position", 0, 1)}}

@@ -116,6 +116,16 @@ func (g *Generator) token() admission.Token {
 	return token
 }
 
+func (g *Generator) renew() *admission.Renew {
+	op := &admission.Renew{TTL: g.ttl(), Tokens: list(g, "tokens", 1, 3, g.token)}
+	if g.s.FeatureLevel() >= admission.Level5 && g.oneIn(2, "lowers") {
+		if op.Cost = pick[int64](g, "cost", 1, 1, 2, 0, 50); g.Uses(Meters) {
+			op.Costs = g.amounts(meters, 0, 1, 1, 2, 50)
+		}
+	}
+	return op
+}
+
 func (g *Generator) release() *admission.Release {
 	op := &admission.Release{
 		Token: g.token(), Miss: g.oneIn(3, "miss"), TenantOnly: g.sometimes(TenantOnly, 4, "tenant_only"),

@@ -18,7 +18,7 @@ func TestFeedbackBelongsToItsGrant(t *testing.T) { checkLaw(t, 1000, feedbackBel
 
 func feedbackBelongsToItsGrant(t *trial) error {
 	q := drawQuota(t)
-	one, other := pick(t, editCommutes, editCommutes, newBucketIsUntouched, lateFeedback, outcomeSettles, unbilledSettles, resetForgets)(q)
+	one, other := pick(t, editCommutes, editCommutes, newBucketIsUntouched, lateFeedback, outcomeSettles, unbilledSettles, resetForgets, loweringSettles)(q)
 	t.option("restore", 3, func(r *rand.Rand) {
 		one = slices.Insert(one, 1+r.IntN(len(one)), action{"restore", func(r *scriptRun) { r.restore() }})
 	})
@@ -134,6 +134,26 @@ func resetForgets(q *quota) (one, other []action) {
 	reset := action{"credit " + describe(*op), func(r *scriptRun) { r.log(op) }}
 	again := action{"another grant", grantAnother}
 	return []action{grant, reset, again, outcome(admission.OutcomeNotStarted)}, []action{again}
+}
+
+// loweringSettles: a renewal that lowers the costs refunds what a release with those costs would, also across an edit,
+// and the later release has the last word.
+func loweringSettles(q *quota) (one, other []action) {
+	q.trial.kind = "lowering"
+	reserved, metered := q.request.Costs.Get(q.bucket.Meter)
+	if !metered {
+		reserved = q.request.Cost
+	}
+	to := 1 + q.Int64N(reserved)
+	lower := action{fmt.Sprint("lower to ", to), func(r *scriptRun) {
+		r.log(&admission.Renew{Tokens: []admission.Token{r.token}, Cost: to, Costs: admission.NewAmounts(map[string]int64{"input": to})})
+	}}
+	edit := editQuota("raise the capacity", func(b *admission.BucketPolicy) { b.Capacity += 500 })
+	if q.IntN(2) == 0 {
+		return []action{grant, edit, lower, done}, []action{grant, edit, q.settle(to)}
+	}
+	settle := q.settle(q.drawActual())
+	return []action{grant, lower, edit, settle}, []action{grant, edit, settle}
 }
 
 // drawFeedback returns a release that affects the bucket.

@@ -146,6 +146,12 @@ func (b *Bucket) ChargeFor(u *Usage) (n int64, applies bool) {
 	return b.spec.charge(u), b.spec.applies(u) && !u.excludes(b.spec)
 }
 
+// ChargeIn returns what a grant of that generation would have taken with another usage.
+func (b *Bucket) ChargeIn(g Generation, u *Usage) int64 {
+	terms := b.spec.termsIn(g)
+	return terms.charge(u)
+}
+
 // Name returns the bucket's name in the policy.
 func (b *Bucket) Name() string { return b.spec.name }
 

@@ -128,7 +128,9 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 		pool, tenant := "", ""
 		if p := n.live(token); p != nil {
 			pool, tenant = p.pool.policy.Name, p.tenant
-			renewal = n.renewOne(p, op.TTL)
+			if renewal = n.renewOne(p, op.TTL); renewal.Result == admission.LeaseRenewed && p.whole == nil {
+				n.lower(p, op)
+			}
 		} else if e, ok := n.over(token); ok {
 			pool, tenant = e.pool.policy.Name, e.tenant
 			renewal.Result, renewal.Loss = e.result, e.loss

@@ -125,6 +125,36 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 	return len(unused) > 0
 }
 
+// lower gives back what a permit took beyond the costs of a renewal.
+func (n *naive) lower(p *naivePermit, op *admission.Renew) {
+	if op.Cost > 0 {
+		p.cost, p.want.cost = min(p.cost, op.Cost), min(p.want.cost, op.Cost)
+	}
+	costs := amounts(p.want.costs)
+	for meter, to := range amounts(op.Costs) {
+		if was, named := costs[meter]; named {
+			costs[meter] = min(was, to)
+		}
+	}
+	p.want.costs = admission.NewAmounts(costs)
+	for j, c := range p.charged {
+		to, metered := costs[c.meter]
+		if !metered {
+			to = p.want.cost
+		}
+		if !c.estimated || to >= c.amount {
+			continue
+		}
+		p.charged[j].amount = to
+		for i, b := range p.pool.policy.Buckets {
+			if p.bucket(i) == c.bucket && !p.over(c) && !b.Concurrent {
+				c.bucket.refund(p.pool.bucketTerms(i, p.tenant), n.t, p.granted, p.grantFence(), c.amount-to)
+			}
+		}
+	}
+	n.recount(p.pool)
+}
+
 // observe lowers buckets to what the provider says is left, and reports whether one was
 // ignored. What sidecars hold is still to be spent, and no debt comes of it.
 func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly bool) (ignored bool) {

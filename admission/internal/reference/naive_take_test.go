@@ -221,6 +221,8 @@ func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission
 	if !terms.blocked && !b.paused(at) {
 		level.Left = max(0, terms.capacity-leave-b.used(terms, at))
 	}
+	reserved := n.refundable(naiveDraw{naiveBucket: b, terms: terms, now: at})
+	level.Refundable = max(min(reserved, terms.capacity-b.used(terms, at)+reserved), 0)
 	if level.FullIn = millis(b.wait(terms, at, terms.capacity, 0)); terms.blocked {
 		level.FullIn = admission.Absent
 	}

@@ -2,6 +2,7 @@ package usage
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
@@ -24,6 +25,13 @@ type Row struct {
 	Totals
 	// version marks a row that no snapshot holds, which can be written in place.
 	version uint32
+}
+
+// clone returns a copy of no version.
+func (r *Row) clone() *Row {
+	own := &Row{Key: r.Key, Totals: r.Totals}
+	own.Meters = slices.Clone(r.Meters)
+	return own
 }
 
 func rowLess(a, b *Row) bool {
@@ -53,6 +61,14 @@ type Day struct {
 
 // Len returns the number of rows.
 func (d Day) Len() int { return d.rows.Len() }
+
+// Has reports whether a tenant has a row.
+func (d Day) Has(tenant string) bool {
+	for range d.Rows(tenant) {
+		return true
+	}
+	return false
+}
 
 // Rows yields a tenant's rows, or all if tenant is empty, by key. The caller must not change them.
 func (d Day) Rows(tenant string) iter.Seq[*Row] {

@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -36,7 +35,7 @@ func (d *today) index(r *Row) {
 }
 
 // rowFor returns the writable row that a key's usage goes to.
-func (d *today) rowFor(k Key, limit int64) *Row {
+func (d *today) rowFor(k Key, limit, tenants int64) *Row {
 	if r := d.byKey.Get(k); r != nil {
 		return d.writable(r)
 	}
@@ -50,6 +49,8 @@ func (d *today) rowFor(k Key, limit int64) *Row {
 		return d.insert(k)
 	case own > 0:
 		return d.other(k.Tenant)
+	case int64(d.Len()) < tenants: // each has only one row
+		return d.insert(k)
 	}
 	return d.other(Other)
 }
@@ -91,8 +92,8 @@ func (d *today) insert(k Key) *Row {
 
 func (d *today) writable(r *Row) *Row {
 	if r.version != d.version {
-		r = &Row{r.Key, r.Totals, d.version}
-		r.Meters = slices.Clone(r.Meters)
+		r = r.clone()
+		r.version = d.version
 		d.rows.Set(r)
 		d.byKey.Set(r.Key, r)
 	}

@@ -11,16 +11,16 @@ type Totals struct {
 	// The outcomes of the grants that had a permit.
 	Done, Failed, Throttled, NotStarted, Expired int64
 	SlotMicros                                   int64
-	// ExpiredCost is the part of Cost that no release has confirmed.
-	Cost, ExpiredCost int64
+	// ExpiredCost is the part of Cost that no release has confirmed, and EstimatedCost the part that a release has marked as an estimate.
+	Cost, ExpiredCost, EstimatedCost int64
 	// Meters are sorted by name.
 	Meters []Meter
 }
 
-// Meter is the sum of one meter. Expired is as in Totals.ExpiredCost.
+// Meter is the sum of one meter. Expired and Estimated are as for Totals.Cost.
 type Meter struct {
-	Name            string
-	Amount, Expired int64
+	Name                       string
+	Amount, Expired, Estimated int64
 }
 
 // Add adds other totals, whose meters may be in any order.
@@ -34,6 +34,7 @@ func (t *Totals) Add(o *Totals) {
 	add(&t.SlotMicros, o.SlotMicros)
 	add(&t.Cost, o.Cost)
 	add(&t.ExpiredCost, o.ExpiredCost)
+	add(&t.EstimatedCost, o.EstimatedCost)
 	if t.Meters == nil {
 		t.Meters = slices.Grow(t.Meters, len(o.Meters))
 	}
@@ -41,6 +42,15 @@ func (t *Totals) Add(o *Totals) {
 		own := t.meter(m.Name)
 		add(&own.Amount, m.Amount)
 		add(&own.Expired, m.Expired)
+		add(&own.Estimated, m.Estimated)
+	}
+}
+
+// MarkEstimated makes all of the cost and the meters an estimate.
+func (t *Totals) MarkEstimated() {
+	t.EstimatedCost = t.Cost
+	for i, m := range t.Meters {
+		t.Meters[i].Estimated = m.Amount
 	}
 }
 

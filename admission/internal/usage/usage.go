@@ -61,7 +61,8 @@ func (l *Ledger) Policy() policy.Usage { return l.policy }
 func (l *Ledger) RowsToday() int64 { return int64(l.today.Len()) }
 
 // Record adds usage to the current day, without the keys and meters that are not recorded. It overwrites the meters.
-func (l *Ledger) Record(k Key, used *Totals) {
+// So many tenants get a row for their totals, even if that takes the day beyond RowsPerDay.
+func (l *Ledger) Record(k Key, used *Totals, tenants int64) {
 	recorded := used.Meters[:0]
 	for _, m := range used.Meters {
 		if m.Name = l.meters[m.Name]; m.Name != "" && m.Amount != 0 {
@@ -69,7 +70,7 @@ func (l *Ledger) Record(k Key, used *Totals) {
 		}
 	}
 	used.Meters, k.Keys = used.Meters[:len(recorded)], packed.Select(k.Keys, l.policy.By)
-	l.today.rowFor(k, l.policy.RowsPerDay).Add(used)
+	l.today.rowFor(k, l.policy.RowsPerDay, tenants).Add(used)
 }
 
 // longestDay allows for daylight saving time.

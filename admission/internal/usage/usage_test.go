@@ -33,7 +33,7 @@ func TestFoldingKeepsTotalsAndSharesTheRows(t *testing.T) {
 		for _, n := range rapid.SliceOfN(rapid.IntRange(0, 39), 30, 100).Draw(t, "records") {
 			k, before := Key{Tenant: fmt.Sprint(n / 10), Category: fmt.Sprint(n % 10)}, l.Snapshot()
 			was := costs(before)
-			l.Record(k, &Totals{Meters: []Meter{{Name: "money", Amount: int64(n + 1)}}})
+			l.Record(k, &Totals{Meters: []Meter{{Name: "money", Amount: int64(n + 1)}}}, 0)
 			if truth[k] += int64(n + 1); !maps.Equal(was, costs(before)) {
 				t.Fatal("a snapshot has changed")
 			}
@@ -65,7 +65,7 @@ func TestARowHasOnlyItsKeysAndDoesNotOverflow(t *testing.T) {
 	l := newLedger(10)
 	for _, other := range []string{"b", "z", "A"} {
 		keys := packed.NewKeys(map[string]string{"a": "1:,=", "model": "m", other: "x:y"})
-		l.Record(Key{Keys: keys}, &Totals{Meters: []Meter{{Name: "money", Amount: math.MaxInt64 - 1}}})
+		l.Record(Key{Keys: keys}, &Totals{Meters: []Meter{{Name: "money", Amount: math.MaxInt64 - 1}}}, 0)
 	}
 	if got := costs(l.Snapshot()); !maps.Equal(got, map[Key]int64{{Keys: "a=4:1:,=,model=1:m,"}: math.MaxInt64}) {
 		t.Errorf("got %v", got)

@@ -613,7 +613,15 @@ type RenewRequest struct {
 	// one is INVALID_ARGUMENT.
 	Tokens []string `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
 	// New time to live from now, 1 s to 24 h. Defaults to each permit's ttl.
-	Ttl           *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// Lowers the permit's cost, 1 to 2^53, once the work knows that it needs less. The buckets get
+	// the difference back at once, and a release or expiry settles against the lower cost. 0, or a
+	// higher cost, changes nothing. Needs exactly one token. Ignored for the claims of a batch, and
+	// below feature level 5.
+	Cost int64 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
+	// Lowers the permit's costs by meter likewise, each 0 to 2^53; at most 32. A meter that the
+	// permit did not name is ignored.
+	Costs         map[string]int64 `protobuf:"bytes,4,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -658,6 +666,20 @@ func (x *RenewRequest) GetTokens() []string {
 func (x *RenewRequest) GetTtl() *durationpb.Duration {
 	if x != nil {
 		return x.Ttl
+	}
+	return nil
+}
+
+func (x *RenewRequest) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *RenewRequest) GetCosts() map[string]int64 {
+	if x != nil {
+		return x.Costs
 	}
 	return nil
 }
@@ -866,7 +888,10 @@ type ReleaseRequest struct {
 	Overloaded bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
 	// For a token share: how many requests it granted, 0 to 2^53, for the usage ledger. Ignored
 	// for any other permit.
-	ShareGrants   int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
+	ShareGrants int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
+	// The real costs are unknown, so the usage ledger shows these as estimated. Ignored below
+	// feature level 5.
+	Estimated     bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -990,6 +1015,13 @@ func (x *ReleaseRequest) GetShareGrants() int64 {
 		return x.ShareGrants
 	}
 	return 0
+}
+
+func (x *ReleaseRequest) GetEstimated() bool {
+	if x != nil {
+		return x.Estimated
+	}
+	return false
 }
 
 // ReleaseResponse is the result of a Release.
@@ -1764,10 +1796,16 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\x12BatchAcquireResult\x127\n" +
 	"\bresponse\x18\x01 \x01(\v2\x19.admit.v1.AcquireResponseH\x00R\bresponse\x12+\n" +
 	"\x05error\x18\x02 \x01(\v2\x13.admit.v1.ItemErrorH\x00R\x05errorB\b\n" +
-	"\x06result\"S\n" +
+	"\x06result\"\xda\x01\n" +
 	"\fRenewRequest\x12\x16\n" +
 	"\x06tokens\x18\x01 \x03(\tR\x06tokens\x12+\n" +
-	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"\xa1\x01\n" +
+	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x12\n" +
+	"\x04cost\x18\x03 \x01(\x03R\x04cost\x127\n" +
+	"\x05costs\x18\x04 \x03(\v2!.admit.v1.RenewRequest.CostsEntryR\x05costs\x1a8\n" +
+	"\n" +
+	"CostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa1\x01\n" +
 	"\rRenewResponse\x12/\n" +
 	"\aresults\x18\x01 \x03(\v2\x15.admit.v1.RenewResultR\aresults\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
@@ -1778,7 +1816,7 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\x12\x1e\n" +
 	"\vat_max_hold\x18\x03 \x01(\bR\tatMaxHold\x125\n" +
 	"\vloss_reason\x18\x04 \x01(\x0e2\x14.admit.v1.LossReasonR\n" +
-	"lossReason\"\xba\x05\n" +
+	"lossReason\"\xd8\x05\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1798,7 +1836,8 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
 	"overloaded\x18\f \x01(\bR\n" +
 	"overloaded\x12!\n" +
-	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\x1a>\n" +
+	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\x12\x1c\n" +
+	"\testimated\x18\x0e \x01(\bR\testimated\x1a>\n" +
 	"\x10ActualCostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a;\n" +
@@ -1887,7 +1926,7 @@ func file_admit_v1_admission_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_admission_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_admission_service_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_admit_v1_admission_service_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_admit_v1_admission_service_proto_goTypes = []any{
 	(DecisionSource)(0),           // 0: admit.v1.DecisionSource
 	(*AcquireRequest)(nil),        // 1: admit.v1.AcquireRequest
@@ -1910,90 +1949,92 @@ var file_admit_v1_admission_service_proto_goTypes = []any{
 	(*ReportDemandResponse)(nil),  // 18: admit.v1.ReportDemandResponse
 	nil,                           // 19: admit.v1.AcquireRequest.CostsEntry
 	nil,                           // 20: admit.v1.AcquireRequest.KeysEntry
-	nil,                           // 21: admit.v1.ReleaseRequest.ActualCostsEntry
-	nil,                           // 22: admit.v1.ReleaseRequest.ObservedEntry
-	nil,                           // 23: admit.v1.NextDueRequest.LaneLimitsEntry
-	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
-	(*Decision)(nil),              // 26: admit.v1.Decision
-	(*Shedding)(nil),              // 27: admit.v1.Shedding
-	(*LogPosition)(nil),           // 28: admit.v1.LogPosition
-	(*BucketLimit)(nil),           // 29: admit.v1.BucketLimit
-	(*ItemError)(nil),             // 30: admit.v1.ItemError
-	(LeaseResult)(0),              // 31: admit.v1.LeaseResult
-	(LossReason)(0),               // 32: admit.v1.LossReason
-	(Outcome)(0),                  // 33: admit.v1.Outcome
-	(Finding)(0),                  // 34: admit.v1.Finding
-	(*Claim)(nil),                 // 35: admit.v1.Claim
+	nil,                           // 21: admit.v1.RenewRequest.CostsEntry
+	nil,                           // 22: admit.v1.ReleaseRequest.ActualCostsEntry
+	nil,                           // 23: admit.v1.ReleaseRequest.ObservedEntry
+	nil,                           // 24: admit.v1.NextDueRequest.LaneLimitsEntry
+	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 26: google.protobuf.Timestamp
+	(*Decision)(nil),              // 27: admit.v1.Decision
+	(*Shedding)(nil),              // 28: admit.v1.Shedding
+	(*LogPosition)(nil),           // 29: admit.v1.LogPosition
+	(*BucketLimit)(nil),           // 30: admit.v1.BucketLimit
+	(*ItemError)(nil),             // 31: admit.v1.ItemError
+	(LeaseResult)(0),              // 32: admit.v1.LeaseResult
+	(LossReason)(0),               // 33: admit.v1.LossReason
+	(Outcome)(0),                  // 34: admit.v1.Outcome
+	(Finding)(0),                  // 35: admit.v1.Finding
+	(*Claim)(nil),                 // 36: admit.v1.Claim
 }
 var file_admit_v1_admission_service_proto_depIdxs = []int32{
-	24, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
-	24, // 1: admit.v1.AcquireRequest.max_wait:type_name -> google.protobuf.Duration
-	25, // 2: admit.v1.AcquireRequest.issued_at:type_name -> google.protobuf.Timestamp
+	25, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
+	25, // 1: admit.v1.AcquireRequest.max_wait:type_name -> google.protobuf.Duration
+	26, // 2: admit.v1.AcquireRequest.issued_at:type_name -> google.protobuf.Timestamp
 	19, // 3: admit.v1.AcquireRequest.costs:type_name -> admit.v1.AcquireRequest.CostsEntry
 	20, // 4: admit.v1.AcquireRequest.keys:type_name -> admit.v1.AcquireRequest.KeysEntry
-	24, // 5: admit.v1.AcquireRequest.max_hold:type_name -> google.protobuf.Duration
-	24, // 6: admit.v1.AcquireRequest.total_wait:type_name -> google.protobuf.Duration
-	26, // 7: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
-	27, // 8: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 9: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
+	25, // 5: admit.v1.AcquireRequest.max_hold:type_name -> google.protobuf.Duration
+	25, // 6: admit.v1.AcquireRequest.total_wait:type_name -> google.protobuf.Duration
+	27, // 7: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
+	28, // 8: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 9: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
 	0,  // 10: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
-	29, // 11: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
+	30, // 11: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
 	1,  // 12: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
 	5,  // 13: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
 	2,  // 14: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
-	30, // 15: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
-	24, // 16: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
-	8,  // 17: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
-	27, // 18: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 19: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
-	31, // 20: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
-	24, // 21: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
-	32, // 22: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
-	33, // 23: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
-	24, // 24: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
-	34, // 25: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
-	21, // 26: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
-	22, // 27: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
-	31, // 28: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
-	27, // 29: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 30: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
-	32, // 31: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
-	9,  // 32: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
-	13, // 33: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
-	10, // 34: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
-	30, // 35: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
-	24, // 36: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
-	24, // 37: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
-	23, // 38: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
-	15, // 39: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
-	24, // 40: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
-	35, // 41: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
-	27, // 42: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
-	24, // 43: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
-	28, // 44: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
-	24, // 45: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
-	27, // 46: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 47: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 48: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
-	3,  // 49: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
-	6,  // 50: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
-	9,  // 51: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
-	11, // 52: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
-	14, // 53: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
-	17, // 54: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
-	2,  // 55: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
-	4,  // 56: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
-	7,  // 57: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
-	10, // 58: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
-	12, // 59: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
-	16, // 60: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
-	18, // 61: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
-	55, // [55:62] is the sub-list for method output_type
-	48, // [48:55] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	31, // 15: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
+	25, // 16: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
+	21, // 17: admit.v1.RenewRequest.costs:type_name -> admit.v1.RenewRequest.CostsEntry
+	8,  // 18: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
+	28, // 19: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 20: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
+	32, // 21: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
+	25, // 22: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
+	33, // 23: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
+	34, // 24: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
+	25, // 25: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
+	35, // 26: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
+	22, // 27: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
+	23, // 28: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
+	32, // 29: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
+	28, // 30: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 31: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
+	33, // 32: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
+	9,  // 33: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
+	13, // 34: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
+	10, // 35: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
+	31, // 36: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
+	25, // 37: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
+	25, // 38: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
+	24, // 39: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
+	15, // 40: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
+	25, // 41: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
+	36, // 42: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
+	28, // 43: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
+	25, // 44: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
+	29, // 45: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
+	25, // 46: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
+	28, // 47: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 48: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
+	1,  // 49: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
+	3,  // 50: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
+	6,  // 51: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
+	9,  // 52: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
+	11, // 53: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
+	14, // 54: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
+	17, // 55: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
+	2,  // 56: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
+	4,  // 57: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
+	7,  // 58: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
+	10, // 59: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
+	12, // 60: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
+	16, // 61: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
+	18, // 62: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
+	56, // [56:63] is the sub-list for method output_type
+	49, // [49:56] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_admission_service_proto_init() }
@@ -2022,7 +2063,7 @@ func file_admit_v1_admission_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_admission_service_proto_rawDesc), len(file_admit_v1_admission_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -407,7 +407,10 @@ type BucketLimit struct {
 	// Time until the bucket is full again. Unset if time alone does not fill it.
 	FullIn *durationpb.Duration `protobuf:"bytes,5,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
 	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
-	Money         bool `protobuf:"varint,6,opt,name=money,proto3" json:"money,omitempty"`
+	Money bool `protobuf:"varint,6,opt,name=money,proto3" json:"money,omitempty"`
+	// In a window or one_shot bucket: how much more would remain if all live permits, including
+	// this one, were refunded.
+	Refundable    int64 `protobuf:"varint,7,opt,name=refundable,proto3" json:"refundable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -482,6 +485,13 @@ func (x *BucketLimit) GetMoney() bool {
 		return x.Money
 	}
 	return false
+}
+
+func (x *BucketLimit) GetRefundable() int64 {
+	if x != nil {
+		return x.Refundable
+	}
+	return 0
 }
 
 // Limit describes a limit that blocks a request.
@@ -719,14 +729,17 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\x04lane\x18\a \x01(\tR\x04lane\x12\x1c\n" +
 	"\ttruncated\x18\b \x01(\bR\ttruncated\x12\x16\n" +
 	"\x06queued\x18\t \x01(\bR\x06queuedB\x10\n" +
-	"\x0e_max_grantable\"\xd6\x01\n" +
+	"\x0e_max_grantable\"\xf6\x01\n" +
 	"\vBucketLimit\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
 	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12\x1c\n" +
 	"\tremaining\x18\x04 \x01(\x03R\tremaining\x122\n" +
 	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\x12\x14\n" +
-	"\x05money\x18\x06 \x01(\bR\x05money\"\x95\x03\n" +
+	"\x05money\x18\x06 \x01(\bR\x05money\x12\x1e\n" +
+	"\n" +
+	"refundable\x18\a \x01(\x03R\n" +
+	"refundable\"\x95\x03\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +

@@ -343,6 +343,11 @@ func (m *BucketLimit) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Refundable != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Refundable))
+		i--
+		dAtA[i] = 0x38
+	}
 	if m.Money {
 		i--
 		if m.Money {
@@ -685,6 +690,9 @@ func (m *BucketLimit) SizeVT() (n int) {
 	}
 	if m.Money {
 		n += 2
+	}
+	if m.Refundable != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Refundable))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1565,6 +1573,25 @@ func (m *BucketLimit) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Money = bool(v != 0)
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Refundable", wireType)
+			}
+			m.Refundable = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Refundable |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

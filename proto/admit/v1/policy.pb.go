@@ -1022,7 +1022,7 @@ type Bucket struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The bucket's scope. Required.
 	Scope Bucket_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=admit.v1.Bucket_Scope" json:"scope,omitempty"`
-	// The burst size in tokens, 1 to 2^53. Required unless `blocked`.
+	// The burst size in tokens, 1 to 2^53. Required unless `blocked` or `money`.
 	Capacity *int64 `protobuf:"varint,3,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
 	// Tokens added per period, 1 to 2^53. Required unless `blocked`, `one_shot`, `window`, `sliding` or `concurrent`.
 	Refill *int64 `protobuf:"varint,4,opt,name=refill,proto3,oneof" json:"refill,omitempty"`
@@ -1058,7 +1058,12 @@ type Bucket struct {
 	// `period`, `sliding`, `window`, `one_shot`, `blocked`, `share` or an Envoy rule. Requires feature level 4.
 	Concurrent bool `protobuf:"varint,16,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	// Lets a concurrent bucket find its own limit, up to `capacity`. Requires feature level 4.
-	Adaptive      *Adaptive `protobuf:"bytes,17,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	Adaptive *Adaptive `protobuf:"bytes,17,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	// With the meter `money` or `money.budget`: the capacity in currency units, such as 50.00. It
+	// replaces `capacity`, which is in millionths, and is what responses have.
+	Money string `protobuf:"bytes,18,opt,name=money,proto3" json:"money,omitempty"`
+	// Likewise for `refill`.
+	RefillMoney   string `protobuf:"bytes,19,opt,name=refill_money,json=refillMoney,proto3" json:"refill_money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1210,6 +1215,20 @@ func (x *Bucket) GetAdaptive() *Adaptive {
 		return x.Adaptive
 	}
 	return nil
+}
+
+func (x *Bucket) GetMoney() string {
+	if x != nil {
+		return x.Money
+	}
+	return ""
+}
+
+func (x *Bucket) GetRefillMoney() string {
+	if x != nil {
+		return x.RefillMoney
+	}
+	return ""
 }
 
 // TokenShare lets a holder (a client, sidecar or node) lease bucket tokens for one
@@ -1730,7 +1749,11 @@ type BucketOverride struct {
 	// As in Bucket. Defaults to the bucket's value.
 	Period *durationpb.Duration `protobuf:"bytes,3,opt,name=period,proto3" json:"period,omitempty"`
 	// Deny all of this tenant's requests. Cannot be combined with the other fields.
-	Blocked       bool `protobuf:"varint,4,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	Blocked bool `protobuf:"varint,4,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	// As in Bucket.
+	Money string `protobuf:"bytes,5,opt,name=money,proto3" json:"money,omitempty"`
+	// As in Bucket.
+	RefillMoney   string `protobuf:"bytes,6,opt,name=refill_money,json=refillMoney,proto3" json:"refill_money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1791,6 +1814,20 @@ func (x *BucketOverride) GetBlocked() bool {
 		return x.Blocked
 	}
 	return false
+}
+
+func (x *BucketOverride) GetMoney() string {
+	if x != nil {
+		return x.Money
+	}
+	return ""
+}
+
+func (x *BucketOverride) GetRefillMoney() string {
+	if x != nil {
+		return x.RefillMoney
+	}
+	return ""
 }
 
 // Retry configures backoff for entries whose attempt fails or expires. The
@@ -2295,7 +2332,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"EnvoyEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x16\n" +
-	"\x06shared\x18\x03 \x01(\bR\x06shared\"\xb2\x06\n" +
+	"\x06shared\x18\x03 \x01(\bR\x06shared\"\xeb\x06\n" +
 	"\x06Bucket\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x16.admit.v1.Bucket.ScopeR\x05scope\x12\x1f\n" +
@@ -2318,7 +2355,9 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"concurrent\x18\x10 \x01(\bR\n" +
 	"concurrent\x12.\n" +
-	"\badaptive\x18\x11 \x01(\v2\x12.admit.v1.AdaptiveR\badaptive\"=\n" +
+	"\badaptive\x18\x11 \x01(\v2\x12.admit.v1.AdaptiveR\badaptive\x12\x14\n" +
+	"\x05money\x18\x12 \x01(\tR\x05money\x12!\n" +
+	"\frefill_money\x18\x13 \x01(\tR\vrefillMoney\"=\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04POOL\x10\x01\x12\n" +
@@ -2407,12 +2446,14 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\t\n" +
 	"\a_weightB\x13\n" +
 	"\x11_preferred_activeB\r\n" +
-	"\v_max_active\"\xb3\x01\n" +
+	"\v_max_active\"\xec\x01\n" +
 	"\x0eBucketOverride\x12\x1f\n" +
 	"\bcapacity\x18\x01 \x01(\x03H\x00R\bcapacity\x88\x01\x01\x12\x1b\n" +
 	"\x06refill\x18\x02 \x01(\x03H\x01R\x06refill\x88\x01\x01\x121\n" +
 	"\x06period\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06period\x12\x18\n" +
-	"\ablocked\x18\x04 \x01(\bR\ablockedB\v\n" +
+	"\ablocked\x18\x04 \x01(\bR\ablocked\x12\x14\n" +
+	"\x05money\x18\x05 \x01(\tR\x05money\x12!\n" +
+	"\frefill_money\x18\x06 \x01(\tR\vrefillMoneyB\v\n" +
 	"\t_capacityB\t\n" +
 	"\a_refill\"\x9c\x01\n" +
 	"\x05Retry\x12&\n" +

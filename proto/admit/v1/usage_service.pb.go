@@ -173,9 +173,15 @@ type GetUsageResponse struct {
 	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,7,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// With `stale`: time since the node last got the leader's log index.
-	Age           *durationpb.Duration `protobuf:"bytes,8,opt,name=age,proto3" json:"age,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Age *durationpb.Duration `protobuf:"bytes,8,opt,name=age,proto3" json:"age,omitempty"`
+	// The report is by category or a key, and a full day has folded some of that detail into `(other)`.
+	// Any page may be the one that says so.
+	DetailFolded bool `protobuf:"varint,9,opt,name=detail_folded,json=detailFolded,proto3" json:"detail_folded,omitempty"`
+	// The days on which some tenants' usage is in the tenant `(other)`. With a tenant, only those on
+	// which it has no row of its own.
+	IncompleteDates []string `protobuf:"bytes,10,rep,name=incomplete_dates,json=incompleteDates,proto3" json:"incomplete_dates,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GetUsageResponse) Reset() {
@@ -264,6 +270,20 @@ func (x *GetUsageResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
+func (x *GetUsageResponse) GetDetailFolded() bool {
+	if x != nil {
+		return x.DetailFolded
+	}
+	return false
+}
+
+func (x *GetUsageResponse) GetIncompleteDates() []string {
+	if x != nil {
+		return x.IncompleteDates
+	}
+	return nil
+}
+
 // UsageRow is the usage of one group. A permit counts on the day that it ends.
 type UsageRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -294,9 +314,13 @@ type UsageRow struct {
 	ExpiredMeters map[string]int64 `protobuf:"bytes,12,rep,name=expired_meters,json=expiredMeters,proto3" json:"expired_meters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The meter `money` in currency units, as an exact decimal such as 12.50. Empty if there is
 	// none.
-	Money         string `protobuf:"bytes,13,opt,name=money,proto3" json:"money,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Money string `protobuf:"bytes,13,opt,name=money,proto3" json:"money,omitempty"`
+	// The part of `cost` that nobody has confirmed: `expired_cost`, and what releases marked as estimated.
+	EstimatedCost int64 `protobuf:"varint,14,opt,name=estimated_cost,json=estimatedCost,proto3" json:"estimated_cost,omitempty"`
+	// That part of `meters`.
+	EstimatedMeters map[string]int64 `protobuf:"bytes,15,rep,name=estimated_meters,json=estimatedMeters,proto3" json:"estimated_meters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UsageRow) Reset() {
@@ -420,13 +444,192 @@ func (x *UsageRow) GetMoney() string {
 	return ""
 }
 
+func (x *UsageRow) GetEstimatedCost() int64 {
+	if x != nil {
+		return x.EstimatedCost
+	}
+	return 0
+}
+
+func (x *UsageRow) GetEstimatedMeters() map[string]int64 {
+	if x != nil {
+		return x.EstimatedMeters
+	}
+	return nil
+}
+
+// CorrectUsageRequest selects one row, and says what to add to it.
+type CorrectUsageRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The row's tenant. Required.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The row's day, as 2027-01-31. Required.
+	Date string `protobuf:"bytes,3,opt,name=date,proto3" json:"date,omitempty"`
+	// The row's category. It may be left out if only one row fits the rest.
+	Category string `protobuf:"bytes,4,opt,name=category,proto3" json:"category,omitempty"`
+	// The row's values for the keys in `usage.by`, likewise.
+	Keys map[string]string `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// What to add to its cost, -2^53 to 2^53. Unless it is 0, the cost is then no longer estimated.
+	Cost int64 `protobuf:"varint,6,opt,name=cost,proto3" json:"cost,omitempty"`
+	// What to add to its meters, each -2^53 to 2^53; at most 32. They are then no longer estimated, even
+	// with 0. A meter also stands for the one that adds `.budget` to its name.
+	Meters        map[string]int64 `protobuf:"bytes,7,rep,name=meters,proto3" json:"meters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CorrectUsageRequest) Reset() {
+	*x = CorrectUsageRequest{}
+	mi := &file_admit_v1_usage_service_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CorrectUsageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CorrectUsageRequest) ProtoMessage() {}
+
+func (x *CorrectUsageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_usage_service_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CorrectUsageRequest.ProtoReflect.Descriptor instead.
+func (*CorrectUsageRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *CorrectUsageRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *CorrectUsageRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *CorrectUsageRequest) GetDate() string {
+	if x != nil {
+		return x.Date
+	}
+	return ""
+}
+
+func (x *CorrectUsageRequest) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *CorrectUsageRequest) GetKeys() map[string]string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *CorrectUsageRequest) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *CorrectUsageRequest) GetMeters() map[string]int64 {
+	if x != nil {
+		return x.Meters
+	}
+	return nil
+}
+
+// CorrectUsageResponse has what a correction changed.
+type CorrectUsageResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The row after the correction, by day, tenant, category and each key.
+	Row *UsageRow `protobuf:"bytes,1,opt,name=row,proto3" json:"row,omitempty"`
+	// The budgets that changed, including KEY buckets.
+	Budgets []*Budget `protobuf:"bytes,2,rep,name=budgets,proto3" json:"budgets,omitempty"`
+	// The log position of the decision.
+	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CorrectUsageResponse) Reset() {
+	*x = CorrectUsageResponse{}
+	mi := &file_admit_v1_usage_service_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CorrectUsageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CorrectUsageResponse) ProtoMessage() {}
+
+func (x *CorrectUsageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_usage_service_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CorrectUsageResponse.ProtoReflect.Descriptor instead.
+func (*CorrectUsageResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *CorrectUsageResponse) GetRow() *UsageRow {
+	if x != nil {
+		return x.Row
+	}
+	return nil
+}
+
+func (x *CorrectUsageResponse) GetBudgets() []*Budget {
+	if x != nil {
+		return x.Budgets
+	}
+	return nil
+}
+
+func (x *CorrectUsageResponse) GetDecided() *LogPosition {
+	if x != nil {
+		return x.Decided
+	}
+	return nil
+}
+
 // ListBudgetsRequest selects budgets.
 type ListBudgetsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Only this tenant's budgets. Empty means the pool's own, and those of which a tenant has
-	// spent anything.
+	// spent or reserved anything.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The most budgets to return, 1 to 1000. 0 means 100.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -438,7 +641,7 @@ type ListBudgetsRequest struct {
 
 func (x *ListBudgetsRequest) Reset() {
 	*x = ListBudgetsRequest{}
-	mi := &file_admit_v1_usage_service_proto_msgTypes[3]
+	mi := &file_admit_v1_usage_service_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -450,7 +653,7 @@ func (x *ListBudgetsRequest) String() string {
 func (*ListBudgetsRequest) ProtoMessage() {}
 
 func (x *ListBudgetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_usage_service_proto_msgTypes[3]
+	mi := &file_admit_v1_usage_service_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -463,7 +666,7 @@ func (x *ListBudgetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBudgetsRequest.ProtoReflect.Descriptor instead.
 func (*ListBudgetsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{3}
+	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListBudgetsRequest) GetPool() string {
@@ -511,7 +714,7 @@ type ListBudgetsResponse struct {
 
 func (x *ListBudgetsResponse) Reset() {
 	*x = ListBudgetsResponse{}
-	mi := &file_admit_v1_usage_service_proto_msgTypes[4]
+	mi := &file_admit_v1_usage_service_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -523,7 +726,7 @@ func (x *ListBudgetsResponse) String() string {
 func (*ListBudgetsResponse) ProtoMessage() {}
 
 func (x *ListBudgetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_usage_service_proto_msgTypes[4]
+	mi := &file_admit_v1_usage_service_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -536,7 +739,7 @@ func (x *ListBudgetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBudgetsResponse.ProtoReflect.Descriptor instead.
 func (*ListBudgetsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{4}
+	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListBudgetsResponse) GetBudgets() []*Budget {
@@ -584,14 +787,20 @@ type Budget struct {
 	ResetsAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=resets_at,json=resetsAt,proto3" json:"resets_at,omitempty"`
 	// When it runs out at the pace of the ledger's last 7 days. Unset if it is spent, if it
 	// lasts until resets_at or for ten years, or if the pool has no ledger.
-	RunsOutAt     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=runs_out_at,json=runsOutAt,proto3" json:"runs_out_at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RunsOutAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=runs_out_at,json=runsOutAt,proto3" json:"runs_out_at,omitempty"`
+	// What live permits have reserved besides, and may refund.
+	Reserved int64 `protobuf:"varint,8,opt,name=reserved,proto3" json:"reserved,omitempty"`
+	// The queued requests that wait for those refunds.
+	Waiting int64 `protobuf:"varint,9,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// Up to five of their tenants.
+	WaitingTenants []string `protobuf:"bytes,10,rep,name=waiting_tenants,json=waitingTenants,proto3" json:"waiting_tenants,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Budget) Reset() {
 	*x = Budget{}
-	mi := &file_admit_v1_usage_service_proto_msgTypes[5]
+	mi := &file_admit_v1_usage_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -603,7 +812,7 @@ func (x *Budget) String() string {
 func (*Budget) ProtoMessage() {}
 
 func (x *Budget) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_usage_service_proto_msgTypes[5]
+	mi := &file_admit_v1_usage_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -616,7 +825,7 @@ func (x *Budget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Budget.ProtoReflect.Descriptor instead.
 func (*Budget) Descriptor() ([]byte, []int) {
-	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{5}
+	return file_admit_v1_usage_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Budget) GetBucket() string {
@@ -668,11 +877,32 @@ func (x *Budget) GetRunsOutAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Budget) GetReserved() int64 {
+	if x != nil {
+		return x.Reserved
+	}
+	return 0
+}
+
+func (x *Budget) GetWaiting() int64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *Budget) GetWaitingTenants() []string {
+	if x != nil {
+		return x.WaitingTenants
+	}
+	return nil
+}
+
 var File_admit_v1_usage_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1cadmit/v1/usage_service.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfe\x01\n" +
+	"\x1cadmit/v1/usage_service.proto\x12\badmit.v1\x1a\x1badmit/v1/log_position.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfe\x01\n" +
 	"\x0fGetUsageRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1b\n" +
@@ -685,7 +915,7 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\x05stale\x18\b \x01(\bR\x05stale\x12\x10\n" +
 	"\x03top\x18\t \x01(\x05R\x03top\x12\x15\n" +
 	"\x06top_by\x18\n" +
-	" \x01(\tR\x05topBy\"\x93\x02\n" +
+	" \x01(\tR\x05topBy\"\xe3\x02\n" +
 	"\x10GetUsageResponse\x12&\n" +
 	"\x04rows\x18\x01 \x03(\v2\x12.admit.v1.UsageRowR\x04rows\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
@@ -694,7 +924,10 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\ttime_zone\x18\x05 \x01(\tR\btimeZone\x12\x12\n" +
 	"\x04keys\x18\x06 \x03(\tR\x04keys\x12\x1b\n" +
 	"\tlog_index\x18\a \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\b \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x89\x05\n" +
+	"\x03age\x18\b \x01(\v2\x19.google.protobuf.DurationR\x03age\x12#\n" +
+	"\rdetail_folded\x18\t \x01(\bR\fdetailFolded\x12)\n" +
+	"\x10incomplete_dates\x18\n" +
+	" \x03(\tR\x0fincompleteDates\"\xc8\x06\n" +
 	"\bUsageRow\x123\n" +
 	"\x05group\x18\x01 \x03(\v2\x1d.admit.v1.UsageRow.GroupEntryR\x05group\x12\x16\n" +
 	"\x06grants\x18\x02 \x01(\x03R\x06grants\x12\x12\n" +
@@ -710,7 +943,9 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	" \x03(\v2\x1e.admit.v1.UsageRow.MetersEntryR\x06meters\x12!\n" +
 	"\fexpired_cost\x18\v \x01(\x03R\vexpiredCost\x12L\n" +
 	"\x0eexpired_meters\x18\f \x03(\v2%.admit.v1.UsageRow.ExpiredMetersEntryR\rexpiredMeters\x12\x14\n" +
-	"\x05money\x18\r \x01(\tR\x05money\x1a8\n" +
+	"\x05money\x18\r \x01(\tR\x05money\x12%\n" +
+	"\x0eestimated_cost\x18\x0e \x01(\x03R\restimatedCost\x12R\n" +
+	"\x10estimated_meters\x18\x0f \x03(\v2'.admit.v1.UsageRow.EstimatedMetersEntryR\x0festimatedMeters\x1a8\n" +
 	"\n" +
 	"GroupEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -720,7 +955,28 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
 	"\x12ExpiredMetersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"l\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1aB\n" +
+	"\x14EstimatedMetersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xf9\x02\n" +
+	"\x13CorrectUsageRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
+	"\x04date\x18\x03 \x01(\tR\x04date\x12\x1a\n" +
+	"\bcategory\x18\x04 \x01(\tR\bcategory\x12;\n" +
+	"\x04keys\x18\x05 \x03(\v2'.admit.v1.CorrectUsageRequest.KeysEntryR\x04keys\x12\x12\n" +
+	"\x04cost\x18\x06 \x01(\x03R\x04cost\x12A\n" +
+	"\x06meters\x18\a \x03(\v2).admit.v1.CorrectUsageRequest.MetersEntryR\x06meters\x1a7\n" +
+	"\tKeysEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vMetersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x99\x01\n" +
+	"\x14CorrectUsageResponse\x12$\n" +
+	"\x03row\x18\x01 \x01(\v2\x12.admit.v1.UsageRowR\x03row\x12*\n" +
+	"\abudgets\x18\x02 \x03(\v2\x10.admit.v1.BudgetR\abudgets\x12/\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"l\n" +
 	"\x12ListBudgetsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x14\n" +
@@ -730,7 +986,7 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\abudgets\x18\x01 \x03(\v2\x10.admit.v1.BudgetR\abudgets\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x03R\x05total\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xf5\x01\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xd4\x02\n" +
 	"\x06Budget\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -738,10 +994,15 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\x05spent\x18\x04 \x01(\x03R\x05spent\x12\x14\n" +
 	"\x05money\x18\x05 \x01(\bR\x05money\x127\n" +
 	"\tresets_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\bresetsAt\x12:\n" +
-	"\vruns_out_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\trunsOutAt2\x9d\x01\n" +
+	"\vruns_out_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\trunsOutAt\x12\x1a\n" +
+	"\breserved\x18\b \x01(\x03R\breserved\x12\x18\n" +
+	"\awaiting\x18\t \x01(\x03R\awaiting\x12'\n" +
+	"\x0fwaiting_tenants\x18\n" +
+	" \x03(\tR\x0ewaitingTenants2\xec\x01\n" +
 	"\fUsageService\x12A\n" +
 	"\bGetUsage\x12\x19.admit.v1.GetUsageRequest\x1a\x1a.admit.v1.GetUsageResponse\x12J\n" +
-	"\vListBudgets\x12\x1c.admit.v1.ListBudgetsRequest\x1a\x1d.admit.v1.ListBudgetsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\vListBudgets\x12\x1c.admit.v1.ListBudgetsRequest\x1a\x1d.admit.v1.ListBudgetsResponse\x12M\n" +
+	"\fCorrectUsage\x12\x1d.admit.v1.CorrectUsageRequest\x1a\x1e.admit.v1.CorrectUsageResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_usage_service_proto_rawDescOnce sync.Once
@@ -755,39 +1016,53 @@ func file_admit_v1_usage_service_proto_rawDescGZIP() []byte {
 	return file_admit_v1_usage_service_proto_rawDescData
 }
 
-var file_admit_v1_usage_service_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admit_v1_usage_service_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_admit_v1_usage_service_proto_goTypes = []any{
 	(*GetUsageRequest)(nil),       // 0: admit.v1.GetUsageRequest
 	(*GetUsageResponse)(nil),      // 1: admit.v1.GetUsageResponse
 	(*UsageRow)(nil),              // 2: admit.v1.UsageRow
-	(*ListBudgetsRequest)(nil),    // 3: admit.v1.ListBudgetsRequest
-	(*ListBudgetsResponse)(nil),   // 4: admit.v1.ListBudgetsResponse
-	(*Budget)(nil),                // 5: admit.v1.Budget
-	nil,                           // 6: admit.v1.UsageRow.GroupEntry
-	nil,                           // 7: admit.v1.UsageRow.MetersEntry
-	nil,                           // 8: admit.v1.UsageRow.ExpiredMetersEntry
-	(*durationpb.Duration)(nil),   // 9: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
+	(*CorrectUsageRequest)(nil),   // 3: admit.v1.CorrectUsageRequest
+	(*CorrectUsageResponse)(nil),  // 4: admit.v1.CorrectUsageResponse
+	(*ListBudgetsRequest)(nil),    // 5: admit.v1.ListBudgetsRequest
+	(*ListBudgetsResponse)(nil),   // 6: admit.v1.ListBudgetsResponse
+	(*Budget)(nil),                // 7: admit.v1.Budget
+	nil,                           // 8: admit.v1.UsageRow.GroupEntry
+	nil,                           // 9: admit.v1.UsageRow.MetersEntry
+	nil,                           // 10: admit.v1.UsageRow.ExpiredMetersEntry
+	nil,                           // 11: admit.v1.UsageRow.EstimatedMetersEntry
+	nil,                           // 12: admit.v1.CorrectUsageRequest.KeysEntry
+	nil,                           // 13: admit.v1.CorrectUsageRequest.MetersEntry
+	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
+	(*LogPosition)(nil),           // 15: admit.v1.LogPosition
+	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
 }
 var file_admit_v1_usage_service_proto_depIdxs = []int32{
 	2,  // 0: admit.v1.GetUsageResponse.rows:type_name -> admit.v1.UsageRow
-	9,  // 1: admit.v1.GetUsageResponse.age:type_name -> google.protobuf.Duration
-	6,  // 2: admit.v1.UsageRow.group:type_name -> admit.v1.UsageRow.GroupEntry
-	7,  // 3: admit.v1.UsageRow.meters:type_name -> admit.v1.UsageRow.MetersEntry
-	8,  // 4: admit.v1.UsageRow.expired_meters:type_name -> admit.v1.UsageRow.ExpiredMetersEntry
-	5,  // 5: admit.v1.ListBudgetsResponse.budgets:type_name -> admit.v1.Budget
-	9,  // 6: admit.v1.ListBudgetsResponse.age:type_name -> google.protobuf.Duration
-	10, // 7: admit.v1.Budget.resets_at:type_name -> google.protobuf.Timestamp
-	10, // 8: admit.v1.Budget.runs_out_at:type_name -> google.protobuf.Timestamp
-	0,  // 9: admit.v1.UsageService.GetUsage:input_type -> admit.v1.GetUsageRequest
-	3,  // 10: admit.v1.UsageService.ListBudgets:input_type -> admit.v1.ListBudgetsRequest
-	1,  // 11: admit.v1.UsageService.GetUsage:output_type -> admit.v1.GetUsageResponse
-	4,  // 12: admit.v1.UsageService.ListBudgets:output_type -> admit.v1.ListBudgetsResponse
-	11, // [11:13] is the sub-list for method output_type
-	9,  // [9:11] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	14, // 1: admit.v1.GetUsageResponse.age:type_name -> google.protobuf.Duration
+	8,  // 2: admit.v1.UsageRow.group:type_name -> admit.v1.UsageRow.GroupEntry
+	9,  // 3: admit.v1.UsageRow.meters:type_name -> admit.v1.UsageRow.MetersEntry
+	10, // 4: admit.v1.UsageRow.expired_meters:type_name -> admit.v1.UsageRow.ExpiredMetersEntry
+	11, // 5: admit.v1.UsageRow.estimated_meters:type_name -> admit.v1.UsageRow.EstimatedMetersEntry
+	12, // 6: admit.v1.CorrectUsageRequest.keys:type_name -> admit.v1.CorrectUsageRequest.KeysEntry
+	13, // 7: admit.v1.CorrectUsageRequest.meters:type_name -> admit.v1.CorrectUsageRequest.MetersEntry
+	2,  // 8: admit.v1.CorrectUsageResponse.row:type_name -> admit.v1.UsageRow
+	7,  // 9: admit.v1.CorrectUsageResponse.budgets:type_name -> admit.v1.Budget
+	15, // 10: admit.v1.CorrectUsageResponse.decided:type_name -> admit.v1.LogPosition
+	7,  // 11: admit.v1.ListBudgetsResponse.budgets:type_name -> admit.v1.Budget
+	14, // 12: admit.v1.ListBudgetsResponse.age:type_name -> google.protobuf.Duration
+	16, // 13: admit.v1.Budget.resets_at:type_name -> google.protobuf.Timestamp
+	16, // 14: admit.v1.Budget.runs_out_at:type_name -> google.protobuf.Timestamp
+	0,  // 15: admit.v1.UsageService.GetUsage:input_type -> admit.v1.GetUsageRequest
+	5,  // 16: admit.v1.UsageService.ListBudgets:input_type -> admit.v1.ListBudgetsRequest
+	3,  // 17: admit.v1.UsageService.CorrectUsage:input_type -> admit.v1.CorrectUsageRequest
+	1,  // 18: admit.v1.UsageService.GetUsage:output_type -> admit.v1.GetUsageResponse
+	6,  // 19: admit.v1.UsageService.ListBudgets:output_type -> admit.v1.ListBudgetsResponse
+	4,  // 20: admit.v1.UsageService.CorrectUsage:output_type -> admit.v1.CorrectUsageResponse
+	18, // [18:21] is the sub-list for method output_type
+	15, // [15:18] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_usage_service_proto_init() }
@@ -795,13 +1070,14 @@ func file_admit_v1_usage_service_proto_init() {
 	if File_admit_v1_usage_service_proto != nil {
 		return
 	}
+	file_admit_v1_log_position_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_usage_service_proto_rawDesc), len(file_admit_v1_usage_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

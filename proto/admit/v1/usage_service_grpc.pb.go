@@ -19,8 +19,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	UsageService_GetUsage_FullMethodName    = "/admit.v1.UsageService/GetUsage"
-	UsageService_ListBudgets_FullMethodName = "/admit.v1.UsageService/ListBudgets"
+	UsageService_GetUsage_FullMethodName     = "/admit.v1.UsageService/GetUsage"
+	UsageService_ListBudgets_FullMethodName  = "/admit.v1.UsageService/ListBudgets"
+	UsageService_CorrectUsage_FullMethodName = "/admit.v1.UsageService/CorrectUsage"
 )
 
 // UsageServiceClient is the client API for UsageService service.
@@ -41,6 +42,13 @@ type UsageServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).
 	ListBudgets(ctx context.Context, in *ListBudgetsRequest, opts ...grpc.CallOption) (*ListBudgetsResponse, error)
+	// CorrectUsage adds to one row of the ledger, and to the budgets that counted the row and have not
+	// been reset since. Budgets with an HOUR window stay as they are. Not idempotent: an unknown
+	// outcome is ABORTED. Requires feature level 5.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND), FAILED_PRECONDITION
+	// (USAGE_DISABLED, UPGRADE_REQUIRED).
+	CorrectUsage(ctx context.Context, in *CorrectUsageRequest, opts ...grpc.CallOption) (*CorrectUsageResponse, error)
 }
 
 type usageServiceClient struct {
@@ -71,6 +79,16 @@ func (c *usageServiceClient) ListBudgets(ctx context.Context, in *ListBudgetsReq
 	return out, nil
 }
 
+func (c *usageServiceClient) CorrectUsage(ctx context.Context, in *CorrectUsageRequest, opts ...grpc.CallOption) (*CorrectUsageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CorrectUsageResponse)
+	err := c.cc.Invoke(ctx, UsageService_CorrectUsage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // UsageServiceServer is the server API for UsageService service.
 // All implementations must embed UnimplementedUsageServiceServer
 // for forward compatibility.
@@ -89,6 +107,13 @@ type UsageServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).
 	ListBudgets(context.Context, *ListBudgetsRequest) (*ListBudgetsResponse, error)
+	// CorrectUsage adds to one row of the ledger, and to the budgets that counted the row and have not
+	// been reset since. Budgets with an HOUR window stay as they are. Not idempotent: an unknown
+	// outcome is ABORTED. Requires feature level 5.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND), FAILED_PRECONDITION
+	// (USAGE_DISABLED, UPGRADE_REQUIRED).
+	CorrectUsage(context.Context, *CorrectUsageRequest) (*CorrectUsageResponse, error)
 	mustEmbedUnimplementedUsageServiceServer()
 }
 
@@ -104,6 +129,9 @@ func (UnimplementedUsageServiceServer) GetUsage(context.Context, *GetUsageReques
 }
 func (UnimplementedUsageServiceServer) ListBudgets(context.Context, *ListBudgetsRequest) (*ListBudgetsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListBudgets not implemented")
+}
+func (UnimplementedUsageServiceServer) CorrectUsage(context.Context, *CorrectUsageRequest) (*CorrectUsageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CorrectUsage not implemented")
 }
 func (UnimplementedUsageServiceServer) mustEmbedUnimplementedUsageServiceServer() {}
 func (UnimplementedUsageServiceServer) testEmbeddedByValue()                      {}
@@ -162,6 +190,24 @@ func _UsageService_ListBudgets_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _UsageService_CorrectUsage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CorrectUsageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServiceServer).CorrectUsage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: UsageService_CorrectUsage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServiceServer).CorrectUsage(ctx, req.(*CorrectUsageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // UsageService_ServiceDesc is the grpc.ServiceDesc for UsageService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -176,6 +222,10 @@ var UsageService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListBudgets",
 			Handler:    _UsageService_ListBudgets_Handler,
+		},
+		{
+			MethodName: "CorrectUsage",
+			Handler:    _UsageService_CorrectUsage_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

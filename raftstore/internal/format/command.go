@@ -142,6 +142,8 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_Revoke{Revoke: mapper.RevokeToStorage(op)}}, nil
 	case *admission.CreditBucket:
 		return &storagev1.Op{Kind: &storagev1.Op_CreditBucket{CreditBucket: mapper.CreditBucketToStorage(op)}}, nil
+	case *admission.CorrectUsage:
+		return &storagev1.Op{Kind: &storagev1.Op_CorrectUsage{CorrectUsage: mapper.CorrectUsageToStorage(op)}}, nil
 	case admission.Pause:
 		return &storagev1.Op{Kind: &storagev1.Op_Pause{Pause: mapper.PauseToStorage(op)}}, nil
 	}
@@ -194,6 +196,8 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		return mapper.RevokeFromStorage(k.Revoke), nil
 	case *storagev1.Op_CreditBucket:
 		return mapper.CreditBucketFromStorage(k.CreditBucket), nil
+	case *storagev1.Op_CorrectUsage:
+		return mapper.CorrectUsageFromStorage(k.CorrectUsage), nil
 	case *storagev1.Op_Pause:
 		return mapper.PauseFromStorage(k.Pause), nil
 	}

@@ -43,7 +43,7 @@ func TestEveryRPCAgainstEveryRole(t *testing.T) {
 		poolRead   = " QueueHealth LaneHistory ListTenants GetPool"
 		policyRead = " GetPolicy ListRevisions"
 		members    = " ListMembers ServerReflectionInfo"
-		administer = " Redrive PurgeDead DebugPool ApplyPolicy PutTenants UpdateTenant ResetBucket CreditBucket RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
+		administer = " Redrive PurgeDead DebugPool ApplyPolicy PutTenants UpdateTenant ResetBucket CreditBucket CorrectUsage RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
 		envoy      = " ShouldRateLimit GetRules LeaseRuleShare CheckRuleShares"
 		everything = work + tenantRead + poolRead + policyRead + members + administer + envoy + " Session"
 	)

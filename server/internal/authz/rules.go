@@ -96,6 +96,7 @@ var rules = map[string]Rule{
 	admitv1.PolicyService_UpdateTenant_FullMethodName:  administer,
 	admitv1.PolicyService_ResetBucket_FullMethodName:   administer,
 	admitv1.PolicyService_CreditBucket_FullMethodName:  administer,
+	admitv1.UsageService_CorrectUsage_FullMethodName:   administer,
 	admitv1.PolicyService_RevokePermits_FullMethodName: administer,
 	admitv1.PolicyService_Pause_FullMethodName:         administer,
 	admitv1.PolicyService_Resume_FullMethodName:        administer,

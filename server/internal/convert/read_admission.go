@@ -97,6 +97,11 @@ func ReadRenew(in *admitv1.RenewRequest) (*admission.Renew, error) {
 	op := &admission.Renew{
 		Tokens: make([]admission.Token, len(in.GetTokens())),
 		TTL:    c.ttl("ttl", in.GetTtl()),
+		Cost:   c.Between("cost", in.GetCost(), 0, MaxCost),
+		Costs:  c.amounts("costs", in.GetCosts()),
+	}
+	if len(op.Tokens) > 1 && (op.Cost != 0 || op.Costs != "") {
+		c.Fail("tokens", "has %d tokens, and cost or costs allow only one; send a call for each permit", len(op.Tokens))
 	}
 	for i, t := range in.GetTokens() {
 		op.Tokens[i] = c.token("tokens["+strconv.Itoa(i)+"]", t)
@@ -131,6 +136,7 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 		TenantOnly:  in.GetTenantOnly(),
 		Unbilled:    in.GetUnbilled(),
 		Overloaded:  in.GetOverloaded(),
+		Estimated:   in.GetEstimated(),
 		ShareGrants: c.Between("share_grants", in.GetShareGrants(), 0, admission.MaxTokens),
 
 		ActualCosts: c.amounts("actual_costs", in.GetActualCosts()),

@@ -110,24 +110,26 @@ func (c Checker) usagePage(in *admitv1.GetUsageRequest, otherwise string) (to st
 }
 
 // WriteUsage writes a page of the rows that the query returned.
-func WriteUsage(in *admitv1.GetUsageRequest, q *report.Query, settings admission.UsagePolicy, rows []*report.Row) *admitv1.GetUsageResponse {
+func WriteUsage(in *admitv1.GetUsageRequest, q *report.Query, settings admission.UsagePolicy, page report.Page) *admitv1.GetUsageResponse {
 	out := &admitv1.GetUsageResponse{FromDate: q.From, ToDate: q.To, TimeZone: settings.TimeZone, Keys: slices.Collect(settings.By.All())}
-	size := 0
+	out.DetailFolded, out.IncompleteDates = page.DetailFolded, page.IncompleteDates
+	size, rows := 0, page.Rows
 	for i, r := range rows {
 		if i == q.Limit-1 || size >= maxUsagePageBytes {
 			out.NextPageToken = usageToken(in, q.To, rows[i-1].Group)
 			break
 		}
-		out.Rows = append(out.Rows, writeUsageRow(q, r))
+		out.Rows = append(out.Rows, writeUsageRow(q.Values(r.Group), &r.UsageTotals))
 		size += proto.Size(out.Rows[i])
 	}
 	return out
 }
 
-func writeUsageRow(q *report.Query, r *report.Row) *admitv1.UsageRow {
+func writeUsageRow(group map[string]string, r *admission.UsageTotals) *admitv1.UsageRow {
 	out := &admitv1.UsageRow{
-		Group: q.Values(r.Group), Grants: r.Grants, Done: r.Done, Failed: r.Failed, Throttled: r.Throttled, NotStarted: r.NotStarted, Expired: r.Expired,
+		Group: group, Grants: r.Grants, Done: r.Done, Failed: r.Failed, Throttled: r.Throttled, NotStarted: r.NotStarted, Expired: r.Expired,
 		SlotSeconds: float64(r.SlotMicros) / 1e6, Cost: r.Cost, ExpiredCost: r.ExpiredCost, Meters: map[string]int64{}, ExpiredMeters: map[string]int64{},
+		EstimatedCost: r.ExpiredCost + r.EstimatedCost, EstimatedMeters: map[string]int64{},
 	}
 	if money := r.Amount("money"); money != 0 {
 		out.Money = policy.Amount(money, true)
@@ -135,6 +137,9 @@ func writeUsageRow(q *report.Query, r *report.Row) *admitv1.UsageRow {
 	for _, m := range r.Meters {
 		if out.Meters[m.Name] = m.Amount; m.Expired != 0 {
 			out.ExpiredMeters[m.Name] = m.Expired
+		}
+		if n := m.Expired + m.Estimated; n != 0 {
+			out.EstimatedMeters[m.Name] = n
 		}
 	}
 	return out
@@ -154,6 +159,7 @@ func WriteBudgets(budgets []admission.Budget, ledger *admission.UsageLedger, now
 		out = append(out, &admitv1.Budget{
 			Bucket: b.Bucket, Tenant: b.Tenant, Capacity: b.Capacity, Spent: b.Spent, Money: admission.IsMoney(b.Meter),
 			ResetsAt: optionalWall(b.ResetsAt), RunsOutAt: optionalWall(report.RunsOut(&b, ledger, now)),
+			Reserved: b.Reserved, Waiting: b.Waiting, WaitingTenants: slices.Collect(b.Waiters.All()),
 		})
 	}
 	return out

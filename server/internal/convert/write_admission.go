@@ -52,6 +52,7 @@ func WriteAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.Acqui
 	for _, l := range a.Limits {
 		out.Limits = append(out.Limits, &admitv1.BucketLimit{
 			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn), Money: l.Money,
+			Refundable: l.Refundable,
 		})
 	}
 	return out

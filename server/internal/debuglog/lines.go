@@ -48,6 +48,8 @@ func describe(op admission.Op, result admission.Result) described {
 		d.pool, d.tenant = op.Pool, op.Tenant.ID
 	case *admission.CreditBucket:
 		d.pool, d.tenant = op.Pool, op.Tenant
+	case *admission.CorrectUsage:
+		d.pool, d.tenant = op.Pool, op.Row.Tenant
 	case *admission.Revoke:
 		d.pool = op.Pool
 	case admission.Pause:

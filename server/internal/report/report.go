@@ -88,7 +88,7 @@ func LastDate(ledger *admission.UsageLedger, w admission.Wall) string {
 // day is a day of the ledger, with the first element of its groups.
 type day struct {
 	admission.UsageDay
-	period string
+	period, date string
 }
 
 // days returns the query's days, by period. A date comes twice if the time zone changed on it.
@@ -102,11 +102,11 @@ func (q *Query) days(ledger *admission.UsageLedger) (days []day) {
 		switch date := dates.Of(d.End-1, d.TimeZone); {
 		case date < q.From || date > q.To:
 		case slices.Contains(q.By, Day):
-			days = append(days, day{d, date})
+			days = append(days, day{d, date, date})
 		case slices.Contains(q.By, Month):
-			days = append(days, day{d, MonthOf(date)})
+			days = append(days, day{d, MonthOf(date), date})
 		default:
-			days = append(days, day{d, ""})
+			days = append(days, day{d, "", date})
 		}
 	}
 	slices.SortFunc(days, func(a, b day) int { return cmp.Compare(a.period, b.period) })
@@ -124,9 +124,29 @@ func valueOf(k *admission.UsageKey, dimension string) string {
 	return value
 }
 
+// Page is a part of a report.
+type Page struct {
+	Rows []*Row
+	// DetailFolded means that a row lacks the category or a key that the query groups by.
+	DetailFolded bool
+	// IncompleteDates are the days on which the tenant, or some tenant, may have usage in the tenant UsageOther.
+	IncompleteDates []string
+}
+
+func (q *Query) incompleteDates(days []day) (dates []string) {
+	for _, d := range days {
+		if d.Has(admission.UsageOther) && (q.Tenant == "" || !d.Has(q.Tenant)) {
+			dates = append(dates, d.date)
+		}
+	}
+	slices.Sort(dates)
+	return slices.Compact(dates)
+}
+
 // Run returns the first Limit groups after After. It holds no more than those, however many there are.
-func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) ([]*Row, error) {
+func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) (Page, error) {
 	days, dimensions := q.days(ledger), q.Dimensions()
+	detailed, folded := slices.ContainsFunc(dimensions, func(name string) bool { return name != Tenant }), false
 	kept := q.topValues(ctx, days)
 	p, group := newPage(q.After, q.Limit), make(Group, 1+len(dimensions))
 	for _, d := range days {
@@ -141,8 +161,9 @@ func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) ([]*Row,
 				group[1] = admission.UsageOther
 			}
 			p.add(group, &r.Totals)
+			folded = folded || r.Category == admission.UsageOther
 		}
 		runtime.Gosched() // decisions go first
 	}
-	return p.rows.Items(), ctx.Err()
+	return Page{p.rows.Items(), detailed && folded, q.incompleteDates(days)}, ctx.Err()
 }

@@ -206,6 +206,7 @@ type Op struct {
 	//	*Op_DeleteConsumer
 	//	*Op_CreditBucket
 	//	*Op_Revoke
+	//	*Op_CorrectUsage
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -455,6 +456,15 @@ func (x *Op) GetRevoke() *Revoke {
 	return nil
 }
 
+func (x *Op) GetCorrectUsage() *CorrectUsage {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_CorrectUsage); ok {
+			return x.CorrectUsage
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -574,6 +584,11 @@ type Op_Revoke struct {
 	Revoke *Revoke `protobuf:"bytes,30,opt,name=revoke,proto3,oneof"`
 }
 
+type Op_CorrectUsage struct {
+	// Level 5.
+	CorrectUsage *CorrectUsage `protobuf:"bytes,31,opt,name=correct_usage,json=correctUsage,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -619,6 +634,8 @@ func (*Op_DeleteConsumer) isOp_Kind() {}
 func (*Op_CreditBucket) isOp_Kind() {}
 
 func (*Op_Revoke) isOp_Kind() {}
+
+func (*Op_CorrectUsage) isOp_Kind() {}
 
 // Revoke makes permits expire for an operator.
 type Revoke struct {
@@ -1803,7 +1820,11 @@ type Renew struct {
 	// The permits.
 	Tokens []*Token `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
 	// The new TTL in nanoseconds, or 0 for each permit's own.
-	Ttl           int64 `protobuf:"varint,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Ttl int64 `protobuf:"varint,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// A lower cost, or 0. Level 5.
+	Cost int64 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
+	// Lower costs by meter, as packed admission.Amounts. Level 5.
+	Costs         string `protobuf:"bytes,4,opt,name=costs,proto3" json:"costs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1852,6 +1873,20 @@ func (x *Renew) GetTtl() int64 {
 	return 0
 }
 
+func (x *Renew) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *Renew) GetCosts() string {
+	if x != nil {
+		return x.Costs
+	}
+	return ""
+}
+
 // Release gives a permit back.
 type Release struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1881,7 +1916,9 @@ type Release struct {
 	// Whether it lowers adaptive buckets. Level 4.
 	Overloaded bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
 	// The requests that a token share granted.
-	ShareGrants   int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
+	ShareGrants int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
+	// Whether its costs are estimates. Level 5.
+	Estimated     bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2005,6 +2042,13 @@ func (x *Release) GetShareGrants() int64 {
 		return x.ShareGrants
 	}
 	return 0
+}
+
+func (x *Release) GetEstimated() bool {
+	if x != nil {
+		return x.Estimated
+	}
+	return false
 }
 
 // Token names a permit.
@@ -2403,7 +2447,7 @@ var File_admit_storage_v1_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xd4\x01\n" +
+	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\"\xd4\x01\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposal\x18\x01 \x01(\x06R\bproposal\x12\f\n" +
 	"\x01t\x18\x02 \x01(\x03R\x01t\x12\f\n" +
@@ -2415,8 +2459,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xf4\n" +
-	"\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xbb\v\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2447,7 +2490,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\rcommit_offset\x18\x1b \x01(\v2\x1e.admit.storage.v1.CommitOffsetH\x00R\fcommitOffset\x12K\n" +
 	"\x0fdelete_consumer\x18\x1c \x01(\v2 .admit.storage.v1.DeleteConsumerH\x00R\x0edeleteConsumer\x12E\n" +
 	"\rcredit_bucket\x18\x1d \x01(\v2\x1e.admit.storage.v1.CreditBucketH\x00R\fcreditBucket\x122\n" +
-	"\x06revoke\x18\x1e \x01(\v2\x18.admit.storage.v1.RevokeH\x00R\x06revokeB\x06\n" +
+	"\x06revoke\x18\x1e \x01(\v2\x18.admit.storage.v1.RevokeH\x00R\x06revoke\x12E\n" +
+	"\rcorrect_usage\x18\x1f \x01(\v2\x1e.admit.storage.v1.CorrectUsageH\x00R\fcorrectUsageB\x06\n" +
 	"\x04kind\"O\n" +
 	"\x06Revoke\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
@@ -2543,10 +2587,12 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05owned\x18\x02 \x01(\x03R\x05owned\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x03R\x05total\"J\n" +
+	"\x05total\x18\x03 \x01(\x03R\x05total\"t\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
-	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xa2\x03\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\x12\x12\n" +
+	"\x04cost\x18\x03 \x01(\x03R\x04cost\x12\x14\n" +
+	"\x05costs\x18\x04 \x01(\tR\x05costs\"\xc0\x03\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -2566,7 +2612,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
 	"overloaded\x18\f \x01(\bR\n" +
 	"overloaded\x12!\n" +
-	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\"e\n" +
+	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\x12\x1c\n" +
+	"\testimated\x18\x0e \x01(\bR\testimated\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +
@@ -2644,9 +2691,10 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Publish)(nil),        // 30: admit.storage.v1.Publish
 	(*CommitOffset)(nil),   // 31: admit.storage.v1.CommitOffset
 	(*DeleteConsumer)(nil), // 32: admit.storage.v1.DeleteConsumer
-	(*Policy)(nil),         // 33: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 34: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 35: admit.storage.v1.Calendar
+	(*CorrectUsage)(nil),   // 33: admit.storage.v1.CorrectUsage
+	(*Policy)(nil),         // 34: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 35: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 36: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
@@ -2675,23 +2723,24 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	32, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
 	4,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
 	3,  // 25: admit.storage.v1.Op.revoke:type_name -> admit.storage.v1.Revoke
-	33, // 26: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	10, // 27: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	34, // 28: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	34, // 29: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	13, // 30: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	25, // 31: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	17, // 32: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	20, // 33: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	20, // 34: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	22, // 35: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	17, // 36: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	35, // 37: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	38, // [38:38] is the sub-list for method output_type
-	38, // [38:38] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	33, // 26: admit.storage.v1.Op.correct_usage:type_name -> admit.storage.v1.CorrectUsage
+	34, // 27: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	10, // 28: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	35, // 29: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	35, // 30: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	13, // 31: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	25, // 32: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	17, // 33: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	20, // 34: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	20, // 35: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	22, // 36: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	17, // 37: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	36, // 38: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	39, // [39:39] is the sub-list for method output_type
+	39, // [39:39] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -2702,6 +2751,7 @@ func file_admit_storage_v1_command_proto_init() {
 	file_admit_storage_v1_due_command_proto_init()
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
+	file_admit_storage_v1_records_proto_init()
 	file_admit_storage_v1_command_proto_msgTypes[2].OneofWrappers = []any{
 		(*Op_TermStart)(nil),
 		(*Op_ApplyPolicy)(nil),
@@ -2726,6 +2776,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_DeleteConsumer)(nil),
 		(*Op_CreditBucket)(nil),
 		(*Op_Revoke)(nil),
+		(*Op_CorrectUsage)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -463,7 +463,9 @@ type UsageTotals struct {
 	// The part of it that expired.
 	ExpiredCost int64 `protobuf:"varint,9,opt,name=expired_cost,json=expiredCost,proto3" json:"expired_cost,omitempty"`
 	// The meters, by name.
-	Meters        []*MeterTotal `protobuf:"bytes,10,rep,name=meters,proto3" json:"meters,omitempty"`
+	Meters []*MeterTotal `protobuf:"bytes,10,rep,name=meters,proto3" json:"meters,omitempty"`
+	// The part of the cost that releases marked as an estimate. Level 5.
+	EstimatedCost int64 `protobuf:"varint,11,opt,name=estimated_cost,json=estimatedCost,proto3" json:"estimated_cost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -568,6 +570,13 @@ func (x *UsageTotals) GetMeters() []*MeterTotal {
 	return nil
 }
 
+func (x *UsageTotals) GetEstimatedCost() int64 {
+	if x != nil {
+		return x.EstimatedCost
+	}
+	return 0
+}
+
 // MeterTotal is the sum of one meter.
 type MeterTotal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -576,7 +585,9 @@ type MeterTotal struct {
 	// The settled amount.
 	Amount int64 `protobuf:"zigzag64,2,opt,name=amount,proto3" json:"amount,omitempty"`
 	// The part of it that expired.
-	Expired       int64 `protobuf:"varint,3,opt,name=expired,proto3" json:"expired,omitempty"`
+	Expired int64 `protobuf:"varint,3,opt,name=expired,proto3" json:"expired,omitempty"`
+	// The part of it that releases marked as an estimate. Level 5.
+	Estimated     int64 `protobuf:"varint,4,opt,name=estimated,proto3" json:"estimated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -632,6 +643,104 @@ func (x *MeterTotal) GetExpired() int64 {
 	return 0
 }
 
+func (x *MeterTotal) GetEstimated() int64 {
+	if x != nil {
+		return x.Estimated
+	}
+	return 0
+}
+
+// CorrectUsage corrects a row of a ledger, and its budgets.
+type CorrectUsage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// What selects the row.
+	Row *UsageKey `protobuf:"bytes,2,opt,name=row,proto3" json:"row,omitempty"`
+	// The end of its day on the wall clock.
+	DayEnd int64 `protobuf:"varint,3,opt,name=day_end,json=dayEnd,proto3" json:"day_end,omitempty"`
+	// What to add to its cost.
+	Cost int64 `protobuf:"zigzag64,4,opt,name=cost,proto3" json:"cost,omitempty"`
+	// What to add to its meters, packed.
+	Meters string `protobuf:"bytes,5,opt,name=meters,proto3" json:"meters,omitempty"`
+	// The budgets that may change, packed.
+	Budgets       string `protobuf:"bytes,6,opt,name=budgets,proto3" json:"budgets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CorrectUsage) Reset() {
+	*x = CorrectUsage{}
+	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CorrectUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CorrectUsage) ProtoMessage() {}
+
+func (x *CorrectUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CorrectUsage.ProtoReflect.Descriptor instead.
+func (*CorrectUsage) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CorrectUsage) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *CorrectUsage) GetRow() *UsageKey {
+	if x != nil {
+		return x.Row
+	}
+	return nil
+}
+
+func (x *CorrectUsage) GetDayEnd() int64 {
+	if x != nil {
+		return x.DayEnd
+	}
+	return 0
+}
+
+func (x *CorrectUsage) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *CorrectUsage) GetMeters() string {
+	if x != nil {
+		return x.Meters
+	}
+	return ""
+}
+
+func (x *CorrectUsage) GetBudgets() string {
+	if x != nil {
+		return x.Budgets
+	}
+	return ""
+}
+
 // FinishedRow is the record of a finished job.
 type FinishedRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -645,7 +754,7 @@ type FinishedRow struct {
 
 func (x *FinishedRow) Reset() {
 	*x = FinishedRow{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +766,7 @@ func (x *FinishedRow) String() string {
 func (*FinishedRow) ProtoMessage() {}
 
 func (x *FinishedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +779,7 @@ func (x *FinishedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedRow.ProtoReflect.Descriptor instead.
 func (*FinishedRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *FinishedRow) GetPool() string {
@@ -720,7 +829,7 @@ type FinishedJob struct {
 
 func (x *FinishedJob) Reset() {
 	*x = FinishedJob{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -732,7 +841,7 @@ func (x *FinishedJob) String() string {
 func (*FinishedJob) ProtoMessage() {}
 
 func (x *FinishedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -745,7 +854,7 @@ func (x *FinishedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJob.ProtoReflect.Descriptor instead.
 func (*FinishedJob) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FinishedJob) GetTenant() string {
@@ -865,7 +974,7 @@ const file_admit_storage_v1_records_proto_rawDesc = "" +
 	"\bUsageKey\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x12\n" +
-	"\x04keys\x18\x03 \x01(\tR\x04keys\"\xb8\x02\n" +
+	"\x04keys\x18\x03 \x01(\tR\x04keys\"\xdf\x02\n" +
 	"\vUsageTotals\x12\x16\n" +
 	"\x06grants\x18\x01 \x01(\x03R\x06grants\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x03R\x04done\x12\x16\n" +
@@ -879,12 +988,21 @@ const file_admit_storage_v1_records_proto_rawDesc = "" +
 	"\x04cost\x18\b \x01(\x12R\x04cost\x12!\n" +
 	"\fexpired_cost\x18\t \x01(\x03R\vexpiredCost\x124\n" +
 	"\x06meters\x18\n" +
-	" \x03(\v2\x1c.admit.storage.v1.MeterTotalR\x06meters\"R\n" +
+	" \x03(\v2\x1c.admit.storage.v1.MeterTotalR\x06meters\x12%\n" +
+	"\x0eestimated_cost\x18\v \x01(\x03R\restimatedCost\"p\n" +
 	"\n" +
 	"MeterTotal\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\x12R\x06amount\x12\x18\n" +
-	"\aexpired\x18\x03 \x01(\x03R\aexpired\"R\n" +
+	"\aexpired\x18\x03 \x01(\x03R\aexpired\x12\x1c\n" +
+	"\testimated\x18\x04 \x01(\x03R\testimated\"\xaf\x01\n" +
+	"\fCorrectUsage\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12,\n" +
+	"\x03row\x18\x02 \x01(\v2\x1a.admit.storage.v1.UsageKeyR\x03row\x12\x17\n" +
+	"\aday_end\x18\x03 \x01(\x03R\x06dayEnd\x12\x12\n" +
+	"\x04cost\x18\x04 \x01(\x12R\x04cost\x12\x16\n" +
+	"\x06meters\x18\x05 \x01(\tR\x06meters\x12\x18\n" +
+	"\abudgets\x18\x06 \x01(\tR\abudgets\"R\n" +
 	"\vFinishedRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12/\n" +
 	"\x03job\x18\x02 \x01(\v2\x1d.admit.storage.v1.FinishedJobR\x03job\"\xc2\x02\n" +
@@ -917,7 +1035,7 @@ func file_admit_storage_v1_records_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_records_proto_rawDescData
 }
 
-var file_admit_storage_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_admit_storage_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_admit_storage_v1_records_proto_goTypes = []any{
 	(*UsagePolicy)(nil),        // 0: admit.storage.v1.UsagePolicy
 	(*FinishedJobsPolicy)(nil), // 1: admit.storage.v1.FinishedJobsPolicy
@@ -927,20 +1045,22 @@ var file_admit_storage_v1_records_proto_goTypes = []any{
 	(*UsageKey)(nil),           // 5: admit.storage.v1.UsageKey
 	(*UsageTotals)(nil),        // 6: admit.storage.v1.UsageTotals
 	(*MeterTotal)(nil),         // 7: admit.storage.v1.MeterTotal
-	(*FinishedRow)(nil),        // 8: admit.storage.v1.FinishedRow
-	(*FinishedJob)(nil),        // 9: admit.storage.v1.FinishedJob
+	(*CorrectUsage)(nil),       // 8: admit.storage.v1.CorrectUsage
+	(*FinishedRow)(nil),        // 9: admit.storage.v1.FinishedRow
+	(*FinishedJob)(nil),        // 10: admit.storage.v1.FinishedJob
 }
 var file_admit_storage_v1_records_proto_depIdxs = []int32{
-	3, // 0: admit.storage.v1.UsageDayRow.period:type_name -> admit.storage.v1.UsagePeriod
-	5, // 1: admit.storage.v1.UsageRow.key:type_name -> admit.storage.v1.UsageKey
-	6, // 2: admit.storage.v1.UsageRow.totals:type_name -> admit.storage.v1.UsageTotals
-	7, // 3: admit.storage.v1.UsageTotals.meters:type_name -> admit.storage.v1.MeterTotal
-	9, // 4: admit.storage.v1.FinishedRow.job:type_name -> admit.storage.v1.FinishedJob
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	3,  // 0: admit.storage.v1.UsageDayRow.period:type_name -> admit.storage.v1.UsagePeriod
+	5,  // 1: admit.storage.v1.UsageRow.key:type_name -> admit.storage.v1.UsageKey
+	6,  // 2: admit.storage.v1.UsageRow.totals:type_name -> admit.storage.v1.UsageTotals
+	7,  // 3: admit.storage.v1.UsageTotals.meters:type_name -> admit.storage.v1.MeterTotal
+	5,  // 4: admit.storage.v1.CorrectUsage.row:type_name -> admit.storage.v1.UsageKey
+	10, // 5: admit.storage.v1.FinishedRow.job:type_name -> admit.storage.v1.FinishedJob
+	6,  // [6:6] is the sub-list for method output_type
+	6,  // [6:6] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_records_proto_init() }
@@ -954,7 +1074,7 @@ func file_admit_storage_v1_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_records_proto_rawDesc), len(file_admit_storage_v1_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -62,6 +62,8 @@ type Mappers interface {
 	ApplyPolicyFromStorage(*storagev1.ApplyPolicy) admission.ApplyPolicy
 	CreditBucketToStorage(*admission.CreditBucket) *storagev1.CreditBucket
 	CreditBucketFromStorage(*storagev1.CreditBucket) *admission.CreditBucket
+	CorrectUsageToStorage(*admission.CorrectUsage) *storagev1.CorrectUsage
+	CorrectUsageFromStorage(*storagev1.CorrectUsage) *admission.CorrectUsage
 	RevokeToStorage(*admission.Revoke) *storagev1.Revoke
 	RevokeFromStorage(*storagev1.Revoke) *admission.Revoke
 	PauseToStorage(admission.Pause) *storagev1.Pause

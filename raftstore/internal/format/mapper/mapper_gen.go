@@ -249,6 +249,34 @@ func ConsumerRowToStorage(source admission.ConsumerRow) *v1.ConsumerRow {
 	storagev1ConsumerRow.Offset = source.Consumer.Offset
 	return &storagev1ConsumerRow
 }
+func CorrectUsageFromStorage(source *v1.CorrectUsage) *admission.CorrectUsage {
+	var pAdmissionCorrectUsage *admission.CorrectUsage
+	if source != nil {
+		var admissionCorrectUsage admission.CorrectUsage
+		admissionCorrectUsage.Pool = (*source).Pool
+		admissionCorrectUsage.Row = pStoragev1UsageKeyToUsageKey((*source).Row)
+		admissionCorrectUsage.DayEnd = admission.Wall((*source).DayEnd)
+		admissionCorrectUsage.Cost = (*source).Cost
+		admissionCorrectUsage.Meters = admission.Amounts((*source).Meters)
+		admissionCorrectUsage.Budgets = admission.Names((*source).Budgets)
+		pAdmissionCorrectUsage = &admissionCorrectUsage
+	}
+	return pAdmissionCorrectUsage
+}
+func CorrectUsageToStorage(source *admission.CorrectUsage) *v1.CorrectUsage {
+	var pStoragev1CorrectUsage *v1.CorrectUsage
+	if source != nil {
+		var storagev1CorrectUsage v1.CorrectUsage
+		storagev1CorrectUsage.Pool = (*source).Pool
+		storagev1CorrectUsage.Row = usageKeyToPStoragev1UsageKey((*source).Row)
+		storagev1CorrectUsage.DayEnd = int64((*source).DayEnd)
+		storagev1CorrectUsage.Cost = (*source).Cost
+		storagev1CorrectUsage.Meters = string((*source).Meters)
+		storagev1CorrectUsage.Budgets = string((*source).Budgets)
+		pStoragev1CorrectUsage = &storagev1CorrectUsage
+	}
+	return pStoragev1CorrectUsage
+}
 func CreditBucketFromStorage(source *v1.CreditBucket) *admission.CreditBucket {
 	var pAdmissionCreditBucket *admission.CreditBucket
 	if source != nil {
@@ -1333,6 +1361,7 @@ func ReleaseFromStorage(source *v1.Release) *admission.Release {
 		admissionRelease.FailureCode = (*source).FailureCode
 		admissionRelease.Overloaded = (*source).Overloaded
 		admissionRelease.ShareGrants = (*source).ShareGrants
+		admissionRelease.Estimated = (*source).Estimated
 		pAdmissionRelease = &admissionRelease
 	}
 	return pAdmissionRelease
@@ -1354,6 +1383,7 @@ func ReleaseToStorage(source *admission.Release) *v1.Release {
 		storagev1Release.FailureCode = (*source).FailureCode
 		storagev1Release.Overloaded = (*source).Overloaded
 		storagev1Release.ShareGrants = (*source).ShareGrants
+		storagev1Release.Estimated = (*source).Estimated
 		pStoragev1Release = &storagev1Release
 	}
 	return pStoragev1Release
@@ -1367,6 +1397,8 @@ func RenewFromStorage(source *v1.Renew) *admission.Renew {
 			admissionRenew.Tokens[i] = pStoragev1TokenToAdmissionToken((*source).Tokens[i])
 		}
 		admissionRenew.TTL = time.Duration((*source).Ttl)
+		admissionRenew.Cost = (*source).Cost
+		admissionRenew.Costs = admission.Amounts((*source).Costs)
 		pAdmissionRenew = &admissionRenew
 	}
 	return pAdmissionRenew
@@ -1382,6 +1414,8 @@ func RenewToStorage(source *admission.Renew) *v1.Renew {
 			}
 		}
 		storagev1Renew.Ttl = timeDurationToInt64((*source).TTL)
+		storagev1Renew.Cost = (*source).Cost
+		storagev1Renew.Costs = packedAmountsToString((*source).Costs)
 		pStoragev1Renew = &storagev1Renew
 	}
 	return pStoragev1Renew
@@ -2283,6 +2317,7 @@ func pStoragev1MeterTotalToUsageMeter(source *v1.MeterTotal) admission.MeterTota
 		usageMeter.Name = (*source).Name
 		usageMeter.Amount = (*source).Amount
 		usageMeter.Expired = (*source).Expired
+		usageMeter.Estimated = (*source).Estimated
 	}
 	return usageMeter
 }
@@ -2453,6 +2488,7 @@ func pStoragev1UsageTotalsToUsageTotals(source *v1.UsageTotals) admission.UsageT
 		usageTotals.SlotMicros = (*source).SlotMicros
 		usageTotals.Cost = (*source).Cost
 		usageTotals.ExpiredCost = (*source).ExpiredCost
+		usageTotals.EstimatedCost = (*source).EstimatedCost
 		if (*source).Meters != nil {
 			usageTotals.Meters = make([]admission.MeterTotal, len((*source).Meters))
 			for i := 0; i < len((*source).Meters); i++ {
@@ -2615,6 +2651,7 @@ func usageMeterToPStoragev1MeterTotal(source admission.MeterTotal) *v1.MeterTota
 	storagev1MeterTotal.Name = source.Name
 	storagev1MeterTotal.Amount = source.Amount
 	storagev1MeterTotal.Expired = source.Expired
+	storagev1MeterTotal.Estimated = source.Estimated
 	return &storagev1MeterTotal
 }
 func usagePeriodToPStoragev1UsagePeriod(source admission.UsagePeriod) *v1.UsagePeriod {
@@ -2642,5 +2679,6 @@ func usageTotalsToPStoragev1UsageTotals(source admission.UsageTotals) *v1.UsageT
 			storagev1UsageTotals.Meters[i] = usageMeterToPStoragev1MeterTotal(source.Meters[i])
 		}
 	}
+	storagev1UsageTotals.EstimatedCost = source.EstimatedCost
 	return &storagev1UsageTotals
 }

@@ -122,12 +122,23 @@ class BatchAcquireResult(_message.Message):
     def __init__(self, response: _Optional[_Union[AcquireResponse, _Mapping]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ...) -> None: ...
 
 class RenewRequest(_message.Message):
-    __slots__ = ("tokens", "ttl")
+    __slots__ = ("tokens", "ttl", "cost", "costs")
+    class CostsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     TOKENS_FIELD_NUMBER: _ClassVar[int]
     TTL_FIELD_NUMBER: _ClassVar[int]
+    COST_FIELD_NUMBER: _ClassVar[int]
+    COSTS_FIELD_NUMBER: _ClassVar[int]
     tokens: _containers.RepeatedScalarFieldContainer[str]
     ttl: _duration_pb2.Duration
-    def __init__(self, tokens: _Optional[_Iterable[str]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    cost: int
+    costs: _containers.ScalarMap[str, int]
+    def __init__(self, tokens: _Optional[_Iterable[str]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class RenewResponse(_message.Message):
     __slots__ = ("results", "shedding", "decided")
@@ -152,7 +163,7 @@ class RenewResult(_message.Message):
     def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded", "share_grants")
+    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded", "share_grants", "estimated")
     class ActualCostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -180,6 +191,7 @@ class ReleaseRequest(_message.Message):
     FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     OVERLOADED_FIELD_NUMBER: _ClassVar[int]
     SHARE_GRANTS_FIELD_NUMBER: _ClassVar[int]
+    ESTIMATED_FIELD_NUMBER: _ClassVar[int]
     token: str
     outcome: _permit_pb2.Outcome
     actual_cost: int
@@ -193,7 +205,8 @@ class ReleaseRequest(_message.Message):
     failure_code: str
     overloaded: bool
     share_grants: int
-    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ..., share_grants: _Optional[int] = ...) -> None: ...
+    estimated: bool
+    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ..., share_grants: _Optional[int] = ..., estimated: _Optional[bool] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ("result", "shedding", "decided", "bucket_ignored", "loss_reason")

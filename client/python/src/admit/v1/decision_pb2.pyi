@@ -57,20 +57,22 @@ class Shed(_message.Message):
     def __init__(self, reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., blocking: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., poll_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., earliest_expiry: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_grantable: _Optional[int] = ..., lane: _Optional[str] = ..., truncated: _Optional[bool] = ..., queued: _Optional[bool] = ...) -> None: ...
 
 class BucketLimit(_message.Message):
-    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in", "money")
+    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in", "money", "refundable")
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
     REMAINING_FIELD_NUMBER: _ClassVar[int]
     FULL_IN_FIELD_NUMBER: _ClassVar[int]
     MONEY_FIELD_NUMBER: _ClassVar[int]
+    REFUNDABLE_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     scope: Limit.Scope
     capacity: int
     remaining: int
     full_in: _duration_pb2.Duration
     money: bool
-    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., money: _Optional[bool] = ...) -> None: ...
+    refundable: int
+    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., money: _Optional[bool] = ..., refundable: _Optional[int] = ...) -> None: ...
 
 class Limit(_message.Message):
     __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders", "refundable", "money")

@@ -13,11 +13,12 @@ from google.protobuf.internal import builder as _builder
 _sym_db = _symbol_database.Default()
 
 
+from admit.v1 import log_position_pb2 as admit_dot_v1_dot_log__position__pb2
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x61\x64mit/v1/usage_service.proto\x12\x08\x61\x64mit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb2\x01\n\x0fGetUsageRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x11\n\tfrom_date\x18\x03 \x01(\t\x12\x0f\n\x07to_date\x18\x04 \x01(\t\x12\n\n\x02\x62y\x18\x05 \x03(\t\x12\x11\n\tpage_size\x18\x06 \x01(\x05\x12\x12\n\npage_token\x18\x07 \x01(\t\x12\r\n\x05stale\x18\x08 \x01(\x08\x12\x0b\n\x03top\x18\t \x01(\x05\x12\x0e\n\x06top_by\x18\n \x01(\t\"\xcd\x01\n\x10GetUsageResponse\x12 \n\x04rows\x18\x01 \x03(\x0b\x32\x12.admit.v1.UsageRow\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tfrom_date\x18\x03 \x01(\t\x12\x0f\n\x07to_date\x18\x04 \x01(\t\x12\x11\n\ttime_zone\x18\x05 \x01(\t\x12\x0c\n\x04keys\x18\x06 \x03(\t\x12\x11\n\tlog_index\x18\x07 \x01(\x04\x12&\n\x03\x61ge\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xea\x03\n\x08UsageRow\x12,\n\x05group\x18\x01 \x03(\x0b\x32\x1d.admit.v1.UsageRow.GroupEntry\x12\x0e\n\x06grants\x18\x02 \x01(\x03\x12\x0c\n\x04\x64one\x18\x03 \x01(\x03\x12\x0e\n\x06\x66\x61iled\x18\x04 \x01(\x03\x12\x11\n\tthrottled\x18\x05 \x01(\x03\x12\x13\n\x0bnot_started\x18\x06 \x01(\x03\x12\x0f\n\x07\x65xpired\x18\x07 \x01(\x03\x12\x14\n\x0cslot_seconds\x18\x08 \x01(\x01\x12\x0c\n\x04\x63ost\x18\t \x01(\x03\x12.\n\x06meters\x18\n \x03(\x0b\x32\x1e.admit.v1.UsageRow.MetersEntry\x12\x14\n\x0c\x65xpired_cost\x18\x0b \x01(\x03\x12=\n\x0e\x65xpired_meters\x18\x0c \x03(\x0b\x32%.admit.v1.UsageRow.ExpiredMetersEntry\x12\r\n\x05money\x18\r \x01(\t\x1a,\n\nGroupEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x1a-\n\x0bMetersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x1a\x34\n\x12\x45xpiredMetersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\"P\n\x12ListBudgetsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\r\n\x05limit\x18\x03 \x01(\x05\x12\r\n\x05stale\x18\x04 \x01(\x08\"\x82\x01\n\x13ListBudgetsResponse\x12!\n\x07\x62udgets\x18\x01 \x03(\x0b\x32\x10.admit.v1.Budget\x12\r\n\x05total\x18\x02 \x01(\x03\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xb8\x01\n\x06\x42udget\x12\x0e\n\x06\x62ucket\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\r\n\x05spent\x18\x04 \x01(\x03\x12\r\n\x05money\x18\x05 \x01(\x08\x12-\n\tresets_at\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12/\n\x0bruns_out_at\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp2\x9d\x01\n\x0cUsageService\x12\x41\n\x08GetUsage\x12\x19.admit.v1.GetUsageRequest\x1a\x1a.admit.v1.GetUsageResponse\x12J\n\x0bListBudgets\x12\x1c.admit.v1.ListBudgetsRequest\x1a\x1d.admit.v1.ListBudgetsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x61\x64mit/v1/usage_service.proto\x12\x08\x61\x64mit.v1\x1a\x1b\x61\x64mit/v1/log_position.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb2\x01\n\x0fGetUsageRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x11\n\tfrom_date\x18\x03 \x01(\t\x12\x0f\n\x07to_date\x18\x04 \x01(\t\x12\n\n\x02\x62y\x18\x05 \x03(\t\x12\x11\n\tpage_size\x18\x06 \x01(\x05\x12\x12\n\npage_token\x18\x07 \x01(\t\x12\r\n\x05stale\x18\x08 \x01(\x08\x12\x0b\n\x03top\x18\t \x01(\x05\x12\x0e\n\x06top_by\x18\n \x01(\t\"\xfe\x01\n\x10GetUsageResponse\x12 \n\x04rows\x18\x01 \x03(\x0b\x32\x12.admit.v1.UsageRow\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tfrom_date\x18\x03 \x01(\t\x12\x0f\n\x07to_date\x18\x04 \x01(\t\x12\x11\n\ttime_zone\x18\x05 \x01(\t\x12\x0c\n\x04keys\x18\x06 \x03(\t\x12\x11\n\tlog_index\x18\x07 \x01(\x04\x12&\n\x03\x61ge\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x15\n\rdetail_folded\x18\t \x01(\x08\x12\x18\n\x10incomplete_dates\x18\n \x03(\t\"\xfd\x04\n\x08UsageRow\x12,\n\x05group\x18\x01 \x03(\x0b\x32\x1d.admit.v1.UsageRow.GroupEntry\x12\x0e\n\x06grants\x18\x02 \x01(\x03\x12\x0c\n\x04\x64one\x18\x03 \x01(\x03\x12\x0e\n\x06\x66\x61iled\x18\x04 \x01(\x03\x12\x11\n\tthrottled\x18\x05 \x01(\x03\x12\x13\n\x0bnot_started\x18\x06 \x01(\x03\x12\x0f\n\x07\x65xpired\x18\x07 \x01(\x03\x12\x14\n\x0cslot_seconds\x18\x08 \x01(\x01\x12\x0c\n\x04\x63ost\x18\t \x01(\x03\x12.\n\x06meters\x18\n \x03(\x0b\x32\x1e.admit.v1.UsageRow.MetersEntry\x12\x14\n\x0c\x65xpired_cost\x18\x0b \x01(\x03\x12=\n\x0e\x65xpired_meters\x18\x0c \x03(\x0b\x32%.admit.v1.UsageRow.ExpiredMetersEntry\x12\r\n\x05money\x18\r \x01(\t\x12\x16\n\x0e\x65stimated_cost\x18\x0e \x01(\x03\x12\x41\n\x10\x65stimated_meters\x18\x0f \x03(\x0b\x32\'.admit.v1.UsageRow.EstimatedMetersEntry\x1a,\n\nGroupEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x1a-\n\x0bMetersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x1a\x34\n\x12\x45xpiredMetersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\x1a\x36\n\x14\x45stimatedMetersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\"\xaf\x02\n\x13\x43orrectUsageRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0c\n\x04\x64\x61te\x18\x03 \x01(\t\x12\x10\n\x08\x63\x61tegory\x18\x04 \x01(\t\x12\x35\n\x04keys\x18\x05 \x03(\x0b\x32\'.admit.v1.CorrectUsageRequest.KeysEntry\x12\x0c\n\x04\x63ost\x18\x06 \x01(\x03\x12\x39\n\x06meters\x18\x07 \x03(\x0b\x32).admit.v1.CorrectUsageRequest.MetersEntry\x1a+\n\tKeysEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x1a-\n\x0bMetersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x03:\x02\x38\x01\"\x82\x01\n\x14\x43orrectUsageResponse\x12\x1f\n\x03row\x18\x01 \x01(\x0b\x32\x12.admit.v1.UsageRow\x12!\n\x07\x62udgets\x18\x02 \x03(\x0b\x32\x10.admit.v1.Budget\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition\"P\n\x12ListBudgetsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\r\n\x05limit\x18\x03 \x01(\x05\x12\r\n\x05stale\x18\x04 \x01(\x08\"\x82\x01\n\x13ListBudgetsResponse\x12!\n\x07\x62udgets\x18\x01 \x03(\x0b\x32\x10.admit.v1.Budget\x12\r\n\x05total\x18\x02 \x01(\x03\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xf4\x01\n\x06\x42udget\x12\x0e\n\x06\x62ucket\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\r\n\x05spent\x18\x04 \x01(\x03\x12\r\n\x05money\x18\x05 \x01(\x08\x12-\n\tresets_at\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12/\n\x0bruns_out_at\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x10\n\x08reserved\x18\x08 \x01(\x03\x12\x0f\n\x07waiting\x18\t \x01(\x03\x12\x17\n\x0fwaiting_tenants\x18\n \x03(\t2\xec\x01\n\x0cUsageService\x12\x41\n\x08GetUsage\x12\x19.admit.v1.GetUsageRequest\x1a\x1a.admit.v1.GetUsageResponse\x12J\n\x0bListBudgets\x12\x1c.admit.v1.ListBudgetsRequest\x1a\x1d.admit.v1.ListBudgetsResponse\x12M\n\x0c\x43orrectUsage\x12\x1d.admit.v1.CorrectUsageRequest\x1a\x1e.admit.v1.CorrectUsageResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -31,24 +32,40 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_USAGEROW_METERSENTRY']._serialized_options = b'8\001'
   _globals['_USAGEROW_EXPIREDMETERSENTRY']._loaded_options = None
   _globals['_USAGEROW_EXPIREDMETERSENTRY']._serialized_options = b'8\001'
-  _globals['_GETUSAGEREQUEST']._serialized_start=108
-  _globals['_GETUSAGEREQUEST']._serialized_end=286
-  _globals['_GETUSAGERESPONSE']._serialized_start=289
-  _globals['_GETUSAGERESPONSE']._serialized_end=494
-  _globals['_USAGEROW']._serialized_start=497
-  _globals['_USAGEROW']._serialized_end=987
-  _globals['_USAGEROW_GROUPENTRY']._serialized_start=842
-  _globals['_USAGEROW_GROUPENTRY']._serialized_end=886
-  _globals['_USAGEROW_METERSENTRY']._serialized_start=888
-  _globals['_USAGEROW_METERSENTRY']._serialized_end=933
-  _globals['_USAGEROW_EXPIREDMETERSENTRY']._serialized_start=935
-  _globals['_USAGEROW_EXPIREDMETERSENTRY']._serialized_end=987
-  _globals['_LISTBUDGETSREQUEST']._serialized_start=989
-  _globals['_LISTBUDGETSREQUEST']._serialized_end=1069
-  _globals['_LISTBUDGETSRESPONSE']._serialized_start=1072
-  _globals['_LISTBUDGETSRESPONSE']._serialized_end=1202
-  _globals['_BUDGET']._serialized_start=1205
-  _globals['_BUDGET']._serialized_end=1389
-  _globals['_USAGESERVICE']._serialized_start=1392
-  _globals['_USAGESERVICE']._serialized_end=1549
+  _globals['_USAGEROW_ESTIMATEDMETERSENTRY']._loaded_options = None
+  _globals['_USAGEROW_ESTIMATEDMETERSENTRY']._serialized_options = b'8\001'
+  _globals['_CORRECTUSAGEREQUEST_KEYSENTRY']._loaded_options = None
+  _globals['_CORRECTUSAGEREQUEST_KEYSENTRY']._serialized_options = b'8\001'
+  _globals['_CORRECTUSAGEREQUEST_METERSENTRY']._loaded_options = None
+  _globals['_CORRECTUSAGEREQUEST_METERSENTRY']._serialized_options = b'8\001'
+  _globals['_GETUSAGEREQUEST']._serialized_start=137
+  _globals['_GETUSAGEREQUEST']._serialized_end=315
+  _globals['_GETUSAGERESPONSE']._serialized_start=318
+  _globals['_GETUSAGERESPONSE']._serialized_end=572
+  _globals['_USAGEROW']._serialized_start=575
+  _globals['_USAGEROW']._serialized_end=1212
+  _globals['_USAGEROW_GROUPENTRY']._serialized_start=1011
+  _globals['_USAGEROW_GROUPENTRY']._serialized_end=1055
+  _globals['_USAGEROW_METERSENTRY']._serialized_start=1057
+  _globals['_USAGEROW_METERSENTRY']._serialized_end=1102
+  _globals['_USAGEROW_EXPIREDMETERSENTRY']._serialized_start=1104
+  _globals['_USAGEROW_EXPIREDMETERSENTRY']._serialized_end=1156
+  _globals['_USAGEROW_ESTIMATEDMETERSENTRY']._serialized_start=1158
+  _globals['_USAGEROW_ESTIMATEDMETERSENTRY']._serialized_end=1212
+  _globals['_CORRECTUSAGEREQUEST']._serialized_start=1215
+  _globals['_CORRECTUSAGEREQUEST']._serialized_end=1518
+  _globals['_CORRECTUSAGEREQUEST_KEYSENTRY']._serialized_start=1428
+  _globals['_CORRECTUSAGEREQUEST_KEYSENTRY']._serialized_end=1471
+  _globals['_CORRECTUSAGEREQUEST_METERSENTRY']._serialized_start=1057
+  _globals['_CORRECTUSAGEREQUEST_METERSENTRY']._serialized_end=1102
+  _globals['_CORRECTUSAGERESPONSE']._serialized_start=1521
+  _globals['_CORRECTUSAGERESPONSE']._serialized_end=1651
+  _globals['_LISTBUDGETSREQUEST']._serialized_start=1653
+  _globals['_LISTBUDGETSREQUEST']._serialized_end=1733
+  _globals['_LISTBUDGETSRESPONSE']._serialized_start=1736
+  _globals['_LISTBUDGETSRESPONSE']._serialized_end=1866
+  _globals['_BUDGET']._serialized_start=1869
+  _globals['_BUDGET']._serialized_end=2113
+  _globals['_USAGESERVICE']._serialized_start=2116
+  _globals['_USAGESERVICE']._serialized_end=2352
 # @@protoc_insertion_point(module_scope)

@@ -1,0 +1,47 @@
+package input
+
+import (
+	"errors"
+	"fmt"
+	"math/big"
+	"regexp"
+	"strings"
+)
+
+var (
+	errMoney = errors.New("expected an amount in currency units such as 50.00, with at most six decimals and below nine billion")
+
+	money = regexp.MustCompile(`^[+-]?(\d{1,10}(\.\d{1,6})?|\.\d{1,6})$`)
+	// currency leaves out a million or more, which is how a spreadsheet exports millionths.
+	currency = regexp.MustCompile(`^\d{0,6}\.\d+$`)
+)
+
+// maxMoney is below the largest amount of tokens.
+const maxMoney = 9e15
+
+// Money parses an amount in currency units, and returns it in millionths.
+func Money(s string) (int64, error) {
+	if s = strings.TrimSpace(s); !money.MatchString(s) {
+		return 0, errMoney
+	}
+	x, _ := new(big.Rat).SetString(s)
+	if n := x.Mul(x, big.NewRat(1e6, 1)).Num().Int64(); -maxMoney < n && n < maxMoney {
+		return n, nil
+	}
+	return 0, errMoney
+}
+
+// LooksLikeMoney reports whether a number that is to count millionths was more likely meant in currency units, as 50.00 is.
+func LooksLikeMoney(s string) bool { return currency.MatchString(strings.TrimSpace(s)) }
+
+// MeterAmount is Decimal for the amount of a meter. It refuses money in currency units, which would count as millionths.
+func MeterAmount(meter, text string) (int64, error) {
+	if strings.TrimSuffix(meter, ".budget") == "money" && LooksLikeMoney(strings.TrimPrefix(text, "-")) {
+		n, err := Money(text)
+		if err == nil {
+			err = &AmbiguousError{fmt.Sprintf("%s counts millionths; for %s in currency units, write %d", meter, text, n)}
+		}
+		return 0, err
+	}
+	return Decimal(text)
+}

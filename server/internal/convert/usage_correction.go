@@ -1,0 +1,81 @@
+package convert
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/report"
+)
+
+// budgetSuffix makes a second meter for the same quantity.
+const budgetSuffix = ".budget"
+
+// CheckCorrection checks what does not depend on the ledger.
+func CheckCorrection(in *admitv1.CorrectUsageRequest) error {
+	c := NewChecker()
+	c.name("pool", in.GetPool())
+	c.identity("tenant", in.GetTenant())
+	c.text("category", in.GetCategory(), maxLabelBytes)
+	c.keys("keys", in.GetKeys())
+	if _, err := time.Parse(time.DateOnly, in.GetDate()); err != nil {
+		c.Fail("date", "is %.32q, must be a date such as 2027-01-31", in.GetDate())
+	}
+	c.Between("cost", in.GetCost(), -MaxCost, MaxCost)
+	for _, name := range names(c, "meters", in.GetMeters()) {
+		c.Between("meters["+name+"]", in.GetMeters()[name], -MaxCost, MaxCost)
+	}
+	if in.GetCost() == 0 && len(in.GetMeters()) == 0 {
+		c.Fail("meters", "is empty and cost is 0; name what to add, such as money")
+	}
+	return c.Err()
+}
+
+// ReadCorrection finds the day of a checked request, and the budgets that have not been reset since.
+func ReadCorrection(in *admitv1.CorrectUsageRequest, ledger *admission.UsageLedger, buckets []admission.BucketPolicy, now admission.Wall) *admission.CorrectUsage {
+	op := &admission.CorrectUsage{
+		Pool: in.GetPool(), Cost: in.GetCost(),
+		Row: admission.UsageKey{Tenant: in.GetTenant(), Category: in.GetCategory(), Keys: admission.NewKeys(in.GetKeys())},
+	}
+	for d := range ledger.Days() { // a date comes twice if the time zone changed on it
+		if (calendar.Dates{}).Of(d.End-1, d.TimeZone) == in.GetDate() && d.Has(in.GetTenant()) {
+			op.DayEnd = d.End
+		}
+	}
+	meters := map[string]int64{}
+	var budgets []string
+	for _, b := range buckets {
+		if n, named := in.GetMeters()[strings.TrimSuffix(b.Meter, budgetSuffix)]; named {
+			meters[b.Meter] = n
+		}
+		if b.OneShot || sameWindow(b.Calendar, min(op.DayEnd-1, now), now) {
+			budgets = append(budgets, b.Name)
+		}
+	}
+	for name, n := range in.GetMeters() {
+		meters[name] = n
+	}
+	op.Meters, op.Budgets = admission.NewAmounts(meters), admission.NewNames(budgets)
+	return op
+}
+
+// sameWindow is false for a window that is shorter than a day, since a row does not say when in its day it was used.
+func sameWindow(c admission.Calendar, then, now admission.Wall) bool {
+	if !slices.Contains([]admission.Window{admission.WindowDay, admission.WindowWeek, admission.WindowMonth}, c.Window) {
+		return false
+	}
+	all := []admission.Calendar{c}
+	return calendar.Boundaries(all, then)[0] == calendar.Boundaries(all, now)[0]
+}
+
+// WriteCorrection writes the result of a correction, without its log position.
+func WriteCorrection(in *admitv1.CorrectUsageRequest, res *admission.CorrectionResult) *admitv1.CorrectUsageResponse {
+	group := map[string]string{report.Day: in.GetDate(), report.Tenant: res.Row.Tenant, report.Category: res.Row.Category}
+	for name, value := range res.Row.Keys.All() {
+		group[name] = value
+	}
+	return &admitv1.CorrectUsageResponse{Row: writeUsageRow(group, &res.Totals), Budgets: WriteBudgets(res.Budgets, nil, 0)}
+}
