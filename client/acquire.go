@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -233,6 +234,21 @@ func (c *Client) RenewWithShedding(ctx context.Context, ttl time.Duration, token
 	return resp.GetResults(), resp.GetShedding(), err
 }
 
+// LowerCosts lowers what a live permit has reserved, once its work knows that it needs less. The buckets get the
+// difference back at once. A cost of 0, a higher amount and a meter that the permit did not name change nothing, and
+// neither does the call below feature level 5. It renews the permit, and returns an error if that has ended.
+func (c *Client) LowerCosts(ctx context.Context, token string, cost int64, costs Amounts) error {
+	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: []string{token}, Cost: cost, Costs: maps.Clone(costs)})
+	for _, r := range resp.GetResults() {
+		if r.GetResult() == admitv1.LeaseResult_LEASE_RESULT_CANCELLED {
+			return ErrCancelled
+		} else if r.GetResult() != admitv1.LeaseResult_LEASE_RESULT_RENEWED {
+			return lossError(r.GetLossReason())
+		}
+	}
+	return err
+}
+
 // renew retries a Renew and reports when the successful attempt was sent.
 func (c *Client) renew(ctx context.Context, req *admitv1.RenewRequest) (resp *admitv1.RenewResponse, sent time.Time, err error) {
 	err = c.retry(ctx, func(ctx context.Context) (err error) {
@@ -275,6 +291,8 @@ type Release struct {
 	FailureCode string
 	// Overloaded reports that the backend was slow; see [Permit.SetOverloaded].
 	Overloaded bool
+	// Estimated reports that the real costs are unknown; see [Permit.SetEstimated].
+	Estimated bool
 }
 
 // Release releases the permit with the given token and returns the result. Errors are
@@ -300,7 +318,7 @@ func (c *Client) release(rpc *call, token string, r Release, d detail) (*admitv1
 	req := &admitv1.ReleaseRequest{
 		Token: token, Outcome: r.Outcome,
 		RetryAfter: optionalDuration(r.RetryAfter), Bucket: r.Bucket, Result: r.Result,
-		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled, Overloaded: r.Overloaded,
+		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled, Overloaded: r.Overloaded, Estimated: r.Estimated,
 	}
 	if r.ActualCost != nil {
 		req.ActualCost = new(*r.ActualCost) // a session may encode the request after the call has returned

@@ -1,5 +1,7 @@
 package client
 
+import "math"
+
 // Amounts maps meter or bucket names to tokens, as in &Amounts{"input": 3000}. Structs
 // hold it by pointer so that they stay comparable. Do not change it during a call.
 type Amounts map[string]int64
@@ -31,3 +33,6 @@ func (k *Keys) Map() map[string]string {
 	}
 	return *k
 }
+
+// Money returns an amount in currency units, such as 0.25, in the millionths that the meter money counts.
+func Money(units float64) int64 { return int64(math.Round(units * 1e6)) }

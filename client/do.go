@@ -163,7 +163,7 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 		r.FailureCode = failureCodeOf(err)
 	}
 	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
-	r.Unbilled, r.Overloaded = p.unbilled.Load(), p.overloaded.Load()
+	r.Unbilled, r.Overloaded, r.Estimated = p.unbilled.Load(), p.overloaded.Load(), p.estimated.Load()
 	resp, err := c.release(&rpc, p.Token, r, outcomeOnly)
 	if r.Unbilled && upgradeRequired(err) { // level 2 still settles the amounts
 		r.Unbilled = false

@@ -36,10 +36,10 @@ type Permit struct {
 	AtMaxHold bool
 
 	// limits is a pointer so that Permit stays comparable.
-	limits                *[]*admitv1.BucketLimit
-	actualCost            atomic.Pointer[int64]
-	actualCosts, observed atomic.Pointer[Amounts]
-	unbilled, overloaded  atomic.Bool
+	limits                          *[]*admitv1.BucketLimit
+	actualCost                      atomic.Pointer[int64]
+	actualCosts, observed           atomic.Pointer[Amounts]
+	unbilled, overloaded, estimated atomic.Bool
 	// holdEnded means that the work was still running when its max_hold ended.
 	holdEnded atomic.Bool
 }
@@ -93,6 +93,10 @@ func (p *Permit) SetUnbilled() { p.unbilled.Store(true) }
 // SetOverloaded records that the backend was slow or unreachable, whatever the outcome. Do and
 // Worker send it with the release, which lowers the adaptive buckets that the permit holds.
 func (p *Permit) SetOverloaded() { p.overloaded.Store(true) }
+
+// SetEstimated records that the real costs are unknown. Do and Worker send it with the release, and the
+// usage ledger then shows the permit's costs as estimated.
+func (p *Permit) SetEstimated() { p.estimated.Store(true) }
 
 // Limits returns what the grant left in each bucket that it charged, if Work.ReportLimits
 // was set. The result is read-only.

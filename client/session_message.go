@@ -27,7 +27,7 @@ func weigh(call *admitv1.SessionCall) (size int, fits bool) {
 			fits = fits && validText(name, value)
 		}
 	case n != nil:
-		fits = validText(n.GetTokens()...)
+		fits = validText(n.GetTokens()...) && validNames(n.GetCosts())
 	case r != nil:
 		fits = validText(r.GetToken(), r.GetBucket(), r.GetFailureCode()) && validNames(r.GetActualCosts()) && validNames(r.GetObserved())
 	}

@@ -2,7 +2,7 @@ import { type PermitOptions, permitRules, type TakeOptions, takeRules } from './
 import { check, checkOptions, either, is, required } from './check';
 import { Cluster } from './cluster';
 import { Credentials, type SecurityOptions } from './credentials';
-import { PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
+import { LeaseLost, PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
 import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } from './events';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { Keeper } from './keeper';
@@ -87,6 +87,15 @@ export class Client {
     await this.keeper.cluster.call('Unschedule', { pool, ...entry }).catch((error) => {
       if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
     });
+  }
+
+  /** Lowers what a live permit has reserved. The buckets get the difference back at once. */
+  async lowerCosts(permit: Permit, to: { cost?: number; costs?: Record<string, number> }): Promise<void> {
+    check('permit.token', permit?.token, is.string);
+    checkOptions(to, { cost: is.cost, costs: is.costs });
+    const cost = to.cost === undefined ? undefined : Math.max(to.cost, 1);
+    const [{ results: [renewal] }] = await this.keeper.cluster.call('Renew', { tokens: [permit.token], cost, costs: to.costs }, {});
+    if (renewal.result !== 'RENEWED') throw new LeaseLost(renewal.result === 'CANCELLED', renewal.lossReason);
   }
 
   /** Adds up the pool's usage ledger, by default for this month. A row's `money` is a decimal in currency units. */

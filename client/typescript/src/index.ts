@@ -7,5 +7,5 @@ export type { AdmitEvent, EventsOptions, EventSpec } from './events';
 export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
 export type { Grant, Permit } from './lease';
 export type { Entry } from './schedule';
-export type { UsageOptions } from './usage';
+export { money, type UsageOptions } from './usage';
 export type { Claim, WorkOptions } from './worker';

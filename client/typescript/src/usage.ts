@@ -14,6 +14,12 @@ export interface UsageOptions {
   pageSize?: number;
 }
 
+/** Returns an amount in currency units, such as 0.25, in the millionths that the meter `money` counts. */
+export function money(units: number): number {
+  check('units', units, { expected: 'an amount such as 0.25', test: Number.isFinite });
+  return Math.round(units * 1e6);
+}
+
 /** A report may wait for others, and scan a year. */
 const PAGE_MS = 30_000;
 
@@ -26,6 +32,9 @@ export async function usage(cluster: Cluster, pool: string, options: UsageOption
     const [page] = await cluster.call('GetUsage', request, { attemptMs: PAGE_MS });
     rows.push(...page.rows);
     request.pageToken = page.nextPageToken;
+    if (!request.pageToken && page.incompleteDates.length > 0) {
+      process.emitWarning(`the ledger of pool ${pool} was full on ${page.incompleteDates.join(', ')}, so some usage is in the tenant (other)`);
+    }
   } while (request.pageToken);
   return rows;
 }

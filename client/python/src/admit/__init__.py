@@ -17,7 +17,7 @@ from ._events import Event
 from ._limits import BucketLimit
 from ._options import Entry, EventSpec
 from ._permit import Claim, Permit
-from ._usage import Usage
+from ._usage import Usage, money
 
 __all__ = [
     "AdmitError",
@@ -38,4 +38,5 @@ __all__ = [
     "ShedError",
     "Throttled",
     "Usage",
+    "money",
 ]

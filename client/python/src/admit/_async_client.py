@@ -2,7 +2,7 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, suppress
 from typing import Any, Self, Unpack
 
@@ -59,6 +59,10 @@ class AsyncClient(BaseClient):
     async def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Permit:
         """Take bucket tokens without a slot, or raise ShedError after `wait`. No release is needed."""
         return await self._connection.aio.acquire(parse(TakeOptions, options, pool=pool, tenant=tenant), rate_only=True)
+
+    async def lower_costs(self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None) -> None:
+        """Lower what a live permit has reserved. The buckets get the difference back at once."""
+        await self._connection.aio.lower(permit, cost, costs)
 
     async def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
         """Add or update a due entry. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""

@@ -2,7 +2,7 @@
 
 import functools
 import inspect
-from collections.abc import Callable, Coroutine, Generator, Iterable
+from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from concurrent import futures
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
@@ -42,6 +42,10 @@ class Client(BaseClient):
         """Take bucket tokens without a slot, or raise ShedError after `wait`. No release is needed."""
         fields = parse(TakeOptions, options, pool=pool, tenant=tenant)
         return run_blocking(self._connection.blocking.acquire(fields, rate_only=True))
+
+    def lower_costs(self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None) -> None:
+        """Lower what a live permit has reserved. The buckets get the difference back at once."""
+        run_blocking(self._connection.blocking.lower(permit, cost, costs))
 
     def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
         """Add or update a due entry. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""

@@ -4,14 +4,14 @@ import logging
 import math
 import os
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ._acquisition import Acquisition, Acquisitions
 from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled
 from ._failure import failure_code
 from ._limits import BucketLimit
-from ._options import for_proto
+from ._options import check_tokens, check_type, for_proto, named
 from ._permit import Permit
 from ._renewer import Renewer
 from ._wait import MAX_WAIT
@@ -55,6 +55,18 @@ class Leases:
                 return permit
             await self.finish(permit, NotStarted())
         raise LeaseLost
+
+    async def lower(self, permit: Permit, cost: int | None, costs: Mapping[str, int] | None) -> None:
+        """Renew a permit with lower costs."""
+        check_type("permit", permit, Permit)
+        if cost is not None:
+            check_tokens("cost", cost)
+        request = RenewRequest(
+            tokens=[permit.token], cost=None if cost is None else max(cost, 1), costs=named("costs", costs or {}, int)
+        )
+        response, sent = await self.rpc.call(request)
+        permit._renewed(response.results[0], sent)
+        permit.check()
 
     async def responds(self, pool: str, tenant: str, within: float) -> bool:
         """Whether admit would decide a request in time."""

@@ -147,11 +147,15 @@ func Enum(enum protoreflect.EnumDescriptor, text string) (protoreflect.EnumNumbe
 
 // Amounts parses a cell such as a=1,b=2. expected describes that form for an error.
 func Amounts(text, expected string) (map[string]int64, error) {
-	return Pairs(text, expected, input.Decimal)
+	return pairs(text, expected, input.MeterAmount)
 }
 
 // Pairs is Amounts for values of any type.
 func Pairs[V any](text, expected string, parse func(string) (V, error)) (map[string]V, error) {
+	return pairs(text, expected, func(_, value string) (V, error) { return parse(value) })
+}
+
+func pairs[V any](text, expected string, parse func(name, value string) (V, error)) (map[string]V, error) {
 	amounts := map[string]V{}
 	for pair := range strings.SplitSeq(text, ",") {
 		name, amount, ok := strings.Cut(pair, "=")
@@ -159,7 +163,7 @@ func Pairs[V any](text, expected string, parse func(string) (V, error)) (map[str
 		if _, twice := amounts[name]; twice || !ok {
 			return nil, errors.New("expected " + expected)
 		}
-		n, err := parse(strings.TrimSpace(amount))
+		n, err := parse(name, strings.TrimSpace(amount))
 		if err != nil {
 			return nil, err
 		}

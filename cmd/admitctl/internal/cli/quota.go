@@ -7,12 +7,27 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/internal/input"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // AddQuotaFlags adds --costs and --keys, which describe a request to meters and KEY buckets.
 func AddQuotaFlags(cmd *cobra.Command, costs *map[string]int64, keys *map[string]string) {
 	cmd.Flags().StringToInt64Var(costs, "costs", nil, "costs by meter, as `METER=N,...`; other meters are charged --cost")
+	AddMoneyFlag(cmd, "money", "costs", "cost in the meter money")
 	cmd.Flags().StringToStringVar(keys, "keys", nil, "values for the pool's KEY buckets, as `KEY=VALUE,...`")
+}
+
+// AddMoneyFlag adds a flag in currency units, which sets the meter money of a flag such as --costs.
+func AddMoneyFlag(cmd *cobra.Command, name, amounts, usage string) {
+	cmd.Flags().Func(name, usage+", as an `AMOUNT` in currency units such as 0.25", func(text string) error {
+		n, err := input.Money(text)
+		if err != nil {
+			return err
+		}
+		return cmd.Flags().Set(amounts, fmt.Sprint("money=", n))
+	})
 }
 
 // AmountsText formats costs or keys as their flags take them, sorted by name.
@@ -22,4 +37,12 @@ func AmountsText[V int64 | string](amounts map[string]V) string {
 		parts = append(parts, fmt.Sprintf("%s=%v", name, amounts[name]))
 	}
 	return strings.Join(parts, ",")
+}
+
+// WaitingText returns how many requests wait for a budget's refunds and, if it is the pool's, whose they are.
+func WaitingText(b *admitv1.Budget) string {
+	if b.GetTenant() != "" || b.GetWaiting() == 0 {
+		return fmt.Sprint(b.GetWaiting())
+	}
+	return fmt.Sprintf("%d (%s)", b.GetWaiting(), strings.Join(b.GetWaitingTenants(), ","))
 }

@@ -104,6 +104,7 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	flags.BoolVar(&f.restart, "restart", false, "send the whole file, including entries that an earlier failed run got accepted")
 	flags.Int64Var(&f.cost, "cost", 1, "tokens that each claim takes from each bucket that charges COST, 1 to 2^53")
 	flags.StringToInt64Var(&f.spec.Costs, "costs", nil, "costs by meter, as `METER=N,...`; other meters are charged --cost")
+	cli.AddMoneyFlag(cmd, "money", "costs", "cost in the meter money")
 	flags.DurationVar(&f.deadlineIn, "deadline-in", 0, "deadline as a delay after the due time, 1ms to 8784h (default: none)")
 	flags.StringVar(&f.deadlineAt, "deadline-at", "", "deadline as a time, such as 2030-01-31T12:05:00Z")
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")

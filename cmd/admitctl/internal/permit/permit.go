@@ -173,23 +173,40 @@ func (a *app) grantText(w io.Writer, d client.Decision) {
 
 func (a *app) renewCommand() *cobra.Command {
 	var ttl time.Duration
+	req := &admitv1.RenewRequest{}
 	cmd := &cobra.Command{
-		Use:     "renew TOKEN...",
-		Short:   "Extend permits",
-		Long:    "Extend permits. Exits with 1 if one of them is not renewed.",
+		Use:   "renew TOKEN...",
+		Short: "Extend permits",
+		Long: `Extend permits. Exits with 1 if one of them is not renewed.
+
+With --cost, --costs or --money, also lower what one permit has reserved. That needs feature level 5.`,
 		Example: "  admitctl renew --ttl 5m \"$token\"",
 		Args:    cobra.MinimumNArgs(1),
 	}
 	cmd.Flags().DurationVar(&ttl, "ttl", 0, "new lifetime from now, 1s to 24h (default: each permit's own TTL)")
+	cmd.Flags().Int64Var(&req.Cost, "cost", 0, "lower cost of the permit")
+	cmd.Flags().StringToInt64Var(&req.Costs, "costs", nil, "lower costs by meter, as `METER=N,...`")
+	cli.AddMoneyFlag(cmd, "money", "costs", "lower cost in the meter money")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("ttl") && ttl == 0 {
 			return &cli.UsageError{Problem: "--ttl: expected 1s to 24h, got 0s"}
 		}
-		results, shedding, err := c.RenewWithShedding(ctx, ttl, args...)
-		if err != nil {
+		if err := cli.FlagNeed(cmd, 5, "cost", "costs").Check(ctx, c); err != nil {
 			return err
 		}
-		err = a.Print(&admitv1.RenewResponse{Results: results, Shedding: shedding}, func(w io.Writer) {
+		if req.Tokens = args; ttl != 0 {
+			req.Ttl = durationpb.New(ttl)
+		}
+		var resp *admitv1.RenewResponse
+		err := c.Retry(ctx, 0, func(ctx context.Context) (err error) {
+			resp, err = c.Permits().Renew(ctx, req)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("renew %d permits: %w", len(args), err)
+		}
+		results := resp.GetResults()
+		err = a.Print(&admitv1.RenewResponse{Results: results, Shedding: resp.GetShedding()}, func(w io.Writer) {
 			for _, r := range results {
 				fmt.Fprintln(w, strings.TrimSpace(cli.APIName(r.GetResult(), "LEASE_RESULT_")+" "+cli.Short(r.GetExpiresIn())))
 			}
@@ -260,6 +277,7 @@ ignored with a warning.`,
 	flags.StringVar(&outcome, "outcome", "DONE", "outcome of the work: "+strings.Join(names, ", "))
 	flags.Int64Var(&actualCost, "actual-cost", 0, "actual cost in bucket tokens, 0 to 2^53 (default: the requested cost)")
 	flags.StringToInt64Var(&r.ActualCosts, "actual-costs", nil, "actual costs by meter, as `METER=N,...`")
+	cli.AddMoneyFlag(cmd, "actual-money", "actual-costs", "actual cost in the meter money")
 	flags.StringToInt64Var(&r.Observed, "observed", nil, "tokens that the provider reported as left, as `BUCKET=N,...`")
 	flags.BoolVar(&r.Unbilled, "unbilled", false, "the provider does not bill the call: refund window and one_shot buckets")
 	flags.BoolVar(&r.Overloaded, "overloaded", false, "the backend was slow or unreachable: lower the adaptive buckets")

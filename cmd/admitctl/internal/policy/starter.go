@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/admitd/admit/internal/policy"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -151,8 +152,8 @@ pools:
 			a.tokenBudget, provider.MeterTotal)
 	}
 	if a.moneyBudget > 0 {
-		fmt.Fprintf(&b, "  # In millionths, for each tenant. The proxy's configuration needs the price of each model.\n"+
-			"  - {name: budget, scope: TENANT, capacity: %d, window: MONTH, meter: %s}\n", a.moneyBudget, provider.MeterMoney)
+		fmt.Fprintf(&b, "  # For each tenant. The proxy's configuration needs the price of each model.\n"+
+			"  - {name: budget, scope: TENANT, money: %s, window: MONTH, meter: %s}\n", policy.Amount(a.moneyBudget, true), provider.MeterMoney)
 	}
 	return b.String() + weightsExample
 }

@@ -55,6 +55,9 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 		if err != nil {
 			return err
 		}
+		if a.Output == cli.OutputText {
+			defer a.reservationsText(ctx, c, resp.GetExplanation())
+		}
 		if req.GetPermit() != "" || req.GetKey() != "" || a.Output != cli.OutputText {
 			return a.Print(resp.GetExplanation(), func(w io.Writer) { explanationText(w, resp.GetExplanation()) })
 		}

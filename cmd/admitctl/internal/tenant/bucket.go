@@ -51,18 +51,23 @@ func (a *app) bucketResetCommand() *cobra.Command {
 
 func (a *app) bucketCreditCommand() *cobra.Command {
 	req := &admitv1.CreditBucketRequest{}
+	var money string
 	cmd := &cobra.Command{
-		Use:     "credit POOL BUCKET TOKENS",
+		Use:     "credit POOL BUCKET [TOKENS]",
 		Short:   "Return tokens to a bucket",
 		Long:    "Return tokens to a bucket, at most until it is full." + creditHelp,
 		Example: "  admitctl bucket credit email provider 5",
-		Args:    cobra.ExactArgs(3),
-		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
-			tokens, err := input.Decimal(args[2])
-			if err != nil || tokens < 1 {
-				return &cli.UsageError{Problem: fmt.Sprintf("TOKENS: expected a whole number, 1 or more, got %q", args[2])}
+		Args: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("money") {
+				return cobra.ExactArgs(2)(cmd, args)
 			}
-			req.Pool, req.Bucket, req.Tokens = args[0], args[1], tokens
+			return cobra.ExactArgs(3)(cmd, args)
+		},
+		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) (err error) {
+			req.Pool, req.Bucket = args[0], args[1]
+			if req.Tokens, err = creditTokens(a.moneyBucketsOf(ctx, req.Pool), req.Bucket, money, args[2:]); err != nil {
+				return &cli.UsageError{Problem: err.Error()}
+			}
 			resp, err := c.Policy().CreditBucket(ctx, req)
 			if err != nil {
 				return err
@@ -71,7 +76,29 @@ func (a *app) bucketCreditCommand() *cobra.Command {
 		}),
 	}
 	ownerFlags(cmd, &req.Tenant, &req.Key)
+	cmd.Flags().StringVar(&money, "money", "", "in place of TOKENS, an `AMOUNT` in currency units such as 5.00")
 	return cmd
+}
+
+// creditTokens reads the argument TOKENS if there is one, and otherwise --money.
+func creditTokens(m moneyBuckets, bucket, money string, args []string) (int64, error) {
+	if len(args) == 0 {
+		n, err := m.millionths(bucket, money, "TOKENS")
+		if err == nil && n < 1 {
+			err = fmt.Errorf("expected an amount above 0, got %q", money)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("--money: %w", err)
+		}
+		return n, nil
+	}
+	if err := m.refuseCurrency(bucket, args[0], "--money "); err != nil {
+		return 0, fmt.Errorf("TOKENS: %w", err)
+	}
+	if n, err := input.Decimal(args[0]); err == nil && n >= 1 {
+		return n, nil
+	}
+	return 0, fmt.Errorf("TOKENS: expected a whole number, 1 or more, got %q", args[0])
 }
 
 func ownerFlags(cmd *cobra.Command, tenant, key *string) {

@@ -27,8 +27,6 @@ var tenantSchema = bulk.Schema[*admitv1.Tenant]{
 	JSONExample: `{"id": "acme", "weight": 4}`,
 	CSVExample:  "id,weight",
 	CheckCSV:    refuseTotal,
-	SetMap:      setMap,
-	SetJSONMap:  setJSONMap,
 	// Every ID stays in memory, to find those that are repeated.
 	Limits: bulk.Limits{JSONRows: 1_000_000, JSONBytes: 4 << 30, CSVRows: 1_000_000, HeldBytes: 64 << 20},
 }
@@ -36,10 +34,12 @@ var tenantSchema = bulk.Schema[*admitv1.Tenant]{
 // maxIDBytes is the API's limit on a tenant ID.
 const maxIDBytes = 128
 
-func newTenantFile(name string, defaults *admitv1.Tenant, format bulk.Format) *tenantFile {
+func newTenantFile(name string, defaults *admitv1.Tenant, format bulk.Format, money moneyBuckets) *tenantFile {
+	schema := tenantSchema
+	schema.SetMap, schema.SetJSONMap = money.setMap, money.setJSONMap
 	lines := map[string]int{}
 	return &tenantFile{
-		Schema: tenantSchema, Format: format, Name: name,
+		Schema: schema, Format: format, Name: name,
 		WithDefaults: func(t *admitv1.Tenant) *admitv1.Tenant {
 			merged := proto.CloneOf(defaults)
 			proto.Merge(merged, t) // replaces a bucket or lane as a whole
@@ -80,7 +80,7 @@ func refuseTotal(t *admitv1.Tenant) error {
 var spacedPunctuation = regexp.MustCompile(`\s*([:=,])\s*`)
 
 // setMap reads a cell in the syntax of --lane-max-active or --bucket.
-func setMap(t *admitv1.Tenant, field protoreflect.Name, text string) (err error) {
+func (m moneyBuckets) setMap(t *admitv1.Tenant, field protoreflect.Name, text string) (err error) {
 	if field == "lane_max_active" {
 		t.LaneMaxActive, err = bulk.Amounts(text, "each lane once, such as free=5,pro=20")
 		return err
@@ -91,7 +91,7 @@ func setMap(t *admitv1.Tenant, field protoreflect.Name, text string) (err error)
 		if !ok || t.Buckets[name] != nil {
 			return errors.New("expected each bucket once, such as fair-use:capacity=100,refill=50 beta:blocked")
 		}
-		if t.Buckets[name], err = bucketOverride(numbers); err != nil {
+		if t.Buckets[name], err = m.bucketOverride(name, numbers); err != nil {
 			return &bulk.PartError{Err: fmt.Errorf("%.64s: %w", name, err)}
 		}
 	}
@@ -99,7 +99,7 @@ func setMap(t *admitv1.Tenant, field protoreflect.Name, text string) (err error)
 }
 
 // setJSONMap reads an object as a policy's override has it.
-func setJSONMap(t *admitv1.Tenant, field protoreflect.Name, object json.RawMessage) error {
+func (m moneyBuckets) setJSONMap(t *admitv1.Tenant, field protoreflect.Name, object json.RawMessage) error {
 	if field == "lane_max_active" {
 		t.LaneMaxActive = map[string]int64{}
 		return eachOnce(object, func(lane string, value json.RawMessage) (err error) {
@@ -115,7 +115,7 @@ func setJSONMap(t *admitv1.Tenant, field protoreflect.Name, object json.RawMessa
 		t.Buckets[name] = own
 		return eachOnce(settings, func(key string, value json.RawMessage) (err error) {
 			if key != "blocked" {
-				return setBucketPart(own, key+"="+unquoted(value))
+				return m.setBucketPart(own, name, key+"="+unquoted(value))
 			}
 			if own.Blocked, err = input.Bool(unquoted(value)); err != nil {
 				return bulk.ValueError(err, unquoted(value))

@@ -44,7 +44,7 @@ func TestRowSpellings(t *testing.T) {
 		"id,weight\nt,1\nTotal,1":                `f:3: id: "Total" looks like a row of totals`,
 		`{"id":"Total","weight":2}`:              "--weight 2",
 	} {
-		f := newTenantFile("f", &admitv1.Tenant{}, bulk.Format{})
+		f := newTenantFile("f", &admitv1.Tenant{}, bulk.Format{}, func() (map[string]bool, error) { return nil, nil })
 		if err := f.Read(strings.NewReader(text)); err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func (n *failingNode) set(t *testing.T, defaults *admitv1.Tenant) string {
 	}
 	a := app{&cli.App{Stdin: in, Stdout: out, Stderr: out, Timeout: time.Minute, Output: cli.OutputText}}
 	a.Addr = l.Addr().String()
-	err = a.setFile(t.Context(), "p", "-", newTenantFile("f", defaults, bulk.Format{}))
+	err = a.setFile(t.Context(), "p", "-", newTenantFile("f", defaults, bulk.Format{}, func() (map[string]bool, error) { return nil, nil }))
 	return fmt.Sprint(out, err)
 }
 

@@ -126,10 +126,10 @@ func resetText(before, now, asked *admitv1.Tenant) string {
 }
 
 // bucketOverride reads what follows the name in --bucket.
-func bucketOverride(numbers string) (*admitv1.BucketOverride, error) {
+func (m moneyBuckets) bucketOverride(bucket, numbers string) (*admitv1.BucketOverride, error) {
 	own := &admitv1.BucketOverride{}
 	for part := range strings.SplitSeq(numbers, ",") {
-		if err := setBucketPart(own, part); err != nil {
+		if err := m.setBucketPart(own, bucket, part); err != nil {
 			return nil, err
 		}
 	}
@@ -137,7 +137,7 @@ func bucketOverride(numbers string) (*admitv1.BucketOverride, error) {
 }
 
 // setBucketPart reads one setting, such as capacity=5.
-func setBucketPart(own *admitv1.BucketOverride, part string) error {
+func (m moneyBuckets) setBucketPart(own *admitv1.BucketOverride, bucket, part string) (err error) {
 	key, value, _ := strings.Cut(part, "=")
 	switch key {
 	case "blocked":
@@ -145,19 +145,16 @@ func setBucketPart(own *admitv1.BucketOverride, part string) error {
 			return fmt.Errorf(`expected blocked without a value, got %q; to unblock, use "tenant update --clear bucket:NAME"`, part)
 		}
 		own.Blocked = true
-	case "capacity", "refill":
-		n, err := input.Decimal(value)
-		if _, ok := errors.AsType[*input.AmbiguousError](err); ok {
-			return fmt.Errorf("%q is ambiguous: %w", part, err)
-		}
-		if err != nil {
-			return fmt.Errorf("expected a number as %s, got %q", key, value)
-		}
-		if key == "capacity" {
-			own.Capacity = &n
-		} else {
-			own.Refill = &n
-		}
+	case "capacity":
+		own.Capacity, err = m.tokens(bucket, key, value, "money=")
+	case "refill":
+		own.Refill, err = m.tokens(bucket, key, value, "refill_money=")
+	case "money":
+		own.Capacity = new(int64)
+		*own.Capacity, err = m.millionths(bucket, value, "capacity")
+	case "refill_money":
+		own.Refill = new(int64)
+		*own.Refill, err = m.millionths(bucket, value, "refill")
 	case "period":
 		d, err := input.Duration(value)
 		if err != nil {
@@ -165,7 +162,21 @@ func setBucketPart(own *admitv1.BucketOverride, part string) error {
 		}
 		own.Period = durationpb.New(d)
 	default:
-		return fmt.Errorf("expected capacity=N, refill=N, period=D or blocked, got %q", part)
+		return fmt.Errorf("expected capacity=N, refill=N, period=D, money=AMOUNT, refill_money=AMOUNT or blocked, got %q", part)
 	}
-	return nil
+	return err
+}
+
+func (m moneyBuckets) tokens(bucket, key, value, inMoney string) (*int64, error) {
+	n, err := input.Decimal(value)
+	if _, ok := errors.AsType[*input.AmbiguousError](err); ok {
+		return nil, fmt.Errorf("%q is ambiguous: %w", key+"="+value, err)
+	}
+	if err := m.refuseCurrency(bucket, value, inMoney); err != nil {
+		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("expected a number as %s, got %q", key, value)
+	}
+	return &n, nil
 }

@@ -32,7 +32,7 @@ func (f *shareFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.lane, "lane", "", "lane for the tenant's requests without a category")
 	flags.StringToInt64Var(&f.laneMax, "lane-max-active", nil, "maximum permits in a lane and those below it, as `LANE=N`")
 	flags.StringArrayVar(&f.buckets, "bucket", nil,
-		"limits of a TENANT bucket, as `NAME:capacity=N,refill=N,period=D` or NAME:blocked")
+		"limits of a TENANT bucket, as `NAME:capacity=N,refill=N,period=D` or NAME:blocked; money=50.00 is a capacity in currency units")
 }
 
 func (a *app) tenantSetCommand() *cobra.Command {
@@ -58,6 +58,7 @@ is JSON Lines, or CSV with a header row. Both use the fields of a policy's overr
 
   id,weight,max_active,lane_max_active,buckets
   acme,4,30,free=5,"fair-use:capacity=100,refill=50 beta:blocked"
+  globex,1,,,budget:money=50.00
 
 The other flags set defaults for the rows. Tenants that are not in the file stay as
 they are, and those that a row unblocks are listed. The whole file is checked first,
@@ -77,7 +78,7 @@ up to 64 MiB.`,
 	cmd.Flags().StringVarP(&path, "file", "f", "", "JSON Lines or CSV file of tenants, or - for stdin")
 	cmd.Flags().StringSliceVar(&format.IgnoredColumns, "ignore-columns", nil, "CSV columns to skip, as `NAME,...`")
 	setOne := a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
-		row, err := f.tenant(cmd, args[1])
+		row, err := f.tenant(cmd, args[1], a.moneyBucketsOf(ctx, args[0]))
 		if err != nil {
 			return err
 		}
@@ -90,11 +91,12 @@ up to 64 MiB.`,
 		if path == "" {
 			return setOne(cmd, args)
 		}
-		defaults, err := f.tenant(cmd, "")
+		money := a.moneyBucketsOf(ctx, args[0])
+		defaults, err := f.tenant(cmd, "", money)
 		if err != nil {
 			return err
 		}
-		return a.setFile(ctx, args[0], path, newTenantFile(cli.ShownName(path), defaults, format))
+		return a.setFile(ctx, args[0], path, newTenantFile(cli.ShownName(path), defaults, format, money))
 	})
 	return cmd
 }
@@ -130,7 +132,7 @@ func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row 
 	return a.Print(resp, func(io.Writer) {})
 }
 
-// sayBudgets repeats the money buckets that a command set in currency units, since its flags are in millionths.
+// sayBudgets repeats the money buckets that a command set in currency units, since the row is printed in millionths.
 func (a *app) sayBudgets(now *admitv1.TenantStatus, asked *admitv1.Tenant) {
 	for _, b := range now.GetBuckets() {
 		if b.GetMoney() && asked.GetBuckets()[b.GetBucket()] != nil {
@@ -164,7 +166,7 @@ policy, or to the pool's defaults.`,
 }
 
 // tenant returns the row that the flags describe.
-func (f *shareFlags) tenant(cmd *cobra.Command, id string) (*admitv1.Tenant, error) {
+func (f *shareFlags) tenant(cmd *cobra.Command, id string, money moneyBuckets) (*admitv1.Tenant, error) {
 	t := &admitv1.Tenant{Id: id, Lane: f.lane, LaneMaxActive: f.laneMax}
 	for flag, set := range map[string]func(){
 		"weight":           func() { t.Weight = &f.weight },
@@ -183,7 +185,7 @@ func (f *shareFlags) tenant(cmd *cobra.Command, id string) (*admitv1.Tenant, err
 		if t.Buckets[name] != nil {
 			return nil, &cli.UsageError{Problem: fmt.Sprintf("--bucket: %s is specified twice", name)}
 		}
-		own, err := bucketOverride(numbers)
+		own, err := money.bucketOverride(name, numbers)
 		if err != nil {
 			return nil, &cli.UsageError{Problem: fmt.Sprintf("--bucket %q: %v", text, err)}
 		}

@@ -39,7 +39,7 @@ Needs feature level 2.`,
 	cmd.Flags().StringSliceVar(&cleared, "clear", nil, "reset a `SETTING` to the pool's default first: "+clearableSettings)
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) (err error) {
 		req := &admitv1.UpdateTenantRequest{Pool: args[0]}
-		if req.Tenant, err = f.tenant(cmd, args[1]); err != nil {
+		if req.Tenant, err = f.tenant(cmd, args[1], a.moneyBucketsOf(ctx, args[0])); err != nil {
 			return err
 		}
 		if req.Clear, err = settingFields(cleared); err != nil {

@@ -19,7 +19,8 @@ func (a *app) budgetsCommand() *cobra.Command {
 		Short: "Show how much of each budget is spent, and when it runs out",
 		Long: `List a pool's budgets, the most used first. A budget is a bucket that is
 one_shot, or has a window of an hour or more. RUNS-OUT assumes the pace of the
-last 7 days in the pool's usage ledger.`,
+last 7 days in the pool's usage ledger. RESERVED is what running work holds
+besides what is spent, and WAITING counts the requests that wait for its refunds.`,
 		Example: "  admitctl budgets email --tenant acme",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -40,14 +41,15 @@ last 7 days in the pool's usage ledger.`,
 }
 
 func budgetTable(w io.Writer, budgets []*admitv1.Budget) {
-	cli.Table(w, "TENANT BUCKET SPENT CAPACITY USED RUNS-OUT RESETS", func(row func(...any)) {
+	cli.Table(w, "TENANT BUCKET SPENT CAPACITY USED RUNS-OUT RESETS RESERVED WAITING", func(row func(...any)) {
 		for _, b := range budgets {
 			runsOut := cli.Moment(b.GetRunsOutAt())
 			if b.GetSpent() >= b.GetCapacity() {
 				runsOut = "spent"
 			}
 			row(b.GetTenant(), b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()),
-				fmt.Sprintf("%d%%", 100*b.GetSpent()/b.GetCapacity()), runsOut, cli.Moment(b.GetResetsAt()))
+				fmt.Sprintf("%d%%", 100*b.GetSpent()/b.GetCapacity()), runsOut, cli.Moment(b.GetResetsAt()),
+				cli.Amount(b, b.GetReserved()), cli.WaitingText(b))
 		}
 	})
 }

@@ -24,7 +24,7 @@ func (c column) text(r *admitv1.UsageRow) string { return policy.Amount(c.value(
 
 func slotMicros(r *admitv1.UsageRow) int64 { return int64(math.Round(r.GetSlotSeconds() * 1e6)) }
 
-// columnsOf returns the figures that every report has, and two for each meter in the rows.
+// columnsOf returns the figures that every report has, and three for each meter in the rows.
 func columnsOf(rows []*admitv1.UsageRow) []column {
 	type row = admitv1.UsageRow
 	columns := []column{
@@ -38,6 +38,7 @@ func columnsOf(rows []*admitv1.UsageRow) []column {
 		{name: "cost", value: (*row).GetCost},
 	}
 	expired := []column{{name: "expired_cost", value: (*row).GetExpiredCost}}
+	estimated := []column{{name: "estimated_cost", value: (*row).GetEstimatedCost}}
 	meters := map[string]int64{}
 	for _, r := range rows {
 		maps.Copy(meters, r.GetMeters())
@@ -47,40 +48,79 @@ func columnsOf(rows []*admitv1.UsageRow) []column {
 			if policy.IsMoney(meter) == money {
 				columns = append(columns, column{meter, func(r *row) int64 { return r.GetMeters()[meter] }, money})
 				expired = append(expired, column{"expired_" + meter, func(r *row) int64 { return r.GetExpiredMeters()[meter] }, money})
+				estimated = append(estimated, column{"estimated_" + meter, func(r *row) int64 { return r.GetEstimatedMeters()[meter] }, money})
 			}
 		}
 	}
-	return append(columns, expired...)
+	return slices.Concat(columns, expired, estimated)
 }
 
-// writeTable leaves out the figures that are 0 in every row, and ends with the total of several rows.
-func writeTable(w io.Writer, by []string, rows []*admitv1.UsageRow) {
-	head, total := slices.Clone(by), slices.Repeat([]any{""}, len(by))
-	var columns []column
-	for i, c := range columnsOf(rows) {
-		if i > 0 && !slices.ContainsFunc(rows, func(r *admitv1.UsageRow) bool { return c.value(r) != 0 }) {
-			continue
-		}
-		var sum int64
-		for _, r := range rows {
-			sum = min(sum, math.MaxInt64-max(c.value(r), 0)) + c.value(r)
-		}
-		columns, head, total = append(columns, c), append(head, c.name), append(total, policy.Amount(sum, c.millionths))
+// shownColumns leaves out the figures that are 0 in every row, and those of expired permits if the estimated ones include them.
+func shownColumns(rows []*admitv1.UsageRow) []column {
+	estimates := slices.ContainsFunc(rows, func(r *admitv1.UsageRow) bool { return r.GetEstimatedCost() != 0 })
+	return slices.DeleteFunc(columnsOf(rows), func(c column) bool {
+		return estimates && strings.HasPrefix(c.name, "expired_") ||
+			c.name != "grants" && !slices.ContainsFunc(rows, func(r *admitv1.UsageRow) bool { return c.value(r) != 0 })
+	})
+}
+
+// tableWriter takes its columns from a sample of the rows. It writes a table for each page, and ends with the total of several rows.
+func tableWriter(w io.Writer, by []string, sample []*admitv1.UsageRow) rowWriter {
+	t := &table{w: w, by: by, columns: shownColumns(sample)}
+	t.sums = make([]int64, len(t.columns))
+	return rowWriter{t.add, t.end}
+}
+
+type table struct {
+	w       io.Writer
+	by      []string
+	columns []column
+	sums    []int64
+	rows    int
+	// page is not written until the next one comes, so that the total lines up with the last.
+	page [][]any
+}
+
+func (t *table) add(rows []*admitv1.UsageRow) error {
+	if len(t.page) > 0 {
+		t.flush()
 	}
-	cli.Table(w, strings.ToUpper(strings.ReplaceAll(strings.Join(head, " "), "_", "-")), func(row func(...any)) {
-		for _, r := range rows {
-			var cells []any
-			for _, name := range by {
-				cells = append(cells, r.GetGroup()[name])
-			}
-			for _, c := range columns {
-				cells = append(cells, c.text(r))
-			}
+	for _, r := range rows {
+		var cells []any
+		for _, name := range t.by {
+			cells = append(cells, r.GetGroup()[name])
+		}
+		for i, c := range t.columns {
+			cells = append(cells, c.text(r))
+			t.sums[i] = min(t.sums[i], math.MaxInt64-max(c.value(r), 0)) + c.value(r)
+		}
+		t.page, t.rows = append(t.page, cells), t.rows+1
+	}
+	return nil
+}
+
+func (t *table) end(*admitv1.GetUsageResponse) error {
+	if t.rows > 1 {
+		total := slices.Repeat([]any{""}, len(t.by))
+		for i, c := range t.columns {
+			total = append(total, policy.Amount(t.sums[i], c.millionths))
+		}
+		total[0] = "(total)"
+		t.page = append(t.page, total)
+	}
+	t.flush()
+	return nil
+}
+
+func (t *table) flush() {
+	head := slices.Clone(t.by)
+	for _, c := range t.columns {
+		head = append(head, c.name)
+	}
+	cli.Table(t.w, strings.ToUpper(strings.ReplaceAll(strings.Join(head, " "), "_", "-")), func(row func(...any)) {
+		for _, cells := range t.page {
 			row(cells...)
 		}
-		if len(rows) > 1 {
-			total[0] = "(total)"
-			row(total...)
-		}
 	})
+	t.page = nil
 }

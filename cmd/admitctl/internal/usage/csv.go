@@ -2,8 +2,10 @@ package usage
 
 import (
 	"encoding/csv"
+	"fmt"
 	"io"
 	"regexp"
+	"slices"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -26,8 +28,9 @@ func asText(name string) string {
 	return formula.ReplaceAllString(name, "$1'$2")
 }
 
-func writeCSV(w io.Writer, by []string, rows []*admitv1.UsageRow) error {
-	out, columns := csv.NewWriter(w), columnsOf(rows)
+// csvWriter writes the header at once.
+func csvWriter(w io.Writer, by []string, columns []column) rowWriter {
+	out := csv.NewWriter(w)
 	write := func(group func(string) string, figure func(column) string) {
 		var record []string
 		for _, name := range by {
@@ -38,15 +41,25 @@ func writeCSV(w io.Writer, by []string, rows []*admitv1.UsageRow) error {
 		}
 		_ = out.Write(record) // out.Error reports it
 	}
-	write(asText, func(c column) string { return asText(c.name) })
-	for _, r := range rows {
-		write(func(name string) string {
-			if name == "day" || name == "month" {
-				return r.GetGroup()[name]
-			}
-			return asText(r.GetGroup()[name])
-		}, func(c column) string { return c.text(r) })
+	flush := func(*admitv1.GetUsageResponse) error {
+		out.Flush()
+		return out.Error()
 	}
-	out.Flush()
-	return out.Error()
+	write(asText, func(c column) string { return asText(c.name) })
+	return rowWriter{end: flush, rows: func(rows []*admitv1.UsageRow) error {
+		for _, c := range columnsOf(rows) {
+			if !slices.ContainsFunc(columns, func(own column) bool { return own.name == c.name }) {
+				return fmt.Errorf("the report is incomplete: the meter %s was first recorded during it; run it again", c.name)
+			}
+		}
+		for _, r := range rows {
+			write(func(name string) string {
+				if name == "day" || name == "month" {
+					return r.GetGroup()[name]
+				}
+				return asText(r.GetGroup()[name])
+			}, func(c column) string { return c.text(r) })
+		}
+		return flush(nil)
+	}}
 }

@@ -1,9 +1,8 @@
-// Package usage has the commands that report what tenants have used: usage and budgets.
+// Package usage has the commands that report what tenants have used: usage, budgets and ledger.
 package usage
 
 import (
 	"context"
-	"io"
 	"slices"
 	"strings"
 
@@ -24,7 +23,7 @@ type app struct{ *cli.App }
 // Commands returns the top-level commands of this package.
 func Commands(shared *cli.App) []*cobra.Command {
 	a := &app{shared}
-	return []*cobra.Command{a.usageCommand(), a.budgetsCommand()}
+	return []*cobra.Command{a.usageCommand(), a.budgetsCommand(), a.ledgerCommand()}
 }
 
 func (a *app) usageCommand() *cobra.Command {
@@ -34,7 +33,9 @@ func (a *app) usageCommand() *cobra.Command {
 		Short: "Report what tenants have used, by day, model or another key",
 		Long: `Add up a pool's usage ledger, by default for each tenant in this month. The
 pool's policy needs "usage". A permit counts on the day that it ends, and
-refused requests do not count. Money is in currency units.`,
+refused requests do not count. Money is in currency units. The ESTIMATED columns
+have the part that nobody has confirmed, as after a crash; "admitctl ledger
+correct" replaces it.`,
 		Example: `  admitctl usage email --tenant acme --by day,category
   admitctl usage email --from 2027-01 --to 2027-03 --by month,tenant -o csv`,
 		Args: cobra.ExactArgs(1),
@@ -51,34 +52,7 @@ refused requests do not count. Money is in currency units.`,
 		for i := range req.By {
 			req.By[i] = strings.TrimSpace(req.By[i])
 		}
-		report, err := a.allPages(cmd.Context(), c, req)
-		if err != nil {
-			return err
-		}
-		if a.Output == outputCSV {
-			return writeCSV(a.Stdout, req.By, report.GetRows())
-		}
-		return a.Print(report, func(w io.Writer) {
-			a.Say("from %s to %s, %s", report.GetFromDate(), report.GetToDate(), report.GetTimeZone())
-			writeTable(w, req.By, report.GetRows())
-		})
+		return a.report(cmd.Context(), c, req)
 	})
 	return cmd
-}
-
-// allPages returns the last page with the rows of all. Each page has the timeout.
-func (a *app) allPages(ctx context.Context, c *client.Client, req *admitv1.GetUsageRequest) (*admitv1.GetUsageResponse, error) {
-	var rows []*admitv1.UsageRow
-	for {
-		ctx, cancel := context.WithTimeout(ctx, a.Timeout)
-		page, err := c.Usage().GetUsage(ctx, req)
-		if cancel(); err != nil {
-			return nil, err
-		}
-		rows = append(rows, page.GetRows()...)
-		if req.PageToken = page.GetNextPageToken(); req.PageToken == "" {
-			page.Rows = rows
-			return page, nil
-		}
-	}
 }

@@ -12,6 +12,8 @@ export const budgetsPart = ({ budgets, total }, forecasts) => budgets && part("b
   table("Budgets", columns, budgets.map((b) => row(b, forecasts))),
   forecasts && h("p", { class: "note" }, "The dates assume the pace of the last 7 days."));
 
+const reservedText = (b) => (b.reserved ? `, ${amount(b, b.reserved)} reserved` : "") + (b.waiting ? `, ${count(b.waiting)} waiting` : "");
+
 function row(b, forecasts) {
   const used = Math.floor(100 * number(b.spent) / number(b.capacity));
   return {
@@ -19,7 +21,7 @@ function row(b, forecasts) {
     cells: [
       b.tenant ? h("a", { class: "link", href: here({ tenant: b.tenant, by: "" }) }, h("bdi", {}, b.tenant)) : "(whole pool)", b.bucket,
       h("span", { class: "with-bar" }, bar(used, 100, used + "% spent", undefined, used >= 100 ? "bad" : used >= 80 ? "over" : ""), h("b", {}, used + "%")),
-      h("span", {}, amount(b, b.spent), h("small", {}, " of " + amount(b, b.capacity))),
+      h("span", {}, amount(b, b.spent), h("small", {}, " of " + amount(b, b.capacity) + reservedText(b))),
       used >= 100 ? h("span", { class: "tag bad" }, "spent") : b.runs_out_at ? h("span", { class: "warn" }, time(b.runs_out_at)) : forecasts ? "not at this pace" : "–",
       b.resets_at ? time(b.resets_at) : "never",
     ],

@@ -25,6 +25,7 @@ function columns(by, rows) {
     ...by.map((name) => [name, (r) => name === "day" ? r.group.day : asText(r.group[name])]),
     ...["grants", "done", "failed", "throttled", "not_started", "expired"].map(field),
     ["slot_seconds", (r) => decimal(Math.round((r.slot_seconds ?? 0) * 1e6))], field("cost"), ...amounts(""), field("expired_cost"), ...amounts("expired_"),
+    field("estimated_cost"), ...amounts("estimated_"),
   ];
 }
 

@@ -29,7 +29,12 @@ export async function readUsage(route) {
   if (route.range || route.from || route.to) all = await get(datesOf(route, all.to_date));
   const { from_date, to_date, time_zone, keys = [], rows: [total = {}] = [] } = all, dates = { from_date, to_date };
   const measures = measuresOf(total), measure = measures.find((m) => m.id === route.measure) ?? measures[0];
-  const top = async (by, top, range) => (await get({ ...range, by, top, top_by: measure.id })).rows ?? [];
+  const gaps = { incomplete: all.incomplete_dates ?? [], folded: false };
+  const top = async (by, top, range) => {
+    const page = await get({ ...range, by, top, top_by: measure.id });
+    gaps.folded ||= page.detail_folded;
+    return page.rows ?? [];
+  };
   const tops = new Map();
   for (const name of ["tenant", ...keys, "category"]) {
     const rows = await top([name], ranked, dates);
@@ -38,7 +43,7 @@ export async function readUsage(route) {
   const by = tops.has(route.by) ? route.by : tenant && [...tops.keys()][1] || "tenant";
   const charted = { to_date, from_date: dateOf(Math.max(secondsOf(from_date), secondsOf(to_date) - mostDays * day)) }; // one page
   const model = chartModel(await top(["day", by], stacked, charted), by, measure, charted);
-  return { budgets, dates, time_zone, keys, total, measures, measure, tops, by, model };
+  return { budgets, dates, time_zone, keys, total, measures, measure, tops, by, model, gaps };
 }
 
 // inOrder sorts by size, with the rest last.
@@ -64,6 +69,7 @@ export function usageView(_, { route, found }, act) {
   const used = model.series.length > 0;
   return [
     part("usage", "Usage", `${dates.from_date} to ${dates.to_date}, ${found.time_zone}; refusals do not count`, toolbar(route, found, act),
+      notes(found).map((text) => h("p", { class: "note" }, text)),
       !used ? h("p", { class: "none" }, "Nothing was used on these days. A permit counts when it ends.") : [
         h("dl", { class: "standing" }, found.measures.map((m) => fact(m.name, m.format(m.of(total)), m.id))),
         h("div", { class: "toolbar" },
@@ -76,6 +82,16 @@ export function usageView(_, { route, found }, act) {
     used && h("div", { class: "tops", "data-key": "tops" }, [...found.tops].map(([name, rows]) => topPart(name, rows, measure, total))),
     budgetsPart(found.budgets, true),
   ];
+}
+
+// notes says what keeps the figures from being exact.
+function notes({ total, measure, gaps }) {
+  const estimated = measure.id === "cost" ? total.estimated_cost : measure.id.startsWith("meters.") && measure.of({ meters: total.estimated_meters });
+  return [
+    estimated && `${measure.format(Number(estimated))} of the ${measure.name} is estimated.`,
+    gaps.folded && "Some detail was folded into (other), because a day reached usage.rows_per_day.",
+    gaps.incomplete.length && `The ledger was full on ${gaps.incomplete.join(", ")}, so some usage is in the tenant (other).`,
+  ].filter(Boolean);
 }
 
 const choices = (label, options) => h("div", { class: "buttons", role: "group", "aria-label": label }, h("small", {}, label),

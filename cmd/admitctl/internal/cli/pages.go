@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"bytes"
+
+	"google.golang.org/protobuf/proto"
+)
+
+// PagePrinter writes a long list as Print would write one message with all of it, in JSON or YAML, and holds only a page.
+// The list must be the message's first field.
+type PagePrinter struct {
+	app   *App
+	begun bool
+}
+
+// Pages returns a printer for one list.
+func (a *App) Pages() *PagePrinter { return &PagePrinter{app: a} }
+
+const jsonListEnd = "\n  ]\n}\n"
+
+func (p *PagePrinter) encode(m proto.Message) ([]byte, error) {
+	if p.app.Output == OutputYAML {
+		return ToYAML(m)
+	}
+	return toJSON(m)
+}
+
+// Items writes a message that has nothing but some items of the list.
+func (p *PagePrinter) Items(page proto.Message) error {
+	data, err := p.encode(page)
+	if err != nil || proto.Size(page) == 0 {
+		return err
+	}
+	switch {
+	case !p.begun:
+	case p.app.Output == OutputYAML:
+		_, data, _ = bytes.Cut(data, []byte("\n"))
+	default:
+		data = data[bytes.IndexByte(data, '['):]
+		data[0] = ','
+	}
+	p.begun = true
+	_, err = p.app.Stdout.Write(bytes.TrimSuffix(data, []byte(jsonListEnd)))
+	return err
+}
+
+// End writes the other fields, of which at least one must be set.
+func (p *PagePrinter) End(rest proto.Message) error {
+	data, err := p.encode(rest)
+	if err != nil {
+		return err
+	}
+	if p.begun && p.app.Output == OutputJSON {
+		data = append([]byte("\n  ],"), data[1:]...)
+	}
+	_, err = p.app.Stdout.Write(data)
+	return err
+}

@@ -1,0 +1,41 @@
+package status
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// reservationsText writes how much of each limit's use is only reserved, and who waits for that.
+func (a *app) reservationsText(ctx context.Context, c *client.Client, e *admitv1.Explanation) {
+	w := cli.TextWriter(a.Stdout)
+	for _, consulted := range e.GetLimits() {
+		l := consulted.GetLimit()
+		if l.GetRefundable() == 0 {
+			continue
+		}
+		fmt.Fprintf(w, "%s: %s is spent, and running work has reserved %s", l.GetName(), cli.Amount(l, l.GetUsed()-l.GetRefundable()), cli.Amount(l, l.GetRefundable()))
+		if b := budgetOf(ctx, c, e, l); b.GetWaiting() > 0 {
+			fmt.Fprint(w, "; requests that wait for its refunds: ", cli.WaitingText(b))
+		}
+		fmt.Fprintln(w)
+	}
+}
+
+// budgetOf returns nil if a limit is not among the budgets that the caller can list.
+func budgetOf(ctx context.Context, c *client.Client, e *admitv1.Explanation, l *admitv1.Limit) *admitv1.Budget {
+	req := &admitv1.ListBudgetsRequest{Pool: e.GetPool(), Limit: 1000}
+	if l.GetScope() != admitv1.Limit_SCOPE_POOL {
+		req.Tenant = e.GetTenant()
+	}
+	resp, _ := c.Usage().ListBudgets(ctx, req) // the explanation stands without it
+	for _, b := range resp.GetBudgets() {
+		if b.GetBucket() == l.GetName() && b.GetTenant() == req.GetTenant() {
+			return b
+		}
+	}
+	return nil
+}
