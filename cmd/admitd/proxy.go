@@ -109,11 +109,13 @@ func reloadPrices(p *proxy.Proxy, running config.Proxy, load func() (config.Prox
 	if err == nil {
 		err = next.Validate()
 	}
+	if err == nil {
+		err = p.SetPrices(next.Routes)
+	}
 	if err != nil {
 		log.Error("reloading the configuration failed; keeping the previous prices", "error", err)
 		return
 	}
-	p.SetPrices(next.Routes)
 	log.Info("reloaded the prices")
 	if !running.SameButForPrices(next) {
 		log.Warn("the configuration has other changes, which need a restart")

@@ -32,7 +32,7 @@ func DefaultProxy() Proxy {
 	return Proxy{
 		Config: proxy.Config{
 			Listen: "127.0.0.1:7425", DecisionTimeout: 10 * time.Second, ShutdownTimeout: 25 * time.Second,
-			MaxBodyBytes: 32 << 20, MaxBufferBytes: 256 << 20, MaxRequests: 10_000, MaxWaiting: 3000,
+			MaxBodyBytes: 32 << 20, MaxBufferBytes: 256 << 20, MaxRequests: 10_000, MaxWaiting: 3000, LogCalls: true, TracesRatio: 1,
 		},
 		route: defaultRoute(),
 		Data:  node.Data + "-proxy", GRPCAddr: node.GRPCAddr, HTTPAddr: node.HTTPAddr,
@@ -74,6 +74,9 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	f.IntVar(&c.MaxWaiting, "max-waiting", c.MaxWaiting, "most requests that have no response yet")
 	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "log level: debug, info, warn or error")
 	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "log format: text or json")
+	f.BoolVar(&c.LogCalls, "log-calls", c.LogCalls, "log a line for each call at level info, instead of debug")
+	f.StringVar(&c.TracesEndpoint, "traces-endpoint", c.TracesEndpoint, "OTLP/gRPC collector for a span of each call, http://host:port or https://host:port (default: no tracing)")
+	f.Float64Var(&c.TracesRatio, "traces-ratio", c.TracesRatio, "fraction of calls to trace when the caller made no sampling decision, 0 to 1")
 	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unready and refusing requests")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for responses to finish")
 
@@ -121,6 +124,7 @@ func (c Proxy) Validate() error {
 	between(&wrong, "decision_timeout", c.DecisionTimeout, 10*time.Millisecond, time.Minute)
 	between(&wrong, "drain_delay", c.DrainDelay, 0, maxDrainDelay)
 	checkLog(&wrong, c.LogLevel, c.LogFormat)
+	checkTraces(&wrong, c.TracesEndpoint, c.TracesRatio)
 	checkShutdown(&wrong, c.ShutdownTimeout)
 	return errors.Join(wrong...)
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -51,7 +53,7 @@ func (t *numberTable) decode(node *yaml.Node) (err error) {
 	return err
 }
 
-type priceTable struct{ into *map[string]provider.Price }
+type priceTable struct{ into *map[string]billing.Price }
 
 func (t *priceTable) decode(node *yaml.Node) (err error) {
 	*t.into, err = decodeTable(node, "gpt-4o: {input: 2.5, output: 10}", decodePrice)
@@ -63,36 +65,89 @@ var priceUnits = map[string]provider.Unit{
 	"audio-input": provider.AudioInput, "output": provider.Output, "audio-output": provider.AudioOutput, "web-search": provider.WebSearch,
 }
 
-func decodePrice(model, node *yaml.Node) (p provider.Price, err error) {
-	const unset = -1
-	f, each := pflag.NewFlagSet("", pflag.ContinueOnError), &p.PerMillion
+// rateFlags reads the prices of one band.
+type rateFlags struct {
+	*pflag.FlagSet
+	values [provider.Units]float64
+}
+
+const unsetRate = -1
+
+func newRateFlags() *rateFlags {
+	f := &rateFlags{FlagSet: pflag.NewFlagSet("", pflag.ContinueOnError)}
 	for name, unit := range priceUnits {
-		f.Float64Var(&each[unit], name, unset, "")
+		f.Float64Var(&f.values[unit], name, unsetRate, "")
 	}
-	bindSection(f, "tiers", &numberTable{&p.Tiers, "flex: 0.5"})
-	if err := decodeMapping(node, f); err != nil {
-		return p, err
+	return f
+}
+
+// given returns the rates that are set, if they are valid and have input and output.
+func (f *rateFlags) given() (rates map[provider.Unit]float64, valid bool) {
+	rates = map[provider.Unit]float64{}
+	for unit, n := range f.values {
+		switch unit := provider.Unit(unit); {
+		case n == unsetRate && unit != provider.Input && unit != provider.Output:
+		case !validPrice(n):
+			return nil, false
+		case unit == provider.WebSearch: // the file has the price of one
+			rates[unit] = n * 1e6
+		default:
+			rates[unit] = n
+		}
 	}
-	for tier := range p.Tiers {
+	return rates, true
+}
+
+// longPrompt is the band of a price above a prompt length.
+type longPrompt struct {
+	above int64
+	// rates is nil unless it is given.
+	rates map[provider.Unit]float64
+}
+
+func (l *longPrompt) decode(node *yaml.Node) error {
+	f := newRateFlags()
+	f.Int64Var(&l.above, "above", 0, "")
+	input.Flags(f.FlagSet)
+	if err := decodeMapping(node, f.FlagSet); err != nil {
+		return err
+	}
+	var valid bool
+	if l.rates, valid = f.given(); !valid || l.above < 1 {
+		return fmt.Errorf("line %d: long_prompt needs above, input and output, as in {above: 200000, input: 5, output: 22.5}", node.Line)
+	}
+	return nil
+}
+
+func decodePrice(model, node *yaml.Node) (billing.Price, error) {
+	var tiers map[string]float64
+	var long longPrompt
+	f := newRateFlags()
+	bindSection(f.FlagSet, "tiers", &numberTable{&tiers, "flex: 0.5"})
+	bindSection(f.FlagSet, "long-prompt", &long)
+	if err := decodeMapping(node, f.FlagSet); err != nil {
+		return nil, err
+	}
+	for tier := range tiers {
 		if provider.TierOf(tier) != tier {
-			return p, fmt.Errorf("line %d: the tier %.60q never applies; write it in lower case, and leave out the standard one", model.Line, tier)
+			return nil, fmt.Errorf("line %d: the tier %.60q never applies; write it in lower case, and leave out the standard one", model.Line, tier)
 		}
 	}
-	input := each[provider.Input]
-	defaults := map[provider.Unit]float64{
-		provider.CacheRead: input, provider.CacheWrite: input, provider.CacheWriteLong: min(max(2*input, each[provider.CacheWrite]), maxPrice),
-		provider.AudioInput: input, provider.AudioOutput: each[provider.Output], provider.WebSearch: 0,
+	rates, valid := f.given()
+	if !valid {
+		return nil, fmt.Errorf("line %d: %.60q needs input and output, as prices of a million tokens from 0 to %.0f", model.Line, model.Value, maxPrice)
 	}
-	for unit, price := range defaults {
-		if each[unit] == unset {
-			each[unit] = price
+	price := billing.Price{{Rates: billing.WithDefaults(rates)}}
+	if long.rates != nil {
+		price = append(price, billing.Band{Above: long.above, Rates: price[0].Rates.With(long.rates)})
+	}
+	for i := range price {
+		price[i].Tiers = map[string]billing.Rates{}
+		for tier, factor := range tiers {
+			price[i].Tiers[tier] = price[i].Rates.Times(factor)
 		}
 	}
-	if slices.ContainsFunc(each[:], func(n float64) bool { return !validPrice(n) }) {
-		return p, fmt.Errorf("line %d: %.60q needs input and output, as prices of a million tokens from 0 to %.0f", model.Line, model.Value, maxPrice)
-	}
-	each[provider.WebSearch] *= 1e6 // the file has the price of one
-	return p, nil
+	return price, nil
 }
 
 // SameButForPrices reports whether a proxy can go from one configuration to the other without a restart.
@@ -100,7 +155,7 @@ func (c Proxy) SameButForPrices(next Proxy) bool {
 	for _, cfg := range []*Proxy{&c, &next} {
 		cfg.Routes = slices.Clone(cfg.Routes)
 		for i := range cfg.Routes {
-			cfg.Routes[i].Prices, cfg.Routes[i].CallPrices = nil, nil
+			cfg.Routes[i].Prices, cfg.Routes[i].CallPrices, cfg.Routes[i].PricesFile = nil, nil, ""
 		}
 	}
 	return reflect.DeepEqual(c, next)

@@ -30,7 +30,7 @@ const (
 func defaultRoute() proxy.Route {
 	return proxy.Route{
 		Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute, DefaultMaxTokens: 16384,
-		TokenTime: 50 * time.Millisecond,
+		TokenTime: 50 * time.Millisecond, OnDisconnect: proxy.DisconnectAuto,
 	}
 }
 
@@ -51,10 +51,14 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.BoolVar(&r.CountReserved, "count-reserved", r.CountReserved, "make an OpenAI call cost at least its max_tokens, as in OpenAI's rate limit")
 	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens")
 	f.BoolVar(&r.RefuseUncounted, "refuse-uncounted", r.RefuseUncounted, "refuse calls whose tokens cannot be estimated, such as images and batches, unless call_prices has them")
+	f.StringVar(&r.PricesFile, "prices-file", r.PricesFile, "LiteLLM's model_prices_and_context_window.json, for the models that prices lacks")
+	f.StringVar(&r.PricesPrefix, "prices-prefix", r.PricesPrefix, "what that file has before the target's models, such as groq/")
+	f.StringVar(&r.OnDisconnect, "on-disconnect", r.OnDisconnect, "what becomes of a call whose caller leaves: finish, cancel, or auto to finish those that a provider bills anyway")
+	input.EnumFlag(f.Lookup("on-disconnect"), disconnectModes...)
 	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429, 503 or 529")
 	f.DurationVar(&r.TargetTimeout, "target-timeout", r.TargetTimeout, "longest time until the target's response begins, and between its pieces")
 	f.DurationVar(&r.FirstByteTarget, "first-byte-target", r.FirstByteTarget, "a later first token lowers the pool's adaptive limit, for servers that queue instead of refusing (default: off)")
-	f.DurationVar(&r.TokenTime, "token-time", r.TokenTime, "time per output token that a call without a stream may take beyond --first-byte-target")
+	f.DurationVar(&r.TokenTime, "token-time", r.TokenTime, "time per output token that a call without a stream may take beyond --first-byte-target; also estimates the output of a call that is cut off")
 	f.BoolVar(&r.FailOpen, "fail-open", r.FailOpen, "forward requests without a permit while the cluster is unavailable")
 	f.BoolVar(&r.Shares, "shares", r.Shares, "grant requests in process, without a slot, if all their buckets have share; not for calls that have keys or can use LLM tokens")
 	bindSection(f, "targets", &targetList{&r.Targets})
@@ -68,6 +72,7 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 		"models":           "take every model",
 		"categories":       "turn the category rules off",
 		"keys":             "turn the limits per key off",
+		"prices-file":      "leave models without a price",
 		"call-prices":      "make uncounted calls free",
 		"refuse-uncounted": "forward uncounted calls",
 		"count-reserved":   "ignore max_tokens",
@@ -156,9 +161,9 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 	between(wrong, at+"token_time", r.TokenTime, 0, time.Minute)
 	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 1, 10_000_000)
 	checkKeys(wrong, at, r.Keys)
-	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.RefuseUncounted ||
+	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.PricesFile != "" || r.RefuseUncounted ||
 		slices.ContainsFunc(r.Categories, func(c proxy.CategoryRule) bool { return c.Model != "" })) {
-		wrong.add(at+"provider", "is generic, which knows no models; use openai, anthropic or gemini with prices, call_prices, refuse_uncounted or a model rule")
+		wrong.add(at+"provider", "is generic, which knows no models; use openai, anthropic or gemini with prices, prices_file, call_prices, refuse_uncounted or a model rule")
 	}
 	for i, rule := range r.Categories {
 		key := fmt.Sprintf("%scategories[%d]", at, i)

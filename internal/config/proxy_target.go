@@ -8,10 +8,13 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/proxy"
 )
 
 const maxTargets, maxModels = 64, 1000
+
+var disconnectModes = []string{proxy.DisconnectAuto, proxy.DisconnectCancel, proxy.DisconnectFinish}
 
 type targetList struct{ into *[]proxy.Target }
 
@@ -25,9 +28,11 @@ func (l *targetList) decode(node *yaml.Node) error {
 		f := pflag.NewFlagSet("", pflag.ContinueOnError)
 		for name, field := range map[string]*string{
 			"url": &t.URL, "target-model": &t.Model, "provider-key-file": &t.ProviderKeyFile, "provider-key-header": &t.ProviderKeyHeader,
+			"prices-prefix": &t.PricesPrefix, "on-disconnect": &t.OnDisconnect,
 		} {
 			f.StringVar(field, name, "", "")
 		}
+		input.EnumFlag(f.Lookup("on-disconnect"), disconnectModes...)
 		f.IntVar(&t.Priority, "priority", 0, "")
 		refuseEmpty(f, map[string]string{"provider-key-file": "send the route's key to this target"})
 		return f
@@ -43,16 +48,24 @@ func checkTargets(wrong *problems, at string, r proxy.Route) {
 	case len(r.Targets) > maxTargets:
 		wrong.add(at+"targets", "has %d targets, the limit is %d", len(r.Targets), maxTargets)
 	}
+	checkDisconnect(wrong, at, r.OnDisconnect)
 	for i, t := range r.Targets {
 		key := fmt.Sprintf("%stargets[%d].", at, i)
 		if err := checkTarget(t.URL); err != nil {
 			wrong.add(key+"url", "%w", err)
 		}
+		checkDisconnect(wrong, key, t.OnDisconnect)
 		between(wrong, key+"priority", t.Priority, 0, 1000)
 		checkHeaderName(wrong, key+"provider_key_header", t.ProviderKeyHeader)
 	}
 	if r.Provider == "generic" && (len(r.Models) > 0 || slices.ContainsFunc(r.AllTargets(), func(t proxy.Target) bool { return t.Model != "" })) {
 		wrong.add(at+"provider", "is generic, which knows no models; use openai, anthropic or gemini with models or target_model")
+	}
+}
+
+func checkDisconnect(wrong *problems, at, mode string) {
+	if mode != "" && !slices.Contains(disconnectModes, mode) {
+		wrong.add(at+"on_disconnect", "is %.60q, must be one of %s", mode, strings.Join(disconnectModes, ", "))
 	}
 }
 

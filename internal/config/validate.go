@@ -46,7 +46,7 @@ func (c Config) Validate() error {
 	c.checkPorts(&wrong)
 	c.checkCluster(&wrong)
 	checkLog(&wrong, c.LogLevel, c.LogFormat)
-	c.checkTraces(&wrong)
+	checkTraces(&wrong, c.TracesEndpoint, c.TracesRatio)
 	if c.DrainDelay < 0 || c.DrainDelay > maxDrainDelay {
 		wrong.add("drain_delay", "is %s, must be from 0s to %s", c.DrainDelay, maxDrainDelay)
 	}
@@ -90,20 +90,20 @@ func checkShutdown(wrong *problems, timeout time.Duration) {
 }
 
 // checkTraces wants an address to which spans can be sent.
-func (c Config) checkTraces(wrong *problems) {
-	if !(c.TracesRatio >= 0 && c.TracesRatio <= 1) { // nor NaN
-		wrong.add("traces_ratio", "is %v, must be from 0 to 1", c.TracesRatio)
+func checkTraces(wrong *problems, endpoint string, ratio float64) {
+	if !(ratio >= 0 && ratio <= 1) { // nor NaN
+		wrong.add("traces_ratio", "is %v, must be from 0 to 1", ratio)
 	}
-	if c.TracesEndpoint == "" {
+	if endpoint == "" {
 		return
 	}
-	u, err := url.Parse(c.TracesEndpoint)
+	u, err := url.Parse(endpoint)
 	switch {
 	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Hostname() == "", u.User != nil,
 		u.Path != "" && u.Path != "/", u.RawQuery != "", u.Fragment != "":
 		wrong.add("traces_endpoint", "is not of the form http://host:port or https://host:port")
 	case u.Port() == "":
-		wrong.add("traces_endpoint", "%q has no port; the standard OTLP/gRPC port is 4317", c.TracesEndpoint)
+		wrong.add("traces_endpoint", "%q has no port; the standard OTLP/gRPC port is 4317", endpoint)
 	}
 }
 

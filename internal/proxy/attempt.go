@@ -16,6 +16,11 @@ type attempt struct {
 	// edited means that the request asks for usage, although its caller did not.
 	edited bool
 	sentAt time.Time
+	// delivery and inputKnown, which is closed once a stream has reported its input, are for linger.
+	delivery   delivery
+	inputKnown chan struct{}
+	// onInput is called with that input, unless it is nil.
+	onInput func(provider.Usage)
 
 	outcome outcome
 	// callerHadLeft is set with err, before the reply ends the request.
@@ -28,16 +33,24 @@ type attempt struct {
 	refusal provider.Refusal
 }
 
+func newAttempt(c *call, to *upstream, edited bool) *attempt {
+	a := &attempt{call: c, to: to, edited: edited}
+	if c.api.Streams {
+		a.inputKnown = make(chan struct{})
+	}
+	return a
+}
+
 // send returns once the response begins. cancel must end ctx.
 func (a *attempt) send(ctx context.Context, cancel func(), out outbound) {
 	if a.edited {
 		out.body = provider.AskForUsage(out.body)
 	}
 	a.sentAt = time.Now()
-	resp, written, err := sendOnce(ctx, a.to.transport, out.req, out.body)
+	resp, err := a.delivery.send(ctx, a.to.transport, out.req, out.body)
 	if err != nil {
 		a.err, a.callerHadLeft = err, out.req.Context().Err() != nil
-		a.outcome = outcomeOfError(err, written, a.callerHadLeft)
+		a.outcome = outcomeOfError(err, a.delivery.written.Load(), a.callerHadLeft)
 		return
 	}
 	a.open(resp, cancel)
@@ -48,7 +61,7 @@ func outcomeOfError(err error, written, callerLeft bool) outcome {
 	switch stopped := callerLeft || errors.Is(err, context.Canceled); {
 	case stopped && !written:
 		return withdrawn
-	case stopped:
+	case errors.Is(err, context.Canceled):
 		return cancelled
 	case !written && errors.Is(err, errNoConnection):
 		return unreachable
@@ -67,10 +80,19 @@ func (a *attempt) open(resp *http.Response, cancel func()) {
 		usage.OnError = hideAccount(resp.Header)
 	}
 	a.resp, a.body = resp, newResponseBody(usage, resp.Body, a.call.route.TargetTimeout, cancel)
+	if a.inputKnown != nil {
+		a.body.onInput = a.reportInput
+	}
 	if resp.StatusCode >= http.StatusBadRequest && a.call.api.Kind != provider.Plain {
 		if a.body.readStart(); usage.OnError != nil {
 			usage.OnError(a.body.start)
 		}
+	}
+}
+
+func (a *attempt) reportInput(input provider.Usage) {
+	if close(a.inputKnown); a.onInput != nil {
+		a.onInput(input)
 	}
 }
 

@@ -3,6 +3,8 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"math"
+	"net/http"
 	"strconv"
 
 	"github.com/admitd/admit/client"
@@ -18,16 +20,19 @@ import (
 type budgetTurn struct {
 	call *call
 	plan *plan
-	// reserved is nil until it is needed.
-	reserved billing.Costs
+	// target is the one whose price it reserves.
+	target int
+	// reserved is nil until it is needed. asked is what it last asked for.
+	reserved, asked billing.Costs
 	// leaveLine is set while the call asks for all that is left of a budget.
 	leaveLine func()
 }
 
 func (t *budgetTurn) reservation() billing.Costs {
 	if t.reserved == nil {
-		t.reserved = t.plan.bill.Reservation()
+		t.reserved = t.plan.bill.Reservation(t.target)
 	}
+	t.asked = t.reserved
 	return t.reserved
 }
 
@@ -80,16 +85,36 @@ func (t *budgetTurn) overBudget(ctx context.Context, shed *client.ShedError) *re
 }
 
 func spentRefusal(shed *client.ShedError, l *admitv1.Limit, b *admitv1.Bucket) *refusal {
-	amount := func(n int64) string {
-		if billing.Quantity(b.GetMeter()) == provider.MeterMoney {
-			return strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64)
-		}
-		return strconv.FormatInt(n, 10)
-	}
+	amount := func(n int64) string { return amountIn(b, n) }
 	r := shedRefusal(shed)
-	r.quota = true
+	r.quota, r.spentBudget = true, l.GetName()
 	r.message += fmt.Sprintf("; %s of %s is spent in %s", amount(l.GetUsed()-l.GetRefundable()), amount(l.GetCapacity()), l.GetName())
 	return r
+}
+
+// amountIn prints money in currency units.
+func amountIn(budget *admitv1.Bucket, n int64) string {
+	if billing.Quantity(budget.GetMeter()) == provider.MeterMoney {
+		return strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64)
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// describeBudget adds what was unspent before the call of the caller's own budget with the smallest part left.
+func describeBudget(h http.Header, p *client.Permit, meters *billing.Meters) {
+	lowest := math.Inf(1)
+	for _, l := range p.Limits() {
+		b, left := meters.Budgets[l.GetBucket()], l.GetRemaining()+l.GetRefundable()
+		if part := float64(left) / float64(l.GetCapacity()); b != nil && b.GetScope() != admitv1.Bucket_POOL && part < lowest {
+			lowest = part
+			setBudgetHeaders(h, b.GetName(), amountIn(b, left))
+		}
+	}
+}
+
+func setBudgetHeaders(h http.Header, name, left string) {
+	h.Set("Admit-Budget", name)
+	h.Set("Admit-Budget-Remaining", left)
 }
 
 // awaitLines waits behind the calls of higher lanes that must run alone. A new call waits behind those of its own lane too.

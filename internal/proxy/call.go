@@ -13,6 +13,7 @@ import (
 
 // call is what a caller asked for. The handler fills it in, and it does not change once an exchange has it.
 type call struct {
+	id string
 	in *http.Request
 	// url is the request's, without the route's path.
 	url     *url.URL
@@ -20,7 +21,7 @@ type call struct {
 	caller  caller
 
 	group routeGroup
-	// route is the first of the group until the body has been read.
+	// route is the first of the group until the body has been read, and nil if no route has the path.
 	route *route
 	// api is what the request asks of the target.
 	api  provider.Call
@@ -32,6 +33,11 @@ type call struct {
 }
 
 func (c *call) callerLeft() bool { return c.in.Context().Err() != nil }
+
+// abandonedBefore reports whether nobody is there to get a refusal. A body that is too slow ends the request's context too.
+func (c *call) abandonedBefore(refused *refusal) bool {
+	return c.callerLeft() && refused.status != http.StatusRequestTimeout
+}
 
 func (c *call) waitLeft() time.Duration {
 	if c.impatient {

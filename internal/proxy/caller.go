@@ -20,6 +20,8 @@ var keyHeaders = []string{"Authorization", "X-Api-Key", "Api-Key", "X-Goog-Api-K
 // caller is who a request is from.
 type caller struct {
 	tenant string
+	// keyName is the name of its API key, or empty.
+	keyName string
 	// pools and categories limit the caller's key.
 	pools, categories access.Scope
 }
@@ -31,7 +33,7 @@ func (h *handler) identify(req *http.Request, r *route) (caller, *refusal) {
 	} else if len(values) == 1 {
 		named = values[0]
 	}
-	permissions, refused := h.authenticate(req)
+	keyName, permissions, refused := h.authenticate(req)
 	if refused != nil {
 		return caller{}, refused
 	}
@@ -40,22 +42,22 @@ func (h *handler) identify(req *http.Request, r *route) (caller, *refusal) {
 	}
 	switch named = cmp.Or(named, r.Tenant); {
 	case named == "" && h.cfg.TenantHeader == "":
-		return caller{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key does not belong to exactly one tenant")
+		return caller{keyName: keyName}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key does not belong to exactly one tenant")
 	case named == "":
-		return caller{}, refuse(http.StatusBadRequest, "INVALID_FIELD", "the header %s must name the tenant", h.cfg.TenantHeader)
+		return caller{keyName: keyName}, refuse(http.StatusBadRequest, "INVALID_FIELD", "the header %s must name the tenant", h.cfg.TenantHeader)
 	case len(named) > maxTenantBytes:
-		return caller{}, refuse(http.StatusBadRequest, "INVALID_FIELD", "the tenant has %d bytes; at most %d are allowed", len(named), maxTenantBytes)
+		return caller{keyName: keyName}, refuse(http.StatusBadRequest, "INVALID_FIELD", "the tenant has %d bytes; at most %d are allowed", len(named), maxTenantBytes)
 	case !permissions.Tenants.Allows(named):
-		return caller{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not act for the tenant %q", named)
+		return caller{keyName: keyName}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not act for the tenant %q", named)
 	}
-	return caller{named, permissions.Pools, permissions.Categories}, nil
+	return caller{named, keyName, permissions.Pools, permissions.Categories}, nil
 }
 
-// authenticate returns what the request's key allows. Without a keys file, that is everything.
-func (h *handler) authenticate(req *http.Request) (access.Permissions, *refusal) {
+// authenticate returns the request's key and what that allows. Without a keys file, that is everything.
+func (h *handler) authenticate(req *http.Request) (keyName string, _ access.Permissions, _ *refusal) {
 	keys := h.credentials.Load().keys
 	if keys == nil {
-		return access.Permissions{}, h.checkNotABrowser(req)
+		return "", access.Permissions{}, h.checkNotABrowser(req)
 	}
 	for _, name := range keyHeaders {
 		key := req.Header.Get(name)
@@ -68,14 +70,14 @@ func (h *handler) authenticate(req *http.Request) (access.Permissions, *refusal)
 		switch e := keys.Token(key); {
 		case e == nil || !e.Active(time.Now()):
 		case e.Permissions.IsAdmin():
-			return access.Permissions{}, nil
+			return e.Name, access.Permissions{}, nil
 		case e.Permissions.Role == access.Worker || e.Permissions.Role == access.Dispatcher:
-			return *e.Permissions, nil
+			return e.Name, *e.Permissions, nil
 		default:
-			return access.Permissions{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "an API key needs the role worker or dispatcher")
+			return e.Name, access.Permissions{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "an API key needs the role worker or dispatcher")
 		}
 	}
-	return access.Permissions{}, refuse(http.StatusUnauthorized, "UNAUTHENTICATED", "the API key is missing, unknown or expired")
+	return "", access.Permissions{}, refuse(http.StatusUnauthorized, "UNAUTHENTICATED", "the API key is missing, unknown or expired")
 }
 
 // checkNotABrowser keeps a web page on this machine from spending the provider's key through a

@@ -1,10 +1,13 @@
 package proxy
 
 import (
+	"context"
+	"maps"
 	"time"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // charge reports what the last attempt under a permit has cost, and whether it was late.
@@ -20,35 +23,39 @@ func (x *exchange) charge(p *client.Permit, a *attempt) {
 	case unknown:
 		if !x.api.Generates() && !a.callerHadLeft {
 			x.waive(p)
-		} else if x.api.Streams { // any other call keeps its reservation, since providers finish it and bill it in full
-			x.settle(p, x.api.Expected())
+			return
 		}
+		guess := x.api.Expected()
+		guess.Usage[provider.Output] = a.unseenOutput()
+		x.settle(p, a, guess)
 	case notStarted:
 	}
 }
 
 func (x *exchange) chargeResponse(p *client.Permit, a *attempt) {
-	report, billed := a.body.usage.Report(a.body.abandoned())
+	report, billed := a.body.usage.Report(a.body.abandoned(), a.unseenOutput())
 	if !billed || a.body.broken() && !x.api.Generates() {
 		x.waive(p)
 		return
 	}
 	x.checkFirstByte(p, a, a.body.acceptedAt, report)
-	if a.body.abandoned() && x.api.Kind == provider.Counted && !x.api.Streams && !report.Reported {
-		return // it keeps its reservation
-	}
-	if x.settle(p, report); x.api.Kind == provider.Uncounted && !report.Reported {
-		x.route.noteUncounted(x.caller.tenant, x.in.Method, x.url.Path, x.plan.bill.HasCallPrice())
+	if x.settle(p, a, report); x.api.Kind == provider.Uncounted && !report.Reported {
+		x.route.noteUncounted(x.caller.tenant, x.in.Method, x.url.Path, x.plan.bill.HasCallPrice(a.to.index))
 	}
 }
 
-func (x *exchange) settle(p *client.Permit, r provider.Report) {
-	if x.api.Kind != provider.Plain {
-		cost, meters := x.plan.bill.Of(r).Split()
-		p.SetActualCost(cost)
-		p.SetActualCosts(meters)
-		x.route.metrics.used(r.Total())
+func (x *exchange) settle(p *client.Permit, a *attempt, r provider.Report) {
+	if x.api.Kind == provider.Plain {
+		return
 	}
+	money := x.plan.bill.Money(a.to.index, r)
+	cost, meters := x.plan.bill.Costs(r.Total(), money).Split()
+	p.SetActualCost(cost)
+	if p.SetActualCosts(meters); r.Estimated {
+		p.SetEstimated()
+	}
+	x.route.metrics.used(r.Total())
+	x.record.charged(r, money)
 }
 
 // waive refunds the budgets. Rate limits and fairness count the estimate.
@@ -56,5 +63,23 @@ func (x *exchange) waive(p *client.Permit) {
 	p.SetUnbilled()
 	if cost, differs := x.plan.bill.Unbilled(); differs {
 		p.SetActualCost(cost)
+	}
+}
+
+// lowering returns what lowers the permit's reservation once a stream has reported its input, or nil. Any goroutine may call it.
+func (x *exchange) lowering(ctx context.Context, p *client.Permit, target int) func(provider.Usage) {
+	if !x.api.Streams || p.State != admitv1.PermitState_PERMIT_STATE_LIVE {
+		return nil
+	}
+	bill, reserved, route, running := x.plan.bill, x.turn.asked, x.route, &x.handler.exchanges
+	return func(input provider.Usage) {
+		lower := bill.Lowered(target, input)
+		if maps.DeleteFunc(lower, func(meter string, n int64) bool { return n >= reserved[meter] }); len(lower) == 0 {
+			return
+		}
+		running.Go(func() {
+			cost, meters := lower.Split()
+			_ = route.pool.client.LowerCosts(ctx, p.Token, cost, meters) // the release settles in any case
+		})
 	}
 }

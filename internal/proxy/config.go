@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
@@ -36,6 +36,12 @@ type Config struct {
 	MaxBodyBytes, MaxBufferBytes int
 	MaxRequests, MaxWaiting      int
 
+	// LogCalls logs each call at level info, instead of debug.
+	LogCalls bool
+	// TracesEndpoint, unless empty, is the OTLP collector that gets a span for TracesRatio of the calls.
+	TracesEndpoint string
+	TracesRatio    float64
+
 	DrainDelay, ShutdownTimeout time.Duration
 }
 
@@ -62,8 +68,10 @@ type Route struct {
 	Categories     []CategoryRule
 	Keys           []KeySource
 	// Prices are by model pattern. CallPrices are for uncounted calls, by pattern of the model or the path.
-	Prices     map[string]provider.Price
+	Prices     map[string]billing.Price
 	CallPrices map[string]float64
+	// PricesFile is in LiteLLM's format. PricesPrefix and OnDisconnect are the targets' defaults.
+	PricesFile, PricesPrefix, OnDisconnect string
 	// RefuseUncounted refuses the uncounted calls that CallPrices lack.
 	RefuseUncounted bool
 	// DefaultMaxTokens is the output that budgets reserve for a call without max_tokens.
@@ -89,6 +97,10 @@ type Target struct {
 	ProviderKeyFile, ProviderKeyHeader string
 	// Priority 0 is the highest. A lower one gets the calls that no higher one can take.
 	Priority int
+	// PricesPrefix is what the price file has before the names of its models, such as "groq/".
+	PricesPrefix string
+	// OnDisconnect says what becomes of a call whose caller has left.
+	OnDisconnect string
 }
 
 // AllTargets returns the route's targets, with its defaults.
@@ -99,7 +111,10 @@ func (r *Route) AllTargets() []Target {
 	}
 	for i := range all {
 		t := &all[i]
-		t.Model = cmp.Or(t.Model, r.TargetModel)
+		t.Model, t.OnDisconnect = cmp.Or(t.Model, r.TargetModel), cmp.Or(t.OnDisconnect, r.OnDisconnect, DisconnectAuto)
+		if t.PricesPrefix = cmp.Or(t.PricesPrefix, r.PricesPrefix); t.PricesPrefix == "" && r.Provider == "gemini" {
+			t.PricesPrefix = "gemini/" // without it, the file has Vertex AI's prices
+		}
 		t.ProviderKeyFile, t.ProviderKeyHeader = cmp.Or(t.ProviderKeyFile, r.ProviderKeyFile), cmp.Or(t.ProviderKeyHeader, r.ProviderKeyHeader)
 	}
 	return all

@@ -26,41 +26,54 @@ type handler struct {
 	credentials atomic.Pointer[credentials]
 	// unrouted counts the requests that have no route.
 	unrouted routeMetrics
+	recorder recorder
 
 	requests, waiting, buffered *fairlimit.Limit
-	// draining ends when the proxy begins to stop.
-	draining context.Context
+	// draining ends when the proxy begins to stop, and cutOff when its responses have had their time.
+	draining, cutOff context.Context
 	// exchanges outlive their requests by the release of a permit.
 	exchanges sync.WaitGroup
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	for _, g := range h.groups {
-		if rest := g[0].strip(req.URL); rest != nil {
-			c := &call{in: req, url: rest, arrived: time.Now(), group: g, route: g[0]}
-			if refused := h.serve(w, c); refused != nil {
-				c.refuse(w, refused)
-			}
-			return
-		}
+	c := &call{id: newRequestID(), in: req, arrived: time.Now()}
+	if refused := h.serve(w, c); refused != nil {
+		var r record
+		r.refused(c, refused)
+		h.refuse(w, c, refused)
+		h.recorder.write(c, &r)
 	}
-	refused := refuse(http.StatusNotFound, "NO_ROUTE", "no route has the path %.200q", req.URL.Path)
-	h.unrouted.refused(refused)
-	refused.write(w, provider.Named(""))
 }
 
-func (c *call) refuse(w http.ResponseWriter, refused *refusal) {
-	if c.callerLeft() && refused.status != http.StatusRequestTimeout {
-		c.route.metrics.abandoned.Inc()
+func (h *handler) findRoute(c *call) *refusal {
+	for _, g := range h.groups {
+		if c.url = g[0].strip(c.in.URL); c.url != nil {
+			c.group, c.route = g, g[0]
+			return nil
+		}
+	}
+	return refuse(http.StatusNotFound, "NO_ROUTE", "no route has the path %.200q", c.in.URL.Path)
+}
+
+func (h *handler) refuse(w http.ResponseWriter, c *call, refused *refusal) {
+	metrics, format := &h.unrouted, provider.Named("")
+	if c.route != nil {
+		metrics, format = &c.route.metrics, c.route.provider
+	}
+	if c.abandonedBefore(refused) {
+		metrics.abandoned.Inc()
 		return
 	}
-	c.route.metrics.refused(refused)
-	c.route.log.Debug("refused a request", "tenant", c.caller.tenant, "status", refused.status, "reason", refused.reason)
-	refused.write(w, c.route.provider)
+	metrics.refused(refused)
+	c.describe(w.Header(), time.Since(c.arrived))
+	refused.write(w, format)
 }
 
 // serve checks a request and forwards it, or returns why not.
 func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
+	if refused := h.findRoute(c); refused != nil {
+		return refused
+	}
 	if c.caller, refused = h.identify(c.in, c.route); refused != nil {
 		return refused
 	}
@@ -101,13 +114,20 @@ func (f transportFunc) RoundTrip(req *http.Request) (*http.Response, error) { re
 
 // forward lets httputil.ReverseProxy take care of HTTP, with the exchange as its transport.
 func (h *handler) forward(w http.ResponseWriter, c *call, x *exchange, answered func()) {
+	started := false
+	defer func() {
+		if started && c.callerLeft() { // the call counts against max_requests, and a stop waits for it
+			<-x.done
+		}
+	}()
 	reverse := httputil.ReverseProxy{
 		Rewrite: func(pr *httputil.ProxyRequest) { h.rewrite(c, pr.Out) }, BufferPool: copyBuffers, ErrorLog: discardLog,
 		Transport: transportFunc(func(out *http.Request) (*http.Response, error) {
 			defer answered()
+			started = true
 			return x.start(out)
 		}),
-		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { c.refuse(w, c.route.refusalOf(err)) },
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { h.refuse(w, c, c.route.refusalOf(err)) },
 	}
 	if c.listsModels {
 		reverse.ModifyResponse = func(resp *http.Response) error { return h.filterModels(c, resp) }

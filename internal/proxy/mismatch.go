@@ -13,11 +13,13 @@ import (
 func (w *poolWatcher) warnOfMismatch() {
 	p, routes := cmp.Or(w.last.Load(), unknownPool), w.routes
 	for _, r := range routes {
-		switch {
+		switch prices := &r.terms.Load().Prices; {
 		case r.generic() && slices.ContainsFunc(billing.Quantities, p.counts):
 			r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai, anthropic or gemini")
-		case p.counts(provider.MeterMoney) && len(r.terms.Load().Prices.Tokens) == 0:
-			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices to the configuration file")
+		case p.counts(provider.MeterMoney) && len(prices.Tokens)+len(prices.File) == 0:
+			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices or prices_file")
+		case len(prices.Tokens)+len(prices.File) > 0:
+			r.warnOfUnpricedTargets(prices)
 		}
 		switch adaptive := slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return b.GetAdaptive() != nil }); {
 		case adaptive && r.FirstByteTarget == 0 && !r.generic():
@@ -43,6 +45,16 @@ func (w *poolWatcher) warnOfMismatch() {
 				fix = "give that the meter " + provider.MeterTotal
 			}
 			log.Warn("concurrent calls can exceed this budget, because it shares its meter with a rate limit; "+fix, "rate_limit", rate)
+		}
+	}
+}
+
+// warnOfUnpricedTargets is for a route with several models, of which one could be billed at another's price.
+func (r *route) warnOfUnpricedTargets(prices *billing.Prices) {
+	for _, u := range r.upstreams {
+		differs := slices.ContainsFunc(r.upstreams, func(o *upstream) bool { return o.Model != u.Model })
+		if differs && u.Model != "" && prices.Own(u.Model, u.PricesPrefix) == nil {
+			r.log.Warn("the target's model has no price, so its calls are priced by the caller's name for it; add it to prices", "target", u.index, "model", u.Model)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (h *handler) usableModels(c *call, r *route) func(model string) bool {
 
 // on returns a new call for the same request on a route of its group. It does not wait for a target.
 func (c *call) on(r *route) *call {
-	return &call{in: c.in, url: c.url, arrived: time.Now(), caller: c.caller, group: c.group, route: r, impatient: true}
+	return &call{id: c.id, in: c.in, url: c.url, arrived: time.Now(), caller: c.caller, group: c.group, route: r, impatient: true}
 }
 
 // filterModels edits the list of a lone route's target.
@@ -87,6 +87,8 @@ func (h *handler) listModels(w http.ResponseWriter, c *call, name string) *refus
 		}
 		body = provider.ModelInfo(c.route.Provider, name)
 	}
+	c.describe(w.Header(), 0)
+	defer h.recorder.write(c, &record{status: http.StatusOK})
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = w.Write(body) // the caller may have left
 	return nil

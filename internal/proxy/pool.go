@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -59,17 +60,28 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	return p
 }
 
-// categoryOf returns the category with a model's name, or the longest that is a prefix of it up to a dash, as for a dated
-// version. A fine-tuned model without one has its base model's.
-func (p *pool) categoryOf(model string) (category string) {
-	for _, name := range []string{model, baseModel(model)} {
+// categoryOf returns the category with a model's name in any of its spellings, or else the longest that is a prefix of one
+// up to a dash. A fine-tuned model without one has its base model's.
+func (p *pool) categoryOf(model string) string {
+	if p.limits[model] != nil {
+		return model
+	} else if len(p.limits) == 1 { // it has no categories
+		return ""
+	}
+	names := append(provider.Spellings(model), baseModel(model))
+	if i := slices.IndexFunc(names, func(name string) bool { return p.limits[name] != nil }); i >= 0 {
+		return names[i]
+	}
+	for _, name := range names {
 		name = name[:min(len(name), maxTenantBytes)]
 		for p.limits[name] == nil {
 			name = name[:max(strings.LastIndexByte(name, '-'), 0)]
 		}
-		category = cmp.Or(category, name)
+		if name != "" {
+			return name
+		}
 	}
-	return category
+	return ""
 }
 
 func baseModel(model string) string {
@@ -83,8 +95,10 @@ var versionSuffix = regexp.MustCompile(`^(-\d+)*(-latest)?$`)
 
 // isVersionOf is false for another model of the family, such as gpt-4o-mini in gpt-4o.
 func isVersionOf(model, category string) bool {
-	suffix, found := strings.CutPrefix(baseModel(model), category)
-	return category != "" && (model == category || found && versionSuffix.MatchString(suffix))
+	return category != "" && (model == category || slices.ContainsFunc(provider.Spellings(baseModel(model)), func(name string) bool {
+		suffix, found := strings.CutPrefix(name, category)
+		return found && versionSuffix.MatchString(suffix)
+	}))
 }
 
 // unknownPool stands in for a policy that could not be read.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,8 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/client/middleware"
+	"github.com/admitd/admit/internal/buildinfo"
+	"github.com/admitd/admit/internal/node/tracing"
 	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/targets"
@@ -51,15 +54,18 @@ type Proxy struct {
 	server, metricsServer     *http.Server
 	failures                  chan error
 
-	stopping   atomic.Bool
-	drain      context.CancelFunc
-	background sync.WaitGroup
+	stopping      atomic.Bool
+	drain, cutOff context.CancelFunc
+	background    sync.WaitGroup
 	// reloadFailure is the last error of a reload, so that it is logged once.
 	reloadFailure atomic.Value
 }
 
 // Check reports whether the files that cfg names can be used.
 func Check(cfg Config) error {
+	if _, err := loadPriceFiles(cfg.Routes); err != nil {
+		return err
+	}
 	if _, err := loadCredentials(&cfg); err != nil || len(cfg.Cluster) == 0 {
 		return err
 	}
@@ -99,6 +105,12 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) 
 		return err
 	}
 	defer p.drain()
+	defer p.cutOff()
+	stopTracing, err := p.startTracing(reg)
+	if err != nil {
+		return err
+	}
+	defer stopTracing()
 	if err := p.readPools(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -147,6 +159,13 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 		return err
 	}
 	h.credentials.Store(secrets)
+	prices, err := loadPriceFiles(cfg.Routes)
+	if err != nil {
+		return err
+	}
+	if h.recorder = (recorder{log: p.log, level: slog.LevelDebug}); cfg.LogCalls {
+		h.recorder.level = slog.LevelInfo
+	}
 	for _, r := range cfg.Routes {
 		upstreams, priorities, err := newUpstreams(&r)
 		if err != nil {
@@ -164,17 +183,40 @@ func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
 			log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
 		}
 		served := &route{
-			Route: r, upstreams: upstreams, targets: targets.NewSet(priorities), provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
+			Route: r, name: r.Name(), upstreams: upstreams, targets: targets.NewSet(priorities), provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
 			limiter: middleware.NewLimiter(p.client, opts...), metrics: newRouteMetrics(reg, r.Name(), stats),
 		}
 		registerTargets(reg, served)
-		served.setPrices(&r)
+		served.setPrices(&r, prices[r.PricesFile])
 		h.routes, served.pool.routes = append(h.routes, served), append(served.pool.routes, served)
 	}
 	h.groups = groupRoutes(h.routes)
 	h.draining, p.drain = context.WithCancel(context.Background())
+	h.cutOff, p.cutOff = context.WithCancel(context.Background())
 	p.handler = h
 	return nil
+}
+
+// startTracing returns a function that sends the last spans.
+func (p *Proxy) startTracing(reg prometheus.Registerer) (stop func(), err error) {
+	if p.cfg.TracesEndpoint == "" {
+		return func() {}, nil
+	}
+	metrics := tracing.NewMetrics()
+	reg.MustRegister(metrics.Collector())
+	host, _ := os.Hostname() // it only tells proxies apart
+	spans, err := tracing.New(tracing.Options{
+		Endpoint: p.cfg.TracesEndpoint, Ratio: p.cfg.TracesRatio, NodeID: host, Version: buildinfo.String(),
+	}, p.log, metrics)
+	if err != nil {
+		return nil, fmt.Errorf("traces_endpoint: %w", err)
+	}
+	p.handler.recorder.tracer = spans.Tracer("github.com/admitd/admit/internal/proxy")
+	return func() {
+		if err := spans.Close(context.Background()); err != nil {
+			p.log.Warn("some traces were lost", "error", err)
+		}
+	}, nil
 }
 
 // readPools reads each pool's policy once, and returns the errors that waiting does not end.
@@ -280,15 +322,21 @@ func (p *Proxy) Reload() {
 }
 
 // SetPrices gives each route the prices of the one with its name, for the calls that arrive from now on.
-func (p *Proxy) SetPrices(routes []Route) {
+// If a price file is bad, it changes nothing.
+func (p *Proxy) SetPrices(routes []Route) error {
+	files, err := loadPriceFiles(routes)
+	if err != nil {
+		return err
+	}
 	for _, r := range p.handler.routes {
 		if i := slices.IndexFunc(routes, func(next Route) bool { return next.Name() == r.Name() }); i >= 0 {
-			r.setPrices(&routes[i])
+			r.setPrices(&routes[i], files[routes[i].PricesFile])
 		}
 	}
 	for _, w := range p.pools {
 		w.warnOfMismatch()
 	}
+	return nil
 }
 
 // stop refuses the waiting requests, lets the running ones finish and releases their permits.
@@ -303,6 +351,7 @@ func (p *Proxy) stop() {
 		p.log.Warn("cutting off the responses that outlasted shutdown_timeout")
 		_ = p.server.Close() // Shutdown has closed the listener
 	}
+	p.cutOff()
 	giveUp := time.AfterFunc(releaseTimeout, func() { _ = p.client.Close() })
 	p.handler.exchanges.Wait()
 	giveUp.Stop()

@@ -29,8 +29,9 @@ type refusal struct {
 	reason, message string
 	// retryAfter is 0 if waiting does not help, or nobody knows.
 	retryAfter time.Duration
-	// quota means that a budget is spent.
-	quota bool
+	// quota means that a budget is spent, which spentBudget may name.
+	quota       bool
+	spentBudget string
 }
 
 func (r *refusal) Error() string { return r.message }
@@ -52,6 +53,9 @@ func (r *refusal) write(w http.ResponseWriter, p provider.Provider) {
 	h.Set("Admit-Reason", r.reason)
 	if r.retryAfter > 0 {
 		h.Set("Retry-After", strconv.FormatFloat(math.Ceil(r.retryAfter.Seconds()), 'f', 0, 64))
+	}
+	if r.spentBudget != "" {
+		setBudgetHeaders(h, r.spentBudget, "0")
 	}
 	if r.status == http.StatusUnauthorized {
 		h.Set("WWW-Authenticate", "Bearer")

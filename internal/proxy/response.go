@@ -23,6 +23,8 @@ type responseBody struct {
 	// accepted is called once the provider has begun the work, at acceptedAt.
 	accepted   func()
 	acceptedAt time.Time
+	// onInput is called once a stream has reported its input.
+	onInput func(provider.Usage)
 	// silence cancels the call, and sets stalled, if a read takes longer than timeout.
 	silence *time.Timer
 	timeout time.Duration
@@ -58,6 +60,12 @@ func (b *responseBody) readTarget(p []byte) (n int, err error) {
 	if b.accepted != nil && b.usage.Accepted() {
 		b.accepted()
 		b.accepted, b.acceptedAt = nil, time.Now()
+	}
+	if b.onInput != nil {
+		if input, known := b.usage.Input(); known {
+			b.onInput(input)
+			b.onInput = nil
+		}
 	}
 	return n, b.err
 }

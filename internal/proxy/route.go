@@ -24,6 +24,7 @@ import (
 // route is a Route in service.
 type route struct {
 	Route
+	name string
 	// upstreams and targets have the same order.
 	upstreams []*upstream
 	targets   *targets.Set
@@ -41,11 +42,16 @@ type route struct {
 	uncountedMinute atomic.Int64
 }
 
-func (r *route) setPrices(from *Route) {
-	r.terms.Store(&billing.Terms{
-		Provider: r.provider, Prices: billing.Prices{Tokens: from.Prices, Calls: from.CallPrices},
+// setPrices takes the prices of a route's new configuration, and those of its price file.
+func (r *route) setPrices(from *Route, file map[string]billing.Price) {
+	terms := &billing.Terms{
+		Provider: r.provider, Prices: billing.Prices{Tokens: from.Prices, File: file, Calls: from.CallPrices},
 		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted,
-	})
+	}
+	for _, u := range r.upstreams {
+		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix})
+	}
+	r.terms.Store(terms)
 }
 
 // permitsAfter429 is how long requests take permits after a 429. Only the release of a permit can pause a bucket.

@@ -15,9 +15,6 @@ import (
 // This file is the proxy's one loop: wait for a permit, attempt, and then answer, move on or wait again.
 // The rules in outcome.go say which.
 
-// usageGrace is how long a call outlives its caller. Many leave between the last text and the usage.
-const usageGrace = time.Second
-
 // exchange is the state of that loop for one call. One goroutine owns it, and gives the handler's one reply.
 type exchange struct {
 	*call
@@ -29,15 +26,18 @@ type exchange struct {
 	// unedited has the targets that may have rejected the request for usage, as bits.
 	unedited   uint64
 	lateGrants int
+	record     record
 
 	writer  http.ResponseWriter
 	replies chan reply
+	// done is closed when the call is over, and its permit released.
+	done chan struct{}
 }
 
-// reply has a response or an error.
+// reply has one of the two.
 type reply struct {
-	resp *http.Response
-	err  error
+	resp    *http.Response
+	refused *refusal
 }
 
 // step is how a turn of the loop ends.
@@ -49,15 +49,25 @@ const (
 )
 
 func (h *handler) newExchange(w http.ResponseWriter, c *call, p *plan, body []byte) *exchange {
-	x := &exchange{call: c, handler: h, out: outbound{body: body}, search: c.route.targets.Search(c.caller.tenant, p.scope), writer: w}
+	x := &exchange{call: c, handler: h, out: outbound{body: body}, search: c.route.targets.Search(c.caller.tenant, p.scope), writer: w, done: make(chan struct{})}
 	x.follow(p)
 	return x
 }
 
 func (x *exchange) follow(p *plan) {
 	x.turn.end()
-	x.plan, x.search.Scope, x.turn = p, p.scope, budgetTurn{call: x.call, plan: p}
+	x.plan, x.search.Scope = p, p.scope
+	x.search.Restart()
+	x.reserveFor(x.search.Likely())
 }
+
+// reserveFor makes the next permit reserve a target's price.
+func (x *exchange) reserveFor(target int) {
+	x.turn = budgetTurn{call: x.call, plan: x.plan, target: target}
+}
+
+// affords reports whether the permit's reservation covers a target.
+func (x *exchange) affords(target int) bool { return !x.plan.bill.Dearer(target, x.turn.target) }
 
 // start returns the target's response, under a permit that lasts until the body is closed.
 // Another goroutine holds the permit, so that the caller does not wait for its release.
@@ -66,7 +76,10 @@ func (x *exchange) start(out *http.Request) (*http.Response, error) {
 	x.out.req, x.replies = out, replies
 	x.handler.exchanges.Go(x.run)
 	r := <-replies
-	return r.resp, r.err
+	if r.refused != nil {
+		return nil, r.refused
+	}
+	return r.resp, nil
 }
 
 func (x *exchange) run() {
@@ -74,12 +87,21 @@ func (x *exchange) run() {
 		first = false
 	}
 	x.turn.end()
+	x.handler.recorder.write(x.call, &x.record)
+	close(x.done)
 }
 
-func (x *exchange) reply(resp *http.Response, err error) step {
+func (x *exchange) reply(r reply) step {
 	x.out.body = nil // a stream must not keep it
-	x.replies <- reply{resp, err}
+	x.replies <- r
 	return answered
+}
+
+// fail answers with an error of the proxy's own.
+func (x *exchange) fail(err error) step {
+	refused := x.route.refusalOf(err)
+	x.record.refused(x.call, refused)
+	return x.reply(reply{refused: refused})
 }
 
 // takeTurn waits for one permit, and uses it.
@@ -93,7 +115,7 @@ func (x *exchange) takeTurn(first bool) (then step) {
 		granted = true
 		x.route.metrics.waiting.Dec()
 		if x.turn.end(); !stillServing() {
-			then = x.reply(nil, shuttingDown())
+			then = x.fail(shuttingDown())
 			return client.NotStarted{}
 		}
 		then, release = x.usePermit(ctx, p)
@@ -105,9 +127,9 @@ func (x *exchange) takeTurn(first bool) (then step) {
 	x.route.metrics.waiting.Dec()
 	switch {
 	case !stillServing():
-		return x.reply(nil, shuttingDown())
+		return x.fail(shuttingDown())
 	case refused != nil:
-		return x.reply(nil, refused)
+		return x.fail(refused)
 	}
 	return askAgain
 }
@@ -125,53 +147,54 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 	}
 	ctx, sent, err := x.pace(ctx)
 	if err != nil {
-		return x.reply(nil, err), client.NotStarted{}
+		return x.fail(err), client.NotStarted{}
 	}
 	defer sent()
 	x.route.metrics.running.Inc()
 	defer x.route.metrics.running.Dec()
 
 	x.search.Restart()
-	target, found := x.search.Next()
-	if !found {
-		return askAgain, client.NotStarted{}
-	}
-	for {
-		a, end := x.attempt(ctx, target)
+	target, taken := x.search.Next(x.affords)
+	for release = (client.NotStarted{}); taken; {
+		a, end := x.attempt(ctx, p, target)
 		if rules[a.outcome].charge != notStarted {
 			sent()
 		}
 		pause := x.learn(p, a)
-		if target, found = x.nextTarget(a); !found {
+		if target, taken = x.nextTarget(a); target == targets.None {
 			defer end()
 			return x.conclude(p, a, pause)
 		}
+		if x.route.metrics.moved.Inc(); !taken {
+			x.charge(p, a)
+			release = x.release(a, 0)
+		}
 		end()
-		x.route.metrics.moved.Inc()
 	}
+	if target != targets.None { // it costs more than the permit has reserved
+		x.reserveFor(target)
+	}
+	return askAgain, release
 }
 
 // attempt calls a target that the search has returned. The caller must call end.
-func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end func()) {
-	to := x.route.upstreams[target]
-	a = &attempt{call: x.call, to: to, edited: x.api.OmitsUsage && x.unedited>>target&1 == 0 && to.streamOptions.usable(x.plan.scope.Model)}
+func (x *exchange) attempt(permit context.Context, p *client.Permit, target int) (a *attempt, end func()) {
+	to, bill := x.route.upstreams[target], x.plan.bill
+	a = newAttempt(x.call, to, x.api.OmitsUsage && x.unedited>>target&1 == 0 && to.streamOptions.usable(x.plan.scope.Model))
 	ctx, cancel := context.WithCancel(context.WithoutCancel(permit))
-	stopWatching := context.AfterFunc(permit, func() { time.AfterFunc(x.grace(), cancel) })
+	stopWatching := context.AfterFunc(permit, func() {
+		a.linger(ctx, x.handler.cutOff, bill.Free(target))
+		cancel()
+	})
+	a.onInput = x.lowering(ctx, p, target)
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
 	return a, func() {
 		a.close()
 		stopWatching()
 		cancel()
 		x.route.targets.Done(target)
+		x.record.attempted(a)
 	}
-}
-
-// grace is 0 for a lost permit.
-func (c *call) grace() time.Duration {
-	if c.api.Generates() && c.callerLeft() {
-		return usageGrace
-	}
-	return 0
 }
 
 // watchConnection ends a probe as soon as it has a connection, since its response can take minutes.
@@ -186,12 +209,12 @@ func (r *route) watchConnection(ctx context.Context, target int) context.Context
 	}})
 }
 
-// nextTarget returns where the call moves after an attempt, if it does.
-func (x *exchange) nextTarget(a *attempt) (target int, found bool) {
+// nextTarget is Search.Next for a call that may move after an attempt.
+func (x *exchange) nextTarget(a *attempt) (target int, taken bool) {
 	if rules[a.outcome].next&move == 0 || x.out.req.Context().Err() != nil {
-		return 0, false
+		return targets.None, false
 	}
-	return x.search.Next()
+	return x.search.Next(x.affords)
 }
 
 // conclude ends a permit after its last attempt: it answers the caller unless the call can wait, and settles.
@@ -200,11 +223,11 @@ func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (
 	case rules[a.outcome].next&wait != 0 && x.canWait(a):
 		then = askAgain
 	case a.outcome == unreachable && x.probesTargets():
-		then = x.reply(nil, targetsDown(x.route.targets.DownFor()))
+		then = x.fail(targetsDown(x.route.targets.DownFor()))
 	case a.err != nil:
-		then = x.reply(nil, a.err)
+		then = x.fail(a.err)
 	default:
-		if then = x.relay(a); a.finish() {
+		if then = x.relay(p, a); a.finish() {
 			pause = x.blame(p, a)
 		}
 	}
@@ -229,14 +252,17 @@ func (x *exchange) canWait(a *attempt) bool {
 }
 
 // relay passes a response to the caller, and returns when the caller has closed it.
-func (x *exchange) relay(a *attempt) step {
-	waited := a.sentAt.Sub(x.arrived)
-	x.route.metrics.forwarded(a.resp.StatusCode, waited)
-	x.route.log.Debug("forwarded a request", "tenant", x.caller.tenant, "category", x.plan.category, "status", a.resp.StatusCode, "waited", waited)
+func (x *exchange) relay(p *client.Permit, a *attempt) step {
+	x.record.answered(x.call, a)
+	if x.route.metrics.forwarded(a.resp.StatusCode, x.record.waited); x.callerLeft() {
+		x.route.metrics.abandoned.Inc()
+	}
 	a.body.caller = http.NewResponseController(x.writer)
 	a.body.accepted = func() { x.search.Accepted(a.to.index) }
 	a.resp.Body, a.resp.Header = a.body, a.resp.Header.Clone()
-	then := x.reply(a.resp, nil)
+	x.describe(a.resp.Header, x.record.waited)
+	describeBudget(a.resp.Header, p, x.plan.limits.meters)
+	then := x.reply(reply{resp: a.resp})
 	<-a.body.closed
 	return then
 }

@@ -67,9 +67,8 @@ func vetoResend(req *http.Request) (*url.URL, error) {
 	return http.ProxyFromEnvironment(req)
 }
 
-// sendOnce sends a request with that body, and reports whether any of it may have reached the target.
-func sendOnce(ctx context.Context, t *http.Transport, req *http.Request, body []byte) (resp *http.Response, written bool, err error) {
-	d := new(delivery)
+// send sends a request with that body, once. written then says whether any of it may have reached the target.
+func (d *delivery) send(ctx context.Context, t *http.Transport, req *http.Request, body []byte) (resp *http.Response, err error) {
 	req = req.WithContext(httptrace.WithClientTrace(context.WithValue(ctx, deliveryKey{}, d), &httptrace.ClientTrace{
 		GetConn: func(string) { d.connecting.Store(true) },
 		GotConn: func(info httptrace.GotConnInfo) {
@@ -91,7 +90,7 @@ func sendOnce(ctx context.Context, t *http.Transport, req *http.Request, body []
 	if resp, err = t.RoundTrip(req); err != nil && d.connecting.Load() {
 		err = fmt.Errorf("%w: %w", errNoConnection, err)
 	}
-	return resp, d.written.Load(), err
+	return resp, err
 }
 
 func newRequestBody(body []byte) io.ReadCloser {

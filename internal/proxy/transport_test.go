@@ -15,8 +15,9 @@ func TestOnlyAFailedConnectionBlamesTheTarget(t *testing.T) {
 	for header, down := range map[string]bool{"valid": true, "in\nvalid": false} {
 		req := httptest.NewRequest(http.MethodGet, closed.URL, nil)
 		req.Header.Set("X-Note", header)
-		_, written, err := sendOnce(t.Context(), newTransport(req.URL, time.Minute), req, nil)
-		if err == nil || written || errors.Is(err, errNoConnection) != down {
+		d := new(delivery)
+		_, err := d.send(t.Context(), newTransport(req.URL, time.Minute), req, nil)
+		if written := d.written.Load(); err == nil || written || errors.Is(err, errNoConnection) != down {
 			t.Errorf("%q: got %v, written %t", header, err, written)
 		}
 	}

@@ -150,7 +150,7 @@ var layers = []layer{
 		may: []string{"./internal/proxy/provider", "./internal/proxy/wildcard", "./proto/admit/v1"}},
 	{pkg: "./internal/proxy/targets", why: "it sees only outcomes", may: []string{"./internal/proxy/fairlimit", "./internal/proxy/provider"}},
 	{pkg: "./internal/proxy/...", why: "a proxy is a client that forwards HTTP: it decides nothing",
-		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/..."},
+		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/...", "./internal/buildinfo", "./internal/node/tracing"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/proxy", // to run beside a real node
 		},

@@ -2,6 +2,7 @@
 package billing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -12,47 +13,138 @@ import (
 type Terms struct {
 	Provider provider.Provider
 	Prices   Prices
+	Targets  []Target
 	// CountReserved makes a call cost at least what the provider charged up front.
 	CountReserved bool
 	// RefuseUncounted refuses the uncounted calls that have no price.
 	RefuseUncounted bool
 }
 
-// Bill turns one call's usage into costs for the buckets of its category. It is immutable.
+// Target is what sets the price at one of a route's targets.
+type Target struct {
+	// Model, unless empty, replaces the caller's.
+	Model string
+	// Prefix is what the price file has before the names of the target's models.
+	Prefix string
+}
+
+// Bill turns one call's usage into costs for the buckets of its category. Its methods take a target's position. It is immutable.
 type Bill struct {
 	terms  *Terms
 	meters *Meters
 	call   *provider.Call
-	// perCall is the price of an uncounted call, in millionths, if it is priced.
-	perCall float64
-	priced  bool
+	// at is by target.
+	at []quote
+}
+
+// quote is a call's price at one target.
+type quote struct {
+	// tokens is nil if the model has no price.
+	tokens Price
+	// perCall is the price of an uncounted call, in millionths, if it has one.
+	perCall    float64
+	hasPerCall bool
 }
 
 // New returns an error for the caller if the call needs a price and has none. prefix is the route's path, and path the rest.
 func New(terms *Terms, meters *Meters, call *provider.Call, prefix, path string) (*Bill, error) {
-	b := &Bill{terms: terms, meters: meters, call: call}
-	switch {
-	case call.Kind == provider.Counted && meters.counts(provider.MeterMoney):
-		if _, found := terms.Prices.ofModel(call.Model(), call.BodyModel); !found {
-			return nil, fmt.Errorf("the pool has a budget in money, and the proxy's prices lack the model %.128q", call.Model())
-		}
-	case call.Kind == provider.Uncounted:
-		price, found := terms.Prices.ofCall(call.Model(), prefix, path)
-		if !found && terms.RefuseUncounted {
-			return nil, fmt.Errorf("the proxy cannot count calls to %.200q, and its call_prices lack that path", path)
-		}
-		if b.priced = found; call.Generates() {
-			b.perCall = 1e6 * price * float64(call.Choices)
+	b := &Bill{terms: terms, meters: meters, call: call, at: make([]quote, len(terms.Targets))}
+	for i, t := range terms.Targets {
+		if same := slices.Index(terms.Targets, t); same < i {
+			b.at[i] = b.at[same]
+		} else if err := b.quote(&b.at[i], t, prefix, path); err != nil {
+			return nil, err
 		}
 	}
 	return b, nil
 }
 
-// HasCallPrice reports whether the call is uncounted and has a price.
-func (b *Bill) HasCallPrice() bool { return b.priced }
+// quote goes by the target's model, and by the caller's name for it only if that has no price.
+func (b *Bill) quote(q *quote, t Target, prefix, path string) error {
+	prices, asked := &b.terms.Prices, b.call.Model()
+	if asked == "" { // the target's is not added to such a request
+		t.Model = ""
+	}
+	q.tokens = prices.ofModel(t.Prefix, t.Model, asked)
+	switch {
+	case b.call.Kind == provider.Counted && b.meters.counts(provider.MeterMoney):
+		if q.tokens == nil && prices.Own(b.call.BodyModel, t.Prefix) == nil {
+			return fmt.Errorf("the pool has a budget in money, and the proxy's prices lack the model %.128q", cmp.Or(t.Model, asked))
+		}
+	case b.call.Kind == provider.Uncounted:
+		var each float64
+		each, q.hasPerCall = prices.ofCall(append([]string{cmp.Or(t.Model, asked), asked}, pathNames(prefix, path)...)...)
+		if !q.hasPerCall && b.terms.RefuseUncounted {
+			return fmt.Errorf("the proxy cannot count calls to %.200q, and its call_prices lack that path", path)
+		}
+		if b.call.Generates() {
+			q.perCall = 1e6 * each * float64(b.call.Choices)
+		}
+	}
+	return nil
+}
 
-// costs returns the cost of a usage and its price in each meter that the category has, and in NoMeter.
-func (b *Bill) costs(u provider.Usage, price float64) Costs {
+// HasCallPrice reports whether the call is uncounted and has a price.
+func (b *Bill) HasCallPrice(target int) bool { return b.at[target].hasPerCall }
+
+// Free reports whether the call has no price above 0.
+func (b *Bill) Free(target int) bool {
+	q := b.at[target]
+	return q.perCall == 0 && (q.tokens == nil || q.tokens.AtMost(b.call.Most, b.call.Tier) == 0)
+}
+
+// Dearer reports whether a budget must reserve more for the call at one target than at another.
+func (b *Bill) Dearer(target, than int) bool {
+	return b.terms.Targets[target] != b.terms.Targets[than] && b.meters.counts(provider.MeterMoney) &&
+		b.most(target, b.call.Most) > b.most(than, b.call.Most)
+}
+
+// most returns the highest price of a usage, in millionths.
+func (b *Bill) most(target int, u provider.Usage) int64 {
+	return money(b.at[target].perCall + b.cost(target, b.at[target].tokens, func(p Price) float64 { return p.AtMost(u, b.call.Tier) }))
+}
+
+// cost applies a price. Without one a budget needs a guess, which is the highest that the body's model or a listed price gives.
+func (b *Bill) cost(target int, price Price, of func(Price) float64) (cost float64) {
+	if price != nil {
+		return of(price)
+	}
+	if !b.meters.counts(provider.MeterMoney) {
+		return 0
+	}
+	if inBody := b.terms.Prices.Own(b.call.BodyModel, b.terms.Targets[target].Prefix); inBody != nil {
+		cost = of(inBody)
+	}
+	for _, price := range b.terms.Prices.Tokens {
+		cost = max(cost, of(price))
+	}
+	return cost
+}
+
+// Money returns the price of what a target has reported, in millionths. A step that names another model has that one's price.
+func (b *Bill) Money(target int, r provider.Report) int64 {
+	prices, t, own := &b.terms.Prices, b.terms.Targets[target], b.at[target].tokens
+	if own == nil {
+		own = prices.Own(r.Model, t.Prefix)
+	}
+	of := func(price Price, u provider.Usage) float64 {
+		return b.cost(target, price, func(p Price) float64 { return p.Of(u, r.Tier) })
+	}
+	cost := b.at[target].perCall + of(own, r.Usage)
+	for model, u := range r.Steps {
+		price := prices.Own(model, t.Prefix)
+		if price == nil && (model == "" || model == r.Model) {
+			price = own
+		} else if price == nil {
+			price = prices.Tokens[anyName]
+		}
+		cost += of(price, u)
+	}
+	return money(cost)
+}
+
+// Costs returns the cost of a usage and its price in each meter that the category has, and in NoMeter.
+func (b *Bill) Costs(u provider.Usage, price int64) Costs {
 	all := b.terms.Provider.Meters(b.call, u)
 	if all == nil {
 		return Costs{NoMeter: 1}
@@ -61,7 +153,7 @@ func (b *Bill) costs(u provider.Usage, price float64) Costs {
 	if b.terms.CountReserved {
 		total = max(total, all[provider.MeterTokens])
 	}
-	all[provider.MeterTotal], all[provider.MeterMoney], all[meterCacheRead] = total, provider.Money(price+b.perCall), u[provider.CacheRead]
+	all[provider.MeterTotal], all[provider.MeterMoney], all[meterCacheRead] = total, price, u[provider.CacheRead]
 	costs := Costs{}
 	for _, meter := range b.meters.ledger {
 		if n, known := all[meter]; known && b.call.Generates() {
@@ -78,29 +170,38 @@ func (b *Bill) costs(u provider.Usage, price float64) Costs {
 	return costs
 }
 
-// Of returns what the call costs with that usage.
-func (b *Bill) Of(r provider.Report) Costs {
-	if _, priced := b.terms.Prices.ofModel(b.call.Model(), r.Model); !priced && !b.meters.counts(provider.MeterMoney) {
-		return b.costs(r.Total(), 0) // only a budget needs a guess
-	}
-	return b.costs(r.Total(), b.terms.Prices.ofReport(b.call.Model(), r))
+// Reservation asks budgets for the most that the call can cost, and rate limits for its estimate.
+func (b *Bill) Reservation(target int) Costs {
+	return b.reserve(target, b.call.Expected(), b.call.Most, b.call.Guesses)
 }
 
-// Reservation asks budgets for the most that the call can cost, and rate limits for its estimate. A guess takes at most
-// half a bucket.
-func (b *Bill) Reservation() Costs {
-	reserved := b.Of(b.call.Expected())
+// Lowered is the reservation of a call whose input is known.
+func (b *Bill) Lowered(target int, input provider.Usage) Costs {
+	likely, most := b.call.Expected(), input
+	likely.Usage = input
+	for _, unit := range []provider.Unit{provider.Output, provider.AudioOutput} {
+		likely.Usage[unit], most[unit] = b.call.Estimate[unit], b.call.Most[unit]
+	}
+	return b.reserve(target, likely, most, nil)
+}
+
+// reserve lets a guess take at most half a bucket.
+func (b *Bill) reserve(target int, likely provider.Report, highest provider.Usage, guesses []string) Costs {
+	reserved := b.Costs(likely.Usage, b.Money(target, likely))
 	if b.call.Kind == provider.Plain {
 		return reserved
 	}
-	most := b.costs(b.call.Most, b.terms.Prices.cost(func(p provider.Price) float64 { return p.Most(b.call.Most) }, b.call.Model()))
+	var most Costs
+	if len(b.meters.Budgets) > 0 {
+		most = b.Costs(highest, b.most(target, highest))
+	}
 	for meter, use := range b.meters.uses {
 		n := reserved[meter]
 		switch half := use.poolRate / 2; {
-		case b.perCall > 0: // that is its price
+		case b.at[target].perCall > 0: // that is its price
 		case use.reservesMost:
 			n = most[meter]
-		case half > 0 && slices.Contains(b.call.Guesses, Quantity(meter)):
+		case half > 0 && slices.Contains(guesses, Quantity(meter)):
 			n = min(n, half)
 		}
 		if b.call.Kind == provider.Uncounted && use.budget != "" { // 0 would pass a spent budget
@@ -116,5 +217,5 @@ func (b *Bill) Unbilled() (cost int64, differs bool) {
 	if !b.meters.uses[NoMeter].reservesMost {
 		return 0, false
 	}
-	return b.Of(b.call.Expected())[NoMeter], true
+	return b.Costs(b.call.Estimate, 0)[NoMeter], true
 }

@@ -95,7 +95,7 @@ type Costs map[string]int64
 
 // Split separates the cost from the named meters.
 func (c Costs) Split() (cost int64, meters map[string]int64) {
-	meters = make(map[string]int64, len(c)-1)
+	meters = make(map[string]int64, len(c))
 	for meter, n := range c {
 		if meter != NoMeter {
 			meters[meter] = n

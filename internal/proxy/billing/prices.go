@@ -2,76 +2,79 @@ package billing
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
+// anyName is the pattern that comes last.
+const anyName = "*"
+
 // Prices are a route's prices.
 type Prices struct {
-	// Tokens are by pattern of the model. Calls are for uncounted calls, by pattern of the model or the path.
-	Tokens map[string]provider.Price
-	Calls  map[string]float64
+	// Tokens are by pattern of the model. They go before File, which is by exact name.
+	Tokens, File map[string]Price
+	// Calls are for uncounted calls, by pattern of the model or the path.
+	Calls map[string]float64
 }
 
-// bestPattern returns the longest pattern that matches a name, or "".
-func bestPattern[V any](byPattern map[string]V, name string) (best string) {
-	if _, exact := byPattern[name]; exact {
-		return name
+// bestPattern returns the first name if it is listed, or else the longest pattern that matches any of them, or "".
+func bestPattern[V any](byPattern map[string]V, names ...string) (best string) {
+	if _, exact := byPattern[names[0]]; exact {
+		return names[0]
 	}
 	for pattern := range byPattern {
-		if wildcard.Match(pattern, name) && cmp.Or(cmp.Compare(len(pattern), len(best)), cmp.Compare(pattern, best)) > 0 {
+		if cmp.Or(cmp.Compare(len(pattern), len(best)), cmp.Compare(pattern, best)) > 0 &&
+			slices.ContainsFunc(names, func(name string) bool { return wildcard.Match(pattern, name) }) {
 			best = pattern
 		}
 	}
 	return best
 }
 
-// ofModel returns the price of the first model that has one.
-func (p *Prices) ofModel(models ...string) (price provider.Price, found bool) {
-	for _, model := range models {
-		if price, found = p.Tokens[bestPattern(p.Tokens, model)]; found {
-			break
+// Own returns a model's own price in any of its spellings, or nil. prefix is what the file has before its provider's models.
+func (p *Prices) Own(model, prefix string) Price {
+	if model == "" || len(p.Tokens)+len(p.File) == 0 {
+		return nil
+	}
+	names := provider.Spellings(model)
+	if pattern := bestPattern(p.Tokens, names...); pattern != "" && pattern != anyName {
+		return p.Tokens[pattern]
+	}
+	for _, prefix := range slices.Compact([]string{prefix, ""}) {
+		for _, name := range names {
+			if price := p.File[prefix+name]; price != nil {
+				return price
+			}
 		}
 	}
-	return price, found
+	return nil
+}
+
+// ofModel returns the price of the first model that has its own, or else that of "*", or nil.
+func (p *Prices) ofModel(prefix string, models ...string) Price {
+	for _, model := range models {
+		if price := p.Own(model, prefix); price != nil {
+			return price
+		}
+	}
+	return p.Tokens[anyName]
 }
 
 // ofCall returns the price of the first name that has its own, or else that of "*".
-func (p *Prices) ofCall(model, prefix, path string) (price float64, found bool) {
-	for _, name := range []string{model, path, prefix + path, strings.TrimPrefix(path, "/")} {
+func (p *Prices) ofCall(names ...string) (price float64, found bool) {
+	for _, name := range names {
 		pattern := bestPattern(p.Calls, name)
-		if price, found = p.Calls[pattern]; found && pattern != "*" {
+		if price, found = p.Calls[pattern]; found && pattern != anyName {
 			break
 		}
 	}
 	return price, found
 }
 
-// cost applies the price of the first model that has one, or else the price that gives the highest cost.
-func (p *Prices) cost(of func(provider.Price) float64, models ...string) (cost float64) {
-	if price, found := p.ofModel(models...); found {
-		return of(price)
-	}
-	for _, price := range p.Tokens {
-		cost = max(cost, of(price))
-	}
-	return cost
-}
-
-// ofReport returns the cost of a call's tokens, in millionths.
-func (p *Prices) ofReport(model string, r provider.Report) float64 {
-	of := func(u provider.Usage, models ...string) float64 {
-		return p.cost(func(price provider.Price) float64 { return price.Of(u, r.Tier) }, models...)
-	}
-	cost := of(r.Usage, model, r.Model)
-	for own, u := range r.Steps {
-		if own == "" || own == r.Model {
-			cost += of(u, cmp.Or(own, model), model, r.Model)
-		} else {
-			cost += of(u, own)
-		}
-	}
-	return cost
+// pathNames returns the ways in which call prices can name a path. prefix is the route's.
+func pathNames(prefix, path string) []string {
+	return []string{path, prefix + path, strings.TrimPrefix(path, "/")}
 }

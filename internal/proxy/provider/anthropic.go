@@ -7,6 +7,28 @@ import (
 	"net/http"
 )
 
+// anthropicAPI reports a stream's input in its first event. input_tokens leaves out the cached ones.
+var anthropicAPI = api{
+	name: "anthropic",
+	endpoints: map[string]counted{
+		"messages":         {name: "messages", stops: true},
+		"rawpredict":       {name: "messages"}, // on Vertex AI
+		"streamrawpredict": {name: "messages", streams: true},
+	},
+	prompt:    []string{"messages", "system", "tools"},
+	maxTokens: []string{"max_tokens"},
+	usage: map[string]field{
+		"usage.input_tokens":                             fieldInput,
+		"usage.cache_read_input_tokens":                  fieldCached,
+		"usage.cache_creation_input_tokens":              fieldWritten,
+		"usage.cache_creation.ephemeral_1h_input_tokens": fieldLongInWritten,
+		"usage.output_tokens":                            fieldOutput,
+		"usage.server_tool_use.web_search_requests":      fieldSearches,
+	},
+	text:   []string{".delta*"},
+	errors: map[string]verdict{"rate_limit_error": busy, "overloaded_error": busy, "enforced_spend_limit_reached": spent},
+}
+
 // anthropic limits input and output separately. It counts the output that was generated, not
 // max_tokens, and no input that was read from its cache.
 type anthropic struct{}

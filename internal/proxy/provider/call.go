@@ -4,13 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"slices"
-	"strings"
 )
 
 const (
 	// typicalOutput is the most output that rate limits reserve. max_tokens is often far above what is used.
 	typicalOutput = 1024
+	// InputMargin is the percentage that budgets add to the estimate of a prompt.
+	InputMargin = 25
 	// maxChoices is the largest n that the APIs accept.
 	maxChoices = 128
 )
@@ -33,7 +35,7 @@ type Call struct {
 	BodyModel, Tier string
 	// Choices is the number of answers or images that it asks for.
 	Choices int64
-	// Estimate is its likely usage, and Most the highest.
+	// Estimate is its likely usage. Most has InputMargin and all of max_tokens, in the dearest units that the request asks for.
 	Estimate, Most Usage
 	// Guesses are the meters whose estimate may be far too high, and so must not rule the call out.
 	Guesses []string
@@ -48,7 +50,10 @@ type Call struct {
 func (c *Call) Model() string { return cmp.Or(c.PathModel, c.BodyModel) }
 
 // Expected returns the report of a call that uses its estimate.
-func (c *Call) Expected() Report { return Report{Usage: c.Estimate, Tier: c.Tier} }
+func (c *Call) Expected() Report { return Report{Usage: c.Estimate, Tier: c.Tier, Estimated: true} }
+
+// Stops reports whether a provider ends the call, and its bill, when the connection closes. Others finish it.
+func (c *Call) Stops() bool { return c.Streams && c.row.stops }
 
 // readCall describes a request to any model API.
 func readCall(req *Request) (Call, error) {
@@ -60,32 +65,53 @@ func readCall(req *Request) (Call, error) {
 	if err != nil && c.Kind == Counted {
 		return c, err
 	}
+	c.BodyModel = cmp.Or(r.text("model"), r.text("agent"))
+	c.Tier = cmp.Or(TierOf(r.text("speed")), TierOf(r.text("service_tier")), TierOf(r.text("serviceTier")), TierOf(r.object("serviceTier").text("type")))
 	config := r.object("generationConfig", "generation_config")
-	c.BodyModel, c.Tier = r.text("model"), cmp.Or(TierOf(r.text("speed")), TierOf(r.text("service_tier")), TierOf(r.text("serviceTier")))
 	c.Choices = min(max(r.count("n", "best_of"), config.count("candidateCount", "candidate_count"), 1), maxChoices)
-	if c.Kind == Uncounted {
-		if c.Model() != "" {
-			c.Most[Output] = req.DefaultMaxTokens * c.Choices
-		}
-		return c, nil
+	if c.Kind == Counted {
+		c.estimate(req, r)
+	} else if c.Model() != "" {
+		c.Most[Output] = req.DefaultMaxTokens * c.Choices
 	}
-	c.Guesses = []string{MeterOutput}
-	c.Estimate[Input] = r.tokens("messages", "prompt", "input", "instructions", "system", "tools", "functions",
-		"contents", "content", "requests", "systemInstruction", "system_instruction")
-	c.Most[Input] = c.Estimate[Input] * bytesPerToken // a token has at least one byte
+	return c, nil
+}
 
-	limit := max(r.count("max_tokens", "max_completion_tokens", "max_output_tokens"), config.count("maxOutputTokens", "max_output_tokens"))
-	if c.Endpoint != "embeddings" {
+func (c *Call) estimate(req *Request, r request) {
+	c.Guesses = []string{MeterOutput}
+	c.Estimate[Input] = r.tokens(known.prompt...)
+	c.Most[inputUnit(req.Body)] = c.Estimate[Input] + c.Estimate[Input]*InputMargin/100
+
+	limit, output := r.count(known.maxTokens...), Output
+	if bytes.Contains(r["modalities"], []byte(`"audio"`)) {
+		output = AudioOutput
+	}
+	if c.Endpoint != embeddings {
 		c.Estimate[Output] = min(cmp.Or(limit, typicalOutput), typicalOutput) * c.Choices
-		c.Most[Output] = min(cmp.Or(limit, req.DefaultMaxTokens)*c.Choices, maxCount) * r.prompts()
+		c.Most[output] = min(cmp.Or(limit, req.DefaultMaxTokens)*c.Choices, maxCount) * r.prompts()
 	}
 	if string(r["background"]) == "true" { // the response comes before the usage is known
-		c.Estimate[Output] = c.Most[Output]
+		c.Estimate[Output] = c.Most.AllOutput()
 	}
 	c.reserved = max(c.Estimate[Input], limit*c.Choices)
-	c.Streams = string(r["stream"]) == "true" || strings.Contains(c.lastSegment, ":stream")
-	c.OmitsUsage = c.Endpoint == "completions" && c.Streams && string(r.object("stream_options")["include_usage"]) != "true"
-	return c, nil
+	c.Streams = string(r["stream"]) == "true" || c.row.streams && string(r["stream"]) != "false"
+	c.OmitsUsage = c.Endpoint == completions && c.Streams && string(r.object("stream_options")["include_usage"]) != "true"
+}
+
+var longTTL = regexp.MustCompile(`"ttl"\s*:\s*"\d+h"`)
+
+// inputUnit returns the dearest kind of input that a body asks for. A prompt's own quotes are escaped, so its text never matches.
+func inputUnit(body []byte) Unit {
+	has := func(key string) bool { return bytes.Contains(body, []byte(key)) }
+	switch caches := has(`"cache_control"`) || has(`"cachePoint"`) || has(`"prompt_cache_`); {
+	case has(`"input_audio"`):
+		return AudioInput
+	case caches && longTTL.Match(body):
+		return CacheWriteLong
+	case caches:
+		return CacheWrite
+	}
+	return Input
 }
 
 // AskForUsage returns the body of a call with OmitsUsage, changed so that its stream reports usage.

@@ -30,22 +30,22 @@ type endpoint struct {
 	PathModel string
 
 	creates     bool
+	row         counted
 	lastSegment string
 }
 
 // Generates reports whether the response can report usage that is new.
 func (e *endpoint) Generates() bool { return e.creates && e.Kind != Free }
 
-// counted has the Endpoint of each path's last part.
-var counted = map[string]string{
-	"completions": "completions", "responses": "responses", "compact": "responses", "messages": "messages",
-	"rawpredict": "messages", "streamrawpredict": "messages", "generatecontent": "contents", "streamgeneratecontent": "contents",
-	"embeddings": "embeddings", "embedcontent": "embeddings", "batchembedcontents": "embeddings",
-}
+// These endpoints differ in what they report.
+const (
+	completions = "completions"
+	embeddings  = "embeddings"
+)
 
 var (
 	listsModels  = regexp.MustCompile(`^[\w./-]*/models(/[^/]*)?$`)
-	countsTokens = regexp.MustCompile(`^[\w./@-]*(/messages/count_tokens|/responses/input_tokens|:countTokens|/count-tokens:rawPredict)/?$`)
+	countsTokens = regexp.MustCompile(`^[\w./@-]*(/messages/count_tokens|/responses/input_tokens|:countTokens|/count-tokens:rawPredict)/?$|^(/[\w.-]+)*/model/[\w./:-]+/count-tokens$`)
 	apiVersion   = regexp.MustCompile(`^v\d\w*$`)
 )
 
@@ -66,11 +66,17 @@ func endpointOf(method, path string) endpoint {
 	}
 	action := strings.ToLower(e.lastSegment[strings.LastIndexByte(e.lastSegment, ':')+1:])
 	e.creates = method == http.MethodPost && action != "cancel" && action != "archive"
+	if e.row = known.endpoints[action]; e.row.name == "" && len(segments) > 1 && strings.EqualFold(segments[len(segments)-2], "api") {
+		e.row = known.endpoints["api/"+action]
+	}
+	if i := slices.Index(segments, "model"); i >= 0 && e.row.name == "converse" { // an ARN has a slash
+		e.PathModel = strings.Join(segments[i+1:len(segments)-1], "/")
+	}
 	switch {
 	case method == http.MethodGet && listsModels.MatchString(path), e.creates && countsTokens.MatchString(path):
 		e.Kind, e.Endpoint = Free, "free"
-	case e.creates && counted[action] != "" && (action != "messages" || !slices.Contains(segments, "threads")):
-		e.Kind, e.Endpoint = Counted, counted[action]
+	case e.creates && e.row.name != "" && (action != "messages" || !slices.Contains(segments, "threads")):
+		e.Kind, e.Endpoint = Counted, e.row.name
 	}
 	return e
 }

@@ -6,6 +6,40 @@ import (
 	"net/http"
 )
 
+// geminiAPI has generateContent and the Interactions API.
+var geminiAPI = api{
+	name: "gemini",
+	endpoints: map[string]counted{
+		"generatecontent":       {name: "contents"},
+		"streamgeneratecontent": {name: "contents", streams: true},
+		"embedcontent":          {name: embeddings},
+		"batchembedcontents":    {name: embeddings},
+		"interactions":          {name: "interactions"},
+	},
+	prompt: []string{"contents", "content", "requests", "input", "tools", "systemInstruction", "system_instruction"},
+	maxTokens: []string{
+		"generationConfig.maxOutputTokens", "generationConfig.max_output_tokens",
+		"generation_config.maxOutputTokens", "generation_config.max_output_tokens",
+	},
+	usage: map[string]field{
+		"usageMetadata.promptTokenCount":        fieldInput,
+		"usageMetadata.cachedContentTokenCount": fieldCachedInInput,
+		"usageMetadata.toolUsePromptTokenCount": fieldToolInput,
+		"usageMetadata.candidatesTokenCount":    fieldOutput,
+		"usageMetadata.thoughtsTokenCount":      fieldThoughts,
+		"usageMetadata.totalTokenCount":         fieldTotal,
+
+		"usage.total_input_tokens":    fieldInput,
+		"usage.total_cached_tokens":   fieldCachedInInput,
+		"usage.total_tool_use_tokens": fieldToolInput,
+		"usage.total_output_tokens":   fieldOutput,
+		"usage.total_thought_tokens":  fieldThoughts,
+		"usage.total_tokens":          fieldTotal,
+	},
+	text:   []string{".candidates.content.parts.*", ".delta*"},
+	errors: map[string]verdict{"RESOURCE_EXHAUSTED": busy, "UNAVAILABLE": busy},
+}
+
 // gemini limits only input tokens, and reports no limits in headers.
 type gemini struct{ generic }
 

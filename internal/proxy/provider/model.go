@@ -20,7 +20,7 @@ func (req *Request) Model() string {
 // Rename replaces the model wherever the request names one.
 func (req *Request) Rename(model string) {
 	if old := endpointOf(req.Method, req.Path).PathModel; old != "" {
-		req.Path = strings.NewReplacer("/models/"+old, "/models/"+model, "/deployments/"+old, "/deployments/"+model).Replace(req.Path)
+		req.Path = strings.NewReplacer("/models/"+old, "/models/"+model, "/deployments/"+old, "/deployments/"+model, "/model/"+old, "/model/"+model).Replace(req.Path)
 	}
 	switch fields, notJSON := req.parse(); {
 	case fields["model"] == nil:

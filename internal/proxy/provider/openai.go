@@ -6,6 +6,41 @@ import (
 	"strings"
 )
 
+// openAIAPI is also that of most other providers and servers.
+var openAIAPI = api{
+	name: "openai",
+	endpoints: map[string]counted{
+		"completions": {name: completions, stops: true},
+		"responses":   {name: "responses", stops: true},
+		"compact":     {name: "responses"},
+		"embeddings":  {name: embeddings},
+	},
+	prompt:    []string{"messages", "prompt", "input", "instructions", "tools", "functions"},
+	maxTokens: []string{"max_tokens", "max_completion_tokens", "max_output_tokens"},
+	usage: map[string]field{
+		"usage.prompt_tokens":                            fieldInput,
+		"usage.prompt_tokens_details.cached_tokens":      fieldCachedInInput,
+		"usage.prompt_tokens_details.cache_write_tokens": fieldWrittenInInput,
+		"usage.prompt_tokens_details.audio_tokens":       fieldAudioInInput,
+		"usage.completion_tokens":                        fieldOutput,
+		"usage.completion_tokens_details.audio_tokens":   fieldAudioInOutput,
+		"usage.total_tokens":                             fieldTotal,
+
+		"usage.input_tokens":                            fieldInput,
+		"usage.input_tokens_details.cached_tokens":      fieldCachedInInput,
+		"usage.input_tokens_details.cache_write_tokens": fieldWrittenInInput,
+		"usage.input_token_details.audio_tokens":        fieldAudioInInput,
+		"usage.output_tokens":                           fieldOutput,
+
+		"usage.input_tokens_details.cache_write_tokens_details.ttl_12h_tokens": fieldLongInWritten,
+	},
+	text: []string{".choices.delta.*", ".choices.text", ".delta*"},
+	errors: map[string]verdict{
+		"rate_limit_exceeded": busy, "too_many_requests": busy, "server_is_overloaded": busy, "429": busy, "503": busy, "529": busy,
+		"insufficient_quota": spent,
+	},
+}
+
 // openAI charges the larger of max_tokens and its estimate of the prompt when a request arrives,
 // also if it fails, and documents no refund.
 type openAI struct{ generic }

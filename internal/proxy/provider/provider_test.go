@@ -45,7 +45,7 @@ func read(c Call, kind string, body io.Reader) (*UsageReader, string) {
 }
 
 func (r *UsageReader) total() Usage {
-	report, _ := r.Report(false)
+	report, _ := r.Report(false, 0)
 	return report.Total()
 }
 

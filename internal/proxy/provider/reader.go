@@ -22,7 +22,9 @@ type UsageReader struct {
 	status int
 	header http.Header
 	body   io.Reader
+	// stream means that the response has events: as lines or, unless frames is nil, in AWS's binary format.
 	stream bool
+	frames *frames
 
 	scanner  scanner
 	response response
@@ -43,7 +45,9 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 	}
 	r.scanner.visitor = &r.response
 	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
-	if r.stream = kind == "text/event-stream"; r.stream {
+	if kind == eventStreamType {
+		r.stream, r.frames = true, new(frames)
+	} else if r.stream = kind == "text/event-stream" || kind == "application/x-ndjson"; r.stream {
 		resp.Header.Del("Content-Length")
 		resp.ContentLength = -1
 	}
@@ -51,6 +55,12 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 }
 
 func (r *UsageReader) Read(p []byte) (int, error) {
+	if r.frames != nil {
+		var n int
+		n, r.err = r.body.Read(p)
+		r.frames.scan(p[:n], &r.scanner, &r.response)
+		return n, r.err
+	}
 	if !r.stream {
 		n, err := r.body.Read(p)
 		if r.call.Generates() || r.call.Kind != Plain && IsBusy(r.status) {
@@ -112,6 +122,29 @@ func (r *UsageReader) Accepted() bool {
 	return !r.Failed() && (!r.stream || r.response.textBytes > 0 || r.err == io.EOF)
 }
 
+// Input returns the input of a stream that has reported it and still runs.
+func (r *UsageReader) Input() (input Usage, known bool) {
+	if !r.stream || r.response.reports == 0 || r.response.final || !r.billable() {
+		return input, false
+	}
+	input = r.response.counts.usage()
+	input[Output], input[AudioOutput] = 0, 0
+	return input, input.AllInput() > 0
+}
+
+// requestIDHeaders are where providers name a request.
+var requestIDHeaders = []string{"X-Request-Id", "Request-Id", "X-Amzn-Requestid", "Apim-Request-Id"}
+
+// RequestID returns the provider's ID of the request, or else that of its response, or "".
+func (r *UsageReader) RequestID() string {
+	for _, name := range requestIDHeaders {
+		if id := r.header[name]; len(id) > 0 {
+			return id[0]
+		}
+	}
+	return r.response.id
+}
+
 // Report is what a call is charged.
 type Report struct {
 	// Usage is that of the call's model, and Steps that of the steps which name a model.
@@ -119,8 +152,8 @@ type Report struct {
 	Steps map[string]Usage
 	// Model and Tier are those that served it. Model may be empty.
 	Model, Tier string
-	// Reported is false if the provider gave no usage.
-	Reported bool
+	// Reported is false if the provider gave no usage, and Estimated true if it did not give all.
+	Reported, Estimated bool
 	// WritingSeconds is how long the output took, if the server says so.
 	WritingSeconds float64
 }
@@ -135,8 +168,8 @@ func (r Report) Total() Usage {
 }
 
 // Report returns the usage so far, with an estimate of what the provider has not reported. If the response was
-// abandoned, that includes output which it does not show. It returns false for a failure without any sign of work.
-func (r *UsageReader) Report(abandoned bool) (report Report, billed bool) {
+// abandoned before its usage, its output counts as at least unseen. It returns false for a failure without any sign of work.
+func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, billed bool) {
 	seen := &r.response
 	if !r.billable() {
 		return report, !r.Failed()
@@ -156,9 +189,12 @@ func (r *UsageReader) Report(abandoned bool) (report Report, billed bool) {
 	if !seen.hasOutput {
 		least = (seen.textBytes + bytesPerToken - 1) / bytesPerToken
 	}
-	if abandoned && !seen.final || !report.Reported && !r.stream {
+	if abandoned && !seen.final {
+		least = max(least, unseen)
+	} else if !report.Reported && !r.stream {
 		least = max(least, r.call.Estimate[Output])
 	}
+	report.Estimated = (!seen.hasOutput || abandoned && !seen.final) && (r.call.Kind == Counted || report.Reported)
 	report.Usage[Output] += max(least-report.Total().AllOutput(), 0)
 	return report, true
 }

@@ -20,13 +20,7 @@ type failure struct {
 }
 
 func (f *failure) addCode(code string) {
-	switch code {
-	case "rate_limit_exceeded", "rate_limit_error", "too_many_requests", "RESOURCE_EXHAUSTED", "429",
-		"overloaded_error", "server_is_overloaded", "UNAVAILABLE", "503", "529":
-		f.busy = true
-	case "insufficient_quota", "enforced_spend_limit_reached":
-		f.final = true
-	}
+	f.busy, f.final = f.busy || known.errors[code] == busy, f.final || known.errors[code] == spent
 }
 
 var tryAgainIn = regexp.MustCompile(`try again in ((?:[\d.]+(?:ms|s|m|h))+)`)

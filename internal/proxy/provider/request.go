@@ -97,10 +97,14 @@ func (r request) object(names ...string) request {
 	return request{}
 }
 
-// count returns the largest of some fields.
+// count returns the largest of some fields. A name can have an object's before it, as in options.num_predict.
 func (r request) count(names ...string) (most int64) {
 	for _, name := range names {
-		n, _ := cmp.Or(r.number(name), "0").Float64()
+		in := r
+		if outer, inner, nested := strings.Cut(name, "."); nested && r[outer] != nil {
+			in, name = r.object(outer), inner
+		}
+		n, _ := cmp.Or(in.number(name), "0").Float64()
 		most = max(most, int64(min(max(n, 0), maxCount)))
 	}
 	return most
@@ -134,12 +138,13 @@ func (r request) tokens(names ...string) int64 {
 // blobKeys are the fields that hold an inline image or file, or encrypted reasoning.
 var blobKeys = map[string]bool{
 	"data": true, "url": true, "image_url": true, "file_data": true, "result": true, "signature": true, "encrypted_content": true,
-	"thoughtSignature": true,
+	"thoughtSignature": true, "bytes": true, "images": true,
 }
 
 // excess returns how much shorter valid JSON is with its strings decoded, and its blobs as text of blobTokens.
 func excess(rest []byte) (n int) {
 	var key []byte
+	inList := false
 	for {
 		before, after, found := bytes.Cut(rest, []byte{'"'})
 		if !found {
@@ -147,11 +152,16 @@ func excess(rest []byte) (n int) {
 		}
 		end, size := measureString(after)
 		text := after[:end]
-		if size > blobTokens*bytesPerToken && blobKeys[string(key)] && string(bytes.TrimSpace(before)) == ":" &&
+		gap, isValue := bytes.CutPrefix(bytes.TrimSpace(before), []byte(":"))
+		gap = bytes.TrimSpace(gap)
+		inList = isValue && string(gap) == "[" || inList && string(gap) == ","
+		if size > blobTokens*bytesPerToken && blobKeys[string(key)] && (isValue && len(gap) == 0 || inList) &&
 			!bytes.Contains(text, []byte(" ")) && !bytes.Contains(text, []byte(`\n`)) {
 			size = blobTokens * bytesPerToken
 		}
-		n, key, rest = n+len(text)-size, text, after[end+1:]
+		if n, rest = n+len(text)-size, after[end+1:]; !inList {
+			key = text
+		}
 	}
 }
 

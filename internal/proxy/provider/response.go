@@ -3,6 +3,7 @@ package provider
 import (
 	"bytes"
 	"strconv"
+	"strings"
 )
 
 // maxStepModels bounds the models of one response's steps. The steps of further ones count for the call's model.
@@ -27,7 +28,7 @@ type response struct {
 	failure failure
 
 	event event
-	// writingMillis is llama.cpp's time from the first token to the last.
+	// writingMillis is the server's own time from the first token to the last.
 	writingMillis float64
 }
 
@@ -36,9 +37,18 @@ type event struct {
 	step            step
 	steps           steps
 	reports, failed bool
-	failure         failure
+	// counted means that it has counts outside a usage object.
+	counted bool
+	cache   cacheDetail
+	failure failure
 	// textPath and text are its last text, which some servers repeat under a second name.
 	textPath, text []byte
+}
+
+// cacheDetail is one of Bedrock's usage.cacheDetails.
+type cacheDetail struct {
+	long   bool
+	tokens int64
 }
 
 // step is one of Anthropic's usage.iterations.
@@ -78,7 +88,7 @@ func cutAny(path []byte, prefixes ...string) (rest []byte, found bool) {
 
 // unwrap removes the object in which an event carries a whole response.
 func unwrap(path []byte) []byte {
-	rest, _ := cutAny(path, ".response.", ".message.", ".")
+	rest, _ := cutAny(path, ".response.", ".message.", ".interaction.", ".")
 	return rest
 }
 
@@ -86,20 +96,26 @@ func (r *response) value(path, start []byte, size int64) {
 	if size < 0 && string(start) == "null" {
 		return
 	}
+	whole := path
 	path = unwrap(path)
-	if field, ok := cutAny(path, "usage.", "usageMetadata."); ok {
-		r.usageValue(field, start)
+	if _, inUsage := cutAny(path, "usage.", "usageMetadata."); inUsage {
+		r.usageValue(path, start)
 		return
 	}
 	switch e := &r.event; string(path) {
-	case "id":
+	case "id", "responseId":
 		setString(&r.id, start)
 	case "model", "modelVersion":
 		setString(&r.model, start)
-	case "service_tier":
+	case "service_tier", "serviceTier.type":
 		setString(&r.tier, start)
 	case "timings.predicted_ms":
 		r.writingMillis, _ = strconv.ParseFloat(string(start), 64)
+	case "eval_duration":
+		nanos, _ := strconv.ParseFloat(string(start), 64)
+		r.writingMillis = nanos / 1e6
+	case "error":
+		e.failed = e.failed || size > 0
 	case "type":
 		e.failed = e.failed || string(start) == "error"
 	case "code", "error.code", "error.type", "error.status", "error.details.error_code":
@@ -109,7 +125,9 @@ func (r *response) value(path, start []byte, size int64) {
 	case "error.details.retryDelay":
 		e.failure.addDelay(start)
 	default:
-		if size > 0 && isText(path) && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
+		if size < 0 {
+			e.counted = r.count(&r.counts, path, start) || e.counted
+		} else if size > 0 && isText(whole) && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
 			r.textBytes += size
 			e.textPath, e.text = append(e.textPath[:0], path...), append(e.text[:0], start...)
 		}
@@ -131,31 +149,58 @@ var notText = map[string]bool{
 
 // isText takes only the new part of an event. Others repeat all the text so far.
 func isText(path []byte) bool {
-	_, isNew := cutAny(path, "delta", "choices.delta.", "choices.text", "candidates.content.parts.")
-	return isNew && !notText[string(path[bytes.LastIndexByte(path, '.')+1:])]
+	for _, row := range known.text {
+		prefix, open := strings.CutSuffix(row, "*")
+		if rest, found := cutAny(path, prefix); found && (open || len(rest) == 0) {
+			return !notText[string(path[bytes.LastIndexByte(path, '.')+1:])]
+		}
+	}
+	return false
 }
 
 func (r *response) usageValue(path, value []byte) {
-	into := &r.counts
-	switch string(path) {
+	switch e := &r.event; string(path[bytes.IndexByte(path, '.')+1:]) {
 	case "service_tier", "serviceTier", "speed":
 		if TierOf(r.tier) == "" {
 			setString(&r.tier, value)
 		}
 	case "iterations.type":
-		r.event.step.kind = string(value)
+		e.step.kind = string(value)
 	case "iterations.model":
-		r.event.step.model = string(value)
+		e.step.model = string(value)
+	case "cacheDetails.ttl":
+		e.cache.long = bytes.HasSuffix(value, []byte("h"))
+	case "cacheDetails.inputTokens":
+		e.cache.tokens = parseCount(value)
 	}
-	path, ofStep := cutAny(path, "iterations.")
-	if ofStep {
-		into = &r.event.step.counts
+	if field, ofStep := cutAny(path, "usage.iterations."); ofStep {
+		r.count(&r.event.step.counts, append([]byte("usage."), field...), value)
+	} else {
+		r.count(&r.counts, path, value)
 	}
-	if field, known := usageFields[string(path)]; known {
-		if n, err := strconv.ParseFloat(string(value), 64); err == nil && n >= 1 {
-			into[field], r.event.reports = max(into[field], int64(min(n, maxCount))), true
-		}
+}
+
+// count reports whether a value is a count above 0 that a table knows.
+func (r *response) count(into *counts, path, value []byte) bool {
+	field, isCount := known.usage[string(path)]
+	if !isCount || parseCount(value) == 0 {
+		return false
 	}
+	into[field], r.event.reports = max(into[field], parseCount(value)), true
+	return true
+}
+
+func parseCount(value []byte) int64 {
+	if n, err := strconv.ParseFloat(string(value), 64); err == nil && n >= 1 {
+		return int64(min(n, maxCount))
+	}
+	return 0
+}
+
+// fail records an error that is not in the JSON.
+func (r *response) fail(code string) {
+	r.errors++
+	r.failure.addCode(code)
 }
 
 func (r *response) endObject(path []byte) {
@@ -163,6 +208,11 @@ func (r *response) endObject(path []byte) {
 	case "usage.iterations":
 		e.steps.add(&e.step)
 		e.step = step{}
+	case "usage.cacheDetails":
+		if e.cache.long {
+			r.counts[fieldLongInWritten] = e.cache.tokens
+		}
+		e.cache = cacheDetail{}
 	case "usage", "usageMetadata":
 		if e.reports {
 			r.reports++
@@ -180,6 +230,10 @@ func (r *response) endObject(path []byte) {
 
 func (r *response) endEvent() {
 	e := &r.event
+	if e.counted {
+		r.reports++
+		r.hasOutput = true
+	}
 	switch {
 	case len(e.text) > 0:
 		r.final, r.hasOutput = false, r.hasOutput && e.reports

@@ -40,10 +40,38 @@ func (s *Search) Restart() {
 	}
 }
 
-// Next returns the best target that is left to try. The caller must pass it to Set.Done.
-func (s *Search) Next() (index int, found bool) {
+// None is what Next returns if no target is left.
+const None = -1
+
+// Next returns the best target that is left to try. If that fits the call's permit, the call has taken it, and must pass it
+// to Set.Done.
+func (s *Search) Next(fits func(target int) bool) (target int, taken bool) {
 	now := time.Now()
-	best := s.set.pick(now, func(t *target) standing {
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	best := s.set.best(now, s.standingAt(now), fits)
+	switch {
+	case best == nil:
+		return None, false
+	case !fits(best.index):
+		return best.index, false
+	}
+	s.set.take(best, now)
+	s.visits[best.index].tried = true
+	return best.index, true
+}
+
+// Likely returns the target that a new call would get now, or else the first.
+func (s *Search) Likely() int {
+	if len(s.visits) == 1 {
+		return 0
+	}
+	best, _ := s.Next(func(int) bool { return false })
+	return max(best, 0)
+}
+
+func (s *Search) standingAt(now time.Time) func(*target) standing {
+	return func(t *target) standing {
 		switch {
 		case s.visits[t.index].tried || now.Before(s.heldAt(t)):
 			return unusable
@@ -51,12 +79,7 @@ func (s *Search) Next() (index int, found bool) {
 			return lastResort
 		}
 		return usable
-	})
-	if best == nil {
-		return 0, false
 	}
-	s.visits[best.index].tried = true
-	return best.index, true
 }
 
 // HeldFor returns how long no target may get the call.

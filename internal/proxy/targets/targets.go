@@ -4,7 +4,7 @@
 package targets
 
 import (
-	"cmp"
+	"slices"
 	"sync"
 	"time"
 )
@@ -13,7 +13,7 @@ import (
 type Set struct {
 	all   []*target
 	mu    sync.Mutex
-	turns uint64
+	turns int
 }
 
 type target struct {
@@ -24,7 +24,7 @@ type target struct {
 	// Set.mu guards the rest.
 	running int
 	// turn orders targets by when they were last picked.
-	turn uint64
+	turn int
 	// down is zero unless the last connection could not be made.
 	down backoff
 }
@@ -47,29 +47,33 @@ const (
 	unusable
 )
 
-// pick returns the best target that is not down, or nil: by standing, then priority, then the fewest calls in flight.
-func (s *Set) pick(now time.Time, standingOf func(*target) standing) (best *target) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var bestStanding standing
+// best returns the target that is not down, or nil: by standing, then priority, then whether it fits, then the fewest
+// calls in flight. The caller must hold the lock.
+func (s *Set) best(now time.Time, standingOf func(*target) standing, fits func(int) bool) (best *target) {
+	var lowest [5]int
 	for _, t := range s.all {
 		st := standingOf(t)
 		if st == unusable || now.Before(t.down.until) {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(st, bestStanding), t.priority-best.priority, t.running-best.running, cmp.Compare(t.turn, best.turn)) < 0 {
-			best, bestStanding = t, st
+		rank := [...]int{int(st), t.priority, 0, t.running, t.turn}
+		if !fits(t.index) {
+			rank[2] = 1
+		}
+		if best == nil || slices.Compare(rank[:], lowest[:]) < 0 {
+			best, lowest = t, rank
 		}
 	}
-	if best == nil {
-		return nil
-	}
-	s.turns++
-	best.running, best.turn = best.running+1, s.turns
-	if best.down.step > 0 { // this call is the probe
-		best.down.extend(now, 0, longestBackoff)
-	}
 	return best
+}
+
+// take sends a call to a target. The caller must hold the lock.
+func (s *Set) take(t *target, now time.Time) {
+	s.turns++
+	t.running, t.turn = t.running+1, s.turns
+	if t.down.step > 0 { // this call is the probe
+		t.down.extend(now, 0, longestBackoff)
+	}
 }
 
 // Done ends a call that Search.Next sent to a target.

@@ -1,0 +1,170 @@
+package billing
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+// This file reads LiteLLM's model_prices_and_context_window.json. A model's fields there are the price of one token, with
+// suffixes for a long prompt and a service tier, as in input_cost_per_token_above_200k_tokens_priority.
+
+var fileUnits = map[string]provider.Unit{
+	"input_cost_per_token":                      provider.Input,
+	"cache_read_input_token_cost":               provider.CacheRead,
+	"input_cost_per_token_cache_hit":            provider.CacheRead,
+	"cache_creation_input_token_cost":           provider.CacheWrite,
+	"cache_creation_input_token_cost_above_1hr": provider.CacheWriteLong,
+	"input_cost_per_audio_token":                provider.AudioInput,
+	"output_cost_per_token":                     provider.Output,
+	"output_cost_per_audio_token":               provider.AudioOutput,
+}
+
+var fileField = regexp.MustCompile(`^(\w+?(?:_token|_cost|_1hr|_hit))(?:_above_(\d{1,6})k_tokens)?(?:_([a-z]+))?$`)
+
+// maxTokenPrice is far above any real one. A larger number is more likely the price of a million.
+const maxTokenPrice = 1
+
+// ParseLiteLLM returns the prices of the models that are billed by the token.
+func ParseLiteLLM(data []byte) (map[string]Price, error) {
+	var models map[string]json.RawMessage
+	if err := json.Unmarshal(data, &models); err != nil {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			return nil, fmt.Errorf("line %d: %w", 1+strings.Count(string(data[:syntax.Offset]), "\n"), err)
+		}
+		return nil, errors.New("expected a JSON object of models, as in LiteLLM's model_prices_and_context_window.json")
+	}
+	prices, names := map[string]Price{}, fieldNames{}
+	for _, model := range slices.Sorted(maps.Keys(models)) {
+		var fields map[string]any
+		if json.Unmarshal(models[model], &fields) != nil || model == "sample_spec" {
+			continue
+		}
+		price, err := names.price(fields)
+		if err != nil {
+			return nil, fmt.Errorf("%.128q: %w", model, err)
+		}
+		if price != nil {
+			prices[model] = price
+		}
+	}
+	if len(prices) == 0 {
+		return nil, errors.New("no model has an input_cost_per_token; expected LiteLLM's model_prices_and_context_window.json")
+	}
+	return prices, nil
+}
+
+// variant is a band and a tier of one model.
+type variant struct {
+	above int64
+	tier  string
+}
+
+// fieldName is what a field's name says. It is zero for a field that is no price of tokens.
+type fieldName struct {
+	variant
+	unit    provider.Unit
+	isPrice bool
+}
+
+// fieldNames keeps each name's meaning, since thousands of models repeat them.
+type fieldNames map[string]fieldName
+
+func (all fieldNames) of(name string) fieldName {
+	f, seen := all[name]
+	if seen {
+		return f
+	}
+	if f.unit, f.isPrice = fileUnits[name]; !f.isPrice {
+		if m := fileField.FindStringSubmatch(name); m != nil {
+			thousands, _ := strconv.ParseInt(m[2], 10, 64)
+			f.unit, f.isPrice = fileUnits[m[1]]
+			f.variant = variant{1000 * thousands, m[3]}
+		}
+	}
+	all[name] = f
+	return f
+}
+
+// listed has the rates that a model's fields give.
+type listed map[variant]map[provider.Unit]float64
+
+func (all fieldNames) add(to listed, fields map[string]any, above int64) error {
+	for name, value := range fields {
+		f := all.of(name)
+		if !f.isPrice || value == nil {
+			continue
+		}
+		n, isNumber := value.(float64)
+		if !isNumber || n < 0 || n > maxTokenPrice {
+			return fmt.Errorf("%s is %.40v, must be the price of one token, such as 0.0000025", name, fmt.Sprint(value))
+		}
+		if f.above = max(f.above, above); to[f.variant] == nil {
+			to[f.variant] = map[provider.Unit]float64{}
+		}
+		to[f.variant][f.unit] = n * 1e6
+	}
+	return nil
+}
+
+// price returns nil for a model without a price for input tokens.
+func (all fieldNames) price(fields map[string]any) (Price, error) {
+	rates := listed{}
+	if image := fields["output_cost_per_image_token"]; image != nil && (fields["mode"] == "image_generation" || fields["output_cost_per_token"] == nil) {
+		fields["output_cost_per_token"] = image
+	}
+	err := all.add(rates, fields, 0)
+	ranges, _ := fields["tiered_pricing"].([]any)
+	for _, r := range ranges {
+		own, _ := r.(map[string]any)
+		if bounds, _ := own["range"].([]any); len(bounds) > 0 && err == nil {
+			from, _ := bounds[0].(float64)
+			err = all.add(rates, own, int64(min(max(from, 0), 1e12)))
+		}
+	}
+	base := rates[variant{}]
+	if _, priced := base[provider.Input]; err != nil || !priced {
+		return nil, err
+	}
+	if perSearch := number(fields, "search_context_cost_per_query", "search_context_size_medium"); perSearch > 0 {
+		base[provider.WebSearch] = perSearch * 1e6
+	}
+	return rates.bands(number(fields, "provider_specific_entry", "fast")), nil
+}
+
+func number(fields map[string]any, object, name string) float64 {
+	inner, _ := fields[object].(map[string]any)
+	n, _ := inner[name].(float64)
+	return n
+}
+
+// bands fills in what is not listed. fast is the factor of that tier, or 0.
+func (l listed) bands(fast float64) (price Price) {
+	var limits []int64
+	for v := range l {
+		limits = append(limits, v.above)
+	}
+	slices.Sort(limits)
+	first := Band{Rates: WithDefaults(l[variant{}])}
+	for _, above := range slices.Compact(limits) {
+		band := Band{Above: above, Rates: first.Rates.With(l[variant{above: above}]), Tiers: map[string]Rates{}}
+		if fast > 0 {
+			band.Tiers["fast"] = band.Rates.Times(fast)
+		}
+		for v := range l {
+			if v.tier != "" { // a tier without rates for this band keeps its ratio to the standard ones
+				inRatio := band.Rates.scaled(first.Rates, first.Rates.With(l[variant{tier: v.tier}]))
+				band.Tiers[v.tier] = inRatio.With(l[variant{above, v.tier}])
+			}
+		}
+		price = append(price, band)
+	}
+	return price
+}

@@ -1,0 +1,67 @@
+package proxy
+
+import (
+	"context"
+	"time"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+// This file decides how long a call outlives its caller. Its usage comes last, and the provider may bill all of it anyway.
+
+// The values of Target.OnDisconnect.
+const (
+	DisconnectAuto   = "auto"
+	DisconnectCancel = "cancel"
+	DisconnectFinish = "finish"
+)
+
+const (
+	// usageGrace is how long any call goes on. Many callers leave between the last text and the usage.
+	usageGrace = time.Second
+	// gracePerToken is added for each token of a prompt that a stream has not reported. The estimate cannot tell how much
+	// of it was cached, and the output in that time costs less than that error.
+	gracePerToken = 400 * time.Microsecond
+)
+
+// linger returns when an attempt is to be cancelled, after the end of its permit's context. That is at once if the permit
+// was lost. free means that the call has no price at its target.
+func (a *attempt) linger(running, cutOff context.Context, free bool) {
+	wait := func(d time.Duration, until <-chan struct{}) bool {
+		select {
+		case <-time.After(d):
+			return true
+		case <-until:
+		case <-running.Done():
+		case <-cutOff.Done():
+		}
+		return false
+	}
+	c := a.call
+	if !c.api.Generates() || !c.callerLeft() || !wait(usageGrace, nil) || !a.delivery.written.Load() {
+		return
+	}
+	switch mode := a.to.OnDisconnect; {
+	case mode == DisconnectCancel, mode == DisconnectAuto && free && a.to.url.Scheme == "http": // a server of one's own
+	case mode == DisconnectAuto && c.api.Stops():
+		wait(min(time.Duration(c.api.Estimate.AllInput())*gracePerToken, c.route.TargetTimeout), a.inputKnown)
+	default:
+		wait(c.route.TargetTimeout, nil)
+	}
+}
+
+// unseenOutput guesses the output of a call that was cut off, which may have been thinking: a token for each token_time,
+// up to max_tokens. A call that its provider finishes gets at least its estimate.
+func (a *attempt) unseenOutput() (tokens int64) {
+	c := a.call
+	if c.api.Kind != provider.Counted {
+		return 0
+	}
+	if c.route.TokenTime > 0 {
+		tokens = int64(time.Since(a.sentAt) / c.route.TokenTime)
+	}
+	if !c.api.Stops() {
+		tokens = max(tokens, c.api.Estimate.AllOutput())
+	}
+	return min(tokens, c.api.Most.AllOutput())
+}

@@ -1,0 +1,62 @@
+package provider
+
+import (
+	"maps"
+	"slices"
+)
+
+// api is what is known of one wire format. Gateways serve several formats under one base URL, so every route knows all.
+//
+// To teach the proxy a new habit, add a row to the format's table and a sample to testdata. A test fails for a row that
+// no sample has.
+type api struct {
+	name string
+	// endpoints are the calls whose tokens are estimated, by the end of their path in lower case.
+	endpoints map[string]counted
+	// prompt are the fields of a request that are input, and maxTokens the paths to its limit on output.
+	prompt, maxTokens []string
+	// usage is by path in a response, without the object in which an event carries a whole one.
+	usage map[string]field
+	// text are the paths of an event at which new output arrives. One that ends in * is a prefix.
+	text []string
+	// errors are by code or type.
+	errors map[string]verdict
+}
+
+// counted describes an endpoint.
+type counted struct {
+	// name is shared by the endpoints that share a limit.
+	name string
+	// streams means that the response is a stream unless the request says "stream": false.
+	streams bool
+	// stops means that a provider ends a stream, and its bill, when the connection closes.
+	stops bool
+}
+
+// verdict is what an error means for the call.
+type verdict uint8
+
+const (
+	// busy is a rate limit or overload, which waiting ends.
+	busy verdict = iota + 1
+	// spent is an account that has no money left.
+	spent
+)
+
+var apis = []*api{&openAIAPI, &anthropicAPI, &geminiAPI, &ollamaAPI, &bedrockAPI}
+
+// known is all of them in one.
+var known = func() (all api) {
+	all.endpoints, all.usage, all.errors = map[string]counted{}, map[string]field{}, map[string]verdict{}
+	for _, a := range apis {
+		maps.Copy(all.endpoints, a.endpoints)
+		maps.Copy(all.usage, a.usage)
+		maps.Copy(all.errors, a.errors)
+		all.prompt, all.maxTokens, all.text = union(all.prompt, a.prompt), union(all.maxTokens, a.maxTokens), union(all.text, a.text)
+	}
+	return all
+}()
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}

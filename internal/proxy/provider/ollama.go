@@ -1,0 +1,15 @@
+package provider
+
+// ollamaAPI is Ollama's own. Its streams are lines of JSON, of which the last has the usage.
+var ollamaAPI = api{
+	name: "ollama",
+	endpoints: map[string]counted{
+		"api/chat":     {name: "chat", streams: true, stops: true},
+		"api/generate": {name: "chat", streams: true, stops: true},
+		"api/embed":    {name: embeddings},
+	},
+	prompt:    []string{"messages", "prompt", "suffix", "system", "tools", "input"},
+	maxTokens: []string{"options.num_predict"},
+	usage:     map[string]field{"prompt_eval_count": fieldInput, "eval_count": fieldOutput},
+	text:      []string{".message.content", ".message.thinking", ".response", ".thinking"},
+}
