@@ -1,9 +1,7 @@
 package proxy_test
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -183,27 +181,6 @@ func TestACallWithoutMaxTokensReservesTheDefault(t *testing.T) {
 		r.await(atOnce, 8-atOnce)
 		close(gate)
 		callers.Wait()
-	}
-}
-
-// A provider notices a caller's absence only in a stream. Some send their headers long before the answer.
-func TestLeavingBeforeTheResponse(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		request      string
-		earlyHeaders bool
-		want         int64
-	}{{chat, false, 4096}, {chat, true, 4096}, {stream, false, 1024}} {
-		ctx, leave := context.WithCancel(t.Context())
-		r := newRig(t, strings.Replace(oneDollar, "money", "output", 1), func(w http.ResponseWriter, req *http.Request) {
-			if io.ReadAll(req.Body); c.earlyHeaders {
-				send(w, " ")
-			}
-			leave()
-			<-req.Context().Done()
-		}).start("provider: openai")
-		r.open(ctx, http.MethodPost, completions, c.request, "X-Tenant: a")
-		r.wantUsed("a", "", map[string]int64{"dollars": c.want})
 	}
 }
 

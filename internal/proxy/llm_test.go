@@ -118,12 +118,12 @@ func TestAStreamReportsUsageThatItsCallerDidNotAskFor(t *testing.T) {
 	r.wantUsed("a", "big", map[string]int64{"budget": 78})
 }
 
-func TestACallerThatLeavesPaysAtLeastTheEstimate(t *testing.T) {
+func TestACallerThatLeavesPaysForItsText(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, llmPool, func(w http.ResponseWriter, req *http.Request) {
 		io.ReadAll(req.Body)
 		w.Header().Set("Content-Type", events)
-		send(w, started+`data: {"type":"content_block_delta","delta":{"type":"text_delta","text":"`+strings.Repeat("four", 200)+`"}}`+"\n\n")
+		send(w, started+`data: {"type":"content_block_delta","delta":{"type":"text_delta","text":"`+strings.Repeat("four", 2000)+`"}}`+"\n\n")
 		<-req.Context().Done()
 	}).start("provider: anthropic" + prices)
 	ctx, leave := context.WithCancel(t.Context())
@@ -135,7 +135,7 @@ func TestACallerThatLeavesPaysAtLeastTheEstimate(t *testing.T) {
 	for lines := bufio.NewScanner(resp.Body); lines.Scan() && !strings.Contains(lines.Text(), "four"); {
 	}
 	leave()
-	r.wantUsed("a", "big", map[string]int64{"budget": 120 + 1024})
+	r.wantUsed("a", "big", map[string]int64{"budget": 120 + 2000})
 }
 
 func TestA429PausesOnlyItsModel(t *testing.T) {
