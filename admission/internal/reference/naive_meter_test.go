@@ -136,7 +136,7 @@ func (n *naive) lower(p *naivePermit, op *admission.Renew) {
 			costs[meter] = min(was, to)
 		}
 	}
-	p.want.costs = admission.NewAmounts(costs)
+	p.want.costs = packed(costs)
 	for j, c := range p.charged {
 		to, metered := costs[c.meter]
 		if !metered {

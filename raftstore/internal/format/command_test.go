@@ -23,8 +23,10 @@ func everyOp() []admission.Op {
 			ops[i] = fullSchedule()
 		case *admission.Release:
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
-			op.Overloaded, op.ShareGrants = true, 3
+			op.Overloaded, op.ShareGrants, op.Estimated = true, 3, true
 			op.FailureCode = "Timeout"
+		case *admission.Renew:
+			op.Cost, op.Costs = 2, "in=1,"
 		case *admission.LeaseShare:
 			op.Buckets = "a,b,"
 		case *admission.NextDue:
@@ -48,6 +50,9 @@ func everyOp() []admission.Op {
 		&admission.CommitOffset{Pool: "mail", Consumer: admission.Consumer{Tenant: "acme", Name: "audit", Offset: 1 << 63}},
 		&admission.DeleteConsumer{Pool: "mail", Tenant: "acme", Name: "audit"},
 		&admission.Revoke{Pool: "mail", Fence: 1 << 50, WorkerID: "w"},
+		&admission.CorrectUsage{
+			Pool: "mail", Row: admission.UsageKey{Tenant: "t", Category: "c", Keys: "user=2:u7,"}, DayEnd: 7, Cost: -2, Meters: "in=-5,", Budgets: "b,",
+		},
 	)
 }
 

@@ -234,8 +234,8 @@ func everyRow() []admission.Row {
 		admission.OpenPauseRow{Pool: "p", Tenant: "t", Bucket: "b", Until: 1},
 		admission.UsageDayRow{Pool: "p", Period: admission.UsagePeriod{TimeZone: "UTC", End: 1, Opened: 2, ClosesAt: 3}},
 		admission.UsageRow{Pool: "p", Key: admission.UsageKey{Tenant: "t", Category: "c", Keys: "user=2:u7,"}, Totals: admission.UsageTotals{
-			Grants: 1, Done: 2, Failed: 3, Throttled: 4, NotStarted: 5, Expired: 6, SlotMicros: 7, Cost: -8, ExpiredCost: 9,
-			Meters: []admission.MeterTotal{{Name: "in", Amount: 1, Expired: 2}},
+			Grants: 1, Done: 2, Failed: 3, Throttled: 4, NotStarted: 5, Expired: 6, SlotMicros: 7, Cost: -8, ExpiredCost: 9, EstimatedCost: 10,
+			Meters: []admission.MeterTotal{{Name: "in", Amount: 1, Expired: 2, Estimated: 3}},
 		}},
 		admission.FinishedRow{Pool: "p", Job: admission.FinishedJob{
 			Tenant: "t", Key: "k", Category: "c", Outcome: 1, Attempts: 2, WorkerID: "w", FailureCode: "f", DueAt: 3, StartedAt: 4, FinishedAt: 5, At: 6, Seq: 7,
