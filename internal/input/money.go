@@ -13,7 +13,7 @@ var (
 
 	money = regexp.MustCompile(`^[+-]?(\d{1,10}(\.\d{1,6})?|\.\d{1,6})$`)
 	// currency leaves out a million or more, which is how a spreadsheet exports millionths.
-	currency = regexp.MustCompile(`^\d{0,6}\.\d+$`)
+	currency = regexp.MustCompile(`^[+-]?\d{0,6}\.\d+$`)
 )
 
 // maxMoney is below the largest amount of tokens.
@@ -34,13 +34,21 @@ func Money(s string) (int64, error) {
 // LooksLikeMoney reports whether a number that is to count millionths was more likely meant in currency units, as 50.00 is.
 func LooksLikeMoney(s string) bool { return currency.MatchString(strings.TrimSpace(s)) }
 
-// MeterAmount is Decimal for the amount of a meter. It refuses money in currency units, which would count as millionths.
+// RefuseCurrency returns an error if the amount of a meter is money in currency units, which would count as millionths.
+func RefuseCurrency(meter, text string) error {
+	if strings.TrimSuffix(meter, ".budget") != "money" || !LooksLikeMoney(text) {
+		return nil
+	}
+	n, err := Money(text)
+	if err != nil {
+		return err
+	}
+	return &AmbiguousError{fmt.Sprintf("%s counts millionths; for %s in currency units, write %d", meter, text, n)}
+}
+
+// MeterAmount is Decimal for the amount of a meter, after RefuseCurrency.
 func MeterAmount(meter, text string) (int64, error) {
-	if strings.TrimSuffix(meter, ".budget") == "money" && LooksLikeMoney(strings.TrimPrefix(text, "-")) {
-		n, err := Money(text)
-		if err == nil {
-			err = &AmbiguousError{fmt.Sprintf("%s counts millionths; for %s in currency units, write %d", meter, text, n)}
-		}
+	if err := RefuseCurrency(meter, text); err != nil {
 		return 0, err
 	}
 	return Decimal(text)

@@ -14,12 +14,18 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// inCurrency reports whether a field is another way to write an amount, which Validate replaces before any conversion.
+func inCurrency(f protoreflect.FieldDescriptor) bool {
+	return f.Name() == "money" || f.Name() == "refill_money"
+}
+
 // fill sets every field of m, down to the leaves, to a value that is not zero.
 func fill(m protoreflect.Message) {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		f := fields.Get(i)
 		switch {
+		case inCurrency(f):
 		case f.IsMap():
 			v := leaf(m.Mutable(f).Map().NewValue, f.MapValue())
 			m.Mutable(f).Map().Set(protoreflect.ValueOfString("k").MapKey(), v)
@@ -56,6 +62,7 @@ func singles(m protoreflect.Message, root proto.Message, f func(name string, roo
 	for i := range fields.Len() {
 		fd := fields.Get(i)
 		switch {
+		case inCurrency(fd):
 		case fd.IsMap() || fd.Message() == nil || fd.Message().FullName() == "google.protobuf.Duration":
 			only := m.New()
 			fill(only)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/admitd/admit/admission"
@@ -35,6 +36,11 @@ func TestThePolicyPageIsTrue(t *testing.T) {
 			t.Errorf("example %d is not applied: %+v", i+1, res)
 		}
 		noteFields(shown, msg.ProtoReflect())
+		var written any
+		if err := yaml.Unmarshal(block[1], &written); err != nil {
+			t.Fatal(err)
+		}
+		noteMoney(shown, written, "")
 		// false is no value of a field without presence: the file has it all the same.
 		for _, key := range regexp.MustCompile(`(only|blocked): false`).FindAllStringSubmatch(string(block[1]), -1) {
 			shown[protoreflect.FullName(map[string]string{
@@ -58,6 +64,29 @@ func TestTheQuotasPageHasAPolicyWithoutWarnings(t *testing.T) {
 	}
 	if warnings, err := policy.Lint("quotas.md", yamlBlock.FindSubmatch(page)[1]); err != nil || len(warnings) > 0 {
 		t.Errorf("got %v, %v", warnings, err)
+	}
+}
+
+// noteMoney finds the amounts in currency units, which Load replaces. owner is the message that they would belong to.
+func noteMoney(shown map[protoreflect.FullName]bool, written any, owner protoreflect.FullName) {
+	switch written := written.(type) {
+	case []any:
+		for _, item := range written {
+			noteMoney(shown, item, owner)
+		}
+	case map[string]any:
+		for key, value := range written {
+			switch key {
+			case "money", "refill_money":
+				shown[owner.Append(protoreflect.Name(key))] = true
+			case "pools":
+				noteMoney(shown, value, "admit.v1.Bucket")
+			case "overrides":
+				noteMoney(shown, value, "admit.v1.BucketOverride")
+			default:
+				noteMoney(shown, value, owner)
+			}
+		}
 	}
 }
 

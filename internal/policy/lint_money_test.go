@@ -17,7 +17,7 @@ func TestLintFindsABudgetInWholeUnits(t *testing.T) {
 		warns    bool
 	}{{"money", 50, true}, {"money", 50_000_000, false}, {"tokens", 50, false}} {
 		advice, err := policy.Lint("p.yaml", fmt.Appendf(nil, file, c.meter, c.capacity))
-		warns := slices.ContainsFunc(advice, func(p policy.Problem) bool { return strings.Contains(p.Message, "write 50000000") })
+		warns := slices.ContainsFunc(advice, func(p policy.Problem) bool { return strings.Contains(p.Message, "write money: 50.00") })
 		if err != nil || warns != c.warns {
 			t.Errorf("%+v: got %v, %v", c, advice, err)
 		}

@@ -39,7 +39,7 @@ func tenantAmounts(path string, t *admitv1.Tenant) (all []amountField) {
 func eachAmount(p *admitv1.Policy, visit func(f amountField, money bool)) {
 	for i, pool := range p.GetPools() {
 		at, isMoney := fmt.Sprintf("pools[%d]", i), MoneyBuckets(pool)
-		all := tenantAmounts(at+".tenants.defaults", pool.GetTenants().GetDefaults())
+		var all []amountField
 		for j, b := range pool.GetBuckets() {
 			if b != nil {
 				all = append(all, amountFields(fmt.Sprintf("%s.buckets[%d]", at, j), b.Name, &b.Capacity, &b.Refill, &b.Money, &b.RefillMoney)...)
