@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"regexp"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -28,6 +29,8 @@ type Schema[M proto.Message] struct {
 	SetMap func(row M, field protoreflect.Name, text string) error
 	// SetJSONMap parses a map field from any other JSON value.
 	SetJSONMap func(row M, field protoreflect.Name, value json.RawMessage) error
+	// MoneyInJSON matches the lines whose maps must go through SetJSONMap, because the API's JSON form reads 50.00 as 50.
+	MoneyInJSON *regexp.Regexp
 	Limits
 }
 

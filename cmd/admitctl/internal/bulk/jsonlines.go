@@ -46,7 +46,7 @@ func (f *File[M]) parseJSONLines(r io.Reader) {
 func (f *File[M]) jsonRow(text []byte) (M, error) {
 	row := f.newRow()
 	strict := protojson.Unmarshal(text, row)
-	if strict == nil {
+	if strict == nil && !f.MoneyInJSON.Match(text) {
 		return row, nil
 	}
 	if text[0] != '{' || !json.Valid(text) {

@@ -87,7 +87,7 @@ var inRequest = regexp.MustCompile(`^(rows\[0\]\.tenant|tenant|entries\[0\]|even
 // typedAs are the flags whose names are not those of the API's fields.
 var typedAs = map[string]string{
 	"lock_key": "lock", "dedupe_key": "dedupe", "max_wait": "wait", "due_in": "in", "due_at": "at", "buckets": "bucket",
-	"types": "type", "from_date": "from", "to_date": "to",
+	"types": "type", "from_date": "from", "to_date": "to", "date": "day",
 }
 
 // typed is a field of a request as a user of the command typed it: the name of a flag,

@@ -29,6 +29,7 @@ var entrySchema = bulk.Schema[*admitv1.EntrySpec]{
 	CSVExample:  "tenant,key",
 	SetMap:      setMap,
 	SetJSONMap:  setJSONMap,
+	MoneyInJSON: regexp.MustCompile(`"money(\.budget)?"\s*:\s*"?\d*\.`),
 	Limits: bulk.Limits{
 		JSONRows:  10_000_000, // what a pool holds by default
 		JSONBytes: 4 << 30,
@@ -50,6 +51,11 @@ func setMap(spec *admitv1.EntrySpec, field protoreflect.Name, text string) (err 
 }
 
 func setJSONMap(spec *admitv1.EntrySpec, field protoreflect.Name, value json.RawMessage) error {
+	if field == "costs" {
+		if err := refuseCurrency(value); err != nil {
+			return err
+		}
+	}
 	var part admitv1.EntrySpec
 	switch {
 	case protojson.Unmarshal(fmt.Appendf(nil, "{%q:%s}", field, value), &part) == nil:
@@ -59,6 +65,16 @@ func setJSONMap(spec *admitv1.EntrySpec, field protoreflect.Name, value json.Raw
 		return fmt.Errorf(`expected strings by key, such as {"user": "u7"}, got %.64s`, value)
 	}
 	return fmt.Errorf(`expected whole numbers by meter, such as {"input": 300}, got %.64s`, value)
+}
+
+// refuseCurrency returns an error for money in currency units. Every other slip is left to protojson.
+func refuseCurrency(costs json.RawMessage) error {
+	if costs[0] != '{' {
+		return nil
+	}
+	return bulk.EachMember(costs, func(meter string, _ int, amount json.RawMessage) error {
+		return input.RefuseCurrency(meter, strings.Trim(string(amount), `"`))
+	})
 }
 
 // namedEntry is an entry with the place it comes from, as `file:line: `, or "".

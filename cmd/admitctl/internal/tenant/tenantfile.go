@@ -27,6 +27,7 @@ var tenantSchema = bulk.Schema[*admitv1.Tenant]{
 	JSONExample: `{"id": "acme", "weight": 4}`,
 	CSVExample:  "id,weight",
 	CheckCSV:    refuseTotal,
+	MoneyInJSON: regexp.MustCompile(`"((money|refill_money|refillMoney)"\s*:|(capacity|refill)"\s*:\s*"?\d*\.)`),
 	// Every ID stays in memory, to find those that are repeated.
 	Limits: bulk.Limits{JSONRows: 1_000_000, JSONBytes: 4 << 30, CSVRows: 1_000_000, HeldBytes: 64 << 20},
 }

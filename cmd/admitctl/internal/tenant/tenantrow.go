@@ -152,7 +152,7 @@ func (m moneyBuckets) setBucketPart(own *admitv1.BucketOverride, bucket, part st
 	case "money":
 		own.Capacity = new(int64)
 		*own.Capacity, err = m.millionths(bucket, value, "capacity")
-	case "refill_money":
+	case "refill_money", "refillMoney": // the second is the API's JSON name
 		own.Refill = new(int64)
 		*own.Refill, err = m.millionths(bucket, value, "refill")
 	case "period":
@@ -173,7 +173,7 @@ func (m moneyBuckets) tokens(bucket, key, value, inMoney string) (*int64, error)
 		return nil, fmt.Errorf("%q is ambiguous: %w", key+"="+value, err)
 	}
 	if err := m.refuseCurrency(bucket, value, inMoney); err != nil {
-		return nil, fmt.Errorf("%s: %w", key, err)
+		return nil, err
 	}
 	if err != nil {
 		return nil, fmt.Errorf("expected a number as %s, got %q", key, value)

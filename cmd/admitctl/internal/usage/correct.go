@@ -32,7 +32,7 @@ A row has a day, a tenant, a category and the keys of the policy's usage.by. Giv
 as many as it takes to select one. The call is never retried: if its outcome is
 unknown, check the row with "admitctl usage" before you repeat it. Needs feature
 level 5.`,
-		Example: "  admitctl ledger correct llm --day 2027-01-31 --tenant acme --keys model=large --money -0.69",
+		Example: "  admitctl ledger correct email --day 2027-01-31 --tenant acme --keys model=large --money -0.69",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
@@ -44,12 +44,10 @@ level 5.`,
 	flags.StringToInt64Var(&req.Meters, "meters", nil, "what to add to its meters, as `METER=N,...`")
 	cli.AddMoneyFlag(cmd, "money", "meters", "what to add to its money")
 	cmd.MarkFlagsOneRequired("money", "meters", "cost")
-	for _, name := range []string{"day", "tenant"} {
-		_ = cmd.MarkFlagRequired(name) // it exists
-	}
+	cli.Required(cmd, "day", "tenant")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		req.Pool = args[0]
-		if err := (cli.Need{Level: 5, Option: `"ledger correct"`}).Check(ctx, c); err != nil {
+		if err := (cli.Need{Level: 5, Option: "ledger correct"}).Check(ctx, c); err != nil {
 			return err
 		}
 		resp, err := c.Usage().CorrectUsage(ctx, req)
