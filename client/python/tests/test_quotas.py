@@ -35,6 +35,23 @@ def test_meters_are_charged_settled_and_lowered(client):
     assert client.take("llm", "acme").limits == []
 
 
+def test_lower_costs(client):
+    with client.permit("llm", "acme", costs={"input": 300, "output": 50}) as permit:
+        client.lower_costs(permit, costs={"output": 10})
+        assert left(client.take("llm", "acme", **FREE)) == {"input": 700, "output": 90}
+    with pytest.raises(admit.LeaseLost):
+        client.lower_costs(permit, costs={"output": 5})
+
+
+def test_lower_costs_with_asyncio(node):
+    async def lowered():
+        async with admit.AsyncClient() as client, client.permit("trial", "acme", cost=5) as permit:
+            await client.lower_costs(permit, cost=2)
+            return left(await client.take("trial", "acme", report_limits=True, wait=0))
+
+    assert asyncio.run(lowered()) == {"calls": 2}
+
+
 def test_unbilled_call_costs_no_allowance(client: admit.Client) -> None:
     with client.permit("trial", "acme", cost=3) as permit:
         permit.set_unbilled()

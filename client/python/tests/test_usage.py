@@ -3,6 +3,7 @@ from datetime import date
 from decimal import Decimal
 
 import pytest
+from programs import run, until
 
 import admit
 
@@ -29,3 +30,22 @@ def test_usage(start_node, tmp_path, monkeypatch):
             return await client.usage("llm", from_date="2020-01")
 
     assert [r.grants for r in asyncio.run(total())] == [3]
+
+
+def test_money():
+    amounts = [admit.money(units) for units in (50, 2.01, "49.99", Decimal("0.000001"))]
+    assert amounts == [50_000_000, 2_010_000, 49_990_000, 1]
+    for units in ("$5", float("nan"), float("inf")):
+        with pytest.raises(ValueError, match="expected an amount"):
+            admit.money(units)
+
+
+def test_what_an_expired_permit_reserved_is_estimated(start_node, tmp_path):
+    (tmp_path / "usage.yaml").write_text("pools: [{name: llm, usage: {}}]")
+    start_node("--policy-file", tmp_path / "usage.yaml")
+    run("admitctl", "acquire", "llm", "--tenant=acme", "--cost=3", "--money=0.25", "--ttl=1s")
+    with admit.Client() as client:
+        client.take("llm", "acme", costs={"money": 1})
+        until(lambda: client.usage("llm", from_date="2020-01")[0].expired)
+        [row] = client.usage("llm", from_date="2020-01")
+    assert (row.cost, row.estimated_cost, row.estimated_meters) == (4, 3, {"money": 250_000})

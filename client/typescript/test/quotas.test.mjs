@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { Client } from '@admitd/client';
+import { Client, LeaseLost, money } from '@admitd/client';
 import { admission } from '@admitd/client/express';
 import express from 'express';
 import { startNode, until } from './servers.mjs';
@@ -13,7 +13,7 @@ const buckets = [
   { ...hourly, name: 'per-user', scope: 'KEY', key: 'user', capacity: 2, charge: 'PERMIT' },
 ];
 const node = await startNode([
-  ...['meters', 'keys', 'entries', 'deadlines', 'http'].map((name) => ({ name, buckets })),
+  ...['meters', 'lowered', 'keys', 'entries', 'deadlines', 'http'].map((name) => ({ name, buckets })),
   { name: 'protected', fairness: { protect: true }, buckets: [{ ...hourly, name: 'provider', capacity: 10 }] },
   { name: 'single', max_active: 1 },
   { name: 'billed', usage: { by: ['model'] } },
@@ -38,12 +38,27 @@ test('meters are charged, settled and lowered', async (t) => {
   const client = connect(t);
   await client.permit('meters', { tenant, costs: { input: 300, output: 50 }, reportLimits: true }, (permit) => {
     const { fullInMs, ...input } = permit.limits.find(({ bucket }) => bucket === 'input');
-    assert.deepEqual([input, hours(fullInMs / 1000)], [{ bucket: 'input', scope: 'POOL', capacity: 1000, remaining: 700, money: false }, 300]);
+    assert.deepEqual([input, hours(fullInMs / 1000)], [{ bucket: 'input', scope: 'POOL', capacity: 1000, remaining: 700, money: false, refundable: 0 }, 300]);
     permit.setActualCosts({ output: 10 });
     permit.setObserved({ input: 200 });
   });
   assert.deepEqual(await left(client, 'meters'), { input: 200, output: 90 });
   assert.deepEqual((await client.take('meters', { tenant })).limits, []);
+});
+
+test('lowerCosts gives back what a live permit no longer needs', async (t) => {
+  const client = connect(t);
+  const ended = await client.permit('lowered', { tenant, costs: { input: 300, output: 50 } }, async (permit) => {
+    await client.lowerCosts(permit, { costs: { output: 10 } });
+    assert.deepEqual(await left(client, 'lowered'), { input: 700, output: 90 });
+    return permit;
+  });
+  await assert.rejects(client.lowerCosts(ended, { cost: 1 }), LeaseLost);
+});
+
+test('money is in millionths', () => {
+  assert.deepEqual([50, 2.01, 0.000001].map((units) => money(units)), [50_000_000, 2_010_000, 1]);
+  assert.throws(() => money('5'), /must be an amount/);
 });
 
 test('an unbilled call costs no allowance', async (t) => {

@@ -60,7 +60,9 @@ class AsyncClient(BaseClient):
         """Take bucket tokens without a slot, or raise ShedError after `wait`. No release is needed."""
         return await self._connection.aio.acquire(parse(TakeOptions, options, pool=pool, tenant=tenant), rate_only=True)
 
-    async def lower_costs(self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None) -> None:
+    async def lower_costs(
+        self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None
+    ) -> None:
         """Lower what a live permit has reserved. The buckets get the difference back at once."""
         await self._connection.aio.lower(permit, cost, costs)
 
