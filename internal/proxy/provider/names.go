@@ -11,6 +11,8 @@ var (
 	vendorPrefix = regexp.MustCompile(`^([a-z-]+\.)?(ai21|amazon|anthropic|cohere|deepseek|google|meta|mistral|openai|qwen|writer)\.`)
 	// snapshotSuffix is one date or revision: -2024-08-06, -20250514, @20250514, -0613, -001, -05-20, -v1:0 or -latest.
 	snapshotSuffix = regexp.MustCompile(`(-20\d\d-\d\d-\d\d|-20\d{6}|@\w+|-\d\d-20\d\d|-\d\d-\d\d|-\d{4}|-00\d|-v\d+:\d+|[-:]latest)$`)
+	// claudeRevision is Bedrock's and Vertex AI's. In other makers' names, such as deepseek-v3, it is the model.
+	claudeRevision = regexp.MustCompile(`-v\d$`)
 )
 
 // maxModelBytes is more than an ARN has.
@@ -38,6 +40,9 @@ func Spellings(model string) []string {
 	}
 	for mayEndInSnapshot(model) {
 		at := snapshotSuffix.FindStringIndex(model)
+		if at == nil && strings.HasPrefix(model, "claude-") {
+			at = claudeRevision.FindStringIndex(model)
+		}
 		if at == nil {
 			break
 		}

@@ -8,7 +8,7 @@ var ollamaAPI = api{
 		"api/generate": {name: "chat", streams: true, stops: true},
 		"api/embed":    {name: embeddings},
 	},
-	prompt:    []string{"messages", "prompt", "suffix", "system", "tools", "input"},
+	prompt:    []string{"messages", "prompt", "suffix", "system", "tools", "input", "images"},
 	maxTokens: []string{"options.num_predict"},
 	usage:     map[string]field{"prompt_eval_count": fieldInput, "eval_count": fieldOutput},
 	text:      []string{".message.content", ".message.thinking", ".response", ".thinking"},

@@ -51,6 +51,7 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 		resp.Header.Del("Content-Length")
 		resp.ContentLength = -1
 	}
+	r.response.stream = r.stream
 	return r
 }
 

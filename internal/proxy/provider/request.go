@@ -129,7 +129,7 @@ func (r request) tokens(names ...string) int64 {
 		if first := bytes.TrimLeft(field, "[ \t\r\n"); len(first) > 0 && isDigit(first[0]) && !bytes.Contains(field, []byte{'"'}) {
 			size += bytesPerToken * bytes.Count(field, []byte{','})
 		} else {
-			size += len(field) - excess(field)
+			size += len(field) - excess(name, field)
 		}
 	}
 	return int64(size/bytesPerToken + 1)
@@ -138,14 +138,13 @@ func (r request) tokens(names ...string) int64 {
 // blobKeys are the fields that hold an inline image or file, or encrypted reasoning.
 var blobKeys = map[string]bool{
 	"data": true, "url": true, "image_url": true, "file_data": true, "result": true, "signature": true, "encrypted_content": true,
-	"thoughtSignature": true, "bytes": true, "images": true,
+	"thoughtSignature": true, "bytes": true, "images": true, "redactedContent": true,
 }
 
-// excess returns how much shorter valid JSON is with its strings decoded, and its blobs as text of blobTokens.
-func excess(rest []byte) (n int) {
-	var key []byte
-	inList := false
-	for {
+// excess returns how much shorter a field's valid JSON is with its strings decoded, and its blobs as text of blobTokens.
+func excess(name string, rest []byte) (n int) {
+	key, inList := []byte(name), false
+	for first := true; ; first = false {
 		before, after, found := bytes.Cut(rest, []byte{'"'})
 		if !found {
 			return n
@@ -153,7 +152,7 @@ func excess(rest []byte) (n int) {
 		end, size := measureString(after)
 		text := after[:end]
 		gap, isValue := bytes.CutPrefix(bytes.TrimSpace(before), []byte(":"))
-		gap = bytes.TrimSpace(gap)
+		gap, isValue = bytes.TrimSpace(gap), isValue || first
 		inList = isValue && string(gap) == "[" || inList && string(gap) == ","
 		if size > blobTokens*bytesPerToken && blobKeys[string(key)] && (isValue && len(gap) == 0 || inList) &&
 			!bytes.Contains(text, []byte(" ")) && !bytes.Contains(text, []byte(`\n`)) {

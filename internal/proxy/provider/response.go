@@ -12,6 +12,7 @@ const maxStepModels = 16
 // response is the visitor that collects what a response says of itself. It looks only where the providers put usage and
 // errors, since a model or a caller chooses the keys elsewhere.
 type response struct {
+	stream          bool
 	id, model, tier string
 	// counts has the highest value of each field: a stream's counts are cumulative, and a later event may omit some.
 	counts counts
@@ -87,7 +88,11 @@ func cutAny(path []byte, prefixes ...string) (rest []byte, found bool) {
 }
 
 // unwrap removes the object in which an event carries a whole response.
-func unwrap(path []byte) []byte {
+func (r *response) unwrap(path []byte) []byte {
+	// Gemini's interactions report their usage so far in any event. Outside a stream, metadata is the caller's.
+	if _, found := cutAny(path, ".metadata.total_usage"); found && r.stream {
+		return path[len(".metadata.total_"):]
+	}
 	rest, _ := cutAny(path, ".response.", ".message.", ".interaction.", ".")
 	return rest
 }
@@ -97,7 +102,7 @@ func (r *response) value(path, start []byte, size int64) {
 		return
 	}
 	whole := path
-	path = unwrap(path)
+	path = r.unwrap(path)
 	if _, inUsage := cutAny(path, "usage.", "usageMetadata."); inUsage {
 		r.usageValue(path, start)
 		return
@@ -145,6 +150,7 @@ func setString(s *string, to []byte) {
 var notText = map[string]bool{
 	"role": true, "type": true, "id": true, "format": true, "stop_reason": true, "data": true, "url": true, "mimeType": true,
 	"signature": true, "thoughtSignature": true, "encrypted_content": true, "encrypted_index": true, "cited_text": true,
+	"mime_type": true, "uri": true, "redactedContent": true, "bytes": true,
 }
 
 // isText takes only the new part of an event. Others repeat all the text so far.
@@ -204,7 +210,7 @@ func (r *response) fail(code string) {
 }
 
 func (r *response) endObject(path []byte) {
-	switch e := &r.event; string(unwrap(path)) {
+	switch e := &r.event; string(r.unwrap(path)) {
 	case "usage.iterations":
 		e.steps.add(&e.step)
 		e.step = step{}

@@ -1,0 +1,32 @@
+- name: stream
+  path: /v1/messages
+  request: '{"model":"m","stream":true,"max_tokens":50,"system":"Be brief","messages":[{"content":"Hello"}],"tools":[{"name":"f"}]}'
+  call: {endpoint: messages, model: m, maxtokens: 50, streams: true, stops: true}
+  events:
+  - '{"type":"message_start","message":{"usage":{"input_tokens":5,"cache_read_input_tokens":900,"cache_creation_input_tokens":70,"cache_creation":{"ephemeral_5m_input_tokens":40,"ephemeral_1h_input_tokens":30},"output_tokens":1}}}'
+  - '{"type":"content_block_delta","delta":{"type":"thinking_delta","thinking":"Well"}}'
+  - '{"type":"content_block_delta","delta":{"type":"signature_delta","signature":"c2lnbmVk"}}'
+  - '{"type":"content_block_delta","delta":{"type":"text_delta","text":"Good day"}}'
+  - '{"type":"message_delta","delta":{"stop_reason":"end_turn"},"usage":{"output_tokens":12,"server_tool_use":{"web_search_requests":2}}}'
+  text: 12
+  usage: {input: 5, read: 900, write: 40, write-long: 30, output: 12, searches: 2}
+- name: Vertex AI
+  path: /v1/projects/p/locations/global/publishers/anthropic/models/claude-haiku-4-5@20251001:rawPredict
+  call: {endpoint: messages, model: claude-haiku-4-5@20251001}
+  body: '{"usage":{"input_tokens":5,"output_tokens":3}}'
+  usage: {input: 5, output: 3}
+- name: a stream on Vertex AI that ends early
+  path: /v1/projects/p/locations/global/publishers/anthropic/models/m:streamRawPredict
+  call: {endpoint: messages, model: m, streams: true}
+  events:
+  - '{"type":"message_start","message":{"usage":{"input_tokens":5,"output_tokens":1}}}'
+  - '{"type":"content_block_delta","delta":{"type":"text_delta","text":"Good day"}}'
+  text: 8
+  usage: {input: 5, output: 2}
+  estimated: true
+- {name: rate limit, events: ['{"type":"error","error":{"type":"rate_limit_error"}}'], error: busy}
+- {name: overload, events: ['{"type":"error","error":{"type":"overloaded_error"}}'], error: busy}
+- name: spend limit
+  status: 429
+  body: '{"type":"error","error":{"type":"rate_limit_error","details":{"error_code":"enforced_spend_limit_reached"}}}'
+  error: final

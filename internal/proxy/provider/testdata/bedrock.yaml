@@ -1,0 +1,25 @@
+- name: converse
+  path: /model/arn:aws:bedrock:us-east-1:1:inference-profile/us.amazon.nova-pro-v1:0/converse
+  request: '{"messages":[{"content":[{"text":"Hello"}]}],"system":[{"text":"Be brief"}],"toolConfig":{"tools":[]},"inferenceConfig":{"maxTokens":50}}'
+  call: {endpoint: converse, model: "arn:aws:bedrock:us-east-1:1:inference-profile/us.amazon.nova-pro-v1:0", maxtokens: 50}
+  body: |
+    {"output":{"message":{"content":[{"text":"Good day"}]}},"serviceTier":{"type":"priority"},
+    "usage":{"inputTokens":5,"outputTokens":3,"totalTokens":979,"cacheReadInputTokens":900,"cacheWriteInputTokens":70,
+    "cacheDetails":[{"ttl":"1h","inputTokens":30},{"ttl":"5m","inputTokens":40}]}}
+  tier: priority
+  usage: {input: 5, read: 900, write: 40, write-long: 30, output: 4}
+- name: stream
+  path: /model/m/converse-stream
+  call: {endpoint: converse, model: m, streams: true}
+  frames:
+  - [messageStart, '{"role":"assistant","p":"abc"}']
+  - [contentBlockDelta, '{"contentBlockIndex":0,"delta":{"reasoningContent":{"text":"Well"}}}']
+  - [contentBlockDelta, '{"contentBlockIndex":0,"delta":{"reasoningContent":{"redactedContent":"c2VjcmV0"}}}']
+  - [contentBlockDelta, '{"contentBlockIndex":1,"delta":{"text":"Good day"},"p":"abcdef"}']
+  - [contentBlockStop, '']
+  - [metadata, '{"usage":{"inputTokens":5,"outputTokens":9},"metrics":{"latencyMs":80}}']
+  text: 12
+  usage: {input: 5, output: 9}
+- {name: throttled, frames: [[throttlingException, '{"message":"Slow down"}']], error: busy}
+- {name: unavailable, frames: [[serviceUnavailableException, '{"message":"Later"}']], error: busy}
+- {name: invalid, frames: [[validationException, '{"message":"No"}']], error: final}

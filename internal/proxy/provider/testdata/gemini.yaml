@@ -1,0 +1,65 @@
+- name: content
+  path: /v1beta/models/m:generateContent
+  request: '{"contents":[{"parts":[{"text":"Hello"}]}],"systemInstruction":{"parts":[]},"tools":[{"googleSearch":{}}],"generationConfig":{"maxOutputTokens":50}}'
+  call: {endpoint: contents, model: m, maxtokens: 50}
+  body: |
+    {"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":7,
+    "candidatesTokenCount":5,"thoughtsTokenCount":20,"totalTokenCount":133}}
+  usage: {input: 47, read: 60, output: 26}
+- name: content stream
+  path: /v1beta/models/m:streamGenerateContent
+  request: '{"generationConfig":{"max_output_tokens":60}}'
+  call: {endpoint: contents, model: m, maxtokens: 60, streams: true}
+  events:
+  - '{"candidates":[{"content":{"role":"model","parts":[{"text":"Good"}]}}],"usageMetadata":{"promptTokenCount":9}}'
+  - '{"candidates":[{"content":{"parts":[{"text":" day","thoughtSignature":"c2ln"}]}}],"usageMetadata":{"promptTokenCount":9,"candidatesTokenCount":2,"thoughtsTokenCount":30}}'
+  text: 8
+  usage: {input: 9, output: 32}
+- name: embedding
+  path: /v1beta/models/m:embedContent
+  request: '{"content":{"parts":[{"text":"Hello"}]}}'
+  call: {endpoint: embeddings, model: m}
+  body: '{"embedding":{"values":[0.5]}}'
+  usage: {input: 8}
+  estimated: true
+- name: embeddings
+  path: /v1beta/models/m:batchEmbedContents
+  request: '{"requests":[{"content":{"parts":[{"text":"Hello"}]}}]}'
+  call: {endpoint: embeddings, model: m}
+  body: '{"embeddings":[{"values":[0.5]}]}'
+  usage: {input: 11}
+  estimated: true
+- name: interaction
+  path: /v1beta/interactions
+  request: '{"agent":"researcher","input":"Hello","system_instruction":"Be brief","generation_config":{"maxOutputTokens":80}}'
+  call: {endpoint: interactions, model: researcher, maxtokens: 80}
+  body: |
+    {"id":"i1","usage":{"total_input_tokens":100,"total_cached_tokens":60,"total_tool_use_tokens":7,"total_output_tokens":5,
+    "total_thought_tokens":20,"total_tokens":133,"input_tokens_by_modality":[{"modality":"text","tokens":100}]}}
+  usage: {input: 47, read: 60, output: 26}
+- name: interaction stream
+  path: /v1beta/interactions
+  request: '{"model":"m","stream":true,"input":"Hello","generation_config":{"max_output_tokens":70}}'
+  call: {endpoint: interactions, model: m, maxtokens: 70, streams: true}
+  events:
+  - '{"event_type":"interaction.created","interaction":{"id":"i1","status":"in_progress"}}'
+  - '{"event_type":"step.delta","index":0,"delta":{"type":"thought_summary","content":{"type":"text","text":"Well"}}}'
+  - '{"event_type":"step.stop","index":0,"step_usage":{"total_thought_tokens":20},"usage":{"total_input_tokens":9,"total_thought_tokens":20}}'
+  - '{"event_type":"step.delta","index":1,"delta":{"type":"text","text":"Good day"}}'
+  - '{"event_type":"step.delta","index":2,"delta":{"type":"image","mime_type":"image/png","data":"QUJD","uri":"files/1"}}'
+  - '{"event_type":"interaction.completed","interaction":{"id":"i1","usage":{"total_input_tokens":9,"total_thought_tokens":20,"total_output_tokens":2}}}'
+  text: 12
+  usage: {input: 9, output: 22}
+- name: an interaction stream that ends early
+  path: /v1beta/interactions
+  request: '{"stream":true}'
+  call: {endpoint: interactions, streams: true}
+  events:
+  - '{"event_type":"step.delta","index":0,"delta":{"type":"text","text":"Good"},"metadata":{"total_usage":{"total_input_tokens":900,"total_cached_tokens":800,"total_output_tokens":1}}}'
+  - '{"event_type":"step.delta","index":0,"delta":{"type":"text","text":" day"}}'
+  text: 8
+  usage: {input: 100, read: 800, output: 2}
+  estimated: true
+- {name: quota, events: ['{"error":{"status":"RESOURCE_EXHAUSTED"}}'], error: busy}
+- {name: overload, events: ['{"error":{"status":"UNAVAILABLE"}}'], error: busy}
+- {name: a failed interaction, events: ['{"event_type":"error","error":{"code":"internal","message":"Oops"}}'], error: final}

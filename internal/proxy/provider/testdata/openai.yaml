@@ -1,0 +1,61 @@
+- name: chat
+  path: /v1/chat/completions
+  request: '{"model":"m","max_completion_tokens":50,"messages":[{"content":"Hello"}],"tools":[{"type":"function"}],"functions":[{"name":"f"}]}'
+  call: {endpoint: completions, model: m, maxtokens: 50}
+  body: |
+    {"usage":{"prompt_tokens":100,"prompt_tokens_details":{"cached_tokens":40,"cache_write_tokens":20,"audio_tokens":10},
+    "completion_tokens":9,"completion_tokens_details":{"audio_tokens":4},"total_tokens":111}}
+  usage: {input: 30, read: 40, write: 20, audio-in: 10, output: 7, audio-out: 4}
+- name: chat stream without usage
+  path: /v1/chat/completions
+  request: '{"model":"m","stream":true,"max_tokens":60}'
+  call: {endpoint: completions, model: m, maxtokens: 60, streams: true, stops: true}
+  events:
+  - '{"choices":[{"delta":{"role":"assistant","content":"Good day"}}]}'
+  - '{"choices":[{"delta":{"tool_calls":[{"id":"call_1","function":{"arguments":"{  }"}}]}}]}'
+  text: 12
+  usage: {input: 1, output: 3}
+  estimated: true
+- name: legacy stream
+  path: /v1/completions
+  request: '{"model":"m","stream":true,"prompt":"Once upon"}'
+  call: {endpoint: completions, model: m, streams: true, stops: true}
+  events: ['{"choices":[{"text":" a time"}]}', '{"choices":[],"usage":{"prompt_tokens":2,"completion_tokens":3}}']
+  text: 7
+  usage: {input: 2, output: 3}
+- name: responses stream
+  path: /v1/responses
+  request: '{"model":"m","stream":true,"max_output_tokens":70,"input":"Hello","instructions":"Be brief"}'
+  call: {endpoint: responses, model: m, maxtokens: 70, streams: true, stops: true}
+  events:
+  - '{"type":"response.output_text.delta","delta":"Hi there"}'
+  - '{"type":"response.output_text.done","text":"Hi there"}'
+  - '{"type":"response.completed","response":{"service_tier":"flex","usage":{"input_tokens":100,"output_tokens":2,"input_tokens_details":{"cached_tokens":50,"cache_write_tokens":30,"cache_write_tokens_details":{"ttl_12h_tokens":10}}}}}'
+  text: 8
+  tier: flex
+  usage: {input: 20, read: 50, write: 20, write-long: 10, output: 2}
+- name: a caller's metadata is no usage
+  body: '{"metadata":{"total_usage.total_cached_tokens":"80"},"usage":{"input_tokens":80,"output_tokens":6}}'
+  usage: {input: 80, output: 6}
+- name: compaction
+  path: /v1/responses/compact
+  call: {endpoint: responses}
+  body: '{"usage":{"input_tokens":80,"output_tokens":6}}'
+  usage: {input: 80, output: 6}
+- name: embeddings
+  path: /v1/embeddings
+  call: {endpoint: embeddings}
+  body: '{"data":[{"embedding":[0.5,0.25]}],"usage":{"total_tokens":8}}'
+  usage: {input: 8}
+- name: transcription
+  path: /v1/audio/transcriptions
+  call: {endpoint: audio}
+  body: '{"text":"Hello","usage":{"input_tokens":14,"input_token_details":{"audio_tokens":11},"output_tokens":2}}'
+  usage: {input: 3, audio-in: 11, output: 2}
+- {name: rate limit, events: ['{"type":"error","code":"rate_limit_exceeded"}'], error: busy}
+- {name: too many requests, events: ['{"error":{"type":"too_many_requests"}}'], error: busy}
+- {name: overload, events: ['{"type":"response.failed","response":{"error":{"code":"server_is_overloaded"}}}'], error: busy}
+- {name: a gateway's 429, events: ['{"error":{"code":429}}'], error: busy}
+- {name: a gateway's 503, events: ['{"error":{"code":503}}'], error: busy}
+- {name: a gateway's 529, events: ['{"error":{"code":"529"}}'], error: busy}
+- {name: no money, status: 429, body: '{"error":{"code":"insufficient_quota"}}', error: final}
