@@ -79,6 +79,39 @@ func TestTheRoutingGuidesFile(t *testing.T) {
 	}
 }
 
+func TestALongPromptHasItsOwnPrice(t *testing.T) {
+	const priced = oneRoute + "provider: openai\nprices: {m: {input: 2, cache_read: 0.5, output: 10, tiers: {flex: 0.5}, long_prompt: "
+	cfg, err := loadProxyText(t, priced+"{above: 200000, input: 4, output: 15}}}", noEnv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		cached int64
+		tier   string
+		want   float64
+	}{
+		{199_000, "", 1000*2 + 199_000*0.5 + 100*10},
+		{199_001, "", 1000*4 + 199_001*1 + 100*15}, // the cache keeps its ratio to the input
+		{199_001, "flex", (1000*4 + 199_001*1 + 100*15) / 2.0},
+	} {
+		usage := provider.Usage{provider.Input: 1000, provider.CacheRead: c.cached, provider.Output: 100}
+		if got := cfg.Routes[0].Prices["m"].Of(usage, c.tier); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+	for band, want := range map[string]string{
+		"{input: 4, output: 15}":                      "line 5: long_prompt needs above, input and output",
+		"{above: 200000, input: 4}":                   "line 5: long_prompt needs above, input and output",
+		"{above: 200000, input: -4, output: 15}":      "line 5: long_prompt needs above, input and output",
+		"{above: 200000, input: 4, output: 15, x: 1}": "unknown key",
+		"200000": "line 5",
+	} {
+		if _, err := loadProxyText(t, priced+band+"}}", noEnv); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", band, err, want)
+		}
+	}
+}
+
 func TestInvalidTargets(t *testing.T) {
 	const route = "\n- {target: 'http://127.0.0.1:1', pool: p, provider: openai, "
 	for file, want := range map[string]string{

@@ -103,6 +103,9 @@ func (all fieldNames) add(to listed, fields map[string]any, above int64) error {
 			continue
 		}
 		n, isNumber := value.(float64)
+		if text, quoted := value.(string); quoted {
+			return fmt.Errorf("%s is %.40q, must be a number without quotes", name, text)
+		}
 		if !isNumber || n < 0 || n > maxTokenPrice {
 			return fmt.Errorf("%s is %.40v, must be the price of one token, such as 0.0000025", name, fmt.Sprint(value))
 		}
@@ -125,7 +128,10 @@ func (all fieldNames) price(fields map[string]any) (Price, error) {
 	for _, r := range ranges {
 		own, _ := r.(map[string]any)
 		if bounds, _ := own["range"].([]any); len(bounds) > 0 && err == nil {
-			from, _ := bounds[0].(float64)
+			from, isNumber := bounds[0].(float64)
+			if !isNumber { // as 0 it would replace the price of short prompts
+				return nil, fmt.Errorf("a range of tiered_pricing begins with %.40q, must be a number without quotes", fmt.Sprint(bounds[0]))
+			}
 			err = all.add(rates, own, int64(min(max(from, 0), 1e12)))
 		}
 	}
@@ -133,16 +139,23 @@ func (all fieldNames) price(fields map[string]any) (Price, error) {
 	if _, priced := base[provider.Input]; err != nil || !priced {
 		return nil, err
 	}
-	if perSearch := number(fields, "search_context_cost_per_query", "search_context_size_medium"); perSearch > 0 {
-		base[provider.WebSearch] = perSearch * 1e6
+	perSearch, err := number(fields, "search_context_cost_per_query", "search_context_size_medium")
+	if err != nil {
+		return nil, err
 	}
-	return rates.bands(number(fields, "provider_specific_entry", "fast")), nil
+	base[provider.WebSearch] = perSearch * 1e6
+	fast, err := number(fields, "provider_specific_entry", "fast")
+	return rates.bands(fast), err
 }
 
-func number(fields map[string]any, object, name string) float64 {
+// number returns 0 for a field that is not there.
+func number(fields map[string]any, object, name string) (float64, error) {
 	inner, _ := fields[object].(map[string]any)
-	n, _ := inner[name].(float64)
-	return n
+	n, isNumber := inner[name].(float64)
+	if !isNumber && inner[name] != nil || n < 0 {
+		return 0, fmt.Errorf("%s.%s is %.40q, must be a number from 0", object, name, fmt.Sprint(inner[name]))
+	}
+	return n, nil
 }
 
 // bands fills in what is not listed. fast is the factor of that tier, or 0.

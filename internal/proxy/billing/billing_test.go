@@ -1,0 +1,91 @@
+package billing
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+var (
+	moneyBudget = &admitv1.Bucket{Name: "budget", Scope: admitv1.Bucket_TENANT, Meter: provider.MeterMoney, Window: admitv1.Bucket_MONTH, Capacity: new(int64(50e6))}
+	outputRate  = &admitv1.Bucket{Name: "output", Scope: admitv1.Bucket_POOL, Meter: provider.MeterOutput, Capacity: new(int64(1e6))}
+)
+
+// The targets of newBill.
+const (
+	asAsked = iota
+	cheaper
+	free
+)
+
+// newBill is for a prompt that is estimated at 100,000 tokens, and max_tokens of 1,000 unless fields has another.
+func newBill(t *testing.T, fields string, buckets ...*admitv1.Bucket) *Bill {
+	t.Helper()
+	file, err := ParseLiteLLM([]byte(priceFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	terms := &Terms{
+		Provider: provider.Named("anthropic"), Prices: Prices{File: file, Tokens: map[string]Price{"local": {{}}}},
+		Targets: []Target{asAsked: {}, cheaper: {Model: "plain"}, free: {Model: "local"}},
+	}
+	body := `{"model":"banded-20300101","max_tokens":1000,"system":"` + strings.Repeat("four", 99_999) + `"` + fields + `}`
+	call, err := terms.Provider.Read(&provider.Request{Method: http.MethodPost, Path: "/v1/messages", Body: []byte(body)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	bill, err := New(terms, NewMeters(buckets, nil, true), &call, "", "/v1/messages")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bill
+}
+
+func TestABudgetReservesOnlyWhatTheCallAsksFor(t *testing.T) {
+	const input = 125_000 // with the margin
+	for fields, want := range map[string]int64{
+		``:                                             input*2 + 1000*10,
+		`,"max_tokens":32000`:                          input*2 + 32_000*10,
+		`,"service_tier":"auto"`:                       input*2 + 1000*10,
+		`,"service_tier":"flex"`:                       input*1 + 1000*5,
+		`,"speed":"fast"`:                              input*12 + 1000*60,
+		`,"cache_control":{"type":"ephemeral"}`:        input*2.5 + 1000*10,
+		`,"cache_control":{"ttl":"5m"}`:                input*2.5 + 1000*10,
+		`,"cache_control":{"ttl":"1h"}`:                input*3 + 1000*10,
+		`,"note":"\"cache_control\":{\"ttl\":\"1h\"}"`: input*2 + 1000*10,
+		`,"system":"` + strings.Repeat("four", 179_999) + `"`: 225_000*4 + 1000*15, // the margin reaches the long band
+	} {
+		if got := newBill(t, fields, moneyBudget).Reservation(asAsked)[provider.MeterMoney]; got != want {
+			t.Errorf("%.60s: got %d, want %d", fields, got, want)
+		}
+	}
+}
+
+func TestLoweredHasTheRealInputAndAllOfMaxTokens(t *testing.T) {
+	bill := newBill(t, `,"max_tokens":32000,"cache_control":{}`, moneyBudget, outputRate)
+	got := bill.Lowered(asAsked, provider.Usage{provider.CacheRead: 99_000, provider.CacheWrite: 1000})
+	if got[provider.MeterMoney] != 99_000*0.2+1000*2.5+32_000*10 || got[provider.MeterOutput] != 1024 {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestEachTargetHasItsModelsPrice(t *testing.T) {
+	bill := newBill(t, "", moneyBudget)
+	for target, want := range []int64{asAsked: 300, cheaper: 140, free: 0} {
+		got := bill.Money(target, provider.Report{Usage: provider.Usage{provider.Input: 100, provider.Output: 10}})
+		if got != want || bill.Free(target) != (want == 0) {
+			t.Errorf("target %d costs %d, and is free: %t; want %d", target, got, bill.Free(target), want)
+		}
+		for than := range 3 {
+			if got := bill.Dearer(target, than); got != (target < than) {
+				t.Errorf("target %d is dearer than %d: %t", target, than, got)
+			}
+		}
+	}
+	if newBill(t, "", outputRate).Dearer(asAsked, free) {
+		t.Error("a target is dearer although no bucket counts money")
+	}
+}
