@@ -60,6 +60,18 @@ func FindPython(t testing.TB) string {
 	return path
 }
 
+// FindLiteLLMPrices returns the path of the price file in the package litellm, without importing it.
+// It ends the test if there is none.
+func FindLiteLLMPrices(t testing.TB) string {
+	t.Helper()
+	const script = "import importlib.util; print(importlib.util.find_spec('litellm').origin, end='')"
+	origin, err := exec.Command(FindPython(t), "-c", script).Output()
+	if err != nil {
+		Missing(t, "litellm in the Python named by %s (pip install --no-deps -r bench/proxy/requirements.txt): %v", pythonEnv, err)
+	}
+	return filepath.Join(filepath.Dir(string(origin)), "model_prices_and_context_window_backup.json")
+}
+
 // StartWorker starts a worker process with the given arguments.
 func (p *Python) StartWorker(args ...string) {
 	p.t.Helper()
