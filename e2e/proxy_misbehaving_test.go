@@ -34,7 +34,7 @@ const (
 type misbehavior struct {
 	path, fields string
 	status       int
-	// parts are a JSON body or the events of a stream. "stall" waits for the proxy to hang up, and "break" hangs up.
+	// parts are a JSON body or the events of a stream. "stall" thinks until the proxy hangs up, and "break" hangs up.
 	parts []string
 	bill  func(output int) int
 }
@@ -56,7 +56,7 @@ var misbehaviors = []misbehavior{
 	{chatPath, ``, 200, []string{`{"service_tier":"priority",` + plainUsage + `}`}, func(n int) int { return 2 * byTokens(n) }},
 	{chatPath, ``, 500, []string{`{"error":{},` + plainUsage + `}`}, byTokens},
 	{chatPath, `,"stream":true`, 200, []string{someText, `data: {"choices":[],` + plainUsage + `}`}, byTokens},
-	{chatPath, `,"stream":true`, 200, []string{someText, "stall"}, flat(byTokens(1000))},
+	{chatPath, `,"stream":true`, 200, []string{someText, "stall"}, flat(byTokens(1))},
 	{chatPath, `,"stream":true`, 200, []string{someText, "break"}, flat(byTokens(1))},
 	{chatPath, `,"stream":true,"model":"strict"`, 200, []string{`data: {` + plainUsage + `}`}, byTokens},
 	{"/deployments/big/chat/completions", `,"model":"small"`, 200, []string{`{` + plainUsage + `}`}, byTokens},
@@ -84,6 +84,15 @@ type billingProvider struct {
 	bills map[string]int
 }
 
+// thinkingTokenTime is the pace of output that a stream does not show.
+const thinkingTokenTime = 50 * time.Millisecond
+
+func (p *billingProvider) charge(tenant string, money int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bills[tenant] += money
+}
+
 func (p *billingProvider) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	query := strings.Split(req.URL.RawQuery, ";")
 	kind, _ := strconv.Atoi(query[1])
@@ -93,9 +102,7 @@ func (p *billingProvider) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "unknown field stream_options", http.StatusBadRequest)
 		return
 	}
-	p.mu.Lock()
-	p.bills[query[0]] += m.bill(output)
-	p.mu.Unlock()
+	p.charge(query[0], m.bill(output))
 	if strings.HasPrefix(m.parts[0], "data:") {
 		w.Header().Set("Content-Type", "text/event-stream")
 	}
@@ -104,7 +111,9 @@ func (p *billingProvider) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	for _, part := range m.parts {
 		switch time.Sleep(20 * time.Millisecond); part {
 		case "stall":
+			began := time.Now()
 			<-req.Context().Done()
+			p.charge(query[0], 10*int(time.Since(began)/thinkingTokenTime))
 		case "break":
 			panic(http.ErrAbortHandler)
 		default:
