@@ -481,28 +481,23 @@ type Pool struct {
 	// The token buckets, at most 256 (32 below feature level 3), with unique names.
 	// A permit is charged to all of them atomically, or denied.
 	Buckets []*Bucket `protobuf:"bytes,4,rep,name=buckets,proto3" json:"buckets,omitempty"`
-	// The lanes, highest priority first, at most 16, with unique names. Defaults
-	// to one, `default`.
+	// The lanes, highest priority first, at most 16, with unique names. Defaults to one, `default`.
 	Lanes []*Lane `protobuf:"bytes,5,rep,name=lanes,proto3" json:"lanes,omitempty"`
-	// Maps categories to lanes, at most 1000. Callers specify a category, never a
-	// lane.
+	// Maps categories to lanes, at most 1000. Callers specify a category, never a lane.
 	Categories map[string]string `protobuf:"bytes,6,rep,name=categories,proto3" json:"categories,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Tenant weights and limits. Optional.
 	Tenants *Tenants `protobuf:"bytes,7,opt,name=tenants,proto3" json:"tenants,omitempty"`
 	// Retry settings for failed entries. Optional.
 	Retry *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
-	// The longest that a provider's 429 may pause a bucket, 1 s to 24 h. Defaults
-	// to 15 min.
+	// The longest that a provider's 429 may pause a bucket, 1 s to 24 h. Defaults to 15 min.
 	MaxPause *durationpb.Duration `protobuf:"bytes,9,opt,name=max_pause,json=maxPause,proto3" json:"max_pause,omitempty"`
 	// Limits on the pool's stored state. Optional.
 	Limits *Limits `protobuf:"bytes,10,opt,name=limits,proto3" json:"limits,omitempty"`
 	// Adaptive intervals for recurring entries, at most 100, with unique names.
 	Cadences []*Cadence `protobuf:"bytes,11,rep,name=cadences,proto3" json:"cadences,omitempty"`
-	// Maximum live permits per tenant with the same lock_key, 1 to 2^31. Defaults
-	// to 1.
+	// Maximum live permits per tenant with the same lock_key, 1 to 2^31. Defaults to 1.
 	LockMaxActive *int64 `protobuf:"varint,12,opt,name=lock_max_active,json=lockMaxActive,proto3,oneof" json:"lock_max_active,omitempty"`
-	// How long a completed job's dedupe_key is retained, 1 s to 366 d. Defaults
-	// to 24 h.
+	// How long a completed job's dedupe_key is retained, 1 s to 366 d. Defaults to 24 h.
 	DoneRetention *durationpb.Duration `protobuf:"bytes,13,opt,name=done_retention,json=doneRetention,proto3" json:"done_retention,omitempty"`
 	// Whether limits are enforced. Defaults to ENFORCE.
 	Enforcement Pool_Enforcement `protobuf:"varint,14,opt,name=enforcement,proto3,enum=admit.v1.Pool_Enforcement" json:"enforcement,omitempty"`
@@ -510,17 +505,14 @@ type Pool struct {
 	// (unaffected by wall-clock jumps). Defaults to 7 d. Changes also apply to
 	// existing dead entries.
 	DeadRetention *durationpb.Duration `protobuf:"bytes,15,opt,name=dead_retention,json=deadRetention,proto3" json:"dead_retention,omitempty"`
-	// Rules for Envoy rate limit requests whose domain is this pool's name. If
-	// unset, no descriptor matches.
+	// Rules for Envoy rate limit requests whose domain is this pool's name. If unset, no descriptor matches.
 	Envoy *Envoy `protobuf:"bytes,16,opt,name=envoy,proto3" json:"envoy,omitempty"`
 	// What tenants' weights divide, and for whom. Requires feature level 2.
 	Fairness *Fairness `protobuf:"bytes,17,opt,name=fairness,proto3" json:"fairness,omitempty"`
-	// Keep a durable stream of the pool's events. Unset means none. Requires feature
-	// level 2.
+	// Keep a durable stream of the pool's events. Unset means none. Requires feature level 2.
 	Events *Events `protobuf:"bytes,18,opt,name=events,proto3" json:"events,omitempty"`
 	// The longest that a permit can be held, 1 s to 366 d. It then expires although it is
-	// renewed. A change applies to new permits. Unset means no limit. Requires feature
-	// level 3.
+	// renewed. A change applies to new permits. Unset means no limit. Requires feature level 3.
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// Keep a ledger of daily usage. Unset means none. Requires feature level 4.
 	Usage *UsageLedger `protobuf:"bytes,20,opt,name=usage,proto3" json:"usage,omitempty"`
@@ -1240,8 +1232,7 @@ type TokenShare struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Maximum tokens leased across all holders, 1 to the bucket's capacity. Required.
 	Max *int64 `protobuf:"varint,1,opt,name=max,proto3,oneof" json:"max,omitempty"`
-	// The lease duration, 1 s to 1 h. Tokens not returned by then count as spent.
-	// Defaults to 10 s.
+	// The lease duration, 1 s to 1 h. Tokens not returned by then count as spent. Defaults to 10 s.
 	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// Idle time after which a holder returns its tokens, 100 ms to ttl. Defaults
 	// to 2 s, or ttl if shorter.
@@ -1327,11 +1318,9 @@ type Lane struct {
 	// Slots that this lane and lower lanes together leave free for higher lanes,
 	// 0 to max_active - 1. Requires the pool's max_active.
 	LeaveSlots int64 `protobuf:"varint,2,opt,name=leave_slots,json=leaveSlots,proto3" json:"leave_slots,omitempty"`
-	// Per POOL bucket, the tokens that this lane and lower lanes leave for higher
-	// lanes, 0 to capacity - 1.
+	// Per POOL bucket, the tokens that this lane and lower lanes leave for higher lanes, 0 to capacity - 1.
 	LeaveTokens map[string]int64 `protobuf:"bytes,3,rep,name=leave_tokens,json=leaveTokens,proto3" json:"leave_tokens,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Maximum claims per tenant in one NextDue call, 1 to 1000. Unset means no
-	// limit.
+	// Maximum claims per tenant in one NextDue call, 1 to 1000. Unset means no limit.
 	TenantCycleLimit *int64 `protobuf:"varint,4,opt,name=tenant_cycle_limit,json=tenantCycleLimit,proto3,oneof" json:"tenant_cycle_limit,omitempty"`
 	// When the lane stops admitting work so that higher lanes can catch up. Unset
 	// means never. Not allowed on the highest lane.
@@ -1575,8 +1564,7 @@ type Tenants struct {
 	// Per-tenant overrides, at most 10,000, with unique IDs. A runtime override
 	// (PutTenants) replaces the one here.
 	Overrides []*Tenant `protobuf:"bytes,2,rep,name=overrides,proto3" json:"overrides,omitempty"`
-	// How to treat a tenant with no policy or runtime override. Defaults to
-	// ADMIT.
+	// How to treat a tenant with no policy or runtime override. Defaults to ADMIT.
 	Unknown       Tenants_Unknown `protobuf:"varint,3,opt,name=unknown,proto3,enum=admit.v1.Tenants_Unknown" json:"unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
