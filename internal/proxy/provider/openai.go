@@ -33,6 +33,10 @@ var openAIAPI = api{
 		"usage.output_tokens":                           fieldOutput,
 
 		"usage.input_tokens_details.cache_write_tokens_details.ttl_12h_tokens": fieldLongInWritten,
+
+		// LiteLLM's names for Anthropic's cache writes.
+		"usage.prompt_tokens_details.cache_creation_tokens":                                  fieldWrittenInInput,
+		"usage.prompt_tokens_details.cache_creation_token_details.ephemeral_1h_input_tokens": fieldLongInWritten,
 	},
 	text: []string{".choices.delta.*", ".choices.text", ".delta*"},
 	errors: map[string]verdict{

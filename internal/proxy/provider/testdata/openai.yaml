@@ -6,6 +6,14 @@
     {"usage":{"prompt_tokens":100,"prompt_tokens_details":{"cached_tokens":40,"cache_write_tokens":20,"audio_tokens":10},
     "completion_tokens":9,"completion_tokens_details":{"audio_tokens":4},"total_tokens":111}}
   usage: {input: 30, read: 40, write: 20, audio-in: 10, output: 7, audio-out: 4}
+- name: a cache write for an hour through LiteLLM
+  path: /v1/chat/completions
+  request: '{"model":"m","max_tokens":50}'
+  call: {endpoint: completions, model: m, maxtokens: 50}
+  body: |
+    {"usage":{"prompt_tokens":110,"completion_tokens":9,"total_tokens":119,"cache_creation_input_tokens":100,
+    "prompt_tokens_details":{"cache_creation_tokens":100,"cache_creation_token_details":{"ephemeral_1h_input_tokens":70}}}}
+  usage: {input: 10, write: 30, write-long: 70, output: 9}
 - name: chat stream without usage
   path: /v1/chat/completions
   request: '{"model":"m","stream":true,"max_tokens":60}'
