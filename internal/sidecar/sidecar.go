@@ -152,8 +152,8 @@ func (s *Server) Stop(ctx context.Context) {
 	s.gate.close()
 	s.open.Silent()
 	inTime := context.AfterFunc(ctx, func() {
+		s.open.All() // first, so that no worker gets an answer that depends on where its call was cut
 		s.gate.cut()
-		s.open.All()
 		s.grpc.Stop()
 	})
 	s.grpc.GracefulStop()
