@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -15,6 +16,10 @@ import (
 // releaseWithin bounds a release after the work, whose own context may have
 // ended. A slot that can't be given back by then is free when it expires.
 const releaseWithin = 20 * time.Second
+
+// settleWithin bounds the further tries of a release that reports usage. A permit outlasts an outage of the cluster, and
+// one that then expires is charged all that it has reserved.
+const settleWithin = time.Hour
 
 // maxExpiredRetries limits how often Do replaces a permit that expired in transit.
 // Each one costs tokens, and a TTL below the latency would never succeed.
@@ -151,8 +156,6 @@ func (c *Client) finishWithin(ctx context.Context, p *Permit, err error, timeout
 
 // finish gives a permit back with the outcome that err means.
 func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
-	rpc := call{caller: context.WithoutCancel(ctx), deadline: time.Now().Add(releaseWithin), client: c.lifetime}
-	defer rpc.end()
 	r := releaseOf(err)
 	if r.Outcome == admitv1.Outcome_OUTCOME_FAILED && p.holdEnded.Load() {
 		// The permit is about to expire. A release could come first, and would record
@@ -164,15 +167,42 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	}
 	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
 	r.Unbilled, r.Overloaded, r.Estimated = p.unbilled.Load(), p.overloaded.Load(), p.estimated.Load()
-	resp, err := c.release(&rpc, p.Token, r, outcomeOnly)
+	ctx = context.WithoutCancel(ctx)
+	err = c.settle(ctx, p.Token, r)
+	if unanswered(err) && (r.ActualCost != nil || r.ActualCosts != nil || r.Unbilled) {
+		go c.keepSettling(ctx, p.Token, r)
+	}
+	return err
+}
+
+func unanswered(err error) bool {
+	_, again := retriable(err)
+	return again || status.Code(err) == codes.DeadlineExceeded
+}
+
+// keepSettling repeats a release until it is answered. An outage grants no permits, which bounds how many do that.
+func (c *Client) keepSettling(ctx context.Context, token string, r Release) {
+	for giveUp := time.Now().Add(settleWithin); time.Now().Before(giveUp) && sleep(c.lifetime, withJitter(time.Second)) == nil; {
+		if !unanswered(c.settle(ctx, token, r)) {
+			return
+		}
+	}
+	slog.Warn("admit did not get a permit's usage, so it charges what the permit reserved")
+}
+
+// settle sends a release, without the parts that the cluster rejects.
+func (c *Client) settle(ctx context.Context, token string, r Release) error {
+	rpc := call{caller: ctx, deadline: time.Now().Add(releaseWithin), client: c.lifetime}
+	defer rpc.end()
+	resp, err := c.release(&rpc, token, r, outcomeOnly)
 	if r.Unbilled && upgradeRequired(err) { // level 2 still settles the amounts
 		r.Unbilled = false
-		resp, err = c.release(&rpc, p.Token, r, outcomeOnly)
+		resp, err = c.release(&rpc, token, r, outcomeOnly)
 	}
 	if (r.ActualCosts != nil || r.Observed != nil) && (status.Code(err) == codes.InvalidArgument || upgradeRequired(err)) {
 		// Rejected amounts must not hold the slot or make a finished entry run again.
 		r.ActualCosts, r.Observed = nil, nil
-		_, _ = c.release(&rpc, p.Token, r, outcomeOnly) // the first error is the one to fix
+		_, _ = c.release(&rpc, token, r, outcomeOnly) // the first error is the one to fix
 	}
 	switch {
 	case resp.GetResult() == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST:

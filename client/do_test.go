@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -278,4 +279,35 @@ func TestDoSendsALostReleaseAgain(t *testing.T) {
 			t.Errorf("released %d times, want 2", n)
 		}
 	})
+}
+
+func TestDoReportsUsageAfterAnOutage(t *testing.T) {
+	for name, away := range map[string]func() error{
+		"down":   func() error { return refusal(codes.Unavailable, "NOT_LEADER", 0) },
+		"silent": func() error { return refusal(codes.DeadlineExceeded, "", 0) },
+	} {
+		var back time.Time
+		var settled atomic.Int64
+		f := &fake{onRelease: func(_ int, req *admitv1.ReleaseRequest) (admitv1.LeaseResult, error) {
+			if time.Now().Before(back) {
+				return 0, away()
+			}
+			settled.Add(1 + req.GetActualCost())
+			return admitv1.LeaseResult_LEASE_RESULT_RELEASED, nil
+		}}
+		inBubble(t, f, func(t *testing.T, c *client.Client) {
+			settled.Store(0)
+			back = time.Now().Add(5 * time.Minute)
+			withUsage := c.Do(t.Context(), work, func(_ context.Context, p *client.Permit) error {
+				p.SetActualCost(6)
+				return nil
+			})
+			if without := c.Do(t.Context(), work, nothing); withUsage == nil || without == nil || time.Until(back) < 4*time.Minute {
+				t.Errorf("%s: got %v and %v, %v before the outage ends", name, withUsage, without, time.Until(back))
+			}
+			if time.Sleep(10 * time.Minute); settled.Load() != 7 {
+				t.Errorf("%s: got %d, want only the release with a cost of 6", name, settled.Load())
+			}
+		})
+	}
 }
