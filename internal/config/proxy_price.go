@@ -62,7 +62,8 @@ func (t *priceTable) decode(node *yaml.Node) (err error) {
 
 var priceUnits = map[string]provider.Unit{
 	"input": provider.Input, "cache-read": provider.CacheRead, "cache-write": provider.CacheWrite, "cache-write-long": provider.CacheWriteLong,
-	"audio-input": provider.AudioInput, "output": provider.Output, "audio-output": provider.AudioOutput, "web-search": provider.WebSearch,
+	"audio-input": provider.AudioInput, "output": provider.Output, "audio-output": provider.AudioOutput, "reasoning": provider.Reasoning,
+	"web-search": provider.WebSearch,
 }
 
 // rateFlags reads the prices of one band.

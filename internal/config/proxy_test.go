@@ -57,7 +57,7 @@ func TestTheGuidesProxyFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	llm, mail := cfg.Routes[0], cfg.Routes[1]
-	if want := [...]float64{2.5, 1.25, 2.5, 5, 2.5, 10, 10, provider.WebSearch: 0}; llm.Prices["gpt-4o*"][0].Rates != want {
+	if want := [...]float64{2.5, 1.25, 2.5, 5, 2.5, 10, 10, 10, provider.WebSearch: 0}; llm.Prices["gpt-4o*"][0].Rates != want {
 		t.Errorf("the prices are %+v, want gpt-4o* at %+v", llm.Prices, want)
 	}
 	if llm.MaxWait != time.Minute || len(llm.AllowPaths) != 3 || mail.MaxWait != 5*time.Minute || mail.Categories[1].Value != "login-*" {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -15,7 +16,10 @@ type attempt struct {
 	to   *upstream
 	// edited means that the request asks for usage, although its caller did not.
 	edited bool
-	sentAt time.Time
+	// sent is the request without its body, and running ends when the attempt is cancelled.
+	sent    *http.Request
+	running context.Context
+	sentAt  time.Time
 	// delivery and inputKnown, which is closed once a stream has reported its input, are for linger.
 	delivery   delivery
 	inputKnown chan struct{}
@@ -46,7 +50,7 @@ func (a *attempt) send(ctx context.Context, cancel func(), out outbound) {
 	if a.edited {
 		out.body = provider.AskForUsage(out.body)
 	}
-	a.sentAt = time.Now()
+	a.sent, a.running, a.sentAt = out.req, ctx, time.Now()
 	resp, err := a.delivery.send(ctx, a.to.transport, out.req, out.body)
 	if err != nil {
 		a.err, a.callerHadLeft = err, out.req.Context().Err() != nil
@@ -149,6 +153,16 @@ func (a *attempt) finish() (changed bool) {
 		a.outcome = interrupted
 	}
 	return a.outcome != served
+}
+
+// report returns what a response has cost. For a call that goes on in the background, it waits until that is known.
+func (a *attempt) report() (_ provider.Report, billed bool) {
+	usage, cutShort := a.body.usage, a.body.abandoned()
+	if id := usage.Pending(); id != "" {
+		result := a.awaitResult(a.running, id)
+		usage, cutShort = cmp.Or(result, usage), result == nil
+	}
+	return usage.Report(cutShort, a.unseenOutput())
 }
 
 func (a *attempt) close() {

@@ -24,7 +24,7 @@ func TestOutcomesOfErrors(t *testing.T) {
 		{other, false, false, rule{"unsendable", move, nobody, notStarted}},
 		{context.Canceled, false, false, rule{"withdrawn", answer, nobody, notStarted}},
 		{errNoConnection, false, true, rule{"withdrawn", answer, nobody, notStarted}},
-		{other, true, true, rule{"disconnected", answer, avoid, unbilled}},
+		{other, true, true, rule{"disconnected", answer, avoid, unknown}},
 	} {
 		if got := rules[outcomeOfError(c.err, c.written, c.callerLeft)]; got != c.want {
 			t.Errorf("%+v: got %+v", c, got)

@@ -18,22 +18,27 @@ func (x *exchange) charge(p *client.Permit, a *attempt) {
 	switch rules[a.outcome].charge {
 	case asReported:
 		x.chargeResponse(p, a)
-	case unbilled:
-		x.waive(p)
 	case unknown:
-		if !x.api.Generates() && !a.callerHadLeft {
-			x.waive(p)
-			return
-		}
-		guess := x.api.Expected()
-		guess.Usage[provider.Output] = a.unseenOutput()
-		x.settle(p, a, guess)
+		x.chargeUnknown(p, a)
 	case notStarted:
 	}
 }
 
+// droppedWithin is how soon a connection must break to count as closed while idle, or as refused by a gateway.
+const droppedWithin = time.Second
+
+func (x *exchange) chargeUnknown(p *client.Permit, a *attempt) {
+	if !x.api.Generates() && !a.callerHadLeft || a.outcome == disconnected && time.Since(a.sentAt) < droppedWithin {
+		x.waive(p)
+		return
+	}
+	guess := x.api.Expected()
+	guess.Usage[provider.Output] = a.unseenOutput()
+	x.settle(p, a, guess)
+}
+
 func (x *exchange) chargeResponse(p *client.Permit, a *attempt) {
-	report, billed := a.body.usage.Report(a.body.abandoned(), a.unseenOutput())
+	report, billed := a.report()
 	if !billed || a.body.broken() && !x.api.Generates() {
 		x.waive(p)
 		return
@@ -48,7 +53,11 @@ func (x *exchange) settle(p *client.Permit, a *attempt, r provider.Report) {
 	if x.api.Kind == provider.Plain {
 		return
 	}
-	money := x.plan.bill.Money(a.to.index, r)
+	if x.api.Kind == provider.Counted {
+		r.Usage = a.to.cacheHits.apply(x.caller.tenant, x.plan.scope.Model, r)
+	}
+	money, guessed := x.plan.bill.Money(a.to.index, r)
+	r.Estimated = r.Estimated || guessed
 	cost, meters := x.plan.bill.Costs(r.Total(), money).Split()
 	p.SetActualCost(cost)
 	if p.SetActualCosts(meters); r.Estimated {

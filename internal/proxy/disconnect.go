@@ -42,6 +42,8 @@ func (a *attempt) linger(running, cutOff context.Context, free bool) {
 		return
 	}
 	switch mode := a.to.OnDisconnect; {
+	case c.api.Background: // its caller need not wait
+		wait(max(maxBackgroundTime, c.route.TargetTimeout), nil)
 	case mode == DisconnectCancel, mode == DisconnectAuto && free && a.to.url.Scheme == "http": // a server of one's own
 	case mode == DisconnectAuto && c.api.Stops():
 		wait(min(time.Duration(c.api.Estimate.AllInput())*gracePerToken, c.route.TargetTimeout), a.inputKnown)

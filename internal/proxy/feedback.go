@@ -117,7 +117,7 @@ func (x *exchange) observe(p *client.Permit, h http.Header) {
 //
 // A response that is not streamed shows no first token, so the time to write its output is deducted.
 func (c *call) checkFirstByte(p *client.Permit, a *attempt, firstByte time.Time, r provider.Report) {
-	if c.route.FirstByteTarget == 0 {
+	if c.route.FirstByteTarget == 0 || c.api.Background {
 		return
 	}
 	waited := cmp.Or(firstByte, time.Now()).Sub(a.sentAt).Seconds()

@@ -85,7 +85,8 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 		waiting.Release()
 		buffered.Release()
 	}
-	defer running.Release()
+	var x *exchange
+	defer func() { h.releaseAfter(x, &running) }()
 	defer stopWaiting()
 	if !running.Grow(1) || !waiting.Grow(1) {
 		return refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant has too many requests in the proxy").shortly()
@@ -103,9 +104,22 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 	}
 	plan, refused := c.read(req)
 	if refused == nil {
-		h.forward(w, c, h.newExchange(w, c, plan, body), stopWaiting)
+		x = h.newExchange(w, c, plan, body)
+		h.forward(w, c, x, stopWaiting)
 	}
 	return refused
+}
+
+// releaseAfter counts a call against max_requests for as long as it goes on without its caller. x may be nil.
+func (h *handler) releaseAfter(x *exchange, running *fairlimit.Claim) {
+	if x == nil || !x.started() || !x.callerLeft() && !x.api.Background {
+		running.Release()
+		return
+	}
+	h.exchanges.Go(func() {
+		<-x.done
+		running.Release()
+	})
 }
 
 type transportFunc func(*http.Request) (*http.Response, error)
@@ -114,17 +128,10 @@ func (f transportFunc) RoundTrip(req *http.Request) (*http.Response, error) { re
 
 // forward lets httputil.ReverseProxy take care of HTTP, with the exchange as its transport.
 func (h *handler) forward(w http.ResponseWriter, c *call, x *exchange, answered func()) {
-	started := false
-	defer func() {
-		if started && c.callerLeft() { // the call counts against max_requests, and a stop waits for it
-			<-x.done
-		}
-	}()
 	reverse := httputil.ReverseProxy{
 		Rewrite: func(pr *httputil.ProxyRequest) { h.rewrite(c, pr.Out) }, BufferPool: copyBuffers, ErrorLog: discardLog,
 		Transport: transportFunc(func(out *http.Request) (*http.Response, error) {
 			defer answered()
-			started = true
 			return x.start(out)
 		}),
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { h.refuse(w, c, c.route.refusalOf(err)) },

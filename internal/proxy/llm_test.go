@@ -192,13 +192,6 @@ func TestUnlistedModelsShareTheCategoryOther(t *testing.T) {
 	r.wantUsed("a", "other", map[string]int64{"rest": 2})
 }
 
-func TestABackgroundResponseCostsItsLimit(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, llmPool, reply(200, "application/json", `{"status": "queued", "usage": null}`)).start("provider: openai" + prices)
-	r.want(r.post("a", "/v1/responses", `{"model": "big", "background": true, "max_output_tokens": 3000}`), http.StatusOK, "queued")
-	r.wantUsed("a", "big", map[string]int64{"budget": 3001})
-}
-
 func TestAStalledStreamEndsAndCostsWhatItReported(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, llmPool, func(w http.ResponseWriter, req *http.Request) {

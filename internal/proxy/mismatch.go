@@ -53,8 +53,8 @@ func (w *poolWatcher) warnOfMismatch() {
 func (r *route) warnOfUnpricedTargets(prices *billing.Prices) {
 	for _, u := range r.upstreams {
 		differs := slices.ContainsFunc(r.upstreams, func(o *upstream) bool { return o.Model != u.Model })
-		if differs && u.Model != "" && prices.Own(u.Model, u.PricesPrefix) == nil {
-			r.log.Warn("the target's model has no price, so its calls are priced by the caller's name for it; add it to prices", "target", u.index, "model", u.Model)
+		if differs && u.Model != "" && prices.Own(u.PricesPrefix, u.Model) == nil {
+			r.log.Warn("the target's model has no price, so budgets reserve that of the caller's name for it; add it to prices", "target", u.index, "model", u.Model)
 		}
 	}
 }

@@ -77,10 +77,8 @@ const (
 type charge uint8
 
 const (
-	// asReported goes by the response. An error without usage or output is unbilled.
+	// asReported goes by the response. An error without usage or output counts against rate limits, but not budgets.
 	asReported charge = iota
-	// unbilled counts against rate limits, but not against budgets.
-	unbilled
 	// notStarted counts against nothing.
 	notStarted
 	// unknown is for a call that the provider may bill.
@@ -103,7 +101,7 @@ var rules = [outcomes]rule{
 	unsendable:  {"unsendable", move, nobody, notStarted},
 	withdrawn:   {"withdrawn", answer, nobody, notStarted},
 
-	disconnected: {"disconnected", answer, avoid, unbilled},
+	disconnected: {"disconnected", answer, avoid, unknown},
 	timedOut:     {"timed_out", answer, avoid | overload, unknown},
 	cancelled:    {"cancelled", answer, nobody, unknown},
 }

@@ -351,8 +351,9 @@ func (p *Proxy) stop() {
 		p.log.Warn("cutting off the responses that outlasted shutdown_timeout")
 		_ = p.server.Close() // Shutdown has closed the listener
 	}
-	p.cutOff()
-	giveUp := time.AfterFunc(releaseTimeout, func() { _ = p.client.Close() })
+	context.AfterFunc(ctx, p.cutOff) // for the calls that go on without their callers
+	deadline, _ := ctx.Deadline()
+	giveUp := time.AfterFunc(time.Until(deadline)+releaseTimeout, func() { _ = p.client.Close() })
 	p.handler.exchanges.Wait()
 	giveUp.Stop()
 	for _, r := range p.handler.routes {

@@ -82,6 +82,8 @@ func (x *exchange) start(out *http.Request) (*http.Response, error) {
 	return r.resp, nil
 }
 
+func (x *exchange) started() bool { return x.replies != nil }
+
 func (x *exchange) run() {
 	for first := true; x.takeTurn(first) == askAgain; {
 		first = false

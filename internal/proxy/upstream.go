@@ -16,6 +16,7 @@ type upstream struct {
 	url           *url.URL
 	transport     *http.Transport
 	streamOptions streamOptions
+	cacheHits     cacheHits
 }
 
 func newUpstreams(r *Route) (all []*upstream, priorities []int, err error) {

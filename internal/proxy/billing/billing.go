@@ -39,8 +39,11 @@ type Bill struct {
 
 // quote is a call's price at one target.
 type quote struct {
-	// tokens is nil if the model has no price.
-	tokens Price
+	// model is the one that the target is asked for.
+	model string
+	// tokens is nil if it has no price. borrowed means that the price may be that of another target's model.
+	tokens   Price
+	borrowed bool
 	// perCall is the price of an uncounted call, in millionths, if it has one.
 	perCall    float64
 	hasPerCall bool
@@ -65,15 +68,22 @@ func (b *Bill) quote(q *quote, t Target, prefix, path string) error {
 	if asked == "" { // the target's is not added to such a request
 		t.Model = ""
 	}
-	q.tokens = prices.ofModel(t.Prefix, t.Model, asked)
+	q.model = cmp.Or(t.Model, asked)
+	if q.tokens = prices.Own(t.Prefix, q.model); q.tokens == nil && t.Model != "" {
+		q.tokens = prices.Own(t.Prefix, asked)
+		q.borrowed = q.tokens != nil && t.Model != b.terms.Targets[0].Model
+	}
+	if q.tokens == nil {
+		q.tokens = prices.Tokens[anyName]
+	}
 	switch {
 	case b.call.Kind == provider.Counted && b.meters.counts(provider.MeterMoney):
-		if q.tokens == nil && prices.Own(b.call.BodyModel, t.Prefix) == nil {
-			return fmt.Errorf("the pool has a budget in money, and the proxy's prices lack the model %.128q", cmp.Or(t.Model, asked))
+		if q.tokens == nil && prices.Own(t.Prefix, b.call.BodyModel) == nil {
+			return fmt.Errorf("the pool has a budget in money, and the proxy's prices lack the model %.128q", q.model)
 		}
 	case b.call.Kind == provider.Uncounted:
 		var each float64
-		each, q.hasPerCall = prices.ofCall(append([]string{cmp.Or(t.Model, asked), asked}, pathNames(prefix, path)...)...)
+		each, q.hasPerCall = prices.ofCall(append([]string{q.model, asked}, pathNames(prefix, path)...)...)
 		if !q.hasPerCall && b.terms.RefuseUncounted {
 			return fmt.Errorf("the proxy cannot count calls to %.200q, and its call_prices lack that path", path)
 		}
@@ -101,7 +111,12 @@ func (b *Bill) Dearer(target, than int) bool {
 
 // most returns the highest price of a usage, in millionths.
 func (b *Bill) most(target int, u provider.Usage) int64 {
-	return money(b.at[target].perCall + b.cost(target, b.at[target].tokens, func(p Price) float64 { return p.AtMost(u, b.call.Tier) }))
+	q := b.at[target]
+	most := money(q.perCall + b.cost(target, q.tokens, func(p Price) float64 { return p.AtMost(u, b.call.Tier) }))
+	if q.borrowed { // 0 would pass a spent budget
+		return max(most, 1)
+	}
+	return most
 }
 
 // cost applies a price. Without one a budget needs a guess, which is the highest that the body's model or a listed price gives.
@@ -112,7 +127,7 @@ func (b *Bill) cost(target int, price Price, of func(Price) float64) (cost float
 	if !b.meters.counts(provider.MeterMoney) {
 		return 0
 	}
-	if inBody := b.terms.Prices.Own(b.call.BodyModel, b.terms.Targets[target].Prefix); inBody != nil {
+	if inBody := b.terms.Prices.Own(b.terms.Targets[target].Prefix, b.call.BodyModel); inBody != nil {
 		cost = of(inBody)
 	}
 	for _, price := range b.terms.Prices.Tokens {
@@ -121,18 +136,24 @@ func (b *Bill) cost(target int, price Price, of func(Price) float64) (cost float
 	return cost
 }
 
-// Money returns the price of what a target has reported, in millionths. A step that names another model has that one's price.
-func (b *Bill) Money(target int, r provider.Report) int64 {
-	prices, t, own := &b.terms.Prices, b.terms.Targets[target], b.at[target].tokens
-	if own == nil {
-		own = prices.Own(r.Model, t.Prefix)
+// Money returns the price of what a target has reported, in millionths, and whether a part of that is a guess. It goes by
+// the model that the response names, which for a step can be another.
+func (b *Bill) Money(target int, r provider.Report) (price int64, guessed bool) {
+	prices, t, q := &b.terms.Prices, b.terms.Targets[target], b.at[target]
+	own, guessed := q.tokens, q.borrowed
+	if r.Model != "" && r.Model != q.model {
+		if served := prices.Own(t.Prefix, r.Model, q.model); served != nil {
+			own, guessed = served, false
+		}
 	}
 	of := func(price Price, u provider.Usage) float64 {
-		return b.cost(target, price, func(p Price) float64 { return p.Of(u, r.Tier) })
+		unpriced := price == nil || u[provider.WebSearch] > 0 && price[0].Rates[provider.WebSearch] == 0
+		guessed = guessed || unpriced && u != provider.Usage{} && len(prices.Tokens)+len(prices.File) > 0
+		return b.cost(target, price, func(p Price) float64 { return p.Of(u, r.Tier) * p.inRegion(r.Region) })
 	}
-	cost := b.at[target].perCall + of(own, r.Usage)
+	cost := q.perCall + of(own, r.Usage)
 	for model, u := range r.Steps {
-		price := prices.Own(model, t.Prefix)
+		price := prices.Own(t.Prefix, model)
 		if price == nil && (model == "" || model == r.Model) {
 			price = own
 		} else if price == nil {
@@ -140,7 +161,7 @@ func (b *Bill) Money(target int, r provider.Report) int64 {
 		}
 		cost += of(price, u)
 	}
-	return money(cost)
+	return money(cost), guessed
 }
 
 // Costs returns the cost of a usage and its price in each meter that the category has, and in NoMeter.
@@ -187,7 +208,8 @@ func (b *Bill) Lowered(target int, input provider.Usage) Costs {
 
 // reserve lets a guess take at most half a bucket.
 func (b *Bill) reserve(target int, likely provider.Report, highest provider.Usage, guesses []string) Costs {
-	reserved := b.Costs(likely.Usage, b.Money(target, likely))
+	price, _ := b.Money(target, likely)
+	reserved := b.Costs(likely.Usage, price)
 	if b.call.Kind == provider.Plain {
 		return reserved
 	}
@@ -204,7 +226,7 @@ func (b *Bill) reserve(target int, likely provider.Report, highest provider.Usag
 		case half > 0 && slices.Contains(guesses, Quantity(meter)):
 			n = min(n, half)
 		}
-		if b.call.Kind == provider.Uncounted && use.budget != "" { // 0 would pass a spent budget
+		if b.call.Kind == provider.Uncounted && b.call.Generates() && use.budget != "" { // 0 would pass a spent budget
 			n = max(n, 1)
 		}
 		reserved[meter] = n

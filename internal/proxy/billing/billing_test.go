@@ -75,7 +75,7 @@ func TestLoweredHasTheRealInputAndAllOfMaxTokens(t *testing.T) {
 func TestEachTargetHasItsModelsPrice(t *testing.T) {
 	bill := newBill(t, "", moneyBudget)
 	for target, want := range []int64{asAsked: 300, cheaper: 140, free: 0} {
-		got := bill.Money(target, provider.Report{Usage: provider.Usage{provider.Input: 100, provider.Output: 10}})
+		got, _ := bill.Money(target, provider.Report{Usage: provider.Usage{provider.Input: 100, provider.Output: 10}})
 		if got != want || bill.Free(target) != (want == 0) {
 			t.Errorf("target %d costs %d, and is free: %t; want %d", target, got, bill.Free(target), want)
 		}
@@ -87,5 +87,42 @@ func TestEachTargetHasItsModelsPrice(t *testing.T) {
 	}
 	if newBill(t, "", outputRate).Dearer(asAsked, free) {
 		t.Error("a target is dearer although no bucket counts money")
+	}
+}
+
+func TestMoneyGoesByWhatWasServed(t *testing.T) {
+	file, err := ParseLiteLLM([]byte(`{
+		"m": {"input_cost_per_token": 1e-6, "output_cost_per_token": 2e-6, "output_cost_per_reasoning_token": 7e-6, "provider_specific_entry": {"us": 1.1}},
+		"m-2030-01-01": {"input_cost_per_token": 5e-6, "search_context_cost_per_query": {"search_context_size_medium": 0.01}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	terms := &Terms{
+		Provider: provider.Named("openai"), Prices: Prices{File: file, Tokens: map[string]Price{"agreed": {{Rates: Rates{provider.Input: 3}}}}},
+		Targets: []Target{{}, {Model: "agreed"}, {Model: "unlisted"}},
+	}
+	bill, err := New(terms, NewMeters(nil, nil, true), &provider.Call{BodyModel: "m"}, "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	input, search := provider.Usage{provider.Input: 100}, provider.Usage{provider.WebSearch: 1}
+	for name, c := range map[string]struct {
+		target  int
+		report  provider.Report
+		want    int64
+		guessed bool
+	}{
+		"an unknown name":                   {0, provider.Report{Usage: input, Model: "other"}, 100, false},
+		"a dearer snapshot":                 {0, provider.Report{Usage: input, Model: "m-2030-01-01"}, 500, false},
+		"one's own price before the file's": {1, provider.Report{Usage: input, Model: "m-2030-01-01"}, 300, false},
+		"another target's price":            {2, provider.Report{Usage: input, Model: "unlisted"}, 100, true},
+		"a region":                          {0, provider.Report{Usage: input, Region: "us"}, 110, false},
+		"reasoning":                         {0, provider.Report{Usage: provider.Usage{provider.Output: 1, provider.Reasoning: 10}}, 72, false},
+		"a search":                          {0, provider.Report{Usage: search, Model: "m-2030-01-01"}, 10_000, false},
+		"a search without a price":          {0, provider.Report{Usage: search}, 0, true},
+	} {
+		if got, guessed := bill.Money(c.target, c.report); got != c.want || guessed != c.guessed {
+			t.Errorf("%s: got %d, guessed %t; want %d, %t", name, got, guessed, c.want, c.guessed)
+		}
 	}
 }

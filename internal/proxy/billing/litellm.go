@@ -25,6 +25,7 @@ var fileUnits = map[string]provider.Unit{
 	"input_cost_per_audio_token":                provider.AudioInput,
 	"output_cost_per_token":                     provider.Output,
 	"output_cost_per_audio_token":               provider.AudioOutput,
+	"output_cost_per_reasoning_token":           provider.Reasoning,
 }
 
 var fileField = regexp.MustCompile(`^(\w+?(?:_token|_cost|_1hr|_hit))(?:_above_(\d{1,6})k_tokens)?(?:_([a-z]+))?$`)
@@ -145,7 +146,15 @@ func (all fieldNames) price(fields map[string]any) (Price, error) {
 	}
 	base[provider.WebSearch] = perSearch * 1e6
 	fast, err := number(fields, "provider_specific_entry", "fast")
-	return rates.bands(fast), err
+	if err != nil {
+		return nil, err
+	}
+	price := rates.bands(fast)
+	inUS, err := number(fields, "provider_specific_entry", "us")
+	if inUS > 0 {
+		price[0].Regions = map[string]float64{"us": inUS}
+	}
+	return price, err
 }
 
 // number returns 0 for a field that is not there.

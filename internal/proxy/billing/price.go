@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -17,13 +18,13 @@ func (r Rates) Times(factor float64) Rates {
 	return r
 }
 
-// WithDefaults returns rates from those that are given. Cached and audio tokens cost as much as other ones, and a long
+// WithDefaults returns rates from those that are given. Cached, audio and reasoning tokens cost as much as other ones, and a long
 // cache write twice as much.
 func WithDefaults(given map[provider.Unit]float64) Rates {
 	input, output := given[provider.Input], given[provider.Output]
 	r := Rates{
 		provider.CacheRead: input, provider.CacheWrite: input, provider.CacheWriteLong: max(2*input, given[provider.CacheWrite]),
-		provider.AudioInput: input, provider.AudioOutput: output,
+		provider.AudioInput: input, provider.AudioOutput: output, provider.Reasoning: output,
 	}
 	for unit, rate := range given {
 		r[unit] = rate
@@ -68,6 +69,8 @@ type Band struct {
 	Rates Rates
 	// Tiers are by service tier. Any other has the standard rates.
 	Tiers map[string]Rates
+	// Regions have the factors for calls that are served in one region.
+	Regions map[string]float64
 }
 
 func (p Price) rates(input int64, tier string) Rates {
@@ -86,12 +89,16 @@ func (p Price) rates(input int64, tier string) Rates {
 // Of returns the cost of a usage, in millionths.
 func (p Price) Of(u provider.Usage, tier string) float64 { return p.rates(u.AllInput(), tier).of(u) }
 
-// AtMost is Of for a usage whose audio and cache writes may turn out to be plain text.
+// inRegion returns the factor for a region.
+func (p Price) inRegion(region string) float64 { return cmp.Or(p[0].Regions[region], 1) }
+
+// AtMost is Of for a usage whose audio and cache writes may turn out to be plain text, and its output reasoning.
 func (p Price) AtMost(u provider.Usage, tier string) float64 {
 	r := p.rates(u.AllInput(), tier)
 	for _, unit := range []provider.Unit{provider.CacheWrite, provider.CacheWriteLong, provider.AudioInput} {
 		r[unit] = max(r[unit], r[provider.Input])
 	}
+	r[provider.Output] = max(r[provider.Output], r[provider.Reasoning])
 	r[provider.AudioOutput] = max(r[provider.AudioOutput], r[provider.Output])
 	return r.of(u)
 }

@@ -34,33 +34,36 @@ func bestPattern[V any](byPattern map[string]V, names ...string) (best string) {
 	return best
 }
 
-// Own returns a model's own price in any of its spellings, or nil. prefix is what the file has before its provider's models.
-func (p *Prices) Own(model, prefix string) Price {
-	if model == "" || len(p.Tokens)+len(p.File) == 0 {
+// Own returns the price of a model in any of its spellings, or nil. names are alternatives, the most exact first.
+// prefix is what the file has before its provider's models.
+func (p *Prices) Own(prefix string, names ...string) (inFile Price) {
+	if len(p.Tokens)+len(p.File) == 0 {
 		return nil
 	}
-	names := provider.Spellings(model)
-	if pattern := bestPattern(p.Tokens, names...); pattern != "" && pattern != anyName {
-		return p.Tokens[pattern]
+	for _, name := range names {
+		if name == "" {
+			continue
+		}
+		spellings := provider.Spellings(name)
+		if pattern := bestPattern(p.Tokens, spellings...); pattern != "" && pattern != anyName {
+			return p.Tokens[pattern]
+		}
+		if inFile == nil {
+			inFile = p.inFile(prefix, spellings)
+		}
 	}
+	return inFile
+}
+
+func (p *Prices) inFile(prefix string, spellings []string) Price {
 	for _, prefix := range slices.Compact([]string{prefix, ""}) {
-		for _, name := range names {
+		for _, name := range spellings {
 			if price := p.File[prefix+name]; price != nil {
 				return price
 			}
 		}
 	}
 	return nil
-}
-
-// ofModel returns the price of the first model that has its own, or else that of "*", or nil.
-func (p *Prices) ofModel(prefix string, models ...string) Price {
-	for _, model := range models {
-		if price := p.Own(model, prefix); price != nil {
-			return price
-		}
-	}
-	return p.Tokens[anyName]
 }
 
 // ofCall returns the price of the first name that has its own, or else that of "*".

@@ -15,7 +15,8 @@ type api struct {
 	endpoints map[string]counted
 	// prompt are the fields of a request that are input, and maxTokens the paths to its limit on output.
 	prompt, maxTokens []string
-	// usage is by path in a response, without the object in which an event carries a whole one.
+	// usage is by path in a response, without the object in which an event carries a whole one. A row such as
+	// "output=web_search_call" is for the objects of one kind in a list: see item.
 	usage map[string]field
 	// text are the paths of an event at which new output arrives. One that ends in * is a prefix.
 	text []string

@@ -17,6 +17,7 @@ var bedrockAPI = api{
 	usage: map[string]field{
 		"usage.inputTokens": fieldInput, "usage.outputTokens": fieldOutput, "usage.totalTokens": fieldTotal,
 		"usage.cacheReadInputTokens": fieldCached, "usage.cacheWriteInputTokens": fieldWritten,
+		"usage.cacheDetails=1h": fieldLongInWritten,
 	},
 	text:   []string{".delta*"},
 	errors: map[string]verdict{"throttlingException": busy, "serviceUnavailableException": busy},

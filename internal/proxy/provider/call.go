@@ -41,6 +41,8 @@ type Call struct {
 	Guesses []string
 	// Streams says that it asks for a stream, and OmitsUsage that this reports usage only after AskForUsage.
 	Streams, OmitsUsage bool
+	// Background says that the provider goes on after its response, and reports the usage in the stored object.
+	Background bool
 
 	// reserved is the larger of its estimated input and its max_tokens.
 	reserved int64
@@ -53,7 +55,7 @@ func (c *Call) Model() string { return cmp.Or(c.PathModel, c.BodyModel) }
 func (c *Call) Expected() Report { return Report{Usage: c.Estimate, Tier: c.Tier, Estimated: true} }
 
 // Stops reports whether a provider ends the call, and its bill, when the connection closes. Others finish it.
-func (c *Call) Stops() bool { return c.Streams && c.row.stops }
+func (c *Call) Stops() bool { return c.Streams && c.row.stops && !c.Background }
 
 // readCall describes a request to any model API.
 func readCall(req *Request) (Call, error) {
@@ -90,9 +92,7 @@ func (c *Call) estimate(req *Request, r request) {
 		c.Estimate[Output] = min(cmp.Or(limit, typicalOutput), typicalOutput) * c.Choices
 		c.Most[output] = min(cmp.Or(limit, req.DefaultMaxTokens)*c.Choices, maxCount) * r.prompts()
 	}
-	if string(r["background"]) == "true" { // the response comes before the usage is known
-		c.Estimate[Output] = c.Most.AllOutput()
-	}
+	c.Background = string(r["background"]) == "true"
 	c.reserved = max(c.Estimate[Input], limit*c.Choices)
 	c.Streams = string(r["stream"]) == "true" || c.row.streams && string(r["stream"]) != "false"
 	c.OmitsUsage = c.Endpoint == completions && c.Streams && string(r.object("stream_options")["include_usage"]) != "true"

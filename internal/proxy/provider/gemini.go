@@ -29,12 +29,22 @@ var geminiAPI = api{
 		"usageMetadata.thoughtsTokenCount":      fieldThoughts,
 		"usageMetadata.totalTokenCount":         fieldTotal,
 
+		"usageMetadata.promptTokensDetails=AUDIO":       fieldAudioInInput,
+		"usageMetadata.cacheTokensDetails=AUDIO":        fieldAudioInCached,
+		"usageMetadata.candidatesTokensDetails=AUDIO":   fieldAudioInOutput,
+		"candidates.groundingMetadata.webSearchQueries": fieldUnpriced, // some are free, and some models charge by the prompt
+
 		"usage.total_input_tokens":    fieldInput,
 		"usage.total_cached_tokens":   fieldCachedInInput,
 		"usage.total_tool_use_tokens": fieldToolInput,
 		"usage.total_output_tokens":   fieldOutput,
 		"usage.total_thought_tokens":  fieldThoughts,
 		"usage.total_tokens":          fieldTotal,
+
+		"usage.input_tokens_by_modality=audio":  fieldAudioInInput,
+		"usage.cached_tokens_by_modality=audio": fieldAudioInCached,
+		"usage.output_tokens_by_modality=audio": fieldAudioInOutput,
+		"usage.grounding_tool_count.count":      fieldUnpriced,
 	},
 	text:   []string{".candidates.content.parts.*", ".delta*"},
 	errors: map[string]verdict{"RESOURCE_EXHAUSTED": busy, "UNAVAILABLE": busy},

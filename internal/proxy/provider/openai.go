@@ -18,13 +18,14 @@ var openAIAPI = api{
 	prompt:    []string{"messages", "prompt", "input", "instructions", "tools", "functions"},
 	maxTokens: []string{"max_tokens", "max_completion_tokens", "max_output_tokens"},
 	usage: map[string]field{
-		"usage.prompt_tokens":                            fieldInput,
-		"usage.prompt_tokens_details.cached_tokens":      fieldCachedInInput,
-		"usage.prompt_tokens_details.cache_write_tokens": fieldWrittenInInput,
-		"usage.prompt_tokens_details.audio_tokens":       fieldAudioInInput,
-		"usage.completion_tokens":                        fieldOutput,
-		"usage.completion_tokens_details.audio_tokens":   fieldAudioInOutput,
-		"usage.total_tokens":                             fieldTotal,
+		"usage.prompt_tokens":                              fieldInput,
+		"usage.prompt_tokens_details.cached_tokens":        fieldCachedInInput,
+		"usage.prompt_tokens_details.cache_write_tokens":   fieldWrittenInInput,
+		"usage.prompt_tokens_details.audio_tokens":         fieldAudioInInput,
+		"usage.completion_tokens":                          fieldOutput,
+		"usage.completion_tokens_details.audio_tokens":     fieldAudioInOutput,
+		"usage.completion_tokens_details.reasoning_tokens": fieldThoughtsInOutput,
+		"usage.total_tokens":                               fieldTotal,
 
 		"usage.input_tokens":                            fieldInput,
 		"usage.input_tokens_details.cached_tokens":      fieldCachedInInput,
@@ -33,6 +34,16 @@ var openAIAPI = api{
 		"usage.output_tokens":                           fieldOutput,
 
 		"usage.input_tokens_details.cache_write_tokens_details.ttl_12h_tokens": fieldLongInWritten,
+
+		"usage.output_tokens_details.reasoning_tokens": fieldThoughtsInOutput,
+		"usage.input_tokens_details.image_tokens":      fieldUnpriced,
+
+		"output=web_search_call":       fieldSearches,
+		"output=file_search_call":      fieldUnpriced,
+		"output=code_interpreter_call": fieldUnpriced,
+		"output=image_generation_call": fieldUnpriced,
+
+		"usage.prompt_cache_hit_tokens": fieldCachedInInput, // DeepSeek's
 
 		// LiteLLM's names for Anthropic's cache writes.
 		"usage.prompt_tokens_details.cache_creation_tokens":                                  fieldWrittenInInput,

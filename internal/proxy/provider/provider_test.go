@@ -65,7 +65,7 @@ func TestUsage(t *testing.T) {
 			`{"type":"compaction","input_tokens":50,"output_tokens":5}]}}`, Usage{Input: 9050, Output: 5}},
 		"steps in two events": {sse, strings.Repeat(`data: {"usage":{"iterations":[{"type":"compaction","input_tokens":50}]}}`+"\n", 2), Usage{Input: 50}},
 		"Gemini's array": {"application/json", `[{"usageMetadata":{"promptTokenCount":9}},{"usageMetadata":{"promptTokenCount":9,"cachedContentTokenCount":4,` +
-			`"toolUsePromptTokenCount":2,"candidatesTokenCount":3,"thoughtsTokenCount":20,"totalTokenCount":34}}]`, Usage{7, 4, Output: 23}},
+			`"toolUsePromptTokenCount":2,"candidatesTokenCount":3,"thoughtsTokenCount":20,"totalTokenCount":34}}]`, Usage{7, 4, Output: 3, Reasoning: 20}},
 		"text that is repeated": {sse, `data: {"delta":"1234"}` + "\n" + `data: {"text":"1234","item":{"content":[{"text":"1234"}]}}` + "\n" +
 			`data: {"choices":[{"delta":{"reasoning":"\u03bb\u03bb","reasoning_content":"\u03bb\u03bb","refusal":"5678"}}]}`, Usage{Input: 7, Output: 3}},
 		"after deep nesting": {"application/json", `{"a":` + strings.Repeat(`[{"b":`, 99) + "1" + strings.Repeat("}]", 99) + `,"usage":{"total_tokens":8}}`, Usage{Input: 8}},

@@ -129,8 +129,16 @@ func (r *UsageReader) Input() (input Usage, known bool) {
 		return input, false
 	}
 	input = r.response.counts.usage()
-	input[Output], input[AudioOutput] = 0, 0
+	input[Output], input[AudioOutput], input[Reasoning] = 0, 0, 0
 	return input, input.AllInput() > 0
+}
+
+// Pending returns the ID of a background call whose work goes on after what has been read, or "".
+func (r *UsageReader) Pending() (id string) {
+	if !r.call.Background || !r.response.pending || r.Failed() {
+		return ""
+	}
+	return r.response.id
 }
 
 // requestIDHeaders are where providers name a request.
@@ -151,9 +159,9 @@ type Report struct {
 	// Usage is that of the call's model, and Steps that of the steps which name a model.
 	Usage Usage
 	Steps map[string]Usage
-	// Model and Tier are those that served it. Model may be empty.
-	Model, Tier string
-	// Reported is false if the provider gave no usage, and Estimated true if it did not give all.
+	// Model, Tier and Region are those that served it. They may be empty.
+	Model, Tier, Region string
+	// Reported is false if the provider gave no usage, and Estimated true if Usage may lack a part of its bill.
 	Reported, Estimated bool
 	// WritingSeconds is how long the output took, if the server says so.
 	WritingSeconds float64
@@ -178,7 +186,7 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 	report = Report{
 		Usage: seen.counts.usage().beyond(seen.steps.inTotal), Steps: seen.steps.byModel,
 		Model: seen.model, Tier: TierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
-		WritingSeconds: seen.writingMillis / 1000,
+		Region: seen.region, WritingSeconds: seen.writingMillis / 1000,
 	}
 	if !report.Reported {
 		if r.Failed() && seen.textBytes == 0 {
@@ -195,7 +203,7 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 	} else if !report.Reported && !r.stream {
 		least = max(least, r.call.Estimate[Output])
 	}
-	report.Estimated = (!seen.hasOutput || abandoned && !seen.final) && (r.call.Kind == Counted || report.Reported)
+	report.Estimated = (!seen.hasOutput || abandoned && !seen.final) && (r.call.Kind == Counted || report.Reported) || seen.counts[fieldUnpriced] > 0
 	report.Usage[Output] += max(least-report.Total().AllOutput(), 0)
 	return report, true
 }

@@ -12,8 +12,10 @@ const maxStepModels = 16
 // response is the visitor that collects what a response says of itself. It looks only where the providers put usage and
 // errors, since a model or a caller chooses the keys elsewhere.
 type response struct {
-	stream          bool
-	id, model, tier string
+	stream                  bool
+	id, model, tier, region string
+	// pending means that its last status was that of work in progress.
+	pending bool
 	// counts has the highest value of each field: a stream's counts are cumulative, and a later event may omit some.
 	counts counts
 	// steps are those of the last usage object that had any.
@@ -40,16 +42,12 @@ type event struct {
 	reports, failed bool
 	// counted means that it has counts outside a usage object.
 	counted bool
-	cache   cacheDetail
+	// items adds up its lists.
+	item    item
+	items   counts
 	failure failure
 	// textPath and text are its last text, which some servers repeat under a second name.
 	textPath, text []byte
-}
-
-// cacheDetail is one of Bedrock's usage.cacheDetails.
-type cacheDetail struct {
-	long   bool
-	tokens int64
 }
 
 // step is one of Anthropic's usage.iterations.
@@ -97,13 +95,18 @@ func (r *response) unwrap(path []byte) []byte {
 	return rest
 }
 
+func isUsage(path []byte) bool {
+	_, found := cutAny(path, "usage.", "usageMetadata.")
+	return found
+}
+
 func (r *response) value(path, start []byte, size int64) {
 	if size < 0 && string(start) == "null" {
 		return
 	}
 	whole := path
 	path = r.unwrap(path)
-	if _, inUsage := cutAny(path, "usage.", "usageMetadata."); inUsage {
+	if r.event.item.value(path, start); isUsage(path) {
 		r.usageValue(path, start)
 		return
 	}
@@ -114,6 +117,8 @@ func (r *response) value(path, start []byte, size int64) {
 		setString(&r.model, start)
 	case "service_tier", "serviceTier.type":
 		setString(&r.tier, start)
+	case "status":
+		r.pending = string(start) == "queued" || string(start) == "in_progress"
 	case "timings.predicted_ms":
 		r.writingMillis, _ = strconv.ParseFloat(string(start), 64)
 	case "eval_duration":
@@ -132,7 +137,11 @@ func (r *response) value(path, start []byte, size int64) {
 	default:
 		if size < 0 {
 			e.counted = r.count(&r.counts, path, start) || e.counted
-		} else if size > 0 && isText(whole) && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
+		} else if !isText(whole) {
+			if field, counted := known.usage[string(path)]; counted {
+				e.items[field]++
+			}
+		} else if size > 0 && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
 			r.textBytes += size
 			e.textPath, e.text = append(e.textPath[:0], path...), append(e.text[:0], start...)
 		}
@@ -174,10 +183,8 @@ func (r *response) usageValue(path, value []byte) {
 		e.step.kind = string(value)
 	case "iterations.model":
 		e.step.model = string(value)
-	case "cacheDetails.ttl":
-		e.cache.long = bytes.HasSuffix(value, []byte("h"))
-	case "cacheDetails.inputTokens":
-		e.cache.tokens = parseCount(value)
+	case "inference_geo":
+		setString(&r.region, value)
 	}
 	if field, ofStep := cutAny(path, "usage.iterations."); ofStep {
 		r.count(&r.event.step.counts, append([]byte("usage."), field...), value)
@@ -210,15 +217,11 @@ func (r *response) fail(code string) {
 }
 
 func (r *response) endObject(path []byte) {
-	switch e := &r.event; string(r.unwrap(path)) {
+	e, inner := &r.event, r.unwrap(path)
+	switch e.item.end(inner, &e.items); string(inner) {
 	case "usage.iterations":
 		e.steps.add(&e.step)
 		e.step = step{}
-	case "usage.cacheDetails":
-		if e.cache.long {
-			r.counts[fieldLongInWritten] = e.cache.tokens
-		}
-		e.cache = cacheDetail{}
 	case "usage", "usageMetadata":
 		if e.reports {
 			r.reports++
@@ -236,6 +239,9 @@ func (r *response) endObject(path []byte) {
 
 func (r *response) endEvent() {
 	e := &r.event
+	for field, n := range e.items {
+		r.counts[field] = max(r.counts[field], n)
+	}
 	if e.counted {
 		r.reports++
 		r.hasOutput = true

@@ -41,7 +41,7 @@ type sampleCall struct {
 	Streams, Stops  bool
 }
 
-var unitNames = [Units]string{"input", "read", "write", "write-long", "audio-in", "output", "audio-out", "searches"}
+var unitNames = [Units]string{"input", "read", "write", "write-long", "audio-in", "output", "audio-out", "reasoning", "searches"}
 
 func samplesOf(t *testing.T, a *api) (all []sample) {
 	t.Helper()

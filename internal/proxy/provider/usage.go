@@ -13,6 +13,7 @@ const (
 	AudioInput
 	Output
 	AudioOutput
+	Reasoning
 	WebSearch
 	// Units is their number.
 	Units
@@ -27,7 +28,7 @@ func (u Usage) AllInput() int64 {
 }
 
 // AllOutput returns the output tokens of every kind.
-func (u Usage) AllOutput() int64 { return u[Output] + u[AudioOutput] }
+func (u Usage) AllOutput() int64 { return u[Output] + u[AudioOutput] + u[Reasoning] }
 
 func (u Usage) plus(o Usage) Usage {
 	for i := range u {
@@ -56,25 +57,31 @@ const (
 	fieldCachedInInput
 	fieldWrittenInInput
 	fieldAudioInInput
+	fieldAudioInCached
 	fieldAudioInOutput
+	fieldThoughtsInOutput
 	fieldCached
 	fieldWritten
 	fieldLongInWritten
 	fieldToolInput
 	fieldThoughts
 	fieldSearches
+	// fieldUnpriced is for what a provider bills and no Unit covers, such as a tool that it runs.
+	fieldUnpriced
 	fields
 )
 
 // usage counts what only the total has as output, since some servers put thinking there.
 func (c *counts) usage() Usage {
+	audio := max(c[fieldAudioInInput]-c[fieldAudioInCached], 0)
 	u := Usage{
-		Input:          max(c[fieldInput]-c[fieldCachedInInput]-c[fieldWrittenInInput]-c[fieldAudioInInput], 0) + c[fieldToolInput],
+		Input:          max(c[fieldInput]-c[fieldCachedInInput]-c[fieldWrittenInInput]-audio, 0) + c[fieldToolInput],
 		CacheRead:      max(c[fieldCached], c[fieldCachedInInput]),
 		CacheWrite:     max(max(c[fieldWritten], c[fieldWrittenInInput])-c[fieldLongInWritten], 0),
 		CacheWriteLong: c[fieldLongInWritten],
-		AudioInput:     c[fieldAudioInInput],
-		Output:         max(c[fieldOutput]-c[fieldAudioInOutput], 0) + c[fieldThoughts],
+		AudioInput:     audio,
+		Output:         max(c[fieldOutput]-c[fieldAudioInOutput]-c[fieldThoughtsInOutput], 0),
+		Reasoning:      c[fieldThoughts] + c[fieldThoughtsInOutput],
 		AudioOutput:    c[fieldAudioInOutput],
 		WebSearch:      c[fieldSearches],
 	}

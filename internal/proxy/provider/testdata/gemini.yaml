@@ -5,7 +5,7 @@
   body: |
     {"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":7,
     "candidatesTokenCount":5,"thoughtsTokenCount":20,"totalTokenCount":133}}
-  usage: {input: 47, read: 60, output: 26}
+  usage: {input: 47, read: 60, output: 6, reasoning: 20}
 - name: content stream
   path: /v1beta/models/m:streamGenerateContent
   request: '{"generationConfig":{"max_output_tokens":60}}'
@@ -14,7 +14,7 @@
   - '{"candidates":[{"content":{"role":"model","parts":[{"text":"Good"}]}}],"usageMetadata":{"promptTokenCount":9}}'
   - '{"candidates":[{"content":{"parts":[{"text":" day","thoughtSignature":"c2ln"}]}}],"usageMetadata":{"promptTokenCount":9,"candidatesTokenCount":2,"thoughtsTokenCount":30}}'
   text: 8
-  usage: {input: 9, output: 32}
+  usage: {input: 9, output: 2, reasoning: 30}
 - name: embedding
   path: /v1beta/models/m:embedContent
   request: '{"content":{"parts":[{"text":"Hello"}]}}'
@@ -36,7 +36,7 @@
   body: |
     {"id":"i1","usage":{"total_input_tokens":100,"total_cached_tokens":60,"total_tool_use_tokens":7,"total_output_tokens":5,
     "total_thought_tokens":20,"total_tokens":133,"input_tokens_by_modality":[{"modality":"text","tokens":100}]}}
-  usage: {input: 47, read: 60, output: 26}
+  usage: {input: 47, read: 60, output: 6, reasoning: 20}
 - name: interaction stream
   path: /v1beta/interactions
   request: '{"model":"m","stream":true,"input":"Hello","generation_config":{"max_output_tokens":70}}'
@@ -49,7 +49,7 @@
   - '{"event_type":"step.delta","index":2,"delta":{"type":"image","mime_type":"image/png","data":"QUJD","uri":"files/1"}}'
   - '{"event_type":"interaction.completed","interaction":{"id":"i1","usage":{"total_input_tokens":9,"total_thought_tokens":20,"total_output_tokens":2}}}'
   text: 12
-  usage: {input: 9, output: 22}
+  usage: {input: 9, output: 2, reasoning: 20}
 - name: an interaction stream that ends early
   path: /v1beta/interactions
   request: '{"stream":true}'
@@ -63,3 +63,23 @@
 - {name: quota, events: ['{"error":{"status":"RESOURCE_EXHAUSTED"}}'], error: busy}
 - {name: overload, events: ['{"error":{"status":"UNAVAILABLE"}}'], error: busy}
 - {name: a failed interaction, events: ['{"event_type":"error","error":{"code":"internal","message":"Oops"}}'], error: final}
+- name: audio
+  body: |
+    {"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":30,"candidatesTokenCount":9,
+    "promptTokensDetails":[{"modality":"TEXT","tokenCount":20},{"tokenCount":80,"modality":"AUDIO"}],
+    "cacheTokensDetails":[{"modality":"AUDIO","tokenCount":25},{"modality":"TEXT","tokenCount":5}],
+    "candidatesTokensDetails":[{"modality":"AUDIO","tokenCount":8}]}}
+  usage: {input: 15, read: 30, audio-in: 55, output: 1, audio-out: 8}
+- name: audio in an interaction
+  body: |
+    {"usage":{"total_input_tokens":100,"total_cached_tokens":30,"total_output_tokens":9,"input_tokens_by_modality":[{"modality":"audio","tokens":80}],
+    "cached_tokens_by_modality":[{"modality":"audio","tokens":25}],"output_tokens_by_modality":[{"modality":"audio","tokens":8},{"modality":"audio"}]}}
+  usage: {input: 15, read: 30, audio-in: 55, output: 1, audio-out: 8}
+- name: grounding
+  body: '{"candidates":[{"groundingMetadata":{"webSearchQueries":["rain"]}}],"usageMetadata":{"promptTokenCount":1,"candidatesTokenCount":2}}'
+  usage: {input: 1, output: 2}
+  estimated: true
+- name: grounding in an interaction
+  body: '{"usage":{"total_input_tokens":1,"total_output_tokens":2,"grounding_tool_count":[{"type":"google_search","count":1}]}}'
+  usage: {input: 1, output: 2}
+  estimated: true

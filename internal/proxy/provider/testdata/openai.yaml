@@ -67,3 +67,35 @@
 - {name: a gateway's 503, events: ['{"error":{"code":503}}'], error: busy}
 - {name: a gateway's 529, events: ['{"error":{"code":"529"}}'], error: busy}
 - {name: no money, status: 429, body: '{"error":{"code":"insufficient_quota"}}', error: final}
+- name: reasoning
+  body: '{"usage":{"prompt_tokens":1,"completion_tokens":30,"completion_tokens_details":{"reasoning_tokens":20}}}'
+  usage: {input: 1, output: 10, reasoning: 20}
+- name: reasoning that only the total includes
+  body: '{"usage":{"prompt_tokens":1,"completion_tokens":5,"total_tokens":26,"completion_tokens_details":{"reasoning_tokens":20}}}'
+  usage: {input: 1, output: 5, reasoning: 20}
+- name: web searches
+  events:
+  - '{"type":"response.output_item.done","item":{"type":"web_search_call"}}'
+  - >-
+    {"type":"response.completed","response":{"output":[{"type":"web_search_call","action":{"type":"search"}},{"action":{"type":"search"},"type":"web_search_call"},
+    {"type":"message"}],"usage":{"input_tokens":1,"output_tokens":3,"output_tokens_details":{"reasoning_tokens":2}}}}
+  usage: {input: 1, output: 1, reasoning: 2, searches: 2}
+- name: an image as input
+  body: '{"usage":{"input_tokens":9,"output_tokens":2,"input_tokens_details":{"image_tokens":8}}}'
+  usage: {input: 9, output: 2}
+  estimated: true
+- name: the tool file_search
+  body: '{"output":[{"type":"file_search_call"}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  estimated: true
+- name: the tool code_interpreter
+  body: '{"output":[{"type":"code_interpreter_call"}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  estimated: true
+- name: the tool image_generation
+  body: '{"output":[{"type":"image_generation_call"}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  estimated: true
+- name: DeepSeek's cache
+  body: '{"usage":{"prompt_tokens":9,"completion_tokens":2,"prompt_cache_hit_tokens":8}}'
+  usage: {input: 1, read: 8, output: 2}

@@ -1,0 +1,107 @@
+package proxy_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestABackgroundCallCostsWhatItsResultReports(t *testing.T) {
+	t.Parallel()
+	const done = `{"id": "r1", "status": "completed", "usage": {"output_tokens": 120000}}`
+	for name, c := range map[string]struct {
+		request string
+		create  http.HandlerFunc
+	}{
+		"a response":               {"", reply(200, "application/json", `{"id": "r1", "status": "queued", "usage": null}`)},
+		"a stream that ends early": {`, "stream": true`, reply(200, events, `data: {"response": {"id": "r1", "status": "in_progress"}}`+"\n\n")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var polls atomic.Int64
+			r := newRig(t, "usage: {}, "+oneDollar, func(w http.ResponseWriter, req *http.Request) {
+				switch {
+				case req.Method == http.MethodPost:
+					c.create(w, req)
+				case req.URL.String() != "/v1/responses/r1?api-version=1" || req.Header.Get("Authorization") != "Bearer sk-provider":
+					w.WriteHeader(http.StatusNotFound)
+				default:
+					[]http.HandlerFunc{
+						reply(500, "text/plain", ""), reply(200, "application/json", `{"id": "r1", "status": "in_progress"}`), reply(200, "application/json", done),
+					}[min(polls.Add(1)-1, 2)](w, req)
+				}
+			})
+			r.start("provider: openai\nprovider_key_file: " + r.file("key", "sk-provider") + prices)
+			r.want(r.post("a", "/v1/responses?api-version=1", `{"model": "big", "background": true, "max_output_tokens": 900000`+c.request+`}`), http.StatusOK, "r1")
+			r.callLines(1)
+			// That has spent the budget, and the tenant still gets what it has paid for.
+			r.want(r.do(http.MethodGet, "/v1/responses/r1?api-version=1", "", "X-Tenant: a"), http.StatusOK, "completed")
+			if row := r.ledger(); row.GetMoney() != "1.20" || row.GetEstimatedCost() != 0 {
+				t.Errorf("the ledger has %v", row)
+			}
+		})
+	}
+}
+
+func TestABackgroundCallWithoutAResultIsEstimated(t *testing.T) {
+	t.Parallel()
+	for name, poll := range map[string]http.HandlerFunc{"hidden": http.NotFound, "cut by a stop": hangs} {
+		r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
+			if req.Method == http.MethodGet {
+				poll(w, req)
+				return
+			}
+			io.WriteString(w, `{"id": "r1", "status": "queued"}`)
+		}).start("provider: openai\nshutdown_timeout: 1s" + prices)
+		r.want(r.post("a", "/v1/responses", `{"model": "big", "background": true, "max_output_tokens": 900000}`), http.StatusOK, "queued")
+		r.stop()
+		if row := r.ledger(); row.GetMeters()["output"] != 1024 || row.GetEstimatedMeters()["output"] != 1024 {
+			t.Errorf("%s: the ledger has %v", name, row)
+		}
+	}
+}
+
+func TestAnEstimateIsCachedAsTheTenantsLastCallsWere(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
+		io.Copy(io.Discard, req.Body)
+		if req.URL.RawQuery == "" {
+			io.WriteString(w, `{"usage": {"prompt_tokens": 1000, "completion_tokens": 1, "prompt_tokens_details": {"cached_tokens": 900}}}`)
+			return
+		}
+		time.Sleep(1100 * time.Millisecond) // it has begun the work
+		breaks(w, req)
+	}).start("provider: openai" + prices)
+	r.post("a", completions, `{"model": "big"}`)
+	r.callLines(1)
+	long := `{"model": "%s", "max_tokens": 1, "prompt": "` + strings.Repeat("word", 9999) + `"}`
+	for i, c := range []struct {
+		tenant, model string
+		cached        int
+	}{{"a", "big", 9000}, {"b", "big", 0}, {"a", "big-2030-01-01", 0}} {
+		r.want(r.post(c.tenant, completions+"?break", fmt.Sprintf(long, c.model)), http.StatusBadGateway, "")
+		line := r.callLines(i + 2)[i+1]
+		if !strings.Contains(line, fmt.Sprintf("input_tokens=10000 cache_read_tokens=%d ", c.cached)) || !strings.Contains(line, "estimated=true") {
+			t.Errorf("%v: got %s", c, line)
+		}
+	}
+}
+
+// The caller's name for the model is free, and the fallback's has no price.
+func TestAFallbackWithoutAPriceIsChargedAsTheModelThatItServed(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "usage: {}, "+oneDollar, reply(200, "application/json", `{"model": "paid-2030-01-01", "usage": {"completion_tokens": 60000}}`))
+	r.startTargets("provider: openai\nmax_wait: 0s\nprices: {chat: {input: 0, output: 0}, paid: {input: 0, output: 10}}",
+		"[{url: %s, target_model: own}, {url: %s, priority: 1, target_model: deployment}]", r.serve(reply(401, "text/plain", "")).URL, r.target.URL)
+	for range 4 {
+		r.post("a", completions, `{"model": "chat"}`)
+		r.await(0, 0)
+	}
+	if row := r.ledger(); row.GetMoney() != "1.20" || row.GetEstimatedCost() != 0 {
+		t.Errorf("the ledger has %v", row)
+	}
+}
