@@ -25,10 +25,10 @@ func (op *Renew) lowered(u limit.Usage) limit.Usage {
 	return u
 }
 
-// lower applies a renewal's costs. It leaves a batch as it is, since all its entries have one cost.
+// lower applies a renewal's costs. A batch has nothing to lower: each entry costs 1 and names no meter.
 func (s *State) lower(p *permitRow, op *Renew) *permitRow {
 	to := op.lowered(p.Usage)
-	if p.batch || to == p.Usage {
+	if to == p.Usage {
 		return p
 	}
 	t := p.flow.tenant

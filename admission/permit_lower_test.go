@@ -97,13 +97,19 @@ func TestAClaimIsLoweredButNotItsEntry(t *testing.T) {
 func TestABatchIsNotLowered(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Lanes:   []LanePolicy{{Name: "l", Batch: BatchPolicy{Size: 2}}},
-		Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 1000, OneShot: true}},
+		Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 1000, Meter: "money", Calendar: Calendar{Window: WindowDay}}},
 	})
+	s.passes(0, 0)
 	s.backlog(2, func(int, *EntrySpec) {})
 	parts := s.do(&NextDue{Pool: "p", MaxItems: 2, Batch: true})[0].(*NextDueResult).Claims
 	s.wantBudget("a batch", 0, 2)
-	s.lowerTo(parts[0].Permit.Token, 1, "")
-	s.wantBudget("a lowered batch", 0, 2)
+	for _, cost := range []int64{0, 1, 5} {
+		s.lowerTo(parts[0].Permit.Token, cost, "money=0,")
+		s.wantBudget("a lowered batch", 0, 2)
+	}
+	s.release(parts[0].Permit.Token)
+	s.release(parts[1].Permit.Token)
+	s.wantBudget("a released batch", 2, 0)
 }
 
 func TestLevel5FieldsAreDroppedOrRefusedBelowIt(t *testing.T) {
