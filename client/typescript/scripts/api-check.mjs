@@ -1,4 +1,5 @@
 // Fails if the SDK has lost a public name of a release: an export, member, option, parameter or string value.
+// It also fails if a released interface has a new required property, since programs build such objects.
 // Usage: node scripts/api-check.mjs RELEASED_PACKAGE_DIR
 // @ts-check
 import { readFileSync } from 'node:fs';
@@ -8,7 +9,7 @@ import ts from 'typescript';
 /**
  * Lists the names that can be reached from the package's entry points.
  * @param {string} dir
- * @returns {Set<string>}
+ * @returns {{ names: Set<string>, required: Map<string, string> }} required maps the required properties of interfaces to their owners
  */
 function publicNames(dir) {
   const src = join(dir, 'src');
@@ -24,6 +25,8 @@ function publicNames(dir) {
   const checker = program.getTypeChecker();
   /** @type {Set<string>} */
   const names = new Set();
+  /** @type {Map<string, string>} */
+  const required = new Map();
 
   /** @param {ts.Declaration} node */
   const isPublic = (node) => node.getSourceFile().fileName.startsWith(src) &&
@@ -55,7 +58,9 @@ function publicNames(dir) {
       checker.getTypeArguments(/** @type {ts.TypeReference} */ (type)).forEach((argument) => visit(argument, path, parents));
     }
     for (const member of type.getProperties()) {
-      if (member.declarations?.some(isPublic)) visit(checker.getTypeOfSymbol(member), `${path}.${member.name}`, parents);
+      if (!member.declarations?.some(isPublic)) continue;
+      if (member.declarations.some((node) => ts.isPropertySignature(node) && !node.questionToken)) required.set(`${path}.${member.name}`, path);
+      visit(checker.getTypeOfSymbol(member), `${path}.${member.name}`, parents);
     }
     for (const signature of type.getCallSignatures()) visitSignature(signature, path, parents);
     for (const signature of type.getConstructSignatures()) visitSignature(signature, `${path}.constructor`, parents);
@@ -74,13 +79,20 @@ function publicNames(dir) {
       if (symbol.flags & ts.SymbolFlags.Type) visit(checker.getDeclaredTypeOfSymbol(symbol), path, []);
     }
   }
-  return names;
+  return { names, required };
 }
 
 const current = publicNames(resolve('.'));
-const removed = [...publicNames(resolve(process.argv[2]))].filter((name) => !current.has(name));
-if (removed.length) {
-  for (const name of removed) console.error(`${name}: removed`);
-  console.error('api-check: these changes break the released TypeScript SDK; keep the old names');
+const released = publicNames(resolve(process.argv[2])).names;
+// Releases before this property are exempt: later ones have already added required properties to them.
+const closed = released.has('@admitd/client: BucketLimit.money');
+const breaks = [
+  ...[...released].filter((name) => !current.names.has(name)).map((name) => `${name}: removed`),
+  ...[...current.required].filter(([name, owner]) => closed && released.has(owner) && !released.has(name))
+    .map(([name]) => `${name}: new and required`),
+];
+if (breaks.length) {
+  for (const line of breaks) console.error(line);
+  console.error('api-check: these changes break the released TypeScript SDK; keep the old names, and make new properties optional');
   process.exitCode = 1;
 }

@@ -10,6 +10,9 @@ const services = {
   UsageService: ['GetUsage'],
 };
 const native = { Duration: 'number', Timestamp: 'Date' };
+// The last required field of a released type. Later ones are optional, because programs build such objects.
+// scripts/api-check.mjs fails if a type is missing here.
+const lastRequired = { BucketLimit: 6, UsageRow: 13 };
 
 const root = new protobuf.Root();
 root.resolvePath = (_, file) => fileURLToPath(new URL(`../../../proto/${file}`, import.meta.url));
@@ -25,7 +28,8 @@ function property(field) {
   let type = field.resolvedType ? nameOf(field.resolvedType) : ({ string: 'string', bool: 'boolean', bytes: 'Uint8Array' }[field.type] ?? 'number');
   if (field.repeated) type += '[]';
   if (field.map) type = `Record<string, ${type}>`;
-  const optional = !field.repeated && (field.partOf || field.resolvedType instanceof protobuf.Type);
+  const added = field.id > (lastRequired[field.parent.name] ?? Infinity);
+  const optional = added || (!field.repeated && (field.partOf || field.resolvedType instanceof protobuf.Type));
   return `${field.name}${field.resolvedType?.name === 'Duration' ? 'Ms' : ''}${optional ? '?' : ''}: ${type}`;
 }
 

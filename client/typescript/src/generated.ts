@@ -46,7 +46,7 @@ export interface Decision { permit?: Permit; shed?: Shed; wouldGrant?: WouldGran
 export interface Shedding { clusterTimeMs?: number; logIndex: number; policyRevision: number; lanes: LaneState[]; held: HeldTenant[]; totals: HeldTotal[]; more: boolean; ageMs?: number; truncated: boolean; traffic?: TenantTraffic }
 export interface LogPosition { index: number; position?: number; waitEnd: boolean }
 export type DecisionSource = 'UNSPECIFIED' | 'CLUSTER' | 'SHARE' | 'FALLBACK';
-export interface BucketLimit { bucket: string; scope: LimitScope; capacity: number; remaining: number; fullInMs?: number; money: boolean; refundable: number }
+export interface BucketLimit { bucket: string; scope: LimitScope; capacity: number; remaining: number; fullInMs?: number; money: boolean; refundable?: number }
 export interface RenewResult { result: LeaseResult; expiresInMs?: number; atMaxHold: boolean; lossReason: LossReason }
 export type Outcome = 'UNSPECIFIED' | 'DONE' | 'FAILED' | 'THROTTLED' | 'NOT_STARTED' | 'DEAD' | 'EXPIRED' | 'DEADLINE_EXCEEDED' | 'NEVER_GRANTABLE';
 export type Finding = 'UNSPECIFIED' | 'HIT' | 'MISS';
@@ -63,7 +63,7 @@ export interface PublishResult { offset: number; duplicate: boolean; error?: Ite
 export interface Event { offset: number; time?: Date; type: string; tenant: string; key: string; id: string; workerId: string; failureCode: string; limitChange?: LimitChange }
 export interface SessionCall { id: number; timeoutMs?: number; acquire?: AcquireRequest; renew?: RenewRequest; release?: ReleaseRequest; traceparent: string }
 export interface SessionAnswer { id: number; acquire?: AcquireResponse; renew?: RenewResponse; release?: ReleaseResponse; failure?: CallStatus }
-export interface UsageRow { group: Record<string, string>; grants: number; done: number; failed: number; throttled: number; notStarted: number; expired: number; slotSeconds: number; cost: number; meters: Record<string, number>; expiredCost: number; expiredMeters: Record<string, number>; money: string; estimatedCost: number; estimatedMeters: Record<string, number> }
+export interface UsageRow { group: Record<string, string>; grants: number; done: number; failed: number; throttled: number; notStarted: number; expired: number; slotSeconds: number; cost: number; meters: Record<string, number>; expiredCost: number; expiredMeters: Record<string, number>; money: string; estimatedCost?: number; estimatedMeters?: Record<string, number> }
 export interface Permit { token: string; fence: number; expiresInMs?: number; pool: string; tenant: string; lane: string; state: PermitState; waitedMs?: number; atMaxHold: boolean }
 export interface Shed { reason: Reason; blocking: Limit[]; retryAfterMs?: number; pollAfterMs?: number; earliestExpiryMs?: number; maxGrantable?: number; lane: string; truncated: boolean; queued: boolean }
 export interface WouldGrant { lane: string }
