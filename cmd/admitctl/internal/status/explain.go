@@ -146,6 +146,10 @@ func freedBy(s *admitv1.Shed, limits []*admitv1.ConsultedLimit) string {
 	switch {
 	case s.MaxGrantable != nil:
 		return fmt.Sprintf("nothing: the most that can be granted is %d", s.GetMaxGrantable())
+	case awaitsRefunds(s) && s.GetRetryAfter() != nil:
+		return "refunds from running work, or else the end of the window"
+	case awaitsRefunds(s):
+		return "refunds from running work"
 	case s.GetRetryAfter() != nil:
 		return "time, in " + cli.Rough(s.GetRetryAfter())
 	case s.GetReason() == admitv1.Reason_REASON_PAUSED:
@@ -310,8 +314,12 @@ func limitsText(w io.Writer, limits []*admitv1.ConsultedLimit) {
 			if c.GetReason() != admitv1.Reason_REASON_UNSPECIFIED {
 				blocks = cli.APIName(c.GetReason(), "REASON_")
 			}
+			retry := cli.Rough(l.GetRetryAfter())
+			if awaitsRefund(l, c.GetReason()) {
+				retry = "after refunds"
+			}
 			row(l.GetName(), cli.APIName(l.GetScope(), "SCOPE_"), cli.Amount(l, l.GetUsed()), cli.Amount(l, l.GetAsked()),
-				cli.Amount(l, l.GetCapacity()), cli.Amount(l, l.GetReserve()), blocks, cli.Rough(l.GetRetryAfter()))
+				cli.Amount(l, l.GetCapacity()), cli.Amount(l, l.GetReserve()), blocks, retry)
 		}
 	})
 	for _, c := range limits {

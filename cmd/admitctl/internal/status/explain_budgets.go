@@ -3,6 +3,8 @@ package status
 import (
 	"context"
 	"fmt"
+	"math"
+	"time"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -38,4 +40,31 @@ func budgetOf(ctx context.Context, c *client.Client, e *admitv1.Explanation, l *
 		}
 	}
 	return nil
+}
+
+// awaitsRefund reports whether a limit refuses a request only because of what running work has reserved.
+func awaitsRefund(l *admitv1.Limit, why admitv1.Reason) bool {
+	switch why {
+	case admitv1.Reason_REASON_POOL_RATE, admitv1.Reason_REASON_TENANT_RATE, admitv1.Reason_REASON_KEY_RATE, admitv1.Reason_REASON_EXHAUSTED:
+		short := l.GetUsed() + l.GetAsked() + l.GetReserve() - l.GetCapacity()
+		return 0 < short && short <= l.GetRefundable()
+	}
+	return false
+}
+
+// awaitsRefunds reports whether such a limit holds a request, and no other holds it as long.
+func awaitsRefunds(s *admitv1.Shed) bool {
+	refunds, others := time.Duration(-1), time.Duration(-1)
+	for _, l := range s.GetBlocking() {
+		wait := time.Duration(math.MaxInt64)
+		if l.GetRetryAfter() != nil {
+			wait = l.GetRetryAfter().AsDuration()
+		}
+		if awaitsRefund(l, s.GetReason()) {
+			refunds = max(refunds, wait)
+		} else {
+			others = max(others, wait)
+		}
+	}
+	return refunds > others
 }
