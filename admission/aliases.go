@@ -201,6 +201,10 @@ type (
 	UsagePeriod = usage.Period
 	// UsageKey identifies a row within its day.
 	UsageKey = usage.Key
+	// UsageReset is what a ledger keeps of a budget's last reset.
+	UsageReset = usage.Reset
+	// UsageBudget identifies that budget.
+	UsageBudget = usage.Budget
 	// UsageTotals are the sums of a row.
 	UsageTotals = usage.Totals
 	// MeterTotal is the sum of one meter.

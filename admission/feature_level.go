@@ -148,6 +148,8 @@ const (
 
 	// ledgerKeepsTenants: unless usage.rows_per_day is set, a full day still gives each further tenant a row.
 	ledgerKeepsTenants
+	// trackForCorrections: a budget's spending beyond its debt limit, and its last reset, are kept for CorrectUsage.
+	trackForCorrections
 
 	ruleCount
 )
@@ -210,7 +212,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	boundedWork:            Level4,
 	shedEverySuccessor:     Level4,
 
-	ledgerKeepsTenants: Level5,
+	ledgerKeepsTenants:  Level5,
+	trackForCorrections: Level5,
 }
 
 // has reports whether a rule applies at this level.
@@ -227,6 +230,7 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		PaceWhenLacked:       l.has(boundedSetAsides),
 		FollowZones:          l.has(followTimeZones),
 		MarkMoney:            l.has(reportBudgets),
+		KeepExcess:           l.has(trackForCorrections),
 	}
 }
 

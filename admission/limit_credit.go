@@ -63,6 +63,9 @@ func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 	} else if op.Tenant != "" && !t.registered() && t.refused() != nil {
 		return &CreditResult{Err: t.refused()}
 	}
+	if op.Fill {
+		p.noteReset(op.Tenant, &b)
+	}
 	return &CreditResult{Returned: b.Available() - before, Available: b.Available(), Capacity: b.Capacity(), Money: b.Money()}
 }
 

@@ -18,7 +18,7 @@ type CorrectUsage struct {
 	// Cost and Meters are added to the row, and may be negative. The meters, and a Cost other than 0, are then no longer estimated.
 	Cost   int64
 	Meters Amounts
-	// Budgets are the buckets whose current window includes that day. The engine has no calendar to tell.
+	// Budgets are the buckets whose current window includes all of that day. The engine has no calendar to tell.
 	Budgets Names
 }
 
@@ -31,6 +31,8 @@ type CorrectionResult struct {
 	Row     UsageKey
 	Totals  UsageTotals
 	Budgets []Budget
+	// Skipped are the budgets that the row selects, but CorrectUsage.Budgets does not name.
+	Skipped Names
 	Err     *Error
 }
 
@@ -46,9 +48,10 @@ func (s *State) correctUsage(op *CorrectUsage) *CorrectionResult {
 	if err := op.check(&p.usage, rows); err != nil {
 		return &CorrectionResult{Err: err}
 	}
-	key := rows[0].Key
-	totals := p.usage.Correct(op.DayEnd, key, op.Cost, op.Meters)
-	return &CorrectionResult{Row: key, Totals: totals, Budgets: s.correctBudgets(p.tenant(key.Tenant), key, op)}
+	res := &CorrectionResult{Row: rows[0].Key}
+	s.correctBudgets(p.tenant(res.Row.Tenant), &rows[0].Totals, op, res)
+	res.Totals = p.usage.Correct(op.DayEnd, res.Row, op.Cost, op.Meters)
+	return res
 }
 
 func (op *CorrectUsage) check(ledger *usage.Ledger, rows []*usage.Row) *Error {
@@ -75,51 +78,68 @@ func (op *CorrectUsage) check(ledger *usage.Ledger, rows []*usage.Row) *Error {
 	return nil
 }
 
-// correctBudgets returns the budgets that it has changed. One that the pool has no room to track stays unspent.
-func (s *State) correctBudgets(t *tenant, row UsageKey, op *CorrectUsage) (changed []Budget) {
-	if op.Budgets == "" {
-		return nil
-	}
-	scopes := limit.PoolScope
+// correctBudgets applies a correction to the budgets that count the row, which had those totals. One that the pool has
+// no room to track stays unspent.
+func (s *State) correctBudgets(t *tenant, had *UsageTotals, op *CorrectUsage, res *CorrectionResult) {
+	scopes, row := limit.PoolScope, res.Row
 	if t.resident() || t.refused() == nil && t.mayRegister(t.config.lane, s.t) {
 		scopes = limit.AllScopes
 		s.register(t)
 	}
 	defer s.emitBudgets(s.watchBudgets(t, row.Category))
-	u := limit.Usage{Cost: op.Cost, Category: row.Category, Keys: row.Keys, Only: op.Budgets}
-	for b := range s.writeBuckets(t).Buckets(scopes, &u) {
-		if n := op.amountFor(&b); n != 0 && t.pool.correctBudget(&b, n) {
-			changed = append(changed, budgetOf(t.id, &b))
+	change := UsageTotals{Cost: op.Cost, Meters: appendMeters(nil, op.Meters)}
+	var skipped []string
+	for b := range s.writeBuckets(t).Buckets(scopes, &limit.Usage{Cost: op.Cost, Category: row.Category, Keys: row.Keys}) {
+		n := amountIn(&b, &change)
+		switch {
+		case n == 0:
+			continue
+		case !op.Budgets.Has(b.Name()):
+			skipped = append(skipped, b.Name())
+			continue
+		}
+		n = t.pool.usage.SinceReset(ledgerBudget(t.id, &b), op.DayEnd, row, amountIn(&b, had), n)
+		if _, isNew := b.NewKey(); n < 0 && b.Spent() > 0 || n > 0 && (!isNew || t.pool.roomForKeys(&b, 1)) {
+			b.Correct(n)
+			res.Budgets = append(res.Budgets, budgetOf(t.id, &b))
 		}
 	}
+	res.Skipped = NewNames(skipped)
 	if t.markCharged(); scopes == limit.AllScopes {
 		s.waiters.unparkRefunded(t, row.Keys)
 		s.fair.markTenantDirty(t)
 		s.noteIdle(t)
 	}
-	return changed
 }
 
-func (op *CorrectUsage) amountFor(b *limit.Bucket) int64 {
+// amountIn returns what a bucket counts of some totals, or 0 if corrections do not apply to it.
+func amountIn(b *limit.Bucket, t *UsageTotals) int64 {
 	switch {
 	case !b.IsBudget() || b.PerPermit():
 		return 0
 	case b.Meter() == "":
-		return op.Cost
+		return t.Cost
 	}
-	n, _ := op.Meters.Get(b.Meter())
-	return n
+	return t.Amount(b.Meter())
 }
 
-// correctBudget reports whether it could add n to what is spent. What live permits have reserved stays.
-func (p *pool) correctBudget(b *limit.Bucket, n int64) bool {
-	switch _, isNew := b.NewKey(); {
-	case n < 0 && b.Spent() > 0:
-		b.Credit(min(-n, b.Spent()))
-	case n > 0 && (!isNew || p.roomForKeys(b, 1)):
-		b.Overdraw(n)
-	default:
-		return false
+func ledgerBudget(tenant string, b *limit.Bucket) UsageBudget {
+	if b.Scope() == ScopePool {
+		tenant = ""
 	}
-	return true
+	return UsageBudget{Bucket: b.Name(), Tenant: tenant, Value: b.Value()}
+}
+
+// noteReset records in the ledger that a budget no longer counts the usage so far.
+func (p *pool) noteReset(tenant string, b *limit.Bucket) {
+	if !p.usage.Enabled() || !b.IsBudget() || !p.featureLevel.has(trackForCorrections) {
+		return
+	}
+	p.usage.NoteReset(ledgerBudget(tenant, b), func(r *usage.Row) int64 {
+		value, _ := r.Keys.Get(b.Key())
+		if _, applies := b.ChargeFor(&limit.Usage{Category: r.Category}); !applies || value != b.Value() {
+			return 0
+		}
+		return amountIn(b, &r.Totals)
+	})
 }

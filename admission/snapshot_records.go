@@ -19,20 +19,30 @@ type UsageRow struct {
 	Totals UsageTotals
 }
 
+// UsageResetRow is a reset that a ledger keeps.
+type UsageResetRow struct {
+	Pool   string
+	Record UsageReset
+}
+
 // FinishedRow is the record of a finished job.
 type FinishedRow struct {
 	Pool string
 	Job  FinishedJob
 }
 
-func (UsageDayRow) isRow() {}
-func (UsageRow) isRow()    {}
-func (FinishedRow) isRow() {}
+func (UsageDayRow) isRow()   {}
+func (UsageRow) isRow()      {}
+func (UsageResetRow) isRow() {}
+func (FinishedRow) isRow()   {}
 
 // countRecords returns the number of rows that exportRecords yields.
 func (p *poolImage) countRecords() (n int) {
 	for day := range p.usage.Days() {
 		n += 1 + day.Len()
+	}
+	for range p.usage.Resets() {
+		n++
 	}
 	if p.finished != nil {
 		n += p.finished.Len()
@@ -46,6 +56,9 @@ func (p *poolImage) exportRecords(yield func(Row) bool) bool {
 			!exportSeq(day.Rows(""), yield, func(r *usage.Row) UsageRow { return UsageRow{p.name, r.Key, r.Totals} }) {
 			return false
 		}
+	}
+	if !exportSeq(p.usage.Resets(), yield, func(r UsageReset) UsageResetRow { return UsageResetRow{p.name, r} }) {
+		return false
 	}
 	return p.finished == nil || exportSeq(p.finished.Jobs(), yield, func(j *FinishedJob) FinishedRow { return FinishedRow{p.name, *j} })
 }

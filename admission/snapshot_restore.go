@@ -111,6 +111,8 @@ func (r *restorer) add(row Row) error {
 		return r.inPool(row.Pool, func(p *pool) error { return p.usage.RestoreDay(row.Period) })
 	case UsageRow:
 		return r.inPool(row.Pool, func(p *pool) error { return p.usage.RestoreRow(row.Key, row.Totals) })
+	case UsageResetRow:
+		return r.inPool(row.Pool, func(p *pool) error { return p.usage.RestoreReset(row.Record) })
 	case FinishedRow:
 		return r.inPool(row.Pool, func(p *pool) error { return p.finished.Restore(row.Job) })
 	}

@@ -205,7 +205,9 @@ func (b *Bucket) Numbers() policy.BucketOverride { return b.spec.numbers() }
 // Overdraw charges n tokens that may not be there, down to a debt of one capacity.
 func (b *Bucket) Overdraw(n int64) {
 	b.open()
-	b.add(max(min(n, b.state.debtLimit(b.spec)-b.state.used), 0), b.now)
+	counted := b.state.debtRoom(b.spec, n)
+	b.add(counted, b.now)
+	b.state.noteExcess(b.spec, n-counted)
 	b.store()
 }
 

@@ -25,6 +25,8 @@ type keyTable struct {
 	pauses collection.Tree[keyPause]
 	// limits has what the rows of an adaptive bucket have learned.
 	limits collection.Tree[keyLimit]
+	// excess has the excess of the rows that have any.
+	excess collection.Tree[keyExcess]
 	// counts has the number of rows by tenant.
 	counts occupancy.Table
 }
@@ -104,6 +106,7 @@ func (b *Bucket) loadRow(row *keyRow, stored bool) {
 	b.state.loadLog(b.spec.keys.logs, row)
 	b.state.loadPause(b.spec.keys.pauses, row.name)
 	b.state.loadLearned(b.spec.keys.limits, row.name)
+	b.state.loadExcess(b.spec.keys.excess, row.name)
 	b.state.advance(b.spec, b.now)
 }
 
@@ -130,6 +133,7 @@ func (t *keyTable) store(b *Bucket) {
 	t.setLayered(b.key.name, b.state.layered)
 	t.storeLog(b.key.hash, b.key.name, &b.state)
 	t.storeLearned(b.key.name, b.state.learned)
+	t.storeExcess(b.key.name, b.state.excess)
 	paused := t.storePause(b)
 	if b.spec.concurrent && b.key.stored && b.state.used == 0 { // its check is up to longestKeyCheck away
 		t.remove(&b.key)
@@ -231,7 +235,7 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 	if was == nil {
 		next.keys = &keyTable{
 			rows: collection.NewTree(keyRowLess), checks: collection.NewTree(keyCheckLess), logs: collection.NewTree(keyLogLess),
-			pauses: collection.NewTree(keyPauseLess), limits: collection.NewTree(keyLimitLess),
+			pauses: collection.NewTree(keyPauseLess), limits: collection.NewTree(keyLimitLess), excess: collection.NewTree(keyExcessLess),
 		}
 		return
 	}

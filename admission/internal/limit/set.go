@@ -42,6 +42,8 @@ type Rules struct {
 	FollowZones bool
 	// MarkMoney lets Bucket.Money be true, which changes results.
 	MarkMoney bool
+	// KeepExcess remembers what a fixed allowance has spent beyond its debt limit.
+	KeepExcess bool
 }
 
 // NewSet returns a set without buckets.

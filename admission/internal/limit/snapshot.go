@@ -30,6 +30,8 @@ type BucketRow struct {
 	PacedUntil, DrainsAt logtime.Instant
 	// Adaptive is what an adaptive bucket has learned, or nil.
 	Adaptive *adaptive.State
+	// Excess is what a fixed allowance has spent beyond its debt limit.
+	Excess int64
 }
 
 // String is as for ChargeRow.
@@ -39,7 +41,8 @@ func (r BucketRow) String() string {
 }
 
 func withoutEmptyLimit(row any) string {
-	return strings.TrimSuffix(strings.TrimSuffix(fmt.Sprintf("%+v", row), "}"), " Adaptive:<nil>") + "}"
+	text := strings.TrimSuffix(fmt.Sprintf("%+v", row), "}")
+	return strings.TrimSuffix(strings.TrimSuffix(text, " Excess:0"), " Adaptive:<nil>") + "}"
 }
 
 // withoutEmptyLog formats a row that ends with the fields of a sliding bucket, and omits them if they are empty.
@@ -111,6 +114,7 @@ type KeyRow struct {
 	PausedUntil logtime.Instant
 	Throttles   uint32
 	Adaptive    *adaptive.State
+	Excess      int64
 }
 
 // String is as for ChargeRow.
@@ -144,13 +148,13 @@ func (b *state) row() BucketRow {
 	return BucketRow{
 		Used: b.used, Rem: b.rem, At: b.at, UsedLimit: b.usedLimit, Window: b.window,
 		PausedUntil: b.pausedUntil, PausedByHand: b.pausedByHand, Throttles: b.throttles, Log: b.packLog(),
-		PacedUntil: b.pace.until, DrainsAt: b.pace.drainsAt, Adaptive: b.learned,
+		PacedUntil: b.pace.until, DrainsAt: b.pace.drainsAt, Adaptive: b.learned, Excess: b.excess,
 	}
 }
 
 func (b *state) restore(r BucketRow) error {
 	*b = state{
-		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window, learned: r.Adaptive,
+		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window, learned: r.Adaptive, excess: r.Excess,
 		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles, pace: pace{r.PacedUntil, r.DrainsAt},
 	}
 	return b.unpackLog(r.Log)
@@ -251,6 +255,7 @@ type keySnapshot struct {
 	logs   collection.Tree[keyLog]
 	pauses collection.Tree[keyPause]
 	limits collection.Tree[keyLimit]
+	excess collection.Tree[keyExcess]
 }
 
 // Snapshot returns a view whose rows name the pool. It copies no rows.
@@ -259,6 +264,7 @@ func (s *Set) Snapshot(pool string) Snapshot {
 	for _, b := range s.keyed {
 		snap.keys = append(snap.keys, keySnapshot{
 			b.name, collection.Clone(b.keys.rows), collection.Clone(b.keys.logs), collection.Clone(b.keys.pauses), collection.Clone(b.keys.limits),
+			collection.Clone(b.keys.excess),
 		})
 	}
 	return snap
@@ -283,9 +289,10 @@ func (s Snapshot) Keys(yield func(KeyRow) bool) {
 			st.loadLog(s.keys[i].logs, &r)
 			st.loadPause(s.keys[i].pauses, r.name)
 			st.loadLearned(s.keys[i].limits, r.name)
+			st.loadExcess(s.keys[i].excess, r.name)
 			more = yield(KeyRow{
 				Pool: s.pool, Bucket: s.keys[i].bucket, Tenant: tenant, Value: value, Used: r.used, Rem: r.rem, At: r.at, CheckAt: r.checkAt,
-				Log: st.packLog(), PausedUntil: st.pausedUntil, Throttles: st.throttles, Adaptive: st.learned,
+				Log: st.packLog(), PausedUntil: st.pausedUntil, Throttles: st.throttles, Adaptive: st.learned, Excess: st.excess,
 			})
 			return more
 		})
@@ -318,6 +325,7 @@ func (s *Set) RestoreKey(r KeyRow) error {
 	}
 	b.keys.storeLog(hash, name, &st)
 	b.keys.storeLearned(name, r.Adaptive)
+	b.keys.storeExcess(name, r.Excess)
 	if r.PausedUntil != 0 {
 		b.keys.pauses.Set(keyPause{name, r.PausedUntil, r.Throttles})
 	}

@@ -20,6 +20,8 @@ type state struct {
 	layered amount
 	// usedLimit is the highest debtLimit that a fixed allowance had under earlier capacities, or 0.
 	usedLimit int64
+	// excess is what a fixed allowance has spent beyond its debt limit.
+	excess int64
 	// window is the calendar window that used counts in, or 0.
 	window uint64
 	// The bucket gives nothing before pausedUntil, nor while pausedByHand.
@@ -43,7 +45,7 @@ type state struct {
 func (b *state) advance(s *spec, now logtime.Instant) {
 	if c := s.calendar; c != nil && c.windowAt(now) != b.window {
 		b.pace = b.nextWindowPace(s, min(c.endsAt, now))
-		b.window, b.used, b.rem, b.usedLimit = c.windowAt(now), b.lent, 0, 0
+		b.window, b.used, b.rem, b.usedLimit, b.excess = c.windowAt(now), b.lent, 0, 0, 0
 	}
 	if s.sliding { // also during a pause, as the provider's span moves on
 		b.expire(s, now)
@@ -134,12 +136,19 @@ func (b *state) fullAt(s *spec) logtime.Instant {
 // credit returns n tokens that were charged and not spent.
 func (b *state) credit(n int64) {
 	if b.used -= n; b.used <= b.lent {
-		b.used, b.rem = b.lent, 0
+		b.used, b.rem, b.excess = b.lent, 0, 0
 	}
 }
 
 // overdraw charges n tokens, up to the debt limit.
-func (b *state) overdraw(s *spec, n int64) { b.used = max(b.used, min(b.used+n, b.debtLimit(s))) }
+func (b *state) overdraw(s *spec, n int64) {
+	counted := b.debtRoom(s, n)
+	b.used += counted
+	b.noteExcess(s, n-counted)
+}
+
+// debtRoom returns how many of n tokens fit below the debt limit.
+func (b *state) debtRoom(s *spec, n int64) int64 { return max(min(n, b.debtLimit(s)-b.used), 0) }
 
 // debtLimit returns how high an overspend can raise used.
 func (b *state) debtLimit(s *spec) int64 { return max(2*s.capacity, b.usedLimit) }
@@ -169,6 +178,9 @@ func (b *state) reshape(old, next *spec, now logtime.Instant) {
 	b.keepLearned(next, now)
 	if !next.pacesLike(old) {
 		b.pace = pace{}
+	}
+	if !next.fixed() && next.capacity > 0 { // a blocked bucket without numbers keeps its usage
+		b.excess = 0
 	}
 	if b.window = 0; next.calendar != nil {
 		b.window = next.calendar.Window

@@ -43,6 +43,7 @@ func (c *verifier) state(s *spec, b *state) {
 	c.require(s, s.blocked || s.sliding || s.concurrent || inherits || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
 	c.require(s, s.refill == 0 || b.usedLimit == 0, "a refilling bucket keeps no older debt limit")
 	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1) || s.concurrent && b.used >= maxCounted, "the remainder is less than a token")
+	c.require(s, b.excess == 0 || b.excess > 0 && b.used > 0 && s.rules.KeepExcess, "there is no excess without usage")
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
 	if l := b.learned; l != nil {
 		c.require(s, s.adaptiveMin > 0 && s.bounds().Min <= l.Limit && l.Limit <= s.capacity, "a learned limit is within its bounds")

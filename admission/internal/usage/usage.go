@@ -26,8 +26,9 @@ type Ledger struct {
 	// meters interns the names of the recorded meters.
 	meters map[string]string
 	// past is replaced and never written, because snapshots share it.
-	past  []Day
-	today today
+	past   []Day
+	today  today
+	resets collection.Tree[Reset]
 }
 
 // Configure applies a policy that has its defaults. Switching the ledger off deletes it.
@@ -38,6 +39,7 @@ func (l *Ledger) Configure(p policy.Usage, bucketMeters packed.Names, now logtim
 	}
 	if !l.Enabled() {
 		l.today.open(newDay(Period{}))
+		l.resets = collection.NewTree(resetLess)
 	}
 	l.policy, l.meters = p, map[string]string{}
 	for name := range (standardMeters + p.Meters + bucketMeters).All() {
@@ -95,6 +97,7 @@ func (l *Ledger) OpenDay(end logtime.Wall, now logtime.Instant, w logtime.Wall) 
 	}
 	next.ClosesAt = now.Add(end.Sub(w))
 	l.today.open(next)
+	l.dropOldResets()
 }
 
 func (l *Ledger) closeDay() {
@@ -125,12 +128,13 @@ type Snapshot struct {
 	Policy policy.Usage
 	past   []Day
 	today  Day
+	resets collection.Tree[Reset]
 }
 
 // Snapshot copies no row.
 func (l *Ledger) Snapshot() *Snapshot {
 	l.today.version++
-	return &Snapshot{l.policy, l.past, Day{l.today.Period, collection.Clone(l.today.rows)}}
+	return &Snapshot{l.policy, l.past, Day{l.today.Period, collection.Clone(l.today.rows)}, collection.Clone(l.resets)}
 }
 
 // Days yields the days in the order in which they were last written. A nil Snapshot has none.

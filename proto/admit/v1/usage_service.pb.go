@@ -567,9 +567,12 @@ type CorrectUsageResponse struct {
 	// The budgets that changed, including KEY buckets.
 	Budgets []*Budget `protobuf:"bytes,2,rep,name=budgets,proto3" json:"budgets,omitempty"`
 	// The log position of the decision.
-	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Decided *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
+	// The budgets that stay as they are because their window began during or after the row's day, as
+	// an HOUR window usually has. A row does not say when in its day it was used.
+	SkippedBudgets []string `protobuf:"bytes,4,rep,name=skipped_budgets,json=skippedBudgets,proto3" json:"skipped_budgets,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CorrectUsageResponse) Reset() {
@@ -619,6 +622,13 @@ func (x *CorrectUsageResponse) GetBudgets() []*Budget {
 func (x *CorrectUsageResponse) GetDecided() *LogPosition {
 	if x != nil {
 		return x.Decided
+	}
+	return nil
+}
+
+func (x *CorrectUsageResponse) GetSkippedBudgets() []string {
+	if x != nil {
+		return x.SkippedBudgets
 	}
 	return nil
 }
@@ -972,11 +982,12 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
 	"\vMetersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x99\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xc2\x01\n" +
 	"\x14CorrectUsageResponse\x12$\n" +
 	"\x03row\x18\x01 \x01(\v2\x12.admit.v1.UsageRowR\x03row\x12*\n" +
 	"\abudgets\x18\x02 \x03(\v2\x10.admit.v1.BudgetR\abudgets\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"l\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12'\n" +
+	"\x0fskipped_budgets\x18\x04 \x03(\tR\x0eskippedBudgets\"l\n" +
 	"\x12ListBudgetsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x14\n" +

@@ -42,9 +42,8 @@ type UsageServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).
 	ListBudgets(ctx context.Context, in *ListBudgetsRequest, opts ...grpc.CallOption) (*ListBudgetsResponse, error)
-	// CorrectUsage adds to one row of the ledger, and to the budgets that counted the row and have not
-	// been reset since. Budgets with an HOUR window stay as they are. Not idempotent: an unknown
-	// outcome is ABORTED. Requires feature level 5.
+	// CorrectUsage adds to one row of the ledger, and to the budgets that still count that usage. Not
+	// idempotent: an unknown outcome is ABORTED. Requires feature level 5.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND), FAILED_PRECONDITION
 	// (USAGE_DISABLED, UPGRADE_REQUIRED).
@@ -107,9 +106,8 @@ type UsageServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).
 	ListBudgets(context.Context, *ListBudgetsRequest) (*ListBudgetsResponse, error)
-	// CorrectUsage adds to one row of the ledger, and to the budgets that counted the row and have not
-	// been reset since. Budgets with an HOUR window stay as they are. Not idempotent: an unknown
-	// outcome is ABORTED. Requires feature level 5.
+	// CorrectUsage adds to one row of the ledger, and to the budgets that still count that usage. Not
+	// idempotent: an unknown outcome is ABORTED. Requires feature level 5.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND), FAILED_PRECONDITION
 	// (USAGE_DISABLED, UPGRADE_REQUIRED).

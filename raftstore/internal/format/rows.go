@@ -96,6 +96,8 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_UsageDay{UsageDay: mapper.UsageDayRowToStorage(r)}}, nil
 	case admission.UsageRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Usage{Usage: mapper.UsageRowToStorage(r)}}, nil
+	case admission.UsageResetRow:
+		return &storagev1.Row{Kind: &storagev1.Row_UsageReset{UsageReset: mapper.UsageResetRowToStorage(r)}}, nil
 	case admission.FinishedRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Finished{Finished: mapper.FinishedRowToStorage(r)}}, nil
 	case admission.DoneRow:
@@ -155,6 +157,8 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.DueEntryRow) (admissi
 		return mapper.UsageDayRowFromStorage(k.UsageDay), nil
 	case *storagev1.Row_Usage:
 		return mapper.UsageRowFromStorage(k.Usage), nil
+	case *storagev1.Row_UsageReset:
+		return mapper.UsageResetRowFromStorage(k.UsageReset), nil
 	case *storagev1.Row_Finished:
 		return mapper.FinishedRowFromStorage(k.Finished), nil
 	case *storagev1.Row_Done:

@@ -98,19 +98,21 @@ func addEvents(st *admission.State) {
 	}})
 }
 
-// addRecords upgrades a state to level 4, and adds a pool with usage and a finished job.
+// addRecords upgrades a state to level 5, and adds a pool with usage, a reset budget and a finished job.
 func addRecords(st *admission.State) {
 	p, _, _ := st.Policy()
 	p.Pools = append(slices.Clone(p.Pools), admission.PoolPolicy{
 		Name: "billed", Usage: admission.UsagePolicy{Enabled: true}, FinishedJobs: admission.FinishedJobsPolicy{Enabled: true},
+		Buckets: []admission.BucketPolicy{{Name: "b", Scope: admission.ScopePool, Capacity: 9, OneShot: true}},
 	})
 	at, wall := st.Now()
 	st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: []admission.Op{
-		admission.Upgrade{Level: admission.Level4},
+		admission.Upgrade{Level: admission.Level5},
 		admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision},
 		&admission.Schedule{Pool: "billed", Entries: []admission.EntrySpec{{Tenant: "t", Key: "k"}}},
 		admission.Unschedule{Pool: "billed", Tenant: "t", Key: "k"},
 		&admission.Acquire{Pool: "billed", Tenant: "t", Cost: 1, Costs: "money=5,", RateOnly: true},
+		&admission.CreditBucket{Pool: "billed", Bucket: "b", Fill: true},
 	}})
 }
 
@@ -164,7 +166,7 @@ func everyRow() []admission.Row {
 	}
 	bucket := admission.BucketRow{
 		Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01",
-		PacedUntil: 9, DrainsAt: 10, Adaptive: learned,
+		PacedUntil: 9, DrainsAt: 10, Adaptive: learned, Excess: 11,
 	}
 	pair, fronts := [2]int64{1, -2}, []admission.FrontRow{{Mark: 1, Weight: 2, Later: 3}}
 	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4, Spare: true, Polled: 5, LackedBeyond: "40,"}
@@ -188,7 +190,7 @@ func everyRow() []admission.Row {
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
-		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4, Log: "\xff\x01", PausedUntil: 5, Throttles: 6, Adaptive: learned},
+		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4, Log: "\xff\x01", PausedUntil: 5, Throttles: 6, Adaptive: learned, Excess: 7},
 		admission.FlowRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
 			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,", Totals: [2]int64{10, 11}, EntryArrival: 12, PassedOver: true, Lease: lease,
@@ -232,6 +234,9 @@ func everyRow() []admission.Row {
 		}},
 		admission.ConsumerRow{Pool: "p", Consumer: admission.Consumer{Tenant: "t", Name: "c", Offset: 1}},
 		admission.OpenPauseRow{Pool: "p", Tenant: "t", Bucket: "b", Until: 1},
+		admission.UsageResetRow{Pool: "p", Record: admission.UsageReset{
+			Budget: admission.UsageBudget{Bucket: "b", Tenant: "t", Value: "v"}, DayEnd: 1, Row: admission.UsageKey{Tenant: "t", Category: "c", Keys: "user=2:u7,"}, Amount: 2,
+		}},
 		admission.UsageDayRow{Pool: "p", Period: admission.UsagePeriod{TimeZone: "UTC", End: 1, Opened: 2, ClosesAt: 3}},
 		admission.UsageRow{Pool: "p", Key: admission.UsageKey{Tenant: "t", Category: "c", Keys: "user=2:u7,"}, Totals: admission.UsageTotals{
 			Grants: 1, Done: 2, Failed: 3, Throttled: 4, NotStarted: 5, Expired: 6, SlotMicros: 7, Cost: -8, ExpiredCost: 9, EstimatedCost: 10,

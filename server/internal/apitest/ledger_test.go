@@ -57,9 +57,10 @@ func refund() *admitv1.CorrectUsageRequest {
 func TestACorrectionChangesTheBudgetsThatStillCountItsDay(t *testing.T) {
 	const day = 24 * time.Hour
 	for later, want := range map[time.Duration]map[string]int64{
-		0:        {"hour": 1500, "day": 1100, "month": 1100, "twin": 1100, "trial": 5},
-		day:      {"hour": 1000, "day": 1000, "month": 1100, "twin": 1100, "trial": 5},
-		31 * day: {"hour": 1000, "day": 1000, "month": 1000, "twin": 1000, "trial": 5},
+		0:         {"hour": 1100, "day": 1100, "month": 1100, "twin": 1100, "trial": 5},
+		time.Hour: {"hour": 1000, "day": 1100, "month": 1100, "twin": 1100, "trial": 5},
+		day:       {"hour": 1000, "day": 1000, "month": 1100, "twin": 1100, "trial": 5},
+		31 * day:  {"hour": 1000, "day": 1000, "month": 1000, "twin": 1000, "trial": 5},
 	} {
 		store := StoreWith(t, ledgerPolicy)
 		h := start(t, store)
@@ -73,6 +74,9 @@ func TestACorrectionChangesTheBudgetsThatStillCountItsDay(t *testing.T) {
 		if row := resp.GetRow(); err != nil || row.GetGroup()["day"] != firstDay || len(row.GetEstimatedMeters()) != 0 ||
 			!maps.Equal(row.GetMeters(), map[string]int64{"money": 100, "money.budget": 100}) {
 			t.Fatalf("after %s: got %v, %v", later, resp, err)
+		}
+		if skipped := slices.Contains(resp.GetSkippedBudgets(), "hour"); skipped != (later > 0) || slices.Contains(resp.GetSkippedBudgets(), "trial") {
+			t.Errorf("after %s: skipped %v", later, resp.GetSkippedBudgets())
 		}
 		list, err := usage.ListBudgets(Soon(t), &admitv1.ListBudgetsRequest{Pool: "llm", Tenant: "acme"})
 		spent := map[string]int64{}
@@ -94,7 +98,7 @@ func TestAFollowerForwardsACorrection(t *testing.T) {
 	follow.Follow(Listening(t, leader.server))
 	usage := admitv1.NewUsageServiceClient(follower.Conn)
 	resp, err := usage.CorrectUsage(Soon(t), refund())
-	if err != nil || resp.GetRow().GetMeters()["money"] != 100 || len(resp.GetBudgets()) != 3 ||
+	if err != nil || resp.GetRow().GetMeters()["money"] != 100 || len(resp.GetBudgets()) != 4 ||
 		resp.GetDecided().GetIndex() != lead.Index || lead.Index != follow.Index+1 {
 		t.Fatalf("got %v, %v", resp, err)
 	}

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,15 +35,17 @@ func CheckCorrection(in *admitv1.CorrectUsageRequest) error {
 	return c.Err()
 }
 
-// ReadCorrection finds the day of a checked request, and the budgets that have not been reset since.
+// ReadCorrection finds the day of a checked request, and the budgets whose window includes all of that day: a row does not
+// say when in its day it was used.
 func ReadCorrection(in *admitv1.CorrectUsageRequest, ledger *admission.UsageLedger, buckets []admission.BucketPolicy, now admission.Wall) *admission.CorrectUsage {
 	op := &admission.CorrectUsage{
 		Pool: in.GetPool(), Cost: in.GetCost(),
 		Row: admission.UsageKey{Tenant: in.GetTenant(), Category: in.GetCategory(), Keys: admission.NewKeys(in.GetKeys())},
 	}
+	var opened admission.Wall
 	for d := range ledger.Days() { // a date comes twice if the time zone changed on it
 		if (calendar.Dates{}).Of(d.End-1, d.TimeZone) == in.GetDate() && d.Has(in.GetTenant()) {
-			op.DayEnd = d.End
+			op.DayEnd, opened = d.End, d.Opened
 		}
 	}
 	meters := map[string]int64{}
@@ -51,7 +54,7 @@ func ReadCorrection(in *admitv1.CorrectUsageRequest, ledger *admission.UsageLedg
 		if n, named := in.GetMeters()[strings.TrimSuffix(b.Meter, budgetSuffix)]; named {
 			meters[b.Meter] = n
 		}
-		if b.OneShot || sameWindow(b.Calendar, min(op.DayEnd-1, now), now) {
+		if b.OneShot || sameWindow(b.Calendar, opened, now) {
 			budgets = append(budgets, b.Name)
 		}
 	}
@@ -62,9 +65,8 @@ func ReadCorrection(in *admitv1.CorrectUsageRequest, ledger *admission.UsageLedg
 	return op
 }
 
-// sameWindow is false for a window that is shorter than a day, since a row does not say when in its day it was used.
 func sameWindow(c admission.Calendar, then, now admission.Wall) bool {
-	if !slices.Contains([]admission.Window{admission.WindowDay, admission.WindowWeek, admission.WindowMonth}, c.Window) {
+	if c.Window == 0 {
 		return false
 	}
 	all := []admission.Calendar{c}
@@ -74,8 +76,12 @@ func sameWindow(c admission.Calendar, then, now admission.Wall) bool {
 // WriteCorrection writes the result of a correction, without its log position.
 func WriteCorrection(in *admitv1.CorrectUsageRequest, res *admission.CorrectionResult) *admitv1.CorrectUsageResponse {
 	group := map[string]string{report.Day: in.GetDate(), report.Tenant: res.Row.Tenant, report.Category: res.Row.Category}
+	maps.Copy(group, in.GetKeys()) // a folded row has none of its own
 	for name, value := range res.Row.Keys.All() {
 		group[name] = value
 	}
-	return &admitv1.CorrectUsageResponse{Row: writeUsageRow(group, &res.Totals), Budgets: WriteBudgets(res.Budgets, nil, 0)}
+	return &admitv1.CorrectUsageResponse{
+		Row: writeUsageRow(group, &res.Totals), Budgets: WriteBudgets(res.Budgets, nil, 0),
+		SkippedBudgets: slices.Collect(res.Skipped.All()),
+	}
 }

@@ -25,8 +25,10 @@ func (a *app) correctCommand() *cobra.Command {
 		Use:   "correct POOL",
 		Short: "Add to or take from one row of the ledger, together with its budgets",
 		Long: `Add amounts, which may be negative, to one row of the usage ledger. The budgets
-that counted the row change too, unless they have been reset since or have an
-HOUR window. The amounts that you name are then no longer shown as estimated.
+that still count that usage change too. Usage from before a "bucket reset" no
+longer counts. A budget whose window began during or after the row's day, such
+as an HOUR window, stays as it is, and the command says so. The amounts that you
+name are then no longer shown as estimated.
 
 A row has a day, a tenant, a category and the keys of the policy's usage.by. Give
 as many as it takes to select one. The call is never retried: if its outcome is
@@ -56,6 +58,9 @@ level 5.`,
 		}
 		for _, b := range resp.GetBudgets() {
 			a.Say("budget %s has now spent %s of %s", b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()))
+		}
+		for _, name := range resp.GetSkippedBudgets() {
+			a.Say("budget %s has not changed: its window began during or after that day; to lower it, use admitctl bucket credit", name)
 		}
 		if len(resp.GetBudgets()) == 0 {
 			a.Say("no budget has changed")

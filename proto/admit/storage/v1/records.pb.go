@@ -377,6 +377,198 @@ func (x *UsageRow) GetTotals() *UsageTotals {
 	return nil
 }
 
+// UsageResetRow is a reset that a ledger keeps. Level 5.
+type UsageResetRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The reset.
+	Record        *UsageReset `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UsageResetRow) Reset() {
+	*x = UsageResetRow{}
+	mi := &file_admit_storage_v1_records_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsageResetRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsageResetRow) ProtoMessage() {}
+
+func (x *UsageResetRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_records_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsageResetRow.ProtoReflect.Descriptor instead.
+func (*UsageResetRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *UsageResetRow) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *UsageResetRow) GetRecord() *UsageReset {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+// UsageReset is the day of a budget's last reset. One with an amount adds what a row of that day had by then.
+type UsageReset struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The budget.
+	Budget *UsageBudget `protobuf:"bytes,1,opt,name=budget,proto3" json:"budget,omitempty"`
+	// The end of the day on the wall clock.
+	DayEnd int64 `protobuf:"varint,2,opt,name=day_end,json=dayEnd,proto3" json:"day_end,omitempty"`
+	// The row.
+	Row *UsageKey `protobuf:"bytes,3,opt,name=row,proto3" json:"row,omitempty"`
+	// What the budget had counted of it.
+	Amount        int64 `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UsageReset) Reset() {
+	*x = UsageReset{}
+	mi := &file_admit_storage_v1_records_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsageReset) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsageReset) ProtoMessage() {}
+
+func (x *UsageReset) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_records_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsageReset.ProtoReflect.Descriptor instead.
+func (*UsageReset) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UsageReset) GetBudget() *UsageBudget {
+	if x != nil {
+		return x.Budget
+	}
+	return nil
+}
+
+func (x *UsageReset) GetDayEnd() int64 {
+	if x != nil {
+		return x.DayEnd
+	}
+	return 0
+}
+
+func (x *UsageReset) GetRow() *UsageKey {
+	if x != nil {
+		return x.Row
+	}
+	return nil
+}
+
+func (x *UsageReset) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
+// UsageBudget identifies a bucket.
+type UsageBudget struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// The tenant, unless it is a POOL bucket.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The key's value, if it is a KEY bucket.
+	Value         string `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UsageBudget) Reset() {
+	*x = UsageBudget{}
+	mi := &file_admit_storage_v1_records_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsageBudget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsageBudget) ProtoMessage() {}
+
+func (x *UsageBudget) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_records_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsageBudget.ProtoReflect.Descriptor instead.
+func (*UsageBudget) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *UsageBudget) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *UsageBudget) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *UsageBudget) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
 // UsageKey identifies a row within its day.
 type UsageKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -392,7 +584,7 @@ type UsageKey struct {
 
 func (x *UsageKey) Reset() {
 	*x = UsageKey{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -404,7 +596,7 @@ func (x *UsageKey) String() string {
 func (*UsageKey) ProtoMessage() {}
 
 func (x *UsageKey) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -417,7 +609,7 @@ func (x *UsageKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageKey.ProtoReflect.Descriptor instead.
 func (*UsageKey) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *UsageKey) GetTenant() string {
@@ -472,7 +664,7 @@ type UsageTotals struct {
 
 func (x *UsageTotals) Reset() {
 	*x = UsageTotals{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -484,7 +676,7 @@ func (x *UsageTotals) String() string {
 func (*UsageTotals) ProtoMessage() {}
 
 func (x *UsageTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -497,7 +689,7 @@ func (x *UsageTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageTotals.ProtoReflect.Descriptor instead.
 func (*UsageTotals) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UsageTotals) GetGrants() int64 {
@@ -594,7 +786,7 @@ type MeterTotal struct {
 
 func (x *MeterTotal) Reset() {
 	*x = MeterTotal{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -606,7 +798,7 @@ func (x *MeterTotal) String() string {
 func (*MeterTotal) ProtoMessage() {}
 
 func (x *MeterTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -619,7 +811,7 @@ func (x *MeterTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeterTotal.ProtoReflect.Descriptor instead.
 func (*MeterTotal) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MeterTotal) GetName() string {
@@ -671,7 +863,7 @@ type CorrectUsage struct {
 
 func (x *CorrectUsage) Reset() {
 	*x = CorrectUsage{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -683,7 +875,7 @@ func (x *CorrectUsage) String() string {
 func (*CorrectUsage) ProtoMessage() {}
 
 func (x *CorrectUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -696,7 +888,7 @@ func (x *CorrectUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorrectUsage.ProtoReflect.Descriptor instead.
 func (*CorrectUsage) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CorrectUsage) GetPool() string {
@@ -754,7 +946,7 @@ type FinishedRow struct {
 
 func (x *FinishedRow) Reset() {
 	*x = FinishedRow{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +958,7 @@ func (x *FinishedRow) String() string {
 func (*FinishedRow) ProtoMessage() {}
 
 func (x *FinishedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +971,7 @@ func (x *FinishedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedRow.ProtoReflect.Descriptor instead.
 func (*FinishedRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FinishedRow) GetPool() string {
@@ -829,7 +1021,7 @@ type FinishedJob struct {
 
 func (x *FinishedJob) Reset() {
 	*x = FinishedJob{}
-	mi := &file_admit_storage_v1_records_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -841,7 +1033,7 @@ func (x *FinishedJob) String() string {
 func (*FinishedJob) ProtoMessage() {}
 
 func (x *FinishedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_records_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_records_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -854,7 +1046,7 @@ func (x *FinishedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJob.ProtoReflect.Descriptor instead.
 func (*FinishedJob) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_records_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FinishedJob) GetTenant() string {
@@ -970,7 +1162,20 @@ const file_admit_storage_v1_records_proto_rawDesc = "" +
 	"\bUsageRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12,\n" +
 	"\x03key\x18\x02 \x01(\v2\x1a.admit.storage.v1.UsageKeyR\x03key\x125\n" +
-	"\x06totals\x18\x03 \x01(\v2\x1d.admit.storage.v1.UsageTotalsR\x06totals\"R\n" +
+	"\x06totals\x18\x03 \x01(\v2\x1d.admit.storage.v1.UsageTotalsR\x06totals\"Y\n" +
+	"\rUsageResetRow\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x124\n" +
+	"\x06record\x18\x02 \x01(\v2\x1c.admit.storage.v1.UsageResetR\x06record\"\xa2\x01\n" +
+	"\n" +
+	"UsageReset\x125\n" +
+	"\x06budget\x18\x01 \x01(\v2\x1d.admit.storage.v1.UsageBudgetR\x06budget\x12\x17\n" +
+	"\aday_end\x18\x02 \x01(\x03R\x06dayEnd\x12,\n" +
+	"\x03row\x18\x03 \x01(\v2\x1a.admit.storage.v1.UsageKeyR\x03row\x12\x16\n" +
+	"\x06amount\x18\x04 \x01(\x03R\x06amount\"S\n" +
+	"\vUsageBudget\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\tR\x05value\"R\n" +
 	"\bUsageKey\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x12\n" +
@@ -1035,32 +1240,38 @@ func file_admit_storage_v1_records_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_records_proto_rawDescData
 }
 
-var file_admit_storage_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_admit_storage_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_admit_storage_v1_records_proto_goTypes = []any{
 	(*UsagePolicy)(nil),        // 0: admit.storage.v1.UsagePolicy
 	(*FinishedJobsPolicy)(nil), // 1: admit.storage.v1.FinishedJobsPolicy
 	(*UsageDayRow)(nil),        // 2: admit.storage.v1.UsageDayRow
 	(*UsagePeriod)(nil),        // 3: admit.storage.v1.UsagePeriod
 	(*UsageRow)(nil),           // 4: admit.storage.v1.UsageRow
-	(*UsageKey)(nil),           // 5: admit.storage.v1.UsageKey
-	(*UsageTotals)(nil),        // 6: admit.storage.v1.UsageTotals
-	(*MeterTotal)(nil),         // 7: admit.storage.v1.MeterTotal
-	(*CorrectUsage)(nil),       // 8: admit.storage.v1.CorrectUsage
-	(*FinishedRow)(nil),        // 9: admit.storage.v1.FinishedRow
-	(*FinishedJob)(nil),        // 10: admit.storage.v1.FinishedJob
+	(*UsageResetRow)(nil),      // 5: admit.storage.v1.UsageResetRow
+	(*UsageReset)(nil),         // 6: admit.storage.v1.UsageReset
+	(*UsageBudget)(nil),        // 7: admit.storage.v1.UsageBudget
+	(*UsageKey)(nil),           // 8: admit.storage.v1.UsageKey
+	(*UsageTotals)(nil),        // 9: admit.storage.v1.UsageTotals
+	(*MeterTotal)(nil),         // 10: admit.storage.v1.MeterTotal
+	(*CorrectUsage)(nil),       // 11: admit.storage.v1.CorrectUsage
+	(*FinishedRow)(nil),        // 12: admit.storage.v1.FinishedRow
+	(*FinishedJob)(nil),        // 13: admit.storage.v1.FinishedJob
 }
 var file_admit_storage_v1_records_proto_depIdxs = []int32{
 	3,  // 0: admit.storage.v1.UsageDayRow.period:type_name -> admit.storage.v1.UsagePeriod
-	5,  // 1: admit.storage.v1.UsageRow.key:type_name -> admit.storage.v1.UsageKey
-	6,  // 2: admit.storage.v1.UsageRow.totals:type_name -> admit.storage.v1.UsageTotals
-	7,  // 3: admit.storage.v1.UsageTotals.meters:type_name -> admit.storage.v1.MeterTotal
-	5,  // 4: admit.storage.v1.CorrectUsage.row:type_name -> admit.storage.v1.UsageKey
-	10, // 5: admit.storage.v1.FinishedRow.job:type_name -> admit.storage.v1.FinishedJob
-	6,  // [6:6] is the sub-list for method output_type
-	6,  // [6:6] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	8,  // 1: admit.storage.v1.UsageRow.key:type_name -> admit.storage.v1.UsageKey
+	9,  // 2: admit.storage.v1.UsageRow.totals:type_name -> admit.storage.v1.UsageTotals
+	6,  // 3: admit.storage.v1.UsageResetRow.record:type_name -> admit.storage.v1.UsageReset
+	7,  // 4: admit.storage.v1.UsageReset.budget:type_name -> admit.storage.v1.UsageBudget
+	8,  // 5: admit.storage.v1.UsageReset.row:type_name -> admit.storage.v1.UsageKey
+	10, // 6: admit.storage.v1.UsageTotals.meters:type_name -> admit.storage.v1.MeterTotal
+	8,  // 7: admit.storage.v1.CorrectUsage.row:type_name -> admit.storage.v1.UsageKey
+	13, // 8: admit.storage.v1.FinishedRow.job:type_name -> admit.storage.v1.FinishedJob
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_records_proto_init() }
@@ -1074,7 +1285,7 @@ func file_admit_storage_v1_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_records_proto_rawDesc), len(file_admit_storage_v1_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -265,6 +265,7 @@ type Row struct {
 	//	*Row_UsageDay
 	//	*Row_Usage
 	//	*Row_Finished
+	//	*Row_UsageReset
 	Kind          isRow_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -532,6 +533,15 @@ func (x *Row) GetFinished() *FinishedRow {
 	return nil
 }
 
+func (x *Row) GetUsageReset() *UsageResetRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_UsageReset); ok {
+			return x.UsageReset
+		}
+	}
+	return nil
+}
+
 type isRow_Kind interface {
 	isRow_Kind()
 }
@@ -661,6 +671,11 @@ type Row_Finished struct {
 	Finished *FinishedRow `protobuf:"bytes,27,opt,name=finished,proto3,oneof"`
 }
 
+type Row_UsageReset struct {
+	// A reset of a budget that a ledger keeps. Level 5.
+	UsageReset *UsageResetRow `protobuf:"bytes,28,opt,name=usage_reset,json=usageReset,proto3,oneof"`
+}
+
 func (*Row_Policy) isRow_Kind() {}
 
 func (*Row_Revision) isRow_Kind() {}
@@ -710,6 +725,8 @@ func (*Row_UsageDay) isRow_Kind() {}
 func (*Row_Usage) isRow_Kind() {}
 
 func (*Row_Finished) isRow_Kind() {}
+
+func (*Row_UsageReset) isRow_Kind() {}
 
 // PolicyRow is the policy in force.
 type PolicyRow struct {
@@ -1507,7 +1524,9 @@ type BucketRow struct {
 	// When the withheld tokens have all been given out. Level 3.
 	DrainsAt int64 `protobuf:"varint,12,opt,name=drains_at,json=drainsAt,proto3" json:"drains_at,omitempty"`
 	// What it has learned, if it is adaptive. Level 4.
-	Adaptive      *AdaptiveRow `protobuf:"bytes,13,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	Adaptive *AdaptiveRow `protobuf:"bytes,13,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	// What a window or one_shot bucket has spent beyond its debt limit. Level 5.
+	Excess        int64 `protobuf:"varint,14,opt,name=excess,proto3" json:"excess,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1631,6 +1650,13 @@ func (x *BucketRow) GetAdaptive() *AdaptiveRow {
 		return x.Adaptive
 	}
 	return nil
+}
+
+func (x *BucketRow) GetExcess() int64 {
+	if x != nil {
+		return x.Excess
+	}
+	return 0
 }
 
 // LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
@@ -2674,7 +2700,9 @@ type KeyRow struct {
 	// As in BucketRow. Level 4.
 	Throttles uint32 `protobuf:"varint,11,opt,name=throttles,proto3" json:"throttles,omitempty"`
 	// As in BucketRow. Level 4.
-	Adaptive      *AdaptiveRow `protobuf:"bytes,12,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	Adaptive *AdaptiveRow `protobuf:"bytes,12,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	// As in BucketRow. Level 5.
+	Excess        int64 `protobuf:"varint,13,opt,name=excess,proto3" json:"excess,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2793,6 +2821,13 @@ func (x *KeyRow) GetAdaptive() *AdaptiveRow {
 	return nil
 }
 
+func (x *KeyRow) GetExcess() int64 {
+	if x != nil {
+		return x.Excess
+	}
+	return 0
+}
+
 var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
@@ -2816,8 +2851,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aresults\x18\r \x01(\x06R\aresults\x120\n" +
 	"\x05clock\x18\x0e \x01(\v2\x1a.admit.storage.v1.ClockRowR\x05clock\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xef\n" +
-	"\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xb3\v\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -2845,7 +2879,9 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"open_pause\x18\x18 \x01(\v2\x1e.admit.storage.v1.OpenPauseRowH\x00R\topenPause\x12<\n" +
 	"\tusage_day\x18\x19 \x01(\v2\x1d.admit.storage.v1.UsageDayRowH\x00R\busageDay\x122\n" +
 	"\x05usage\x18\x1a \x01(\v2\x1a.admit.storage.v1.UsageRowH\x00R\x05usage\x12;\n" +
-	"\bfinished\x18\x1b \x01(\v2\x1d.admit.storage.v1.FinishedRowH\x00R\bfinishedB\x06\n" +
+	"\bfinished\x18\x1b \x01(\v2\x1d.admit.storage.v1.FinishedRowH\x00R\bfinished\x12B\n" +
+	"\vusage_reset\x18\x1c \x01(\v2\x1f.admit.storage.v1.UsageResetRowH\x00R\n" +
+	"usageResetB\x06\n" +
 	"\x04kind\"\x92\x01\n" +
 	"\tPolicyRow\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x124\n" +
@@ -2915,7 +2951,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\x9f\x03\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xb7\x03\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2932,7 +2968,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\vpaced_until\x18\v \x01(\x03R\n" +
 	"pacedUntil\x12\x1b\n" +
 	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\x129\n" +
-	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\"\xd4\x01\n" +
+	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
+	"\x06excess\x18\x0e \x01(\x03R\x06excess\"\xd4\x01\n" +
 	"\bLayerRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +
@@ -3026,7 +3063,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\bFrontRow\x12\x12\n" +
 	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12\x14\n" +
-	"\x05later\x18\x03 \x01(\x03R\x05later\"\xc1\x02\n" +
+	"\x05later\x18\x03 \x01(\x03R\x05later\"\xd9\x02\n" +
 	"\x06KeyRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
@@ -3040,7 +3077,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\fpaused_until\x18\n" +
 	" \x01(\x03R\vpausedUntil\x12\x1c\n" +
 	"\tthrottles\x18\v \x01(\rR\tthrottles\x129\n" +
-	"\badaptive\x18\f \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptiveB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\badaptive\x18\f \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
+	"\x06excess\x18\r \x01(\x03R\x06excessB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_snapshot_proto_rawDescOnce sync.Once
@@ -3094,12 +3132,13 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*UsageDayRow)(nil),    // 35: admit.storage.v1.UsageDayRow
 	(*UsageRow)(nil),       // 36: admit.storage.v1.UsageRow
 	(*FinishedRow)(nil),    // 37: admit.storage.v1.FinishedRow
-	(*Policy)(nil),         // 38: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 39: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 40: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 41: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 42: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 43: admit.storage.v1.ParkingRow
+	(*UsageResetRow)(nil),  // 38: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 39: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 40: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 41: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 42: admit.storage.v1.SweepRow
+	(*AdaptiveRow)(nil),    // 43: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 44: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
@@ -3128,36 +3167,37 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	35, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
 	36, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
 	37, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	38, // 26: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	38, // 27: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	38, // 28: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	39, // 29: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	7,  // 30: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	40, // 31: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	10, // 32: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	11, // 33: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 34: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	11, // 35: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 36: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	18, // 37: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	19, // 38: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	20, // 39: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	41, // 40: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	20, // 41: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	9,  // 42: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	6,  // 43: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	42, // 44: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	11, // 45: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	15, // 46: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	9,  // 47: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	43, // 48: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	40, // 49: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	42, // 50: admit.storage.v1.KeyRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	51, // [51:51] is the sub-list for method output_type
-	51, // [51:51] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	38, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	39, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	39, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	39, // 29: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	40, // 30: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	7,  // 31: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
+	41, // 32: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	10, // 33: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	11, // 34: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 35: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	11, // 36: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 37: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	18, // 38: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	19, // 39: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	20, // 40: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	42, // 41: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	20, // 42: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	9,  // 43: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	6,  // 44: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	43, // 45: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	11, // 46: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	15, // 47: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 48: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	44, // 49: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	41, // 50: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	43, // 51: admit.storage.v1.KeyRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	52, // [52:52] is the sub-list for method output_type
+	52, // [52:52] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3196,6 +3236,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_UsageDay)(nil),
 		(*Row_Usage)(nil),
 		(*Row_Finished)(nil),
+		(*Row_UsageReset)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

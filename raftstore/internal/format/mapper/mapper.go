@@ -122,6 +122,8 @@ type Mappers interface {
 	UsageDayRowFromStorage(*storagev1.UsageDayRow) admission.UsageDayRow
 	UsageRowToStorage(admission.UsageRow) *storagev1.UsageRow
 	UsageRowFromStorage(*storagev1.UsageRow) admission.UsageRow
+	UsageResetRowToStorage(admission.UsageResetRow) *storagev1.UsageResetRow
+	UsageResetRowFromStorage(*storagev1.UsageResetRow) admission.UsageResetRow
 	FinishedRowToStorage(admission.FinishedRow) *storagev1.FinishedRow
 	FinishedRowFromStorage(*storagev1.FinishedRow) admission.FinishedRow
 	DoneRowToStorage(admission.DoneRow) *storagev1.DoneRow

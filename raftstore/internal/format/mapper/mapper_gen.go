@@ -597,6 +597,7 @@ func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
 	target.PausedUntil = logtimeInstantToInt64(source.PausedUntil)
 	target.Throttles = source.Throttles
 	target.Adaptive = pAdaptiveStateToPStoragev1AdaptiveRow(source.Adaptive)
+	target.Excess = source.Excess
 }
 func FillRetryPolicy(target *v1.RetryPolicy, source admission.RetryPolicy) {
 	target.MaxAttempts = source.MaxAttempts
@@ -666,6 +667,7 @@ func KeyRowFromStorage(source *v1.KeyRow) admission.KeyRow {
 		admissionKeyRow.PausedUntil = admission.Instant((*source).PausedUntil)
 		admissionKeyRow.Throttles = (*source).Throttles
 		admissionKeyRow.Adaptive = pStoragev1AdaptiveRowToPAdaptiveState((*source).Adaptive)
+		admissionKeyRow.Excess = (*source).Excess
 	}
 	return admissionKeyRow
 }
@@ -1728,6 +1730,20 @@ func UsageDayRowToStorage(source admission.UsageDayRow) *v1.UsageDayRow {
 	storagev1UsageDayRow.Period = usagePeriodToPStoragev1UsagePeriod(source.Period)
 	return &storagev1UsageDayRow
 }
+func UsageResetRowFromStorage(source *v1.UsageResetRow) admission.UsageResetRow {
+	var admissionUsageResetRow admission.UsageResetRow
+	if source != nil {
+		admissionUsageResetRow.Pool = (*source).Pool
+		admissionUsageResetRow.Record = pStoragev1UsageResetToUsageReset((*source).Record)
+	}
+	return admissionUsageResetRow
+}
+func UsageResetRowToStorage(source admission.UsageResetRow) *v1.UsageResetRow {
+	var storagev1UsageResetRow v1.UsageResetRow
+	storagev1UsageResetRow.Pool = source.Pool
+	storagev1UsageResetRow.Record = usageResetToPStoragev1UsageReset(source.Record)
+	return &storagev1UsageResetRow
+}
 func UsageRowFromStorage(source *v1.UsageRow) admission.UsageRow {
 	var admissionUsageRow admission.UsageRow
 	if source != nil {
@@ -1921,6 +1937,7 @@ func limitBucketRowToPStoragev1BucketRow(source admission.BucketRow) *v1.BucketR
 	storagev1BucketRow.PacedUntil = logtimeInstantToInt64(source.PacedUntil)
 	storagev1BucketRow.DrainsAt = logtimeInstantToInt64(source.DrainsAt)
 	storagev1BucketRow.Adaptive = pAdaptiveStateToPStoragev1AdaptiveRow(source.Adaptive)
+	storagev1BucketRow.Excess = source.Excess
 	return &storagev1BucketRow
 }
 func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.CalendarRow {
@@ -2082,6 +2099,7 @@ func pStoragev1BucketRowToLimitBucketRow(source *v1.BucketRow) admission.BucketR
 		limitBucketRow.PacedUntil = admission.Instant((*source).PacedUntil)
 		limitBucketRow.DrainsAt = admission.Instant((*source).DrainsAt)
 		limitBucketRow.Adaptive = pStoragev1AdaptiveRowToPAdaptiveState((*source).Adaptive)
+		limitBucketRow.Excess = (*source).Excess
 	}
 	return limitBucketRow
 }
@@ -2444,6 +2462,15 @@ func pStoragev1TokenToAdmissionToken(source *v1.Token) admission.Token {
 	}
 	return admissionToken
 }
+func pStoragev1UsageBudgetToUsageBudget(source *v1.UsageBudget) admission.UsageBudget {
+	var usageBudget admission.UsageBudget
+	if source != nil {
+		usageBudget.Bucket = (*source).Bucket
+		usageBudget.Tenant = (*source).Tenant
+		usageBudget.Value = (*source).Value
+	}
+	return usageBudget
+}
 func pStoragev1UsageKeyToUsageKey(source *v1.UsageKey) admission.UsageKey {
 	var usageKey admission.UsageKey
 	if source != nil {
@@ -2475,6 +2502,16 @@ func pStoragev1UsagePolicyToPolicyUsage(source *v1.UsagePolicy) admission.UsageP
 		policyUsage.MetricsTenants = (*source).MetricsTenants
 	}
 	return policyUsage
+}
+func pStoragev1UsageResetToUsageReset(source *v1.UsageReset) admission.UsageReset {
+	var usageReset admission.UsageReset
+	if source != nil {
+		usageReset.Budget = pStoragev1UsageBudgetToUsageBudget((*source).Budget)
+		usageReset.DayEnd = admission.Wall((*source).DayEnd)
+		usageReset.Row = pStoragev1UsageKeyToUsageKey((*source).Row)
+		usageReset.Amount = (*source).Amount
+	}
+	return usageReset
 }
 func pStoragev1UsageTotalsToUsageTotals(source *v1.UsageTotals) admission.UsageTotals {
 	var usageTotals admission.UsageTotals
@@ -2639,6 +2676,13 @@ func policyTenantToPStoragev1TenantPolicy(source admission.TenantPolicy) *v1.Ten
 func timeDurationToInt64(source time.Duration) int64 {
 	return int64(source)
 }
+func usageBudgetToPStoragev1UsageBudget(source admission.UsageBudget) *v1.UsageBudget {
+	var storagev1UsageBudget v1.UsageBudget
+	storagev1UsageBudget.Bucket = source.Bucket
+	storagev1UsageBudget.Tenant = source.Tenant
+	storagev1UsageBudget.Value = source.Value
+	return &storagev1UsageBudget
+}
 func usageKeyToPStoragev1UsageKey(source admission.UsageKey) *v1.UsageKey {
 	var storagev1UsageKey v1.UsageKey
 	storagev1UsageKey.Tenant = source.Tenant
@@ -2661,6 +2705,14 @@ func usagePeriodToPStoragev1UsagePeriod(source admission.UsagePeriod) *v1.UsageP
 	storagev1UsagePeriod.Opened = logtimeWallToInt64(source.Opened)
 	storagev1UsagePeriod.ClosesAt = logtimeInstantToInt64(source.ClosesAt)
 	return &storagev1UsagePeriod
+}
+func usageResetToPStoragev1UsageReset(source admission.UsageReset) *v1.UsageReset {
+	var storagev1UsageReset v1.UsageReset
+	storagev1UsageReset.Budget = usageBudgetToPStoragev1UsageBudget(source.Budget)
+	storagev1UsageReset.DayEnd = logtimeWallToInt64(source.DayEnd)
+	storagev1UsageReset.Row = usageKeyToPStoragev1UsageKey(source.Row)
+	storagev1UsageReset.Amount = source.Amount
+	return &storagev1UsageReset
 }
 func usageTotalsToPStoragev1UsageTotals(source admission.UsageTotals) *v1.UsageTotals {
 	var storagev1UsageTotals v1.UsageTotals

@@ -154,14 +154,16 @@ class CorrectUsageRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., date: _Optional[str] = ..., category: _Optional[str] = ..., keys: _Optional[_Mapping[str, str]] = ..., cost: _Optional[int] = ..., meters: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class CorrectUsageResponse(_message.Message):
-    __slots__ = ("row", "budgets", "decided")
+    __slots__ = ("row", "budgets", "decided", "skipped_budgets")
     ROW_FIELD_NUMBER: _ClassVar[int]
     BUDGETS_FIELD_NUMBER: _ClassVar[int]
     DECIDED_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_BUDGETS_FIELD_NUMBER: _ClassVar[int]
     row: UsageRow
     budgets: _containers.RepeatedCompositeFieldContainer[Budget]
     decided: _log_position_pb2.LogPosition
-    def __init__(self, row: _Optional[_Union[UsageRow, _Mapping]] = ..., budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+    skipped_budgets: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, row: _Optional[_Union[UsageRow, _Mapping]] = ..., budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., skipped_budgets: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ListBudgetsRequest(_message.Message):
     __slots__ = ("pool", "tenant", "limit", "stale")

@@ -1,0 +1,50 @@
+package limit
+
+import "github.com/admitd/admit/admission/internal/collection"
+
+// A budget's debt is capped, but the usage ledger has all that was spent. So a budget remembers the excess, and a
+// correction applies to the whole amount. Nothing else reads the excess.
+
+// maxExcess keeps sums far from overflow.
+const maxExcess = 1 << 61
+
+// noteExcess records n tokens that were spent beyond the debt limit.
+func (b *state) noteExcess(s *spec, n int64) {
+	if s.fixed() && s.rules.KeepExcess && b.used > 0 { // a full bucket needs no storage
+		b.excess = min(b.excess+n, maxExcess)
+	}
+}
+
+// Correct adds n, which may be negative, to what a budget has really spent, and counts that up to the debt limit. What
+// is reserved or lent stays.
+func (b *Bucket) Correct(n int64) {
+	b.open()
+	st := &b.state
+	total := max(st.used+st.excess+n, st.lent+b.Reserved())
+	st.used = min(total, max(st.debtLimit(b.spec), st.used))
+	st.excess = min(total-st.used, maxExcess)
+	b.store()
+}
+
+// keyExcess is the excess of one row of a KEY bucket. Few rows have any, so it is not part of keyRow.
+type keyExcess struct {
+	name   string
+	tokens int64
+}
+
+func keyExcessLess(a, b keyExcess) bool { return a.name < b.name }
+
+func (b *state) loadExcess(all collection.Tree[keyExcess], name string) {
+	if all.Len() > 0 {
+		found, _ := all.Get(keyExcess{name: name})
+		b.excess = found.tokens
+	}
+}
+
+func (t *keyTable) storeExcess(name string, tokens int64) {
+	if tokens > 0 {
+		t.excess.Set(keyExcess{name, tokens})
+	} else if t.excess.Len() > 0 {
+		t.excess.Delete(keyExcess{name: name})
+	}
+}
