@@ -30,7 +30,11 @@ func (l *Ledger) Find(end logtime.Wall, k Key, most int) (found []*Row) {
 
 func (r *Row) has(k Key) bool {
 	for name, value := range k.Keys.All() {
-		if own, _ := r.Keys.Get(name); own != value {
+		own, _ := r.Keys.Get(name)
+		if r.Category == Other { // as reports print it
+			own = Other
+		}
+		if own != value {
 			return false
 		}
 	}
