@@ -1659,115 +1659,6 @@ func (x *BucketRow) GetExcess() int64 {
 	return 0
 }
 
-// LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
-type LayerRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool's name.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant's number, or 0 for a POOL bucket.
-	Tenant uint64 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The bucket's name.
-	Bucket string `protobuf:"bytes,3,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// The permit's fence.
-	Fence int64 `protobuf:"varint,4,opt,name=fence,proto3" json:"fence,omitempty"`
-	// Whole tokens.
-	Tokens int64 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
-	// A fraction of a token, over the bucket's period in nanoseconds.
-	Fraction int64 `protobuf:"varint,6,opt,name=fraction,proto3" json:"fraction,omitempty"`
-	// The tenant of a KEY bucket. Level 2.
-	KeyTenant string `protobuf:"bytes,7,opt,name=key_tenant,json=keyTenant,proto3" json:"key_tenant,omitempty"`
-	// The value of a KEY bucket. Level 2.
-	KeyValue      string `protobuf:"bytes,8,opt,name=key_value,json=keyValue,proto3" json:"key_value,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LayerRow) Reset() {
-	*x = LayerRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LayerRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LayerRow) ProtoMessage() {}
-
-func (x *LayerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LayerRow.ProtoReflect.Descriptor instead.
-func (*LayerRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
-}
-
-func (x *LayerRow) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *LayerRow) GetTenant() uint64 {
-	if x != nil {
-		return x.Tenant
-	}
-	return 0
-}
-
-func (x *LayerRow) GetBucket() string {
-	if x != nil {
-		return x.Bucket
-	}
-	return ""
-}
-
-func (x *LayerRow) GetFence() int64 {
-	if x != nil {
-		return x.Fence
-	}
-	return 0
-}
-
-func (x *LayerRow) GetTokens() int64 {
-	if x != nil {
-		return x.Tokens
-	}
-	return 0
-}
-
-func (x *LayerRow) GetFraction() int64 {
-	if x != nil {
-		return x.Fraction
-	}
-	return 0
-}
-
-func (x *LayerRow) GetKeyTenant() string {
-	if x != nil {
-		return x.KeyTenant
-	}
-	return ""
-}
-
-func (x *LayerRow) GetKeyValue() string {
-	if x != nil {
-		return x.KeyValue
-	}
-	return ""
-}
-
 // TenantRow is a tenant of a pool.
 type TenantRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1791,7 +1682,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1803,7 +1694,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1816,7 +1707,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1922,7 +1813,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +1825,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +1838,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2108,7 +1999,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2120,7 +2011,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2133,7 +2024,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2210,7 +2101,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2222,7 +2113,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2235,7 +2126,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2377,7 +2268,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2280,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2293,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2440,7 +2331,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2452,7 +2343,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2465,7 +2356,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2533,7 +2424,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2545,7 +2436,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2558,7 +2449,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2625,7 +2516,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2637,7 +2528,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2650,7 +2541,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2674,165 +2565,11 @@ func (x *FrontRow) GetLater() int64 {
 	return 0
 }
 
-// KeyRow is what is missing from the KEY bucket of one tenant and value.
-type KeyRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The bucket's name.
-	Bucket string `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// The tenant's name.
-	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The key's value.
-	Value string `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
-	// Capacity less level.
-	Used int64 `protobuf:"varint,5,opt,name=used,proto3" json:"used,omitempty"`
-	// The fraction of a token, or with a calendar the window's number.
-	Rem int64 `protobuf:"varint,6,opt,name=rem,proto3" json:"rem,omitempty"`
-	// When it was last refilled, in cluster time.
-	At int64 `protobuf:"varint,7,opt,name=at,proto3" json:"at,omitempty"`
-	// When to check whether it is full again, in cluster time.
-	CheckAt int64 `protobuf:"varint,8,opt,name=check_at,json=checkAt,proto3" json:"check_at,omitempty"`
-	// As in BucketRow. Level 3.
-	Log []byte `protobuf:"bytes,9,opt,name=log,proto3" json:"log,omitempty"`
-	// As in BucketRow. Level 4.
-	PausedUntil int64 `protobuf:"varint,10,opt,name=paused_until,json=pausedUntil,proto3" json:"paused_until,omitempty"`
-	// As in BucketRow. Level 4.
-	Throttles uint32 `protobuf:"varint,11,opt,name=throttles,proto3" json:"throttles,omitempty"`
-	// As in BucketRow. Level 4.
-	Adaptive *AdaptiveRow `protobuf:"bytes,12,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
-	// As in BucketRow. Level 5.
-	Excess        int64 `protobuf:"varint,13,opt,name=excess,proto3" json:"excess,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeyRow) Reset() {
-	*x = KeyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeyRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeyRow) ProtoMessage() {}
-
-func (x *KeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeyRow.ProtoReflect.Descriptor instead.
-func (*KeyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
-}
-
-func (x *KeyRow) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *KeyRow) GetBucket() string {
-	if x != nil {
-		return x.Bucket
-	}
-	return ""
-}
-
-func (x *KeyRow) GetTenant() string {
-	if x != nil {
-		return x.Tenant
-	}
-	return ""
-}
-
-func (x *KeyRow) GetValue() string {
-	if x != nil {
-		return x.Value
-	}
-	return ""
-}
-
-func (x *KeyRow) GetUsed() int64 {
-	if x != nil {
-		return x.Used
-	}
-	return 0
-}
-
-func (x *KeyRow) GetRem() int64 {
-	if x != nil {
-		return x.Rem
-	}
-	return 0
-}
-
-func (x *KeyRow) GetAt() int64 {
-	if x != nil {
-		return x.At
-	}
-	return 0
-}
-
-func (x *KeyRow) GetCheckAt() int64 {
-	if x != nil {
-		return x.CheckAt
-	}
-	return 0
-}
-
-func (x *KeyRow) GetLog() []byte {
-	if x != nil {
-		return x.Log
-	}
-	return nil
-}
-
-func (x *KeyRow) GetPausedUntil() int64 {
-	if x != nil {
-		return x.PausedUntil
-	}
-	return 0
-}
-
-func (x *KeyRow) GetThrottles() uint32 {
-	if x != nil {
-		return x.Throttles
-	}
-	return 0
-}
-
-func (x *KeyRow) GetAdaptive() *AdaptiveRow {
-	if x != nil {
-		return x.Adaptive
-	}
-	return nil
-}
-
-func (x *KeyRow) GetExcess() int64 {
-	if x != nil {
-		return x.Excess
-	}
-	return 0
-}
-
 var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
+	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1fadmit/storage/v1/key_rows.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x0eformat_version\x18\x01 \x01(\rR\rformatVersion\x12#\n" +
 	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\x12\x14\n" +
@@ -2969,17 +2706,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"pacedUntil\x12\x1b\n" +
 	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\x129\n" +
 	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
-	"\x06excess\x18\x0e \x01(\x03R\x06excess\"\xd4\x01\n" +
-	"\bLayerRow\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
-	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +
-	"\x06bucket\x18\x03 \x01(\tR\x06bucket\x12\x14\n" +
-	"\x05fence\x18\x04 \x01(\x03R\x05fence\x12\x16\n" +
-	"\x06tokens\x18\x05 \x01(\x03R\x06tokens\x12\x1a\n" +
-	"\bfraction\x18\x06 \x01(\x03R\bfraction\x12\x1d\n" +
-	"\n" +
-	"key_tenant\x18\a \x01(\tR\tkeyTenant\x12\x1b\n" +
-	"\tkey_value\x18\b \x01(\tR\bkeyValue\"\xbf\x01\n" +
+	"\x06excess\x18\x0e \x01(\x03R\x06excess\"\xbf\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -3063,22 +2790,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\bFrontRow\x12\x12\n" +
 	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12\x14\n" +
-	"\x05later\x18\x03 \x01(\x03R\x05later\"\xd9\x02\n" +
-	"\x06KeyRow\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
-	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
-	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x14\n" +
-	"\x05value\x18\x04 \x01(\tR\x05value\x12\x12\n" +
-	"\x04used\x18\x05 \x01(\x03R\x04used\x12\x10\n" +
-	"\x03rem\x18\x06 \x01(\x03R\x03rem\x12\x0e\n" +
-	"\x02at\x18\a \x01(\x03R\x02at\x12\x19\n" +
-	"\bcheck_at\x18\b \x01(\x03R\acheckAt\x12\x10\n" +
-	"\x03log\x18\t \x01(\fR\x03log\x12!\n" +
-	"\fpaused_until\x18\n" +
-	" \x01(\x03R\vpausedUntil\x12\x1c\n" +
-	"\tthrottles\x18\v \x01(\rR\tthrottles\x129\n" +
-	"\badaptive\x18\f \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
-	"\x06excess\x18\r \x01(\x03R\x06excessB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x05later\x18\x03 \x01(\x03R\x05laterB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_snapshot_proto_rawDescOnce sync.Once
@@ -3092,7 +2804,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -3106,24 +2818,24 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*PollLeaseRow)(nil),   // 9: admit.storage.v1.PollLeaseRow
 	(*LaneRow)(nil),        // 10: admit.storage.v1.LaneRow
 	(*BucketRow)(nil),      // 11: admit.storage.v1.BucketRow
-	(*LayerRow)(nil),       // 12: admit.storage.v1.LayerRow
-	(*TenantRow)(nil),      // 13: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 14: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 15: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 16: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 17: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 18: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 19: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 20: admit.storage.v1.FrontRow
+	(*TenantRow)(nil),      // 12: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 13: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 14: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 15: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 16: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 17: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 18: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 19: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 20: admit.storage.v1.ClockRow
 	(*KeyRow)(nil),         // 21: admit.storage.v1.KeyRow
-	(*ClockRow)(nil),       // 22: admit.storage.v1.ClockRow
-	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
+	(*EntryRow)(nil),       // 22: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 23: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 24: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 25: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 26: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 27: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 28: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 29: admit.storage.v1.LayerRow
 	(*ReceiptRow)(nil),     // 30: admit.storage.v1.ReceiptRow
 	(*StreamRow)(nil),      // 31: admit.storage.v1.StreamRow
 	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
@@ -3141,24 +2853,24 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*ParkingRow)(nil),     // 44: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	20, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	4,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	8,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	5,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	13, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	12, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
 	21, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	14, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	16, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	23, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	24, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	25, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	26, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	27, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	28, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	29, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	17, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	12, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	13, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	15, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	22, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	23, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	24, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	25, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	26, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	27, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	28, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	16, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	29, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
 	30, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
 	31, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
 	32, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
@@ -3179,25 +2891,24 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	6,  // 35: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
 	11, // 36: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
 	6,  // 37: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	18, // 38: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	19, // 39: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	20, // 40: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	17, // 38: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	18, // 39: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	19, // 40: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
 	42, // 41: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	20, // 42: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	19, // 42: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
 	9,  // 43: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
 	6,  // 44: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
 	43, // 45: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
 	11, // 46: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	15, // 47: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	14, // 47: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
 	9,  // 48: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
 	44, // 49: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
 	41, // 50: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	43, // 51: admit.storage.v1.KeyRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	51, // [51:51] is the sub-list for method output_type
+	51, // [51:51] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3207,6 +2918,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	}
 	file_admit_storage_v1_adaptive_proto_init()
 	file_admit_storage_v1_events_proto_init()
+	file_admit_storage_v1_key_rows_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_records_proto_init()
 	file_admit_storage_v1_work_rows_proto_init()
@@ -3244,7 +2956,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
