@@ -265,6 +265,7 @@ type Row struct {
 	//	*Row_UsageDay
 	//	*Row_Usage
 	//	*Row_Finished
+	//	*Row_UsageReset
 	Kind          isRow_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -532,6 +533,15 @@ func (x *Row) GetFinished() *FinishedRow {
 	return nil
 }
 
+func (x *Row) GetUsageReset() *UsageResetRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_UsageReset); ok {
+			return x.UsageReset
+		}
+	}
+	return nil
+}
+
 type isRow_Kind interface {
 	isRow_Kind()
 }
@@ -661,6 +671,11 @@ type Row_Finished struct {
 	Finished *FinishedRow `protobuf:"bytes,27,opt,name=finished,proto3,oneof"`
 }
 
+type Row_UsageReset struct {
+	// A reset of a budget that a ledger keeps. Level 5.
+	UsageReset *UsageResetRow `protobuf:"bytes,28,opt,name=usage_reset,json=usageReset,proto3,oneof"`
+}
+
 func (*Row_Policy) isRow_Kind() {}
 
 func (*Row_Revision) isRow_Kind() {}
@@ -710,6 +725,8 @@ func (*Row_UsageDay) isRow_Kind() {}
 func (*Row_Usage) isRow_Kind() {}
 
 func (*Row_Finished) isRow_Kind() {}
+
+func (*Row_UsageReset) isRow_Kind() {}
 
 // PolicyRow is the policy in force.
 type PolicyRow struct {
@@ -1507,7 +1524,9 @@ type BucketRow struct {
 	// When the withheld tokens have all been given out. Level 3.
 	DrainsAt int64 `protobuf:"varint,12,opt,name=drains_at,json=drainsAt,proto3" json:"drains_at,omitempty"`
 	// What it has learned, if it is adaptive. Level 4.
-	Adaptive      *AdaptiveRow `protobuf:"bytes,13,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	Adaptive *AdaptiveRow `protobuf:"bytes,13,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
+	// What a window or one_shot bucket has spent beyond its debt limit. Level 5.
+	Excess        int64 `protobuf:"varint,14,opt,name=excess,proto3" json:"excess,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1633,113 +1652,11 @@ func (x *BucketRow) GetAdaptive() *AdaptiveRow {
 	return nil
 }
 
-// LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
-type LayerRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool's name.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant's number, or 0 for a POOL bucket.
-	Tenant uint64 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The bucket's name.
-	Bucket string `protobuf:"bytes,3,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// The permit's fence.
-	Fence int64 `protobuf:"varint,4,opt,name=fence,proto3" json:"fence,omitempty"`
-	// Whole tokens.
-	Tokens int64 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
-	// A fraction of a token, over the bucket's period in nanoseconds.
-	Fraction int64 `protobuf:"varint,6,opt,name=fraction,proto3" json:"fraction,omitempty"`
-	// The tenant of a KEY bucket. Level 2.
-	KeyTenant string `protobuf:"bytes,7,opt,name=key_tenant,json=keyTenant,proto3" json:"key_tenant,omitempty"`
-	// The value of a KEY bucket. Level 2.
-	KeyValue      string `protobuf:"bytes,8,opt,name=key_value,json=keyValue,proto3" json:"key_value,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LayerRow) Reset() {
-	*x = LayerRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LayerRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LayerRow) ProtoMessage() {}
-
-func (x *LayerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+func (x *BucketRow) GetExcess() int64 {
 	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LayerRow.ProtoReflect.Descriptor instead.
-func (*LayerRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
-}
-
-func (x *LayerRow) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *LayerRow) GetTenant() uint64 {
-	if x != nil {
-		return x.Tenant
+		return x.Excess
 	}
 	return 0
-}
-
-func (x *LayerRow) GetBucket() string {
-	if x != nil {
-		return x.Bucket
-	}
-	return ""
-}
-
-func (x *LayerRow) GetFence() int64 {
-	if x != nil {
-		return x.Fence
-	}
-	return 0
-}
-
-func (x *LayerRow) GetTokens() int64 {
-	if x != nil {
-		return x.Tokens
-	}
-	return 0
-}
-
-func (x *LayerRow) GetFraction() int64 {
-	if x != nil {
-		return x.Fraction
-	}
-	return 0
-}
-
-func (x *LayerRow) GetKeyTenant() string {
-	if x != nil {
-		return x.KeyTenant
-	}
-	return ""
-}
-
-func (x *LayerRow) GetKeyValue() string {
-	if x != nil {
-		return x.KeyValue
-	}
-	return ""
 }
 
 // TenantRow is a tenant of a pool.
@@ -1765,7 +1682,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1777,7 +1694,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1790,7 +1707,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1896,7 +1813,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1908,7 +1825,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1921,7 +1838,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2082,7 +1999,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2094,7 +2011,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2107,7 +2024,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2184,7 +2101,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2196,7 +2113,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2209,7 +2126,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2351,7 +2268,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2280,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2293,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2414,7 +2331,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2343,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2356,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2507,7 +2424,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2519,7 +2436,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2532,7 +2449,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2599,7 +2516,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2528,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2541,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2648,156 +2565,11 @@ func (x *FrontRow) GetLater() int64 {
 	return 0
 }
 
-// KeyRow is what is missing from the KEY bucket of one tenant and value.
-type KeyRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The bucket's name.
-	Bucket string `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// The tenant's name.
-	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The key's value.
-	Value string `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
-	// Capacity less level.
-	Used int64 `protobuf:"varint,5,opt,name=used,proto3" json:"used,omitempty"`
-	// The fraction of a token, or with a calendar the window's number.
-	Rem int64 `protobuf:"varint,6,opt,name=rem,proto3" json:"rem,omitempty"`
-	// When it was last refilled, in cluster time.
-	At int64 `protobuf:"varint,7,opt,name=at,proto3" json:"at,omitempty"`
-	// When to check whether it is full again, in cluster time.
-	CheckAt int64 `protobuf:"varint,8,opt,name=check_at,json=checkAt,proto3" json:"check_at,omitempty"`
-	// As in BucketRow. Level 3.
-	Log []byte `protobuf:"bytes,9,opt,name=log,proto3" json:"log,omitempty"`
-	// As in BucketRow. Level 4.
-	PausedUntil int64 `protobuf:"varint,10,opt,name=paused_until,json=pausedUntil,proto3" json:"paused_until,omitempty"`
-	// As in BucketRow. Level 4.
-	Throttles uint32 `protobuf:"varint,11,opt,name=throttles,proto3" json:"throttles,omitempty"`
-	// As in BucketRow. Level 4.
-	Adaptive      *AdaptiveRow `protobuf:"bytes,12,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeyRow) Reset() {
-	*x = KeyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeyRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeyRow) ProtoMessage() {}
-
-func (x *KeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeyRow.ProtoReflect.Descriptor instead.
-func (*KeyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
-}
-
-func (x *KeyRow) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *KeyRow) GetBucket() string {
-	if x != nil {
-		return x.Bucket
-	}
-	return ""
-}
-
-func (x *KeyRow) GetTenant() string {
-	if x != nil {
-		return x.Tenant
-	}
-	return ""
-}
-
-func (x *KeyRow) GetValue() string {
-	if x != nil {
-		return x.Value
-	}
-	return ""
-}
-
-func (x *KeyRow) GetUsed() int64 {
-	if x != nil {
-		return x.Used
-	}
-	return 0
-}
-
-func (x *KeyRow) GetRem() int64 {
-	if x != nil {
-		return x.Rem
-	}
-	return 0
-}
-
-func (x *KeyRow) GetAt() int64 {
-	if x != nil {
-		return x.At
-	}
-	return 0
-}
-
-func (x *KeyRow) GetCheckAt() int64 {
-	if x != nil {
-		return x.CheckAt
-	}
-	return 0
-}
-
-func (x *KeyRow) GetLog() []byte {
-	if x != nil {
-		return x.Log
-	}
-	return nil
-}
-
-func (x *KeyRow) GetPausedUntil() int64 {
-	if x != nil {
-		return x.PausedUntil
-	}
-	return 0
-}
-
-func (x *KeyRow) GetThrottles() uint32 {
-	if x != nil {
-		return x.Throttles
-	}
-	return 0
-}
-
-func (x *KeyRow) GetAdaptive() *AdaptiveRow {
-	if x != nil {
-		return x.Adaptive
-	}
-	return nil
-}
-
 var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
+	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1fadmit/storage/v1/key_rows.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x0eformat_version\x18\x01 \x01(\rR\rformatVersion\x12#\n" +
 	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\x12\x14\n" +
@@ -2816,8 +2588,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aresults\x18\r \x01(\x06R\aresults\x120\n" +
 	"\x05clock\x18\x0e \x01(\v2\x1a.admit.storage.v1.ClockRowR\x05clock\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xef\n" +
-	"\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xb3\v\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -2845,7 +2616,9 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"open_pause\x18\x18 \x01(\v2\x1e.admit.storage.v1.OpenPauseRowH\x00R\topenPause\x12<\n" +
 	"\tusage_day\x18\x19 \x01(\v2\x1d.admit.storage.v1.UsageDayRowH\x00R\busageDay\x122\n" +
 	"\x05usage\x18\x1a \x01(\v2\x1a.admit.storage.v1.UsageRowH\x00R\x05usage\x12;\n" +
-	"\bfinished\x18\x1b \x01(\v2\x1d.admit.storage.v1.FinishedRowH\x00R\bfinishedB\x06\n" +
+	"\bfinished\x18\x1b \x01(\v2\x1d.admit.storage.v1.FinishedRowH\x00R\bfinished\x12B\n" +
+	"\vusage_reset\x18\x1c \x01(\v2\x1f.admit.storage.v1.UsageResetRowH\x00R\n" +
+	"usageResetB\x06\n" +
 	"\x04kind\"\x92\x01\n" +
 	"\tPolicyRow\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x124\n" +
@@ -2915,7 +2688,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\x9f\x03\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xb7\x03\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2932,17 +2705,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\vpaced_until\x18\v \x01(\x03R\n" +
 	"pacedUntil\x12\x1b\n" +
 	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\x129\n" +
-	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\"\xd4\x01\n" +
-	"\bLayerRow\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
-	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +
-	"\x06bucket\x18\x03 \x01(\tR\x06bucket\x12\x14\n" +
-	"\x05fence\x18\x04 \x01(\x03R\x05fence\x12\x16\n" +
-	"\x06tokens\x18\x05 \x01(\x03R\x06tokens\x12\x1a\n" +
-	"\bfraction\x18\x06 \x01(\x03R\bfraction\x12\x1d\n" +
-	"\n" +
-	"key_tenant\x18\a \x01(\tR\tkeyTenant\x12\x1b\n" +
-	"\tkey_value\x18\b \x01(\tR\bkeyValue\"\xbf\x01\n" +
+	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
+	"\x06excess\x18\x0e \x01(\x03R\x06excess\"\xbf\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -3026,21 +2790,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\bFrontRow\x12\x12\n" +
 	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12\x14\n" +
-	"\x05later\x18\x03 \x01(\x03R\x05later\"\xc1\x02\n" +
-	"\x06KeyRow\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
-	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
-	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x14\n" +
-	"\x05value\x18\x04 \x01(\tR\x05value\x12\x12\n" +
-	"\x04used\x18\x05 \x01(\x03R\x04used\x12\x10\n" +
-	"\x03rem\x18\x06 \x01(\x03R\x03rem\x12\x0e\n" +
-	"\x02at\x18\a \x01(\x03R\x02at\x12\x19\n" +
-	"\bcheck_at\x18\b \x01(\x03R\acheckAt\x12\x10\n" +
-	"\x03log\x18\t \x01(\fR\x03log\x12!\n" +
-	"\fpaused_until\x18\n" +
-	" \x01(\x03R\vpausedUntil\x12\x1c\n" +
-	"\tthrottles\x18\v \x01(\rR\tthrottles\x129\n" +
-	"\badaptive\x18\f \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptiveB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x05later\x18\x03 \x01(\x03R\x05laterB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_snapshot_proto_rawDescOnce sync.Once
@@ -3054,7 +2804,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -3068,24 +2818,24 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*PollLeaseRow)(nil),   // 9: admit.storage.v1.PollLeaseRow
 	(*LaneRow)(nil),        // 10: admit.storage.v1.LaneRow
 	(*BucketRow)(nil),      // 11: admit.storage.v1.BucketRow
-	(*LayerRow)(nil),       // 12: admit.storage.v1.LayerRow
-	(*TenantRow)(nil),      // 13: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 14: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 15: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 16: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 17: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 18: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 19: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 20: admit.storage.v1.FrontRow
+	(*TenantRow)(nil),      // 12: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 13: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 14: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 15: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 16: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 17: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 18: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 19: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 20: admit.storage.v1.ClockRow
 	(*KeyRow)(nil),         // 21: admit.storage.v1.KeyRow
-	(*ClockRow)(nil),       // 22: admit.storage.v1.ClockRow
-	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
+	(*EntryRow)(nil),       // 22: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 23: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 24: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 25: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 26: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 27: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 28: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 29: admit.storage.v1.LayerRow
 	(*ReceiptRow)(nil),     // 30: admit.storage.v1.ReceiptRow
 	(*StreamRow)(nil),      // 31: admit.storage.v1.StreamRow
 	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
@@ -3094,32 +2844,33 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*UsageDayRow)(nil),    // 35: admit.storage.v1.UsageDayRow
 	(*UsageRow)(nil),       // 36: admit.storage.v1.UsageRow
 	(*FinishedRow)(nil),    // 37: admit.storage.v1.FinishedRow
-	(*Policy)(nil),         // 38: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 39: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 40: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 41: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 42: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 43: admit.storage.v1.ParkingRow
+	(*UsageResetRow)(nil),  // 38: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 39: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 40: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 41: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 42: admit.storage.v1.SweepRow
+	(*AdaptiveRow)(nil),    // 43: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 44: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	20, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	4,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	8,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	5,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	13, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	12, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
 	21, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	14, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	16, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	23, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	24, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	25, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	26, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	27, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	28, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	29, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	17, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	12, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	13, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	15, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	22, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	23, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	24, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	25, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	26, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	27, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	28, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	16, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	29, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
 	30, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
 	31, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
 	32, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
@@ -3128,31 +2879,31 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	35, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
 	36, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
 	37, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	38, // 26: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	38, // 27: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	38, // 28: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	39, // 29: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	7,  // 30: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	40, // 31: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	10, // 32: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	11, // 33: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 34: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	11, // 35: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 36: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	18, // 37: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	19, // 38: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	20, // 39: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	41, // 40: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	20, // 41: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	9,  // 42: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	6,  // 43: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	42, // 44: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	11, // 45: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	15, // 46: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	9,  // 47: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	43, // 48: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	40, // 49: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	42, // 50: admit.storage.v1.KeyRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	38, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	39, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	39, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	39, // 29: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	40, // 30: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	7,  // 31: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
+	41, // 32: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	10, // 33: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	11, // 34: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 35: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	11, // 36: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 37: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	17, // 38: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	18, // 39: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	19, // 40: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	42, // 41: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	19, // 42: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	9,  // 43: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	6,  // 44: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	43, // 45: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	11, // 46: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	14, // 47: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 48: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	44, // 49: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	41, // 50: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
 	51, // [51:51] is the sub-list for method output_type
 	51, // [51:51] is the sub-list for method input_type
 	51, // [51:51] is the sub-list for extension type_name
@@ -3167,6 +2918,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	}
 	file_admit_storage_v1_adaptive_proto_init()
 	file_admit_storage_v1_events_proto_init()
+	file_admit_storage_v1_key_rows_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_records_proto_init()
 	file_admit_storage_v1_work_rows_proto_init()
@@ -3196,6 +2948,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_UsageDay)(nil),
 		(*Row_Usage)(nil),
 		(*Row_Finished)(nil),
+		(*Row_UsageReset)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3203,7 +2956,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
