@@ -82,13 +82,13 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 		}
 		return proxy.Run(ctx, served, log, func(p *proxy.Proxy) {
 			go onSIGHUP(func() {
-				reloadPrices(p, cfg, load, log)
-				if p.Reload(); n == nil {
-					return
+				if n != nil { // first, since a new route may need a new pool
+					if err := n.ApplyPolicyFile(ctx, false); err != nil {
+						log.Error("applying the policy file failed; keeping the current policy", "error", err)
+					}
 				}
-				if err := n.ApplyPolicyFile(ctx, false); err != nil {
-					log.Error("applying the policy file failed; keeping the current policy", "error", err)
-				}
+				p.Reload()
+				reloadRoutes(ctx, p, cfg, load, log)
 			})
 			_, _ = io.WriteString(stdout, proxyWelcome(cfg, p, n)) // a closed stdout is no reason to stop
 		})
@@ -104,20 +104,21 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 	})
 }
 
-func reloadPrices(p *proxy.Proxy, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) {
-	next, err := load()
+func reloadRoutes(ctx context.Context, p *proxy.Proxy, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) {
+	file, err := load()
+	next, needsRestart := running.WithRoutesOf(file)
 	if err == nil {
 		err = next.Validate()
 	}
 	if err == nil {
-		err = p.SetPrices(next.Routes)
+		err = p.SetRoutes(ctx, next.Routes)
 	}
 	if err != nil {
-		log.Error("reloading the configuration failed; keeping the previous prices", "error", err)
+		log.Error("reloading the configuration failed; keeping the previous routes and prices", "error", err)
 		return
 	}
-	log.Info("reloaded the prices")
-	if !running.SameButForPrices(next) {
+	log.Info("reloaded the routes and prices")
+	if needsRestart {
 		log.Warn("the configuration has other changes, which need a restart")
 	}
 }

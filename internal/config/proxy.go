@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"reflect"
 	"slices"
 	"time"
 
@@ -100,6 +101,12 @@ func LoadProxy(file string, lookup func(string) (string, bool), flags *pflag.Fla
 		c.Routes, c.route = []proxy.Route{c.route}, defaultRoute()
 	}
 	return c, err
+}
+
+// WithRoutesOf returns the configuration that a running proxy has after a reload, and whether next has other changes too.
+func (c Proxy) WithRoutesOf(next Proxy) (_ Proxy, needsRestart bool) {
+	c.Routes, c.route = next.Routes, next.route
+	return c, !reflect.DeepEqual(c, next)
 }
 
 // Node returns the settings of the embedded node.

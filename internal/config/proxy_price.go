@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/spf13/pflag"
@@ -149,15 +148,4 @@ func decodePrice(model, node *yaml.Node) (billing.Price, error) {
 		}
 	}
 	return price, nil
-}
-
-// SameButForPrices reports whether a proxy can go from one configuration to the other without a restart.
-func (c Proxy) SameButForPrices(next Proxy) bool {
-	for _, cfg := range []*Proxy{&c, &next} {
-		cfg.Routes = slices.Clone(cfg.Routes)
-		for i := range cfg.Routes {
-			cfg.Routes[i].Prices, cfg.Routes[i].CallPrices, cfg.Routes[i].PricesFile = nil, nil, ""
-		}
-	}
-	return reflect.DeepEqual(c, next)
 }

@@ -34,7 +34,8 @@ func (l *targetList) decode(node *yaml.Node) error {
 		}
 		input.EnumFlag(f.Lookup("on-disconnect"), disconnectModes...)
 		f.IntVar(&t.Priority, "priority", 0, "")
-		refuseEmpty(f, map[string]string{"provider-key-file": "send the route's key to this target"})
+		f.IntVar(&t.MaxCalls, "max-calls", 0, "")
+		refuseEmpty(f, map[string]string{"provider-key-file": "send the route's key to this target", "max-calls": "send it any number of calls"})
 		return f
 	}, proxy.Target{})
 }
@@ -56,6 +57,7 @@ func checkTargets(wrong *problems, at string, r proxy.Route) {
 		}
 		checkDisconnect(wrong, key, t.OnDisconnect)
 		between(wrong, key+"priority", t.Priority, 0, 1000)
+		between(wrong, key+"max_calls", t.MaxCalls, 0, 1_000_000)
 		checkHeaderName(wrong, key+"provider_key_header", t.ProviderKeyHeader)
 	}
 	if r.Provider == "generic" && (len(r.Models) > 0 || slices.ContainsFunc(r.AllTargets(), func(t proxy.Target) bool { return t.Model != "" })) {

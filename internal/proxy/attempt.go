@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -23,8 +24,8 @@ type attempt struct {
 	// delivery and inputKnown, which is closed once a stream has reported its input, are for linger.
 	delivery   delivery
 	inputKnown chan struct{}
-	// onInput is called with that input, unless it is nil.
-	onInput func(provider.Usage)
+	// judged means that the target's health knows whether it has answered.
+	judged atomic.Bool
 
 	outcome outcome
 	// callerHadLeft is set with err, before the reply ends the request.
@@ -38,7 +39,7 @@ type attempt struct {
 }
 
 func newAttempt(c *call, to *upstream, edited bool) *attempt {
-	a := &attempt{call: c, to: to, edited: edited}
+	a := &attempt{call: c, to: to, edited: edited, sentAt: time.Now()}
 	if c.api.Streams {
 		a.inputKnown = make(chan struct{})
 	}
@@ -50,7 +51,7 @@ func (a *attempt) send(ctx context.Context, cancel func(), out outbound) {
 	if a.edited {
 		out.body = provider.AskForUsage(out.body)
 	}
-	a.sent, a.running, a.sentAt = out.req, ctx, time.Now()
+	a.sent, a.running = out.req, ctx
 	resp, err := a.delivery.send(ctx, a.to.transport, out.req, out.body)
 	if err != nil {
 		a.err, a.callerHadLeft = err, out.req.Context().Err() != nil
@@ -77,38 +78,46 @@ func outcomeOfError(err error, written, callerLeft bool) outcome {
 	return disconnected
 }
 
-// open prepares a response for its caller, and reads the start of an error.
+// open prepares a response for its caller, and reads as much of it as may hold an error.
 func (a *attempt) open(resp *http.Response, cancel func()) {
+	source := &patientBody{ReadCloser: resp.Body}
+	resp.Body = source
 	usage := provider.NewUsageReader(&a.call.api, resp)
 	if usage.HideUsage = a.edited; a.to.ProviderKeyFile != "" {
 		usage.OnError = hideAccount(resp.Header)
 	}
-	a.resp, a.body = resp, newResponseBody(usage, resp.Body, a.call.route.TargetTimeout, cancel)
-	if a.inputKnown != nil {
-		a.body.onInput = a.reportInput
+	a.resp, a.body = resp, newResponseBody(usage, source, a.call.route.TargetTimeout, cancel)
+	switch {
+	case resp.StatusCode == http.StatusGatewayTimeout: // that is the gateway's answer
+	case usage.Stream(): // a server whose engine hangs still sends its headers
+		a.body.heard = a.heard
+	default:
+		a.heard()
 	}
-	if resp.StatusCode >= http.StatusBadRequest && a.call.api.Kind != provider.Plain {
-		if a.body.readStart(); usage.OnError != nil {
-			usage.OnError(a.body.start)
-		}
+	switch kind := a.call.api.Kind; {
+	case resp.StatusCode >= http.StatusBadRequest && kind != provider.Plain:
+		a.body.readStart()
+	case kind == provider.Counted:
+		a.body.hold(resp.ContentLength)
 	}
-}
-
-func (a *attempt) reportInput(input provider.Usage) {
-	if close(a.inputKnown); a.onInput != nil {
-		a.onInput(input)
+	if usage.OnError != nil && usage.Failed() {
+		usage.OnError(a.body.start)
 	}
 }
 
 func (a *attempt) outcomeOfResponse() outcome {
-	status := a.resp.StatusCode
-	refused, untouched := a.readRefusal(), notProcessed(status, a.call.api.Kind)
+	status, kind, usage := a.resp.StatusCode, a.call.api.Kind, a.body.usage
+	refused, untouched := a.readRefusal(), usage.SaysUnprocessed(a.body.start)
+	// Even then a refusal may come after a call's effect, so only one that has none is repeated, except after a 429.
+	repeatable := untouched && (status == http.StatusTooManyRequests || kind == provider.Counted || kind == provider.Free)
 	switch {
-	case refused && untouched:
+	case refused && repeatable:
 		return limited
 	case refused:
 		return busy
-	case untouched:
+	case untouched && (usage.Verdict() == provider.Missing || status == http.StatusNotFound && kind == provider.Uncounted):
+		return missing
+	case untouched && (usage.Verdict() == provider.Unusable || rejects(status, kind)), repeatable && provider.IsBusy(status):
 		return rejected
 	case a.edited && a.to.streamOptions.mayExplain(status, a.body.start):
 		return editRejected
@@ -125,16 +134,15 @@ func (a *attempt) readRefusal() (refused bool) {
 	return refused
 }
 
-// notProcessed reports whether a status shows that the target did nothing, and that another may. After a 503 that is safe
-// to assume only of a call that changes nothing.
-func notProcessed(status int, kind provider.Kind) bool {
+// rejects reports whether a status shows that the target did nothing, and that another may.
+func rejects(status int, kind provider.Kind) bool {
 	switch status {
-	case http.StatusTooManyRequests, http.StatusUnauthorized, http.StatusPaymentRequired:
+	case http.StatusUnauthorized, http.StatusPaymentRequired:
 		return true
 	case http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed: // it lacks the model
 		return kind == provider.Counted
 	}
-	return provider.IsBusy(status) && (kind == provider.Counted || kind == provider.Free)
+	return false
 }
 
 // finish reads the rest of a response that the caller has closed, and reports whether that changed the outcome.

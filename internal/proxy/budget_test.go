@@ -159,7 +159,7 @@ func TestUncountedCallsCanBeRefusedUntilTheyHaveAPrice(t *testing.T) {
 	r.want(r.post("a", "/v1/batches", "{}"), http.StatusBadRequest, "call_prices")
 	r.want(r.post("a", "/v1/messages/count_tokens", "{}"), http.StatusOK, "")
 	r.want(r.post("b", "/v1/messages/count_tokens", "{}"), http.StatusForbidden, "unknown_tenant")
-	r.proxy.SetPrices(r.config("provider: openai\npool: p\ntenant: a\ncall_prices: {/v1/batches: 0}\ntarget: " + r.target.URL).Routes)
+	r.proxy.SetRoutes(t.Context(), r.config("provider: openai\npool: p\ntenant: a\ncall_prices: {/v1/batches: 0}\ntarget: "+r.target.URL).Routes)
 	r.want(r.post("a", "/v1/batches", "{}"), http.StatusOK, "")
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
 )
 
 // call is what a caller asked for. The handler fills it in, and it does not change once an exchange has it.
@@ -30,6 +31,10 @@ type call struct {
 	listsModels bool
 	// impatient means that it does not wait for a permit or a target.
 	impatient bool
+	affinity  targets.Affinity
+	// A request for a stored object tries several routes. routesLeft means that this is not the last, and skippedRoute
+	// is set at the last if an earlier one was down.
+	routesLeft, skippedRoute bool
 }
 
 func (c *call) callerLeft() bool { return c.in.Context().Err() != nil }
@@ -53,8 +58,10 @@ func (c *call) check() *refusal {
 		return segment == "." || segment == ".."
 	}
 	switch {
-	case c.in.Method == http.MethodTrace || c.in.Method == http.MethodConnect || strings.EqualFold(c.in.Header.Get("Upgrade"), "websocket"):
-		return refuse(http.StatusBadRequest, "UNSUPPORTED", "the proxy does not forward TRACE, CONNECT or WebSockets")
+	case c.in.Method == http.MethodTrace || c.in.Method == http.MethodConnect:
+		return refuse(http.StatusBadRequest, "UNSUPPORTED", "the proxy does not forward TRACE or CONNECT")
+	case strings.EqualFold(c.in.Header.Get("Upgrade"), "websocket"): // only this status makes Codex go on over HTTP at once
+		return refuse(http.StatusUpgradeRequired, "UNSUPPORTED", "the proxy does not forward WebSockets; use HTTP")
 	case slices.ContainsFunc(strings.FieldsFunc(c.url.Path, func(r rune) bool { return r == '/' || r == '\\' }), dots):
 		return refuse(http.StatusBadRequest, "INVALID_FIELD", "the path must not have a . or .. segment")
 	case !slices.ContainsFunc(c.group, func(r *route) bool { return c.checkRoute(r) == nil }):
@@ -77,15 +84,30 @@ func (c *call) providerRequest(body []byte) *provider.Request {
 	return &provider.Request{Method: c.in.Method, Path: c.url.Path, ContentType: c.in.Header.Get("Content-Type"), Body: body}
 }
 
-func (c *call) chooseRoute(req *provider.Request) *refusal {
+// routesFor returns the routes to try in turn. There are several only for a stored object, which any account may have.
+func (c *call) routesFor(req *provider.Request) ([]*route, *refusal) {
 	if c.group.byModel() {
+		if req.Stores() {
+			return slices.DeleteFunc(c.group.forStorage(), func(r *route) bool { return c.checkRoute(r) != nil }), nil // check has found one
+		}
 		r := c.group.routeFor(req.Model())
 		if r == nil {
-			return unknownModel(req.Model())
+			return nil, unknownModel(req.Model())
 		}
 		c.route = r
 	}
-	return c.checkRoute(c.route)
+	return []*route{c.route}, c.checkRoute(c.route)
+}
+
+func (c *call) affinityOf(req *provider.Request) targets.Affinity {
+	if len(c.route.upstreams) > 1 && c.api.Kind != provider.Plain {
+		if req.Stores() {
+			return targets.Storage(c.caller.tenant)
+		} else if key := req.Conversation(&c.api, c.in.Header); key != "" {
+			return targets.Conversation(c.caller.tenant, key)
+		}
+	}
+	return targets.Affinity{}
 }
 
 // read completes the call from its body, and plans it. The first target's URL stands for all.
@@ -106,5 +128,6 @@ func (c *call) read(req *provider.Request) (*plan, *refusal) {
 	} else if c.keys, refused = c.keysOf(req, p); refused != nil {
 		return nil, refused
 	}
+	c.affinity = c.affinityOf(req)
 	return c.planUnder(p)
 }

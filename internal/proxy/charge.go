@@ -18,6 +18,8 @@ func (x *exchange) charge(p *client.Permit, a *attempt) {
 	switch rules[a.outcome].charge {
 	case asReported:
 		x.chargeResponse(p, a)
+	case unbilled:
+		x.waive(p)
 	case unknown:
 		x.chargeUnknown(p, a)
 	case notStarted:

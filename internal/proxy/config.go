@@ -97,6 +97,8 @@ type Target struct {
 	ProviderKeyFile, ProviderKeyHeader string
 	// Priority 0 is the highest. A lower one gets the calls that no higher one can take.
 	Priority int
+	// MaxCalls, unless 0, is the most calls that this proxy has there at once.
+	MaxCalls int
 	// PricesPrefix is what the price file has before the names of its models, such as "groq/".
 	PricesPrefix string
 	// OnDisconnect says what becomes of a call whose caller has left.

@@ -2,8 +2,10 @@ package proxy
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
-	"strings"
+	"maps"
+	"slices"
 
 	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/input"
@@ -18,36 +20,60 @@ type credentials struct {
 	providerKeys map[string]string
 }
 
-func loadCredentials(cfg *Config) (c *credentials, err error) {
-	c = &credentials{providerKeys: map[string]string{}}
+func loadCredentials(cfg *Config) (*credentials, error) { return new(credentials).reload(cfg) }
+
+// reload returns the next credentials also with an error. In them, each bad file has its last good content.
+func (c *credentials) reload(cfg *Config) (*credentials, error) {
+	next, wrong := *c, []error(nil)
 	if cfg.TLSCert != "" {
-		pair, err := input.KeyPair(cfg.TLSCert, cfg.TLSKey)
-		if err != nil {
-			return nil, fmt.Errorf("tls_cert: %w", err)
+		if pair, err := input.KeyPair(cfg.TLSCert, cfg.TLSKey); err != nil {
+			wrong = append(wrong, fmt.Errorf("tls_cert: %w", err))
+		} else {
+			next.certificate = &pair
 		}
-		c.certificate = &pair
 	}
 	if cfg.KeysFile != "" {
-		if c.keys, err = tokens.Load(cfg.KeysFile); err != nil {
-			return nil, fmt.Errorf("keys_file: %w", err)
+		if keys, err := tokens.Load(cfg.KeysFile); err != nil {
+			wrong = append(wrong, fmt.Errorf("keys_file: %w", err))
+		} else {
+			next.keys = keys
 		}
 	}
-	var targets []Target
-	for _, r := range cfg.Routes {
-		targets = append(targets, r.AllTargets()...)
-	}
-	for _, t := range targets {
-		read := input.Token
-		if t.ProviderKeyHeader != "" {
-			read = input.HeaderValue
+	next.providerKeys = map[string]string{}
+	maps.Copy(next.providerKeys, c.providerKeys) // a waiting call may still have a route that is gone
+	files := providerKeyFiles(cfg.Routes)
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		if key, err := files[file](file); err != nil {
+			wrong = append(wrong, fmt.Errorf("provider_key_file: %w", err))
+		} else {
+			next.providerKeys[file] = key
 		}
-		// A file may be a pipe, so it is read again only to refuse another route's scheme as a bearer token.
-		file := t.ProviderKeyFile
-		if key := c.providerKeys[file]; file != "" && (key == "" || t.ProviderKeyHeader == "" && strings.Contains(key, " ")) {
-			if c.providerKeys[file], err = read(file); err != nil {
-				return nil, fmt.Errorf("provider_key_file: %w", err)
+	}
+	return &next, errors.Join(wrong...)
+}
+
+// providerKeyFiles returns how to read each. A file may be a pipe, so it is read once, by the strictest of its uses.
+func providerKeyFiles(routes []Route) map[string]func(string) (string, error) {
+	files := map[string]func(string) (string, error){}
+	for _, r := range routes {
+		for _, t := range r.AllTargets() {
+			if t.ProviderKeyHeader == "" {
+				files[t.ProviderKeyFile] = input.Token
+			} else if files[t.ProviderKeyFile] == nil {
+				files[t.ProviderKeyFile] = input.HeaderValue
 			}
 		}
 	}
-	return c, nil
+	delete(files, "")
+	return files
+}
+
+// cover reports whether every target has its key.
+func (c *credentials) cover(routes []Route) bool {
+	for file := range providerKeyFiles(routes) {
+		if c.providerKeys[file] == "" {
+			return false
+		}
+	}
+	return true
 }

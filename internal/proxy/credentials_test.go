@@ -28,3 +28,21 @@ func TestProviderKeyFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestABadFileKeepsOnlyItsOwnContent(t *testing.T) {
+	dir := t.TempDir()
+	cfg := &Config{Routes: []Route{{ProviderKeyFile: filepath.Join(dir, "a")}, {ProviderKeyFile: filepath.Join(dir, "b")}}}
+	c := new(credentials)
+	for _, step := range [][4]string{{"a1", "b1", "a1", "b1"}, {"", "b2", "a1", "b2"}, {"a3", "", "a3", "b2"}} {
+		for i, r := range cfg.Routes {
+			if err := os.WriteFile(r.ProviderKeyFile, []byte(step[i]), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var err error
+		c, err = c.reload(cfg)
+		if a, b := c.providerKeys[cfg.Routes[0].ProviderKeyFile], c.providerKeys[cfg.Routes[1].ProviderKeyFile]; a != step[2] || b != step[3] || (err == nil) != (step[0] == "a1") {
+			t.Errorf("%q: got %s, %s, %v", step, a, b, err)
+		}
+	}
+}

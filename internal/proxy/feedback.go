@@ -38,6 +38,9 @@ func (x *exchange) learnOfResponse(p *client.Permit, a *attempt) {
 	if x.ownsBucket(); len(x.route.upstreams) == 1 { // otherwise the headers describe a part of the pool's limit
 		x.observe(p, a.resp.Header)
 	}
+	if a.body.usage.Verdict() == provider.Unusable && x.route.unusable.due() {
+		x.route.log.Warn("the target's account has no money left, or its key is not valid", "target", a.to.index, "status", a.resp.StatusCode)
+	}
 	switch bit := uint64(1) << a.to.index; {
 	case a.resp.StatusCode == http.StatusTooManyRequests:
 		x.route.metrics.throttled.Inc()
@@ -60,7 +63,7 @@ func (x *exchange) blame(p *client.Permit, a *attempt) (pause time.Duration) {
 	case b&backOff != 0:
 		return x.backOff(p, a)
 	case b&markDown != 0 && x.probesTargets():
-		if x.route.targets.SetDown(target, true); x.plan.limits.pausable && len(x.route.pool.routes) == 1 {
+		if x.route.targets.SetDown(target, true); x.plan.limits.pausable && len(*x.route.pool.routes.Load()) == 1 {
 			return x.route.targets.DownFor()
 		}
 	}

@@ -103,7 +103,7 @@ func TestBadRequestsDoNotReachTheTarget(t *testing.T) {
 		{r.post("a", "/v1/../admin", ""), 400, ".. segment"},
 		{r.post("a", "/v1/%2e%2e%2fadmin", ""), 400, ".. segment"},
 		{r.do("TRACE", "/v1/x", "", "X-Tenant: a"), 400, "UNSUPPORTED"},
-		{r.post("a", "/v1/x", "", "Connection: Upgrade", "Upgrade: websocket"), 400, "UNSUPPORTED"},
+		{r.post("a", "/v1/x", "", "Connection: Upgrade", "Upgrade: websocket"), 426, "UNSUPPORTED"},
 		{r.post("a", "/v1/x", "", "Host: rebound.test"), 403, "loopback"},
 		{r.post("a", "/v1/x", "", "Origin: https://page.test"), 403, "loopback"},
 		{r.post("a", "/v1/x", strings.Repeat("x", 10001)), 413, "10000"},

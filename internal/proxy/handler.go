@@ -21,8 +21,7 @@ const callerTimeout = time.Minute
 // handler is the callers' side of the proxy: it reads requests and writes responses.
 type handler struct {
 	cfg         *Config
-	routes      []*route
-	groups      []routeGroup
+	routing     atomic.Pointer[routing]
 	credentials atomic.Pointer[credentials]
 	// unrouted counts the requests that have no route.
 	unrouted routeMetrics
@@ -46,7 +45,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 }
 
 func (h *handler) findRoute(c *call) *refusal {
-	for _, g := range h.groups {
+	for _, g := range h.routing.Load().groups {
 		if c.url = g[0].strip(c.in.URL); c.url != nil {
 			c.group, c.route = g, g[0]
 			return nil
@@ -99,15 +98,35 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 	if name, lists := req.ListsModels(); lists && c.group.byModel() {
 		return h.listModels(w, c, name)
 	}
-	if refused := c.chooseRoute(req); refused != nil {
+	routes, refused := c.routesFor(req)
+	if refused != nil {
 		return refused
 	}
-	plan, refused := c.read(req)
-	if refused == nil {
-		x = h.newExchange(w, c, plan, body)
-		h.forward(w, c, x, stopWaiting)
+	skipped := false
+	for i, r := range routes {
+		last := i == len(routes)-1
+		if !last && r.targets.DownFor() > 0 {
+			skipped = true
+			continue
+		}
+		on := c
+		if c.route, c.routesLeft, c.skippedRoute = r, !last, last && skipped; len(routes) > 1 {
+			on, req = new(*c), c.providerRequest(body) // an exchange keeps its call
+		}
+		plan, refused := on.read(req)
+		if refused != nil {
+			return refused
+		}
+		x = h.newExchange(w, on, plan, body)
+		if last { // a stream must not keep them
+			req, body = nil, nil
+		}
+		down, passedOn := h.forward(w, on, x, stopWaiting)
+		if skipped = skipped || down; !passedOn {
+			break
+		}
 	}
-	return refused
+	return nil
 }
 
 // releaseAfter counts a call against max_requests for as long as it goes on without its caller. x may be nil.
@@ -126,20 +145,29 @@ type transportFunc func(*http.Request) (*http.Response, error)
 
 func (f transportFunc) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
 
-// forward lets httputil.ReverseProxy take care of HTTP, with the exchange as its transport.
-func (h *handler) forward(w http.ResponseWriter, c *call, x *exchange, answered func()) {
+// forward lets httputil.ReverseProxy take care of HTTP, with the exchange as its transport. It writes nothing if the call
+// is passed on to the next route, which down then gives the reason for.
+func (h *handler) forward(w http.ResponseWriter, c *call, x *exchange, answered func()) (down, passedOn bool) {
 	reverse := httputil.ReverseProxy{
 		Rewrite: func(pr *httputil.ProxyRequest) { h.rewrite(c, pr.Out) }, BufferPool: copyBuffers, ErrorLog: discardLog,
 		Transport: transportFunc(func(out *http.Request) (*http.Response, error) {
-			defer answered()
-			return x.start(out)
+			resp, err := x.start(out)
+			if passedOn = x.passedOn; !passedOn {
+				answered()
+			}
+			return resp, err
 		}),
-		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { h.refuse(w, c, c.route.refusalOf(err)) },
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
+			if down = !errors.Is(err, notOnThisRoute); !passedOn {
+				h.refuse(w, c, c.route.refusalOf(err))
+			}
+		},
 	}
 	if c.listsModels {
 		reverse.ModifyResponse = func(resp *http.Response) error { return h.filterModels(c, resp) }
 	}
 	reverse.ServeHTTP(w, c.in)
+	return down, passedOn
 }
 
 // rewrite removes what no target may see.

@@ -78,7 +78,7 @@ func TestSettlement(t *testing.T) {
 			`{"model": "big", "max_tokens": 10, "system": [{"cache_control": {}, "text": "` + strings.Repeat("word ", 3900) + `"}]}`,
 			reply(200, events, started), used{"input": 120}},
 		"an error within a stream": {"provider: anthropic", "/v1/messages", stream,
-			reply(200, events, started+"event: error\n"+`data: {"type":"error","error":{"type":"overloaded_error"}}`+"\n\n"), used{"budget": 121, "dollars": 1310}},
+			reply(200, events, started+"event: error\n"+`data: {"type":"error","error":{"type":"api_error"}}`+"\n\n"), used{"budget": 121, "dollars": 1310}},
 		"a stream that breaks off": {"provider: anthropic", "/v1/messages", stream, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", events)
 			send(w, started)

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,14 +19,35 @@ type routeMetrics struct {
 	waiting, running                              prometheus.Gauge
 	moved                                         prometheus.Counter
 	wait, firstByte                               prometheus.Histogram
+	stats                                         *middleware.Stats
 }
 
-func newRouteMetrics(reg prometheus.Registerer, path string, stats *middleware.Stats) routeMetrics {
+// metrics has those of every route that the proxy has had, so that a reload resets no counter.
+type metrics struct {
+	reg     prometheus.Registerer
+	byRoute map[string]routeMetrics
+}
+
+func newMetrics(reg prometheus.Registerer, current *atomic.Pointer[routing]) *metrics {
+	reg.MustRegister(targetCollector{current})
+	return &metrics{reg, map[string]routeMetrics{}}
+}
+
+func (m *metrics) of(route string) routeMetrics {
+	if _, known := m.byRoute[route]; !known {
+		m.byRoute[route] = newRouteMetrics(m.reg, route)
+	}
+	return m.byRoute[route]
+}
+
+func newRouteMetrics(reg prometheus.Registerer, path string) routeMetrics {
+	stats := new(middleware.Stats)
 	with := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"route": path}, reg))
 	counter := func(name, help string) prometheus.CounterOpts { return prometheus.CounterOpts{Name: name, Help: help} }
 	with.NewCounterFunc(counter("admit_proxy_failed_open_total", "Requests forwarded without a decision."),
 		func() float64 { return float64(stats.FailedOpen()) })
 	return routeMetrics{
+		stats:        stats,
 		responses:    with.NewCounterVec(counter("admit_proxy_responses_total", "Responses passed on from the target."), []string{"code"}),
 		refusals:     with.NewCounterVec(counter("admit_proxy_refusals_total", "Error responses of the proxy's own."), []string{"reason"}),
 		tokens:       with.NewCounterVec(counter("admit_proxy_tokens_total", "Tokens of the calls that were billed."), []string{"kind"}),
@@ -47,20 +69,29 @@ func newRouteMetrics(reg prometheus.Registerer, path string, stats *middleware.S
 	}
 }
 
-// registerTargets names targets by their position, because a URL may hold a key.
-func registerTargets(reg prometheus.Registerer, r *route) {
-	for target := range r.upstreams {
-		with := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"route": r.Name(), "target": strconv.Itoa(target)}, reg))
-		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "admit_proxy_target_running", Help: "Calls in progress at one target."}, func() float64 {
-			running, _ := r.targets.Status(target)
-			return float64(running)
-		})
-		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "admit_proxy_target_down", Help: "1 while a target is left out because it cannot be reached."}, func() float64 {
-			if _, up := r.targets.Status(target); up {
-				return 0
+// targetCollector names targets by their position, because a URL may hold a key.
+type targetCollector struct{ current *atomic.Pointer[routing] }
+
+var (
+	targetRunning = prometheus.NewDesc("admit_proxy_target_running", "Calls in progress at one target.", []string{"route", "target"}, nil)
+	targetDown    = prometheus.NewDesc("admit_proxy_target_down", "1 while a target is left out because it cannot be reached or does not answer.", []string{"route", "target"}, nil)
+)
+
+func (targetCollector) Describe(to chan<- *prometheus.Desc) {
+	to <- targetRunning
+	to <- targetDown
+}
+
+func (c targetCollector) Collect(to chan<- prometheus.Metric) {
+	for _, r := range c.current.Load().routes {
+		for target := range r.upstreams {
+			status, down := r.targets.Status(target), 0.0
+			if status.Down || status.Silent {
+				down = 1
 			}
-			return 1
-		})
+			to <- prometheus.MustNewConstMetric(targetRunning, prometheus.GaugeValue, float64(status.Running), r.name, strconv.Itoa(target))
+			to <- prometheus.MustNewConstMetric(targetDown, prometheus.GaugeValue, down, r.name, strconv.Itoa(target))
+		}
 	}
 }
 

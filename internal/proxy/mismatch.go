@@ -11,9 +11,12 @@ import (
 
 // warnOfMismatch logs what a pool's policy asks for and its routes do not give.
 func (w *poolWatcher) warnOfMismatch() {
-	p, routes := cmp.Or(w.last.Load(), unknownPool), w.routes
+	p, routes := cmp.Or(w.last.Load(), unknownPool), *w.routes.Load()
+	if len(routes) == 0 { // they come after the first read
+		return
+	}
 	for _, r := range routes {
-		switch prices := &r.terms.Load().Prices; {
+		switch prices := &r.terms.Prices; {
 		case r.generic() && slices.ContainsFunc(billing.Quantities, p.counts):
 			r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai, anthropic or gemini")
 		case p.counts(provider.MeterMoney) && len(prices.Tokens)+len(prices.File) == 0:
@@ -56,6 +59,17 @@ func (r *route) warnOfUnpricedTargets(prices *billing.Prices) {
 		if differs && u.Model != "" && prices.Own(u.PricesPrefix, u.Model) == nil {
 			r.log.Warn("the target's model has no price, so budgets reserve that of the caller's name for it; add it to prices", "target", u.index, "model", u.Model)
 		}
+	}
+}
+
+// warnOfAccess logs what a route lets its callers do, or keeps them from, by accident. shared means that they can be several tenants.
+func (r *route) warnOfAccess(shared bool) {
+	switch {
+	case r.generic():
+	case !r.SuppliesKey() && !r.PassCredentials && r.upstreams[0].url.Scheme == "https":
+		r.log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
+	case r.SuppliesKey() && shared && len(r.AllowPaths) == 0:
+		r.log.Warn("tenants share the provider's account, so each can list, read and delete the others' files and batches; set allow_paths, such as [/v1/chat/completions, /v1/models]")
 	}
 }
 

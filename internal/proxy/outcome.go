@@ -10,7 +10,7 @@ const (
 	// failed is a 5xx that none of the others describes.
 	failed
 	gatewayTimeout
-	// busy is a refusal after which the request may not be repeated: a 503 to an upload, or an error inside a stream.
+	// busy is a refusal after which the request may not be repeated: a 503 to an upload, or an error after the first output.
 	busy
 	// interrupted and stalled are responses that the target broke off, or left unfinished for target_timeout.
 	interrupted
@@ -22,6 +22,8 @@ const (
 	limited
 	// rejected means that the target lacks the model, or that its key or account is unusable.
 	rejected
+	// missing means that it lacks a stored object which the request names, such as a response or a file.
+	missing
 	// editRejected means that it may not know the field that makes a stream report its usage.
 	editRejected
 
@@ -77,8 +79,10 @@ const (
 type charge uint8
 
 const (
-	// asReported goes by the response. An error without usage or output counts against rate limits, but not budgets.
+	// asReported goes by the response. An error without usage or output is unbilled.
 	asReported charge = iota
+	// unbilled counts against rate limits, but not against budgets.
+	unbilled
 	// notStarted counts against nothing.
 	notStarted
 	// unknown is for a call that the provider may bill.
@@ -93,8 +97,9 @@ var rules = [outcomes]rule{
 	interrupted:    {"interrupted", answer, avoid, asReported},
 	stalled:        {"stalled", answer, avoid | overload, asReported},
 
-	limited:      {"limited", move | wait, backOff | overload, asReported},
-	rejected:     {"rejected", move | wait, avoid | ruleOut, asReported},
+	limited:      {"limited", move | wait, backOff | overload, unbilled},
+	rejected:     {"rejected", move | wait, avoid | ruleOut, unbilled},
+	missing:      {"missing", move | wait, ruleOut, unbilled},
 	editRejected: {"edit_rejected", wait, nobody, asReported},
 
 	unreachable: {"unreachable", move | wait, markDown | overload, notStarted},

@@ -76,11 +76,15 @@ func TestEveryOutcome(t *testing.T) {
 		{chat, status(400), false, "0:served:400", 400, false, 0, 0},
 		{chat, status(500), false, "0:failed:500", 500, true, 0, 0},
 		{chat, status(504), false, "0:gateway_timeout:504", 504, true, 0, 0},
-		{stream, streams(func(w http.ResponseWriter, _ *http.Request) { send(w, overload) }), false, "0:busy:200", 200, true, 1310, 1310},
+		{stream, streams(func(w http.ResponseWriter, _ *http.Request) {
+			send(w, `data: {"content_block":{"type":"text"}}`+"\n\n"+overload)
+		}), false, "0:busy:200", 200, true, 1310, 1310},
 		{stream, streams(breaks), false, "0:interrupted:200", 200, true, 1310, 1310},
 		{stream, streams(hangs), false, "0:stalled:200", 200, true, 1310, 1310},
 
 		{chat, status(429), false, "0:limited:429 1:served:200", 200, true, 100, 0},
+		{stream, streams(func(w http.ResponseWriter, _ *http.Request) { send(w, overload) }), false, "0:limited:200 1:served:200", 200, true, 100, 0},
+		{chat, reply(400, "application/json", `{"error": {"code": "previous_response_not_found"}}`), false, "0:missing:400 1:served:200", 200, false, 100, 0},
 		{chat, status(401), false, "0:rejected:401 1:served:200", 200, true, 100, 0},
 		{stream, status(400), false, "0:edit_rejected:400 0:served:200", 200, false, 100, 0},
 		{chat, nil, false, "0:unreachable 1:served:200", 200, true, 100, 0},

@@ -110,26 +110,26 @@ type poolWatcher struct {
 	name    string
 	timeout time.Duration
 	log     *slog.Logger
-	routes  []*route
 	lines   lines
+	// stop ends its refreshes.
+	stop func()
 
-	last atomic.Pointer[pool]
+	routes atomic.Pointer[[]*route]
+	last   atomic.Pointer[pool]
 	// failure is why the last read failed, or nil.
 	failure atomic.Pointer[error]
 	reading sync.Mutex
 }
 
-// watch refreshes the policy until ctx ends.
-func (w *poolWatcher) watch(ctx context.Context) {
-	ticker := time.NewTicker(policyInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			w.refresh(ctx)
-		}
+func newPoolWatcher(c *client.Client, name string, timeout time.Duration, log *slog.Logger) *poolWatcher {
+	w := &poolWatcher{client: c, name: name, timeout: timeout, log: log, lines: lines{open: map[lineID]*line{}}}
+	w.routes.Store(new([]*route))
+	return w
+}
+
+func (w *poolWatcher) setRoutes(routes []*route) {
+	if w.routes.Store(&routes); w.last.Load() != nil {
+		w.warnOfMismatch()
 	}
 }
 

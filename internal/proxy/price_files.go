@@ -1,7 +1,9 @@
 package proxy
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/proxy/billing"
@@ -13,19 +15,34 @@ const maxPriceFileBytes = 32 << 20
 // priceFiles are the routes' price files, by path.
 type priceFiles map[string]map[string]billing.Price
 
-func loadPriceFiles(routes []Route) (priceFiles, error) {
-	files := priceFiles{}
+// reload returns the routes' files also with an error. Among them, a bad one has its last good content, or else nil.
+func (f priceFiles) reload(routes []Route) (priceFiles, error) {
+	next, wrong := priceFiles{}, []error(nil)
 	for _, r := range routes {
-		if r.PricesFile == "" || files[r.PricesFile] != nil {
+		if _, read := next[r.PricesFile]; read || r.PricesFile == "" {
 			continue
 		}
-		data, err := input.ReadFile(r.PricesFile, maxPriceFileBytes)
-		if err != nil {
-			return nil, fmt.Errorf("prices_file: %w", err)
-		}
-		if files[r.PricesFile], err = billing.ParseLiteLLM(data); err != nil {
-			return nil, fmt.Errorf("prices_file: %s: %w", r.PricesFile, err)
+		prices, err := readPriceFile(r.PricesFile)
+		if next[r.PricesFile] = prices; err != nil {
+			next[r.PricesFile], wrong = f[r.PricesFile], append(wrong, fmt.Errorf("prices_file: %w", err))
 		}
 	}
-	return files, nil
+	return next, errors.Join(wrong...)
+}
+
+func readPriceFile(path string) (map[string]billing.Price, error) {
+	data, err := input.ReadFile(path, maxPriceFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	prices, err := billing.ParseLiteLLM(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return prices, nil
+}
+
+// cover reports whether every route has its file.
+func (f priceFiles) cover(routes []Route) bool {
+	return !slices.ContainsFunc(routes, func(r Route) bool { return r.PricesFile != "" && f[r.PricesFile] == nil })
 }

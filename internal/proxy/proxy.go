@@ -19,22 +19,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/client/middleware"
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/node/tracing"
 	"github.com/admitd/admit/internal/proxy/fairlimit"
-	"github.com/admitd/admit/internal/proxy/provider"
-	"github.com/admitd/admit/internal/proxy/targets"
 )
 
 const (
-	// reloadInterval is how often the keys and the certificate are read again.
-	reloadInterval = 5 * time.Second
-	headerTimeout  = 10 * time.Second
+	headerTimeout = 10 * time.Second
 	// callerIdleTimeout is above the idle timeouts of usual clients and load balancers, so that they hang up first.
 	callerIdleTimeout = 2 * time.Minute
 	// releaseTimeout is how long a stop waits for the last permits, which otherwise expire.
@@ -48,7 +41,7 @@ type Proxy struct {
 	log     *slog.Logger
 	client  *client.Client
 	handler *handler
-	pools   map[string]*poolWatcher
+	metrics *metrics
 
 	listener, metricsListener net.Listener
 	server, metricsServer     *http.Server
@@ -57,13 +50,14 @@ type Proxy struct {
 	stopping      atomic.Bool
 	drain, cutOff context.CancelFunc
 	background    sync.WaitGroup
-	// reloadFailure is the last error of a reload, so that it is logged once.
-	reloadFailure atomic.Value
+	// reloading guards reloadFailure, the last error of a reload, which is logged once.
+	reloading     sync.Mutex
+	reloadFailure string
 }
 
 // Check reports whether the files that cfg names can be used.
 func Check(cfg Config) error {
-	if _, err := loadPriceFiles(cfg.Routes); err != nil {
+	if _, err := (priceFiles{}).reload(cfg.Routes); err != nil {
 		return err
 	}
 	if _, err := loadCredentials(&cfg); err != nil || len(cfg.Cluster) == 0 {
@@ -94,38 +88,43 @@ func dial(cfg *Config) (*client.Client, error) {
 // Run starts a proxy, calls ready once it serves, and stops it in order when ctx ends. It starts
 // without a reachable cluster, but not with a pool or a credential that the cluster rejects.
 func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) (err error) {
-	p := &Proxy{cfg: cfg, log: log, pools: map[string]*poolWatcher{}, failures: make(chan error, 2)}
+	p := &Proxy{cfg: cfg, log: log, failures: make(chan error, 2)}
 	if p.client, err = dial(&cfg); err != nil {
 		return err
 	}
 	defer p.client.Close()
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	if err := p.buildHandler(reg); err != nil {
-		return err
-	}
+	p.buildHandler(reg)
+	defer p.background.Wait()
 	defer p.drain()
 	defer p.cutOff()
+	secrets, err := loadCredentials(&cfg)
+	if err != nil {
+		return err
+	}
+	prices, err := priceFiles{}.reload(cfg.Routes)
+	if err != nil {
+		return err
+	}
 	stopTracing, err := p.startTracing(reg)
 	if err != nil {
 		return err
 	}
 	defer stopTracing()
-	if err := p.readPools(ctx); err != nil || ctx.Err() != nil {
+	if err := p.install(ctx, cfg.Routes, secrets, prices); err != nil || ctx.Err() != nil {
 		return err
 	}
 	if cfg.Embedded {
-		for _, w := range p.pools {
+		for _, w := range p.handler.routing.Load().pools {
 			w.revokeLeftovers(ctx)
 		}
 	}
 	if err := p.serve(reg); err != nil {
 		return err
 	}
-	for _, w := range p.pools {
-		p.background.Go(func() { w.watch(p.handler.draining) })
-	}
-	p.background.Go(p.followFiles)
+	p.background.Go(func() { every(p.handler.draining, reloadInterval, p.Reload) })
+	p.background.Go(p.watchTargets)
 	log.Info("ready", "listen", p.Addr(), "metrics_addr", p.MetricsAddr())
 	ready(p)
 	select {
@@ -148,53 +147,19 @@ func (p *Proxy) MetricsAddr() string {
 	return p.metricsListener.Addr().String()
 }
 
-func (p *Proxy) buildHandler(reg prometheus.Registerer) error {
+// buildHandler makes one without routes.
+func (p *Proxy) buildHandler(reg prometheus.Registerer) {
 	cfg := &p.cfg
-	h := &handler{
-		cfg: cfg, unrouted: newRouteMetrics(reg, "", new(middleware.Stats)),
-		requests: fairlimit.New(cfg.MaxRequests), waiting: fairlimit.New(cfg.MaxWaiting), buffered: fairlimit.New(cfg.MaxBufferBytes),
-	}
-	secrets, err := loadCredentials(cfg)
-	if err != nil {
-		return err
-	}
-	h.credentials.Store(secrets)
-	prices, err := loadPriceFiles(cfg.Routes)
-	if err != nil {
-		return err
-	}
+	h := &handler{cfg: cfg, requests: fairlimit.New(cfg.MaxRequests), waiting: fairlimit.New(cfg.MaxWaiting), buffered: fairlimit.New(cfg.MaxBufferBytes)}
+	h.routing.Store(new(routing))
+	p.metrics = newMetrics(reg, &h.routing)
+	h.unrouted = p.metrics.of("")
 	if h.recorder = (recorder{log: p.log, level: slog.LevelDebug}); cfg.LogCalls {
 		h.recorder.level = slog.LevelInfo
 	}
-	for _, r := range cfg.Routes {
-		upstreams, priorities, err := newUpstreams(&r)
-		if err != nil {
-			return err
-		}
-		if p.pools[r.Pool] == nil {
-			p.pools[r.Pool] = &poolWatcher{client: p.client, name: r.Pool, timeout: cfg.DecisionTimeout, log: p.log, lines: lines{open: map[lineID]*line{}}}
-		}
-		log, stats := p.log.With("route", r.Name()), new(middleware.Stats)
-		opts := []middleware.Option{middleware.WithTimeout(cfg.DecisionTimeout), middleware.WithStats(stats), middleware.WithLogger(log)}
-		if r.FailOpen {
-			opts = append(opts, middleware.WithFailOpen())
-		}
-		if !r.SuppliesKey() && !r.PassCredentials && r.Provider != "generic" && upstreams[0].url.Scheme == "https" {
-			log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
-		}
-		served := &route{
-			Route: r, name: r.Name(), upstreams: upstreams, targets: targets.NewSet(priorities), provider: provider.Named(r.Provider), pool: p.pools[r.Pool], log: log,
-			limiter: middleware.NewLimiter(p.client, opts...), metrics: newRouteMetrics(reg, r.Name(), stats),
-		}
-		registerTargets(reg, served)
-		served.setPrices(&r, prices[r.PricesFile])
-		h.routes, served.pool.routes = append(h.routes, served), append(served.pool.routes, served)
-	}
-	h.groups = groupRoutes(h.routes)
 	h.draining, p.drain = context.WithCancel(context.Background())
 	h.cutOff, p.cutOff = context.WithCancel(context.Background())
 	p.handler = h
-	return nil
 }
 
 // startTracing returns a function that sends the last spans.
@@ -217,26 +182,6 @@ func (p *Proxy) startTracing(reg prometheus.Registerer) (stop func(), err error)
 			p.log.Warn("some traces were lost", "error", err)
 		}
 	}, nil
-}
-
-// readPools reads each pool's policy once, and returns the errors that waiting does not end.
-func (p *Proxy) readPools(ctx context.Context) error {
-	var reading sync.WaitGroup
-	for _, w := range p.pools {
-		reading.Go(func() { w.refresh(ctx) })
-	}
-	reading.Wait()
-	for name, w := range p.pools {
-		switch st := status.Convert(w.err()); st.Code() {
-		case codes.NotFound, codes.InvalidArgument:
-			return fmt.Errorf("pool: the policy has no pool %q; apply a policy that has it, or name another", name)
-		case codes.Unauthenticated, codes.PermissionDenied:
-			return fmt.Errorf("cluster: the proxy needs a credential with the role dispatcher for the pool %q: %s", name, st.Message())
-		case codes.Unimplemented:
-			return errors.New("cluster: its nodes are too old for the proxy; upgrade them first")
-		}
-	}
-	return nil
 }
 
 func (p *Proxy) serve(reg *prometheus.Registry) (err error) {
@@ -288,55 +233,13 @@ func (p *Proxy) monitoring(reg *prometheus.Registry) http.Handler {
 		switch {
 		case p.stopping.Load():
 			http.Error(w, "draining", http.StatusServiceUnavailable)
-		case !slices.ContainsFunc(p.handler.routes, func(r *route) bool { return r.FailOpen || r.pool.last.Load() != nil }):
+		case !slices.ContainsFunc(p.handler.routing.Load().routes, func(r *route) bool { return r.FailOpen || r.pool.last.Load() != nil }):
 			http.Error(w, "the proxy has not reached the cluster yet", http.StatusServiceUnavailable)
 		default:
 			fmt.Fprintln(w, "ready")
 		}
 	})
 	return mux
-}
-
-func (p *Proxy) followFiles() {
-	ticker := time.NewTicker(reloadInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-p.handler.draining.Done():
-			return
-		case <-ticker.C:
-			p.Reload()
-		}
-	}
-}
-
-// Reload reads the keys and the certificate again. If a file is bad, it keeps all the previous ones.
-func (p *Proxy) Reload() {
-	secrets, err := loadCredentials(&p.cfg)
-	if err == nil {
-		p.handler.credentials.Store(secrets)
-		p.reloadFailure.Store("")
-	} else if p.reloadFailure.Swap(err.Error()) != err.Error() {
-		p.log.Error("reloading keys or certificates failed; keeping the previous ones", "error", err)
-	}
-}
-
-// SetPrices gives each route the prices of the one with its name, for the calls that arrive from now on.
-// If a price file is bad, it changes nothing.
-func (p *Proxy) SetPrices(routes []Route) error {
-	files, err := loadPriceFiles(routes)
-	if err != nil {
-		return err
-	}
-	for _, r := range p.handler.routes {
-		if i := slices.IndexFunc(routes, func(next Route) bool { return next.Name() == r.Name() }); i >= 0 {
-			r.setPrices(&routes[i], files[routes[i].PricesFile])
-		}
-	}
-	for _, w := range p.pools {
-		w.warnOfMismatch()
-	}
-	return nil
 }
 
 // stop refuses the waiting requests, lets the running ones finish and releases their permits.
@@ -356,11 +259,9 @@ func (p *Proxy) stop() {
 	giveUp := time.AfterFunc(time.Until(deadline)+releaseTimeout, func() { _ = p.client.Close() })
 	p.handler.exchanges.Wait()
 	giveUp.Stop()
-	for _, r := range p.handler.routes {
-		for _, t := range r.upstreams {
-			t.transport.CloseIdleConnections()
-		}
-	}
+	p.reloading.Lock() // so that no reload starts anything later
+	p.handler.routing.Load().retire(new(routing))
+	p.reloading.Unlock()
 	if p.metricsServer != nil {
 		_ = p.metricsServer.Close()
 	}

@@ -88,6 +88,17 @@ func targetsDown(wait time.Duration) *refusal {
 	return r
 }
 
+func targetsFull() *refusal {
+	return refuse(http.StatusTooManyRequests, "TARGET_FULL", "every target has its max_calls; the request was not sent").shortly()
+}
+
+func holderDown() *refusal {
+	return refuse(http.StatusServiceUnavailable, "TARGET_DOWN", "the request names an object that only a target which is down may have").shortly()
+}
+
+// notOnThisRoute never reaches a caller.
+var notOnThisRoute = refuse(http.StatusNotFound, "NO_ROUTE", "no target of the route has the object")
+
 func (r *refusal) retryIn(wait time.Duration) {
 	r.retryAfter = max(wait, time.Second)
 	r.message += fmt.Sprintf("; retry in %s", (r.retryAfter + time.Second - 1).Truncate(time.Second))

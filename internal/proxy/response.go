@@ -18,8 +18,10 @@ const maxErrorBytes = 64 << 10
 // responseBody passes the target's response to the caller. Close only hands it back to the permit's holder.
 type responseBody struct {
 	usage  *provider.UsageReader
-	source io.Closer
+	source *patientBody
 	caller *http.ResponseController
+	// heard is called at a stream's first output or error.
+	heard func()
 	// accepted is called once the provider has begun the work, at acceptedAt.
 	accepted   func()
 	acceptedAt time.Time
@@ -36,7 +38,7 @@ type responseBody struct {
 	once   sync.Once
 }
 
-func newResponseBody(usage *provider.UsageReader, source io.Closer, timeout time.Duration, cancel func()) *responseBody {
+func newResponseBody(usage *provider.UsageReader, source *patientBody, timeout time.Duration, cancel func()) *responseBody {
 	b := &responseBody{usage: usage, source: source, closed: make(chan struct{})}
 	b.timeout, b.silence = timeout, time.AfterFunc(timeout, func() {
 		b.stalled.Store(true)
@@ -57,9 +59,22 @@ func (b *responseBody) readTarget(p []byte) (n int, err error) {
 	b.silence.Reset(b.timeout)
 	n, b.err = b.usage.Read(p)
 	b.silence.Stop()
-	if b.accepted != nil && b.usage.Accepted() {
+	b.notify()
+	return n, b.err
+}
+
+// notify calls each function once, when what has been read is what it waits for.
+func (b *responseBody) notify() {
+	if b.acceptedAt.IsZero() && b.usage.Accepted() {
+		b.acceptedAt = time.Now()
+	}
+	if b.heard != nil && (b.usage.Accepted() || b.usage.Begun() || b.usage.Failed()) {
+		b.heard()
+		b.heard = nil
+	}
+	if b.accepted != nil && !b.acceptedAt.IsZero() {
 		b.accepted()
-		b.accepted, b.acceptedAt = nil, time.Now()
+		b.accepted = nil
 	}
 	if b.onInput != nil {
 		if input, known := b.usage.Input(); known {
@@ -67,7 +82,6 @@ func (b *responseBody) readTarget(p []byte) (n int, err error) {
 			b.onInput = nil
 		}
 	}
-	return n, b.err
 }
 
 // readStart reads ahead of the caller.
@@ -81,7 +95,9 @@ func (b *responseBody) drain() { _, _ = io.Copy(io.Discard, readerFunc(b.readTar
 func (b *responseBody) Read(p []byte) (n int, err error) {
 	_ = b.caller.SetWriteDeadline(time.Time{}) // on HTTP/2 it would also end a quiet stream
 	if n = copy(p, b.start); n > 0 {
-		b.start = b.start[n:]
+		if b.start = b.start[n:]; len(b.start) == 0 {
+			b.start = nil // a stream must not keep it
+		}
 	} else {
 		n, err = b.readTarget(p)
 	}

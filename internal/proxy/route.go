@@ -34,24 +34,31 @@ type route struct {
 	metrics   routeMetrics
 	log       *slog.Logger
 
-	// terms are replaced when prices are reloaded.
-	terms atomic.Pointer[billing.Terms]
+	terms *billing.Terms
+
 	// throttledAt is when the target last refused a call, or nil.
 	throttledAt atomic.Pointer[time.Time]
-	// uncountedMinute is when an uncounted call was last logged as a warning.
-	uncountedMinute atomic.Int64
+	// uncounted and unusable space the warnings of such calls and accounts.
+	uncounted, unusable minutely
 }
 
-// setPrices takes the prices of a route's new configuration, and those of its price file.
-func (r *route) setPrices(from *Route, file map[string]billing.Price) {
+// minutely allows something once in each minute.
+type minutely struct{ last atomic.Int64 }
+
+func (m *minutely) due() bool {
+	minute := time.Now().Unix() / 60
+	return m.last.Swap(minute) != minute
+}
+
+func (r *route) termsWith(file map[string]billing.Price) *billing.Terms {
 	terms := &billing.Terms{
-		Provider: r.provider, Prices: billing.Prices{Tokens: from.Prices, File: file, Calls: from.CallPrices},
+		Provider: r.provider, Prices: billing.Prices{Tokens: r.Prices, File: file, Calls: r.CallPrices},
 		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted,
 	}
 	for _, u := range r.upstreams {
 		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix})
 	}
-	r.terms.Store(terms)
+	return terms
 }
 
 // permitsAfter429 is how long requests take permits after a 429. Only the release of a permit can pause a bucket.
@@ -111,7 +118,7 @@ func (r *route) categoryFor(h http.Header, path, model string, p *pool) (categor
 func (r *route) noteUncounted(tenant, method, path string, priced bool) {
 	r.metrics.uncounted.Inc()
 	level := slog.LevelDebug
-	if minute := time.Now().Unix() / 60; !priced && r.uncountedMinute.Swap(minute) != minute {
+	if !priced && r.uncounted.due() {
 		level = slog.LevelWarn
 	}
 	r.log.Log(context.Background(), level, "a call reported no tokens, so only call_prices can charge it; refuse_uncounted refuses those without a price",

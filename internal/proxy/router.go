@@ -36,3 +36,17 @@ func (g routeGroup) routeFor(model string) *route {
 	}
 	return nil
 }
+
+// forStorage puts first the route without models, and then those with an account.
+func (g routeGroup) forStorage() []*route {
+	order := func(r *route) int {
+		switch {
+		case len(r.Models) == 0:
+			return 0
+		case r.SuppliesKey() || r.PassCredentials:
+			return 1
+		}
+		return 2
+	}
+	return slices.SortedStableFunc(slices.Values(g), func(a, b *route) int { return order(a) - order(b) })
+}

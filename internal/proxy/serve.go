@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/http/httptrace"
 	"time"
 
 	"github.com/admitd/admit/client"
@@ -27,6 +26,8 @@ type exchange struct {
 	unedited   uint64
 	lateGrants int
 	record     record
+	// passedOn means that the next route gets the call, and this one does not answer it.
+	passedOn bool
 
 	writer  http.ResponseWriter
 	replies chan reply
@@ -50,6 +51,7 @@ const (
 
 func (h *handler) newExchange(w http.ResponseWriter, c *call, p *plan, body []byte) *exchange {
 	x := &exchange{call: c, handler: h, out: outbound{body: body}, search: c.route.targets.Search(c.caller.tenant, p.scope), writer: w, done: make(chan struct{})}
+	x.search.Affinity = c.affinity
 	x.follow(p)
 	return x
 }
@@ -89,7 +91,9 @@ func (x *exchange) run() {
 		first = false
 	}
 	x.turn.end()
-	x.handler.recorder.write(x.call, &x.record)
+	if !x.passedOn {
+		x.handler.recorder.write(x.call, &x.record)
+	}
 	close(x.done)
 }
 
@@ -102,6 +106,7 @@ func (x *exchange) reply(r reply) step {
 // fail answers with an error of the proxy's own.
 func (x *exchange) fail(err error) step {
 	refused := x.route.refusalOf(err)
+	x.passedOn = x.routesLeft && (refused == notOnThisRoute || refused.reason == "TARGET_DOWN")
 	x.record.refused(x.call, refused)
 	return x.reply(reply{refused: refused})
 }
@@ -147,76 +152,76 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 	if x.search.HeldFor() > 0 { // by a refusal while it was queued
 		return askAgain, client.NotStarted{}
 	}
-	ctx, sent, err := x.pace(ctx)
-	if err != nil {
-		return x.fail(err), client.NotStarted{}
+	x.search.Restart()
+	next := x.nextTarget(ctx, nil)
+	if next.Full {
+		return x.fail(targetsFull()), client.NotStarted{}
 	}
-	defer sent()
 	x.route.metrics.running.Inc()
 	defer x.route.metrics.running.Dec()
-
-	x.search.Restart()
-	target, taken := x.search.Next(x.affords)
-	for release = (client.NotStarted{}); taken; {
-		a, end := x.attempt(ctx, p, target)
+	sent := func() {}
+	if next.Taken {
+		var err error
+		if ctx, sent, err = x.pace(ctx); err != nil {
+			x.route.targets.Done(next.Target)
+			return x.fail(err), client.NotStarted{}
+		}
+		defer sent()
+	}
+	for release = (client.NotStarted{}); next.Taken; {
+		a, end := x.attempt(ctx, next.Target)
 		if rules[a.outcome].charge != notStarted {
 			sent()
 		}
 		pause := x.learn(p, a)
-		if target, taken = x.nextTarget(a); target == targets.None {
+		if next = x.nextTarget(ctx, a); next.Target == targets.None {
 			defer end()
 			return x.conclude(p, a, pause)
 		}
-		if x.route.metrics.moved.Inc(); !taken {
+		if x.route.metrics.moved.Inc(); !next.Taken {
 			x.charge(p, a)
 			release = x.release(a, 0)
 		}
 		end()
 	}
-	if target != targets.None { // it costs more than the permit has reserved
-		x.reserveFor(target)
+	if next.Target != targets.None { // it costs more than the permit has reserved
+		x.reserveFor(next.Target)
 	}
 	return askAgain, release
 }
 
 // attempt calls a target that the search has returned. The caller must call end.
-func (x *exchange) attempt(permit context.Context, p *client.Permit, target int) (a *attempt, end func()) {
+func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end func()) {
 	to, bill := x.route.upstreams[target], x.plan.bill
 	a = newAttempt(x.call, to, x.api.OmitsUsage && x.unedited>>target&1 == 0 && to.streamOptions.usable(x.plan.scope.Model))
 	ctx, cancel := context.WithCancel(context.WithoutCancel(permit))
 	stopWatching := context.AfterFunc(permit, func() {
+		a.giveUp()
 		a.linger(ctx, x.handler.cutOff, bill.Free(target))
 		cancel()
 	})
-	a.onInput = x.lowering(ctx, p, target)
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
+	done := func() { x.route.targets.Done(target) }
+	if rules[a.outcome].next&move != 0 { // it must not keep its place here while it waits for one elsewhere
+		done()
+		done = func() {}
+	}
 	return a, func() {
+		cancel()
 		a.close()
 		stopWatching()
-		cancel()
-		x.route.targets.Done(target)
+		a.giveUp()
+		done()
 		x.record.attempted(a)
 	}
 }
 
-// watchConnection ends a probe as soon as it has a connection, since its response can take minutes.
-func (r *route) watchConnection(ctx context.Context, target int) context.Context {
-	if _, up := r.targets.Status(target); up {
-		return ctx
+// nextTarget waits while the targets that are left have their max_calls. last is the call's attempt under this permit, or nil.
+func (x *exchange) nextTarget(ctx context.Context, last *attempt) targets.Choice {
+	if last != nil && (rules[last.outcome].next&move == 0 || x.out.req.Context().Err() != nil) {
+		return targets.Choice{Target: targets.None}
 	}
-	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
-		if r.targets.SetDown(target, false) {
-			r.log.Info("the target is reachable again", "target", target)
-		}
-	}})
-}
-
-// nextTarget is Search.Next for a call that may move after an attempt.
-func (x *exchange) nextTarget(a *attempt) (target int, taken bool) {
-	if rules[a.outcome].next&move == 0 || x.out.req.Context().Err() != nil {
-		return targets.None, false
-	}
-	return x.search.Next(x.affords)
+	return x.search.Next(ctx, x.waitLeft(), x.affords)
 }
 
 // conclude ends a permit after its last attempt: it answers the caller unless the call can wait, and settles.
@@ -224,8 +229,12 @@ func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (
 	switch {
 	case rules[a.outcome].next&wait != 0 && x.canWait(a):
 		then = askAgain
-	case a.outcome == unreachable && x.probesTargets():
+	case a.outcome == unreachable && (x.probesTargets() || x.routesLeft):
 		then = x.fail(targetsDown(x.route.targets.DownFor()))
+	case a.outcome == missing && (!x.search.Exhausted() || x.skippedRoute):
+		then = x.fail(holderDown())
+	case a.outcome == missing && x.routesLeft:
+		then = x.fail(notOnThisRoute)
 	case a.err != nil:
 		then = x.fail(a.err)
 	default:
@@ -245,10 +254,10 @@ func (x *exchange) canWait(a *attempt) bool {
 	switch a.outcome {
 	case limited:
 		return (a.resp.StatusCode == http.StatusTooManyRequests || x.api.Kind == provider.Counted) && x.search.HeldFor() < x.waitLeft()
-	case rejected: // another target may only be busy
+	case rejected, missing: // another target may only be busy
 		return x.search.FreeWithin(x.waitLeft())
 	case unreachable:
-		return x.probesTargets() && x.waitLeft() > 0
+		return x.probesTargets() && x.waitLeft() > 0 && !x.routesLeft
 	}
 	return true
 }
@@ -261,6 +270,15 @@ func (x *exchange) relay(p *client.Permit, a *attempt) step {
 	}
 	a.body.caller = http.NewResponseController(x.writer)
 	a.body.accepted = func() { x.search.Accepted(a.to.index) }
+	if a.inputKnown != nil { // only now, since a call that moves needs all of its reservation
+		lower := x.lowering(a.running, p, a.to.index)
+		a.body.onInput = func(input provider.Usage) {
+			if close(a.inputKnown); lower != nil {
+				lower(input)
+			}
+		}
+	}
+	a.body.notify()
 	a.resp.Body, a.resp.Header = a.body, a.resp.Header.Clone()
 	x.describe(a.resp.Header, x.record.waited)
 	describeBudget(a.resp.Header, p, x.plan.limits.meters)

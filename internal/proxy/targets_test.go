@@ -59,14 +59,20 @@ func TestACallMovesOnlyIfItWasNotProcessed(t *testing.T) {
 		path  string
 		moves bool
 	}{
-		"429":              {status(429), "/v1/files", true},
-		"a revoked key":    {status(401), completions, true},
-		"no such model":    {status(404), completions, true},
-		"529":              {status(529), completions, true},
-		"503 of an upload": {status(503), "/v1/files", false},
-		"500":              {status(500), completions, false},
-		"no response":      {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, completions, false},
-		"a broken stream":  {func(w http.ResponseWriter, _ *http.Request) { send(w, "data"); panic(http.ErrAbortHandler) }, completions, false},
+		"429":                            {status(429), "/v1/files", true},
+		"a revoked key":                  {status(401), completions, true},
+		"no such model":                  {status(404), completions, true},
+		"529":                            {status(529), completions, true},
+		"503 of an upload":               {status(503), "/v1/files", false},
+		"a gateway without a server":     {reply(503, "text/plain", "no healthy upstream"), completions, true},
+		"a gateway that lost its server": {reply(503, "text/plain", "upstream connect error or disconnect/reset before headers. reset reason: connection termination"), completions, false},
+		"a spent account":                {reply(400, "application/json", `{"error": {"message": "Your credit balance is too low"}}`), completions, true},
+		"a refusal in a 200":             {reply(200, "application/json", `{"error": {"code": 429}}`), completions, true},
+		"a refusal in a stream":          {reply(200, events, `data: {"error": {"code": 503}}`+"\n\n"), completions, true},
+		"a refusal after output":         {reply(200, events, `data: {"delta": "a"}`+"\n\n"+`data: {"error": {"code": 503}}`+"\n\n"), completions, false},
+		"500":                            {status(500), completions, false},
+		"no response":                    {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, completions, false},
+		"a broken stream":                {func(w http.ResponseWriter, _ *http.Request) { send(w, "data"); panic(http.ErrAbortHandler) }, completions, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/net/http2"
 )
 
 const (
@@ -26,16 +28,22 @@ const (
 	maxIdlePerTarget = 1024
 )
 
-func newTransport(target *url.URL, targetTimeout time.Duration) *http.Transport {
+// transport has the connections to one target.
+type transport struct {
+	*http.Transport
+	// protocolResets counts the HTTP/2 streams that the target has reset with PROTOCOL_ERROR.
+	protocolResets atomic.Int64
+}
+
+func newTransport(target *url.URL, targetTimeout time.Duration) *transport {
 	idle := idleTimeout
 	if target.Scheme == "http" {
 		idle = plainIdleTimeout
 	}
-	return &http.Transport{
+	t := &transport{Transport: &http.Transport{
 		Proxy:                  vetoResend,
 		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
 		TLSHandshakeTimeout:    connectTimeout,
-		ForceAttemptHTTP2:      true,
 		HTTP2:                  &http.HTTP2Config{SendPingTimeout: idleTimeout},
 		DisableCompression:     true,
 		WriteBufferSize:        copyBufferBytes,
@@ -43,40 +51,77 @@ func newTransport(target *url.URL, targetTimeout time.Duration) *http.Transport 
 		IdleConnTimeout:        idle,
 		ResponseHeaderTimeout:  targetTimeout,
 		MaxResponseHeaderBytes: maxHeaderBytes,
+	}}
+	// net/http's own HTTP/2 client never calls HTTP2Config.CountError. The error is for a transport that has HTTP/2 already.
+	h2, _ := http2.ConfigureTransports(t.Transport) //nolint:staticcheck // see above
+	h2.CountError = func(kind string) {             //nolint:staticcheck // see above
+		if kind == "recv_rststream_PROTOCOL_ERROR" {
+			t.protocolResets.Add(1)
+		}
 	}
+	return t
 }
 
+// maxTries bounds how often net/http sends a request that the target says it has not processed.
+const maxTries = 3
+
 // delivery is how far one call to the target has got.
-type delivery struct{ connecting, written, http2 atomic.Bool }
+type delivery struct {
+	connecting, written, http2 atomic.Bool
+	tries                      atomic.Int32
+
+	transport *transport
+	// resetsBefore is its protocolResets when the call began.
+	resetsBefore int64
+}
 
 type deliveryKey struct{}
 
 var (
-	errNotResent = errors.New("the connection closed before the response")
+	errNotResent = errors.New("the target closed the connection or reset the stream before its response")
 	// errNoConnection is the target's fault. Other errors before the first byte can be the request's.
 	errNoConnection = errors.New("no connection")
 )
 
-// vetoResend stops net/http from repeating a GET, or a request with an Idempotency-Key, whose connection
-// broke: the target may have acted on it. Transport.Proxy is the only hook that can fail a repeat.
-// HTTP/2 repeats only what the server says that it did not process.
+// nextTry returns an error if net/http must not send the request again. By itself it repeats a GET, or a request with an
+// Idempotency-Key, whose connection broke, and any request after a PROTOCOL_ERROR. Only HTTP/2's REFUSED_STREAM and
+// GOAWAY say that a request was not processed, and those are its other reasons.
+func (d *delivery) nextTry() error {
+	if d.written.Load() && (!d.http2.Load() || d.transport.protocolResets.Load() != d.resetsBefore) {
+		return errNotResent
+	}
+	if d.written.Store(false); d.tries.Load() >= maxTries {
+		return fmt.Errorf("%w: the target refused %d streams", errNoConnection, maxTries)
+	}
+	return nil
+}
+
+// vetoResend is a Transport.Proxy, the only hook that can fail a repeat on HTTP/1.
 func vetoResend(req *http.Request) (*url.URL, error) {
-	if d := req.Context().Value(deliveryKey{}).(*delivery); d.written.Load() && !d.http2.Load() {
-		return nil, errNotResent
+	if err := req.Context().Value(deliveryKey{}).(*delivery).nextTry(); err != nil {
+		return nil, err
 	}
 	return http.ProxyFromEnvironment(req)
 }
 
-// send sends a request with that body, once. written then says whether any of it may have reached the target.
-func (d *delivery) send(ctx context.Context, t *http.Transport, req *http.Request, body []byte) (resp *http.Response, err error) {
+// send sends a request with that body, once. written then says whether the target may have processed it. ctx must end later.
+func (d *delivery) send(ctx context.Context, t *transport, req *http.Request, body []byte) (resp *http.Response, err error) {
+	d.transport, d.resetsBefore = t, t.protocolResets.Load()
+	ctx, veto := context.WithCancelCause(ctx)
 	req = req.WithContext(httptrace.WithClientTrace(context.WithValue(ctx, deliveryKey{}, d), &httptrace.ClientTrace{
 		GetConn: func(string) { d.connecting.Store(true) },
 		GotConn: func(info httptrace.GotConnInfo) {
-			d.connecting.Store(false)
+			if d.connecting.Store(false); d.nextTry() != nil { // HTTP/2 looks at the context just before it writes
+				veto(d.nextTry())
+				return
+			}
 			conn, secure := info.Conn.(*tls.Conn)
 			d.http2.Store(secure && conn.ConnectionState().NegotiatedProtocol == "h2")
 		},
-		WroteHeaders: func() { d.written.Store(true) },
+		WroteHeaders: func() {
+			d.written.Store(true)
+			d.tries.Add(1)
+		},
 	}))
 	req.Body, req.ContentLength, req.TransferEncoding = nil, int64(len(body)), nil
 	if len(body) > 0 {
@@ -87,7 +132,12 @@ func (d *delivery) send(ctx context.Context, t *http.Transport, req *http.Reques
 		req.GetBody = func() (io.ReadCloser, error) { return newRequestBody(*held.Load()), nil }
 		req.Body, _ = req.GetBody()
 	}
-	if resp, err = t.RoundTrip(req); err != nil && d.connecting.Load() {
+	resp, err = t.RoundTrip(req)
+	switch cause := context.Cause(ctx); {
+	case err == nil:
+	case errors.Is(cause, errNotResent), errors.Is(cause, errNoConnection):
+		err = cause
+	case d.connecting.Load():
 		err = fmt.Errorf("%w: %w", errNoConnection, err)
 	}
 	return resp, err

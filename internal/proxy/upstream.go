@@ -5,30 +5,56 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"path/filepath"
+	"slices"
 
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
 )
 
-// upstream is the connection to a Target, and how its requests are written.
+// A conversation leaves a server of one's own early, because calls queue there. An account has no queue.
+const serverSlack, accountSlack = 2, 8
+
+// upstream is a Target in service, and how its requests are written.
 type upstream struct {
 	Target
-	index         int
-	url           *url.URL
-	transport     *http.Transport
+	index int
+	// id is what proxies with the same configuration know it by.
+	id  string
+	url *url.URL
+	*link
+}
+
+// link is what an upstream passes on to the one that replaces it.
+type link struct {
+	transport     *transport
 	streamOptions streamOptions
 	cacheHits     cacheHits
 }
 
-func newUpstreams(r *Route) (all []*upstream, priorities []int, err error) {
+// newUpstreams keeps the links of the same targets in replaced, which may be nil.
+func newUpstreams(r *Route, replaced *route) (all []*upstream, specs []targets.Spec, err error) {
 	for i, t := range r.AllTargets() {
-		u, err := url.Parse(t.URL)
-		if err != nil {
+		u := &upstream{Target: t, index: i, id: t.URL + " " + t.Model + " " + filepath.Base(t.ProviderKeyFile)}
+		if u.url, err = url.Parse(t.URL); err != nil {
 			return nil, nil, errors.New("target: is not a URL")
 		}
-		all = append(all, &upstream{Target: t, index: i, url: u, transport: newTransport(u, r.TargetTimeout)})
-		priorities = append(priorities, t.Priority)
+		same := func(other *upstream) bool { return other.id == u.id }
+		for slices.ContainsFunc(all, same) {
+			u.id += "+"
+		}
+		if replaced != nil && replaced.TargetTimeout == r.TargetTimeout && slices.ContainsFunc(replaced.upstreams, same) {
+			u.link = replaced.upstreams[slices.IndexFunc(replaced.upstreams, same)].link
+		} else {
+			u.link = &link{transport: newTransport(u.url, r.TargetTimeout)}
+		}
+		spec := targets.Spec{ID: u.id, Priority: t.Priority, MaxCalls: t.MaxCalls, Slack: serverSlack}
+		if t.ProviderKeyFile != "" {
+			spec.Slack = accountSlack
+		}
+		all, specs = append(all, u), append(specs, spec)
 	}
-	return all, priorities, nil
+	return all, specs, nil
 }
 
 // resolve returns the target's URL for a request, given what route.strip has left of it. The query stays as it is.
@@ -59,16 +85,16 @@ func (u *upstream) address(c *call, o outbound, secrets *credentials) outbound {
 	}
 	out.URL, out.Header = u.resolve(c.in.URL, rest), out.Header.Clone() // the next target must not get this one's key
 	out.Close = c.api.Streams && u.url.Scheme == "http"                 // llama.cpp hangs up after a stream without saying so
-	u.authorize(out.Header, c.route.provider, secrets.providerKeys[u.ProviderKeyFile])
+	u.authorize(&out, c.route.provider, secrets)
 	return outbound{&out, o.body}
 }
 
-func (u *upstream) authorize(h http.Header, p provider.Provider, key string) {
-	switch {
+func (u *upstream) authorize(req *http.Request, p provider.Provider, secrets *credentials) {
+	switch key := secrets.providerKeys[u.ProviderKeyFile]; {
 	case key == "":
 	case u.ProviderKeyHeader != "":
-		h.Set(u.ProviderKeyHeader, key)
+		req.Header.Set(u.ProviderKeyHeader, key)
 	default:
-		p.Authorize(h, key)
+		p.Authorize(req.Header, key)
 	}
 }

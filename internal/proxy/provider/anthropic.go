@@ -26,7 +26,13 @@ var anthropicAPI = api{
 		"usage.server_tool_use.web_search_requests":      fieldSearches,
 	},
 	text:   []string{".delta*"},
-	errors: map[string]verdict{"rate_limit_error": busy, "overloaded_error": busy, "enforced_spend_limit_reached": spent},
+	begins: []string{"content_block.type"},
+	errors: map[string]Verdict{"rate_limit_error": Busy, "overloaded_error": Busy, "enforced_spend_limit_reached": Unusable, "billing_error": Unusable},
+	messages: map[string]Verdict{
+		"Your credit balance is too low": Unusable, "You have reached your specified ": Unusable, "This organization has been disabled": Unusable,
+		"File not found": Missing,
+	},
+	stored: []string{"files", "batches"},
 }
 
 // anthropic limits input and output separately. It counts the output that was generated, not

@@ -20,8 +20,12 @@ type api struct {
 	usage map[string]field
 	// text are the paths of an event at which new output arrives. One that ends in * is a prefix.
 	text []string
-	// errors are by code or type.
-	errors map[string]verdict
+	// begins are the paths of an event that show that the work has begun, before any text.
+	begins []string
+	// errors are by code or type, and messages by their start: the rest of one can quote the caller.
+	errors, messages map[string]Verdict
+	// stored are the endpoints of the objects that an account keeps.
+	stored []string
 }
 
 // counted describes an endpoint.
@@ -34,25 +38,31 @@ type counted struct {
 	stops bool
 }
 
-// verdict is what an error means for the call.
-type verdict uint8
+// Verdict is what an error means for the call, whatever its status. Of two that a response has, the later one counts.
+type Verdict uint8
 
 const (
-	// busy is a rate limit or overload, which waiting ends.
-	busy verdict = iota + 1
-	// spent is an account that has no money left.
-	spent
+	// Busy is a rate limit or overload, which waiting ends.
+	Busy Verdict = iota + 1
+	// TooLarge is a request that no wait brings below a limit.
+	TooLarge
+	// Missing means that the request names a stored object which this account lacks.
+	Missing
+	// Unusable is an account without money, or a key that is not valid.
+	Unusable
 )
 
 var apis = []*api{&openAIAPI, &anthropicAPI, &geminiAPI, &ollamaAPI, &bedrockAPI}
 
 // known is all of them in one.
 var known = func() (all api) {
-	all.endpoints, all.usage, all.errors = map[string]counted{}, map[string]field{}, map[string]verdict{}
+	all.endpoints, all.usage, all.errors, all.messages = map[string]counted{}, map[string]field{}, map[string]Verdict{}, map[string]Verdict{}
 	for _, a := range apis {
 		maps.Copy(all.endpoints, a.endpoints)
 		maps.Copy(all.usage, a.usage)
 		maps.Copy(all.errors, a.errors)
+		maps.Copy(all.messages, a.messages)
+		all.begins, all.stored = union(all.begins, a.begins), union(all.stored, a.stored)
 		all.prompt, all.maxTokens, all.text = union(all.prompt, a.prompt), union(all.maxTokens, a.maxTokens), union(all.text, a.text)
 	}
 	return all

@@ -37,6 +37,12 @@ type endpoint struct {
 // Generates reports whether the response can report usage that is new.
 func (e *endpoint) Generates() bool { return e.creates && e.Kind != Free }
 
+// Stores reports whether a request without a model is for the objects that an account keeps, such as files and batches.
+func (req *Request) Stores() bool {
+	stored := func(segment string) bool { return slices.Contains(known.stored, segment) }
+	return slices.ContainsFunc(strings.Split(req.Path, "/"), stored) && endpointOf(req.Method, req.Path).Kind == Uncounted && req.Model() == ""
+}
+
 // These endpoints differ in what they report.
 const (
 	completions = "completions"

@@ -47,7 +47,13 @@ var geminiAPI = api{
 		"usage.grounding_tool_count.count":      fieldUnpriced,
 	},
 	text:   []string{".candidates.content.parts.*", ".delta*"},
-	errors: map[string]verdict{"RESOURCE_EXHAUSTED": busy, "UNAVAILABLE": busy},
+	begins: []string{"step.type"},
+	errors: map[string]Verdict{"RESOURCE_EXHAUSTED": Busy, "UNAVAILABLE": Busy},
+	messages: map[string]Verdict{
+		"API key not valid": Unusable, "API key expired": Unusable,
+		"You do not have permission to access the File": Missing, "CachedContent not found": Missing,
+	},
+	stored: []string{"interactions", "cachedContents"},
 }
 
 // gemini limits only input tokens, and reports no limits in headers.

@@ -12,4 +12,5 @@ var ollamaAPI = api{
 	maxTokens: []string{"options.num_predict"},
 	usage:     map[string]field{"prompt_eval_count": fieldInput, "eval_count": fieldOutput},
 	text:      []string{".message.content", ".message.thinking", ".response", ".thinking"},
+	messages:  map[string]Verdict{"server busy, please try again": Busy},
 }

@@ -49,11 +49,27 @@ var openAIAPI = api{
 		"usage.prompt_tokens_details.cache_creation_tokens":                                  fieldWrittenInInput,
 		"usage.prompt_tokens_details.cache_creation_token_details.ephemeral_1h_input_tokens": fieldLongInWritten,
 	},
-	text: []string{".choices.delta.*", ".choices.text", ".delta*"},
-	errors: map[string]verdict{
-		"rate_limit_exceeded": busy, "too_many_requests": busy, "server_is_overloaded": busy, "429": busy, "503": busy, "529": busy,
-		"insufficient_quota": spent,
+	text:   []string{".choices.delta.*", ".choices.text", ".delta*"},
+	begins: []string{"item.type"},
+	errors: map[string]Verdict{
+		"rate_limit_exceeded": Busy, "too_many_requests": Busy, "server_is_overloaded": Busy, "slow_down": Busy, "429": Busy, "503": Busy, "529": Busy,
+		"unavailable_error": Busy, // llama.cpp
+		"overloaded":        Busy, // TGI
+
+		"insufficient_quota": Unusable, "billing_not_active": Unusable, "billing_hard_limit_reached": Unusable, "invalid_api_key": Unusable,
+
+		"previous_response_not_found": Missing, "invalid_encrypted_content": Missing,
 	},
+	messages: map[string]Verdict{
+		"The request queue is full": Busy, // SGLang
+		"Model is overloaded":       Busy, // TGI
+
+		"Request too large": TooLarge,
+
+		"No such File object": Missing, "Item with id ": Missing, "Conversation with id ": Missing,
+		"Response with id ": Missing, // vLLM
+	},
+	stored: []string{"responses", "conversations", "files", "uploads", "batches", "vector_stores", "containers"},
 }
 
 // openAI charges the larger of max_tokens and its estimate of the prompt when a request arrives,

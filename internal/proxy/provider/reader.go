@@ -64,7 +64,7 @@ func (r *UsageReader) Read(p []byte) (int, error) {
 	}
 	if !r.stream {
 		n, err := r.body.Read(p)
-		if r.call.Generates() || r.call.Kind != Plain && IsBusy(r.status) {
+		if r.call.Generates() || r.call.Kind != Plain && r.status >= http.StatusBadRequest {
 			r.scanner.scan(p[:n])
 		}
 		return n, err
@@ -74,6 +74,8 @@ func (r *UsageReader) Read(p []byte) (int, error) {
 		n, r.err = r.body.Read(p)
 		if r.scanLines(p[:n]); r.err != nil {
 			r.release()
+		} else if n == 0 {
+			break // the body has stopped waiting
 		}
 	}
 	if r.ready.Len() == 0 {
@@ -116,6 +118,14 @@ func (r *UsageReader) billable() bool {
 // Failed reports whether the status is an error, or the body held one, as a stream can after a status of 200.
 func (r *UsageReader) Failed() bool {
 	return r.status >= http.StatusBadRequest || r.response.errors > 0 && r.billable()
+}
+
+// Stream reports whether the response has events.
+func (r *UsageReader) Stream() bool { return r.stream }
+
+// Begun reports whether what has been read shows work: the start of a stream's output, or else any usage.
+func (r *UsageReader) Begun() bool {
+	return r.response.begun || r.response.textBytes > 0 && r.stream || !r.stream && r.response.reports > 0
 }
 
 // Accepted reports whether the provider has begun the work. A stream shows that by its output.

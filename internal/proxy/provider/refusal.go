@@ -14,19 +14,20 @@ const statusOverloaded = 529
 
 // failure is what an error in a response's body says.
 type failure struct {
-	// busy means a rate limit or overload, and final that waiting does not end it.
-	busy, final bool
-	wait        time.Duration
+	verdict Verdict
+	wait    time.Duration
 }
 
-func (f *failure) addCode(code string) {
-	f.busy, f.final = f.busy || known.errors[code] == busy, f.final || known.errors[code] == spent
-}
+func (f *failure) addCode(code string) { f.verdict = max(f.verdict, known.errors[code]) }
 
 var tryAgainIn = regexp.MustCompile(`try again in ((?:[\d.]+(?:ms|s|m|h))+)`)
 
 func (f *failure) addMessage(text []byte) {
-	f.final = f.final || bytes.HasPrefix(text, []byte("Request too large"))
+	for start, verdict := range known.messages {
+		if _, found := cutAny(text, start); found {
+			f.verdict = max(f.verdict, verdict)
+		}
+	}
 	if m := tryAgainIn.FindSubmatch(text); m != nil {
 		f.addDelay(m[1])
 	}
@@ -39,7 +40,7 @@ func (f *failure) addDelay(text []byte) {
 }
 
 func (f *failure) merge(o failure) {
-	*f = failure{f.busy || o.busy, f.final || o.final, max(f.wait, o.wait)}
+	*f = failure{max(f.verdict, o.verdict), max(f.wait, o.wait)}
 }
 
 // Refusal is a provider's request to slow down.
@@ -55,11 +56,28 @@ func IsBusy(status int) bool {
 	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable || status == statusOverloaded
 }
 
-// Refusal returns the refusal in what has been read, if waiting ends it. That excludes a spent account, and a request
-// above the limit.
+// Verdict returns what the errors that have been read say, or 0. Those inside a stored object are not this call's.
+func (r *UsageReader) Verdict() Verdict {
+	if !r.Failed() {
+		return 0
+	}
+	return r.response.failure.verdict
+}
+
+// noServer is in the pages of gateways that had no server to give a request to. Their other 503s can follow its processing.
+var noServer = regexp.MustCompile(`(?i)no healthy upstream|no (server is )?available|Temporarily Unavailable|reset reason: (overflow|(\w+ )?connection failure)`)
+
+// SaysUnprocessed reports whether a refusal shows that nothing was done. start is that of its body.
+func (r *UsageReader) SaysUnprocessed(start []byte) bool {
+	start = bytes.TrimSpace(start)
+	return !r.Begun() && (r.status != http.StatusServiceUnavailable || len(start) == 0 || start[0] == '{' || start[0] == '[' ||
+		r.header.Get("Retry-After") != "" || noServer.Match(start))
+}
+
+// Refusal returns the refusal in what has been read, if waiting ends it.
 func (r *UsageReader) Refusal(now time.Time) (refusal Refusal, refused bool) {
 	h, f := r.header, r.response.failure
-	if f.final || h.Get("X-Should-Retry") == "false" || !IsBusy(r.status) && !(f.busy && r.billable() && r.status < http.StatusBadRequest) {
+	if v := r.Verdict(); v > Busy || v != Busy && !IsBusy(r.status) || h.Get("X-Should-Retry") == "false" {
 		return refusal, false
 	}
 	refusal.Wait = cmp.Or(RetryAfter(h, now), f.wait)

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -26,6 +27,8 @@ type response struct {
 	hasOutput, final bool
 	// textBytes is the size of the text that a stream has generated.
 	textBytes int64
+	// begun means that a stream has announced its first output.
+	begun bool
 	// errors counts the events with an error.
 	errors  int
 	failure failure
@@ -126,9 +129,12 @@ func (r *response) value(path, start []byte, size int64) {
 		r.writingMillis = nanos / 1e6
 	case "error":
 		e.failed = e.failed || size > 0
+		e.failure.addMessage(start)
+	case "object":
+		e.failed = e.failed || string(start) == "error"
 	case "type":
 		e.failed = e.failed || string(start) == "error"
-	case "code", "error.code", "error.type", "error.status", "error.details.error_code":
+	case "code", "error_type", "error.code", "error.type", "error.status", "error.details.error_code":
 		e.failure.addCode(string(start))
 	case "message", "error.message":
 		e.failure.addMessage(start)
@@ -141,6 +147,7 @@ func (r *response) value(path, start []byte, size int64) {
 			if field, counted := known.usage[string(path)]; counted {
 				e.items[field]++
 			}
+			r.begun = r.begun || r.stream && slices.Contains(known.begins, string(path))
 		} else if size > 0 && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
 			r.textBytes += size
 			e.textPath, e.text = append(e.textPath[:0], path...), append(e.text[:0], start...)

@@ -28,7 +28,8 @@ type sample struct {
 
 	// Call is checked if the sample has a path.
 	Call sampleCall
-	// Text is in bytes. Error is "busy" if waiting ends it, and "final" for any other.
+	// Text is in bytes. Error is "busy" if waiting ends it, and otherwise its verdict or "final". Begun is for a stream without text.
+	Begun       bool
 	Text        int64
 	Usage       map[string]int64
 	Estimated   bool
@@ -98,7 +99,10 @@ func (s *sample) check(cut func(body string) io.Reader) error {
 	if _, refused := r.Refusal(time.Now()); refused {
 		failure = "busy"
 	} else if r.Failed() {
-		failure = "final"
+		failure = [...]string{"final", "final", "too large", "missing", "unusable"}[r.Verdict()]
+	}
+	if r.response.textBytes == 0 && r.Stream() && r.Begun() != s.Begun {
+		return fmt.Errorf("begun is %t", r.Begun())
 	}
 	const format = "usage %v, text %d, estimated %t, tier %q, error %q, billed %t"
 	got := fmt.Sprintf(format, usage, r.response.textBytes, report.Estimated, report.Tier, failure, billed)
@@ -166,10 +170,14 @@ func TestEveryRowHasASample(t *testing.T) {
 			known.errors = withoutKey(all.errors, row)
 			need("errors", row)
 		}
+		for row := range a.messages {
+			known.messages = withoutKey(all.messages, row)
+			need("messages", row)
+		}
 		for name, table := range map[string]struct {
 			rows []string
 			in   *[]string
-		}{"text": {a.text, &known.text}, "prompt": {a.prompt, &known.prompt}, "maxTokens": {a.maxTokens, &known.maxTokens}} {
+		}{"begins": {a.begins, &known.begins}, "text": {a.text, &known.text}, "prompt": {a.prompt, &known.prompt}, "maxTokens": {a.maxTokens, &known.maxTokens}} {
 			for _, row := range table.rows {
 				*table.in = withoutRow(*table.in, row)
 				need(name, row)

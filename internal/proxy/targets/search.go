@@ -1,6 +1,7 @@
 package targets
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -10,10 +11,14 @@ import (
 // firstAdaptiveBackoff is short, because an adaptive limit has a few calls in each hundred refused.
 const firstAdaptiveBackoff = 50 * time.Millisecond
 
+// silentRecheck is how soon a call that waits looks at a silent target again.
+const silentRecheck = 2 * time.Second
+
 // Search is one call's way through a Set. It belongs to one goroutine, except for Accepted.
 type Search struct {
 	// Scope is that of the provider's limit on the call.
-	Scope Scope
+	Scope    Scope
+	Affinity Affinity
 
 	set    *Set
 	tenant string
@@ -26,6 +31,8 @@ type visit struct {
 	backoff   time.Duration
 	// tried means that it has been there since the last Restart.
 	tried bool
+	// ruledOut means that the target cannot serve it, however long it waits.
+	ruledOut bool
 }
 
 // Search begins the search for a tenant's call.
@@ -40,25 +47,42 @@ func (s *Search) Restart() {
 	}
 }
 
-// None is what Next returns if no target is left.
+// None stands for no target.
 const None = -1
 
-// Next returns the best target that is left to try. If that fits the call's permit, the call has taken it, and must pass it
-// to Set.Done.
-func (s *Search) Next(fits func(target int) bool) (target int, taken bool) {
-	now := time.Now()
+// Choice is a call's next target.
+type Choice struct {
+	// Target is None if none is left, or if all are Full.
+	Target int
+	// Taken means that it fits the call's permit. The call must then pass it to Set.Done.
+	Taken, Full bool
+}
+
+// Next returns the best target that is left to try. While all of those have their MaxCalls, it waits for up to a time.
+func (s *Search) Next(ctx context.Context, wait time.Duration, fits func(target int) bool) Choice {
 	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
-	best := s.set.best(now, s.standingAt(now), fits)
-	switch {
-	case best == nil:
-		return None, false
-	case !fits(best.index):
-		return best.index, false
+	c := s.choose(time.Now(), fits)
+	if c.Full && wait > 0 {
+		return s.await(ctx, wait, fits)
 	}
-	s.set.take(best, now)
-	s.visits[best.index].tried = true
-	return best.index, true
+	s.set.mu.Unlock()
+	return c
+}
+
+// choose needs the lock.
+func (s *Search) choose(now time.Time, fits func(int) bool) Choice {
+	switch best := s.best(now, fits); {
+	case best == nil:
+		return Choice{Target: None}
+	case !fits(best.index):
+		return Choice{Target: best.index}
+	case best.full():
+		return Choice{Target: None, Full: true}
+	default:
+		s.set.take(best, now)
+		s.visits[best.index].tried = true
+		return Choice{Target: best.index, Taken: true}
+	}
 }
 
 // Likely returns the target that a new call would get now, or else the first.
@@ -66,35 +90,36 @@ func (s *Search) Likely() int {
 	if len(s.visits) == 1 {
 		return 0
 	}
-	best, _ := s.Next(func(int) bool { return false })
-	return max(best, 0)
-}
-
-func (s *Search) standingAt(now time.Time) func(*target) standing {
-	return func(t *target) standing {
-		switch {
-		case s.visits[t.index].tried || now.Before(s.heldAt(t)):
-			return unusable
-		case now.Before(t.failures.until(s.Scope, s.tenant)):
-			return lastResort
-		}
-		return usable
-	}
+	return max(s.Next(context.Background(), 0, func(int) bool { return false }).Target, 0)
 }
 
 // HeldFor returns how long no target may get the call.
-func (s *Search) HeldFor() time.Duration { return time.Until(s.set.freeAt(s.heldAt)) }
+func (s *Search) HeldFor() time.Duration {
+	now := time.Now()
+	return s.set.freeAt(func(t *target) time.Time { return s.heldAt(t, now) }).Sub(now)
+}
 
 // FreeWithin reports whether a target that is up may get the call within a time.
 func (s *Search) FreeWithin(d time.Duration) bool {
-	return slices.ContainsFunc(s.set.all, func(t *target) bool {
-		_, up := s.set.Status(t.index)
-		return up && max(time.Until(s.heldAt(t)), 0) < d
-	})
+	now := time.Now()
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	return slices.ContainsFunc(s.set.all, func(t *target) bool { return t.down.step == 0 && max(s.heldAt(t, now).Sub(now), 0) < d })
 }
 
-func (s *Search) heldAt(t *target) time.Time {
-	return latest(s.visits[t.index].notBefore, t.refusals.until(s.Scope, s.tenant))
+// Exhausted reports whether every target has been ruled out.
+func (s *Search) Exhausted() bool {
+	return !slices.ContainsFunc(s.visits, func(v visit) bool { return !v.ruledOut })
+}
+
+// heldAt returns the time before which the call must not go to a target. It needs the lock.
+func (s *Search) heldAt(t *target, now time.Time) time.Time {
+	held := latest(s.visits[t.index].notBefore, t.refusals.until(s.Scope, s.tenant))
+	couldServe := func(o *target) bool { return !o.silence.excludes() && o.down.step == 0 && !s.visits[o.index].ruledOut }
+	if t.silence.excludes() && slices.ContainsFunc(s.set.all, couldServe) {
+		return latest(held, now.Add(silentRecheck))
+	}
+	return held
 }
 
 // Accepted is for a target that has begun the work.
@@ -114,7 +139,7 @@ func (s *Search) Avoid(target int) {
 
 // RuleOut keeps the call from a target for as long as it may wait.
 func (s *Search) RuleOut(target int, maxWait time.Duration) {
-	s.visits[target].notBefore = time.Now().Add(maxWait + longestBackoff)
+	s.visits[target].notBefore, s.visits[target].ruledOut = time.Now().Add(maxWait+longestBackoff), true
 }
 
 // Delay is for a refusal that an adaptive limit deals with. It holds back only this call.

@@ -1,6 +1,6 @@
 // Package targets chooses which of a route's targets gets a call, and tracks their health.
 //
-// It knows a target only by its position, and learns only from the outcomes that a [Search] reports. It sends nothing.
+// It learns only from the outcomes that a [Search] reports, and from probes. It sends nothing.
 package targets
 
 import (
@@ -9,69 +9,73 @@ import (
 	"time"
 )
 
-// Set is the targets of one route. It is safe for concurrent use.
+// Spec describes a target.
+type Spec struct {
+	// ID is unique in a set, and the same at every proxy.
+	ID string
+	// Priority 0 is the highest. MaxCalls is 0 for no limit.
+	Priority, MaxCalls int
+	// Slack is how many more calls than twice its least busy peer's it must have before conversations leave it.
+	Slack int
+}
+
+// Set is the targets of one route, by position. It is safe for concurrent use.
 type Set struct {
-	all   []*target
+	all []*target
+	*shared
+}
+
+// shared passes from a set to the one that replaces it.
+type shared struct {
 	mu    sync.Mutex
 	turns int
+	// waiters wait for a target that has all of its MaxCalls, the oldest first.
+	waiters []*waiter
 }
 
 type target struct {
-	index, priority int
+	Spec
+	index int
+	hash  uint64
+	*state
+}
+
+type state struct {
 	// refusals hold calls back. failures only make them prefer another target.
 	refusals, failures *backoffs
 
-	// Set.mu guards the rest.
+	// shared.mu guards the rest.
 	running int
 	// turn orders targets by when they were last picked.
 	turn int
 	// down is zero unless the last connection could not be made.
-	down backoff
+	down    backoff
+	silence silence
 }
 
-// NewSet returns a set with one target for each priority, of which 0 is the highest.
-func NewSet(priorities []int) *Set {
-	s := new(Set)
-	for i, priority := range priorities {
-		s.all = append(s.all, &target{index: i, priority: priority, refusals: newBackoffs(), failures: newBackoffs()})
+// NewSet returns a set that goes on with the calls and the health of the same targets in replaced, which may be nil.
+func NewSet(specs []Spec, replaced *Set) *Set {
+	if replaced == nil {
+		replaced = &Set{shared: new(shared)}
+	}
+	s := &Set{shared: replaced.shared}
+	for i, spec := range specs {
+		t := &target{Spec: spec, index: i, hash: hash(spec.ID), state: &state{refusals: newBackoffs(), failures: newBackoffs()}}
+		if same := slices.IndexFunc(replaced.all, func(old *target) bool { return old.ID == spec.ID }); same >= 0 {
+			t.state = replaced.all[same].state
+		}
+		s.all = append(s.all, t)
 	}
 	return s
 }
 
-// standing is how suitable a target is for one call, the best first.
-type standing int
-
-const (
-	usable standing = iota
-	lastResort
-	unusable
-)
-
-// best returns the target that is not down, or nil: by standing, then priority, then whether it fits, then the fewest
-// calls in flight. The caller must hold the lock.
-func (s *Set) best(now time.Time, standingOf func(*target) standing, fits func(int) bool) (best *target) {
-	var lowest [5]int
-	for _, t := range s.all {
-		st := standingOf(t)
-		if st == unusable || now.Before(t.down.until) {
-			continue
-		}
-		rank := [...]int{int(st), t.priority, 0, t.running, t.turn}
-		if !fits(t.index) {
-			rank[2] = 1
-		}
-		if best == nil || slices.Compare(rank[:], lowest[:]) < 0 {
-			best, lowest = t, rank
-		}
-	}
-	return best
-}
+func (t *target) full() bool { return t.MaxCalls > 0 && t.running >= t.MaxCalls }
 
 // take sends a call to a target. The caller must hold the lock.
 func (s *Set) take(t *target, now time.Time) {
 	s.turns++
 	t.running, t.turn = t.running+1, s.turns
-	if t.down.step > 0 { // this call is the probe
+	if t.silence.sent(now); t.down.step > 0 { // this call is the probe
 		t.down.extend(now, 0, longestBackoff)
 	}
 }
@@ -80,7 +84,11 @@ func (s *Set) take(t *target, now time.Time) {
 func (s *Set) Done(target int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all[target].running--
+	t := s.all[target]
+	if t.running--; t.running == 0 {
+		t.silence.waitingSince = time.Time{}
+	}
+	s.wake(1)
 }
 
 // SetDown records whether a connection could not be made, and reports whether that is news.
@@ -96,11 +104,19 @@ func (s *Set) SetDown(target int, down bool) (changed bool) {
 	return changed
 }
 
-// Status returns a target's calls in flight, and whether it was reached last time.
-func (s *Set) Status(target int) (running int, up bool) {
+// Status is a target's calls in flight, and its health.
+type Status struct {
+	Running int
+	// Down means that the last connection could not be made.
+	Down, Silent bool
+}
+
+// Status returns that of a target.
+func (s *Set) Status(target int) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.all[target].running, s.all[target].down.step == 0
+	t := s.all[target]
+	return Status{t.running, t.down.step > 0, t.silence.silent()}
 }
 
 // freeAt returns the first time at which some target is neither down nor held.

@@ -29,4 +29,10 @@
 - name: spend limit
   status: 429
   body: '{"type":"error","error":{"type":"rate_limit_error","details":{"error_code":"enforced_spend_limit_reached"}}}'
-  error: final
+  error: unusable
+- {name: no credit, status: 400, body: '{"error":{"message":"Your credit balance is too low to access the Anthropic API."}}', error: unusable}
+- {name: a usage limit, status: 400, body: '{"error":{"message":"You have reached your specified workspace API usage limits."}}', error: unusable}
+- {name: disabled, status: 400, body: '{"error":{"message":"This organization has been disabled."}}', error: unusable}
+- {name: billing, status: 402, body: '{"error":{"type":"billing_error"}}', error: unusable}
+- {name: no file, status: 404, body: '{"error":{"message":"File not found: file_1"}}', error: missing}
+- {name: thinking has begun, events: ['{"content_block":{"type":"thinking"}}', '{"error":{}}'], begun: true, error: final}

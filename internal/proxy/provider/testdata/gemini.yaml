@@ -83,3 +83,8 @@
   body: '{"usage":{"total_input_tokens":1,"total_output_tokens":2,"grounding_tool_count":[{"type":"google_search","count":1}]}}'
   usage: {input: 1, output: 2}
   estimated: true
+- {name: a bad key, status: 400, body: '{"error":{"message":"API key not valid. Please pass a valid API key."}}', error: unusable}
+- {name: an old key, status: 400, body: '{"error":{"message":"API key expired. Please renew the API key."}}', error: unusable}
+- {name: no file, status: 403, body: '{"error":{"message":"You do not have permission to access the File f or it may not exist."}}', error: missing}
+- {name: no cache, status: 403, body: '{"error":{"message":"CachedContent not found (or permission denied)"}}', error: missing}
+- {name: a step has begun, events: ['{"step":{"type":"thought"}}', '{"error":{}}'], begun: true, error: final}

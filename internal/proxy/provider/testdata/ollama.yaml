@@ -30,3 +30,4 @@
   body: '{"embeddings":[[0.5]],"prompt_eval_count":8}'
   usage: {input: 8}
 - {name: an error in a stream, lines: ['{"error":"the runner has stopped"}'], error: final}
+- {name: a full queue, status: 200, body: '{"error":"server busy, please try again.  maximum pending requests exceeded"}', error: busy}

@@ -66,7 +66,7 @@
 - {name: a gateway's 429, events: ['{"error":{"code":429}}'], error: busy}
 - {name: a gateway's 503, events: ['{"error":{"code":503}}'], error: busy}
 - {name: a gateway's 529, events: ['{"error":{"code":"529"}}'], error: busy}
-- {name: no money, status: 429, body: '{"error":{"code":"insufficient_quota"}}', error: final}
+- {name: no money, status: 429, body: '{"error":{"code":"insufficient_quota"}}', error: unusable}
 - name: reasoning
   body: '{"usage":{"prompt_tokens":1,"completion_tokens":30,"completion_tokens_details":{"reasoning_tokens":20}}}'
   usage: {input: 1, output: 10, reasoning: 20}
@@ -79,6 +79,7 @@
   - >-
     {"type":"response.completed","response":{"output":[{"type":"web_search_call","action":{"type":"search"}},{"action":{"type":"search"},"type":"web_search_call"},
     {"type":"message"}],"usage":{"input_tokens":1,"output_tokens":3,"output_tokens_details":{"reasoning_tokens":2}}}}
+  begun: true
   usage: {input: 1, output: 1, reasoning: 2, searches: 2}
 - name: an image as input
   body: '{"usage":{"input_tokens":9,"output_tokens":2,"input_tokens_details":{"image_tokens":8}}}'
@@ -99,3 +100,20 @@
 - name: DeepSeek's cache
   body: '{"usage":{"prompt_tokens":9,"completion_tokens":2,"prompt_cache_hit_tokens":8}}'
   usage: {input: 1, read: 8, output: 2}
+- {name: a ramp, status: 500, body: '{"error":{"code":"slow_down"}}', error: busy}
+- {name: llama.cpp loads, status: 500, body: '{"error":{"message":"Loading model","type":"unavailable_error"}}', error: busy}
+- {name: TGI, status: 200, body: '{"error":"Try later","error_type":"overloaded"}', error: busy}
+- {name: TGI in a chat, status: 200, body: '{"error":{"message":"Model is overloaded"}}', error: busy}
+- {name: SGLang, status: 200, body: '{"object":"error","message":"The request queue is full."}', error: busy}
+- {name: no billing, status: 429, body: '{"error":{"code":"billing_not_active"}}', error: unusable}
+- {name: a hard limit, status: 400, body: '{"error":{"code":"billing_hard_limit_reached"}}', error: unusable}
+- {name: a bad key, status: 401, body: '{"error":{"code":"invalid_api_key"}}', error: unusable}
+- {name: too large, status: 429, body: '{"error":{"message":"Request too large for big"}}', error: too large}
+- {name: no previous response, status: 400, body: '{"error":{"code":"previous_response_not_found"}}', error: missing}
+- {name: foreign reasoning, status: 400, body: '{"error":{"code":"invalid_encrypted_content"}}', error: missing}
+- {name: no file, status: 400, body: '{"error":{"message":"No such File object: file-1"}}', error: missing}
+- {name: no item, status: 404, body: '{"error":{"message":"Item with id ''rs_1'' not found."}}', error: missing}
+- {name: no conversation, status: 404, body: '{"error":{"message":"Conversation with id ''conv_1'' not found."}}', error: missing}
+- {name: no response at vLLM, status: 404, body: '{"error":{"message":"Response with id ''resp_1'' not found."}}', error: missing}
+- {name: a quoted message, status: 400, body: '{"error":{"message":"Invalid value: Your credit balance is too low"}}', error: final}
+- {name: a tool has begun, events: ['{"type":"response.output_item.added","item":{"type":"mcp_call"}}', '{"error":{}}'], begun: true, error: final}

@@ -1,0 +1,101 @@
+package proxy
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"regexp"
+	"time"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+// This file tells a route's targets which of them answer, and probes those that may not.
+
+const (
+	healthInterval = time.Second
+	probeTimeout   = 3 * time.Second
+)
+
+func (a *attempt) heard() {
+	a.judged.Store(true)
+	if r := a.call.route; r.targets.Heard(a.to.index) {
+		r.log.Info("the target answers again", "target", a.to.index)
+	}
+}
+
+// giveUp is for an attempt that has ended, or whose caller has left. Any goroutine may call it.
+func (a *attempt) giveUp() {
+	if r := a.call.route; !a.judged.Swap(true) && r.targets.Unanswered(a.to.index, a.sentAt) {
+		r.warnOfSilence(a.to.index, "calls")
+	}
+}
+
+func (r *route) warnOfSilence(target int, unanswered string) {
+	r.log.Warn("the target does not answer, so calls go to the others", "target", target, "unanswered", unanswered)
+}
+
+// watchConnection ends a target's time as down as soon as a call has a connection, since its response can take minutes.
+func (r *route) watchConnection(ctx context.Context, target int) context.Context {
+	if !r.targets.Status(target).Down {
+		return ctx
+	}
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		if r.targets.SetDown(target, false) {
+			r.log.Info("the target is reachable again", "target", target)
+		}
+	}})
+}
+
+// watchTargets sends the probes that are due, until the proxy stops.
+func (p *Proxy) watchTargets() {
+	h := p.handler
+	every(h.draining, healthInterval, func() {
+		for _, r := range h.routing.Load().routes {
+			for _, target := range r.targets.Tick() {
+				p.background.Go(func() {
+					sentAt := time.Now()
+					answered := r.generic() || r.upstreams[target].probe(h.draining, r.provider, h.credentials.Load()) // no other request is known to be harmless
+					if h.draining.Err() == nil && r.targets.Probed(target, sentAt, answered) {
+						r.warnOfSilence(target, "probe")
+					}
+				})
+			}
+		}
+	})
+}
+
+var versioned = regexp.MustCompile(`/v\d\w*(/|$)`)
+
+// probe asks for the list of models, and reports whether there was any response.
+func (u *upstream) probe(ctx context.Context, p provider.Provider, secrets *credentials) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	list := &url.URL{Path: "/v1/models"}
+	if versioned.MatchString(u.url.Path) {
+		list.Path = "/models"
+	}
+	req := &http.Request{Method: http.MethodGet, URL: u.resolve(list, list), Header: http.Header{}, Close: u.url.Scheme == "http"}
+	u.authorize(req, p, secrets)
+	resp, err := new(delivery).send(ctx, u.transport, req, nil)
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close() // its content does not matter
+	return resp.StatusCode != http.StatusGatewayTimeout
+}
+
+// every calls f at an interval until ctx ends.
+func every(ctx context.Context, interval time.Duration, f func()) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			f()
+		}
+	}
+}

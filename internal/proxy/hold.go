@@ -1,0 +1,90 @@
+package proxy
+
+import (
+	"bytes"
+	"io"
+	"time"
+)
+
+// A provider can refuse a call inside a 200. So the proxy holds a response's headers until its first output or error,
+// while the call can still wait or move.
+
+const (
+	maxHold = 3 * time.Second
+	// maxHeldStream allows for first events that repeat the request's instructions and tools. Any other response that
+	// is longer than maxHeldBody is no error.
+	maxHeldStream = 256 << 10
+	maxHeldBody   = 4 << 10
+)
+
+// hold reads ahead of the caller. length is the response's, or -1.
+func (b *responseBody) hold(length int64) {
+	limit := maxHeldStream
+	if !b.usage.Stream() {
+		if limit = maxHeldBody; length > maxHeldBody {
+			return
+		}
+	}
+	if length < 0 { // otherwise the body is ready, and needs no timer
+		b.source.deadline = time.Now().Add(maxHold)
+		defer func() { b.source.deadline = time.Time{} }()
+	}
+	piece := copyBuffers.Get()
+	defer copyBuffers.Put(piece)
+	for b.err == nil && len(b.start) <= limit && !(b.usage.Stream() && (b.usage.Begun() || b.usage.Failed())) {
+		n, _ := b.readTarget(piece) // the error comes again with the rest
+		if b.start = append(b.start, piece[:n]...); n == 0 {
+			return
+		}
+	}
+}
+
+// patientBody is a body whose Read returns nothing at a deadline, unless that is zero. What it waited for comes with the next.
+type patientBody struct {
+	io.ReadCloser
+	deadline time.Time
+	// pending has the result of a read that is under way, and rest what is left of it.
+	pending chan readResult
+	rest    readResult
+}
+
+type readResult struct {
+	data []byte
+	err  error
+}
+
+func (b *patientBody) Read(p []byte) (int, error) {
+	if len(b.rest.data) == 0 && b.rest.err == nil {
+		if b.pending == nil && b.deadline.IsZero() {
+			return b.ReadCloser.Read(p)
+		}
+		b.await()
+	}
+	n := copy(p, b.rest.data)
+	if b.rest.data = b.rest.data[n:]; len(b.rest.data) > 0 {
+		return n, nil
+	}
+	return n, b.rest.err
+}
+
+func (b *patientBody) await() {
+	if b.pending == nil {
+		result := make(chan readResult, 1)
+		b.pending = result
+		go func() {
+			piece := copyBuffers.Get()
+			defer copyBuffers.Put(piece)
+			n, err := b.ReadCloser.Read(piece)
+			result <- readResult{bytes.Clone(piece[:n]), err}
+		}()
+	}
+	var late <-chan time.Time
+	if !b.deadline.IsZero() {
+		late = time.After(time.Until(b.deadline))
+	}
+	select {
+	case b.rest = <-b.pending:
+		b.pending = nil
+	case <-late:
+	}
+}

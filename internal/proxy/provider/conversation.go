@@ -1,0 +1,72 @@
+package provider
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"strings"
+)
+
+// sessionHeaders are where agents name their conversation.
+var sessionHeaders = []string{"Session-Id", "Session_id", "X-Claude-Code-Session-Id", "X-Session-Id"}
+
+// plainPromptBytes is how much of a prompt without messages stands for it, since each turn adds to its end.
+const plainPromptBytes = 1024
+
+// Conversation returns a text that all turns of the call's conversation share, or "": its session key, or else its user's first message.
+func (req *Request) Conversation(c *Call, h http.Header) string {
+	if c.Kind != Counted || c.Endpoint == embeddings {
+		return ""
+	}
+	for _, name := range sessionHeaders {
+		if key := h.Get(name); key != "" {
+			return key
+		}
+	}
+	r, _ := req.parse()
+	if key := cmp.Or(r.text("prompt_cache_key"), r.text("conversation"), r.object("conversation").text("id")); key != "" {
+		return key
+	}
+	for _, name := range []string{"messages", "input", "contents", "prompt"} {
+		if field := r[name]; len(field) > 0 {
+			return firstMessage(field)
+		}
+	}
+	return ""
+}
+
+// firstMessage reads no further than that message. It skips system prompts, which many conversations share and some change.
+func firstMessage(list []byte) string {
+	d := json.NewDecoder(bytes.NewReader(list))
+	first, _ := d.Token()
+	if text, plain := first.(string); plain {
+		return text[:min(len(text), plainPromptBytes)]
+	}
+	var message map[string]any
+	for d.More() && d.Decode(&message) == nil {
+		if role := message["role"]; role != "system" && role != "developer" {
+			var text strings.Builder
+			writeText(&text, message)
+			return text.String()
+		}
+		clear(message)
+	}
+	return ""
+}
+
+// writeText leaves out what changes between turns: marks for the cache, and whether a text is in a list.
+func writeText(to *strings.Builder, value any) {
+	switch v := value.(type) {
+	case string:
+		to.WriteString(v)
+	case []any:
+		for _, part := range v {
+			writeText(to, part)
+		}
+	case map[string]any:
+		for _, name := range []string{"content", "parts", "text"} {
+			writeText(to, v[name])
+		}
+	}
+}

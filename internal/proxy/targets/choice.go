@@ -1,0 +1,76 @@
+package targets
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"time"
+)
+
+// Affinity keeps calls on one target. The zero value takes the one with the fewest calls in flight.
+type Affinity struct {
+	key uint64
+	// pinned means that it stays however busy the target is.
+	pinned bool
+}
+
+// Conversation is for calls that share a cached prompt.
+func Conversation(tenant, key string) Affinity { return Affinity{key: hash(tenant + "\x00" + key)} }
+
+// Storage keeps a tenant's files and batches in one account. A provider accepts a batch whose file it lacks, and fails it later.
+func Storage(tenant string) Affinity { return Affinity{key: hash(tenant), pinned: true} }
+
+// hash is the same in every process and release, so that proxies agree.
+func hash(text string) uint64 {
+	sum := sha256.Sum256([]byte(text))
+	return binary.BigEndian.Uint64(sum[:]) | 1
+}
+
+// score is that of rendezvous hashing: a target that comes or goes moves only its own conversations.
+func (a Affinity) score(t *target) int64 {
+	if a.key == 0 {
+		return 0
+	}
+	x := a.key ^ t.hash // and then SplitMix64's mixing
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return int64((x ^ x>>31) >> 1)
+}
+
+// tier orders the targets that may get a call, the best first. The call's affinity chooses among those of the best tier.
+type tier [4]int
+
+func rank(worse bool) int {
+	if worse {
+		return 1
+	}
+	return 0
+}
+
+// best returns the call's best target, or nil. The caller must hold the lock.
+func (s *Search) best(now time.Time, fits func(int) bool) (best *target) {
+	var first tier
+	peers, least := make([]*target, 0, 8), 0
+	for _, t := range s.set.all {
+		if s.visits[t.index].tried || now.Before(t.down.until) || now.Before(s.heldAt(t, now)) {
+			continue
+		}
+		failed := now.Before(t.failures.until(s.Scope, s.tenant))
+		own := tier{rank(t.full()), rank(failed), t.Priority, rank(!fits(t.index))}
+		switch order := slices.Compare(own[:], first[:]); {
+		case len(peers) == 0 || order < 0:
+			first, peers, least = own, append(peers[:0], t), t.running
+		case order == 0:
+			peers, least = append(peers, t), min(least, t.running)
+		}
+	}
+	var lowest [4]int64
+	for _, t := range peers {
+		crowded := !s.Affinity.pinned && t.running >= 2*least+max(t.Slack, 1)
+		own := [...]int64{int64(rank(crowded)), -s.Affinity.score(t), int64(t.running), int64(t.turn)}
+		if best == nil || slices.Compare(own[:], lowest[:]) < 0 {
+			best, lowest = t, own
+		}
+	}
+	return best
+}

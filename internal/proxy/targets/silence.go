@@ -1,0 +1,112 @@
+package targets
+
+import "time"
+
+// A target that takes requests and answers none is silent. It gets no calls while another target could take them.
+// To come back, it must answer a probe, which risks no call, and then one call.
+
+const (
+	// probeAfter is how long calls go without any answer before their target is probed.
+	probeAfter = 5 * time.Second
+	// A target is silent after giveUpsForSilence calls were each given up after at least shortestGiveUp, with no answer since the first was sent.
+	giveUpsForSilence = 2
+	shortestGiveUp    = time.Second
+	// longestSilentPause bounds the pause between two trials, each of which may fail a call.
+	longestSilentPause = 64 * time.Second
+)
+
+type silence struct {
+	// heard is when a call was last answered, and waitingSince when the first one after that was sent.
+	heard, waitingSince time.Time
+	giveUps             int
+	// pause is 0 unless the target is silent. It is then left alone until a time.
+	pause time.Duration
+	until time.Time
+	// trialSince is set while a call tries it.
+	trialSince time.Time
+
+	probing bool
+	// probedAt is when the last probe ended, and responsive whether it was answered since the last failure.
+	probedAt   time.Time
+	responsive bool
+}
+
+func (s *silence) silent() bool { return s.pause > 0 }
+
+// excludes reports whether a new call should go elsewhere.
+func (s *silence) excludes() bool { return s.silent() && (!s.responsive || !s.trialSince.IsZero()) }
+
+func (s *silence) sent(now time.Time) {
+	if s.waitingSince.IsZero() {
+		s.waitingSince = now
+	}
+	if s.silent() && !s.excludes() {
+		s.trialSince = now
+	}
+}
+
+func (s *silence) fail(now time.Time, longest time.Duration) {
+	s.pause = min(max(2*s.pause, firstBackoff), max(longest, s.pause))
+	s.until, s.trialSince, s.responsive = now.Add(s.pause), time.Time{}, false
+}
+
+func (s *silence) probeDue(now time.Time) bool {
+	if s.silent() {
+		return !s.probing && !s.responsive && !now.Before(s.until)
+	}
+	return !s.probing && !s.waitingSince.IsZero() && now.Sub(latest(s.waitingSince, s.probedAt)) >= probeAfter
+}
+
+// change applies f to a target's silence, and reports whether that began or ended it. A lone target is never silent.
+func (s *Set) change(target int, f func(*silence, time.Time)) (changed bool) {
+	if len(s.all) == 1 {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	own := &s.all[target].silence
+	was := own.silent()
+	f(own, time.Now())
+	return own.silent() != was
+}
+
+// Heard is for a call that a target has answered. It reports whether that ends its silence.
+func (s *Set) Heard(target int) (back bool) {
+	return s.change(target, func(s *silence, now time.Time) { *s = silence{heard: now, probing: s.probing} })
+}
+
+// Unanswered is for a call that has ended, or whose caller has left, without an answer. It reports whether the target is now silent.
+func (s *Set) Unanswered(target int, sentAt time.Time) (fell bool) {
+	return s.change(target, func(s *silence, now time.Time) {
+		switch {
+		case !s.trialSince.IsZero() && !sentAt.Before(s.trialSince):
+			s.fail(now, longestSilentPause)
+		case !s.silent() && s.heard.Before(sentAt) && now.Sub(sentAt) >= shortestGiveUp:
+			if s.giveUps++; s.giveUps == giveUpsForSilence {
+				s.fail(now, longestSilentPause)
+			}
+		}
+	})
+}
+
+// Tick is to be called about once a second. It returns the targets to probe, each of which needs a call of Probed.
+func (s *Set) Tick() (probe []int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wake(len(s.waiters)) // a target may have come back
+	for _, t := range s.all {
+		if len(s.all) > 1 && t.silence.probeDue(time.Now()) {
+			t.silence.probing, probe = true, append(probe, t.index)
+		}
+	}
+	return probe
+}
+
+// Probed takes the result of a probe that was sent at a time, and reports whether the target is now silent.
+func (s *Set) Probed(target int, sentAt time.Time, answered bool) (fell bool) {
+	return s.change(target, func(s *silence, now time.Time) {
+		if s.probing, s.probedAt, s.responsive = false, now, answered && !now.Before(s.until); !answered && s.heard.Before(sentAt) {
+			s.fail(now, longestBackoff)
+		}
+	})
+}

@@ -1,0 +1,164 @@
+package targets
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+func anyTarget(int) bool { return true }
+
+func next(t *testing.T, s *Set, a Affinity) int {
+	search := s.Search("t", Scope{})
+	search.Affinity = a
+	return search.Next(t.Context(), 0, anyTarget).Target
+}
+
+// visitOnce returns where a call goes, and ends it.
+func visitOnce(t *testing.T, s *Set, a Affinity) int {
+	target := next(t, s, a)
+	s.Done(target)
+	return target
+}
+
+func peers(ids ...string) (specs []Spec) {
+	for _, id := range ids {
+		specs = append(specs, Spec{ID: id, Slack: 8})
+	}
+	return specs
+}
+
+func TestProxiesAgreeAndANewTargetMovesOnlyItsShare(t *testing.T) {
+	two, reversed, three := NewSet(peers("a", "b"), nil), NewSet(peers("b", "a"), nil), NewSet(peers("a", "b", "c"), nil)
+	var counts [3]int
+	for i := range 3000 {
+		a := Conversation("t", fmt.Sprint(i))
+		before, after := visitOnce(t, two, a), visitOnce(t, three, a)
+		if counts[after]++; before != 1-visitOnce(t, reversed, a) || after != before && after != 2 {
+			t.Fatalf("conversation %d went from %d to %d", i, before, after)
+		}
+	}
+	// Proxies of two releases must agree too.
+	if counts != [3]int{989, 1039, 972} {
+		t.Errorf("the targets got %v", counts)
+	}
+}
+
+func TestOnlyAConversationLeavesABusyTarget(t *testing.T) {
+	for want, a := range map[int]Affinity{8: Conversation("t", "k"), 20: Storage("t")} {
+		s := NewSet(peers("a", "b"), nil)
+		own, stayed := next(t, s, a), 1
+		for stayed < 20 && next(t, s, a) == own {
+			stayed++
+		}
+		if stayed != want {
+			t.Errorf("%d calls stayed, want %d", stayed, want)
+		}
+	}
+}
+
+func TestCallsOverflowAndThenWaitInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		specs := []Spec{{ID: "a", MaxCalls: 2}, {ID: "b", MaxCalls: 1, Priority: 1}}
+		old := NewSet(specs, nil)
+		got := []int{next(t, old, Affinity{}), next(t, old, Affinity{})}
+		s := NewSet(specs, old) // a reload forgets no call
+		if got = append(got, next(t, s, Affinity{}), next(t, s, Affinity{})); !slices.Equal(got, []int{0, 0, 1, None}) {
+			t.Fatalf("got %v", got)
+		}
+		results := make(chan string, 3)
+		for i := range 3 {
+			go func() {
+				search := s.Search("t", Scope{})
+				results <- fmt.Sprint(i, search.Next(t.Context(), time.Minute, anyTarget))
+			}()
+			synctest.Wait()
+		}
+		for _, step := range []struct {
+			do   func()
+			want string
+		}{{func() { s.Done(1) }, "0 {1 true false}"}, {func() { old.Done(0) }, "1 {0 true false}"}, {func() {}, "2 {-1 false true}"}} {
+			if step.do(); next(t, s, Affinity{}) != None {
+				t.Error("a new call has passed those that wait")
+			}
+			if got := <-results; got != step.want {
+				t.Errorf("got %s, want %s", got, step.want)
+			}
+		}
+	})
+}
+
+// The first target is frozen for ten minutes. A call comes each second, and is given up after ten.
+func TestAFrozenTargetFailsFewCalls(t *testing.T) {
+	for name, c := range map[string]struct {
+		answersProbes bool
+		failed        int
+		backWithin    time.Duration
+	}{"a stopped process": {false, 6, 9 * time.Second}, "an engine that hangs": {true, 23, 75 * time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			s, thaws := NewSet([]Spec{{ID: "a"}, {ID: "b", Priority: 1}}, nil), time.Now().Add(10*time.Minute)
+			failed, hanging := 0, []time.Time(nil)
+			for ; ; time.Sleep(time.Second) {
+				now := time.Now()
+				for len(hanging) > 0 && now.Sub(hanging[0]) >= 10*time.Second {
+					s.Unanswered(0, hanging[0])
+					s.Done(0)
+					hanging = hanging[1:]
+				}
+				for _, target := range s.Tick() {
+					s.Probed(target, now, c.answersProbes || now.After(thaws))
+				}
+				target := next(t, s, Affinity{})
+				if target == 0 && !now.After(thaws) {
+					failed, hanging = failed+1, append(hanging, now)
+					continue
+				}
+				s.Heard(target)
+				if s.Done(target); target == 0 || now.Sub(thaws) > time.Hour {
+					break
+				}
+			}
+			if back := time.Since(thaws); failed > c.failed || back > c.backWithin || s.Status(0).Silent {
+				t.Errorf("%s: %d calls failed, and it was back after %v", name, failed, back)
+			}
+		})
+	}
+}
+
+func TestImpatientCallersDoNotSilenceATargetThatAnswersOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSet(peers("a", "b"), nil)
+		for range 10 {
+			sentAt := time.Now()
+			time.Sleep(2 * time.Second)
+			s.Heard(0)
+			for range 5 {
+				s.Unanswered(0, sentAt)
+				time.Sleep(time.Millisecond)
+				s.Unanswered(0, time.Now())
+			}
+			if s.Status(0).Silent {
+				t.Fatal("it is silent")
+			}
+		}
+	})
+}
+
+func TestASilentTargetIsTheLastResort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSet(peers("a", "b"), nil)
+		s.Probed(0, time.Now(), false)
+		search := s.Search("t", Scope{})
+		search.Refused(1, provider.Refusal{Wait: time.Second}, false, time.Minute)
+		if got := search.Next(t.Context(), 0, anyTarget); got.Target != None || search.HeldFor() != time.Second {
+			t.Errorf("while the other is only busy, got %v and a wait of %v", got, search.HeldFor())
+		}
+		if search.RuleOut(1, time.Minute); search.Next(t.Context(), 0, anyTarget).Target != 0 {
+			t.Error("it gets no call although no other target can serve it")
+		}
+	})
+}
