@@ -77,7 +77,7 @@ func (b *Bill) quote(q *quote, t Target, prefix, path string) error {
 		q.tokens = prices.Tokens[anyName]
 	}
 	switch {
-	case b.call.Kind == provider.Counted && b.meters.counts(provider.MeterMoney):
+	case b.call.Kind == provider.Counted && b.meters.money:
 		if q.tokens == nil && prices.Own(t.Prefix, b.call.BodyModel) == nil {
 			return fmt.Errorf("the pool has a budget in money, and the proxy's prices lack the model %.128q", q.model)
 		}
@@ -105,7 +105,7 @@ func (b *Bill) Free(target int) bool {
 
 // Dearer reports whether a budget must reserve more for the call at one target than at another.
 func (b *Bill) Dearer(target, than int) bool {
-	return b.terms.Targets[target] != b.terms.Targets[than] && b.meters.counts(provider.MeterMoney) &&
+	return b.terms.Targets[target] != b.terms.Targets[than] && b.meters.money &&
 		b.most(target, b.call.Most) > b.most(than, b.call.Most)
 }
 
@@ -124,7 +124,7 @@ func (b *Bill) cost(target int, price Price, of func(Price) float64) (cost float
 	if price != nil {
 		return of(price)
 	}
-	if !b.meters.counts(provider.MeterMoney) {
+	if !b.meters.money {
 		return 0
 	}
 	if inBody := b.terms.Prices.Own(b.terms.Targets[target].Prefix, b.call.BodyModel); inBody != nil {

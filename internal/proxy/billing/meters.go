@@ -44,6 +44,8 @@ type Meters struct {
 
 	uses   map[string]meterUse
 	ledger []string
+	// money means that a bucket counts it.
+	money bool
 }
 
 // meterUse describes the buckets that count one meter.
@@ -78,17 +80,12 @@ func (m *Meters) add(b *admitv1.Bucket, refunds bool) {
 		use.poolRate = min(cmp.Or(use.poolRate, b.GetCapacity()), b.GetCapacity())
 	}
 	if use.reservesMost = refunds && use.rate == ""; b.GetCharge() != admitv1.Bucket_PERMIT {
-		m.uses[MeterOf(b)] = use
+		m.uses[MeterOf(b)], m.money = use, m.money || Quantity(MeterOf(b)) == provider.MeterMoney
 	}
 }
 
 // RateLimitOn returns a rate limit that has the meter, or "".
 func (m *Meters) RateLimitOn(meter string) string { return m.uses[meter].rate }
-
-// counts reports whether a bucket has a meter for the quantity.
-func (m *Meters) counts(quantity string) bool {
-	return m.uses[quantity] != meterUse{} || m.uses[quantity+BudgetSuffix] != meterUse{}
-}
 
 // Costs are amounts by meter, including NoMeter.
 type Costs map[string]int64

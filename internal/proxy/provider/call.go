@@ -102,10 +102,16 @@ var longTTL = regexp.MustCompile(`"ttl"\s*:\s*"\d+h"`)
 
 // inputUnit returns the dearest kind of input that a body asks for. A prompt's own quotes are escaped, so its text never matches.
 func inputUnit(body []byte) Unit {
-	has := func(key string) bool { return bytes.Contains(body, []byte(key)) }
-	switch caches := has(`"cache_control"`) || has(`"cachePoint"`) || has(`"prompt_cache_`); {
-	case has(`"input_audio"`):
-		return AudioInput
+	caches := false
+	for rest, found := body, true; found; { // one pass, since bytes.Contains is slow for a text that begins with a quote
+		_, rest, found = bytes.Cut(rest, []byte{'"'})
+		if _, audio := cutAny(rest, `input_audio"`); audio {
+			return AudioInput
+		}
+		_, marked := cutAny(rest, `cache_control"`, `cachePoint"`, `prompt_cache_`)
+		caches = caches || marked
+	}
+	switch {
 	case caches && longTTL.Match(body):
 		return CacheWriteLong
 	case caches:
