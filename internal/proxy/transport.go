@@ -52,9 +52,10 @@ func newTransport(target *url.URL, targetTimeout time.Duration) *transport {
 		ResponseHeaderTimeout:  targetTimeout,
 		MaxResponseHeaderBytes: maxHeaderBytes,
 	}}
-	// net/http's own HTTP/2 client never calls HTTP2Config.CountError. The error is for a transport that has HTTP/2 already.
-	h2, _ := http2.ConfigureTransports(t.Transport) //nolint:staticcheck // see above
-	h2.CountError = func(kind string) {             //nolint:staticcheck // see above
+	//lint:ignore SA1019 net/http's own HTTP/2 client never calls HTTP2Config.CountError, which is meant to replace this
+	h2, _ := http2.ConfigureTransports(t.Transport) // fails only for a transport that has HTTP/2 already
+	//lint:ignore SA1019 as above
+	h2.CountError = func(kind string) {
 		if kind == "recv_rststream_PROTOCOL_ERROR" {
 			t.protocolResets.Add(1)
 		}
