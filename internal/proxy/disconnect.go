@@ -28,12 +28,19 @@ const (
 // was lost. free means that the call has no price at its target.
 func (a *attempt) linger(running, cutOff context.Context, free bool) {
 	wait := func(d time.Duration, until <-chan struct{}) bool {
-		select {
-		case <-time.After(d):
-			return true
-		case <-until:
-		case <-running.Done():
-		case <-cutOff.Done():
+		// A frozen target's calls would keep the pool's slots from its other targets.
+		for end := time.Now().Add(d); !a.call.route.targets.Status(a.to.index).Frozen; {
+			select {
+			case <-time.After(min(time.Until(end), healthInterval)):
+				if time.Now().Before(end) {
+					continue
+				}
+				return true
+			case <-until:
+			case <-running.Done():
+			case <-cutOff.Done():
+			}
+			break
 		}
 		return false
 	}

@@ -204,3 +204,16 @@ func TestAReloadChangesRoutesAndCutsNoCall(t *testing.T) {
 	r.want(<-held, 200, "done")
 	r.want(r.monitoring("/metrics"), 200, `admit_proxy_responses_total{code="200",route="/#new"} 2`)
 }
+
+func TestCallsThatAFrozenTargetKeepsDoNotKeepTheirSlots(t *testing.T) {
+	t.Parallel()
+	ctx, leave := context.WithCancel(t.Context())
+	r := newRig(t, "max_active: 1", func(w http.ResponseWriter, req *http.Request) {
+		io.Copy(io.Discard, req.Body)
+		leave()
+		hangs(w, req)
+	})
+	r.startTargets("provider: openai\nmax_wait: 40s\nshutdown_timeout: 1s"+prices, "[{url: %s}, {url: %s, priority: 1}]", r.target.URL, r.serve(answersAs("fallback")).URL)
+	r.open(ctx, http.MethodPost, completions, chat, "X-Tenant: a")
+	r.want(r.post("b", completions, chat), 200, "fallback")
+}

@@ -29,6 +29,8 @@ type silence struct {
 	// probedAt is when the last probe ended, and responsive whether it was answered since the last failure.
 	probedAt   time.Time
 	responsive bool
+	// frozen means that the last probe was not answered, and no call since.
+	frozen bool
 }
 
 func (s *silence) silent() bool { return s.pause > 0 }
@@ -105,7 +107,8 @@ func (s *Set) Tick() (probe []int) {
 // Probed takes the result of a probe that was sent at a time, and reports whether the target is now silent.
 func (s *Set) Probed(target int, sentAt time.Time, answered bool) (fell bool) {
 	return s.change(target, func(s *silence, now time.Time) {
-		if s.probing, s.probedAt, s.responsive = false, now, answered && !now.Before(s.until); !answered && s.heard.Before(sentAt) {
+		s.probing, s.probedAt, s.responsive = false, now, answered && !now.Before(s.until)
+		if s.frozen = !answered && s.heard.Before(sentAt); s.frozen {
 			s.fail(now, longestBackoff)
 		}
 	})

@@ -107,8 +107,8 @@ func (s *Set) SetDown(target int, down bool) (changed bool) {
 // Status is a target's calls in flight, and its health.
 type Status struct {
 	Running int
-	// Down means that the last connection could not be made.
-	Down, Silent bool
+	// Down means that the last connection could not be made. A Silent target that is Frozen does not even answer probes.
+	Down, Silent, Frozen bool
 }
 
 // Status returns that of a target.
@@ -116,7 +116,7 @@ func (s *Set) Status(target int) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.all[target]
-	return Status{t.running, t.down.step > 0, t.silence.silent()}
+	return Status{t.running, t.down.step > 0, t.silence.silent(), t.silence.frozen}
 }
 
 // freeAt returns the first time at which some target is neither down nor held.
