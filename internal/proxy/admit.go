@@ -37,11 +37,24 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 	x.turn.awaitLines(ctx, first)
 	err := x.route.limiter.Do(ctx, x.work(), use)
 	if shed, ok := errors.AsType[*client.ShedError](err); ok && ctx.Err() == nil {
-		return x.turn.overBudget(ctx, shed)
+		return x.unlessFree(x.turn.overBudget(ctx, shed))
 	} else if err != nil {
 		return x.replan(err)
 	}
 	return nil
+}
+
+// unlessFree returns nil instead of the refusal for a spent budget, if the call can wait for a place at a free target.
+func (x *exchange) unlessFree(refused *refusal) *refusal {
+	for target := range x.route.upstreams {
+		if refused != nil && refused.quota && x.plan.bill.Dearer(x.turn.target, target) && x.plan.bill.Free(target) && x.search.OnlyFull(target) {
+			x.search.RuleOut(x.turn.target, x.route.MaxWait)
+			x.turn.end()
+			x.reserveFor(target)
+			return nil
+		}
+	}
+	return refused
 }
 
 func (x *exchange) work() client.Work {
@@ -51,7 +64,7 @@ func (x *exchange) work() client.Work {
 	if w.Cost = cost; len(meters) > 0 {
 		w.Costs = (*client.Amounts)(&meters)
 	}
-	if w.RateOnly = x.keys == nil && x.route.usesShares(x.plan.limits, &x.api); x.handler.cfg.Embedded && !w.RateOnly {
+	if w.RateOnly = x.keys == nil && (x.readsStored() || x.route.usesShares(x.plan.limits, &x.api)); x.handler.cfg.Embedded && !w.RateOnly {
 		w.WorkerID = embeddedWorker
 	}
 	return w
@@ -60,7 +73,7 @@ func (x *exchange) work() client.Work {
 // awaitBackoff waits without a permit while a refusal holds the call back.
 func (x *exchange) awaitBackoff(ctx context.Context) *refusal {
 	for held := x.search.HeldFor(); held > 0; held = x.search.HeldFor() {
-		if held >= x.waitLeft() {
+		if held >= x.waitLeft() || x.seeksFurther() {
 			return heldBack(held)
 		}
 		x.turn.end()

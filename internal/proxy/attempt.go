@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -26,6 +25,7 @@ type attempt struct {
 	inputKnown chan struct{}
 	// judged means that the target's health knows whether it has answered.
 	judged atomic.Bool
+	left   bool
 
 	outcome outcome
 	// callerHadLeft is set with err, before the reply ends the request.
@@ -163,14 +163,12 @@ func (a *attempt) finish() (changed bool) {
 	return a.outcome != served
 }
 
-// report returns what a response has cost. For a call that goes on in the background, it waits until that is known.
-func (a *attempt) report() (_ provider.Report, billed bool) {
-	usage, cutShort := a.body.usage, a.body.abandoned()
-	if id := usage.Pending(); id != "" {
-		result := a.awaitResult(a.running, id)
-		usage, cutShort = cmp.Or(result, usage), result == nil
+// leaveTarget gives up the attempt's place among its target's max_calls. It may be called again.
+func (a *attempt) leaveTarget() {
+	if !a.left {
+		a.left = true
+		a.call.route.targets.Done(a.to.index)
 	}
-	return usage.Report(cutShort, a.unseenOutput())
 }
 
 func (a *attempt) close() {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"path"
+	"sync"
 	"time"
 
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -19,25 +21,70 @@ const (
 	slowestPoll = 8 * time.Second
 )
 
+// report returns what a response has cost. For a call that goes on in the background, it waits until that is known.
+func (x *exchange) report(a *attempt) (_ provider.Report, billed bool) {
+	id := a.body.usage.Pending()
+	if id == "" {
+		return a.body.usage.Report(a.body.abandoned(), a.unseenOutput())
+	}
+	a.leaveTarget() // its caller must get there to read or cancel it
+	switch result, deleted := x.awaitResult(a, id); {
+	case result != nil:
+		return result.Report(false, 0)
+	case deleted: // a lower guess would make deleting a way around budgets
+		return a.body.usage.Report(true, x.api.Most.AllOutput())
+	}
+	return a.body.usage.Report(true, a.unseenOutput())
+}
+
+// followed has a channel for the ID of each object that is being polled. It takes a channel to close after one more poll.
+type followed struct{ sync.Map }
+
+// beforeDelete lets the call that made an object read its usage while that exists.
+func (f *followed) beforeDelete(c *call) {
+	if c.in.Method != http.MethodDelete {
+		return
+	}
+	if asks, found := f.Load(path.Base(c.url.Path)); found {
+		polled, late := make(chan struct{}), time.After(slowestPoll)
+		select {
+		case asks.(chan chan struct{}) <- polled:
+		case <-late:
+			return
+		}
+		select {
+		case <-polled:
+		case <-late:
+		}
+	}
+}
+
 // awaitResult polls a stored object until its work has ended, and returns the response that says so. It returns nil if
-// ctx ends first, or if the target does not show the object.
-func (a *attempt) awaitResult(ctx context.Context, id string) *provider.UsageReader {
-	get := a.sent.Clone(ctx)
+// the attempt is cancelled first, or if the object is gone.
+func (x *exchange) awaitResult(a *attempt, id string) (_ *provider.UsageReader, deleted bool) {
+	asks := make(chan chan struct{}, 1)
+	x.handler.followed.Store(id, asks)
+	defer x.handler.followed.Delete(id)
+	get := a.sent.Clone(a.running)
 	get.Method, get.URL.Path, get.URL.RawPath = http.MethodGet, get.URL.JoinPath(id).Path, ""
 	query := get.URL.Query()
 	query.Del("alt") // which asks Gemini for a stream
 	get.URL.RawQuery = query.Encode()
 	for pause := firstPoll; ; pause = min(2*pause, slowestPoll) {
+		polled := make(chan struct{})
 		select {
-		case <-ctx.Done():
-			return nil
+		case <-a.running.Done():
+			return nil, false
+		case polled = <-asks:
 		case <-time.After(pause):
 		}
-		switch result, status := a.poll(ctx, get); {
-		case status == http.StatusOK && result.Pending() == "":
-			return result
-		case status > http.StatusOK && status < http.StatusInternalServerError && status != http.StatusTooManyRequests:
-			return nil
+		next := get.Clone(a.running)
+		a.to.authorize(next, x.route.provider, x.handler.credentials.Load()) // the key may have been rotated
+		result, status := a.poll(a.running, next)
+		if close(polled); status == http.StatusOK && result.Pending() == "" {
+			return result, false
+		} else if status == http.StatusNotFound {
+			return nil, true
 		}
 	}
 }

@@ -31,7 +31,9 @@ type call struct {
 	listsModels bool
 	// impatient means that it does not wait for a permit or a target.
 	impatient bool
-	affinity  targets.Affinity
+	// stores means that it is for the objects that an account keeps.
+	stores   bool
+	affinity targets.Affinity
 	// A request for a stored object tries several routes. routesLeft means that this is not the last, and skippedRoute
 	// is set at the last if an earlier one was down.
 	routesLeft, skippedRoute bool
@@ -43,6 +45,12 @@ func (c *call) callerLeft() bool { return c.in.Context().Err() != nil }
 func (c *call) abandonedBefore(refused *refusal) bool {
 	return c.callerLeft() && refused.status != http.StatusRequestTimeout
 }
+
+// readsStored is also true of a call that cancels or deletes an object. It takes no slot, which that object's own call may have.
+func (c *call) readsStored() bool { return c.stores && !c.api.Generates() }
+
+// seeksFurther reports whether any failure on this route passes the call on to the next.
+func (c *call) seeksFurther() bool { return c.routesLeft && c.readsStored() }
 
 func (c *call) waitLeft() time.Duration {
 	if c.impatient {
@@ -101,7 +109,7 @@ func (c *call) routesFor(req *provider.Request) ([]*route, *refusal) {
 
 func (c *call) affinityOf(req *provider.Request) targets.Affinity {
 	if len(c.route.upstreams) > 1 && c.api.Kind != provider.Plain {
-		if req.Stores() {
+		if c.stores {
 			return targets.Storage(c.caller.tenant)
 		} else if key := req.Conversation(&c.api, c.in.Header); key != "" {
 			return targets.Conversation(c.caller.tenant, key)
@@ -128,6 +136,7 @@ func (c *call) read(req *provider.Request) (*plan, *refusal) {
 	} else if c.keys, refused = c.keysOf(req, p); refused != nil {
 		return nil, refused
 	}
+	c.stores = c.api.Kind == provider.Uncounted && req.Stores()
 	c.affinity = c.affinityOf(req)
 	return c.planUnder(p)
 }

@@ -40,7 +40,7 @@ func (x *exchange) chargeUnknown(p *client.Permit, a *attempt) {
 }
 
 func (x *exchange) chargeResponse(p *client.Permit, a *attempt) {
-	report, billed := a.report()
+	report, billed := x.report(a)
 	if !billed || a.body.broken() && !x.api.Generates() {
 		x.waive(p)
 		return

@@ -49,7 +49,7 @@ func TestABackgroundCallCostsWhatItsResultReports(t *testing.T) {
 
 func TestABackgroundCallWithoutAResultIsEstimated(t *testing.T) {
 	t.Parallel()
-	for name, poll := range map[string]http.HandlerFunc{"hidden": http.NotFound, "cut by a stop": hangs} {
+	for want, poll := range map[int64]http.HandlerFunc{900000: http.NotFound, 1024: hangs} {
 		r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
 			if req.Method == http.MethodGet {
 				poll(w, req)
@@ -58,9 +58,10 @@ func TestABackgroundCallWithoutAResultIsEstimated(t *testing.T) {
 			io.WriteString(w, `{"id": "r1", "status": "queued"}`)
 		}).start("provider: openai\nshutdown_timeout: 1s" + prices)
 		r.want(r.post("a", "/v1/responses", `{"model": "big", "background": true, "max_output_tokens": 900000}`), http.StatusOK, "queued")
+		r.eventually("it is polled", func() bool { return r.calls.Load() > 1 })
 		r.stop()
-		if row := r.ledger(); row.GetMeters()["output"] != 1024 || row.GetEstimatedMeters()["output"] != 1024 {
-			t.Errorf("%s: the ledger has %v", name, row)
+		if row := r.ledger(); row.GetMeters()["output"] != want || row.GetEstimatedMeters()["output"] != want {
+			t.Errorf("the ledger has %v, want %d", row, want)
 		}
 	}
 }
@@ -102,6 +103,36 @@ func TestAFallbackWithoutAPriceIsChargedAsTheModelThatItServed(t *testing.T) {
 		r.await(0, 0)
 	}
 	if row := r.ledger(); row.GetMoney() != "1.20" || row.GetEstimatedCost() != 0 {
+		t.Errorf("the ledger has %v", row)
+	}
+}
+
+// It has the only slot and the only place at its target. The provider's key changes while it runs.
+func TestABackgroundCallCanBeCancelledAndDeleted(t *testing.T) {
+	t.Parallel()
+	var state atomic.Value
+	state.Store("in_progress")
+	r := newRig(t, "usage: {}, max_active: 1", func(w http.ResponseWriter, req *http.Request) {
+		switch {
+		case req.URL.Path != "/v1/responses" && req.Header.Get("Authorization") != "Bearer second":
+			w.WriteHeader(http.StatusUnauthorized)
+		case req.Method == http.MethodDelete, state.Load() == "deleted":
+			state.Store("deleted")
+			http.NotFound(w, req)
+		case strings.HasSuffix(req.URL.Path, "/cancel"):
+			state.Store("cancelled")
+		default:
+			fmt.Fprintf(w, `{"id": "r1", "status": %q, "usage": {"output_tokens": 7}}`, state.Load())
+		}
+	})
+	r.startTargets("provider: openai\nmax_wait: 20s\nprovider_key_file: "+r.file("key", "first"), "[{url: %s, max_calls: 1}]", r.target.URL)
+	r.want(r.post("a", "/v1/responses", `{"model": "big", "background": true}`), http.StatusOK, "in_progress")
+	r.eventually("it is polled", func() bool { return r.calls.Load() > 2 })
+	r.file("key", "second")
+	r.proxy.Reload()
+	r.want(r.post("a", "/v1/responses/r1/cancel", ""), http.StatusOK, "")
+	r.do(http.MethodDelete, "/v1/responses/r1", "", "X-Tenant: a")
+	if row := r.ledger(); row.GetMeters()["output"] != 7 || row.GetEstimatedCost() != 0 {
 		t.Errorf("the ledger has %v", row)
 	}
 }

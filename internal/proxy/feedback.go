@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,7 +39,8 @@ func (x *exchange) learnOfResponse(p *client.Permit, a *attempt) {
 	if x.ownsBucket(); len(x.route.upstreams) == 1 { // otherwise the headers describe a part of the pool's limit
 		x.observe(p, a.resp.Header)
 	}
-	if a.body.usage.Verdict() == provider.Unusable && x.route.unusable.due() {
+	unusable := a.body.usage.Verdict() == provider.Unusable || a.outcome == rejected && rejects(a.resp.StatusCode, provider.Uncounted)
+	if x.metUnusable = x.metUnusable || unusable; unusable && x.route.unusable.due() {
 		x.route.log.Warn("the target's account has no money left, or its key is not valid", "target", a.to.index, "status", a.resp.StatusCode)
 	}
 	switch bit := uint64(1) << a.to.index; {
@@ -63,7 +65,7 @@ func (x *exchange) blame(p *client.Permit, a *attempt) (pause time.Duration) {
 	case b&backOff != 0:
 		return x.backOff(p, a)
 	case b&markDown != 0 && x.probesTargets():
-		if x.route.targets.SetDown(target, true); x.plan.limits.pausable && len(*x.route.pool.routes.Load()) == 1 {
+		if x.route.targets.SetDown(target, true); x.plan.limits.pausable && slices.Equal(*x.route.pool.routes.Load(), []*route{x.route}) {
 			return x.route.targets.DownFor()
 		}
 	}
@@ -80,7 +82,8 @@ func (x *exchange) backOff(p *client.Permit, a *attempt) (pause time.Duration) {
 		x.search.Delay(a.to.index)
 		return 0
 	}
-	canPause := (x.api.Kind == provider.Plain && l.pausable || x.ownsBucket()) && p.State == admitv1.PermitState_PERMIT_STATE_LIVE
+	canPause := (x.api.Kind == provider.Plain && l.pausable || x.ownsBucket()) && p.State == admitv1.PermitState_PERMIT_STATE_LIVE &&
+		slices.Contains(*x.route.pool.routes.Load(), x.route) // a reload may have replaced its targets
 	return x.search.Refused(a.to.index, a.refusal, canPause, x.plan.policy.maxPause)
 }
 

@@ -26,6 +26,7 @@ type handler struct {
 	// unrouted counts the requests that have no route.
 	unrouted routeMetrics
 	recorder recorder
+	followed followed
 
 	requests, waiting, buffered *fairlimit.Limit
 	// draining ends when the proxy begins to stop, and cutOff when its responses have had their time.
@@ -102,6 +103,7 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 	if refused != nil {
 		return refused
 	}
+	h.followed.beforeDelete(c)
 	skipped := false
 	for i, r := range routes {
 		last := i == len(routes)-1

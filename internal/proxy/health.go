@@ -18,16 +18,20 @@ const (
 	probeTimeout   = 3 * time.Second
 )
 
+// heard is for the start of a response's content. A server whose engine hangs still rejects bad requests and lists its
+// models, so only work counts as an answer.
 func (a *attempt) heard() {
-	a.judged.Store(true)
-	if r := a.call.route; r.targets.Heard(a.to.index) {
+	r, worked := a.call.route, !a.body.usage.Failed() && (a.call.api.Kind == provider.Plain || a.call.api.Kind == provider.Counted)
+	if a.judged.Store(true); !worked {
+		r.targets.Unanswered(a.to.index, a.sentAt, 0)
+	} else if r.targets.Heard(a.to.index, a.sentAt) {
 		r.log.Info("the target answers again", "target", a.to.index)
 	}
 }
 
 // giveUp is for an attempt that has ended, or whose caller has left. Any goroutine may call it.
 func (a *attempt) giveUp() {
-	if r := a.call.route; !a.judged.Swap(true) && r.targets.Unanswered(a.to.index, a.sentAt) {
+	if r := a.call.route; !a.judged.Swap(true) && r.targets.Unanswered(a.to.index, a.sentAt, time.Since(a.sentAt)) {
 		r.warnOfSilence(a.to.index, "calls")
 	}
 }

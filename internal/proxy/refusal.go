@@ -93,7 +93,7 @@ func targetsFull() *refusal {
 }
 
 func holderDown() *refusal {
-	return refuse(http.StatusServiceUnavailable, "TARGET_DOWN", "the request names an object that only a target which is down may have").shortly()
+	return refuse(http.StatusServiceUnavailable, "TARGET_DOWN", "the request names an object that only a target which is down, full or unusable may have").shortly()
 }
 
 // notOnThisRoute never reaches a caller.

@@ -217,3 +217,47 @@ func TestCallsThatAFrozenTargetKeepsDoNotKeepTheirSlots(t *testing.T) {
 	r.open(ctx, http.MethodPost, completions, chat, "X-Tenant: a")
 	r.want(r.post("b", completions, chat), 200, "fallback")
 }
+
+func TestABrokenRouteHidesNoOthersObjects(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{401, 429, 500} {
+		r := newRig(t, "", reply(status, "application/json", "{}"))
+		r.startWith(fmt.Sprintf("tenant_header: X-Tenant\nroutes:\n- {pool: p, provider: openai, models: [a], target: %s}\n- {pool: p, provider: openai, models: [b], target: %s}",
+			r.target.URL, r.serve(account("b")).URL))
+		r.want(r.do(http.MethodGet, "/v1/files/of-b", "", "X-Tenant: a"), 200, "of-b")
+		r.want(r.do(http.MethodGet, "/v1/files/of-a", "", "X-Tenant: a"), 503, "may have")
+	}
+}
+
+func TestASpentTenantWaitsForAFreeTargetThatIsFull(t *testing.T) {
+	t.Parallel()
+	slow, gate, _ := gated()
+	r := newRig(t, oneDollar, slow)
+	r.startTargets("provider: openai\nprices: {own: {input: 0, output: 0}, paid: {input: 0, output: 10}}",
+		"[{url: %s, target_model: own, max_calls: 1}, {url: %s, target_model: paid, priority: 1}]", r.target.URL, r.serve(generating(150000)).URL)
+	held := r.later("b", "/slow")
+	r.awaitCall()
+	r.want(r.post("a", completions, chat), 200, "usage")
+	r.await(1, 0)
+	waiting := make(chan response, 1)
+	go func() { waiting <- r.post("a", completions, chat) }()
+	r.await(2, 0)
+	close(gate)
+	r.want(<-waiting, 200, "done")
+	r.want(<-held, 200, "done")
+}
+
+func TestCallsOfAReplacedRoutePauseNothing(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, wideRate, ok)
+	r.startTargets("max_wait: 5s", "[{url: %s}, {url: %[1]s}]", r.target.URL)
+	r.target.Close()
+	old := r.later("a", "/")
+	r.eventually("the pool is paused", func() bool { return r.bucket().GetPaused() })
+	if err := r.proxy.SetRoutes(t.Context(), r.config("tenant_header: X-Tenant\npool: p\ntarget: "+r.serve(ok).URL).Routes); err != nil {
+		t.Fatal(err)
+	}
+	if r.want(<-old, 503, ""); r.bucket().GetPaused() {
+		t.Error("the pool is still paused")
+	}
+}

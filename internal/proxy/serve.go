@@ -26,6 +26,8 @@ type exchange struct {
 	unedited   uint64
 	lateGrants int
 	record     record
+	// metUnusable means that an account could not say whether it has what the call names.
+	metUnusable bool
 	// passedOn means that the next route gets the call, and this one does not answer it.
 	passedOn bool
 
@@ -58,7 +60,7 @@ func (h *handler) newExchange(w http.ResponseWriter, c *call, p *plan, body []by
 
 func (x *exchange) follow(p *plan) {
 	x.turn.end()
-	x.plan, x.search.Scope = p, p.scope
+	x.plan, x.search.Scope, x.search.Lane = p, p.scope, p.limits.lane
 	x.search.Restart()
 	x.reserveFor(x.search.Likely())
 }
@@ -106,7 +108,7 @@ func (x *exchange) reply(r reply) step {
 // fail answers with an error of the proxy's own.
 func (x *exchange) fail(err error) step {
 	refused := x.route.refusalOf(err)
-	x.passedOn = x.routesLeft && (refused == notOnThisRoute || refused.reason == "TARGET_DOWN")
+	x.passedOn = x.seeksFurther() && !x.callerLeft() || x.routesLeft && (refused == notOnThisRoute || refused.reason == "TARGET_DOWN")
 	x.record.refused(x.call, refused)
 	return x.reply(reply{refused: refused})
 }
@@ -201,17 +203,15 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 		cancel()
 	})
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
-	done := func() { x.route.targets.Done(target) }
 	if rules[a.outcome].next&move != 0 { // it must not keep its place here while it waits for one elsewhere
-		done()
-		done = func() {}
+		a.leaveTarget()
 	}
 	return a, func() {
 		cancel()
 		a.close()
 		stopWatching()
 		a.giveUp()
-		done()
+		a.leaveTarget()
 		x.record.attempted(a)
 	}
 }
@@ -231,10 +231,12 @@ func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (
 		then = askAgain
 	case a.outcome == unreachable && (x.probesTargets() || x.routesLeft):
 		then = x.fail(targetsDown(x.route.targets.DownFor()))
-	case a.outcome == missing && (!x.search.Exhausted() || x.skippedRoute):
+	case a.outcome == missing && (!x.search.Exhausted() || x.skippedRoute || x.metUnusable):
 		then = x.fail(holderDown())
 	case a.outcome == missing && x.routesLeft:
 		then = x.fail(notOnThisRoute)
+	case a.outcome != served && x.seeksFurther():
+		then = x.fail(holderDown())
 	case a.err != nil:
 		then = x.fail(a.err)
 	default:
@@ -253,7 +255,7 @@ func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (
 func (x *exchange) canWait(a *attempt) bool {
 	switch a.outcome {
 	case limited:
-		return (a.resp.StatusCode == http.StatusTooManyRequests || x.api.Kind == provider.Counted) && x.search.HeldFor() < x.waitLeft()
+		return (a.resp.StatusCode == http.StatusTooManyRequests || x.api.Kind == provider.Counted) && x.search.HeldFor() < x.waitLeft() && !x.seeksFurther()
 	case rejected, missing: // another target may only be busy
 		return x.search.FreeWithin(x.waitLeft())
 	case unreachable:

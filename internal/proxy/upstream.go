@@ -48,7 +48,7 @@ func newUpstreams(r *Route, replaced *route) (all []*upstream, specs []targets.S
 		} else {
 			u.link = &link{transport: newTransport(u.url, r.TargetTimeout)}
 		}
-		spec := targets.Spec{ID: u.id, Priority: t.Priority, MaxCalls: t.MaxCalls, Slack: serverSlack}
+		spec := targets.Spec{ID: u.id, Server: t.URL, Priority: t.Priority, MaxCalls: t.MaxCalls, Slack: serverSlack}
 		if t.ProviderKeyFile != "" {
 			spec.Slack = accountSlack
 		}

@@ -50,7 +50,7 @@ var openAIAPI = api{
 		"usage.prompt_tokens_details.cache_creation_token_details.ephemeral_1h_input_tokens": fieldLongInWritten,
 	},
 	text:   []string{".choices.delta.*", ".choices.text", ".delta*"},
-	begins: []string{"item.type"},
+	begins: []string{"item.type", "output.type", "choices.delta.audio.data"},
 	errors: map[string]Verdict{
 		"rate_limit_exceeded": Busy, "too_many_requests": Busy, "server_is_overloaded": Busy, "slow_down": Busy, "429": Busy, "503": Busy, "529": Busy,
 		"unavailable_error": Busy, // llama.cpp

@@ -123,9 +123,13 @@ func (r *UsageReader) Failed() bool {
 // Stream reports whether the response has events.
 func (r *UsageReader) Stream() bool { return r.stream }
 
-// Begun reports whether what has been read shows work: the start of a stream's output, or else any usage.
+// Begun reports whether what has been read shows work: output, or usage beyond what a stream begins with.
 func (r *UsageReader) Begun() bool {
-	return r.response.begun || r.response.textBytes > 0 && r.stream || !r.stream && r.response.reports > 0
+	seen := &r.response
+	if r.stream {
+		return seen.begun || seen.textBytes > 0 || seen.final
+	}
+	return seen.begun || seen.reports > 0
 }
 
 // Accepted reports whether the provider has begun the work. A stream shows that by its output.

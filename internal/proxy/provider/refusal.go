@@ -23,8 +23,10 @@ func (f *failure) addCode(code string) { f.verdict = max(f.verdict, known.errors
 var tryAgainIn = regexp.MustCompile(`try again in ((?:[\d.]+(?:ms|s|m|h))+)`)
 
 func (f *failure) addMessage(text []byte) {
+	// Anthropic's complaint of an unknown field begins with that, and so with the caller's text.
+	quotes := len(text) >= maxValueBytes || bytes.Contains(text, []byte(": Extra inputs"))
 	for start, verdict := range known.messages {
-		if _, found := cutAny(text, start); found {
+		if _, found := cutAny(text, start); found && !quotes {
 			f.verdict = max(f.verdict, verdict)
 		}
 	}

@@ -27,7 +27,7 @@ type response struct {
 	hasOutput, final bool
 	// textBytes is the size of the text that a stream has generated.
 	textBytes int64
-	// begun means that a stream has announced its first output.
+	// begun means that it has announced its first output.
 	begun bool
 	// errors counts the events with an error.
 	errors  int
@@ -147,7 +147,7 @@ func (r *response) value(path, start []byte, size int64) {
 			if field, counted := known.usage[string(path)]; counted {
 				e.items[field]++
 			}
-			r.begun = r.begun || r.stream && slices.Contains(known.begins, string(path))
+			r.begun = r.begun || slices.Contains(known.begins, string(path))
 		} else if size > 0 && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
 			r.textBytes += size
 			e.textPath, e.text = append(e.textPath[:0], path...), append(e.text[:0], start...)

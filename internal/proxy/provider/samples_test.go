@@ -28,7 +28,7 @@ type sample struct {
 
 	// Call is checked if the sample has a path.
 	Call sampleCall
-	// Text is in bytes. Error is "busy" if waiting ends it, and otherwise its verdict or "final". Begun is for a stream without text.
+	// Text is in bytes. Error is "busy" if waiting ends it, and otherwise its verdict or "final". Begun is for a failed stream without text.
 	Begun       bool
 	Text        int64
 	Usage       map[string]int64
@@ -101,7 +101,7 @@ func (s *sample) check(cut func(body string) io.Reader) error {
 	} else if r.Failed() {
 		failure = [...]string{"final", "final", "too large", "missing", "unusable"}[r.Verdict()]
 	}
-	if r.response.textBytes == 0 && r.Stream() && r.Begun() != s.Begun {
+	if r.response.textBytes == 0 && r.Stream() && r.Failed() && r.Begun() != s.Begun {
 		return fmt.Errorf("begun is %t", r.Begun())
 	}
 	const format = "usage %v, text %d, estimated %t, tier %q, error %q, billed %t"

@@ -19,6 +19,8 @@ type Search struct {
 	// Scope is that of the provider's limit on the call.
 	Scope    Scope
 	Affinity Affinity
+	// Lane 0 is the most urgent.
+	Lane int
 
 	set    *Set
 	tenant string
@@ -105,6 +107,14 @@ func (s *Search) FreeWithin(d time.Duration) bool {
 	s.set.mu.Lock()
 	defer s.set.mu.Unlock()
 	return slices.ContainsFunc(s.set.all, func(t *target) bool { return t.down.step == 0 && max(s.heldAt(t, now).Sub(now), 0) < d })
+}
+
+// OnlyFull reports whether nothing but its MaxCalls keeps a target from the call.
+func (s *Search) OnlyFull(target int) bool {
+	now, t := time.Now(), s.set.all[target]
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	return t.MaxCalls > 0 && t.down.step == 0 && !now.Before(s.heldAt(t, now))
 }
 
 // Exhausted reports whether every target has been ruled out.

@@ -8,7 +8,8 @@ import "time"
 const (
 	// probeAfter is how long calls go without any answer before their target is probed.
 	probeAfter = 5 * time.Second
-	// A target is silent after giveUpsForSilence calls were each given up after at least shortestGiveUp, with no answer since the first was sent.
+	// A target is silent after giveUpsForSilence calls were each given up with no answer since the first was sent, and
+	// later than both shortestGiveUp and its recent answers.
 	giveUpsForSilence = 2
 	shortestGiveUp    = time.Second
 	// longestSilentPause bounds the pause between two trials, each of which may fail a call.
@@ -19,6 +20,8 @@ type silence struct {
 	// heard is when a call was last answered, and waitingSince when the first one after that was sent.
 	heard, waitingSince time.Time
 	giveUps             int
+	// slowest is the longest that a recent answer took.
+	slowest time.Duration
 	// pause is 0 unless the target is silent. It is then left alone until a time.
 	pause time.Duration
 	until time.Time
@@ -73,17 +76,24 @@ func (s *Set) change(target int, f func(*silence, time.Time)) (changed bool) {
 }
 
 // Heard is for a call that a target has answered. It reports whether that ends its silence.
-func (s *Set) Heard(target int) (back bool) {
-	return s.change(target, func(s *silence, now time.Time) { *s = silence{heard: now, probing: s.probing} })
+func (s *Set) Heard(target int, sentAt time.Time) (back bool) {
+	return s.change(target, func(s *silence, now time.Time) {
+		*s = silence{heard: now, probing: s.probing, slowest: max(now.Sub(sentAt), s.slowest-s.slowest/16)}
+	})
 }
 
-// Unanswered is for a call that has ended, or whose caller has left, without an answer. It reports whether the target is now silent.
-func (s *Set) Unanswered(target int, sentAt time.Time) (fell bool) {
+// Unanswered is for a call that has ended without an answer, or whose caller has left. waited is 0 if its end says nothing
+// of silence, as an error does. It reports whether the target is now silent.
+func (s *Set) Unanswered(target int, sentAt time.Time, waited time.Duration) (fell bool) {
 	return s.change(target, func(s *silence, now time.Time) {
-		switch {
-		case !s.trialSince.IsZero() && !sentAt.Before(s.trialSince):
+		switch trial := !s.trialSince.IsZero() && !sentAt.Before(s.trialSince); {
+		case waited < max(shortestGiveUp, s.slowest):
+			if trial {
+				s.trialSince = time.Time{}
+			}
+		case trial:
 			s.fail(now, longestSilentPause)
-		case !s.silent() && s.heard.Before(sentAt) && now.Sub(sentAt) >= shortestGiveUp:
+		case !s.silent() && s.heard.Before(sentAt):
 			if s.giveUps++; s.giveUps == giveUpsForSilence {
 				s.fail(now, longestSilentPause)
 			}

@@ -13,6 +13,8 @@ import (
 type Spec struct {
 	// ID is unique in a set, and the same at every proxy.
 	ID string
+	// Server is its address. A target whose ID changes keeps its calls in flight if this stays.
+	Server string
 	// Priority 0 is the highest. MaxCalls is 0 for no limit.
 	Priority, MaxCalls int
 	// Slack is how many more calls than twice its least busy peer's it must have before conversations leave it.
@@ -29,7 +31,7 @@ type Set struct {
 type shared struct {
 	mu    sync.Mutex
 	turns int
-	// waiters wait for a target that has all of its MaxCalls, the oldest first.
+	// waiters wait for a target that has all of its MaxCalls, the next first.
 	waiters []*waiter
 }
 
@@ -38,14 +40,17 @@ type target struct {
 	index int
 	hash  uint64
 	*state
+	*load
 }
+
+// load is guarded by shared.mu.
+type load struct{ running int }
 
 type state struct {
 	// refusals hold calls back. failures only make them prefer another target.
 	refusals, failures *backoffs
 
 	// shared.mu guards the rest.
-	running int
 	// turn orders targets by when they were last picked.
 	turn int
 	// down is zero unless the last connection could not be made.
@@ -59,10 +64,16 @@ func NewSet(specs []Spec, replaced *Set) *Set {
 		replaced = &Set{shared: new(shared)}
 	}
 	s := &Set{shared: replaced.shared}
+	gone := slices.DeleteFunc(slices.Clone(replaced.all), func(old *target) bool {
+		return slices.ContainsFunc(specs, func(spec Spec) bool { return spec.ID == old.ID })
+	})
 	for i, spec := range specs {
-		t := &target{Spec: spec, index: i, hash: hash(spec.ID), state: &state{refusals: newBackoffs(), failures: newBackoffs()}}
+		t := &target{Spec: spec, index: i, hash: hash(spec.ID), state: &state{refusals: newBackoffs(), failures: newBackoffs()}, load: new(load)}
 		if same := slices.IndexFunc(replaced.all, func(old *target) bool { return old.ID == spec.ID }); same >= 0 {
-			t.state = replaced.all[same].state
+			t.state, t.load = replaced.all[same].state, replaced.all[same].load
+		} else if same := slices.IndexFunc(gone, func(old *target) bool { return old.Server == spec.Server }); same >= 0 {
+			t.load = gone[same].load
+			gone = slices.Delete(gone, same, same+1)
 		}
 		s.all = append(s.all, t)
 	}

@@ -3,6 +3,7 @@ package targets
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -105,7 +106,7 @@ func TestAFrozenTargetFailsFewCalls(t *testing.T) {
 			for ; ; time.Sleep(time.Second) {
 				now := time.Now()
 				for len(hanging) > 0 && now.Sub(hanging[0]) >= 10*time.Second {
-					s.Unanswered(0, hanging[0])
+					s.Unanswered(0, hanging[0], 10*time.Second)
 					s.Done(0)
 					hanging = hanging[1:]
 				}
@@ -117,7 +118,7 @@ func TestAFrozenTargetFailsFewCalls(t *testing.T) {
 					failed, hanging = failed+1, append(hanging, now)
 					continue
 				}
-				s.Heard(target)
+				s.Heard(target, now)
 				if s.Done(target); target == 0 || now.Sub(thaws) > time.Hour {
 					break
 				}
@@ -134,12 +135,12 @@ func TestImpatientCallersDoNotSilenceATargetThatAnswersOthers(t *testing.T) {
 		s := NewSet(peers("a", "b"), nil)
 		for range 10 {
 			sentAt := time.Now()
-			time.Sleep(2 * time.Second)
-			s.Heard(0)
+			time.Sleep(4 * time.Second)
+			s.Heard(0, sentAt)
 			for range 5 {
-				s.Unanswered(0, sentAt)
-				time.Sleep(time.Millisecond)
-				s.Unanswered(0, time.Now())
+				s.Unanswered(0, sentAt.Add(-time.Minute), time.Minute) // others were answered meanwhile
+				time.Sleep(3 * time.Second)
+				s.Unanswered(0, time.Now().Add(-2*time.Second), 2*time.Second) // no call is that fast
 			}
 			if s.Status(0).Silent {
 				t.Fatal("it is silent")
@@ -161,4 +162,38 @@ func TestASilentTargetIsTheLastResort(t *testing.T) {
 			t.Error("it gets no call although no other target can serve it")
 		}
 	})
+}
+
+func TestWaitersGoByLaneAndTakeTurnsByTenant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSet([]Spec{{ID: "a", MaxCalls: 1}}, nil)
+		next(t, s, Affinity{})
+		served, order := make(chan string), ""
+		for _, tenant := range strings.Split("aaaabbU", "") {
+			go func() {
+				search := s.Search(tenant, Scope{})
+				search.Lane = rank(tenant != "U")
+				search.Next(t.Context(), time.Minute, anyTarget)
+				served <- tenant
+			}()
+			synctest.Wait()
+		}
+		for range 7 {
+			s.Done(0)
+			order += <-served
+		}
+		if order != "Uababaa" {
+			t.Errorf("got %s", order)
+		}
+	})
+}
+
+func TestAServerKeepsItsCallsUnderAnotherModelOrKey(t *testing.T) {
+	old := NewSet([]Spec{{ID: "a", Server: "s", MaxCalls: 1}}, nil)
+	next(t, old, Affinity{})
+	s := NewSet([]Spec{{ID: "b", Server: "s", MaxCalls: 1}}, old)
+	full := next(t, s, Affinity{})
+	if old.Done(0); full != None || next(t, s, Affinity{}) != 0 {
+		t.Errorf("while it was full, a call got %d", full)
+	}
 }

@@ -11,12 +11,34 @@ type waiter struct {
 	search *Search
 	fits   func(int) bool
 	chosen chan Choice
+	// round makes tenants take turns: each has one waiter in a round.
+	round int
+}
+
+// enqueue orders waiters by lane, and then by round. The pool has admitted them all, so its own order no longer holds.
+func (s *shared) enqueue(w *waiter) {
+	inLane := func(other *waiter) bool { return other.search.Lane == w.search.Lane }
+	if first := slices.IndexFunc(s.waiters, inLane); first >= 0 {
+		w.round = s.waiters[first].round
+	}
+	for _, other := range s.waiters {
+		if inLane(other) && other.search.tenant == w.search.tenant {
+			w.round = other.round + 1
+		}
+	}
+	at := slices.IndexFunc(s.waiters, func(other *waiter) bool {
+		return other.search.Lane > w.search.Lane || inLane(other) && other.round > w.round
+	})
+	if at < 0 {
+		at = len(s.waiters)
+	}
+	s.waiters = slices.Insert(s.waiters, at, w)
 }
 
 // await is called with the lock, and releases it.
 func (s *Search) await(ctx context.Context, wait time.Duration, fits func(int) bool) Choice {
-	w := &waiter{s, fits, make(chan Choice, 1)}
-	s.set.waiters = append(s.set.waiters, w)
+	w := &waiter{search: s, fits: fits, chosen: make(chan Choice, 1)}
+	s.set.enqueue(w)
 	s.set.mu.Unlock()
 	select {
 	case c := <-w.chosen:

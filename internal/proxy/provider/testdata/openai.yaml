@@ -79,7 +79,6 @@
   - >-
     {"type":"response.completed","response":{"output":[{"type":"web_search_call","action":{"type":"search"}},{"action":{"type":"search"},"type":"web_search_call"},
     {"type":"message"}],"usage":{"input_tokens":1,"output_tokens":3,"output_tokens_details":{"reasoning_tokens":2}}}}
-  begun: true
   usage: {input: 1, output: 1, reasoning: 2, searches: 2}
 - name: an image as input
   body: '{"usage":{"input_tokens":9,"output_tokens":2,"input_tokens_details":{"image_tokens":8}}}'
@@ -117,3 +116,6 @@
 - {name: no response at vLLM, status: 404, body: '{"error":{"message":"Response with id ''resp_1'' not found."}}', error: missing}
 - {name: a quoted message, status: 400, body: '{"error":{"message":"Invalid value: Your credit balance is too low"}}', error: final}
 - {name: a tool has begun, events: ['{"type":"response.output_item.added","item":{"type":"mcp_call"}}', '{"error":{}}'], begun: true, error: final}
+- {name: audio has begun, events: ['{"choices":[{"delta":{"audio":{"data":"QUJD"}}}]}', '{"error":{}}'], begun: true, error: final}
+- {name: a tool has run, events: ['{"response":{"output":[{"type":"mcp_call"}],"error":{}}}'], begun: true, error: final}
+- {name: a refusal with usage, events: ['{"response":{"usage":{"output_tokens":5},"error":{"code":429}}}'], begun: true, usage: {output: 5}, error: busy}
