@@ -28,19 +28,12 @@ const (
 	maxIdlePerTarget = 1024
 )
 
-// transport has the connections to one target.
-type transport struct {
-	*http.Transport
-	// protocolResets counts the HTTP/2 streams that the target has reset with PROTOCOL_ERROR.
-	protocolResets atomic.Int64
-}
-
-func newTransport(target *url.URL, targetTimeout time.Duration) *transport {
+func newTransport(target *url.URL, targetTimeout time.Duration) *http.Transport {
 	idle := idleTimeout
 	if target.Scheme == "http" {
 		idle = plainIdleTimeout
 	}
-	t := &transport{Transport: &http.Transport{
+	t := &http.Transport{
 		Proxy:                  vetoResend,
 		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
 		TLSHandshakeTimeout:    connectTimeout,
@@ -51,15 +44,9 @@ func newTransport(target *url.URL, targetTimeout time.Duration) *transport {
 		IdleConnTimeout:        idle,
 		ResponseHeaderTimeout:  targetTimeout,
 		MaxResponseHeaderBytes: maxHeaderBytes,
-	}}
-	//lint:ignore SA1019 net/http's own HTTP/2 client never calls HTTP2Config.CountError, which is meant to replace this
-	h2, _ := http2.ConfigureTransports(t.Transport) // fails only for a transport that has HTTP/2 already
-	//lint:ignore SA1019 as above
-	h2.CountError = func(kind string) {
-		if kind == "recv_rststream_PROTOCOL_ERROR" {
-			t.protocolResets.Add(1)
-		}
 	}
+	//lint:ignore SA1019 net/http's own copy of HTTP/2 repeats any request after a PROTOCOL_ERROR, and this one does not
+	_ = http2.ConfigureTransport(t) // fails only for a transport that has HTTP/2 already
 	return t
 }
 
@@ -70,25 +57,20 @@ const maxTries = 3
 type delivery struct {
 	connecting, written, http2 atomic.Bool
 	tries                      atomic.Int32
-
-	transport *transport
-	// resetsBefore is its protocolResets when the call began.
-	resetsBefore int64
 }
 
 type deliveryKey struct{}
 
 var (
-	errNotResent = errors.New("the target closed the connection or reset the stream before its response")
+	errNotResent = errors.New("the connection closed before the response")
 	// errNoConnection is the target's fault. Other errors before the first byte can be the request's.
 	errNoConnection = errors.New("no connection")
 )
 
-// nextTry returns an error if net/http must not send the request again. By itself it repeats a GET, or a request with an
-// Idempotency-Key, whose connection broke, and any request after a PROTOCOL_ERROR. Only HTTP/2's REFUSED_STREAM and
-// GOAWAY say that a request was not processed, and those are its other reasons.
+// nextTry returns an error if net/http must not send the request again. On HTTP/1 it repeats a GET, or a request with an
+// Idempotency-Key, whose connection broke. HTTP/2 repeats only after REFUSED_STREAM and GOAWAY, which say that nothing was done.
 func (d *delivery) nextTry() error {
-	if d.written.Load() && (!d.http2.Load() || d.transport.protocolResets.Load() != d.resetsBefore) {
+	if d.written.Load() && !d.http2.Load() {
 		return errNotResent
 	}
 	if d.written.Store(false); d.tries.Load() >= maxTries {
@@ -106,8 +88,7 @@ func vetoResend(req *http.Request) (*url.URL, error) {
 }
 
 // send sends a request with that body, once. written then says whether the target may have processed it. ctx must end later.
-func (d *delivery) send(ctx context.Context, t *transport, req *http.Request, body []byte) (resp *http.Response, err error) {
-	d.transport, d.resetsBefore = t, t.protocolResets.Load()
+func (d *delivery) send(ctx context.Context, t *http.Transport, req *http.Request, body []byte) (resp *http.Response, err error) {
 	ctx, veto := context.WithCancelCause(ctx)
 	req = req.WithContext(httptrace.WithClientTrace(context.WithValue(ctx, deliveryKey{}, d), &httptrace.ClientTrace{
 		GetConn: func(string) { d.connecting.Store(true) },
@@ -136,7 +117,7 @@ func (d *delivery) send(ctx context.Context, t *transport, req *http.Request, bo
 	resp, err = t.RoundTrip(req)
 	switch cause := context.Cause(ctx); {
 	case err == nil:
-	case errors.Is(cause, errNotResent), errors.Is(cause, errNoConnection):
+	case errors.Is(cause, errNoConnection):
 		err = cause
 	case d.connecting.Load():
 		err = fmt.Errorf("%w: %w", errNoConnection, err)

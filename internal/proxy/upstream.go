@@ -27,7 +27,7 @@ type upstream struct {
 
 // link is what an upstream passes on to the one that replaces it.
 type link struct {
-	transport     *transport
+	transport     *http.Transport
 	streamOptions streamOptions
 	cacheHits     cacheHits
 }
