@@ -1,0 +1,54 @@
+// Package spend reads one caller's budgets and spend in a pool, in the form that the proxy shows them to that caller.
+//
+// The proxy's credential can read every tenant, so this package copies out only the caller's own figures.
+package spend
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/rpc/errinfo"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// Query names a caller in a pool.
+type Query struct {
+	Pool, Tenant string
+	// Keys are the request keys that the caller cannot choose. Other keys could be anybody's, so they must be left out.
+	Keys map[string]string
+	// Buckets and Ledger are from the pool's policy. Ledger is nil if it has none.
+	Buckets []*admitv1.Bucket
+	Ledger  *admitv1.UsageLedger
+}
+
+// Report is a caller's figures in one pool.
+type Report struct {
+	Pool    string   `json:"pool"`
+	Budgets []Budget `json:"budgets"`
+	Spend   *Spend   `json:"spend,omitempty"`
+}
+
+// Read returns nil if the pool does not admit the tenant. Its errors are the cluster's.
+func Read(ctx context.Context, c *client.Client, q *Query) (*Report, error) {
+	_, err := c.Status().GetTenant(ctx, &admitv1.GetTenantRequest{Pool: q.Pool, Tenant: q.Tenant})
+	if errinfo.Reason(err) == "UNKNOWN_TENANT" {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	r := &Report{Pool: q.Pool}
+	if r.Budgets, err = readBudgets(ctx, c, q); err == nil && q.Ledger != nil {
+		r.Spend, err = readLedger(ctx, c, q)
+	}
+	return r, err
+}
+
+// amount prints money in currency units.
+func amount(n int64, money bool) json.Number {
+	if money {
+		return json.Number(strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64))
+	}
+	return json.Number(strconv.FormatInt(n, 10))
+}
