@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -34,6 +33,7 @@ func DefaultProxy() Proxy {
 		Config: proxy.Config{
 			Listen: "127.0.0.1:7425", DecisionTimeout: 10 * time.Second, ShutdownTimeout: 25 * time.Second,
 			MaxBodyBytes: 32 << 20, MaxBufferBytes: 256 << 20, MaxRequests: 10_000, MaxWaiting: 3000, LogCalls: true, TracesRatio: 1,
+			OIDC: defaultOIDC(),
 		},
 		route: defaultRoute(),
 		Data:  node.Data + "-proxy", GRPCAddr: node.GRPCAddr, HTTPAddr: node.HTTPAddr,
@@ -52,10 +52,11 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	f.StringVar(&c.MetricsAddr, "metrics-addr", c.MetricsAddr, "listen address of /metrics, /healthz and /readyz, which need no authentication (default: none)")
 	f.StringVar(&c.TLSCert, "tls-cert", c.TLSCert, "TLS certificate file for --listen (default: plaintext)")
 	f.StringVar(&c.TLSKey, "tls-key", c.TLSKey, "private key file for --tls-cert")
-	f.BoolVar(&c.InsecurePlaintext, "insecure-plaintext", c.InsecurePlaintext, "accept API keys beyond loopback without TLS, as behind a load balancer that provides it")
+	f.BoolVar(&c.InsecurePlaintext, "insecure-plaintext", c.InsecurePlaintext, "accept API keys and JWTs beyond loopback without TLS, as behind a load balancer that provides it")
 	f.StringVar(&c.TenantHeader, "tenant-header", c.TenantHeader, "request header that names the tenant")
 	f.BoolVar(&c.TrustTenantHeader, "trust-tenant-header", c.TrustTenantHeader, "serve callers without an API key beyond loopback; each can then act as any tenant")
 	f.StringVar(&c.KeysFile, "keys-file", c.KeysFile, "file of the callers' API keys and their tenants, made by admitctl token new")
+	bindOIDC(f, &c.OIDC)
 
 	f.Var((*addresses)(&c.Cluster), "cluster", "comma-separated node addresses (default: run an embedded node)")
 	f.StringVar(&c.CACert, "ca-cert", c.CACert, "CA file for verifying node certificates (default: plaintext)")
@@ -120,6 +121,7 @@ func (c Proxy) Node() Config {
 func (c Proxy) Validate() error {
 	var wrong problems
 	c.checkCallers(&wrong)
+	c.checkOIDC(&wrong)
 	c.checkRoutes(&wrong)
 	c.checkAdmit(&wrong)
 	between(&wrong, "max_body_bytes", c.MaxBodyBytes, 1, 1<<30)
@@ -148,10 +150,10 @@ func (c Proxy) checkCallers(wrong *problems) {
 	case err != nil:
 		wrong.add("listen", "%w", err)
 	case isLoopback(host):
-	case c.KeysFile == "" && !c.TrustTenantHeader:
-		wrong.add("listen", "%s is not loopback, so any caller could act as any tenant; set keys_file, or trust_tenant_header if the network is trusted", c.Listen)
-	case c.KeysFile != "" && c.TLSCert == "" && !c.InsecurePlaintext:
-		wrong.add("tls_cert", "is required with keys_file beyond loopback; set insecure_plaintext if a load balancer provides TLS")
+	case !c.Authenticates() && !c.TrustTenantHeader:
+		wrong.add("listen", "%s is not loopback, so any caller could act as any tenant; set keys_file or oidc_issuer, or trust_tenant_header if the network is trusted", c.Listen)
+	case c.Authenticates() && c.TLSCert == "" && !c.InsecurePlaintext:
+		wrong.add("tls_cert", "is required with keys_file or oidc_issuer beyond loopback; set insecure_plaintext if a load balancer provides TLS")
 	}
 	if (c.TLSCert == "") != (c.TLSKey == "") {
 		wrong.add("tls_cert", "must be set together with tls_key")
@@ -160,8 +162,8 @@ func (c Proxy) checkCallers(wrong *problems) {
 		wrong.add("metrics_addr", "%w", err)
 	}
 	checkHeaderName(wrong, "tenant_header", c.TenantHeader)
-	if c.TenantHeader == "" && c.KeysFile == "" && slices.ContainsFunc(c.Routes, func(r proxy.Route) bool { return r.Tenant == "" }) {
-		wrong.add("tenant_header", "is required, such as X-Tenant, unless keys_file or tenant is set")
+	if c.TenantHeader == "" && !c.Authenticates() && c.hasRouteWithoutTenant() {
+		wrong.add("tenant_header", "is required, such as X-Tenant, unless keys_file, oidc_issuer or tenant is set")
 	}
 }
 

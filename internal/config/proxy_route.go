@@ -111,7 +111,8 @@ func (l *keyList) decode(node *yaml.Node) error {
 			f.StringVar(field, name, "", "")
 		}
 		f.BoolVar(&k.Required, "required", false, "")
-		refuseEmpty(f, map[string]string{"required": "let requests without the key pass its buckets"})
+		f.BoolVar(&k.Caller, "caller", false, "")
+		refuseEmpty(f, map[string]string{"required": "let requests without the key pass its buckets", "caller": "let callers choose the key's value"})
 		return f
 	}, proxy.KeySource{})
 }
@@ -131,8 +132,9 @@ func (c Proxy) checkRoutes(wrong *problems) {
 		}
 		checkReachable(wrong, at, r, c.Routes[:i])
 		checkRoute(wrong, at, r)
-		if r.PassCredentials && (c.KeysFile != "" || r.SuppliesKey()) {
-			wrong.add(at+"pass_credentials", "cannot be combined with keys_file or provider_key_file")
+		c.checkCallerKeys(wrong, at, r)
+		if r.PassCredentials && (c.Authenticates() || r.SuppliesKey()) {
+			wrong.add(at+"pass_credentials", "cannot be combined with keys_file, oidc_issuer or provider_key_file")
 		}
 	}
 }
@@ -195,8 +197,8 @@ func checkKeys(wrong *problems, at string, keys []proxy.KeySource) {
 		if !keyName.MatchString(k.Name) || slices.ContainsFunc(keys[:i], func(earlier proxy.KeySource) bool { return earlier.Name == k.Name }) {
 			wrong.add(key+".name", "is %.80q, must be the key of a KEY bucket, such as user, and be given once", k.Name)
 		}
-		if k.Header == "" && k.Field == "" {
-			wrong.add(key, "needs a header such as X-User, or a field of the body such as metadata.user_id")
+		if k.Header == "" && k.Field == "" && !k.Caller {
+			wrong.add(key, "needs a header such as X-User, a field of the body such as metadata.user_id, or caller: true")
 		}
 		checkHeaderName(wrong, key+".header", k.Header)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/internal/auth/access"
+	"github.com/admitd/admit/internal/auth/oidc"
 )
 
 // maxTenantBytes is the longest tenant that admit accepts.
@@ -20,64 +21,91 @@ var keyHeaders = []string{"Authorization", "X-Api-Key", "Api-Key", "X-Goog-Api-K
 // caller is who a request is from.
 type caller struct {
 	tenant string
-	// keyName is the name of its API key, or empty.
-	keyName string
-	// pools and categories limit the caller's key.
-	pools, categories access.Scope
+	// keyName is the name of its API key, and user the one in its JWT. At most one is set.
+	keyName, user string
+	// tenants, pools and categories are what its credential allows.
+	tenants, pools, categories access.Scope
+}
+
+// id is the value of a request key that the caller fills. Its prefix keeps an API key and a user of one name apart.
+func (c *caller) id() string {
+	switch {
+	case c.user != "":
+		return short("oidc:" + c.user)
+	case c.keyName != "":
+		return "key:" + c.keyName
+	}
+	return ""
 }
 
 func (h *handler) identify(req *http.Request, r *route) (caller, *refusal) {
-	var named string
-	if values := req.Header.Values(h.cfg.TenantHeader); len(values) > 1 {
-		return caller{}, repeatedHeader(h.cfg.TenantHeader, len(values))
-	} else if len(values) == 1 {
-		named = values[0]
+	c, refused := h.authenticate(req)
+	if refused == nil {
+		c.tenant, refused = h.tenantOf(req, &c, r)
 	}
-	keyName, permissions, refused := h.authenticate(req)
-	if refused != nil {
-		return caller{}, refused
+	return c, refused
+}
+
+func (h *handler) tenantOf(req *http.Request, c *caller, r *route) (string, *refusal) {
+	if n := len(req.Header.Values(h.cfg.TenantHeader)); n > 1 {
+		return "", repeatedHeader(h.cfg.TenantHeader, n)
 	}
-	if len(permissions.Tenants) == 1 {
-		named = cmp.Or(named, permissions.Tenants[0])
+	named, allowed, credential := req.Header.Get(h.cfg.TenantHeader), c.tenants, "API key"
+	if c.user != "" {
+		if credential = "token"; len(allowed) == 0 { // which would allow every tenant
+			allowed = access.Scope{r.Tenant}
+		}
+	}
+	if len(allowed) == 1 {
+		named = cmp.Or(named, allowed[0])
 	}
 	switch named = cmp.Or(named, r.Tenant); {
 	case named == "" && h.cfg.TenantHeader == "":
-		return caller{keyName: keyName}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key does not belong to exactly one tenant")
+		return "", refuse(http.StatusForbidden, "PERMISSION_DENIED", "this %s does not belong to exactly one tenant, and the proxy has no tenant_header to choose one", credential)
 	case named == "":
-		return caller{keyName: keyName}, refuse(http.StatusBadRequest, "INVALID_FIELD", "the header %s must name the tenant", h.cfg.TenantHeader)
+		return "", refuse(http.StatusBadRequest, "INVALID_FIELD", "the header %s must name the tenant", h.cfg.TenantHeader)
 	case len(named) > maxTenantBytes:
-		return caller{keyName: keyName}, refuse(http.StatusBadRequest, "INVALID_FIELD", "the tenant has %d bytes; at most %d are allowed", len(named), maxTenantBytes)
-	case !permissions.Tenants.Allows(named):
-		return caller{keyName: keyName}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not act for the tenant %q", named)
+		return "", refuse(http.StatusBadRequest, "INVALID_FIELD", "the tenant has %d bytes; at most %d are allowed", len(named), maxTenantBytes)
+	case !allowed.Allows(named):
+		return "", refuse(http.StatusForbidden, "PERMISSION_DENIED", "this %s may not act for the tenant %q", credential, named)
 	}
-	return caller{named, keyName, permissions.Pools, permissions.Categories}, nil
+	return named, nil
 }
 
-// authenticate returns the request's key and what that allows. Without a keys file, that is everything.
-func (h *handler) authenticate(req *http.Request) (keyName string, _ access.Permissions, _ *refusal) {
-	keys := h.credentials.Load().keys
-	if keys == nil {
-		return "", access.Permissions{}, h.checkNotABrowser(req)
+// authenticate returns the caller without its tenant. Without a keys file or an issuer, it may do everything.
+func (h *handler) authenticate(req *http.Request) (caller, *refusal) {
+	if !h.cfg.Authenticates() {
+		return caller{}, h.checkNotABrowser(req)
 	}
+	keys, jwt := h.credentials.Load().keys, ""
 	for _, name := range keyHeaders {
 		key := req.Header.Get(name)
 		if scheme, rest, _ := strings.Cut(key, " "); strings.EqualFold(scheme, "Bearer") {
 			key = strings.TrimSpace(rest)
 		}
-		if key == "" {
+		if jwt == "" && h.issuer != nil && oidc.IsJWT(key) {
+			jwt = key
+		}
+		if key == "" || keys == nil {
 			continue
 		}
 		switch e := keys.Token(key); {
 		case e == nil || !e.Active(time.Now()):
 		case e.Permissions.IsAdmin():
-			return e.Name, access.Permissions{}, nil
+			return caller{keyName: e.Name}, nil
 		case e.Permissions.Role == access.Worker || e.Permissions.Role == access.Dispatcher:
-			return e.Name, *e.Permissions, nil
+			return caller{keyName: e.Name, tenants: e.Permissions.Tenants, pools: e.Permissions.Pools, categories: e.Permissions.Categories}, nil
 		default:
-			return e.Name, access.Permissions{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "an API key needs the role worker or dispatcher")
+			return caller{}, refuse(http.StatusForbidden, "PERMISSION_DENIED", "an API key needs the role worker or dispatcher")
 		}
 	}
-	return "", access.Permissions{}, refuse(http.StatusUnauthorized, "UNAUTHENTICATED", "the API key is missing, unknown or expired")
+	switch {
+	case jwt != "":
+		return h.authenticateJWT(req.Context(), jwt)
+	case keys == nil:
+		return caller{}, refuse(http.StatusUnauthorized, "UNAUTHENTICATED", "the request has no JWT; send one from the OIDC issuer as the API key")
+	}
+	return caller{}, refuse(http.StatusUnauthorized, "UNAUTHENTICATED", "the API key is missing, unknown or expired")
 }
 
 // checkNotABrowser keeps a web page on this machine from spending the provider's key through a

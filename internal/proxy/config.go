@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/admitd/admit/internal/auth/oidc"
 	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/wildcard"
 )
@@ -16,12 +17,14 @@ type Config struct {
 	MetricsAddr     string
 	TLSCert, TLSKey string
 
-	// TenantHeader names the caller's tenant. Without KeysFile it is trusted only on loopback,
+	// TenantHeader names the caller's tenant. Without KeysFile or OIDC it is trusted only on loopback,
 	// unless TrustTenantHeader is set.
 	TenantHeader      string
 	TrustTenantHeader bool
 	// KeysFile is a tokens file with the callers' API keys.
 	KeysFile string
+	// OIDC, unless its Issuer is empty, accepts JWTs as API keys.
+	OIDC oidc.Config
 
 	Routes []Route
 
@@ -44,6 +47,9 @@ type Config struct {
 
 	DrainDelay, ShutdownTimeout time.Duration
 }
+
+// Authenticates reports whether callers need an API key or a JWT.
+func (c *Config) Authenticates() bool { return c.KeysFile != "" || c.OIDC.Issuer != "" }
 
 // Route forwards the requests under one path, or those for some models, to targets of one API format.
 type Route struct {
@@ -147,4 +153,6 @@ type CategoryRule struct{ Path, Header, Value, Model, Category string }
 type KeySource struct {
 	Name, Header, Field string
 	Required            bool
+	// Caller fills it with the authenticated caller instead.
+	Caller bool
 }

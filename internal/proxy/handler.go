@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/admitd/admit/internal/auth/oidc"
 	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
@@ -23,11 +24,13 @@ type handler struct {
 	cfg         *Config
 	routing     atomic.Pointer[routing]
 	credentials atomic.Pointer[credentials]
+	// issuer is nil without OIDC.
+	issuer *oidc.Verifier
 	// unrouted counts the requests that have no route.
 	unrouted routeMetrics
 	recorder recorder
 
-	requests, waiting, buffered *fairlimit.Limit
+	requests, waiting, buffered, budgetReads *fairlimit.Limit
 	// draining ends when the proxy begins to stop, and cutOff when its responses have had their time.
 	draining, cutOff context.Context
 	// exchanges outlive their requests by the release of a permit.
@@ -70,6 +73,9 @@ func (h *handler) refuse(w http.ResponseWriter, c *call, refused *refusal) {
 
 // serve checks a request and forwards it, or returns why not.
 func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
+	if asksForBudget(c.in) {
+		return h.serveBudget(w, c)
+	}
 	if refused := h.findRoute(c); refused != nil {
 		return refused
 	}

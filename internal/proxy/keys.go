@@ -23,6 +23,10 @@ func (c *call) keysOf(req *provider.Request, p *pool) (*client.Keys, *refusal) {
 		c.addLedgerKeys(keys, req, p)
 	}
 	for _, k := range r.Keys {
+		if k.Caller {
+			keys[k.Name] = c.caller.id()
+			continue
+		}
 		if n := len(h.Values(k.Header)); n > 1 {
 			return nil, repeatedHeader(k.Header, n)
 		}

@@ -120,6 +120,7 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) 
 			w.revokeLeftovers(ctx)
 		}
 	}
+	p.startOIDC()
 	if err := p.serve(reg); err != nil {
 		return err
 	}
@@ -151,6 +152,7 @@ func (p *Proxy) MetricsAddr() string {
 func (p *Proxy) buildHandler(reg prometheus.Registerer) {
 	cfg := &p.cfg
 	h := &handler{cfg: cfg, requests: fairlimit.New(cfg.MaxRequests), waiting: fairlimit.New(cfg.MaxWaiting), buffered: fairlimit.New(cfg.MaxBufferBytes)}
+	h.budgetReads = fairlimit.New(maxBudgetReads)
 	h.routing.Store(new(routing))
 	p.metrics = newMetrics(reg, &h.routing)
 	h.unrouted = p.metrics.of("")

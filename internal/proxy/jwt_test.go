@@ -1,0 +1,79 @@
+package proxy_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/admitd/admit/internal/auth/oidc/oidctest"
+	"github.com/admitd/admit/internal/auth/tokens"
+)
+
+var signingKey = oidctest.NewKey("k1")
+
+func oidcSettings(issuer *oidctest.Issuer) string {
+	return "\noidc_issuer: " + issuer.URL + "\noidc_audience: " + oidctest.Audience + "\n"
+}
+
+func namedKey(name, key, options string) string {
+	return strings.TrimSpace(tokens.Line(name, key)) + " role=worker " + options + "\n"
+}
+
+func TestAJWTNamesTheTenantAndStaysInTheProxy(t *testing.T) {
+	t.Parallel()
+	issuer := oidctest.New(t, signingKey)
+	r := newRig(t, "buckets: [{name: calls, scope: TENANT, capacity: 100, one_shot: true}]", echoHeaders)
+	r.start(oidcSettings(issuer) + "oidc_tenant_claim: groups\nprovider: anthropic\nprovider_key_file: " + r.file("provider.key", "sk-provider"))
+	in := func(groups any) string { return issuer.Token(signingKey, oidctest.Claims{"groups": groups}) }
+	one, two := in("acme"), in([]string{"acme", "globex"})
+	for _, c := range []struct {
+		headers []string
+		status  int
+		text    string
+	}{
+		{[]string{"Authorization: Bearer " + one, "Origin: https://app.example", "Host: proxy.example"}, 200, "sk-provider"},
+		{[]string{"X-Api-Key: " + one, "Authorization: Bearer unused"}, 200, "sk-provider"},
+		{[]string{"X-Goog-Api-Key: " + one}, 200, "sk-provider"},
+		{[]string{"Api-Key: " + two, "X-Tenant: globex"}, 200, "sk-provider"},
+		{[]string{"Api-Key: " + two}, 400, "X-Tenant must name the tenant"},
+		{[]string{"Api-Key: " + one, "X-Tenant: globex"}, 403, "this token may not act for the tenant"},
+		{[]string{"Api-Key: " + in([]string{}), "X-Tenant: globex"}, 403, "groups"},
+		{[]string{"Api-Key: " + issuer.Token(signingKey, oidctest.Claims{"groups": "acme", "exp": 1})}, 401, "expired"},
+		{[]string{"Api-Key: " + issuer.Token(signingKey, oidctest.Claims{"groups": "acme", "aud": "other"})}, 401, "audience"},
+		{[]string{"X-Tenant: acme"}, 401, "no JWT"},
+	} {
+		got := r.do(http.MethodGet, "/v1/files", "", c.headers...)
+		if r.want(got, c.status, c.text); strings.Contains(got.body, "eyJ") {
+			t.Errorf("a token came back: %s", got.body)
+		}
+	}
+	r.wantUsed("acme", "", map[string]int64{"calls": 3})
+	r.wantUsed("globex", "", map[string]int64{"calls": 1})
+	if log := r.log.String(); strings.Contains(log, "eyJ") || !strings.Contains(log, "tenant=globex user=u1") {
+		t.Errorf("want the user and no token in the log:\n%s", log)
+	}
+}
+
+func TestWithoutATenantClaimAJWTHasOnlyTheRoutesTenant(t *testing.T) {
+	t.Parallel()
+	issuer := oidctest.New(t, signingKey)
+	r := newRig(t, "max_active: 1", ok)
+	r.startWith("target: " + r.target.URL + "\npool: p\ntenant: staff\ntenant_header: X-Tenant" + oidcSettings(issuer))
+	token := "Api-Key: " + issuer.Token(signingKey, nil)
+	r.want(r.do(http.MethodGet, "/", "", token), http.StatusOK, "done")
+	r.want(r.do(http.MethodGet, budgetPath, "", token), http.StatusOK, `"tenant": "staff"`)
+	r.want(r.post("globex", "/", "", token), http.StatusForbidden, "may not act")
+}
+
+func TestTheProxyStartsWhileTheIssuerIsDown(t *testing.T) {
+	t.Parallel()
+	issuer := oidctest.New(t, signingKey)
+	issuer.Fail(oidctest.Down)
+	r := newRig(t, "max_active: 1", ok)
+	r.start(oidcSettings(issuer) + "tenant: acme\nkeys_file: " + r.file("keys", namedKey("app", "secret", "tenant=acme")))
+	r.want(r.post("acme", "/", "", "Api-Key: secret"), http.StatusOK, "done")
+	got := r.post("acme", "/", "", "Api-Key: "+issuer.Token(signingKey, nil))
+	if r.want(got, http.StatusServiceUnavailable, "ISSUER_UNAVAILABLE"); got.header.Get("Retry-After") == "" {
+		t.Errorf("the 503 lacks Retry-After: %v", got.header)
+	}
+}
