@@ -64,7 +64,7 @@ func (x *exchange) work() client.Work {
 	if w.Cost = cost; len(meters) > 0 {
 		w.Costs = (*client.Amounts)(&meters)
 	}
-	if w.RateOnly = x.keys == nil && (x.readsStored() || x.route.usesShares(x.plan.limits, &x.api)); x.handler.cfg.Embedded && !w.RateOnly {
+	if w.RateOnly = x.readsStored() || x.keys == nil && x.route.usesShares(x.plan.limits, &x.api); x.handler.cfg.Embedded && !w.RateOnly {
 		w.WorkerID = embeddedWorker
 	}
 	return w

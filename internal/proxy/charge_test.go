@@ -125,7 +125,7 @@ func TestABackgroundCallCanBeCancelledAndDeleted(t *testing.T) {
 			fmt.Fprintf(w, `{"id": "r1", "status": %q, "usage": {"output_tokens": 7}}`, state.Load())
 		}
 	})
-	r.startTargets("provider: openai\nmax_wait: 20s\nprovider_key_file: "+r.file("key", "first"), "[{url: %s, max_calls: 1}]", r.target.URL)
+	r.startTargets("provider: openai\nmax_wait: 20s\nkeys: [{name: user, header: X-Tenant}]\nprovider_key_file: "+r.file("key", "first"), "[{url: %s, max_calls: 1}]", r.target.URL)
 	r.want(r.post("a", "/v1/responses", `{"model": "big", "background": true}`), http.StatusOK, "in_progress")
 	r.eventually("it is polled", func() bool { return r.calls.Load() > 2 })
 	r.file("key", "second")
