@@ -23,7 +23,7 @@ func loopbackIPs(t *testing.T, n int) (ips []string) {
 	subnet := fmt.Sprintf("127.%d.%d.", 100+rand.N(100), rand.N(256))
 	for i := range n {
 		ip := fmt.Sprint(subnet, i+1)
-		for _, port := range []string{"7420", "7421", "7422"} {
+		for _, port := range []string{"7420", "7421", "7422", "7425", "7426"} {
 			l, err := net.Listen("tcp", net.JoinHostPort(ip, port))
 			if err != nil {
 				t.Fatal(err)

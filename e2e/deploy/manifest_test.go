@@ -57,15 +57,17 @@ type podTemplate struct {
 			Liveness  probe `yaml:"livenessProbe"`
 			Readiness probe `yaml:"readinessProbe"`
 			Mounts    []struct {
-				Name string
-				Path string `yaml:"mountPath"`
+				Name    string
+				Path    string `yaml:"mountPath"`
+				SubPath string `yaml:"subPath"`
 			} `yaml:"volumeMounts"`
 		}
 		Volumes []struct {
 			Name      string
 			ConfigMap struct{ Name string } `yaml:"configMap"`
 			Secret    struct {
-				Name string `yaml:"secretName"`
+				Name  string `yaml:"secretName"`
+				Items []struct{ Key string }
 			}
 		}
 	}

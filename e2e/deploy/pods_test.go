@@ -30,10 +30,11 @@ func install(t *testing.T, m manifests) *release {
 	t.Helper()
 	r := &release{manifests: m, dir: harness.Folder(t), ips: loopbackIPs(t, 3), hosts: map[string]string{}}
 	output(t, admitctl(t, r.dir, "certs", "init", "admit=admit.prod.svc,"+strings.Join(r.ips, ",")))
-	token := func(name string) map[string]string {
-		return map[string]string{"token": output(t, admitctl(t, r.dir, "token", "new", name))}
+	token := func(args ...string) map[string]string {
+		return map[string]string{"token": output(t, admitctl(t, r.dir, append([]string{"token", "new"}, args...)...))}
 	}
 	r.secrets = map[string]map[string]string{"admit-policy-token": token("helm"), "admit-metrics-token": token("prometheus")}
+	r.secrets["admit-proxy-token"] = token("proxy", "--role=dispatcher")
 	write(t, filepath.Join(r.dir, "ops.token"), token("ops")["token"])
 	r.secrets["admit-tokens"] = map[string]string{"tokens": read(t, r.dir, "tokens")}
 	r.secrets["admit-tls"] = map[string]string{
@@ -81,7 +82,7 @@ func (r *release) command(t *testing.T, name, ip string, pod podTemplate) *exec.
 	}
 	for _, mount := range spec.Mounts {
 		for file, text := range volumes[mount.Name] {
-			if file == "admitd.yaml" {
+			if file == "admitd.yaml" || file == "proxy.yaml" {
 				text = c.localize(t, text)
 			}
 			write(t, filepath.Join(c.root, mount.Path, file), text)
@@ -98,12 +99,14 @@ func (r *release) command(t *testing.T, name, ip string, pod podTemplate) *exec.
 	return c.command(t, argv, variables)
 }
 
-// probe returns the HTTP status, or 0. Like the kubelet, it sends no credentials and skips verification.
-func (r *release) probe(i int, p probe) int {
+func (r *release) probe(i int, p probe) int { return r.probePod(r.pod(), i, p) }
+
+// probePod returns the HTTP status, or 0. Like the kubelet, it sends no credentials and skips verification.
+func (r *release) probePod(pod podTemplate, i int, p probe) int {
 	kubelet := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 	}}
-	for _, port := range r.pod().Spec.Containers[0].Ports {
+	for _, port := range pod.Spec.Containers[0].Ports {
 		if port.Name != p.Get.Port {
 			continue
 		}

@@ -55,7 +55,40 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
 
-# A ServiceMonitor for the Prometheus Operator.
+# admitd proxy in front of your providers; see docs/operate/kubernetes.md.
+proxy:
+  enabled: false
+  replicas: 2
+  # The routes of the proxy's configuration file. A change replaces the pods one at a time.
+  routes: []
+  # Other settings (admitd proxy --help). A change replaces the pods too.
+  config:
+    log_format: json
+    drain_delay: 5s
+    # Responses that run for longer are cut off when their pod stops.
+    shutdown_timeout: 10m
+  # At least drain_delay plus shutdown_timeout.
+  terminationGracePeriodSeconds: 620
+  # Existing Secret with a key for each provider account, mounted at /etc/admit/providers. Empty mounts none.
+  providerKeysSecret: admit-provider-keys
+  # Existing Secret whose key "keys" is the file of the callers' API keys (hashes only).
+  keysSecret: admit-proxy-keys
+  # Existing Secret whose key "token" is the proxy's bearer token for the cluster, with the role dispatcher.
+  tokenSecret: admit-proxy-token
+  # Existing Secret with the tls.crt and tls.key that callers see.
+  tlsSecret: admit-proxy-tls
+  # Serve callers without TLS, behind an ingress that provides it. They still need API keys.
+  insecurePlaintext: false
+  # Existing ConfigMap with price files, mounted at /etc/admit/prices.
+  pricesConfigMap: ""
+  resources:
+    requests: {cpu: 250m, memory: 1Gi}
+    limits: {memory: 1Gi}
+  # Replaces the default, which prefers a different machine for each pod.
+  affinity: {}
+  topologySpreadConstraints: []
+
+# A ServiceMonitor for the Prometheus Operator, and another for the proxy.
 serviceMonitor:
   enabled: false
   labels: {}
@@ -83,7 +116,7 @@ affinity: {}
 topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
-# These two also apply to the policy and quorum Jobs.
+# These two also apply to the proxy, and to the policy and quorum Jobs.
 podAnnotations: {}
 podLabels: {}
 clusterDomain: cluster.local

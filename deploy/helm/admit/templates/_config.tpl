@@ -23,19 +23,19 @@ policy_file: /etc/admit/policy/policy.yaml
 {{- end }}
 {{- end }}
 
-{{/* Kubernetes kills a node that is still stopping at the end of the grace period. */}}
+{{/* Kubernetes kills a pod that is still stopping at the end of the grace period. shutdown is the program's default. */}}
 {{- define "admit.checkGracePeriod" -}}
-{{- $drain := default "0s" (.Values.config).drain_delay -}}
-{{- $shutdown := default "10s" (.Values.config).shutdown_timeout -}}
-{{- $grace := int .Values.terminationGracePeriodSeconds -}}
+{{- $drain := default "0s" (.values.config).drain_delay -}}
+{{- $shutdown := default .shutdown (.values.config).shutdown_timeout -}}
+{{- $grace := int .values.terminationGracePeriodSeconds -}}
 {{- $start := now -}}
 {{- if ($start | mustDateModify $drain | mustDateModify $shutdown).After ($start | mustDateModify (printf "%ds" $grace)) -}}
-{{- fail (printf "config.drain_delay (%s) plus config.shutdown_timeout (%s) is longer than terminationGracePeriodSeconds (%d), so Kubernetes would kill nodes while they stop; raise the grace period or lower the others" $drain $shutdown $grace) -}}
+{{- fail (printf "%sconfig.drain_delay (%s) plus %sconfig.shutdown_timeout (%s) is longer than %sterminationGracePeriodSeconds (%d), so Kubernetes would kill %s while they stop; raise the grace period or lower the others" .prefix $drain .prefix $shutdown .prefix $grace .pods) -}}
 {{- end -}}
 {{- end }}
 
 {{- define "admit.config" -}}
-{{- include "admit.checkGracePeriod" . -}}
+{{- include "admit.checkGracePeriod" (dict "values" .Values "prefix" "" "shutdown" "10s" "pods" "nodes") -}}
 {{- $managed := include "admit.managedConfig" . -}}
 {{- range $key := concat (keys (fromYaml $managed)) (list "grpc_advertise" "peer_advertise" "backup_dir") -}}
 {{- if hasKey $.Values.config $key }}{{ fail (printf "config.%s is set by the chart; remove it" $key) }}{{ end -}}

@@ -29,7 +29,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: node
 {{- end }}
 
-{{/* Pod and container fields that the nodes and the Jobs share. */}}
+{{/* Pod and container fields that the nodes, the proxy and the Jobs share. */}}
 {{- define "admit.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
