@@ -58,7 +58,7 @@ endif
 $(TESTING): export RAPID_SEED ?= 1
 
 # Tests run the binaries of `make build`. Without this, each test package builds its own.
-$(TESTING) e2e k8s-test docs-test upgrade-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
+$(TESTING) e2e k8s-test agents-test docs-test upgrade-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
 
 # -count=1 runs a test afresh. The test cache cannot see into the programs that a test starts.
 GO_TEST := go test -count=1 -timeout 30m
@@ -290,8 +290,8 @@ nightly: ## run every part below, continuing after a failure, and print the time
 
 nightly-long: ## simulations, step counts, and the replay with the race detector
 	$(part) test-long-go race-replay
-nightly-e2e: build ## the end-to-end tests that .ci/run leaves out
-	$(part) test-other-e2e test-browser
+nightly-e2e: build ## the end-to-end tests that .ci/run leaves out, and agents-test
+	$(part) test-other-e2e test-browser agents-test
 nightly-sdks: build ## the SDKs' long tests, Python on its oldest libraries, and the bursts
 	$(part) test-long-python test-long-typescript test-oldest-python test-bursts
 nightly-release: ## docs-test, release-test, dist and java-test
@@ -369,6 +369,13 @@ e2e/selfhosted/.venv/model.gguf: e2e/selfhosted/requirements.txt e2e/selfhosted/
 	$(@D)/bin/pip install --quiet -r $<
 	$(@D)/bin/python e2e/selfhosted/to_gguf.py $@.part
 	mv $@.part $@
+
+.PHONY: agents-test
+agents-test: build e2e/agents/node_modules/.package-lock.json ## run Codex through the proxy, against a mock and without a network (needs Linux, npm)
+	ADMIT_AGENTS_MODULES=$(CURDIR)/e2e/agents/node_modules $(GO_TEST) -v ./e2e/agents
+
+e2e/agents/node_modules/.package-lock.json: e2e/agents/package-lock.json
+	cd e2e/agents && npm ci --ignore-scripts
 
 .PHONY: upgrade-test
 upgrade-test: build ## upgrade from each of RELEASES and roll back under load, and follow its README on its data (needs Python, nginx, curl)
