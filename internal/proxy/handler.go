@@ -92,7 +92,7 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 		buffered.Release()
 	}
 	var x *exchange
-	defer func() { h.releaseAfter(x, &running) }()
+	defer func() { releaseAfter(x, &running) }()
 	defer stopWaiting()
 	if !running.Grow(1) || !waiting.Grow(1) {
 		return refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant has too many requests in the proxy").shortly()
@@ -138,15 +138,15 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 }
 
 // releaseAfter counts a call against max_requests for as long as it goes on without its caller. x may be nil.
-func (h *handler) releaseAfter(x *exchange, running *fairlimit.Claim) {
+func releaseAfter(x *exchange, running *fairlimit.Claim) {
 	if x == nil || !x.started() || !x.callerLeft() && !x.api.Background {
 		running.Release()
 		return
 	}
-	h.exchanges.Go(func() {
+	go func() { // not among the exchanges, which a stop may already be waiting for
 		<-x.done
 		running.Release()
-	})
+	}()
 }
 
 type transportFunc func(*http.Request) (*http.Response, error)
