@@ -25,7 +25,10 @@ func (s *State) addWaiter(a *pendingAcquire) {
 	if !s.featureLevel.has(waitersKeepCategory) {
 		w.Category = ""
 	}
-	s.insertWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parking: s.waiters.parkingOf(w, s.t)})
+	s.fair.noteNewWaiter(f)
+	s.insertWaiter(w, &waiterRow{
+		version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parking: s.waiters.parkingOf(w, s.t), since: s.stamp(),
+	})
 	a.result.Decision.Waiter = w.key
 	if f.tenant.competesWithItself() {
 		s.fair.requeueServed(f.tenant)
@@ -255,6 +258,9 @@ func (s *State) endWaitsOf(p *pool, budget int) int {
 		return true
 	})
 	s.endTogether(over)
+	for _, w := range over {
+		s.fair.noteTimeout(w)
+	}
 	return budget
 }
 

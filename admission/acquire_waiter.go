@@ -58,6 +58,8 @@ type waiterRow struct {
 	parking              parking
 	// freedAt is when a key or a lock last stopped holding it, or 0; see pool.agesByKey.
 	freedAt Instant
+	// since is when it began to wait, or 0 without the boundedKeeping rule.
+	since Instant
 }
 
 func (k WaiterKey) compare(o WaiterKey) int {

@@ -36,6 +36,9 @@ func (s *State) Apply(e Entry) []Result {
 		s.fair.endLingering(p)
 	}
 	s.fair.requeueDirty()
+	for _, p := range s.pools.list {
+		s.fair.recall(p)
+	}
 	s.decide(e.Ops, results)
 	s.featureLevel.reservation().endWaits(s)
 	s.applyStage(e.Ops, results, s.applyTokenOp)

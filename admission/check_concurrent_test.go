@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
@@ -71,6 +72,26 @@ func (c *census) checkHeld(p *pool) {
 		note(b, row.Tenant, row.Value)
 	}
 	c.equal("concurrent buckets of pool "+p.name, found, c.sumHeld(p))
+	c.checkInTheWay(p)
+}
+
+// checkInTheWay compares the holders' index with a scan of the permits, youngest first.
+func (c *census) checkInTheWay(p *pool) {
+	for b := range p.buckets.View(c.t).All(limit.PoolScope) {
+		held := int64(0)
+		for _, item := range slices.Backward(c.permits.live.Items()) {
+			u := item.row.Usage
+			u.Cost = c.permits.unsettledCost(item.row)
+			n, applies := b.ChargeFor(&u)
+			if !b.Concurrent() || item.row.flow.tenant.pool != p || !applies || n == 0 {
+				continue
+			}
+			c.equal("the permit in the way", b.InTheWay(b.Available()-b.Charge()+held+1), item.row.granted)
+			if held += min(n, MaxTokens); held >= MaxTokens { // the index stops counting at some point
+				break
+			}
+		}
+	}
 }
 
 // checkCapLines checks that no line is forgotten: its first waiter has a timer, or needs a permit to end.

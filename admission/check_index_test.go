@@ -69,7 +69,9 @@ func (c *census) checkQueueState(where string, f *flow) {
 		}
 		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= latest ||
 			src == fromEntries && wakeAt == parkNow && c.keyIsKept(f)
-		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || !behind(to, wakeAt)) {
+		if own.state == steppedAside && to.queued() {
+			c.equal(where+" could step back in, and is not the first", f.aside[src].index > 0 && own.wakeAt != 0, true)
+		} else if !f.tenant.competesWithItself() || !rechecked && (own.state != steppedAside && !own.state.queued() || !behind(to, wakeAt)) {
 			c.equal(where+" queue state", own.state, to)
 			if !hasWindows(f.tenant.pool) { // a window's end moves with the wall clock
 				c.equal(where+" wakes after "+to.reason().String(), own.wakeAt, wakeAt)
@@ -91,6 +93,11 @@ func (c *census) checkQueueState(where string, f *flow) {
 		})
 		c.equal(where+" is in the fair queue", found, true)
 		c.equal(where+" tag is at or above the virtual time", at.Tag >= class.Floor(), true)
+	}
+	for src, a := range f.aside {
+		if key := f.asideKey(source(src), c.t); a != nil || key.in != nil {
+			c.equal(where+" is listed as aside", a != nil && a.asideKey == key && (*key.in)[a.index] == a, true)
+		}
 	}
 	c.equal(where+" totals", f.row.totals, c.fair.totalsOf(f))
 	if f.row.sources[fromEntries].state.queued() {

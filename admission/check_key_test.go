@@ -32,8 +32,12 @@ func (c *census) checkEntryKeys(p *pool) {
 	}
 	for _, e := range all {
 		follows := e.terms().ordered && firsts[lockName{e.flow().tenant, e.terms().lock}] != e
+		keys := p.keysRead(e.category, e.terms().keys)
+		if p.sweep.Running || e.state == entryClaimed { // it is queued anew
+			keys = e.queue.keys.keys
+		}
 		if e.state != entryDead {
-			c.equal("the queue of entry "+e.key, e.queue.keys, queueKeys{e.terms().lock, e.terms().keys, follows})
+			c.equal("the queue of entry "+e.key, e.queue.keys, queueKeys{e.terms().lock, keys, follows})
 		}
 	}
 	c.equal("ordered entries", p.ordered.Len(), ordered)

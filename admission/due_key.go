@@ -10,7 +10,7 @@ import (
 	"github.com/admitd/admit/admission/internal/reserve"
 )
 
-// Entries with the same lock key and the same keys share a queue of their route. When the lock or a KEY bucket
+// Entries share a queue of their route if they agree in the lock key, and in the keys that their buckets read. When one of those
 // refuses the first, the whole queue is parked, so a million entries behind one key cost one step.
 //
 // Many queues can wait for one key. They form a line, and only its first has a timer. Whatever may let that one
@@ -145,6 +145,9 @@ func (q *queue) need() need {
 // keyParking returns the line in which a ready queue must wait, or zero. It stays in its line while that key
 // refuses it, or queues would move back and forth between two busy keys.
 func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
+	if q.awaitsSweep() {
+		return to
+	}
 	f, n, was := q.route.flow, q.need(), q.row.parking
 	wait := func(key string, why Reason, need int64, until Instant) (chosen bool) {
 		if chosen = !to.parked() || was.onKey() && key == was.key; chosen {
@@ -180,10 +183,16 @@ func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 
 // keyReason returns why a lock or a KEY bucket refuses the flow's first due entry, or ReasonNone.
 func (f *flow) keyReason(sums *ownSums, now Instant) Reason {
-	if f.tenant.keyedEntries == 0 || f.ring.empty() || !f.firstQueue().keyed() {
+	if f.tenant.keyedEntries == 0 || f.ring.empty() {
 		return ReasonNone
 	}
 	q := f.firstQueue()
+	if q.awaitsSweep() { // parkFirst moves it
+		return KeyRate
+	}
+	if !q.keyed() {
+		return ReasonNone
+	}
 	if to := q.keyParking(sums, now); to.parked() {
 		return to.reason()
 	}

@@ -108,7 +108,7 @@ func TestABacklogBehindOneKeyCostsAPollNothing(t *testing.T) {
 
 // Each release wakes one of the queues that wait for a lock, not all of them.
 func TestManyQueuesBehindOneLockAreWokenOneByOne(t *testing.T) {
-	s := tell(t, PoolPolicy{})
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "user", Scope: ScopeKey, Key: "user", Capacity: 1, Concurrent: true}}})
 	s.quick = true
 	s.backlog(3*parkLimit, func(i int, e *EntrySpec) { e.LockKey, e.Keys = "l", NewKeys(map[string]string{"user": fmt.Sprint(i)}) })
 	running := s.claims("k0")

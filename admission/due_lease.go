@@ -136,9 +136,10 @@ func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) b
 	return found
 }
 
-// heldByOwnLimit reports whether a limit of their tenant or their key holds entries of the track that the poll may serve.
+// heldByOwnLimit reports whether a limit of their tenant or their key holds entries of the track that the poll may serve, or
+// they have stepped aside.
 func (q *poll) heldByOwnLimit(tr *track) bool {
-	return q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
+	return q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) || q.hasAside(tr) ||
 		q.pool.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate) || q.held(tr, KeyCap))
 }
 
@@ -229,6 +230,7 @@ func (s *scheduler) setLease(f *flow, to reserve.Lease) {
 		row.sources[fromEntries].key = c.Key(f.storedAs(fromEntries), tag)
 		c.Insert(f.position(fromEntries))
 	}
+	f.indexAside(s.t)
 }
 
 // inheritLease lets a tenant's lease follow its entries to another flow of the same lane.

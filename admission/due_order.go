@@ -32,9 +32,9 @@ func (t *tenant) firstOrdered(lock string) (orderedEntry, bool) {
 	return first, ok && first.tenant == t.num && first.lock == lock
 }
 
-// queueKeys returns the keys of the queue for an entry with these terms and that seq.
-func (t *tenant) queueKeys(of terms, seq uint64) queueKeys {
-	k := queueKeys{lock: of.lock, keys: of.keys}
+// queueKeys returns the keys of the queue for an entry with these terms, that category and that seq.
+func (t *tenant) queueKeys(of terms, category string, seq uint64) queueKeys {
+	k := queueKeys{lock: of.lock, keys: t.pool.keysRead(category, of.keys)}
 	if of.ordered {
 		first, ok := t.firstOrdered(of.lock)
 		k.follows = ok && first.seq < seq

@@ -33,6 +33,11 @@ func (x *dueIndex) parkFirst(c queueCheck) {
 		x.unready(q)
 		return
 	}
+	if q.awaitsSweep() {
+		first, _ := x.firstQueued(q)
+		x.readyNow(x.followPolicy(first.entry))
+		return
+	}
 	if x.joinLine(q, c.to) {
 		return
 	}
@@ -49,9 +54,7 @@ func (x *dueIndex) parkFirst(c queueCheck) {
 			first, _ := x.firstQueued(q)
 			q = x.move(first.entry, to)
 		}
-		if q.row == nil {
-			x.ready(q)
-		}
+		x.readyNow(q)
 		switch x.countMore(q, moveCost); {
 		case q.parked():
 		case b.Scope() == ScopeKey:
@@ -61,6 +64,13 @@ func (x *dueIndex) parkFirst(c queueCheck) {
 			x.park(q, f.lane.pool.parkingOn(&b, q.size.least, leave, x.seq))
 		}
 		return
+	}
+}
+
+// readyNow makes a queue ready to which a due entry has moved.
+func (x *dueIndex) readyNow(q *queue) {
+	if q.row == nil {
+		x.ready(q)
 	}
 }
 

@@ -49,6 +49,8 @@ type queueRow struct {
 	arrival uint64
 	// freedAt is when a key or a lock last stopped holding it, or 0; see pool.agesByKey.
 	freedAt Instant
+	// since is when its first entry began to wait, or 0 without the boundedKeeping rule.
+	since Instant
 }
 
 // queueItem keys a ready queue in dueIndex.dueQueues.
@@ -187,7 +189,7 @@ func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
 func (x *dueIndex) enqueue(e *dueEntry) {
 	to := e.queue.name()
 	to.flow = x.flowFor(e)
-	to.keys = to.flow.tenant.queueKeys(e.terms(), e.seq)
+	to.keys = to.flow.tenant.queueKeys(e.terms(), e.category, e.seq)
 	x.setQueue(e, to)
 	e.delayed = e.due > e.first
 	x.link(e)

@@ -175,7 +175,7 @@ func (x *dueIndex) ready(q *queue) {
 		x.rejoin(retry.entry)
 		first, _ = x.firstQueued(q)
 	}
-	q.row = &queueRow{version: x.version, queue: q, countedTo: place{first: beginning}}
+	q.row = &queueRow{version: x.version, queue: q, countedTo: place{first: beginning}, since: x.stamp()}
 	if q.head, q.first = first.at, first.entry; q.keyed() {
 		x.seq++
 		q.row.arrival = x.seq
@@ -256,7 +256,7 @@ func (f *flow) lingers() bool { return f.row.lingersUntil != 0 }
 // updateLinger recomputes when the flow stops lingering. Entries with keys join no batch, so they do not wait for one.
 func (s *scheduler) updateLinger(f *flow) {
 	until := Wall(0)
-	if rules := f.lane.batch; rules.Linger > 0 && f.due < rules.Size && !f.ring.empty() && !f.firstQueue().keyed() {
+	if rules := f.lane.batch; rules.Linger > 0 && f.due < rules.Size && !f.ring.empty() && !f.firstEntry().terms().keyed() {
 		oldest, _ := f.oldestDue()
 		if at := oldest.Add(rules.Linger); at > s.w {
 			until = at

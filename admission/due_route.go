@@ -136,6 +136,7 @@ func (x *dueIndex) movedHead(q *queue, to queueKey) {
 	if q.head = to.at; q.row.parking.onKey() { // its new first entry may need less
 		q.signalKeys()
 	}
+	x.noteHeadDue(q)
 	if f := q.route.flow; f.lane.pool.weighsEntries() { // its queue state depends on its first entry
 		x.fair.markDirty(f)
 	}

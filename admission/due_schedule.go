@@ -109,7 +109,7 @@ func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall, seq uint64) *due
 		version: x.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
 		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
-		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: f.tenant.queueKeys(spec.terms(), seq)}),
+		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: f.tenant.queueKeys(spec.terms(), spec.Category, seq)}),
 		key:   spec.Key, category: spec.Category,
 		due: due, first: due, seq: seq,
 	}

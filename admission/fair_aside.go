@@ -14,6 +14,7 @@ import (
 //
 // Set-asides are derived from the queues, not stored. Dispatch and every read find them by the same walk.
 // fair_aside_own.go has the same rule for a tenant's own buckets, and fair_aside_cap.go for its slots.
+// fair_aside_bound.go bounds all three.
 
 // shortfall has the first stages at which some work lacks a limit: any limit, and a perishable one.
 type shortfall struct{ any, perishable limit.Stage }
@@ -70,6 +71,9 @@ func (s *State) examine(h *head, a *setAsides, sums *ownSums, now Instant) {
 	if h.entries() && a.pollLane == f.lane {
 		h.keeps = h.keeps.AndNot(a.pollKeeps.AndNot(h.lacks))
 	}
+	if p := f.lane.pool; !h.aside && h.lacks.Overlaps(p.buckets.Concurrent()) && p.boundsKeeping() {
+		h.limitKeeping(a, now)
+	}
 }
 
 // unreached returns the POOL buckets that a head with that shortfall does not keep yet.
@@ -121,10 +125,11 @@ func (s *State) walk(p *pool, polls []*poll, a *setAsides, now Instant, visit fu
 				if sums == nil && len(at.Flow.tenant.flows) > fewFlows {
 					sums = &ownSums{}
 				}
-				if at.Flow.dirty && !s.fair.queueable(at.Flow, at.Source, sums) { // this log entry has just ended or held it
+				if at.Flow.dirty && !s.fair.stillHead(at, sums) { // this log entry has just ended or held it
 					continue
 				}
 				a.add(&last, now)
+				a.reach(at.turn, now)
 				last = at.head(now)
 				if s.examine(&last, a, sums, now); !visit(last) {
 					return head{}
@@ -143,13 +148,14 @@ func (s *State) asidesBefore(p *pool, at rank, polls []*poll, now Instant) (a se
 	var sums ownSums
 	last := s.walk(p, polls, &a, now, func(h head) bool {
 		if h.before(at) {
-			a.stale = a.stale || h.misfit || !h.entries() && h.ready() ||
-				(h.keeps.Any() || h.slots > 0) && h.Flow.behindOwnWork(h.Source, &sums, now)
+			a.stale = a.stale || h.leaves() || !h.entries() && h.ready() ||
+				h.keepsAny() && h.Flow.behindOwnWork(h.Source, &sums, now)
 		}
 		return h.before(at)
 	})
 	a.add(&last, now)
-	return a
+	a.reach(at.turn, now)
+	return a.before(at) // the walk may have reached a later turn
 }
 
 func (setAsideRule) waitersChangeAt(s *State, p *pool) Instant {
@@ -157,8 +163,8 @@ func (setAsideRule) waitersChangeAt(s *State, p *pool) Instant {
 	var ahead setAsides
 	var sums ownSums
 	s.walk(p, nil, &ahead, s.t, func(h head) bool {
-		switch at = min(at, sums.nextLate(h.Flow.tenant, s.t)); {
-		case h.Flow.behindOwnWork(h.Source, &sums, s.t):
+		switch at = min(at, h.keepsLessAt, sums.nextLate(h.Flow.tenant, s.t)); {
+		case h.stepsAside, h.Flow.behindOwnWork(h.Source, &sums, s.t):
 			at = s.t
 		case h.entries():
 			at = min(at, h.lease.Until)

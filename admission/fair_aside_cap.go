@@ -61,6 +61,7 @@ func (f *flow) lateKeeper(src source, sums *ownSums, now Instant) (k slotKeeper,
 		lease := f.leaseFor(src, now)
 		k.ownLane, ok = lease.Live(now) && (at > now || lease.Spare), lease.Live(now) || f.hasWorker(now)
 	}
+	k.ownLane = k.ownLane && f.keepsSlotFromOwnLane(src, &n.Usage, now)
 	return k, ok && f.late(src, at, now) && f.accumulates(src, &n.Usage, now) && f.hasOwnTokens(&n, sums, now)
 }
 

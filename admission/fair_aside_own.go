@@ -43,26 +43,27 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(orderWithinTenant) {
 		return
 	}
-	key, own := n.keyIn(b), f.placeIn(n, b)
+	key, own := keyIn(&n.Usage, b), f.placeIn(n, b)
 	for _, other := range t.flowsOn(key) {
 		for src := fromEntries; src < queuedSources && other.lane.rank <= f.lane.rank; src++ {
 			u, at, ok := other.firstIn(src, other == f && !n.single, key, now)
 			if !ok || at.Compare(own) >= 0 {
 				continue
 			}
-			if cost := other.keptTokens(src, &u, b, now); cost > 0 {
+			if cost := other.keptTokens(src, &u, b, f.lane, now); cost > 0 {
 				visit(ownHead{other, u, cost})
 			}
 		}
 	}
 }
 
-// keptTokens returns what a source's first work keeps in one of its tenant's buckets.
-func (f *flow) keptTokens(src source, u *limit.Usage, b *limit.Bucket, now Instant) int64 {
-	if cost, applies := b.ChargeFor(u); applies && cost > 0 && f.accumulates(src, u, now) && f.reaches(src, u, b, now) {
-		return cost
+// keptTokens returns what a source's first work keeps in one of its tenant's buckets, from later work in a lane.
+func (f *flow) keptTokens(src source, u *limit.Usage, b *limit.Bucket, from *lane, now Instant) int64 {
+	cost, applies := b.ChargeFor(u)
+	if !applies || cost == 0 || !f.accumulates(src, u, now) || !f.reaches(src, u, b, now) || from == f.lane && !f.keepsFromOwnLane(src, u, b, now) {
+		return 0
 	}
-	return 0
+	return cost
 }
 
 // reaches reports whether a source's first work has the narrower limits that it needs to keep one of its tenant's buckets.
@@ -83,7 +84,7 @@ func (f *flow) reaches(src source, u *limit.Usage, b *limit.Bucket, now Instant)
 			short.add(&l)
 		}
 	}
-	return short.reaches(b)
+	return short.reaches(b) && !f.behindOnOtherKey(src, u, b, now)
 }
 
 // firstIn returns the usage and place of a source's first work that competes for a key, or for the TENANT buckets if

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"math"
 	"sort"
 
 	"github.com/admitd/admit/admission/internal/limit"
@@ -11,6 +12,8 @@ import (
 type setAsides struct {
 	// ahead are the heads that keep something, in fair order. A head's Place in a ledger is its index here.
 	ahead []head
+	// below are the heads of the last turn whose keepsBelow does not count yet.
+	below []head
 	// tokens has a ledger for each POOL bucket by index, and slots one for each lane by rank.
 	tokens, slots []reserve.Ledger
 	// buckets are those with a set-aside, and lacked those of them in which a lease keeps a backlog too.
@@ -29,10 +32,13 @@ func (a *setAsides) end() reserve.Place { return reserve.Place{Arrival: uint64(l
 
 // add records what an examined head keeps from the work behind it.
 func (a *setAsides) add(h *head, now Instant) {
-	if !h.keeps.Any() && h.slots == 0 {
+	if !h.keepsAny() {
 		return
 	}
 	l := h.Flow.lane
+	if h.keepsBelow.Any() {
+		a.below = append(a.below, *h)
+	}
 	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, &h.usage) {
 		if h.keeps.Has(&b) {
 			a.tokens = extended(a.tokens, b.Index())
@@ -43,13 +49,27 @@ func (a *setAsides) add(h *head, now Instant) {
 		a.pollLane, a.pollKeeps = l, limit.Mask{}
 	}
 	if h.entries() {
-		a.pollKeeps = a.pollKeeps.Or(h.keeps.And(l.pool.buckets.Concurrent()))
+		a.pollKeeps = a.pollKeeps.Or(h.keeps.Or(h.keepsBelow).And(l.pool.buckets.Concurrent()))
 	}
 	if h.slots > 0 {
 		a.slots = extended(a.slots, l.rank)
 		a.slots[l.rank].Append(reserve.SetAside{Place: a.end(), Amount: h.slots})
 	}
 	a.ahead, a.buckets, a.lacked = append(a.ahead, *h), a.buckets.Or(h.keeps), a.lacked.Or(h.keeps.And(h.lease.Lacked))
+}
+
+// reach comes before any work of a turn is checked. It adds what earlier turns keep only from later ones, as if those heads
+// were last in their turn.
+func (a *setAsides) reach(turn int, now Instant) {
+	if len(a.below) == 0 || a.below[0].turn >= turn {
+		return
+	}
+	for _, h := range a.below {
+		h.Tag, h.Seq = math.MaxInt64, math.MaxUint64
+		h.keeps, h.keepsBelow, h.slots = h.keepsBelow, limit.Mask{}, 0
+		a.add(&h, now)
+	}
+	a.below = a.below[:0]
 }
 
 func extended(ledgers []reserve.Ledger, index int) []reserve.Ledger {
@@ -67,7 +87,7 @@ func (a *setAsides) clear() {
 	for i := range a.slots {
 		a.slots[i].Clear()
 	}
-	*a = setAsides{ahead: a.ahead[:0], tokens: a.tokens, slots: a.slots}
+	*a = setAsides{ahead: a.ahead[:0], below: a.below[:0], tokens: a.tokens, slots: a.slots}
 }
 
 // before returns those that are ahead of a rank, for reading.

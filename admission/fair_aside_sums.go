@@ -111,7 +111,7 @@ func (s *tenantSums) scansFirst(b *limit.Bucket) bool {
 }
 
 func (s *tenantSums) keptTokens(f *flow, n *need, b *limit.Bucket, now Instant) int64 {
-	key, at := n.keyIn(b), f.placeIn(n, b)
+	key, at := keyIn(&n.Usage, b), f.placeIn(n, b)
 	if s.tokens[key] == nil {
 		s.tokens[key] = s.tenant.sumTokens(key, now)
 	}
@@ -121,7 +121,7 @@ func (s *tenantSums) keptTokens(f *flow, n *need, b *limit.Bucket, now Instant) 
 	}
 	if !n.single && f.row != nil && !f.leased(now) { // its own entries count even so
 		if u, own, ok := f.firstIn(fromEntries, true, key, now); ok && own.Compare(at) < 0 {
-			kept = kept.With(reserve.SetAside{Amount: f.keptTokens(fromEntries, &u, b, now)})
+			kept = kept.With(reserve.SetAside{Amount: f.keptTokens(fromEntries, &u, b, f.lane, now)})
 		}
 	}
 	return kept.Of(b)
@@ -146,7 +146,11 @@ func (t *tenant) sumTokens(key keyID, now Instant) bucketLedgers {
 				if all[b.Index()] == nil {
 					all[b.Index()] = &reserve.Ledger{}
 				}
-				all[b.Index()].Append(reserve.SetAside{Place: at, Amount: b.Charge()})
+				aside := reserve.SetAside{Place: at, Amount: b.Charge()}
+				if !f.keepsFromOwnLane(src, &u, &b, now) {
+					aside.Place = reserve.EndOf(at.Rank)
+				}
+				all[b.Index()].Append(aside)
 			}
 		}
 	}

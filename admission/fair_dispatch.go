@@ -65,7 +65,7 @@ func (d *dispatch) pass() bool {
 		}
 		d.notePolled(l)
 		for k := range classCount {
-			if (pending || l.positions[k] > 0) && d.serve(l, k) {
+			if (pending || l.hasHeadsIn(k)) && d.serve(l, k) {
 				return true
 			}
 		}
@@ -95,6 +95,7 @@ func (d *dispatch) notePolled(l *lane) {
 // changed something.
 func (d *dispatch) serve(l *lane, k classKind) bool {
 	queues := &d.pool.pending[l.rank]
+	d.s.fair.passed.reach(l.turn(k), d.s.t)
 	d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, k, d.polls, d.s.t)
 	for heads, i := d.s.fair.heads, 0; ; {
 		var next *headAt
@@ -129,7 +130,7 @@ func (d *dispatch) serveHead(h *head) bool {
 	if d.reclassified(h) {
 		return true
 	}
-	over := d.overBudget(h)
+	over := !h.aside && d.overBudget(h)
 	if over && d.defers(*h) {
 		return false
 	}
@@ -137,7 +138,10 @@ func (d *dispatch) serveHead(h *head) bool {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
-	case !h.ready() || h.entries() && !h.polled || d.carriesOver || over:
+	case h.stepsAside && d.parked < parkLimit:
+		d.stepAside(h)
+		return true
+	case !h.ready() || h.aside || h.entries() && !h.polled || d.carriesOver || over:
 	case h.entries():
 		d.serveDue(f, &h.usage)
 		d.spend(&d.budget.claims, f)
@@ -163,7 +167,7 @@ func (d *dispatch) serveHead(h *head) bool {
 // has begun that sets its tenant's tokens or slots aside, or another grant took its lock or dedupe key.
 func (d *dispatch) reclassified(h *head) bool {
 	f := h.Flow
-	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.s.fair.queueable(f, h.Source, &d.s.fair.sums)) {
+	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.s.fair.stillHead(&h.headAt, &d.s.fair.sums)) {
 		return false
 	}
 	d.s.fair.requeueTenant(f.tenant)
@@ -179,6 +183,7 @@ func (d *dispatch) serveWaiter(at position) {
 	d.served++
 	d.s.fair.notePassedOver(f)
 	d.s.fair.setTokensDue(f, at.Source, 0)
+	d.s.fair.endRepeatedWait(f)
 	result := d.s.endWait(w, Decision{})
 	d.s.recordGrant(d.s.grant(f, grantSpec{requestTerms: w.requestTerms}), w.requestID, w.digest, &result.Decision)
 	d.moved(f.tenant)

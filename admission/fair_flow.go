@@ -42,6 +42,8 @@ type flow struct {
 	inCapLines int64
 	// firstQueued is the head of each of the two waiter queues, or nil.
 	firstQueued [2]*waiter
+	// aside has its due entries and its waiters while they have stepped aside.
+	aside [2]*asideSource
 	// dirty means that it is marked for requeueDirty.
 	dirty bool
 	// skipped means that its due entries are left out for the rest of a dispatch.
@@ -131,6 +133,7 @@ type flowRow struct {
 	// if passedOver, before one of its waiters was first served ahead of that entry.
 	entryArrival uint64
 	passedOver   bool
+	repeated     repeatedWait
 	// lease is that of the polls for its tenant.
 	lease reserve.Lease
 	// laneTags is FlowRow.Totals; credit, estimate and marks are also described there. Snapshots share

@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/fairqueue"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/reserve"
 )
 
@@ -25,14 +26,15 @@ func (f *flow) arrivalRank() rank {
 	return rank{f.lane.turn(k), position{Tag: f.laneTag(k), Seq: math.MaxUint64, Flow: f}}
 }
 
-// headAt is the place of a head. polled means that a poll of this log entry has room for it.
+// headAt is the place of a head. polled means that a poll of this log entry has room for it. aside means that it has stepped
+// aside, and is not served from here.
 type headAt struct {
 	rank
-	polled bool
+	polled, aside bool
 }
 
 func (at headAt) head(now Instant) head {
-	return head{headAt: at, usage: at.Flow.headUsage(at.Source), lease: at.Flow.leaseFor(at.Source, now)}
+	return head{headAt: at, usage: at.Flow.headUsage(at.Source), lease: at.Flow.leaseFor(at.Source, now), keepsLessAt: logtime.Never}
 }
 
 // A head is the first work of one fair queue: a waiter or a due entry.
@@ -54,6 +56,11 @@ type head struct {
 	// keeps are the POOL buckets in which its cost is set aside, and slots how many slots are.
 	keeps limit.Mask
 	slots int64
+	// keepsBelow are the buckets in which its cost is set aside only from later lanes and classes.
+	keepsBelow limit.Mask
+	// keepsLessAt is when time alone makes it keep less or step aside, or Never.
+	keepsLessAt Instant
+	stepsAside  bool
 }
 
 func (h *head) entries() bool   { return h.Source == fromEntries }
@@ -61,6 +68,11 @@ func (r rank) class() classKind { return classKind(r.turn % int(classCount)) }
 
 // ready reports whether nothing in the pool blocks it.
 func (h *head) ready() bool { return !h.stuck.Any() && !h.lacks.Any() && !h.lacksSlot && !h.misfit }
+
+func (h *head) keepsAny() bool { return h.keeps.Any() || h.keepsBelow.Any() || h.slots > 0 }
+
+// leaves reports whether a dispatch would take it out of its fair queue without a grant.
+func (h *head) leaves() bool { return h.misfit || h.stepsAside }
 
 // backlogBefore returns how many of the due entries behind the head, itself included, would be served
 // before a rank.
@@ -80,13 +92,15 @@ func (h *head) backlogBefore(at rank) int64 {
 
 // hasHeads reports whether appendHeads may find any in the lane.
 func (l *lane) hasHeads(polls []*poll, now Instant) bool {
-	return l.positions != [classCount]int{} && (l.waiters > 0 || len(polls) > 0 || l.awaited(now))
+	return (l.hasHeadsIn(entitled) || l.hasHeadsIn(borrowing)) && (l.waiters > 0 || len(polls) > 0 || l.awaited(now))
 }
+
+func (l *lane) hasHeadsIn(k classKind) bool { return l.positions[k]+l.aside[k] > 0 }
 
 // appendHeads appends the heads of a lane's class, for nextHead. Due entries count only if one of the polls
 // has room for them, or a poll waits for them.
 func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll, now Instant) []headAt {
-	if l.yielding || l.positions[k] == 0 {
+	if l.yielding || !l.hasHeadsIn(k) {
 		return heads
 	}
 	heads = slices.Grow(heads, len(l.busy))
@@ -98,9 +112,12 @@ func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll,
 				return
 			}
 		}
-		heads = append(heads, headAt{own, polled})
+		heads = append(heads, headAt{rank: own, polled: polled})
 	}
 	for _, tr := range l.busy {
+		if l.aside[k] > 0 {
+			heads = tr.appendAsideHeads(heads, k, polls, now)
+		}
 		if ofTrack = len(heads); tr.queued[k] == 0 {
 			continue
 		}

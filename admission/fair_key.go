@@ -11,11 +11,11 @@ import (
 
 // This file finds the work that needs one of a tenant's keys, without visiting the tenant's other flows.
 
-// keyIn returns the need's key in a KEY bucket, and zero for another bucket.
-func (n *need) keyIn(b *limit.Bucket) (key keyID) {
+// keyIn returns a usage's key in a KEY bucket, and zero for another bucket.
+func keyIn(u *limit.Usage, b *limit.Bucket) (key keyID) {
 	if b.Scope() == ScopeKey {
 		key.name = b.Key()
-		key.value, _ = n.Keys.Get(key.name)
+		key.value, _ = u.Keys.Get(key.name)
 	}
 	return key
 }

@@ -95,6 +95,9 @@ func (s *scheduler) classify(f *flow, src source, sums *ownSums) (queueState, In
 	if why != ReasonNone {
 		return heldFor(why), at
 	}
+	if f.staysAside(src, s.t) {
+		return steppedAside, nextAsideCheck(s.t)
+	}
 	return queuedAs(f.kind()), logtime.Never
 }
 
@@ -102,6 +105,12 @@ func (s *scheduler) classify(f *flow, src source, sums *ownSums) (queueState, In
 func (s *scheduler) queueable(f *flow, src source, sums *ownSums) bool {
 	to, _ := s.classify(f, src, sums)
 	return to.queued()
+}
+
+// stillHead reports whether a head's source belongs in a fair queue, or is still aside.
+func (s *scheduler) stillHead(at *headAt, sums *ownSums) bool {
+	to, _ := s.classify(at.Flow, at.Source, sums)
+	return to.queued() || at.aside && to == steppedAside
 }
 
 // requeueTenant requeues the tenant's flows. Skipped due entries stay out until the dispatch ends.
@@ -174,8 +183,8 @@ type entrant struct {
 	at     place
 	source source
 	flow   *flow
-	// resumes means that a limit of its tenant has held it.
-	resumes bool
+	// from is the state that it leaves.
+	from queueState
 }
 
 // requeueDirty requeues the dirty flows. Sources enter a fair queue in the order of their head's due or
@@ -227,11 +236,11 @@ func (s *scheduler) reclassify(f *flow, sums *ownSums) {
 		to, wakeAt := s.classify(f, src, sums)
 		if to.queued() && f.row.sources[src].state != to && src < queuedSources {
 			s.noteUncapped(f, src)
-			s.entering = append(s.entering, entrant{f.headPlace(src), src, f, f.row.sources[src].state.capped()})
+			s.entering = append(s.entering, entrant{f.headPlace(src), src, f, f.row.sources[src].state})
 			s.dequeue(f, src)
 			if w := f.headWaiter(src); w != nil && f.givesWay(w) && f.row.sources[fromEntries].state.queued() {
 				s.dequeue(f, fromEntries)
-				s.entering = append(s.entering, entrant{f.headPlace(fromEntries), fromEntries, f, false})
+				s.entering = append(s.entering, entrant{f.headPlace(fromEntries), fromEntries, f, notQueued})
 			}
 			continue
 		}
@@ -251,7 +260,9 @@ func (s *scheduler) enqueueEntrants(sums *ownSums) {
 		if !s.featureLevel.has(boundedWork) {
 			to, wakeAt = s.classify(e.flow, e.source, sums)
 		}
-		if e.resumes && to.queued() {
+		if e.from == steppedAside {
+			s.stepBackIn(e.flow, e.source, to)
+		} else if e.from.capped() && to.queued() {
 			s.resume(e.flow, e.source, to)
 		}
 		s.setState(e.flow, e.source, to, wakeAt)
@@ -268,8 +279,13 @@ func (s *scheduler) resume(f *flow, src source, to queueState) {
 	if !f.lane.pool.protected.Any() || f.row.sources[src].seq == 0 || f.keepsTag(k) || !s.featureLevel.has(cappedWorkKeepsTurns) {
 		return
 	}
-	row := s.writeFlow(f)
-	row.tags[k] = f.class(k).Floor()
+	s.queueAt(f, src, to, f.class(k).Floor())
+}
+
+// queueAt queues a source with a tag, at its old place among equal tags.
+func (s *scheduler) queueAt(f *flow, src source, to queueState, tag int64) {
+	k, row := to.class(), s.writeFlow(f)
+	row.tags[k] = tag
 	row.sources[src].state, row.sources[src].key = to, f.class(k).Key(f.storedAs(src), row.tags[k])
 	s.insertPosition(f, src)
 }

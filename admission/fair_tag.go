@@ -22,8 +22,9 @@ func (l *lane) turn(k classKind) int { return l.rank*int(classCount) + int(k) }
 // class is the fair queue of one class of tenants in a track.
 type class struct {
 	fairqueue.Queue[*flow]
-	lane *lane
-	kind classKind
+	lane  *lane
+	kind  classKind
+	aside asideQueues
 }
 
 // position locates one source of a flow in a fair queue.
@@ -111,7 +112,7 @@ func (s *scheduler) beginRound(c *class) {
 // tags that have grown too large are rebased.
 func (s *scheduler) endRounds() {
 	for _, c := range s.inRound {
-		c.EndRound()
+		c.EndRound(c.aside.any())
 		if max(c.Top(), c.lane.clocks[c.kind]) > rebaseAt {
 			s.rebase(c.lane, c.kind, maxLead)
 		}

@@ -48,6 +48,7 @@ type flowTotals struct {
 
 // updateTotals recomputes the flow's totals and applies the difference to its track, lane and tenant.
 func (s *scheduler) updateTotals(f *flow) {
+	f.indexAside(s.t)
 	was, now := f.row.totals, s.totalsOf(f)
 	if was == now {
 		return

@@ -282,9 +282,10 @@ func (s *scheduler) lagsIn(l *lane, k classKind) []int64 {
 }
 
 // resumesAt returns the shared tag at which a track with an empty queue starts. That is the back, unless a tenant's
-// cap holds some of its work. It then keeps the turns of one round, or that tenant would lose one with each grant.
+// cap holds some of its work, or some has stepped aside. It then keeps the turns of one round, or that tenant would lose one
+// with each grant.
 func (tr *track) resumesAt(sharedTime, back int64) int64 {
-	if round := back - sharedTime; tr.held[TenantCap].all+tr.held[LaneCap].all > 0 && tr.lane.pool.featureLevel.has(cappedWorkKeepsTurns) {
+	if round := back - sharedTime; tr.held[TenantCap].all+tr.held[LaneCap].all+tr.held[PoolCap].all > 0 && tr.lane.pool.featureLevel.has(cappedWorkKeepsTurns) {
 		return sharedTime - round
 	}
 	return back

@@ -63,7 +63,7 @@ func TestABoundaryWakesItsOwnWorkWithinABudget(t *testing.T) {
 		s.quick = true
 		s.nextHour(time.Hour)
 		s.backlog(jobs, func(i int, e *EntrySpec) {
-			e.Cost, e.Keys = 2, userKey(fmt.Sprint(i))
+			e.Cost, e.Keys, e.LockKey = 2, userKey(fmt.Sprint(i)), fmt.Sprint(i) // a queue for each
 			s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 2, Keys: e.Keys, RateOnly: true})
 		})
 		s.claims("")

@@ -146,6 +146,11 @@ const (
 
 	// Level 5.
 
+	// boundedKeeping: work that waits for concurrent tokens keeps limits from its own lane only behind young permits.
+	boundedKeeping
+	// queuesByKeysRead: due entries share a queue unless they differ in a key that one of their buckets reads.
+	queuesByKeysRead
+
 	// ledgerKeepsTenants: unless usage.rows_per_day is set, a full day still gives each further tenant a row.
 	ledgerKeepsTenants
 	// trackForCorrections: a budget's spending beyond its debt limit, and its last reset, are kept for CorrectUsage.
@@ -212,6 +217,9 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	boundedWork:            Level4,
 	shedEverySuccessor:     Level4,
 
+	boundedKeeping:   Level5,
+	queuesByKeysRead: Level5,
+
 	ledgerKeepsTenants:  Level5,
 	trackForCorrections: Level5,
 }
@@ -229,6 +237,7 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		RememberBlocked:      l.has(guardUsage),
 		PaceWhenLacked:       l.has(boundedSetAsides),
 		FollowZones:          l.has(followTimeZones),
+		ConcurrentTogether:   l.has(boundedKeeping),
 		MarkMoney:            l.has(reportBudgets),
 		KeepExcess:           l.has(trackForCorrections),
 	}
@@ -289,6 +298,19 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 		for _, p := range s.pools.list {
 			s.indexWaiterCosts(p)
 			s.endExhausted(p)
+		}
+	}
+	if gains(boundedKeeping) {
+		s.stampWaits()
+		for _, p := range s.pools.list {
+			s.fair.markPoolDirty(p)
+		}
+	}
+	if gains(queuesByKeysRead) {
+		for _, p := range s.pools.list {
+			if p.keyedEntries > 0 {
+				p.startSweep()
+			}
 		}
 	}
 	if gains(setAside) {

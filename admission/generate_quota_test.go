@@ -20,8 +20,9 @@ type quotaDice struct {
 	quotaKinds
 }
 
-// quotaKinds are the kinds of buckets of level 4 that a history may have.
-type quotaKinds struct{ concurrent, adaptive bool }
+// quotaKinds are the kinds of buckets of level 4 that a history may have. With long, permits and waits last for minutes, so
+// that work steps aside.
+type quotaKinds struct{ concurrent, adaptive, long bool }
 
 var (
 	quotaTenants    = []string{"a", "b", "c"}
@@ -84,6 +85,9 @@ func (g quotaDice) pool() PoolPolicy {
 		if g.adaptive {
 			last.AdaptiveMin, last.Capacity = 1, 3
 		}
+	}
+	if g.long {
+		p.PermitTTL, p.Buckets[0] = 10*time.Minute, BucketPolicy{Name: "b0", Scope: ScopePool, Concurrent: true, Capacity: g.tokens(4, 8)}
 	}
 	p = g.withFairness(p)
 	for range g.IntN(5) {
@@ -176,6 +180,9 @@ func (g quotaDice) acquire(p *PoolPolicy) *Acquire {
 		a.RequestID = fmt.Sprint("id", a.Nonce%1000)
 	}
 	a.Costs = g.costs(p, 0, 1, 2, 4)
+	if g.long && a.MaxWait > 0 {
+		a.MaxWait = pick(g, time.Minute, 10*time.Minute)
+	}
 	return a
 }
 
@@ -192,6 +199,9 @@ func (g quotaDice) entry(p *PoolPolicy, w Wall) EntrySpec {
 	}
 	if g.oneIn(2) {
 		e.Cost, e.Costs = g.tokens(0, 1, 2, 4), g.costs(p, 0, 1, 2, 4)
+	}
+	if g.long {
+		e.Keys = NewKeys(pick(g, nil, nil, map[string]string{"user": "u"}, map[string]string{"user": "v", "ip": "1"}))
 	}
 	return e
 }

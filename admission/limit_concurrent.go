@@ -16,13 +16,21 @@ func (pt *permitTable) indexHolder(p *permitRow, add bool) {
 	if !p.mayHoldTokens() {
 		return
 	}
-	for b := range p.flow.tenant.buckets(pt.t).Held(&p.Usage) {
+	u := p.Usage
+	if add {
+		u.Cost = max(pt.unsettledCost(p), u.Cost) // a new batch has no parts yet
+	}
+	for b := range p.flow.tenant.buckets(pt.t).Held(&u) {
 		if add {
-			b.AddHolder(p.fence, p.expires)
+			b.SetHolder(p.holding(&b))
 		} else {
-			b.RemoveHolder(p.fence, p.expires)
+			b.RemoveHolder(p.fence)
 		}
 	}
+}
+
+func (p *permitRow) holding(b *limit.Bucket) limit.Holding {
+	return limit.Holding{Fence: p.fence, Tokens: b.Charge(), Granted: p.granted, Expires: p.expires}
 }
 
 // returnHeld returns the tokens of a permit, or of one part of a batch. Only the last part has the PERMIT tokens.
@@ -30,6 +38,9 @@ func (s *State) returnHeld(p *permitRow, last bool) {
 	s.returnTokens(p, func(b limit.Bucket) int64 {
 		if !last && b.PerPermit() {
 			return 0
+		}
+		if !last {
+			b.ReduceHolder(p.fence, b.Charge())
 		}
 		return b.Charge()
 	})
@@ -76,7 +87,7 @@ func (s *State) recountHeld(p *pool) {
 		u.Cost = s.permits.unsettledCost(permit)
 		for b := range s.writeBuckets(permit.flow.tenant).Held(&u) {
 			b.Take(b.Charge())
-			b.AddHolder(permit.fence, permit.expires)
+			b.SetHolder(permit.holding(&b))
 		}
 		return true
 	})

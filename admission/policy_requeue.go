@@ -20,6 +20,33 @@ func (e *dueEntry) track() *track {
 	return l.trackFor(new(e.usage()))
 }
 
+// keysRead returns the keys that an entry's queue has. One that only the ledger reads would multiply the queues for nothing.
+func (p *pool) keysRead(category string, keys Keys) Keys {
+	if keys == "" || !p.featureLevel.has(queuesByKeysRead) {
+		return keys
+	}
+	return p.buckets.KeysRead(category, keys)
+}
+
+// staleKeys reports whether the entry's queue has other keys than the current policy gives it.
+func (e *dueEntry) staleKeys() bool {
+	return e.queue.keys.keys != e.flow().lane.pool.keysRead(e.category, e.terms().keys)
+}
+
+// awaitsSweep reports whether a ready queue's first entry must move before its keys can be checked.
+func (q *queue) awaitsSweep() bool {
+	return q.route.flow.lane.pool.sweep.Running && q.first.staleKeys()
+}
+
+// followPolicy moves a queued entry to the track and the keys that the current policy gives it, and returns its queue.
+func (x *dueIndex) followPolicy(e *dueEntry) *queue {
+	to := e.queue.name()
+	to.flow = x.flowFor(e)
+	to.keys.keys = to.flow.lane.pool.keysRead(e.category, e.terms().keys)
+	x.fair.inheritLease(to.flow, e.flow())
+	return x.move(e, to)
+}
+
 // flowFor returns the entry's flow in that track, and registers it if needed.
 func (x *dueIndex) flowFor(e *dueEntry) *flow {
 	return x.fair.registeredFlow(e.flow().tenant, e.track())
@@ -50,16 +77,13 @@ func (x *dueIndex) sweepQueues(p *pool) {
 				p.sweep = SweepRow{Running: true, Tenant: i.tenant + 1}
 			case budget < 0:
 				p.sweep = SweepRow{true, i.tenant, i.key, i.occurrence}
-			case i.row.state == entryQueued && i.row.track() != i.row.flow().track:
+			case i.row.state == entryQueued && (i.row.track() != i.row.flow().track || i.row.staleKeys()):
 				misplaced, budget = append(misplaced, i.row), budget-sweepMoveCost
 			}
 			return !p.sweep.Running
 		})
 		for _, e := range misplaced {
-			to := e.queue.name()
-			to.flow = x.flowFor(e)
-			x.fair.inheritLease(to.flow, e.flow())
-			x.move(e, to)
+			x.followPolicy(e)
 		}
 	}
 }

@@ -30,8 +30,8 @@ type lane struct {
 	clocks [classCount]int64
 	// busy are the tracks that have queued or held work, in the same order.
 	busy []*track
-	// positions counts the sources in the fair queues of all tracks, by class.
-	positions [classCount]int
+	// positions counts the sources in the fair queues of all tracks, by class, and aside those that have stepped aside.
+	positions, aside [classCount]int
 	// depth counts the queued work, and kept the slots that are reserved for reported demand.
 	depth, kept int64
 	// oldest indexes the queued flows by age. entitled has those of them that need a slot and are entitled

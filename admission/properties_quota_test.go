@@ -19,17 +19,31 @@ func TestQuotaLaws(t *testing.T) {
 	n := NewTally()
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
-		var steps []uint64
-		for i, taken := range rapid.SliceOfN(rapid.Bool(), 80, 80).Draw(t, "steps") {
-			if taken { // shrinks to fewer steps
-				steps = append(steps, uint64(i))
-			}
-		}
+		steps := drawSteps(t)
 		concurrent := rapid.Bool().Draw(t, "concurrent")
 		runQuotas(t, n, Level2, quotaKinds{}, seed, steps)
-		runQuotas(t, n, LatestLevel(), quotaKinds{concurrent, concurrent && rapid.Bool().Draw(t, "adaptive")}, seed, steps)
+		runQuotas(t, n, LatestLevel(), quotaKinds{concurrent: concurrent, adaptive: concurrent && rapid.Bool().Draw(t, "adaptive")}, seed, steps)
 	})
 	n.Report(t)
+}
+
+// They also hold where large work waits behind long permits.
+func TestQuotaLawsWithLongPermits(t *testing.T) {
+	n := NewTally()
+	rapid.Check(t, func(t *rapid.T) {
+		kinds := quotaKinds{concurrent: true, adaptive: rapid.Bool().Draw(t, "adaptive"), long: true}
+		runQuotas(t, n, LatestLevel(), kinds, rapid.Uint64().Draw(t, "seed"), drawSteps(t))
+	})
+	n.Report(t)
+}
+
+func drawSteps(t *rapid.T) (steps []uint64) {
+	for i, taken := range rapid.SliceOfN(rapid.Bool(), 80, 80).Draw(t, "steps") {
+		if taken { // shrinks to fewer steps
+			steps = append(steps, uint64(i))
+		}
+	}
+	return steps
 }
 
 // In this history a job becomes late, takes its tenant's last slot from the work ahead, and can then be claimed.
@@ -94,6 +108,10 @@ func runQuotas(t tester, n Tally, level FeatureLevel, kinds quotaKinds, seed uin
 		r.age()
 		r.recorder.State = nil
 	}
+	if kinds.long {
+		r.after(0, &Acquire{Pool: "p", Tenant: "c", Cost: g.tokens(1, 3)})
+		r.after(50 * time.Second)
+	}
 	for _, step := range steps {
 		r.step(quotaDice{rand.New(rand.NewPCG(seed, step+1)), g.scale, kinds})
 	}
@@ -126,6 +144,9 @@ func (r *quotaRun) step(g quotaDice) {
 		r.checkWorkConserved(g.oneIn(2))
 	default:
 		passed := pick(g, 0, 0, 0, 0, time.Millisecond, 300*time.Millisecond, time.Second, 4*time.Second)
+		if g.long && g.oneIn(6) {
+			passed = 40 * time.Second
+		}
 		e := Entry{Index: r.index + 1, T: r.t.Add(passed), W: r.w.Add(passed)}
 		if g.oneIn(15) {
 			e.W = e.W.Add(pick(g, 3*time.Second, 8*time.Second, -3*time.Second, -20*time.Second))

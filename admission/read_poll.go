@@ -62,14 +62,14 @@ func (setAsideRule) entriesAt(s *State, q *poll, now Instant, w Wall) Instant {
 	p, soonest, checked := q.pool, logtime.Never, 0
 	var sums ownSums
 	found := s.blockages(q, &ahead, now, func(h head) bool {
-		if h.misfit || h.Flow.behindOwnWork(h.Source, &sums, now) {
+		if soonest = min(soonest, h.keepsLessAt); h.leaves() || h.Flow.behindOwnWork(h.Source, &sums, now) {
 			soonest = now
 		} else if !h.lacksSlot {
 			soonest = ahead.readyAt(&h, now, soonest)
 		}
 		for _, other := range ahead.ahead[checked:] { // the walk only appends
 			checked++
-			soonest = min(soonest, sums.nextLate(other.Flow.tenant, now))
+			soonest = min(soonest, other.keepsLessAt, sums.nextLate(other.Flow.tenant, now))
 			if other.Flow.behindOwnWork(other.Source, &sums, now) { // only a dispatch takes it out of the way
 				soonest = now
 			} else if other.entries() && !other.polled {
@@ -114,6 +114,9 @@ func (q *poll) awaitsRoom(tr *track) bool {
 		if _, ok := q.first(tr, k); ok {
 			return true
 		}
+	}
+	if q.hasAside(tr) {
+		return true
 	}
 	if q.tenant == nil {
 		return tr.held[TenantCap].entries+tr.held[LaneCap].entries+tr.held[KeyCap].entries > 0

@@ -75,6 +75,16 @@ type awaitedBuckets struct {
 	buckets limit.Mask
 }
 
+func withAwaited(all []awaitedBuckets, more awaitedBuckets) []awaitedBuckets {
+	switch i := slices.IndexFunc(all, func(a awaitedBuckets) bool { return a.turn == more.turn && a.why == more.why }); {
+	case i >= 0:
+		all[i].buckets = all[i].buckets.Or(more.buckets)
+	case more.buckets.Any():
+		all = append(all, more)
+	}
+	return all
+}
+
 // add records a reason that holds one class and kind of demand.
 func (r *trackReasons) add(k classKind, rateOnly bool, why Reason) {
 	if rateOnly {
@@ -101,15 +111,16 @@ func (setAsideRule) findHeld(v *shedView) {
 	all.observes = true
 	v.s.walk(p, []*poll{all}, &setAsides{}, v.at, func(h head) bool {
 		why := h.reason(v.at)
-		own, _ := v.searchTrack(h.Flow.track)
-		if v.tracks[own].add(h.class(), h.Source == fromRateWaiters, why); why == ReasonNone || h.entries() && h.lease.Until == 0 {
+		if own, _ := v.searchTrack(h.Flow.track); h.aside {
+			h.keeps, h.keepsBelow = limit.Mask{}, h.keeps
+		} else {
+			v.tracks[own].add(h.class(), h.Source == fromRateWaiters, why)
+		}
+		if why == ReasonNone || h.entries() && h.lease.Until == 0 {
 			return true
 		}
-		i := slices.IndexFunc(awaited, func(a awaitedBuckets) bool { return a.turn == h.turn && a.why == why })
-		if i < 0 {
-			i, awaited = len(awaited), append(awaited, awaitedBuckets{turn: h.turn, why: why})
-		}
-		awaited[i].buckets = awaited[i].buckets.Or(h.lacks.And(h.keeps))
+		awaited = withAwaited(awaited, awaitedBuckets{h.turn, why, h.lacks.And(h.keeps)})
+		awaited = withAwaited(awaited, awaitedBuckets{h.turn + 1, why, h.lacks.And(h.keepsBelow)})
 		return true
 	})
 	for _, a := range awaited {

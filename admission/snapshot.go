@@ -240,11 +240,13 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintf(h, "%T %s ", row, row.Pool)
 			policy.DescribeTenant(h, row.Tenant)
 		case FlowRow: // these two are hashed under their released names
-			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.DemandRow %+v", row), " AskingSince:0 TimedOutAt:0}", "}", 1))
 		case DueEntryRow:
-			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " Repeated:false", "", 1))
+			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " UnreadKeys:false QueueKeys:}", "}", 1)
+			fmt.Fprintln(h, strings.Replace(text, " Repeated:false", "", 1))
 		case QueueRow, WaiterRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Value: ReviewAt:0}", "}", 1)
+			text = strings.Replace(text, " Since:0}", "}", 1)
 			text = strings.Replace(text, " FreedAt:0}", "}", 1)
 			if _, ok := row.(WaiterRow); ok {
 				text = strings.Replace(text, " ParkedOn:}", "}", 1)

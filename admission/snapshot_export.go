@@ -71,6 +71,7 @@ func (i flowItem) export() FlowRow {
 		Track: row.track.name, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
 		EntryArrival: row.entryArrival, PassedOver: row.passedOver, Lease: exportLease(row.lease),
 		EntryTokensDue: row.sources[fromEntries].tokensDue, WaiterTokensDue: row.sources[fromWaiters].tokensDue,
+		AskingSince: row.repeated.since, TimedOutAt: row.repeated.timedOutAt,
 	}
 	for src, at := range row.sources {
 		r.Seats[src] = QueueStateRow{uint8(at.state), at.key, at.seq, at.wakeAt}
@@ -85,7 +86,7 @@ func (i queueItem) export() QueueRow {
 		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.name,
 		SizeMeter: q.size.meter, SizeLeast: q.size.least, Parking: q.parking.ParkingRow,
 		LockKey: q.keys.lock, Keys: q.keys.keys, Follows: q.keys.follows, Arrival: q.arrival, RecheckAt: q.parking.until, ParkedOn: q.parking.key,
-		FreedAt: q.freedAt,
+		FreedAt: q.freedAt, Since: q.since,
 	}
 }
 
@@ -103,6 +104,9 @@ func (i entryItem) export() DueEntryRow {
 		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
 		Letter: e.occurrence, Dedupe: e.dedupe, Track: e.flow().track.name, SizeMeter: e.queue.size.meter, SizeLeast: e.queue.size.least,
 		Follows: e.queue.keys.follows,
+	}
+	if keys := e.queue.keys.keys; keys != e.terms().keys && e.state == entryQueued {
+		row.UnreadKeys, row.QueueKeys = true, keys
 	}
 	if r := e.pendingRerun(); r != nil {
 		row.Rerun, row.RerunDue = r.spec, r.due
@@ -146,7 +150,7 @@ func (r *waiterRow) export() WaiterRow {
 		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.Slotless,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
 		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
-		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt,
+		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt, Since: r.since,
 	}
 }
 

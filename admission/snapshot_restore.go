@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/fairqueue"
 	"github.com/admitd/admit/admission/internal/limit"
 )
@@ -257,6 +258,12 @@ func (r *restorer) buildIndexes() error {
 			p.usage.EndRestore()
 		}
 	}
+	collection.Scan(r.s.permits.live, func(p permitItem) bool {
+		if p.row.batch { // it was added before its parts
+			r.s.permits.indexHolder(p.row, true)
+		}
+		return true
+	})
 	r.s.fair.dirty = nil
 	for _, f := range r.flows {
 		f.dirty = false

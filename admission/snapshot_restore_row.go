@@ -71,6 +71,7 @@ func (r *restorer) addFlow(row FlowRow) error {
 		lingersUntil: row.Lingers, uncappedAt: row.UncappedAt, laneTags: row.Totals,
 		credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
 		entryArrival: row.EntryArrival, passedOver: row.PassedOver, lease: restoreLease(row.Lease),
+		repeated: repeatedWait{row.AskingSince, row.TimedOutAt},
 	}
 	for src, at := range row.Seats {
 		own.sources[src] = sourceState{state: queueState(at.Seat), key: at.Key, seq: at.Seq, wakeAt: at.WakeAt}
@@ -111,7 +112,7 @@ func (r *restorer) addQueue(row QueueRow) error {
 	q := r.s.due.queueOf(queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}})
 	q.row = &queueRow{
 		queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}, parking: parking{row.RecheckAt, row.ParkedOn, row.Parking}, arrival: row.Arrival,
-		freedAt: row.FreedAt,
+		freedAt: row.FreedAt, since: row.Since,
 	}
 	r.s.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
@@ -143,6 +144,9 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 	}
 	e.retry = r.retry(row.Retry)
 	key := queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}}
+	if row.UnreadKeys {
+		key.keys.keys = row.QueueKeys
+	}
 	if e.state != entryQueued {
 		e.queue = r.named(key)
 		r.s.due.insertEntry(e)
@@ -237,7 +241,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 	}
 	r.s.insertWaiter(w, &waiterRow{
 		waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{until: row.ParkedUntil, key: row.ParkedOn, ParkingRow: row.Parking},
-		freedAt: row.FreedAt,
+		freedAt: row.FreedAt, since: row.Since,
 	})
 	return nil
 }

@@ -190,6 +190,8 @@ type FlowRow struct {
 	// EntryTokensDue and WaiterTokensDue are when its first due entry and its first waiter would have had the
 	// pool's tokens, as of the first slot that their tenant took meanwhile, or 0.
 	EntryTokensDue, WaiterTokensDue Instant
+	// AskingSince is since when its waiters have timed out without a grant, and TimedOutAt when the last did, or 0.
+	AskingSince, TimedOutAt Instant
 }
 
 // QueueStateRow is the queue state of one source of a flow.
@@ -228,6 +230,8 @@ type QueueRow struct {
 	ParkedOn  string
 	// FreedAt is when a key or a lock last stopped holding it, or 0.
 	FreedAt Instant
+	// Since is when it began to wait, or 0 below Level5.
+	Since Instant
 }
 
 // PausedGroupRow is a paused group, which need not have entries.
@@ -291,6 +295,9 @@ type DueEntryRow struct {
 	Ordered, CatchUpLatest, Follows bool
 	// Repeated means that a recurring entry is past its first occurrence.
 	Repeated bool
+	// UnreadKeys means that its QueueRow has only QueueKeys, because no bucket reads the others.
+	UnreadKeys bool
+	QueueKeys  Keys
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.
@@ -375,6 +382,8 @@ type WaiterRow struct {
 	ParkedOn string
 	// FreedAt is when a key or a lock last stopped holding it, or 0.
 	FreedAt Instant
+	// Since is when it began to wait, or 0 below Level5.
+	Since Instant
 }
 
 // DoneRow is a dedupe key whose job is done.

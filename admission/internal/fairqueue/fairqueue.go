@@ -195,9 +195,10 @@ func (q *Queue[F]) Serve(tag int64, polled bool) {
 }
 
 // EndRound ends what BeginRound began. If nothing is queued, the busy period is over and the
-// virtual time rises to the highest tag, which levels all flows.
-func (q *Queue[F]) EndRound() {
-	if _, queued := q.lowest(true); !queued {
+// virtual time rises to the highest tag, which levels all flows. busy means that it is not over,
+// because some flows will return to their places.
+func (q *Queue[F]) EndRound(busy bool) {
+	if _, queued := q.lowest(true); !queued && !busy {
 		q.floor = q.top
 	}
 	q.inRound = false

@@ -46,7 +46,7 @@ func (s *server) grant(src Source, stays func(*flow) bool) *flow {
 	if f.served += f.amount; stays(f) {
 		s.enqueue(f, src)
 	}
-	s.EndRound()
+	s.EndRound(false)
 	return f
 }
 

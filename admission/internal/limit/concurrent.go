@@ -1,11 +1,7 @@
 package limit
 
 import (
-	"cmp"
 	"iter"
-
-	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // A concurrent bucket's use is the sum of what the current policy charges the live permits. Neither time nor a
@@ -74,57 +70,4 @@ func (b *Bucket) startOver() {
 	layers, was := b.stack(), b.state
 	layers.clear()
 	b.state = state{at: was.at, pausedUntil: was.pausedUntil, pausedByHand: was.pausedByHand, throttles: was.throttles}
-}
-
-// holderIndex has the permits that hold tokens of one concurrent bucket of the policy. It is not stored: the
-// caller adds the live permits after Configure or Restore.
-type holderIndex struct {
-	byExpiry collection.Tree[holding]
-	counts   collection.Map[owner, int64]
-}
-
-// owner selects the bucket of one tenant or key. It is zero for a POOL bucket.
-type owner struct {
-	account uint64
-	key     string
-}
-
-func (b *Bucket) owner() owner { return owner{b.account, b.key.name} }
-
-type holding struct {
-	owner
-	expires logtime.Instant
-	fence   int64
-}
-
-func holdingLess(a, b holding) bool {
-	return cmp.Or(cmp.Compare(a.account, b.account), cmp.Compare(a.key, b.key), cmp.Compare(a.expires, b.expires), cmp.Compare(a.fence, b.fence)) < 0
-}
-
-// AddHolder records that the permit with that fence holds tokens of a concurrent bucket.
-func (b *Bucket) AddHolder(fence int64, expires logtime.Instant) {
-	x, of := b.spec.holders, b.owner()
-	x.byExpiry.Set(holding{of, expires, fence})
-	x.counts.Set(of, x.counts.Get(of)+1)
-}
-
-// RemoveHolder undoes AddHolder.
-func (b *Bucket) RemoveHolder(fence int64, expires logtime.Instant) {
-	x, of := b.spec.holders, b.owner()
-	x.byExpiry.Delete(holding{of, expires, fence})
-	if n := x.counts.Get(of) - 1; n > 0 {
-		x.counts.Set(of, n)
-	} else {
-		x.counts.Delete(of)
-	}
-}
-
-// Holders returns how many permits hold tokens of a concurrent bucket, and their earliest expiry or Never.
-func (b *Bucket) Holders() (n int64, firstExpiry logtime.Instant) {
-	if x, of := b.spec.holders, b.owner(); x != nil {
-		if first, ok := collection.AtOrAfter(x.byExpiry, holding{owner: of}); ok && first.owner == of {
-			return x.counts.Get(of), first.expires
-		}
-	}
-	return 0, logtime.Never
 }

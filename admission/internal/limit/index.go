@@ -3,6 +3,7 @@ package limit
 import (
 	"slices"
 
+	"github.com/admitd/admit/admission/internal/packed"
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
@@ -23,7 +24,11 @@ type index struct {
 }
 
 // selection is some buckets of each scope, by Index in ascending order.
-type selection struct{ pool, tenant, keyed []uint16 }
+type selection struct {
+	pool, tenant, keyed []uint16
+	// keys are the request keys that the KEY buckets read.
+	keys packed.Names
+}
 
 func (sel *selection) add(b *spec) {
 	switch b.scope {
@@ -31,6 +36,9 @@ func (sel *selection) add(b *spec) {
 		sel.tenant = with(sel.tenant, b.index)
 	case policy.ScopeKey:
 		sel.keyed = with(sel.keyed, b.index)
+		if !sel.keys.Has(b.key) {
+			sel.keys = packed.NewNames(append(slices.Collect(sel.keys.All()), b.key))
+		}
 	default:
 		sel.pool = with(sel.pool, b.index)
 	}
@@ -75,7 +83,7 @@ func (s *Set) reindex() {
 	for _, b := range specs {
 		for category := range b.categories.All() {
 			if x.byCategory[category] == nil {
-				x.byCategory[category] = &selection{slices.Clone(x.common.pool), slices.Clone(x.common.tenant), slices.Clone(x.common.keyed)}
+				x.byCategory[category] = &selection{slices.Clone(x.common.pool), slices.Clone(x.common.tenant), slices.Clone(x.common.keyed), x.common.keys}
 			}
 			x.byCategory[category].add(b)
 		}
@@ -106,3 +114,8 @@ func (s *Set) NamesCategory(category string) bool { return s.index.byCategory[ca
 
 // HasMeter reports whether any bucket has the meter.
 func (s *Set) HasMeter(meter string) bool { return s.index.meters[meter] }
+
+// KeysRead returns those of the keys that a bucket of the category reads.
+func (s *Set) KeysRead(category string, keys packed.Keys) packed.Keys {
+	return packed.Select(keys, s.index.of(category).keys)
+}

@@ -40,6 +40,8 @@ type Rules struct {
 	PaceWhenLacked bool
 	// FollowZones continues a window when its time zone changes.
 	FollowZones bool
+	// ConcurrentTogether gives concurrent buckets of one scope and width the same Stage, whatever their order in the policy.
+	ConcurrentTogether bool
 	// MarkMoney lets Bucket.Money be true, which changes results.
 	MarkMoney bool
 	// KeepExcess remembers what a fixed allowance has spent beyond its debt limit.

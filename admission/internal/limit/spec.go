@@ -73,7 +73,7 @@ func newSpec(b *policy.Bucket) *spec {
 		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories}, reserved: &reservations{},
 	}
 	if b.Concurrent {
-		s.concurrent, s.holders = true, &holderIndex{byExpiry: collection.NewTree(holdingLess)}
+		s.concurrent, s.holders = true, &holderIndex{}
 	}
 	if b.Share.Max > 0 {
 		s.share = new(b.Share)

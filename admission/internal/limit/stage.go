@@ -10,7 +10,7 @@ import (
 // work gathers them in that order.
 type Stage int32
 
-// The fields of a Stage, from the most significant: scope, width, kind and index.
+// The fields of a Stage, from the most significant: scope, width and kind. Earlier levels add the index.
 const (
 	stageKind  Stage = policy.MaxBuckets
 	stageWidth       = 4 * stageKind
@@ -29,7 +29,12 @@ const (
 )
 
 // Stage returns the bucket's place in that order.
-func (b *Bucket) Stage() Stage { return b.spec.stage }
+func (b *Bucket) Stage() Stage {
+	if s := b.spec; s.concurrent && !s.rules.ConcurrentTogether {
+		return s.stage + Stage(s.index)
+	}
+	return b.spec.stage
+}
 
 // stageOf puts a rate before a concurrent bucket of the same width, which would be idle meanwhile. A rate that all work
 // of a pool or a tenant needs comes after it, or rate-only work would wait for a permit to end.
@@ -44,7 +49,7 @@ func stageOf(s *spec) Stage {
 	stage := cmp.Or(width, fullWidth)
 	switch {
 	case s.concurrent:
-		stage += stageKind + Stage(s.index)
+		stage += stageKind
 	case width == 0 && s.scope != policy.ScopeKey:
 		stage += 2 * stageKind
 	}

@@ -93,7 +93,7 @@ func (v *View) eachNamed(scopes Scopes, u *Usage, names []string, key string, yi
 			pool = with(pool, s.index)
 		}
 	}
-	v.each(&selection{pool, tenant, keyed}, scopes, u, &filter{named: true, key: key}, yield)
+	v.each(&selection{pool: pool, tenant: tenant, keyed: keyed}, scopes, u, &filter{named: true, key: key}, yield)
 }
 
 // Charged is Buckets for those that charged a grant of an earlier generation and still exist.

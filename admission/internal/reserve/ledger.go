@@ -3,6 +3,7 @@ package reserve
 import (
 	"cmp"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/limit"
@@ -16,6 +17,9 @@ type Place struct {
 	// Entry puts a due entry behind a waiter with the same Arrival.
 	Entry bool
 }
+
+// EndOf returns the place that is ahead only of the work of later ranks.
+func EndOf(rank int) Place { return Place{Rank: rank, Arrival: math.MaxUint64, Entry: true} }
 
 // Compare orders places from the front.
 func (p Place) Compare(o Place) int {

@@ -17,6 +17,10 @@ const (
 	// ahead can lose its set-aside through another tenant's grant or a pause, which do not requeue this tenant.
 	RecheckAfter = time.Second
 
+	// DrainGrace is how long a permit may have run for new work to drain a concurrent bucket behind it. Work that has stepped
+	// aside is checked at least as often.
+	DrainGrace = time.Minute
+
 	// MovedPerGrant bounds the leased flows whose saved turns one grant cuts. If it cut only one's, that one would go
 	// behind a flow that lags more, each time that its turn has come.
 	MovedPerGrant = 8

@@ -194,12 +194,12 @@ func everyRow() []admission.Row {
 		admission.FlowRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
 			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,", Totals: [2]int64{10, 11}, EntryArrival: 12, PassedOver: true, Lease: lease,
-			EntryTokensDue: 13, WaiterTokensDue: 14,
+			EntryTokensDue: 13, WaiterTokensDue: 14, AskingSince: 41, TimedOutAt: 42,
 			Seats: [4]admission.QueueStateRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
 		},
 		admission.PausedGroupRow{Tenant: 1, Group: "g"},
 		admission.QueueRow{
-			Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking, FreedAt: 40,
+			Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking, FreedAt: 40, Since: 41,
 			LockKey: "l", Keys: "user=2:u7,", Follows: true, Arrival: 6, RecheckAt: 7, ParkedOn: "user",
 		},
 		admission.DueEntryRow{
@@ -212,6 +212,7 @@ func everyRow() []admission.Row {
 			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
 			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23, SizeMeter: "m", SizeLeast: 24,
 			LockKey: "l", Keys: "user=2:u7,", MaxHold: 25, Ordered: true, CatchUpLatest: true, Follows: true, Repeated: true,
+			UnreadKeys: true, QueueKeys: "user=2:u7,",
 		},
 		admission.PermitRow{
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
@@ -224,7 +225,7 @@ func everyRow() []admission.Row {
 			Key: admission.WaiterKey{Index: 1, Position: 2}, Seq: 3, Tenant: 4, Lane: "l", Cost: 5, TTL: 6, LockKey: "k",
 			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
 			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10, ParkedOn: "user",
-			Parking: parking, FreedAt: 40, MaxHold: 11,
+			Parking: parking, FreedAt: 40, Since: 41, MaxHold: 11,
 		},
 		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2, Owner: "o", RetryFor: 3},
 		admission.StreamRow{Pool: "p", First: 1},

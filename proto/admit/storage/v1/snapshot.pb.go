@@ -1807,8 +1807,12 @@ type DemandRow struct {
 	EntryTokensDue int64 `protobuf:"varint,23,opt,name=entry_tokens_due,json=entryTokensDue,proto3" json:"entry_tokens_due,omitempty"`
 	// The same for its first waiter. Level 3.
 	WaiterTokensDue int64 `protobuf:"varint,24,opt,name=waiter_tokens_due,json=waiterTokensDue,proto3" json:"waiter_tokens_due,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Since when its waiters have timed out without a grant, in cluster time; or 0. Level 5.
+	AskingSince int64 `protobuf:"varint,25,opt,name=asking_since,json=askingSince,proto3" json:"asking_since,omitempty"`
+	// When the last of them did. Level 5.
+	TimedOutAt    int64 `protobuf:"varint,26,opt,name=timed_out_at,json=timedOutAt,proto3" json:"timed_out_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DemandRow) Reset() {
@@ -1981,6 +1985,20 @@ func (x *DemandRow) GetWaiterTokensDue() int64 {
 	return 0
 }
 
+func (x *DemandRow) GetAskingSince() int64 {
+	if x != nil {
+		return x.AskingSince
+	}
+	return 0
+}
+
+func (x *DemandRow) GetTimedOutAt() int64 {
+	if x != nil {
+		return x.TimedOutAt
+	}
+	return 0
+}
+
 // SeatRow is where one source of a demand stands.
 type SeatRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2094,7 +2112,9 @@ type QueueRow struct {
 	// The request key that it waits for. Empty for its lock. Level 3.
 	ParkedOn string `protobuf:"bytes,17,opt,name=parked_on,json=parkedOn,proto3" json:"parked_on,omitempty"`
 	// When a key or a lock last stopped holding it, in cluster time, or 0. Level 4.
-	FreedAt       int64 `protobuf:"varint,18,opt,name=freed_at,json=freedAt,proto3" json:"freed_at,omitempty"`
+	FreedAt int64 `protobuf:"varint,18,opt,name=freed_at,json=freedAt,proto3" json:"freed_at,omitempty"`
+	// When its first entry began to wait, in cluster time. Level 5.
+	Since         int64 `protobuf:"varint,19,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2251,6 +2271,13 @@ func (x *QueueRow) GetParkedOn() string {
 func (x *QueueRow) GetFreedAt() int64 {
 	if x != nil {
 		return x.FreedAt
+	}
+	return 0
+}
+
+func (x *QueueRow) GetSince() int64 {
+	if x != nil {
+		return x.Since
 	}
 	return 0
 }
@@ -2714,7 +2741,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\"\xe3\x04\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\"\xa8\x05\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -2738,12 +2765,15 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\vpassed_over\x18\x16 \x01(\bR\n" +
 	"passedOver\x12(\n" +
 	"\x10entry_tokens_due\x18\x17 \x01(\x03R\x0eentryTokensDue\x12*\n" +
-	"\x11waiter_tokens_due\x18\x18 \x01(\x03R\x0fwaiterTokensDue\"Z\n" +
+	"\x11waiter_tokens_due\x18\x18 \x01(\x03R\x0fwaiterTokensDue\x12!\n" +
+	"\fasking_since\x18\x19 \x01(\x03R\vaskingSince\x12 \n" +
+	"\ftimed_out_at\x18\x1a \x01(\x03R\n" +
+	"timedOutAt\"Z\n" +
 	"\aSeatRow\x12\x12\n" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +
 	"\awake_at\x18\x03 \x01(\x03R\x06wakeAt\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\x03R\x03key\"\xf6\x03\n" +
+	"\x03key\x18\x04 \x01(\x03R\x03key\"\x8c\x04\n" +
 	"\bQueueRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x14\n" +
@@ -2767,7 +2797,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
 	"recheck_at\x18\x10 \x01(\x03R\trecheckAt\x12\x1b\n" +
 	"\tparked_on\x18\x11 \x01(\tR\bparkedOn\x12\x19\n" +
-	"\bfreed_at\x18\x12 \x01(\x03R\afreedAt\">\n" +
+	"\bfreed_at\x18\x12 \x01(\x03R\afreedAt\x12\x14\n" +
+	"\x05since\x18\x13 \x01(\x03R\x05since\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"\xc9\x01\n" +

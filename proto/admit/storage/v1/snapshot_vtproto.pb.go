@@ -1882,6 +1882,20 @@ func (m *DemandRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.TimedOutAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TimedOutAt))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xd0
+	}
+	if m.AskingSince != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AskingSince))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc8
+	}
 	if m.WaiterTokensDue != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WaiterTokensDue))
 		i--
@@ -2148,6 +2162,13 @@ func (m *QueueRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Since != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Since))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x98
 	}
 	if m.FreedAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FreedAt))
@@ -3515,6 +3536,12 @@ func (m *DemandRow) SizeVT() (n int) {
 	if m.WaiterTokensDue != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.WaiterTokensDue))
 	}
+	if m.AskingSince != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.AskingSince))
+	}
+	if m.TimedOutAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.TimedOutAt))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3609,6 +3636,9 @@ func (m *QueueRow) SizeVT() (n int) {
 	}
 	if m.FreedAt != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.FreedAt))
+	}
+	if m.Since != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Since))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -8666,6 +8696,44 @@ func (m *DemandRow) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 25:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AskingSince", wireType)
+			}
+			m.AskingSince = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.AskingSince |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 26:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field TimedOutAt", wireType)
+			}
+			m.TimedOutAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.TimedOutAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -9304,6 +9372,25 @@ func (m *QueueRow) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.FreedAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 19:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Since", wireType)
+			}
+			m.Since = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Since |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

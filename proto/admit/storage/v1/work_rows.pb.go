@@ -119,7 +119,11 @@ type EntryRow struct {
 	// It waits for an earlier ordered entry. Level 3.
 	Follows bool `protobuf:"varint,57,opt,name=follows,proto3" json:"follows,omitempty"`
 	// The recurring entry is past its first occurrence. Level 4.
-	Repeated      bool `protobuf:"varint,58,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	Repeated bool `protobuf:"varint,58,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	// No bucket reads some of its keys, so its queue has only queue_keys. Level 5.
+	UnreadKeys bool `protobuf:"varint,59,opt,name=unread_keys,json=unreadKeys,proto3" json:"unread_keys,omitempty"`
+	// Packed as keys is. Level 5.
+	QueueKeys     string `protobuf:"bytes,60,opt,name=queue_keys,json=queueKeys,proto3" json:"queue_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -488,6 +492,20 @@ func (x *EntryRow) GetRepeated() bool {
 		return x.Repeated
 	}
 	return false
+}
+
+func (x *EntryRow) GetUnreadKeys() bool {
+	if x != nil {
+		return x.UnreadKeys
+	}
+	return false
+}
+
+func (x *EntryRow) GetQueueKeys() string {
+	if x != nil {
+		return x.QueueKeys
+	}
+	return ""
 }
 
 // Attempt is an attempt at an entry that failed.
@@ -1008,7 +1026,9 @@ type WaiterRow struct {
 	// The name of the concurrent key in whose line it waits, or empty. Level 4.
 	ParkedOn string `protobuf:"bytes,32,opt,name=parked_on,json=parkedOn,proto3" json:"parked_on,omitempty"`
 	// When a key or a lock last stopped holding it, in cluster time, or 0. Level 4.
-	FreedAt       int64 `protobuf:"varint,33,opt,name=freed_at,json=freedAt,proto3" json:"freed_at,omitempty"`
+	FreedAt int64 `protobuf:"varint,33,opt,name=freed_at,json=freedAt,proto3" json:"freed_at,omitempty"`
+	// When it began to wait, in cluster time. Level 5.
+	Since         int64 `protobuf:"varint,34,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1221,6 +1241,13 @@ func (x *WaiterRow) GetParkedOn() string {
 func (x *WaiterRow) GetFreedAt() int64 {
 	if x != nil {
 		return x.FreedAt
+	}
+	return 0
+}
+
+func (x *WaiterRow) GetSince() int64 {
+	if x != nil {
+		return x.Since
 	}
 	return 0
 }
@@ -1929,8 +1956,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xe5\n" +
-	"\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xa5\v\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -1985,7 +2011,11 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aordered\x187 \x01(\bR\aordered\x12&\n" +
 	"\x0fcatch_up_latest\x188 \x01(\bR\rcatchUpLatest\x12\x18\n" +
 	"\afollows\x189 \x01(\bR\afollows\x12\x1a\n" +
-	"\brepeated\x18: \x01(\bR\brepeated\"\x91\x01\n" +
+	"\brepeated\x18: \x01(\bR\brepeated\x12\x1f\n" +
+	"\vunread_keys\x18; \x01(\bR\n" +
+	"unreadKeys\x12\x1d\n" +
+	"\n" +
+	"queue_keys\x18< \x01(\tR\tqueueKeys\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
@@ -2031,7 +2061,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xd4\x05\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xea\x05\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2061,7 +2091,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aparking\x18\x1e \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\x12\x19\n" +
 	"\bmax_hold\x18\x1f \x01(\x03R\amaxHold\x12\x1b\n" +
 	"\tparked_on\x18  \x01(\tR\bparkedOn\x12\x19\n" +
-	"\bfreed_at\x18! \x01(\x03R\afreedAt\"i\n" +
+	"\bfreed_at\x18! \x01(\x03R\afreedAt\x12\x14\n" +
+	"\x05since\x18\" \x01(\x03R\x05since\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +

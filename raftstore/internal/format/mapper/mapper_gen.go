@@ -137,7 +137,7 @@ func AcquireToStorage(source *admission.Acquire) *v1.Acquire {
 		storagev1Acquire.Settle = (*source).Settle
 		storagev1Acquire.Backlog = (*source).Backlog
 		storagev1Acquire.Costs = packedAmountsToString((*source).Costs)
-		storagev1Acquire.Keys = string((*source).Keys)
+		storagev1Acquire.Keys = packedKeysToString((*source).Keys)
 		storagev1Acquire.MaxHold = timeDurationToInt64((*source).MaxHold)
 		pStoragev1Acquire = &storagev1Acquire
 	}
@@ -346,6 +346,8 @@ func DemandRowFromStorage(source *v1.DemandRow) admission.FlowRow {
 		admissionFlowRow.Lease = LeaseFromStorage((*source).Lease)
 		admissionFlowRow.EntryTokensDue = admission.Instant((*source).EntryTokensDue)
 		admissionFlowRow.WaiterTokensDue = admission.Instant((*source).WaiterTokensDue)
+		admissionFlowRow.AskingSince = admission.Instant((*source).AskingSince)
+		admissionFlowRow.TimedOutAt = admission.Instant((*source).TimedOutAt)
 	}
 	return admissionFlowRow
 }
@@ -367,6 +369,8 @@ func DemandRowToStorage(source admission.FlowRow) *v1.DemandRow {
 	storagev1DemandRow.PassedOver = source.PassedOver
 	storagev1DemandRow.EntryTokensDue = logtimeInstantToInt64(source.EntryTokensDue)
 	storagev1DemandRow.WaiterTokensDue = logtimeInstantToInt64(source.WaiterTokensDue)
+	storagev1DemandRow.AskingSince = logtimeInstantToInt64(source.AskingSince)
+	storagev1DemandRow.TimedOutAt = logtimeInstantToInt64(source.TimedOutAt)
 	return &storagev1DemandRow
 }
 func DetachFromStorage(source *v1.Detach) admission.Detach {
@@ -481,6 +485,8 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.CatchUpLatest = (*source).CatchUpLatest
 		admissionDueEntryRow.Follows = (*source).Follows
 		admissionDueEntryRow.Repeated = (*source).Repeated
+		admissionDueEntryRow.UnreadKeys = (*source).UnreadKeys
+		admissionDueEntryRow.QueueKeys = admission.Keys((*source).QueueKeys)
 	}
 	return admissionDueEntryRow
 }
@@ -570,18 +576,20 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.Throttles = widenUint8(source.Throttles)
 		target.Track = source.Track
 		target.Cost = source.Cost
-		target.Costs = string(source.Costs)
+		target.Costs = packedAmountsToString(source.Costs)
 		target.DeadlineAt = logtimeWallToInt64(source.DeadlineAt)
 		target.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
 		target.SizeMeter = source.SizeMeter
 		target.SizeLeast = source.SizeLeast
 		target.LockKey = source.LockKey
-		target.Keys = string(source.Keys)
+		target.Keys = packedKeysToString(source.Keys)
 		target.MaxHold = timeDurationToInt64(source.MaxHold)
 		target.Ordered = source.Ordered
 		target.CatchUpLatest = source.CatchUpLatest
 		target.Follows = source.Follows
 		target.Repeated = source.Repeated
+		target.UnreadKeys = source.UnreadKeys
+		target.QueueKeys = packedKeysToString(source.QueueKeys)
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -914,7 +922,7 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Track = source.Track
 	storagev1PermitRow.Category = source.Category
 	storagev1PermitRow.Costs = string(source.Costs)
-	storagev1PermitRow.Keys = string(source.Keys)
+	storagev1PermitRow.Keys = packedKeysToString(source.Keys)
 	storagev1PermitRow.Billed = source.Billed
 	storagev1PermitRow.BilledIn = widenUint8(uint8(source.BilledIn))
 	storagev1PermitRow.HoldUntil = logtimeInstantToInt64(source.HoldUntil)
@@ -1267,6 +1275,7 @@ func QueueRowFromStorage(source *v1.QueueRow) admission.QueueRow {
 		admissionQueueRow.RecheckAt = admission.Instant((*source).RecheckAt)
 		admissionQueueRow.ParkedOn = (*source).ParkedOn
 		admissionQueueRow.FreedAt = admission.Instant((*source).FreedAt)
+		admissionQueueRow.Since = admission.Instant((*source).Since)
 	}
 	return admissionQueueRow
 }
@@ -1284,12 +1293,13 @@ func QueueRowToStorage(source admission.QueueRow) *v1.QueueRow {
 	storagev1QueueRow.SizeLeast = source.SizeLeast
 	storagev1QueueRow.Parking = parkingOrNil(source.Parking)
 	storagev1QueueRow.LockKey = source.LockKey
-	storagev1QueueRow.Keys = string(source.Keys)
+	storagev1QueueRow.Keys = packedKeysToString(source.Keys)
 	storagev1QueueRow.Follows = source.Follows
 	storagev1QueueRow.Arrival = source.Arrival
 	storagev1QueueRow.RecheckAt = logtimeInstantToInt64(source.RecheckAt)
 	storagev1QueueRow.ParkedOn = source.ParkedOn
 	storagev1QueueRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
+	storagev1QueueRow.Since = logtimeInstantToInt64(source.Since)
 	return &storagev1QueueRow
 }
 func ReceiptRowFromStorage(source *v1.ReceiptRow) admission.ReceiptRow {
@@ -1789,6 +1799,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.MaxHold = time.Duration((*source).MaxHold)
 		admissionWaiterRow.ParkedOn = (*source).ParkedOn
 		admissionWaiterRow.FreedAt = admission.Instant((*source).FreedAt)
+		admissionWaiterRow.Since = admission.Instant((*source).Since)
 	}
 	return admissionWaiterRow
 }
@@ -1814,12 +1825,13 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.Track = source.Track
 	storagev1WaiterRow.Category = source.Category
 	storagev1WaiterRow.Costs = packedAmountsToString(source.Costs)
-	storagev1WaiterRow.Keys = string(source.Keys)
+	storagev1WaiterRow.Keys = packedKeysToString(source.Keys)
 	storagev1WaiterRow.ParkedUntil = logtimeInstantToInt64(source.ParkedUntil)
 	storagev1WaiterRow.Parking = parkingOrNil(source.Parking)
 	storagev1WaiterRow.MaxHold = timeDurationToInt64(source.MaxHold)
 	storagev1WaiterRow.ParkedOn = source.ParkedOn
 	storagev1WaiterRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
+	storagev1WaiterRow.Since = logtimeInstantToInt64(source.Since)
 	return &storagev1WaiterRow
 }
 func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.SignalRunRow {
@@ -2556,6 +2568,9 @@ func pStoragev1YieldPolicyToPPolicyYield(source *v1.YieldPolicy) *admission.Yiel
 	return pPolicyYield
 }
 func packedAmountsToString(source admission.Amounts) string {
+	return string(source)
+}
+func packedKeysToString(source admission.Keys) string {
 	return string(source)
 }
 func policyBucketOverrideToPStoragev1BucketOverride(source admission.BucketOverride) *v1.BucketOverride {

@@ -1,0 +1,192 @@
+package limit
+
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// Holding is what one permit holds of a concurrent bucket.
+type Holding struct {
+	Fence, Tokens    int64
+	Granted, Expires logtime.Instant
+}
+
+// holderIndex has the permits that hold tokens of one concurrent bucket of the policy. It is not stored: the
+// caller adds the live permits after Configure or Restore.
+type holderIndex struct {
+	byOwner collection.Map[owner, *holder]
+	// spare is the last node that was removed. A release is usually followed by a grant.
+	spare *holder
+}
+
+// owner selects the bucket of one tenant or key. It is zero for a POOL bucket.
+type owner struct {
+	account uint64
+	key     string
+}
+
+func (b *Bucket) owner() owner { return owner{b.account, b.key.name} }
+
+// SetHolder records what a permit holds, in place of what it held before.
+func (b *Bucket) SetHolder(h Holding) {
+	x := b.spec.holders
+	node := x.spare
+	if x.spare = nil; node == nil {
+		node = &holder{}
+	}
+	*node = holder{Holding: h}
+	x.byOwner.Set(b.owner(), b.holders().with(node))
+}
+
+// ReduceHolder records that a permit holds n fewer tokens.
+func (b *Bucket) ReduceHolder(fence, n int64) {
+	h := b.holders().find(fence).Holding
+	h.Tokens -= n
+	b.SetHolder(h)
+}
+
+// RemoveHolder undoes SetHolder.
+func (b *Bucket) RemoveHolder(fence int64) {
+	x := b.spec.holders
+	root, removed := b.holders().without(fence)
+	if x.spare = removed; root == nil {
+		x.byOwner.Delete(b.owner())
+	} else {
+		x.byOwner.Set(b.owner(), root)
+	}
+}
+
+func (b *Bucket) holders() *holder {
+	if b.spec.holders == nil {
+		return nil
+	}
+	return b.spec.holders.byOwner.Get(b.owner())
+}
+
+// Holders returns how many permits hold tokens of a concurrent bucket, and their earliest expiry or Never.
+func (b *Bucket) Holders() (n int64, firstExpiry logtime.Instant) {
+	all := b.holders().totals()
+	return all.count, all.firstExpiry
+}
+
+// InTheWay returns when the oldest permit was granted that must end before a concurrent bucket has its charge above
+// leave, even if all younger ones do. It is Never if none must.
+func (b *Bucket) InTheWay(leave int64) logtime.Instant {
+	granted, short := logtime.Never, min(b.charge, maxCounted)+leave-b.Available()
+	if short <= 0 {
+		return granted
+	}
+	for h := b.holders(); h != nil && short > 0; {
+		if younger := h.younger.totals().tokens; younger >= short {
+			h = h.younger
+		} else {
+			granted, short, h = h.Granted, short-younger-min(h.Tokens, maxCounted), h.older
+		}
+	}
+	return granted
+}
+
+// holder is a node of a treap by fence. Each has the totals of its subtree, which a B-tree library does not offer.
+type holder struct {
+	Holding
+	older, younger *holder
+	subtree        holderTotals
+}
+
+type holderTotals struct {
+	count, tokens int64
+	firstExpiry   logtime.Instant
+}
+
+func (h *holder) totals() holderTotals {
+	if h == nil {
+		return holderTotals{firstExpiry: logtime.Never}
+	}
+	return h.subtree
+}
+
+// summed returns the node with its totals up to date.
+func (h *holder) summed() *holder {
+	a, b := h.older.totals(), h.younger.totals()
+	tokens := min(min(a.tokens+b.tokens, maxCounted)+min(h.Tokens, maxCounted), maxCounted)
+	h.subtree = holderTotals{a.count + b.count + 1, tokens, min(a.firstExpiry, b.firstExpiry, h.Expires)}
+	return h
+}
+
+// priority scatters the fences, which balances the tree without randomness. It is SplitMix64's finalizer.
+func (h *holder) priority() uint64 {
+	x := uint64(h.Fence)
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+func (h *holder) find(fence int64) *holder {
+	for h.Fence != fence {
+		if fence < h.Fence {
+			h = h.older
+		} else {
+			h = h.younger
+		}
+	}
+	return h
+}
+
+// with returns the tree with a new node, which replaces one with the same fence.
+func (h *holder) with(node *holder) *holder {
+	switch {
+	case h == nil:
+		return node.summed()
+	case node.Fence == h.Fence:
+		h.Holding = node.Holding
+	case node.priority() > h.priority():
+		node.older, node.younger = h.split(node.Fence)
+		return node.summed()
+	case node.Fence < h.Fence:
+		h.older = h.older.with(node)
+	default:
+		h.younger = h.younger.with(node)
+	}
+	return h.summed()
+}
+
+func (h *holder) without(fence int64) (root, removed *holder) {
+	switch {
+	case h == nil:
+		return nil, nil
+	case fence == h.Fence:
+		root, h.older, h.younger = joined(h.older, h.younger), nil, nil
+		return root, h
+	case fence < h.Fence:
+		h.older, removed = h.older.without(fence)
+	default:
+		h.younger, removed = h.younger.without(fence)
+	}
+	return h.summed(), removed
+}
+
+func (h *holder) split(fence int64) (older, younger *holder) {
+	switch {
+	case h == nil:
+		return nil, nil
+	case h.Fence < fence:
+		h.younger, younger = h.younger.split(fence)
+		return h.summed(), younger
+	}
+	older, h.older = h.older.split(fence)
+	return older, h.summed()
+}
+
+func joined(older, younger *holder) *holder {
+	switch {
+	case older == nil:
+		return younger
+	case younger == nil:
+		return older
+	case older.priority() > younger.priority():
+		older.younger = joined(older.younger, younger)
+		return older.summed()
+	}
+	younger.older = joined(older, younger.older)
+	return younger.summed()
+}
