@@ -123,6 +123,8 @@ func decodePrice(model, node *yaml.Node) (billing.Price, error) {
 	var tiers map[string]float64
 	var long longPrompt
 	f := newRateFlags()
+	maxOutput := f.Int64("max-output-tokens", 0, "")
+	input.Flags(f.FlagSet)
 	bindSection(f.FlagSet, "tiers", &numberTable{&tiers, "flex: 0.5"})
 	bindSection(f.FlagSet, "long-prompt", &long)
 	if err := decodeMapping(node, f.FlagSet); err != nil {
@@ -137,7 +139,10 @@ func decodePrice(model, node *yaml.Node) (billing.Price, error) {
 	if !valid {
 		return nil, fmt.Errorf("line %d: %.60q needs input and output, as prices of a million tokens from 0 to %.0f", model.Line, model.Value, maxPrice)
 	}
-	price := billing.Price{{Rates: billing.WithDefaults(rates)}}
+	if *maxOutput < 0 || *maxOutput > billing.MaxOutputLimit {
+		return nil, fmt.Errorf("line %d: max_output_tokens of %.60q is %d, must be from 0 to %d", model.Line, model.Value, *maxOutput, billing.MaxOutputLimit)
+	}
+	price := billing.Price{{Rates: billing.WithDefaults(rates), MaxOutput: *maxOutput}}
 	if long.rates != nil {
 		price = append(price, billing.Band{Above: long.above, Rates: price[0].Rates.With(long.rates)})
 	}

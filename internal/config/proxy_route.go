@@ -18,6 +18,7 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/proxy"
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -29,7 +30,7 @@ const (
 
 func defaultRoute() proxy.Route {
 	return proxy.Route{
-		Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute, DefaultMaxTokens: 16384,
+		Path: "/", Provider: "generic", MaxWait: time.Minute, TargetTimeout: 10 * time.Minute,
 		TokenTime: 50 * time.Millisecond, OnDisconnect: proxy.DisconnectAuto,
 	}
 }
@@ -49,7 +50,7 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.StringVar(&r.Tenant, "tenant", r.Tenant, "tenant of requests that name none")
 	f.StringVar(&r.CategoryHeader, "category-header", r.CategoryHeader, "request header that names the category")
 	f.BoolVar(&r.CountReserved, "count-reserved", r.CountReserved, "make an OpenAI call cost at least its max_tokens, as in OpenAI's rate limit")
-	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens")
+	f.IntVar(&r.DefaultMaxTokens, "default-max-tokens", r.DefaultMaxTokens, "output tokens that a budget reserves for a call without max_tokens (default: the model's max_output_tokens, or else 128000)")
 	f.BoolVar(&r.RefuseUncounted, "refuse-uncounted", r.RefuseUncounted, "refuse calls whose tokens cannot be estimated, such as images and batches, unless call_prices has them")
 	f.StringVar(&r.PricesFile, "prices-file", r.PricesFile, "LiteLLM's model_prices_and_context_window.json, for the models that prices lacks")
 	f.StringVar(&r.PricesPrefix, "prices-prefix", r.PricesPrefix, "what that file has before the target's models, such as groq/")
@@ -161,7 +162,7 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 	between(wrong, at+"target_timeout", r.TargetTimeout, time.Millisecond, 24*time.Hour)
 	between(wrong, at+"first_byte_target", r.FirstByteTarget, 0, time.Hour)
 	between(wrong, at+"token_time", r.TokenTime, 0, time.Minute)
-	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 1, 10_000_000)
+	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 0, billing.MaxOutputLimit)
 	checkKeys(wrong, at, r.Keys)
 	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.PricesFile != "" || r.RefuseUncounted ||
 		slices.ContainsFunc(r.Categories, func(c proxy.CategoryRule) bool { return c.Model != "" })) {

@@ -25,16 +25,16 @@ const (
 func (x *exchange) report(a *attempt) (_ provider.Report, billed bool) {
 	id := a.body.usage.Pending()
 	if id == "" {
-		return a.body.usage.Report(a.body.abandoned(), a.unseenOutput())
+		return a.body.usage.Report(a.body.abandoned(), a.unseenOutput(x.plan.bill))
 	}
 	a.leaveTarget() // its caller must get there to read or cancel it
 	switch result, deleted := x.awaitResult(a, id); {
 	case result != nil:
 		return result.Report(false, 0)
 	case deleted: // a lower guess would make deleting a way around budgets
-		return a.body.usage.Report(true, x.api.Most.AllOutput())
+		return a.body.usage.Report(true, x.plan.bill.Most(a.to.index).AllOutput())
 	}
-	return a.body.usage.Report(true, a.unseenOutput())
+	return a.body.usage.Report(true, a.unseenOutput(x.plan.bill))
 }
 
 // followed has a channel for the ID of each object that is being polled. It takes a channel to close after one more poll.

@@ -163,17 +163,19 @@ func TestUncountedCallsCanBeRefusedUntilTheyHaveAPrice(t *testing.T) {
 	r.want(r.post("a", "/v1/batches", "{}"), http.StatusOK, "")
 }
 
-func TestACallWithoutMaxTokensReservesTheDefault(t *testing.T) {
+// The budget pays for 300,000 output tokens. The calls that do not fit wait, and all are served.
+func TestACallWithoutMaxTokensReservesItsModelsLimit(t *testing.T) {
 	t.Parallel()
-	for settings, atOnce := range map[string]int64{"": 2, "default_max_tokens: 8000": 4} {
+	const limited = "\nprices: {big: {input: 4, output: 10, max_output_tokens: 90000}}"
+	for settings, atOnce := range map[string]int64{prices: 2, limited: 3, "default_max_tokens: 70000" + limited: 4} {
 		gate := make(chan struct{})
-		r := newRig(t, strings.Replace(oneDollar, "1000000", "350000", 1), func(w http.ResponseWriter, req *http.Request) {
+		r := newRig(t, strings.Replace(oneDollar, "1000000", "3000000", 1), func(w http.ResponseWriter, req *http.Request) {
 			select {
 			case <-gate:
 			case <-t.Context().Done():
 			}
 			generating(1)(w, req)
-		}).start("provider: openai\n" + settings + prices)
+		}).start("provider: openai\n" + settings)
 		var callers sync.WaitGroup
 		for range 8 {
 			callers.Go(func() { r.want(r.post("a", completions, asking(0)), http.StatusOK, "") })

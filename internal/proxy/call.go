@@ -121,7 +121,7 @@ func (c *call) affinityOf(req *provider.Request) targets.Affinity {
 // read completes the call from its body, and plans it. The first target's URL stands for all.
 func (c *call) read(req *provider.Request) (*plan, *refusal) {
 	r := c.route
-	req.Path, req.DefaultMaxTokens = r.upstreams[0].resolve(c.in.URL, c.url).Path, int64(r.DefaultMaxTokens)
+	req.Path = r.upstreams[0].resolve(c.in.URL, c.url).Path
 	var err error
 	if c.api, err = r.provider.Read(req); err != nil {
 		return nil, refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)

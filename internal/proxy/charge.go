@@ -35,7 +35,7 @@ func (x *exchange) chargeUnknown(p *client.Permit, a *attempt) {
 		return
 	}
 	guess := x.api.Expected()
-	guess.Usage[provider.Output] = a.unseenOutput()
+	guess.Usage[provider.Output] = a.unseenOutput(x.plan.bill)
 	x.settle(p, a, guess)
 }
 

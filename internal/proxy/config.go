@@ -80,7 +80,7 @@ type Route struct {
 	PricesFile, PricesPrefix, OnDisconnect string
 	// RefuseUncounted refuses the uncounted calls that CallPrices lack.
 	RefuseUncounted bool
-	// DefaultMaxTokens is the output that budgets reserve for a call without max_tokens.
+	// DefaultMaxTokens is the output that budgets reserve for a call without max_tokens. 0 means its model's limit.
 	DefaultMaxTokens int
 	// CountReserved makes a call cost at least what the provider charged up front.
 	CountReserved bool

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -60,8 +61,8 @@ func (a *attempt) linger(running, cutOff context.Context, free bool) {
 }
 
 // unseenOutput guesses the output of a call that was cut off, which may have been thinking: a token for each token_time,
-// up to max_tokens. A call that its provider finishes gets at least its estimate.
-func (a *attempt) unseenOutput() (tokens int64) {
+// up to the most that it can use. A call that its provider finishes gets at least its estimate.
+func (a *attempt) unseenOutput(bill *billing.Bill) (tokens int64) {
 	c := a.call
 	if c.api.Kind != provider.Counted {
 		return 0
@@ -72,5 +73,5 @@ func (a *attempt) unseenOutput() (tokens int64) {
 	if !c.api.Stops() {
 		tokens = max(tokens, c.api.Estimate.AllOutput())
 	}
-	return min(tokens, c.api.Most.AllOutput())
+	return min(tokens, bill.Most(a.to.index).AllOutput())
 }

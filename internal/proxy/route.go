@@ -53,7 +53,7 @@ func (m *minutely) due() bool {
 func (r *route) termsWith(file map[string]billing.Price) *billing.Terms {
 	terms := &billing.Terms{
 		Provider: r.provider, Prices: billing.Prices{Tokens: r.Prices, File: file, Calls: r.CallPrices},
-		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted,
+		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted, DefaultMaxTokens: int64(r.DefaultMaxTokens),
 	}
 	for _, u := range r.upstreams {
 		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix})

@@ -9,6 +9,9 @@ import (
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
+// unknownMaxOutput stands for the output limit of a model that has none listed. It is that of the GPT-5 and Claude Opus models.
+const unknownMaxOutput = 128_000
+
 // Terms are how a route charges its calls.
 type Terms struct {
 	Provider provider.Provider
@@ -18,6 +21,8 @@ type Terms struct {
 	CountReserved bool
 	// RefuseUncounted refuses the uncounted calls that have no price.
 	RefuseUncounted bool
+	// DefaultMaxTokens, unless 0, replaces every model's output limit.
+	DefaultMaxTokens int64
 }
 
 // Target is what sets the price at one of a route's targets.
@@ -35,6 +40,8 @@ type Bill struct {
 	call   *provider.Call
 	// at is by target.
 	at []quote
+	// maxOutput is the highest of the targets'. Budgets in tokens reserve it, so that only its price keeps a call from moving.
+	maxOutput int64
 }
 
 // quote is a call's price at one target.
@@ -47,6 +54,8 @@ type quote struct {
 	// perCall is the price of an uncounted call, in millionths, if it has one.
 	perCall    float64
 	hasPerCall bool
+	// maxOutput stands for a max_tokens that the call lacks.
+	maxOutput int64
 }
 
 // New returns an error for the caller if the call needs a price and has none. prefix is the route's path, and path the rest.
@@ -58,6 +67,7 @@ func New(terms *Terms, meters *Meters, call *provider.Call, prefix, path string)
 		} else if err := b.quote(&b.at[i], t, prefix, path); err != nil {
 			return nil, err
 		}
+		b.maxOutput = max(b.maxOutput, b.at[i].maxOutput)
 	}
 	return b, nil
 }
@@ -76,6 +86,7 @@ func (b *Bill) quote(q *quote, t Target, prefix, path string) error {
 	if q.tokens == nil {
 		q.tokens = prices.Tokens[anyName]
 	}
+	q.maxOutput = cmp.Or(b.terms.DefaultMaxTokens, q.listedMaxOutput(prices, t.Prefix), unknownMaxOutput)
 	switch {
 	case b.call.Kind == provider.Counted && b.meters.money:
 		if q.tokens == nil && prices.Own(t.Prefix, b.call.BodyModel) == nil {
@@ -94,19 +105,32 @@ func (b *Bill) quote(q *quote, t Target, prefix, path string) error {
 	return nil
 }
 
+// listedMaxOutput returns the limit that comes with the model's price, or else the file's, or 0.
+func (q *quote) listedMaxOutput(prices *Prices, prefix string) int64 {
+	if own := q.tokens.maxOutput(); own > 0 && !q.borrowed {
+		return own
+	} else if len(prices.File) == 0 {
+		return 0
+	}
+	return prices.inFile(prefix, provider.Spellings(q.model)).maxOutput()
+}
+
+// Most returns the highest usage that the call can have at a target.
+func (b *Bill) Most(target int) provider.Usage { return b.call.Most(b.at[target].maxOutput) }
+
 // HasCallPrice reports whether the call is uncounted and has a price.
 func (b *Bill) HasCallPrice(target int) bool { return b.at[target].hasPerCall }
 
 // Free reports whether the call has no price above 0.
 func (b *Bill) Free(target int) bool {
 	q := b.at[target]
-	return q.perCall == 0 && (q.tokens == nil || q.tokens.AtMost(b.call.Most, b.call.Tier) == 0)
+	return q.perCall == 0 && (q.tokens == nil || q.tokens.AtMost(b.Most(target), b.call.Tier) == 0)
 }
 
 // Dearer reports whether a budget must reserve more for the call at one target than at another.
 func (b *Bill) Dearer(target, than int) bool {
 	return b.terms.Targets[target] != b.terms.Targets[than] && b.meters.money &&
-		b.most(target, b.call.Most) > b.most(than, b.call.Most)
+		b.most(target, b.Most(target)) > b.most(than, b.Most(than))
 }
 
 // most returns the highest price of a usage, in millionths.
@@ -193,17 +217,19 @@ func (b *Bill) Costs(u provider.Usage, price int64) Costs {
 
 // Reservation asks budgets for the most that the call can cost, and rate limits for its estimate.
 func (b *Bill) Reservation(target int) Costs {
-	return b.reserve(target, b.call.Expected(), b.call.Most, b.call.Guesses)
+	return b.reserve(target, b.call.Expected(), b.Most(target), b.call.Guesses)
 }
 
 // Lowered is the reservation of a call whose input is known.
 func (b *Bill) Lowered(target int, input provider.Usage) Costs {
-	likely, most := b.call.Expected(), input
-	likely.Usage = input
-	for _, unit := range []provider.Unit{provider.Output, provider.AudioOutput} {
-		likely.Usage[unit], most[unit] = b.call.Estimate[unit], b.call.Most[unit]
-	}
-	return b.reserve(target, likely, most, nil)
+	likely := b.call.Expected()
+	likely.Usage = withOutput(input, b.call.Estimate)
+	return b.reserve(target, likely, withOutput(input, b.Most(target)), nil)
+}
+
+func withOutput(u, of provider.Usage) provider.Usage {
+	u[provider.Output], u[provider.AudioOutput] = of[provider.Output], of[provider.AudioOutput]
+	return u
 }
 
 // reserve lets a guess take at most half a bucket.
@@ -215,7 +241,7 @@ func (b *Bill) reserve(target int, likely provider.Report, highest provider.Usag
 	}
 	var most Costs
 	if len(b.meters.Budgets) > 0 {
-		most = b.Costs(highest, b.most(target, highest))
+		most = b.Costs(withOutput(highest, b.call.Most(b.maxOutput)), b.most(target, highest))
 	}
 	for meter, use := range b.meters.uses {
 		n := reserved[meter]

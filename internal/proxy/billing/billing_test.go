@@ -126,3 +126,48 @@ func TestMoneyGoesByWhatWasServed(t *testing.T) {
 		}
 	}
 }
+
+// Each output token costs 1.
+func TestACallWithoutALimitReservesItsModelsLimit(t *testing.T) {
+	file, err := ParseLiteLLM([]byte(`{
+		"filed":  {"input_cost_per_token": 0, "output_cost_per_token": 1e-6, "max_output_tokens": 4000},
+		"agreed": {"input_cost_per_token": 1, "max_output_tokens": 5000},
+		"own":    {"input_cost_per_token": 1, "max_output_tokens": 5000},
+		"odd":    {"input_cost_per_token": 0, "output_cost_per_token": 1e-6, "max_output_tokens": "many"}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	price := func(limit int64) Price { return Price{{Rates: Rates{provider.Output: 1}, MaxOutput: limit}} }
+	prices := Prices{File: file, Tokens: map[string]Price{"agreed": price(0), "own": price(6000), "bare": price(0), "*": price(7000)}}
+	tokenBudget := &admitv1.Bucket{Name: "tokens", Meter: "output.budget", OneShot: true}
+	meters := NewMeters([]*admitv1.Bucket{moneyBudget, tokenBudget, outputRate}, nil, true)
+	for _, c := range []struct {
+		fields, fallback    string
+		setting             int64
+		money, tokens, rate int64
+	}{
+		{`"model": "filed-2030-01-01"`, "", 0, 4000, 4000, 1024},
+		{`"model": "filed", "n": 2`, "", 0, 8000, 8000, 2048},
+		{`"model": "filed", "max_tokens": 9000`, "", 50, 9000, 9000, 1024},
+		{`"model": "filed"`, "", 9000, 9000, 9000, 1024},
+		{`"model": "agreed"`, "", 0, 5000, 5000, 1024},
+		{`"model": "own"`, "", 0, 6000, 6000, 1024},
+		{`"model": "new"`, "", 0, 7000, 7000, 1024},
+		{`"model": "bare"`, "", 0, 128_000, 128_000, 1024},
+		{`"model": "odd"`, "", 0, 128_000, 128_000, 1024},
+		{`"model": "filed"`, "own", 0, 4000, 6000, 1024},
+		{`"model": "filed"`, "unlisted", 0, 4000, 128_000, 1024},
+	} {
+		terms := &Terms{Provider: provider.Named("openai"), Prices: prices, Targets: []Target{{}, {Model: c.fallback}}, DefaultMaxTokens: c.setting}
+		call, _ := terms.Provider.Read(&provider.Request{Method: http.MethodPost, Path: "/v1/responses", Body: []byte("{" + c.fields + "}")})
+		bill, err := New(terms, meters, &call, "", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, got := range []Costs{bill.Reservation(0), bill.Lowered(0, provider.Usage{provider.Input: 1})} {
+			if got["money"] != c.money || got["output.budget"] != c.tokens || got["output"] != c.rate || bill.Dearer(1, 0) != (c.fallback != "") {
+				t.Errorf("%+v: got %v, and the fallback is dearer: %t", c, got, bill.Dearer(1, 0))
+			}
+		}
+	}
+}

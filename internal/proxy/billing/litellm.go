@@ -150,6 +150,9 @@ func (all fieldNames) price(fields map[string]any) (Price, error) {
 		return nil, err
 	}
 	price := rates.bands(fast)
+	if limit, _ := fields["max_output_tokens"].(float64); limit >= 1 { // anything else leaves it unknown, which is safe
+		price[0].MaxOutput = int64(min(limit, MaxOutputLimit))
+	}
 	inUS, err := number(fields, "provider_specific_entry", "us")
 	if inUS > 0 {
 		price[0].Regions = map[string]float64{"us": inUS}

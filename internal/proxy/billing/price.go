@@ -71,6 +71,19 @@ type Band struct {
 	Tiers map[string]Rates
 	// Regions have the factors for calls that are served in one region.
 	Regions map[string]float64
+	// MaxOutput, in the first band, is the most tokens that the model writes in one answer, or 0 if that is unknown.
+	MaxOutput int64
+}
+
+// MaxOutputLimit bounds a Band's MaxOutput.
+const MaxOutputLimit = 10_000_000
+
+// maxOutput is 0 for a nil price.
+func (p Price) maxOutput() int64 {
+	if p == nil {
+		return 0
+	}
+	return p[0].MaxOutput
 }
 
 func (p Price) rates(input int64, tier string) Rates {

@@ -21,8 +21,6 @@ const (
 type Request struct {
 	Method, Path, ContentType string
 	Body                      []byte
-	// DefaultMaxTokens stands for a max_tokens that the body lacks.
-	DefaultMaxTokens int64
 
 	fields  request
 	notJSON error
@@ -35,8 +33,8 @@ type Call struct {
 	BodyModel, Tier string
 	// Choices is the number of answers or images that it asks for.
 	Choices int64
-	// Estimate is its likely usage. Most has InputMargin and all of max_tokens, in the dearest units that the request asks for.
-	Estimate, Most Usage
+	// Estimate is its likely usage.
+	Estimate Usage
 	// Guesses are the meters whose estimate may be far too high, and so must not rule the call out.
 	Guesses []string
 	// Streams says that it asks for a stream, and OmitsUsage that this reports usage only after AskForUsage.
@@ -46,6 +44,17 @@ type Call struct {
 
 	// reserved is the larger of its estimated input and its max_tokens.
 	reserved int64
+	// mostInput has InputMargin. Each choice of each prompt has up to maxTokens of the unit output; 0 means no limit.
+	mostInput          Usage
+	prompts, maxTokens int64
+	output             Unit
+}
+
+// Most returns the highest usage, in the dearest units that the request asks for. modelLimit stands for a max_tokens that it lacks.
+func (c *Call) Most(modelLimit int64) Usage {
+	most := c.mostInput
+	most[c.output] += min(cmp.Or(c.maxTokens, modelLimit)*c.Choices, maxCount) * c.prompts
+	return most
 }
 
 // Model returns the model that the target will use.
@@ -74,7 +83,7 @@ func readCall(req *Request) (Call, error) {
 	if c.Kind == Counted {
 		c.estimate(req, r)
 	} else if c.Model() != "" {
-		c.Most[Output] = req.DefaultMaxTokens * c.Choices
+		c.prompts, c.output = 1, Output
 	}
 	return c, nil
 }
@@ -82,7 +91,7 @@ func readCall(req *Request) (Call, error) {
 func (c *Call) estimate(req *Request, r request) {
 	c.Guesses = []string{MeterOutput}
 	c.Estimate[Input] = r.tokens(known.prompt...)
-	c.Most[inputUnit(req.Body)] = c.Estimate[Input] + c.Estimate[Input]*InputMargin/100
+	c.mostInput[inputUnit(req.Body)] = c.Estimate[Input] + c.Estimate[Input]*InputMargin/100
 
 	limit, output := r.count(known.maxTokens...), Output
 	if bytes.Contains(r["modalities"], []byte(`"audio"`)) {
@@ -90,7 +99,7 @@ func (c *Call) estimate(req *Request, r request) {
 	}
 	if c.Endpoint != embeddings {
 		c.Estimate[Output] = min(cmp.Or(limit, typicalOutput), typicalOutput) * c.Choices
-		c.Most[output] = min(cmp.Or(limit, req.DefaultMaxTokens)*c.Choices, maxCount) * r.prompts()
+		c.prompts, c.maxTokens, c.output = r.prompts(), limit, output
 	}
 	c.Background = string(r["background"]) == "true"
 	c.reserved = max(c.Estimate[Input], limit*c.Choices)
