@@ -148,7 +148,7 @@ const (
 
 	// ledgerKeepsTenants: unless usage.rows_per_day is set, a full day still gives each further tenant a row.
 	ledgerKeepsTenants
-	// trackForCorrections: a budget's spending beyond its debt limit, and its last reset, are kept for CorrectUsage.
+	// trackForCorrections: a budget's spending beyond its debt limit, and its last reset, are kept, and that spending counts.
 	trackForCorrections
 
 	ruleCount

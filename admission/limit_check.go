@@ -112,7 +112,7 @@ func (c *limitCheck) noteLoan(b *limit.Bucket, why Reason, asked, leave int64) {
 func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
 	holders, _ := b.Holders()
 	return Limit{
-		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve,
+		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available() + b.Excess(), Asked: asked, Reserve: reserve,
 		Holders: holders, Refundable: b.Reserved(), Money: b.Money(),
 	}
 }

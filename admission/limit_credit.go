@@ -52,7 +52,7 @@ func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 	if err := op.checkScope(&b); err != nil {
 		return &CreditResult{Err: err}
 	}
-	before := b.Available()
+	before := b.Available() - b.Excess()
 	n := b.Capacity() - before - b.Lent()
 	if !op.Fill {
 		n = min(n, op.Tokens)
@@ -66,7 +66,7 @@ func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 	if op.Fill {
 		p.noteReset(op.Tenant, &b)
 	}
-	return &CreditResult{Returned: b.Available() - before, Available: b.Available(), Capacity: b.Capacity(), Money: b.Money()}
+	return &CreditResult{Returned: b.Available() - b.Excess() - before, Available: b.Available(), Capacity: b.Capacity(), Money: b.Money()}
 }
 
 // checkScope requires exactly the fields that select one bucket, so that a mistake cannot credit a wider one.

@@ -1,6 +1,9 @@
 package admission
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // eachLedgerBudget is eachBudget with a ledger by user and model.
 func eachLedgerBudget(t *testing.T, test func(*story)) {
@@ -31,15 +34,22 @@ func (s *story) ledgerDay() (end Wall) {
 
 func (s *story) resetBudget() {
 	s.Helper()
+	s.creditBudget(&CreditBucket{Fill: true})
+}
+
+func (s *story) creditBudget(op *CreditBucket) *CreditResult {
+	s.Helper()
 	b := s.policy.Pools[0].Buckets[0]
-	op := &CreditBucket{Pool: "p", Bucket: b.Name, Fill: true}
+	op.Pool, op.Bucket = "p", b.Name
 	if b.Scope != ScopePool {
 		op.Tenant = "a"
 	}
 	if b.Scope == ScopeKey {
 		op.Key = "u"
 	}
-	want(s, "error of the reset", s.do(op)[0].(*CreditResult).Err, nil)
+	res := s.do(op)[0].(*CreditResult)
+	want(s, "error of the credit", res.Err, nil)
+	return res
 }
 
 // wantCorrected corrects a row after a restore, and checks what the budget then counts.
@@ -140,4 +150,52 @@ func TestAFoldedRowKeepsWhatWasBeforeAReset(t *testing.T) {
 	s.spendOn("c", 200) // folded together with a
 	s.corrected(&CorrectUsage{Pool: "p", Row: UsageKey{Tenant: "a", Category: UsageOther}, DayEnd: s.ledgerDay(), Cost: -450, Budgets: "b,"})
 	s.wantUsed(250)
+}
+
+// wantSpent checks the amount in a refusal, and in the list of budgets.
+func (s *story) wantSpent(spent int64) {
+	s.Helper()
+	s.State = restored(s, s.State)
+	b := s.policy.Pools[0].Buckets[0]
+	l := s.acquire(budgeted(b.Capacity, 0)).Shed.Blocking[0]
+	want(s, "spent in a refusal", l.Used-l.Refundable, spent)
+	for _, listed := range append(s.Budgets(s.t, "p", ""), s.Budgets(s.t, "p", "a")...) {
+		want(s, "spent in the list", listed.Spent, spent)
+	}
+}
+
+func TestABudgetReportsAllThatWasSpent(t *testing.T) {
+	eachLedgerBudget(t, func(s *story) {
+		running := s.acquire(budgeted(900, 0)).Permit.Token
+		s.spendOn("large", 2400)
+		s.wantSpent(2400)
+		s.release(running, settledAt(100))
+		s.wantSpent(2500)
+	})
+}
+
+func TestARaisedCapacityCountsTheExcess(t *testing.T) {
+	eachLedgerBudget(t, func(s *story) {
+		s.spendOn("large", 2400)
+		for _, capacity := range []int64{1100, 2300, 500, 2500} {
+			p := s.policy.Pools[0]
+			p.Buckets = slices.Clone(p.Buckets)
+			p.Buckets[0].Capacity = capacity
+			s.put(p)
+			s.wantSpent(2400)
+		}
+		want(s, "101 is refused", s.acquire(budgeted(101, 0)).Shed != nil, true)
+		want(s, "100 is refused", s.acquire(budgeted(100, 0)).Shed != nil, false)
+	})
+}
+
+func TestACreditComesOffAllThatWasSpent(t *testing.T) {
+	eachLedgerBudget(t, func(s *story) {
+		s.spendOn("large", 2400)
+		want(s, "returned", s.creditBudget(&CreditBucket{Tokens: 2100}).Returned, 2100)
+		s.wantUsed(300)
+		s.spendOn("large", 2400)
+		want(s, "returned by a reset", s.creditBudget(&CreditBucket{Fill: true}).Returned, 2700)
+		s.wantUsed(0)
+	})
 }

@@ -164,3 +164,12 @@ func TestBudgetsFromASecuredCluster(t *testing.T) {
 	secured.Stop()
 	r.want(r.do(http.MethodGet, budgetPath, "", "Api-Key: a1"), http.StatusServiceUnavailable, "the admit cluster is unavailable")
 }
+
+func TestSpendingBeyondTwiceTheLimitIsReported(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, callerBudgets, generating(800))
+	r.start(callerSettings + "keys_file: " + r.file("keys", namedKey("a", "a1", "tenant=acme")))
+	r.want(r.complete("a1"), http.StatusOK, "")
+	r.wantBudgets("a1", "team 50-120-0=0; own 3-120-0=0; spend 120/120")
+	r.want(r.complete("a1"), http.StatusTooManyRequests, "; 120 of ")
+}

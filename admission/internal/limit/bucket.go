@@ -214,7 +214,7 @@ func (b *Bucket) Overdraw(n int64) {
 // Credit returns n tokens that belong to no grant, at most until the bucket is full.
 func (b *Bucket) Credit(n int64) {
 	b.open()
-	if spent := b.state.used - b.state.lent; n > spent {
+	if spent := b.state.used + b.state.excess - b.state.lent; n > spent {
 		b.releaseWithheld(n - spent)
 	}
 	if b.spec.sliding {

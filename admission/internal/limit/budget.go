@@ -18,7 +18,7 @@ func (s *spec) isBudget() bool {
 func (s *Set) HasTenantBudget() bool { return slices.ContainsFunc(s.tenant, (*spec).isBudget) }
 
 // Spent returns the part of a budget that no release can refund.
-func (b *Bucket) Spent() int64 { return b.Capacity() - b.Unspent() }
+func (b *Bucket) Spent() int64 { return b.Capacity() - b.Unspent() + b.Excess() }
 
 // Categories returns the categories that the bucket is restricted to, if any.
 func (b *Bucket) Categories() packed.Names { return b.spec.categories }

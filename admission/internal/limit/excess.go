@@ -2,8 +2,9 @@ package limit
 
 import "github.com/admitd/admit/admission/internal/collection"
 
-// A budget's debt is capped, but the usage ledger has all that was spent. So a budget remembers the excess, and a
-// correction applies to the whole amount. Nothing else reads the excess.
+// A budget's debt is capped, but the usage ledger has all that was spent. So a budget remembers the excess, and
+// reports, refunds, credits, corrections and a higher capacity apply to the whole amount. A bucket that has any is at its
+// debt limit, so a decision need not read it.
 
 // maxExcess keeps sums far from overflow.
 const maxExcess = 1 << 61
@@ -13,6 +14,15 @@ func (b *state) noteExcess(s *spec, n int64) {
 	if s.fixed() && s.rules.KeepExcess && b.used > 0 { // a full bucket needs no storage
 		b.excess = min(b.excess+n, maxExcess)
 	}
+}
+
+// Excess returns what the bucket has spent beyond its debt limit.
+func (b *Bucket) Excess() int64 { return b.state.excess }
+
+// countExcess counts as much of it as a new debt limit allows.
+func (b *state) countExcess(s *spec) {
+	n := b.debtRoom(s, b.excess)
+	b.used, b.excess = b.used+n, b.excess-n
 }
 
 // Correct adds n, which may be negative, to what a budget has really spent, and counts that up to the debt limit. What

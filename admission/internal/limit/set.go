@@ -133,6 +133,7 @@ func (b *Bucket) reshape(next *spec, keepUsage bool) state {
 	b.state.reshape(b.spec, next, b.now)
 	b.spec = next
 	b.state.advance(next, b.now)
+	b.state.countExcess(next)
 	b.trimLayers()
 	return b.state
 }

@@ -135,7 +135,9 @@ func (b *state) fullAt(s *spec) logtime.Instant {
 
 // credit returns n tokens that were charged and not spent.
 func (b *state) credit(n int64) {
-	if b.used -= n; b.used <= b.lent {
+	ofExcess := min(n, b.excess)
+	b.excess -= ofExcess
+	if b.used -= n - ofExcess; b.used <= b.lent {
 		b.used, b.rem, b.excess = b.lent, 0, 0
 	}
 }

@@ -18,6 +18,8 @@ type naiveBucket struct {
 	lows map[int64]*big.Rat
 	// mostUsed is how high earlier capacities of a one_shot bucket let usage go.
 	mostUsed int64
+	// excess is what a fixed allowance has spent beyond that, or beyond a debt of one capacity.
+	excess int64
 	// spent is all that counts in a sliding bucket, oldest first, and gone what has stopped counting. Their
 	// missing is 0.
 	spent, gone []naiveSpending
@@ -124,12 +126,29 @@ func (b *naiveBucket) used(terms naiveTerms, at admission.Instant) int64 {
 	return ceil(b.missingAt(terms, at)) + b.lent
 }
 
+// allUsed adds the excess, which ends with its window.
+func (b *naiveBucket) allUsed(terms naiveTerms, at admission.Instant) int64 {
+	if used := b.used(terms, at); used > 0 {
+		return used + b.excess
+	}
+	return 0
+}
+
+// beyondExcess takes returned tokens off the excess first, and returns the rest.
+func (b *naiveBucket) beyondExcess(returned int64) int64 {
+	off := min(returned, b.excess)
+	b.excess -= off
+	return returned - off
+}
+
 func (b *naiveBucket) settle(terms naiveTerms, at admission.Instant) {
 	if terms.sliding {
 		b.slide(terms, at)
 		return
 	}
-	b.missing, b.at = b.missingAt(terms, at), at
+	if b.missing, b.at = b.missingAt(terms, at), at; b.missing.Sign() == 0 {
+		b.excess = 0
+	}
 	for fence, low := range b.lows {
 		b.lows[fence] = lesser(low, b.missing)
 	}
@@ -142,6 +161,9 @@ func (b *naiveBucket) take(terms naiveTerms, at admission.Instant, amount int64)
 		b.spend(at, amount)
 		return
 	}
+	if amount < 0 {
+		amount = -b.beyondExcess(-amount)
+	}
 	b.missing = positive(new(big.Rat).Add(b.missing, rat(amount)))
 }
 
@@ -152,7 +174,10 @@ func (b *naiveBucket) overspend(terms naiveTerms, at admission.Instant, amount i
 	if terms.sliding {
 		room = amount
 	}
-	b.take(terms, at, min(amount, max(room, 0)))
+	counted := min(amount, max(room, 0))
+	if b.take(terms, at, counted); terms.fixed() && b.used(terms, at) > 0 {
+		b.excess += amount - counted
+	}
 }
 
 // endLoan has what a sidecar held missing, as far as the bucket may owe it.
@@ -169,6 +194,11 @@ func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int
 // the new period can express.
 func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
 	b.settle(old, at)
+	if excess := b.excess; now.capacity > 0 {
+		if b.excess = 0; now.fixed() && excess > 0 {
+			defer b.overspend(now, at, excess)
+		}
+	}
 	switch {
 	case now.concurrent:
 		return

@@ -25,6 +25,9 @@ func (b *naiveBucket) refund(terms naiveTerms, at, granted admission.Instant, fe
 	}
 	back := lesser(rat(unspent), b.lows[fence])
 	rest := new(big.Rat).Sub(b.lows[fence], back)
+	if b.excess > 0 { // a fixed allowance has no fractions
+		b.missing = new(big.Rat).Add(b.missing, rat(ceil(back)-b.beyondExcess(ceil(back))))
+	}
 	b.missing = new(big.Rat).Sub(b.missing, back)
 	for other, low := range b.lows {
 		if other < fence {

@@ -71,7 +71,7 @@ func (n *naive) turnWindows(p *naivePool) {
 
 // reopen gives all tokens back. Earlier permits have nothing left to be refunded.
 func (b *naiveBucket) reopen() {
-	b.missing, b.mostUsed = new(big.Rat), 0
+	b.missing, b.mostUsed, b.excess = new(big.Rat), 0, 0
 	b.window++
 	for fence := range b.lows {
 		b.lows[fence] = new(big.Rat)

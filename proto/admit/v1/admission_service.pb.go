@@ -833,7 +833,8 @@ type ReleaseRequest struct {
 	Outcome Outcome `protobuf:"varint,2,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
 	// The actual cost if `cost` was an estimate, 0 to 2^53. Unspent tokens are
 	// refunded to the buckets that charged COST, unless they have already
-	// refilled. Overspending becomes debt of at most one capacity. Unset keeps
+	// refilled. Overspending becomes debt of at most one capacity; from feature
+	// level 5, a window or `one_shot` bucket counts all of it. Unset keeps
 	// the estimate, with two exceptions from feature level 3. If the release
 	// reports no cost above 0, NOT_STARTED settles every bucket at 0, and
 	// THROTTLED every window and one_shot bucket, also one that charges PERMIT.

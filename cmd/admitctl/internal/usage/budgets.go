@@ -2,8 +2,8 @@ package usage
 
 import (
 	"context"
-	"fmt"
 	"io"
+	"math/big"
 
 	"github.com/spf13/cobra"
 
@@ -48,8 +48,14 @@ func budgetTable(w io.Writer, budgets []*admitv1.Budget) {
 				runsOut = "spent"
 			}
 			row(b.GetTenant(), b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()),
-				fmt.Sprintf("%d%%", 100*b.GetSpent()/b.GetCapacity()), runsOut, cli.Moment(b.GetResetsAt()),
+				percentSpent(b), runsOut, cli.Moment(b.GetResetsAt()),
 				cli.Amount(b, b.GetReserved()), cli.WaitingText(b))
 		}
 	})
+}
+
+// percentSpent rounds down. A hundred times the amount may not fit an int64.
+func percentSpent(b *admitv1.Budget) string {
+	n := big.NewInt(b.GetSpent())
+	return n.Mul(n, big.NewInt(100)).Quo(n, big.NewInt(b.GetCapacity())).String() + "%"
 }
