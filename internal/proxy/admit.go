@@ -35,13 +35,30 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 		return refused
 	}
 	x.turn.awaitLines(ctx, first)
-	err := x.route.limiter.Do(ctx, x.work(), use)
+	err := x.queue(ctx, use)
 	if shed, ok := errors.AsType[*client.ShedError](err); ok && ctx.Err() == nil {
 		return x.unlessFree(x.turn.overBudget(ctx, shed))
 	} else if err != nil {
 		return x.replan(err)
 	}
 	return nil
+}
+
+// queue asks the cluster. A caller that has its part of the tenant's queue there gets only a permit that needs no wait.
+func (x *exchange) queue(ctx context.Context, use func(context.Context, *client.Permit) error) error {
+	work := x.work()
+	if !x.personal {
+		return x.route.limiter.Do(ctx, work, use)
+	}
+	place := x.claim(x.route.pool.queued)
+	defer place.Release()
+	if !place.Grow(1) {
+		work.MaxWait = 0
+	}
+	return x.route.limiter.Do(ctx, work, func(ctx context.Context, p *client.Permit) error {
+		place.Release()
+		return use(ctx, p)
+	})
 }
 
 // unlessFree returns nil instead of the refusal for a spent budget, if the call can wait for a place at a free target.

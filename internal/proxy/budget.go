@@ -1,10 +1,12 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/admitd/admit/client"
@@ -73,7 +75,7 @@ func (t *budgetTurn) overBudget(ctx context.Context, shed *client.ShedError) *re
 		return refused
 	}
 	if t.leaveLine == nil { // what is left may change while it waits
-		t.leaveLine = t.joinLine(ctx, t.plan.limits.meters.Budgets[tooSmall[0].GetName()], t.plan.limits.lane, true)
+		t.leaveLine = t.joinLine(ctx, t.plan.limits.meters.Budgets[tightest(tooSmall).GetName()], t.plan.limits.lane, true)
 		return nil
 	}
 	for _, l := range tooSmall {
@@ -82,6 +84,12 @@ func (t *budgetTurn) overBudget(ctx context.Context, shed *client.ShedError) *re
 		}
 	}
 	return refused
+}
+
+// tightest returns the budget that covers the least of a call. The call runs alone there, and need not in a wider one.
+func tightest(budgets []*admitv1.Limit) *admitv1.Limit {
+	covered := func(l *admitv1.Limit) float64 { return float64(unspent(l)) / float64(l.GetAsked()) }
+	return slices.MinFunc(budgets, func(a, b *admitv1.Limit) int { return cmp.Compare(covered(a), covered(b)) })
 }
 
 func spentRefusal(shed *client.ShedError, l *admitv1.Limit, b *admitv1.Bucket) *refusal {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/targets"
 )
@@ -20,6 +21,8 @@ type call struct {
 	url     *url.URL
 	arrived time.Time
 	caller  caller
+	// personal means that the caller can have limits of its own, and so can wait while its tenant's other callers need not.
+	personal bool
 
 	group routeGroup
 	// route is the first of the group until the body has been read, and nil if no route has the path.
@@ -37,6 +40,15 @@ type call struct {
 	// A request for a stored object tries several routes. routesLeft means that this is not the last, and skippedRoute
 	// is set at the last if an earlier one was down.
 	routesLeft, skippedRoute bool
+}
+
+// claim returns the call's empty claim on a limit. A tenant's only key must be able to use all of the tenant's part, so
+// a caller has a part of its own only if the call is personal.
+func (c *call) claim(l *fairlimit.Limit) fairlimit.Claim {
+	if c.personal {
+		return l.Claim(c.caller.tenant, c.caller.id())
+	}
+	return l.Claim(c.caller.tenant, "")
 }
 
 func (c *call) callerLeft() bool { return c.in.Context().Err() != nil }

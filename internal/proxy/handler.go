@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +53,7 @@ func (h *handler) findRoute(c *call) *refusal {
 	for _, g := range h.routing.Load().groups {
 		if c.url = g[0].strip(c.in.URL); c.url != nil {
 			c.group, c.route = g, g[0]
+			c.personal = slices.ContainsFunc(g, (*route).tellsCallersApart)
 			return nil
 		}
 	}
@@ -86,7 +88,7 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 	if refused := c.check(); refused != nil {
 		return refused
 	}
-	running, waiting, buffered := h.requests.Claim(c.caller.tenant), h.waiting.Claim(c.caller.tenant), h.buffered.Claim(c.caller.tenant)
+	running, waiting, buffered := c.claim(h.requests), c.claim(h.waiting), c.claim(h.buffered)
 	stopWaiting := func() {
 		waiting.Release()
 		buffered.Release()
@@ -95,7 +97,7 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 	defer func() { releaseAfter(x, &running) }()
 	defer stopWaiting()
 	if !running.Grow(1) || !waiting.Grow(1) {
-		return refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant has too many requests in the proxy").shortly()
+		return tooManyRequests()
 	}
 	body, refused := h.readBody(c.in, &buffered)
 	if refused != nil {
@@ -212,7 +214,7 @@ func (h *handler) readBody(in *http.Request, buffered *fairlimit.Claim) ([]byte,
 			size = int(length) + 1 // the last byte makes room to see the end
 		}
 		if !buffered.Grow(size - cap(body)) {
-			return nil, refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant's waiting requests fill its part of max_buffer_bytes").shortly()
+			return nil, refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the waiting requests of the tenant or the caller fill its part of max_buffer_bytes").shortly()
 		}
 		body = append(make([]byte, 0, size), body...)
 		for len(body) < size {

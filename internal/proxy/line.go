@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// lines lets the calls that must run alone ask for their budget one at a time, and keeps their tenant's new calls
+// lines lets the calls that must run alone ask for their budget one at a time, and keeps that budget's new calls
 // behind them. Otherwise all would ask again after each settlement, and small calls would starve them.
 type lines struct {
 	mu   sync.Mutex

@@ -37,11 +37,12 @@ func (h *handler) serveBudget(w http.ResponseWriter, c *call) *refusal {
 	if refused != nil {
 		return refused
 	}
-	running, reading := h.requests.Claim(c.caller.tenant), h.budgetReads.Claim(c.caller.tenant)
+	c.personal = slices.ContainsFunc(routes, (*route).tellsCallersApart)
+	running, reading := c.claim(h.requests), h.budgetReads.Claim(c.caller.tenant, c.caller.id())
 	defer running.Release()
 	defer reading.Release()
 	if !running.Grow(1) || !reading.Grow(1) {
-		return refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant has too many requests in the proxy").shortly()
+		return tooManyRequests()
 	}
 	ctx, cancel := context.WithTimeout(c.in.Context(), h.cfg.DecisionTimeout)
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -20,8 +21,10 @@ const (
 	// policyInterval is how soon the proxy follows a change of policy.
 	policyInterval = time.Second
 	// refundsLevel is the first feature level at which a request waits for a budget's refunds.
-	refundsLevel    = 4
-	defaultMaxPause = 15 * time.Minute
+	refundsLevel = 4
+	// These are the defaults of a policy.
+	defaultMaxPause         = 15 * time.Minute
+	defaultWaitingPerTenant = 1000
 )
 
 // pool is what the proxy needs of a pool's policy. A change replaces it.
@@ -111,6 +114,8 @@ type poolWatcher struct {
 	timeout time.Duration
 	log     *slog.Logger
 	lines   lines
+	// queued counts the personal calls that ask the cluster, against limits.waiting_per_tenant.
+	queued *fairlimit.Limit
 	// stop ends its refreshes.
 	stop func()
 
@@ -123,6 +128,7 @@ type poolWatcher struct {
 
 func newPoolWatcher(c *client.Client, name string, timeout time.Duration, log *slog.Logger) *poolWatcher {
 	w := &poolWatcher{client: c, name: name, timeout: timeout, log: log, lines: lines{open: map[lineID]*line{}}}
+	w.queued = fairlimit.NewPerTenant(defaultWaitingPerTenant)
 	w.routes.Store(new([]*route))
 	return w
 }
@@ -152,6 +158,7 @@ func (w *poolWatcher) refresh(ctx context.Context) {
 		if changed || w.failure.Load() != nil {
 			old := cmp.Or(last, unknownPool).pacers
 			next := newPool(resp, old)
+			w.queued.Resize(int(cmp.Or(resp.GetPool().GetLimits().GetWaitingPerTenant(), defaultWaitingPerTenant)))
 			w.last.Store(next)
 			old.retire(next.pacers)
 		}

@@ -76,6 +76,10 @@ func unavailable() *refusal {
 	return refuse(http.StatusServiceUnavailable, "UNAVAILABLE", "admission control is unavailable; the request was not sent").shortly()
 }
 
+func tooManyRequests() *refusal {
+	return refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the tenant or the caller has too many requests in the proxy").shortly()
+}
+
 func heldBack(wait time.Duration) *refusal {
 	r := refuse(http.StatusTooManyRequests, "PROVIDER_PAUSED", "not admitted: PROVIDER_PAUSED; the target has refused such calls")
 	r.retryIn(wait)

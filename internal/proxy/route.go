@@ -84,6 +84,10 @@ func (r *route) allows(path string) bool {
 	return len(r.AllowPaths) == 0 || slices.ContainsFunc(r.AllowPaths, func(pattern string) bool { return wildcard.Match(pattern, path) })
 }
 
+func (r *route) tellsCallersApart() bool {
+	return slices.ContainsFunc(r.Keys, func(k KeySource) bool { return k.Caller })
+}
+
 // category returns a call's category, and whether that stands for its model. The body's model counts if the route and
 // the pool do not know the path's, such as a deployment.
 func (r *route) category(h http.Header, path string, call *provider.Call, p *pool) (category string, byModel bool) {
