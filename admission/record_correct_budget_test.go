@@ -171,6 +171,7 @@ func TestABudgetReportsAllThatWasSpent(t *testing.T) {
 		s.wantSpent(2400)
 		s.release(running, settledAt(100))
 		s.wantSpent(2500)
+		want(s, "erased with the pool", s.ErasedBy(Policy{})[0].Used, 2500)
 	})
 }
 

@@ -65,7 +65,7 @@ type Loss struct {
 
 func (l *Loss) add(st state, s *spec, now logtime.Instant) {
 	if st.advance(s, now); st.used > 0 {
-		l.Used += min(st.used, math.MaxInt64-l.Used)
+		l.Used += min(st.used+st.excess, math.MaxInt64-l.Used)
 		l.Holders++
 	}
 }
@@ -136,7 +136,9 @@ func (s *Set) loss(was *spec, next *policy.Bucket, tenants iter.Seq[Holder], now
 		}
 	case policy.ScopeKey:
 		collection.Scan(was.keys.rows, func(row keyRow) bool {
-			loss.add(row.state(was), was, now)
+			st := row.state(was)
+			st.loadExcess(was.keys.excess, row.name)
+			loss.add(st, was, now)
 			return true
 		})
 	default:

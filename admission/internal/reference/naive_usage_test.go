@@ -86,7 +86,7 @@ func (n *naive) erasedIn(p *naivePool, i int, policy *admission.PoolPolicy) admi
 	}
 	count := func(held *naiveBucket, tenant string) {
 		terms := p.bucketTerms(i, tenant)
-		if used := held.used(terms, n.t); used > 0 && !terms.refills() && !p.lasts(b, tenant, policy) {
+		if used := held.allUsed(terms, n.t); used > 0 && !terms.refills() && !p.lasts(b, tenant, policy) {
 			u.Used, u.Holders = u.Used+used, u.Holders+1
 		}
 	}
