@@ -27,6 +27,7 @@ func TestAStartNamesTheBucketsThatCannotWork(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ pool, settings, want string }{
 		{perUser, "", "bucket=per-user key=user"},
+		{"usage: {by: [user]}, " + perUser, "provider: openai", "callers can avoid this KEY bucket"},
 		{bucketOfBig, "", "select one of its categories"},
 		{strings.Replace(bucketOfAll, "[", "[{name: trial, scope: TENANT, capacity: 9, window: MONTH, meter: tokens}, ", 1), "provider: openai", "the meter tokens.budget"},
 	} {

@@ -34,6 +34,9 @@ func (w *poolWatcher) warnOfMismatch() {
 	for _, b := range p.buckets {
 		log := w.log.With("pool", w.name, "bucket", b.GetName())
 		reaching := slices.DeleteFunc(slices.Clone(routes), func(r *route) bool { return !r.selectsCategoryOf(b) })
+		if b.GetKey() == "user" && p.records("user") && slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() && !r.fills("user") }) {
+			log.Warn("callers can avoid this KEY bucket, because only the request's body names its user; add the key to the route's keys, with caller: true or required: true", "key", "user")
+		}
 		switch rate := p.rateOnMeterOf(b); {
 		case len(reaching) == 0:
 			log.Warn("no request reaches this bucket; select one of its categories with categories or category_header")

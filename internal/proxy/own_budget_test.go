@@ -88,7 +88,7 @@ func TestEachCallerHasAndReadsItsOwnBudget(t *testing.T) {
 	}
 	r.want(r.do(http.MethodGet, budgetPath, "", "X-Tenant: acme"), http.StatusUnauthorized, "")
 	r.want(r.do(http.MethodGet, budgetPath, "", "Api-Key: other", "X-Tenant: acme"), http.StatusForbidden, "")
-	if strings.Contains(r.log.String(), "no request reaches") {
+	if strings.Contains(r.log.String(), "this KEY bucket") {
 		t.Errorf("the log has a false warning:\n%s", &r.log)
 	}
 }
