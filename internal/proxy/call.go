@@ -95,7 +95,7 @@ func (c *call) checkRoute(r *route) *refusal {
 	case !c.caller.pools.Allows(r.Pool):
 		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use this route")
 	case !r.allows(c.url.Path):
-		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", c.url.Path)
+		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", c.url.Path).forPath(c.url.Path)
 	}
 	return nil
 }

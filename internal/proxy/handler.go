@@ -57,7 +57,7 @@ func (h *handler) findRoute(c *call) *refusal {
 			return nil
 		}
 	}
-	return refuse(http.StatusNotFound, "NO_ROUTE", "no route has the path %.200q", c.in.URL.Path)
+	return refuse(http.StatusNotFound, "NO_ROUTE", "no route has the path %.200q", c.in.URL.Path).forPath(c.in.URL.Path)
 }
 
 func (h *handler) refuse(w http.ResponseWriter, c *call, refused *refusal) {

@@ -26,12 +26,13 @@ const (
 	maxListedAttempts = 8
 )
 
-// record is what became of a call. It has nothing of the request's body, path, query or credentials but the model.
+// record is what became of a call. It has nothing of the request's body, path, query or credentials but the model,
+// and a path that was refused.
 type record struct {
 	status int
 	// reason is set for an error of the proxy's own.
-	reason string
-	waited time.Duration
+	reason, refusedPath string
+	waited              time.Duration
 
 	attempts   int
 	listed     []attempted
@@ -50,6 +51,7 @@ type attempted struct {
 }
 
 func (r *record) refused(c *call, refused *refusal) {
+	r.refusedPath = refused.path
 	if r.status, r.reason, r.waited = refused.status, refused.reason, time.Since(c.arrived); c.abandonedBefore(refused) {
 		r.status, r.reason = statusCallerLeft, ""
 	}
@@ -118,6 +120,7 @@ func (r *record) attrs(c *call) []slog.Attr {
 	text(slog.String("target_model", r.targetModel))
 	all = append(all, slog.Int("status", r.status))
 	text(slog.String("reason", r.reason))
+	text(slog.String("path", r.refusedPath))
 	if r.attempts > 0 {
 		all = append(all, slog.Int("attempts", r.attempts), slog.String("targets", r.targets()))
 	}

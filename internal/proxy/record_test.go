@@ -91,3 +91,15 @@ func TestACallWithoutARouteLeavesARecord(t *testing.T) {
 		t.Errorf("got %v, and the log:\n%s", got, &r.log)
 	}
 }
+
+func TestACallThatIsRefusedForItsPathIsLoggedWithIt(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "", ok).start("path: /api\nallow_paths: [/v1/models]")
+	r.post("a", "/api/v1/files?secret", "")
+	r.post("a", "/other?secret", "")
+	for _, want := range []string{"status=403 reason=PERMISSION_DENIED path=/v1/files ", "status=404 reason=NO_ROUTE path=/other "} {
+		if lines := strings.Join(r.callLines(2), "\n"); !strings.Contains(lines, want) || strings.Contains(lines, "secret") {
+			t.Errorf("%s\nlacks %s, or has the query", lines, want)
+		}
+	}
+}

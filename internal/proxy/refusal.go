@@ -32,6 +32,8 @@ type refusal struct {
 	// quota means that a budget is spent, which spentBudget may name.
 	quota       bool
 	spentBudget string
+	// path is set if that is what was refused.
+	path string
 }
 
 func (r *refusal) Error() string { return r.message }
@@ -43,6 +45,12 @@ func refuse(status int, reason, format string, args ...any) *refusal {
 // shortly marks a refusal as one that a retry may get past.
 func (r *refusal) shortly() *refusal {
 	r.retryAfter = time.Second
+	return r
+}
+
+// forPath has the call's record name a path, which the operator needs to tell what to allow.
+func (r *refusal) forPath(path string) *refusal {
+	r.path = fmt.Sprintf("%.200s", strings.ToValidUTF8(path, "?"))
 	return r
 }
 
