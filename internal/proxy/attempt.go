@@ -20,8 +20,9 @@ type attempt struct {
 	sent    *http.Request
 	running context.Context
 	sentAt  time.Time
-	// delivery and inputKnown, which is closed once a stream has reported its input, are for linger.
+	// delivery, responded and inputKnown, which is closed once a stream has reported its input, are for linger.
 	delivery   delivery
+	responded  atomic.Bool
 	inputKnown chan struct{}
 	// judged means that the target's health knows whether it has answered.
 	judged atomic.Bool
@@ -58,6 +59,7 @@ func (a *attempt) send(ctx context.Context, cancel func(), out outbound) {
 		a.outcome = outcomeOfError(err, a.delivery.written.Load(), a.callerHadLeft)
 		return
 	}
+	a.responded.Store(true)
 	a.open(resp, cancel)
 	a.outcome = a.outcomeOfResponse()
 }
@@ -89,7 +91,7 @@ func (a *attempt) open(resp *http.Response, cancel func()) {
 	a.resp, a.body = resp, newResponseBody(usage, source, a.call.route.TargetTimeout, cancel)
 	switch {
 	case resp.StatusCode == http.StatusGatewayTimeout: // that is the gateway's answer
-	case usage.Stream(): // a server whose engine hangs still sends its headers
+	case usage.Stream(), a.call.api.Kind == provider.Counted && !usage.Failed(): // a server whose engine hangs still sends a 200
 		a.body.heard = a.heard
 	default:
 		a.heard()

@@ -19,6 +19,8 @@ const (
 	// The pause between two polls doubles from firstPoll to slowestPoll.
 	firstPoll   = 250 * time.Millisecond
 	slowestPoll = 8 * time.Second
+	// maxRefusedPolls in a row end the polling. They take longer than the reload of a rotated key.
+	maxRefusedPolls = 5
 )
 
 // report returns what a response has cost. For a call that goes on in the background, it waits until that is known.
@@ -28,10 +30,10 @@ func (x *exchange) report(a *attempt) (_ provider.Report, billed bool) {
 		return a.body.usage.Report(a.body.abandoned(), a.unseenOutput(x.plan.bill))
 	}
 	a.leaveTarget() // its caller must get there to read or cancel it
-	switch result, deleted := x.awaitResult(a, id); {
+	switch result, lost := x.awaitResult(a, id); {
 	case result != nil:
 		return result.Report(false, 0)
-	case deleted: // a lower guess would make deleting a way around budgets
+	case lost: // a lower guess would make deleting a way around budgets
 		return a.body.usage.Report(true, x.plan.bill.Most(a.to.index).AllOutput())
 	}
 	return a.body.usage.Report(true, a.unseenOutput(x.plan.bill))
@@ -60,8 +62,8 @@ func (f *followed) beforeDelete(c *call) {
 }
 
 // awaitResult polls a stored object until its work has ended, and returns the response that says so. It returns nil if
-// the attempt is cancelled first, or if the object is gone.
-func (x *exchange) awaitResult(a *attempt, id string) (_ *provider.UsageReader, deleted bool) {
+// the attempt is cancelled first, or if the object is lost: gone, or no longer readable.
+func (x *exchange) awaitResult(a *attempt, id string) (_ *provider.UsageReader, lost bool) {
 	asks := make(chan chan struct{}, 1)
 	x.handler.followed.Store(id, asks)
 	defer x.handler.followed.Delete(id)
@@ -70,7 +72,7 @@ func (x *exchange) awaitResult(a *attempt, id string) (_ *provider.UsageReader, 
 	query := get.URL.Query()
 	query.Del("alt") // which asks Gemini for a stream
 	get.URL.RawQuery = query.Encode()
-	for pause := firstPoll; ; pause = min(2*pause, slowestPoll) {
+	for pause, refused := firstPoll, 0; ; pause = min(2*pause, slowestPoll) {
 		polled := make(chan struct{})
 		select {
 		case <-a.running.Done():
@@ -83,10 +85,19 @@ func (x *exchange) awaitResult(a *attempt, id string) (_ *provider.UsageReader, 
 		result, status := a.poll(a.running, next)
 		if close(polled); status == http.StatusOK && result.Pending() == "" {
 			return result, false
-		} else if status == http.StatusNotFound {
+		}
+		if refused++; !refusesPoll(status) {
+			refused = 0
+		}
+		if status == http.StatusNotFound || refused == maxRefusedPolls {
 			return nil, true
 		}
 	}
+}
+
+// refusesPoll is true of the 4xx that waiting does not end.
+func refusesPoll(status int) bool {
+	return status/100 == 4 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests
 }
 
 // poll returns a status of 0 if there was no whole response.

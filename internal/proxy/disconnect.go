@@ -23,14 +23,23 @@ const (
 	// gracePerToken is added for each token of a prompt that a stream has not reported. The estimate cannot tell how much
 	// of it was cached, and the output in that time costs less than that error.
 	gracePerToken = 400 * time.Microsecond
+	// backgroundPatience is how long the target of a background call may stay frozen. Its result outlasts a short outage.
+	backgroundPatience = time.Minute
 )
 
 // linger returns when an attempt is to be cancelled, after the end of its permit's context. That is at once if the permit
 // was lost. free means that the call has no price at its target.
 func (a *attempt) linger(running, cutOff context.Context, free bool) {
+	thawed := time.Now()
+	frozen := func() bool { // such a target's calls would keep the pool's slots from its other targets
+		if !a.call.route.targets.Status(a.to.index).Frozen {
+			thawed = time.Now()
+			return false
+		}
+		return !a.call.api.Background || !a.responded.Load() || time.Since(thawed) >= backgroundPatience
+	}
 	wait := func(d time.Duration, until <-chan struct{}) bool {
-		// A frozen target's calls would keep the pool's slots from its other targets.
-		for end := time.Now().Add(d); !a.call.route.targets.Status(a.to.index).Frozen; {
+		for end := time.Now().Add(d); !frozen(); {
 			select {
 			case <-time.After(min(time.Until(end), healthInterval)):
 				if time.Now().Before(end) {

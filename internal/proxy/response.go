@@ -20,7 +20,7 @@ type responseBody struct {
 	usage  *provider.UsageReader
 	source *patientBody
 	caller *http.ResponseController
-	// heard is called at a stream's first output or error.
+	// heard is called at the first output or error, or else at the end.
 	heard func()
 	// accepted is called once the provider has begun the work, at acceptedAt.
 	accepted   func()
@@ -68,7 +68,7 @@ func (b *responseBody) notify() {
 	if b.acceptedAt.IsZero() && b.usage.Accepted() {
 		b.acceptedAt = time.Now()
 	}
-	if b.heard != nil && (b.usage.Accepted() || b.usage.Begun() || b.usage.Failed()) {
+	if b.heard != nil && (b.usage.Begun() || b.usage.Failed() || b.err == io.EOF) {
 		b.heard()
 		b.heard = nil
 	}

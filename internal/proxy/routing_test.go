@@ -261,3 +261,22 @@ func TestCallsOfAReplacedRoutePauseNothing(t *testing.T) {
 		t.Error("the pool is still paused")
 	}
 }
+
+// A target that has answered no call for 5 seconds is probed.
+func TestAnErrorInA200IsNoAnswer(t *testing.T) {
+	t.Parallel()
+	var probed atomic.Bool
+	r := newRig(t, "", func(w http.ResponseWriter, req *http.Request) {
+		if io.Copy(io.Discard, req.Body); req.Method == http.MethodGet {
+			probed.Store(true)
+		} else if req.URL.RawQuery == "slow" {
+			hangs(w, req)
+		}
+		reply(200, "application/json", `{"error": {"message": "the engine is dead"}}`)(w, req)
+	})
+	r.startTargets("provider: openai", "[{url: %s}, {url: %s, priority: 1}]", r.target.URL, r.serve(answersAs("fallback")).URL)
+	go r.post("a", completions+"?slow", chat)
+	r.awaitCall()
+	r.want(r.post("a", completions, chat), 200, "dead")
+	r.eventually("the target is probed", probed.Load)
+}
