@@ -7,11 +7,9 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/billing"
-	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -93,19 +91,11 @@ func tightest(budgets []*admitv1.Limit) *admitv1.Limit {
 }
 
 func spentRefusal(shed *client.ShedError, l *admitv1.Limit, b *admitv1.Bucket) *refusal {
-	amount := func(n int64) string { return amountIn(b, n) }
+	amount := func(n int64) string { return billing.Format(b.GetMeter(), n) }
 	r := shedRefusal(shed)
 	r.quota, r.spentBudget = true, l.GetName()
 	r.message += fmt.Sprintf("; %s of %s is spent in %s", amount(l.GetUsed()-l.GetRefundable()), amount(l.GetCapacity()), l.GetName())
 	return r
-}
-
-// amountIn prints money in currency units.
-func amountIn(budget *admitv1.Bucket, n int64) string {
-	if billing.Quantity(budget.GetMeter()) == provider.MeterMoney {
-		return strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64)
-	}
-	return strconv.FormatInt(n, 10)
 }
 
 // describeBudget adds what was unspent before the call of the caller's own budget with the smallest part left.
@@ -115,7 +105,7 @@ func describeBudget(h http.Header, p *client.Permit, meters *billing.Meters) {
 		b, left := meters.Budgets[l.GetBucket()], l.GetRemaining()+l.GetRefundable()
 		if part := float64(left) / float64(l.GetCapacity()); b != nil && b.GetScope() != admitv1.Bucket_POOL && part < lowest {
 			lowest = part
-			setBudgetHeaders(h, b.GetName(), amountIn(b, left))
+			setBudgetHeaders(h, b.GetName(), billing.Format(b.GetMeter(), left))
 		}
 	}
 }

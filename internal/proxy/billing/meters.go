@@ -3,6 +3,7 @@ package billing
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -23,6 +24,14 @@ var Quantities = []string{provider.MeterInput, provider.MeterOutput, provider.Me
 
 // Quantity returns what a meter counts.
 func Quantity(meter string) string { return strings.TrimSuffix(meter, BudgetSuffix) }
+
+// Format prints an amount of a meter, with money in currency units.
+func Format(meter string, n int64) string {
+	if Quantity(meter) == provider.MeterMoney {
+		return strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64)
+	}
+	return strconv.FormatInt(n, 10)
+}
 
 // MeterOf returns a bucket's meter if the proxy knows it, or else NoMeter.
 func MeterOf(b *admitv1.Bucket) string {

@@ -10,7 +10,6 @@ import (
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/calendar"
 	"github.com/admitd/admit/internal/proxy/billing"
-	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -33,10 +32,10 @@ func newBudget(b *admitv1.Bucket, limit, spent, reserved int64, resetsAt time.Ti
 	if b.GetCharge() == admitv1.Bucket_PERMIT {
 		unit = "calls"
 	}
-	money := unit == provider.MeterMoney
+	amount := func(n int64) json.Number { return json.Number(billing.Format(unit, n)) }
 	return Budget{
 		Name: b.GetName(), Scope: b.GetScope().String(), Unit: unit, ResetsAt: resetsAt,
-		Limit: amount(limit, money), Spent: amount(spent, money), Reserved: amount(reserved, money), Left: amount(max(limit-spent-reserved, 0), money),
+		Limit: amount(limit), Spent: amount(spent), Reserved: amount(reserved), Left: amount(max(limit-spent-reserved, 0)),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -43,7 +44,7 @@ func (t *Totals) add(row *admitv1.UsageRow) {
 			t.Meters[meter] += n
 		}
 	}
-	t.Money, t.Grants = amount(t.millionths, true), t.Grants+row.GetGrants()
+	t.Money, t.Grants = json.Number(billing.Format(provider.MeterMoney, t.millionths)), t.Grants+row.GetGrants()
 }
 
 func readLedger(ctx context.Context, c *client.Client, q *Query) (*Spend, error) {

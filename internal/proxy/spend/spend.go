@@ -5,8 +5,6 @@ package spend
 
 import (
 	"context"
-	"encoding/json"
-	"strconv"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/rpc/errinfo"
@@ -43,12 +41,4 @@ func Read(ctx context.Context, c *client.Client, q *Query) (*Report, error) {
 		r.Spend, err = readLedger(ctx, c, q)
 	}
 	return r, err
-}
-
-// amount prints money in currency units.
-func amount(n int64, money bool) json.Number {
-	if money {
-		return json.Number(strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64))
-	}
-	return json.Number(strconv.FormatInt(n, 10))
 }
