@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/targets"
 )
@@ -20,6 +21,8 @@ type call struct {
 	url     *url.URL
 	arrived time.Time
 	caller  caller
+	// personal means that the caller can have limits of its own, and so can wait while its tenant's other callers need not.
+	personal bool
 
 	group routeGroup
 	// route is the first of the group until the body has been read, and nil if no route has the path.
@@ -37,6 +40,15 @@ type call struct {
 	// A request for a stored object tries several routes. routesLeft means that this is not the last, and skippedRoute
 	// is set at the last if an earlier one was down.
 	routesLeft, skippedRoute bool
+}
+
+// claim returns the call's empty claim on a limit. A tenant's only key must be able to use all of the tenant's part, so
+// a caller has a part of its own only if the call is personal.
+func (c *call) claim(l *fairlimit.Limit) fairlimit.Claim {
+	if c.personal {
+		return l.Claim(c.caller.tenant, c.caller.id())
+	}
+	return l.Claim(c.caller.tenant, "")
 }
 
 func (c *call) callerLeft() bool { return c.in.Context().Err() != nil }
@@ -83,7 +95,7 @@ func (c *call) checkRoute(r *route) *refusal {
 	case !c.caller.pools.Allows(r.Pool):
 		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use this route")
 	case !r.allows(c.url.Path):
-		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", c.url.Path)
+		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", c.url.Path).forPath(c.url.Path)
 	}
 	return nil
 }
@@ -121,7 +133,7 @@ func (c *call) affinityOf(req *provider.Request) targets.Affinity {
 // read completes the call from its body, and plans it. The first target's URL stands for all.
 func (c *call) read(req *provider.Request) (*plan, *refusal) {
 	r := c.route
-	req.Path, req.DefaultMaxTokens = r.upstreams[0].resolve(c.in.URL, c.url).Path, int64(r.DefaultMaxTokens)
+	req.Path = r.upstreams[0].resolve(c.in.URL, c.url).Path
 	var err error
 	if c.api, err = r.provider.Read(req); err != nil {
 		return nil, refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)

@@ -53,7 +53,7 @@ func (m *minutely) due() bool {
 func (r *route) termsWith(file map[string]billing.Price) *billing.Terms {
 	terms := &billing.Terms{
 		Provider: r.provider, Prices: billing.Prices{Tokens: r.Prices, File: file, Calls: r.CallPrices},
-		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted,
+		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted, DefaultMaxTokens: int64(r.DefaultMaxTokens),
 	}
 	for _, u := range r.upstreams {
 		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix})
@@ -82,6 +82,10 @@ func (r *route) strip(u *url.URL) *url.URL {
 
 func (r *route) allows(path string) bool {
 	return len(r.AllowPaths) == 0 || slices.ContainsFunc(r.AllowPaths, func(pattern string) bool { return wildcard.Match(pattern, path) })
+}
+
+func (r *route) tellsCallersApart() bool {
+	return slices.ContainsFunc(r.Keys, func(k KeySource) bool { return k.Caller })
 }
 
 // category returns a call's category, and whether that stands for its model. The body's model counts if the route and
