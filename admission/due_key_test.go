@@ -210,3 +210,32 @@ func TestAnOverrideScansAKeyedBacklogOnlyIfItMayNotFit(t *testing.T) {
 		want(t, fmt.Sprint("scanned for a capacity of ", capacity), a.highestCost == 3, scans)
 	}
 }
+
+func TestOnlyKeysThatABucketReadsDivideQueues(t *testing.T) {
+	const jobs = 2 * sweepBudget / sweepMoveCost
+	perKey := func(key string) BucketPolicy {
+		return BucketPolicy{Name: key, Scope: ScopeKey, Key: key, Capacity: 1, Concurrent: true}
+	}
+	s := tellAt(t, Level4, PoolPolicy{Buckets: []BucketPolicy{perKey("host")}})
+	s.quick = true
+	s.backlog(jobs, func(i int, e *EntrySpec) {
+		e.Key = fmt.Sprint("k", 9999-i) // so the sweep comes to the first jobs last
+		e.Keys = NewKeys(map[string]string{"host": fmt.Sprint(i % 4), "user": fmt.Sprint(i % 2), "order": fmt.Sprint(i)})
+	})
+	queues := func() int {
+		for s.pool().sweep.Running {
+			s.State = restored(t, s.State)
+			s.wait(0)
+		}
+		check(t, s.State)
+		return s.due.otherQueues.Len()
+	}
+	want(t, "queues at level 4", queues(), jobs)
+	s.do(Upgrade{Level: LatestLevel()})
+	want(t, "queues", queues(), 4)
+
+	s.put(PoolPolicy{Buckets: []BucketPolicy{perKey("user")}})
+	s.State = restored(t, s.State)
+	s.claims("k9999 k9998")
+	want(t, "queues under the new policy", queues(), 2)
+}

@@ -15,6 +15,8 @@ type dispatch struct {
 	ordered int
 	// served counts the waiters that were granted, and parked the waiters and due entries that were parked.
 	served, parked int
+	// steppedAside counts the tenants whose work has.
+	steppedAside int
 	// deadLettered counts the due entries that polls found past their deadline.
 	deadLettered int
 	// carriesOver means that a waiter's turn comes in the next log entry. Nothing behind it is granted.
@@ -138,7 +140,7 @@ func (d *dispatch) serveHead(h *head) bool {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
-	case h.stepsAside && d.parked < parkLimit:
+	case h.stepsAside && d.steppedAside < stepAsideLimit && d.parked < parkLimit:
 		d.stepAside(h)
 		return true
 	case !h.ready() || h.aside || h.entries() && !h.polled || d.carriesOver || over:

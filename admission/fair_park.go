@@ -235,6 +235,9 @@ func (d *dispatch) parkHeld() {
 	for again := true; again; again = d.recheckKeys() {
 		for _, wakeups := range [...]collection.Tree[wakeup]{d.pool.waiterWakeups, d.pool.wakeups} {
 			for next, ok := wakeups.Min(); ok && next.at <= d.s.t && d.parked < parkLimit; next, ok = wakeups.Min() {
+				if next.flow.row.sources[next.source].state == steppedAside { // its check carries over
+					break
+				}
 				d.park(next.flow, next.source)
 			}
 		}

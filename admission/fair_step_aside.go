@@ -137,10 +137,19 @@ func nextAsideCheck(now Instant) Instant {
 	return (now/every + 1) * every
 }
 
-// stepAside takes a head's source out of its fair queue.
+// stepAsideLimit bounds the tenants whose work steps aside in one dispatch; the rest carries over.
+const stepAsideLimit = 250
+
+// stepAside takes a head's source out of its fair queue. The same often goes for its tenant's other categories, which then
+// step aside with it, for one requeue.
 func (d *dispatch) stepAside(h *head) {
-	d.parked++
-	d.s.fair.setState(h.Flow, h.Source, steppedAside, nextAsideCheck(d.s.t))
+	d.steppedAside++
+	src, now := h.Source, d.s.t
+	for f := range h.Flow.tenant.flowsIn(h.Flow.lane) {
+		if f.row.sources[src].state.queued() && f.hasHead(src) && f.leavesTokensIdle(new(f.headUsage(src)), now) && f.stepsAsideAt(src, now) <= now {
+			d.s.fair.setState(f, src, steppedAside, nextAsideCheck(now))
+		}
+	}
 	d.requeue(h.Flow.tenant)
 }
 

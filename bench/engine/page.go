@@ -65,6 +65,7 @@ func writePage(w io.Writer, m host, commit string, rounds int, figures []*figure
 		{"Claims, releases, a window's end and `tenant set`, for a tenant with 200 busy categories", "LongestLoad/categories"},
 		{"the same, with a backlog of 100,000", "LongestLoad/backlog"},
 		{"the same, with 100,000 keys that wait for their buckets", "LongestLoad/parked-keys"},
+		{"the same, with 100,000 values of a key that no bucket reads", "LongestLoad/unread-keys"},
 		{"the same, with 10,000 waiting tenants", "LongestLoad/tenants"},
 	} {
 		p.duration(row.what, p.figure(row.name, "longest-ms"), 1)

@@ -73,7 +73,7 @@ func (r *parser) workerField(key, node *yaml.Node, g *Workers) {
 	case "retry":
 		g.Drop = !r.Flag(node)
 	case "max_wait":
-		g.MaxWait = r.Duration(node, time.Millisecond, time.Minute)
+		g.MaxWait = r.Duration(node, time.Millisecond, 24*time.Hour)
 	}
 }
 

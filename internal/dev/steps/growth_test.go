@@ -52,7 +52,7 @@ func BenchmarkLongestLoad(b *testing.B) {
 	for _, kind := range []struct {
 		name string
 		size int
-	}{{"categories", 200}, {"backlog", 100_000}, {"parked-keys", 100_000}, {"tenants", 10_000}} {
+	}{{"categories", 200}, {"backlog", 100_000}, {"parked-keys", 100_000}, {"unread-keys", 100_000}, {"tenants", 10_000}} {
 		b.Run(kind.name, func(b *testing.B) {
 			var longest time.Duration
 			for _, l := range loads() {

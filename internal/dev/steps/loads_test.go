@@ -27,6 +27,8 @@ type shape struct {
 	spent  bool
 	// With timesOut, all waits end together before the boundary.
 	timesOut bool
+	// With behindLongPermit, another tenant has held a token for ten minutes, and ends its permit at the last.
+	behindLongPermit bool
 }
 
 const (
@@ -70,6 +72,7 @@ func loads() (all []load) {
 	costly := func(op *admission.Acquire, _ int) { op.Cost = 2 }
 	add("categories/concurrent-POOL", linear, models(concurrent(admission.ScopePool, "")))
 	add("categories/concurrent-TENANT", linear, models(concurrent(admission.ScopeTenant, "")))
+	add("categories/stepped-aside", linear, models(gpus).with(costly).behindPermit())
 	add("categories/yield", linear, models(poolCap, meteredYield))
 	add("categories/protect", linear, categories(admission.ScopePool, 1, protect))
 	add("categories/protect-shared", linear, models(shared(admission.ScopePool), protect))
@@ -86,6 +89,8 @@ func loads() (all []load) {
 	}
 	add("backlog/shared-POOL", logarithmic, shape{limit: shared(admission.ScopePool), job: oneTenant, copies: 1})
 	add("parked-keys/empty", logarithmic, shape{limit: daily(admission.ScopeKey, "user"), job: ownKey, copies: 1, spent: true})
+	add("unread-keys/one-host", logarithmic, shape{limit: concurrent(admission.ScopeKey, "host"), job: ownKey, copies: 1}.with(onOneHost))
+	add("tenants/stepped-aside", logarithmic, shape{limit: gpus, job: ownTenant, copies: 1}.with(costly).behindPermit())
 	oneKey := func(int) admission.Acquire { return ownKey(0) }
 	add("backlog/one-KEY", logarithmic, shape{limit: daily(admission.ScopeKey, "user"), job: oneKey, copies: 1})
 	add("backlog/timeouts", logarithmic, shape{limit: poolCap, job: oneTenant, copies: 1}.timingOut())
@@ -140,6 +145,19 @@ func (s shape) with(edit func(op *admission.Acquire, i int)) shape {
 func (s shape) timingOut() shape {
 	s.timesOut = true
 	return s
+}
+
+func (s shape) behindPermit() shape {
+	s.behindLongPermit = true
+	return s
+}
+
+func gpus(p *admission.PoolPolicy, _ int) {
+	p.Buckets = append(p.Buckets, admission.BucketPolicy{Name: "gpus", Scope: admission.ScopePool, Capacity: 2, Concurrent: true})
+}
+
+func onOneHost(op *admission.Acquire, i int) {
+	op.Keys = admission.NewKeys(map[string]string{"host": "h", "user": strconv.Itoa(i)})
 }
 
 func perKey(capacity int64) func(*admission.PoolPolicy, int) {

@@ -17,10 +17,10 @@ const pool = "p"
 // run is a load at one size.
 type run struct {
 	load
-	t      testing.TB
-	leader *simleader.Leader
-	now    admission.Instant
-	held   []admission.Token
+	t          testing.TB
+	leader     *simleader.Leader
+	start, now admission.Instant
+	held       []admission.Token
 	// steps has the most steps of each kind of call. A log entry's are divided by its grants and sheds, which are a decision each.
 	steps map[string]cost
 	// longest is the duration of the slowest log entry, and slowest its kind.
@@ -35,6 +35,7 @@ func (l load) play(t testing.TB, size int) *run {
 	start := admission.Wall(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 	r := &run{load: l, t: t, leader: simleader.New(start), steps: map[string]cost{}}
 	r.applyPolicy(size)
+	long := r.holdLongPermit()
 	r.fill(size)
 	r.pass("", 10*time.Second)
 	runtime.GC()
@@ -53,7 +54,21 @@ func (l load) play(t testing.TB, size int) *run {
 	// The budget cuts this poll short only at the large size, so it is compared as a whole.
 	r.log("large NextDue", &admission.NextDue{Pool: pool, MaxItems: 1000, Tenant: r.pollTenant})
 	r.record("large NextDue", 1)
+	if l.behindLongPermit {
+		r.log("end of the long permit", &admission.Release{Token: long, Outcome: admission.OutcomeDone, ActualCost: admission.Absent, RetryAfter: admission.Absent})
+	}
 	return r
+}
+
+// holdLongPermit returns a permit that is ten minutes old, if the load has one. The load's times count from then.
+func (r *run) holdLongPermit() (long admission.Token) {
+	if !r.behindLongPermit {
+		return long
+	}
+	r.log("", &admission.Acquire{Pool: pool, Tenant: "long", Cost: 1})
+	r.pass("", 10*time.Minute)
+	long, r.held, r.start = r.held[0], nil, r.now
+	return long
 }
 
 func (r *run) applyPolicy(size int) {
@@ -181,7 +196,7 @@ func (r *run) record(call string, decisions int64) {
 
 // pass logs the ticks that the engine asks for until a time, and one at that time.
 func (r *run) pass(call string, until time.Duration) {
-	for end := admission.Instant(until); r.now < end; {
+	for end := r.start.Add(until); r.now < end; {
 		r.now = min(r.leader.TickAt(r.now), end)
 		r.leader.Ticked(r.now)
 		r.log(call)

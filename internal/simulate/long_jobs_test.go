@@ -1,0 +1,69 @@
+package simulate
+
+import "testing"
+
+const (
+	eightGPUs = `pools: [{name: p, permit_ttl: 1h, buckets: [{name: gpus, scope: POOL, capacity: 8, concurrent: true}]}]`
+	twoLanes  = `
+pools:
+- name: p
+  permit_ttl: 1h
+  lanes: [{name: high}, {name: default}]
+  categories: {urgent: high}
+  buckets: [{name: gpus, scope: POOL, capacity: 8, concurrent: true}]`
+	polled     = "\nworkers: [{name: w, kind: long_poll, count: 1, max_items: 100}]"
+	threeHours = `
+duration: 4h
+streams:
+- {name: long, tenant: a, arrivals: {burst: {count: 1}}, work: 3h}`
+	smallJobs = `
+- {name: small, tenants: [b, c], arrivals: {poisson: {rate: 0.02}}, work: 1m}`
+	largeJob = `
+- {name: large, tenant: a, cost: 8, arrivals: {burst: {count: 1, at: 1m}}, work: 1m}`
+	amongTenMinuteJobs = `
+duration: 12h
+streams:
+- {name: large, tenant: a, cost: 8, arrivals: {constant: {rate: 0.000138889, from: 30m, until: 10h}}, work: 1m}
+- {name: small, tenants: [b, c], arrivals: {poisson: {rate: 0.005}}, work: 10m}`
+)
+
+// These are the figures in docs/reference/scheduling.md, for work that waits for concurrent tokens.
+func TestLongJobs(t *testing.T) {
+	for name, c := range map[string]struct{ policy, workload string }{
+		"small jobs pass a large one": {eightGPUs, threeHours + largeJob + smallJobs + polled + `
+expect: [{wait_max: {stream: small, at_most: 90s}}, {wait_max: {stream: large, between: [179m, 181m]}}]`},
+		"a large job among 10-minute jobs": {eightGPUs, amongTenMinuteJobs + polled + `
+expect: [{grants: {stream: large, at_least: 5}}, {wait_max: {stream: large, between: [27m, 28m]}}]`},
+		"the same as a queued Acquire": {eightGPUs, amongTenMinuteJobs + `
+workers: [{name: w, kind: wait, max_wait: 1h, streams: [large, small]}]
+expect: [{grants: {stream: large, at_least: 5}}, {wait_max: {stream: large, between: [27m, 28m]}}]`},
+		"a second long job starts just before the first ends": {eightGPUs, `
+duration: 7h
+streams:
+- {name: long, tenant: a, arrivals: {burst: {count: 1}}, work: 3h}
+- {name: second, tenant: d, arrivals: {burst: {count: 1, at: 179m}}, work: 3h}` + largeJob + smallJobs + polled + `
+expect: [{wait_max: {stream: small, between: [179m, 180m]}}]`},
+		"a tenant's small jobs are behind its large one": {eightGPUs, threeHours + largeJob + `
+- {name: small, tenant: a, arrivals: {poisson: {rate: 0.02}}, work: 1m}` + polled + `
+expect: [{wait_max: {stream: small, between: [179m, 180m]}}]`},
+		"a lower lane is behind an urgent large job": {twoLanes, threeHours + `
+- {name: large, tenant: a, category: urgent, cost: 8, arrivals: {burst: {count: 1, at: 1m}}, work: 1m}` + smallJobs + polled + `
+expect: [{wait_max: {stream: small, between: [179m, 180m]}}]`},
+		"one long job holds up only its host and its account": {`
+pools:
+- name: p
+  buckets:
+  - {name: host, scope: KEY, key: host, concurrent: true, capacity: 1}
+  - {name: account, scope: KEY, key: account, concurrent: true, capacity: 1}`, `
+duration: 5m
+streams:
+- {name: long, tenant: t, keys: {host: h1, account: a1}, arrivals: {burst: {count: 1}}, work: 1h}
+- {name: short, tenant: t, keys: {host: {prefix: h, count: 20}, account: {prefix: a, count: 21}}, arrivals: {constant: {rate: 5, from: 1s}}, work: 1s}` + polled + `
+expect: [{grants: {stream: short, at_least: 1350}}]`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			replay(t, c.policy, c.workload).expectAll(t)
+		})
+	}
+}
