@@ -9,7 +9,7 @@ import (
 // key, in pool.capLines, and the end of a permit checks only the front of that line.
 
 // inCapLine reports whether a waiter with this parking is in the line for the key that it names.
-func (p parking) inCapLine() bool { return Reason(p.Reason) == KeyCap }
+func (p parking) inCapLine() bool { return Reason(p.Reason) == KeyCap || Reason(p.Reason) == KeyPaused }
 
 // capLine returns the front of the line that a parked waiter is in.
 func (w *waiter) capLine() keyWaiter {
@@ -22,7 +22,9 @@ func (w *waiter) capLine() keyWaiter {
 // when the first leaves, because that may never take the tokens that it was woken for.
 func (wl *waitList) countInCapLine(w *waiter, n int64) {
 	f, p, line := w.flow, w.flow.lane.pool, w.capLine()
-	f.inCapLines += n
+	if f.inCapLines += n; w.row.parking.reason() == KeyPaused {
+		f.onPausedKeys += n
+	}
 	if setOrDelete(p.capLines, keyWaiter{tenantKey: line.tenantKey, flow: f.num, seq: w.seq, waiter: w}, n > 0); n > 0 {
 		return
 	}

@@ -45,7 +45,7 @@ func (wl *waitList) parkingWith(w *waiter, sums *ownSums, now Instant) (to parki
 				if at := max(b.ReadyAt(n, 0), min(b.ReadyAt(n, aside), now.Add(reserve.RecheckAfter))); !b.Concurrent() {
 					keysAt = max(keysAt, at)
 				} else if !line.parked() {
-					line = parking{until: at, key: b.Key(), ParkingRow: ParkingRow{Reason: uint8(KeyCap)}}
+					line = parking{until: at, key: b.Key(), ParkingRow: ParkingRow{Reason: uint8(f.lane.pool.lineReason(&b))}}
 				}
 			}
 		}
@@ -119,7 +119,7 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 func (f *flow) parkedReason() Reason {
 	return cmp.Or(
 		onlyIf(f.parkedOnLock > 0, LockBusy), onlyIf(f.parkedOnTenant > 0, TenantRate), onlyIf(f.parkedOnPool > 0, PoolRate),
-		onlyIf(f.parked > f.inCapLines, KeyRate), onlyIf(f.parked > 0, KeyCap),
+		onlyIf(f.parked > f.inCapLines, KeyRate), onlyIf(f.onPausedKeys > 0, KeyPaused), onlyIf(f.parked > 0, KeyCap),
 	)
 }
 

@@ -179,6 +179,10 @@ type (
 	AdaptiveRow = adaptive.State
 	// SignalRunRow is one tenant's part of an AdaptiveRow.
 	SignalRunRow = adaptive.Run
+	// BlameRow is the tenants' scores in an AdaptiveRow.
+	BlameRow = adaptive.Blame
+	// BreakerRow is a key's failures in an AdaptiveRow.
+	BreakerRow = adaptive.Breaker
 )
 
 // The values of LimitCause.
@@ -187,6 +191,7 @@ const (
 	CauseThrottled  = adaptive.Throttled
 	CauseOverloaded = adaptive.Overloaded
 	CausePolicy     = adaptive.Policy
+	CauseOperator   = adaptive.Operator
 )
 
 // The types of the usage ledger.

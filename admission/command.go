@@ -71,6 +71,7 @@ const (
 	TargetLane
 	TargetBucket
 	TargetGroup
+	TargetKey
 )
 
 // Pause pauses a tenant, lane, POOL bucket or group of entries, or with Resume resumes it. Its result is a
@@ -79,9 +80,11 @@ type Pause struct {
 	Pool string
 	Kind TargetKind
 	Name string
-	// Tenant is the group's tenant for TargetGroup, and otherwise empty.
+	// Tenant is set for TargetGroup and TargetKey.
 	Tenant string
 	Resume bool
+	// Value is set for TargetKey, which can only be resumed, and whose Name is the KEY bucket. It needs Level5.
+	Value string
 }
 
 // Acquire requests one permit. Its result is an *AcquireResult.

@@ -128,7 +128,7 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 func (x *dueIndex) revive(e *dueEntry, due Wall) {
 	e.flow().tenant.pool.deadLetters.Delete(deadKey{seq: e.seq})
 	next := *e.extra
-	next.redriven, next.firstDue = true, e.firstDue()
+	next.redriven, next.sentBack, next.firstDue = true, false, e.firstDue()
 	next.diedAt, next.deadSince = 0, 0
 	e = x.writeEntry(e)
 	x.seq++

@@ -235,11 +235,12 @@ type entryExtra struct {
 	// diedAt and deadSince are when it was dead-lettered, in wall and cluster time. A redrive clears them.
 	diedAt    Wall
 	deadSince Instant
-	// redriven means that a redrive set its queue position. firstDue is then its original due time.
-	redriven bool
-	firstDue Wall
-	rerun    *rerun
-	terms    terms
+	// redriven means that a redrive set its queue position, and sentBack that dueIndex.sendBack did. firstDue is then
+	// its original due time.
+	redriven, sentBack bool
+	firstDue           Wall
+	rerun              *rerun
+	terms              terms
 }
 
 // noteFailure records a failed attempt. The row must be writable.
@@ -263,7 +264,7 @@ func (e *dueEntry) history() []Attempt {
 
 // firstDue returns when the entry, or this occurrence of it, first came due.
 func (e *dueEntry) firstDue() Wall {
-	if e.extra != nil && e.extra.redriven {
+	if e.extra != nil && (e.extra.redriven || e.extra.sentBack) {
 		return e.extra.firstDue
 	}
 	return e.first

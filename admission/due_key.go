@@ -110,7 +110,7 @@ func (q *queue) indexKeys(add bool) {
 		own.keyID = keyID{value: q.keys.lock}
 		setOrDelete(p.keyContenders, own, add)
 	}
-	if !at.parked() || at.onKey() && (at.reason() == KeyRate || at.reason() == KeyCap) && at.Need == 0 {
+	if !at.parked() || at.onKey() && (at.reason() == KeyRate || at.inCapLine()) && at.Need == 0 {
 		for own.name, own.value = range q.keys.keys.All() {
 			setOrDelete(p.keyContenders, own, add)
 		}
@@ -171,7 +171,7 @@ func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 			wait(b.Key(), Cardinality, 0, now.Add(reserve.RecheckAfter))
 		default:
 			if aside := sums.tokens(f, &n, &b, cost, now); !b.Gives(cost, aside) {
-				wait(b.Key(), rateReasonOf(&b), 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(reserve.RecheckAfter))))
+				wait(b.Key(), f.lane.pool.lineReason(&b), 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(reserve.RecheckAfter))))
 			}
 		}
 	}

@@ -139,7 +139,7 @@ func (s *State) blockages(q *poll, a *setAsides, now Instant, visit func(head) b
 // heldByOwnLimit reports whether a limit of their tenant or their key holds entries of the track that the poll may serve.
 func (q *poll) heldByOwnLimit(tr *track) bool {
 	return q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
-		q.pool.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate) || q.held(tr, KeyCap))
+		q.pool.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate) || q.held(tr, KeyCap) || q.held(tr, KeyPaused))
 }
 
 // notePassed records what is held already, before the poll's own claims can be the cause.

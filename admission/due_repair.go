@@ -82,6 +82,10 @@ func (r timeRepair) entry(e dueEntry) dueEntry {
 	if e.first > r.now {
 		e.first = min(e.first, r.first(&e))
 	}
+	if came := max(r.origin, e.scheduledAt(r.origin)); e.sentBack() && e.firstDue() > max(came, r.now) {
+		next := *e.extra
+		next.firstDue, e.extra = came, &next
+	}
 	if retries {
 		e.due = max(e.first, r.retry(&e))
 	} else {
@@ -115,6 +119,8 @@ func (e *dueEntry) scheduledAt(now Wall) Wall {
 func (r timeRepair) first(e *dueEntry) Wall {
 	scheduled := max(r.origin, e.scheduledAt(r.origin))
 	switch rec := e.recur; {
+	case e.sentBack(): // its delay is not stored
+		return r.origin.Add(e.flow().tenant.pool.maxPause)
 	case e.extra != nil && e.extra.redriven: // the delay that paced it is not stored
 		return max(r.origin, e.first.Add(-r.back))
 	case rec == nil:

@@ -90,7 +90,7 @@ func (e *dueEntry) deadline() Wall {
 	case e.extra == nil || e.extra.redriven:
 		return 0
 	case e.extra.terms.deadlineIn > 0:
-		return max(e.first.Add(e.extra.terms.deadlineIn), e.extra.terms.deadlineAt, 1)
+		return max(e.firstDue().Add(e.extra.terms.deadlineIn), e.extra.terms.deadlineAt, 1)
 	}
 	return e.extra.terms.deadlineAt
 }

@@ -24,6 +24,8 @@ const (
 	EventLaneResumed     = "admit.lane.resumed"
 	EventPolicyChanged   = "admit.policy.changed"
 	EventLimitChanged    = "admit.limit.changed"
+	EventKeyPaused       = "admit.key.paused"
+	EventKeyResumed      = "admit.key.resumed"
 	EventBudgetWarning   = "admit.budget.warning"
 	EventBudgetSpent     = "admit.budget.spent"
 )

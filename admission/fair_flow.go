@@ -38,8 +38,8 @@ type flow struct {
 	// parked counts the parked waiters, and the others those of them that are parked on a POOL bucket, on a
 	// TENANT bucket, or behind due entries for a lock.
 	parked, parkedOnPool, parkedOnTenant, parkedOnLock int64
-	// inCapLines counts those that wait for a concurrent key.
-	inCapLines int64
+	// inCapLines counts those that wait for a concurrent key, and onPausedKeys those of them whose key is paused.
+	inCapLines, onPausedKeys int64
 	// firstQueued is the head of each of the two waiter queues, or nil.
 	firstQueued [2]*waiter
 	// dirty means that it is marked for requeueDirty.

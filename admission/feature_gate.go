@@ -88,6 +88,13 @@ func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
+func (op Pause) requiredLevel() (FeatureLevel, string) {
+	if op.Kind == TargetKey {
+		return ruleLevels[pauseDeadKeys], "resuming a key"
+	}
+	return Level1, ""
+}
+
 func (*UpdateTenant) requiredLevel() (FeatureLevel, string) { return Level2, "UpdateTenant" }
 
 func (a *Acquire) requiredLevel() (FeatureLevel, string) {

@@ -150,6 +150,16 @@ const (
 	ledgerKeepsTenants
 	// trackForCorrections: a budget's spending beyond its debt limit, and its last reset, are kept for CorrectUsage.
 	trackForCorrections
+	// judgeSignalShare: an adaptive limit falls with the share of calls that signal, not with each signal.
+	judgeSignalShare
+	// pauseDeadKeys: an adaptive key whose jobs fail at its lowest limit is paused, and then probed.
+	pauseDeadKeys
+	// sendThrottledBack: a job that its adaptive key throttles doubles its own delay, and goes behind the key's other jobs.
+	sendThrottledBack
+	// pauseNarrowest: THROTTLED without a bucket pauses only the permit's narrowest adaptive bucket.
+	pauseNarrowest
+	// editOnlyChanges: a policy edit leaves alone the pools that it does not change, and idle adaptive keys.
+	editOnlyChanges
 
 	ruleCount
 )
@@ -214,6 +224,11 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	ledgerKeepsTenants:  Level5,
 	trackForCorrections: Level5,
+	judgeSignalShare:    Level5,
+	pauseDeadKeys:       Level5,
+	sendThrottledBack:   Level5,
+	pauseNarrowest:      Level5,
+	editOnlyChanges:     Level5,
 }
 
 // has reports whether a rule applies at this level.
@@ -231,6 +246,9 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		FollowZones:          l.has(followTimeZones),
 		MarkMoney:            l.has(reportBudgets),
 		KeepExcess:           l.has(trackForCorrections),
+		JudgeSignalShare:     l.has(judgeSignalShare),
+		PauseDeadKeys:        l.has(pauseDeadKeys),
+		LeaveIdleKeys:        l.has(editOnlyChanges),
 	}
 }
 

@@ -1,7 +1,10 @@
 package admission
 
 import (
+	"cmp"
+	"hash/fnv"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/adaptive"
@@ -28,11 +31,22 @@ func (s *State) adapt(ref permitRef, op *Release) {
 		if b.PerPermit() && !s.permits.isLast(ref) {
 			continue
 		}
-		call := adaptive.Call{Result: op.resultFor(b.Name()), Tenant: t.id, Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants}
-		if b.Adapt(call) {
-			s.emitLimit(t, &b)
-		}
+		did := b.Adapt(adaptive.Call{
+			Result: op.resultFor(b.Name()), Tenant: t.id, Job: ref.job(), Done: op.Outcome == OutcomeDone, Held: s.t.Sub(p.granted),
+			Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants,
+		}, t.pool.maxPause)
+		s.emitAdapted(t, &b, did)
 	}
+}
+
+// job identifies a claim's job through its retries. Any other permit is a job of its own.
+func (ref permitRef) job() int64 {
+	if ref.entry() == "" {
+		return ref.permit.fence
+	}
+	h := fnv.New64a()
+	h.Write([]byte(ref.entry()))
+	return int64(h.Sum64())
 }
 
 // resultFor returns what the release says about the load behind a bucket, or 0.
@@ -49,29 +63,62 @@ func (op *Release) resultFor(bucket string) LimitCause {
 }
 
 // throttleAdaptive is pauseCharged for the adaptive buckets that a THROTTLED release is meant for. They are throttled
-// every few dozen calls by design, so only a retry_after pauses them.
-func (s *State) throttleAdaptive(p *permitRow, op *Release) (found, paused bool) {
+// every few dozen calls by design, so only a retry_after pauses them. byKey means that a KEY bucket is among them.
+func (s *State) throttleAdaptive(p *permitRow, op *Release) (found, paused, byKey bool) {
+	var meant []limit.Bucket
 	for b := range s.adaptiveBuckets(p, op) {
-		if op.resultFor(b.Name()) != CauseThrottled {
-			continue
-		}
-		if found = true; op.RetryAfter != Absent {
-			s.throttleBucket(p.flow.tenant, &b, op.RetryAfter)
-			paused = true
+		if op.resultFor(b.Name()) == CauseThrottled {
+			meant, byKey = append(meant, b), byKey || b.Scope() == ScopeKey
 		}
 	}
-	return found, paused
+	if meant == nil || op.RetryAfter == Absent {
+		return meant != nil, false, byKey
+	}
+	narrowest := slices.MinFunc(meant, compareWidth)
+	for _, b := range meant {
+		if compareWidth(b, narrowest) == 0 || !s.featureLevel.has(pauseNarrowest) {
+			s.throttleBucket(p.flow.tenant, &b, op.RetryAfter)
+		}
+	}
+	return true, true, byKey
 }
 
-func (s *State) emitLimit(t *tenant, b *limit.Bucket) {
+// compareWidth orders adaptive buckets by how much work a pause would stop: by scope, and then by capacity in the policy.
+func compareWidth(a, b limit.Bucket) int {
+	narrowFirst := []Scope{ScopeKey, ScopeTenant, ScopePool}
+	return cmp.Or(cmp.Compare(slices.Index(narrowFirst, a.Scope()), slices.Index(narrowFirst, b.Scope())), cmp.Compare(a.Bounds().Max, b.Bounds().Max))
+}
+
+// emitAdapted reports what a release has changed. A dead key's limit counts as 0 in its events.
+func (s *State) emitAdapted(t *tenant, b *limit.Bucket, did limit.Adapted) {
+	if did == (limit.Adapted{}) {
+		return
+	}
+	learned := b.Learned()
+	if did.Revived {
+		s.emitKeyResumed(t, b, CauseSuccess)
+	}
+	if did.Moved {
+		s.emitLimit(t, b, EventLimitChanged, LimitChange{Limit: learned.Limit, Previous: learned.Previous, Cause: learned.Cause})
+	}
+	if did.Died {
+		s.emitLimit(t, b, EventKeyPaused, LimitChange{Previous: learned.Limit, Cause: learned.Breaker.Cause})
+	}
+}
+
+func (s *State) emitKeyResumed(t *tenant, b *limit.Bucket, why LimitCause) {
+	s.emitLimit(t, b, EventKeyResumed, LimitChange{Limit: b.Learned().Limit, Cause: why})
+}
+
+func (s *State) emitLimit(t *tenant, b *limit.Bucket, eventType string, change LimitChange) {
 	if !t.pool.events.Enabled() {
 		return
 	}
-	spec, learned := EventSpec{Type: EventLimitChanged, Key: b.Name()}, b.Learned()
+	spec := EventSpec{Type: eventType, Key: b.Name()}
 	if b.Scope() != ScopePool {
 		spec.Tenant = t.id
 	}
-	change := LimitChange{Limit: learned.Limit, Previous: learned.Previous, Cause: learned.Cause, KeyValue: b.Value()}
+	change.KeyValue = b.Value()
 	t.pool.events.AppendLimitChange(spec, change, s.t, s.w)
 }
 
@@ -82,6 +129,7 @@ type AdaptiveLimit struct {
 	Cause      LimitCause
 	Previous   int64
 	ChangedAgo time.Duration
+	Pause      KeyPause
 }
 
 func adaptiveLimit(b *limit.Bucket, now Instant) AdaptiveLimit {
@@ -89,7 +137,7 @@ func adaptiveLimit(b *limit.Bucket, now Instant) AdaptiveLimit {
 		return AdaptiveLimit{}
 	}
 	learned := b.Learned()
-	status := AdaptiveLimit{Limit: learned.Limit, Min: b.Bounds().Min, Max: b.Bounds().Max}
+	status := AdaptiveLimit{Limit: learned.Limit, Min: b.Bounds().Min, Max: b.Bounds().Max, Pause: keyPause(b, now)}
 	if learned.Cause != 0 {
 		status.Cause, status.Previous, status.ChangedAgo = learned.Cause, learned.Previous, now.Sub(learned.ChangedAt)
 	}

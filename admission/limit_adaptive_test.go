@@ -45,6 +45,14 @@ func (s *story) growTo(limit int64) {
 	}
 }
 
+// overloadTo has calls report overload until the limit has fallen that far, and returns how many it took.
+func (s *story) overloadTo(limit int64) (signals int) {
+	for ; signals < 1000 && s.limitOf().Limit > limit; signals++ {
+		s.call("a", overloaded)
+	}
+	return signals
+}
+
 func (s *story) call(tenant string, change ...func(*Release)) {
 	op := toHost("h", 1, 0)
 	op.Tenant = tenant
@@ -70,9 +78,16 @@ func TestAdaptiveLimitFollowsReleases(t *testing.T) {
 			s.call("a", with(OutcomeFailed))
 		}
 		want(t, "after light use", s.limitOf().Limit, 8)
-		s.call("a", overloaded)
+		for range 50 {
+			s.call("a", overloaded)
+			for range 5 {
+				s.call("a")
+			}
+		}
+		want(t, "after one signal in six calls", s.limitOf().Limit, 8)
+		want(t, "signals for a cut with 7 idle slots", s.overloadTo(7), 12)
 		s.wait(time.Second)
-		want(t, "overloaded", s.limitOf(), AdaptiveLimit{7, 2, 20, CauseOverloaded, 8, time.Second})
+		want(t, "overloaded", s.limitOf(), AdaptiveLimit{7, 2, 20, CauseOverloaded, 8, time.Second, KeyPause{}})
 		first, next := s.pools.list[0].events.Range()
 		event := s.pools.list[0].events.Read(max(first, next-1), 1)[0]
 		want(t, "event", *event.LimitChange, LimitChange{Limit: 7, Previous: 8, Cause: CauseOverloaded, KeyValue: map[Scope]string{ScopeKey: "h"}[scope]})
@@ -80,11 +95,12 @@ func TestAdaptiveLimitFollowsReleases(t *testing.T) {
 		for _, token := range s.fill() {
 			s.release(token, with(OutcomeThrottled))
 		}
-		want(t, "one round of refusals", s.limitOf(), AdaptiveLimit{6, 2, 20, CauseThrottled, 7, 0})
+		want(t, "one round of refusals", s.limitOf(), AdaptiveLimit{6, 2, 20, CauseThrottled, 7, 0, KeyPause{}})
+		s.call("a") // or a key would be considered dead
 		s.call("a", with(OutcomeThrottled), func(r *Release) { r.RetryAfter = time.Second })
 		want(t, "with retry_after", s.acquire(toHost("h", 1, 0)).Shed.Reason, ProviderPaused)
 		s.wait(time.Second)
-		want(t, "after the pause", len(s.fill()), 5)
+		want(t, "after the pause", len(s.fill()), 6)
 	})
 }
 
@@ -99,7 +115,7 @@ func TestAdaptiveLimitSurvives(t *testing.T) {
 		s.State = restored(t, s.State)
 		want(t, "a long call, an edit, a failover and a restore", s.limitOf().Limit, 8)
 		s.put(adaptivePool(scope, 1, 5))
-		want(t, "a lower capacity", s.limitOf(), AdaptiveLimit{5, 1, 5, CausePolicy, 8, 0})
+		want(t, "a lower capacity", s.limitOf(), AdaptiveLimit{5, 1, 5, CausePolicy, 8, 0, KeyPause{}})
 		s.wait(time.Hour)
 		want(t, "forgotten after an idle hour", s.limitOf().Limit == 1, scope != ScopePool)
 		want(t, "keys", s.pools.list[0].buckets.MostKeys(), 0)
@@ -127,7 +143,8 @@ func TestOneTenantCannotLowerASharedLimit(t *testing.T) {
 		s.call(fmt.Sprint("untrusted", i), overloaded, func(r *Release) { r.TenantOnly = true })
 		s.State = restored(t, s.State)
 	}
-	want(t, "limit", s.limitOf().Limit, 6)
+	want(t, "limit", s.limitOf().Limit, 8)
+	want(t, "signals of the healthy tenant that cut it", s.overloadTo(7) < 20, true)
 }
 
 func TestThrottledReleaseChoosesBetweenRateAndAdaptiveBuckets(t *testing.T) {
@@ -138,8 +155,11 @@ func TestThrottledReleaseChoosesBetweenRateAndAdaptiveBuckets(t *testing.T) {
 	s.call("a", with(OutcomeThrottled), func(r *Release) { r.RetryAfter = time.Second })
 	want(t, "another host", s.acquire(toHost("other", 1, 0)).Shed, nil)
 	s.wait(time.Second)
-	s.call("a", with(OutcomeThrottled), func(r *Release) { r.Bucket = "rate" })
-	want(t, "limit", s.limitOf().Limit, 3)
+	for range 20 {
+		s.wait(time.Minute)
+		s.call("a", with(OutcomeThrottled), func(r *Release) { r.Bucket = "rate" })
+	}
+	want(t, "limit", s.limitOf().Limit, 4)
 	s.shed("b", ProviderPaused)
 }
 
@@ -160,7 +180,7 @@ func TestAdaptiveLimitDoublesAtTheStartAndAfterAnOutage(t *testing.T) {
 				s.release(token)
 			}
 		}
-		for range 40 {
+		for range 100 {
 			s.call("a", with(OutcomeThrottled))
 		}
 	}

@@ -60,12 +60,27 @@ func (s *State) returnTokens(p *permitRow, amount func(limit.Bucket) int64) {
 	}
 }
 
+// resetHeldKeys empties the keys that live permits hold, while the old policy still says which they are.
+func (s *State) resetHeldKeys(p *pool) {
+	if !p.buckets.HasConcurrent() || !s.featureLevel.has(editOnlyChanges) {
+		return
+	}
+	collection.Scan(p.expiries, func(e expiry) bool {
+		permit := s.permits.get(e.permit)
+		permit.flow.tenant.buckets(s.t).ResetKeysOf(&permit.Usage)
+		return true
+	})
+}
+
 // recountHeld charges the live permits to the concurrent buckets of a new policy, even above their capacity.
 func (s *State) recountHeld(p *pool) {
 	if !p.buckets.HasConcurrent() {
 		return
 	}
-	p.buckets.View(s.t).ResetHeld(limit.PoolScope | limit.KeyScope)
+	p.buckets.View(s.t).ResetHeld(limit.PoolScope)
+	if !s.featureLevel.has(editOnlyChanges) {
+		p.buckets.View(s.t).ResetHeld(limit.KeyScope)
+	}
 	//unordered: each tenant is reset by itself
 	for _, t := range p.tenants.Unordered() {
 		s.writeBuckets(t).ResetHeld(limit.TenantScope)

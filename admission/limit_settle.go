@@ -151,9 +151,6 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 	return ignored
 }
 
-// maxThrottleDoublings takes limit.FirstBackoff past the largest max_pause.
-const maxThrottleDoublings = 17
-
 // throttle handles a provider's 429. It goes to the named bucket, or else to the permit's adaptive buckets, or else to
 // every POOL bucket that it charged. With nothing to pause it delays the claimed entry.
 //
@@ -165,7 +162,7 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 	if !s.featureLevel.has(throttleAllBuckets) {
 		return false, s.legacyThrottle(p, op)
 	}
-	found, paused := s.throttleAdaptive(p, op)
+	found, paused, byKey := s.throttleAdaptive(p, op)
 	if !found && op.Bucket != "" && (!tenantOnly || !p.flow.tenant.pool.buckets.Has(ScopePool, op.Bucket)) {
 		if found, paused = s.pauseCharged(p, op.Bucket, op.RetryAfter); !found && ref.entry() == "" {
 			return false, bucketNotCharged()
@@ -174,7 +171,11 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 	if !found && !tenantOnly {
 		_, paused = s.pauseCharged(p, "", op.RetryAfter)
 	}
-	if !paused && ref.entry() != "" && !ref.cancelled() {
+	switch {
+	case ref.entry() == "" || ref.cancelled():
+	case byKey && s.featureLevel.has(sendThrottledBack):
+		s.due.sendBack(ref, op.RetryAfter)
+	case !paused:
 		s.due.delayThrottled(ref, op.RetryAfter)
 	}
 	return op.Bucket != "" && !found, nil
@@ -204,16 +205,4 @@ func (s *State) throttleBucket(t *tenant, b *limit.Bucket, retryAfter time.Durat
 	if b.Scope() != ScopeKey { // a pause event cannot name a key
 		s.notePause(t.pool, t.id, b)
 	}
-}
-
-// delayThrottled moves a claimed entry's due time, so that workers do not retry it in a
-// hot loop when no bucket holds them back.
-func (x *dueIndex) delayThrottled(ref permitRef, retryAfter time.Duration) {
-	e := x.writeEntry(x.claimed(ref))
-	if retryAfter == Absent {
-		retryAfter = limit.FirstBackoff << e.throttles
-		e.throttles = min(e.throttles+1, maxThrottleDoublings)
-	}
-	delay := min(max(retryAfter, limit.FirstBackoff), e.flow().tenant.pool.maxPause)
-	e.due = max(e.due, x.w.Add(delay))
 }

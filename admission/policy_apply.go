@@ -81,17 +81,28 @@ func (s *State) configure(previous *Policy) {
 	s.pools.list, s.pools.names = nil, make(map[string]*pool, len(s.policy.Pools))
 	for _, name := range s.poolNames() {
 		p := old[name]
+		untouched := p != nil && s.featureLevel.has(editOnlyChanges) && s.staysAsItIs(p, previous)
 		if p == nil {
 			s.pools.nums++
 			p = newPool(name, s.pools.nums, s.featureLevel)
 		}
 		delete(old, name)
-		s.addPool(p)
-		s.reconfigurePool(p, previous)
+		if s.addPool(p); !untouched {
+			s.reconfigurePool(p, previous)
+		}
 	}
 	for _, name := range collection.SortedKeys(old) {
 		s.dropPool(old[name])
 	}
+}
+
+// staysAsItIs reports whether a pool has the same policy as before, and nothing that drains.
+func (s *State) staysAsItIs(p *pool, previous *Policy) bool {
+	is := policy.FindPool(&s.policy, p.name)
+	if is == nil || p.draining || slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.draining }) {
+		return false
+	}
+	return previous == nil || policy.PoolsEqual(*policy.FindPool(previous, p.name), *is)
 }
 
 // poolNames returns the policy's pools, followed by the removed pools that are draining.
@@ -194,6 +205,7 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 	if cfg.EnvoyOptions.DescriptorLimits {
 		buckets = withDescriptorLimits(buckets)
 	}
+	s.resetHeldKeys(p)
 	p.buckets.Configure(buckets, s.moment(), s.featureLevel.has(keepFixedUsage))
 	p.narrow = p.buckets.Narrow()
 	s.fair.forgetLacked(p)

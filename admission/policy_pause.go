@@ -4,7 +4,7 @@ import "github.com/admitd/admit/admission/internal/limit"
 
 // This file applies an operator's Pause. limit_settle.go has the pauses that a provider causes.
 
-// pause pauses or resumes a tenant, a lane, a POOL bucket or a group.
+// pause pauses or resumes a tenant, a lane, a POOL bucket or a group, or resumes a key.
 func (s *State) pause(op Pause) *PauseResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -21,12 +21,17 @@ func (s *State) pause(op Pause) *PauseResult {
 			s.fair.pauseLane(l, !op.Resume)
 			return &PauseResult{}
 		}
+	case TargetKey:
+		if op.Resume && s.resumeKey(p.tenant(op.Tenant), op.Name, op.Value) {
+			return &PauseResult{}
+		}
+		missing = "the pool has no such KEY bucket to resume"
 	case TargetBucket:
 		if s.pauseBucket(p, op.Name, !op.Resume) {
 			return &PauseResult{}
 		}
 		if s.featureLevel.has(unhashedMessages) {
-			missing = "the pool has no such POOL bucket; a TENANT bucket resumes with its tenant, and a key's pause ends by itself"
+			missing = "the pool has no such POOL bucket; a TENANT bucket resumes with its tenant, and a KEY bucket for one value at a time"
 		}
 	}
 	return &PauseResult{Err: &Error{

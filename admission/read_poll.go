@@ -116,14 +116,14 @@ func (q *poll) awaitsRoom(tr *track) bool {
 		}
 	}
 	if q.tenant == nil {
-		return tr.held[TenantCap].entries+tr.held[LaneCap].entries+tr.held[KeyCap].entries > 0
+		return tr.held[TenantCap].entries+tr.held[LaneCap].entries+tr.held[KeyCap].entries+tr.held[KeyPaused].entries > 0
 	}
 	f := q.tenant.flowOn(tr)
 	if f.row == nil {
 		return false
 	}
 	at := f.row.sources[fromEntries].state
-	return at == heldFor(TenantCap) || at == heldFor(LaneCap) || at == heldFor(KeyCap)
+	return at == heldFor(TenantCap) || at == heldFor(LaneCap) || at == heldFor(KeyCap) || at == heldFor(KeyPaused)
 }
 
 // HasRoom reports whether a NextDue could be served at that moment if work were due.

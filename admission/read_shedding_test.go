@@ -196,6 +196,18 @@ var causes = [reasonCount]cause{
 		},
 		ask: func(op *Acquire) { op.Keys = NewKeys(map[string]string{"host": "h"}) },
 	},
+	KeyPaused: {
+		policy: func(p *PoolPolicy, _ *TenantPolicy) {
+			p.Buckets = append(p.Buckets, BucketPolicy{Name: "per-host", Scope: ScopeKey, Key: "host", Capacity: 1, Concurrent: true, AdaptiveMin: 1})
+		},
+		first: func(s *story) {
+			s.kill("a", "h")
+			spec := in(0, "a", "k")
+			spec.Keys = NewKeys(map[string]string{"host": "h"})
+			s.plan(spec)
+		},
+		poll: func(*NextDue) {},
+	},
 	KeyRate: {
 		policy: func(p *PoolPolicy, _ *TenantPolicy) {
 			b := hourly("per-user", ScopeKey)

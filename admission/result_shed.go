@@ -37,13 +37,15 @@ const (
 	KeyRate
 	FairShare
 	KeyCap
+	// KeyPaused is only for queued work. A request for a paused key is shed as ProviderPaused.
+	KeyPaused
 	reasonCount
 )
 
 var reasonNames = [reasonCount]string{
 	"NONE", "NEVER_GRANTABLE", "DUPLICATE", "PAUSED", "BLOCKED", "EXHAUSTED", "QUEUE_FULL", "CARDINALITY",
 	"BATCH_ONLY", "TENANT_CAP", "LANE_CAP", "NODE_CAP", "LOCK_BUSY", "TENANT_RATE", "LANE_YIELD", "PROVIDER_PAUSED",
-	"POOL_CAP", "POOL_RATE", "RECLAIM_WAIT", "CYCLE_CAP", "BATCH_FULL", "KEY_RATE", "FAIR_SHARE", "KEY_CAP",
+	"POOL_CAP", "POOL_RATE", "RECLAIM_WAIT", "CYCLE_CAP", "BATCH_FULL", "KEY_RATE", "FAIR_SHARE", "KEY_CAP", "KEY_PAUSED",
 }
 
 // String returns the reason's API name.

@@ -242,7 +242,8 @@ func (im *Image) Digest() uint64 {
 		case FlowRow: // these two are hashed under their released names
 			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
 		case DueEntryRow:
-			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " Repeated:false", "", 1))
+			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " Repeated:false", "", 1)
+			fmt.Fprintln(h, strings.Replace(text, " SentBack:false}", "}", 1))
 		case QueueRow, WaiterRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Value: ReviewAt:0}", "}", 1)
 			text = strings.Replace(text, " FreedAt:0}", "}", 1)

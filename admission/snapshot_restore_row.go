@@ -133,10 +133,11 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 	}
 	e.occurrence, e.recur = row.Letter, r.recurrence(row)
 	e.extra = extraOf(terms{row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn, row.MaxHold, row.LockKey, row.Keys, row.Ordered})
-	if len(row.History) > 0 {
-		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil, e.terms()}
-	} else if e.state == entryDead {
+	if len(row.History) == 0 && e.state == entryDead {
 		return fmt.Errorf("entry %q is dead without a failed attempt", row.Key)
+	}
+	if len(row.History) > 0 || row.SentBack {
+		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.SentBack, row.CameDue, nil, e.terms()}
 	}
 	if row.Rerun.Key != "" {
 		e.setRerun(row.Rerun, row.RerunDue)

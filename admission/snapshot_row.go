@@ -264,7 +264,7 @@ type DueEntryRow struct {
 	DiedAt   Wall
 	BuriedAt Instant
 	Redriven bool
-	CameDue  Wall // the original due time, if Redriven
+	CameDue  Wall // the original due time, if Redriven or SentBack
 	Letter   uint64
 	Every    time.Duration
 	Cadence  CadencePolicy // no name means none
@@ -291,6 +291,8 @@ type DueEntryRow struct {
 	Ordered, CatchUpLatest, Follows bool
 	// Repeated means that a recurring entry is past its first occurrence.
 	Repeated bool
+	// SentBack means that First was set when its key throttled it.
+	SentBack bool
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.

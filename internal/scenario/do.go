@@ -219,7 +219,10 @@ func (r *run) setPause(c *call, s scope, o *outcome, resume bool) {
 			op.Kind, op.Name = t.kind, s.expand(name)
 		}
 	}
-	if op.Kind == admission.TargetGroup {
+	if value, given := c.texts["key"]; given {
+		op.Kind, op.Value = admission.TargetKey, s.expand(value)
+	}
+	if op.Kind == admission.TargetGroup || op.Kind == admission.TargetKey {
 		op.Tenant = s.expand(c.texts["tenant"])
 	}
 	o.pool = op.Pool

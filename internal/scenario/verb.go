@@ -145,7 +145,7 @@ var verbs = []verb{
 		do:      (*run).revoke,
 	},
 	{name: "pause", fields: pauseFields, check: checkTarget, do: (*run).pause},
-	{name: "resume", fields: pauseFields, check: checkTarget, do: (*run).resume},
+	{name: "resume", fields: append([]field{may("key", asText)}, pauseFields...), check: checkTarget, do: (*run).resume},
 	{
 		name: "update_tenant",
 		fields: []field{
@@ -370,7 +370,12 @@ func checkTarget(r *reader, c *call, node *yaml.Node) {
 	}
 	_, group := c.texts["group"]
 	_, tenant := c.texts["tenant"]
-	if group && !tenant {
+	_, bucket := c.texts["bucket"]
+	if _, key := c.texts["key"]; key {
+		if !tenant || !bucket || group || given != 2 {
+			r.Fail(node, "key requires tenant and bucket, and no other target")
+		}
+	} else if group && !tenant {
 		r.Fail(node, "group requires tenant")
 	} else if given != 1 {
 		r.Fail(node, "expected one of tenant, lane, bucket, got %d of them", given)

@@ -1,24 +1,28 @@
 // Package adaptive finds the concurrency that a backend can take, from how its calls end.
 //
-// Halving the limit at each signal, as AIMD does, leaves a large backend idle after a few unrelated errors, and
-// growing by one per round trip overloads a small one with every third call. This rule counts calls instead: a signal
-// undoes the growth of 32 successes, so the limit settles where about 3% of the calls report overload, at any size.
+// A single signal says little, since calls also fail for other reasons. So the limit falls only while more than one call
+// in six signals, and then rests before it grows again. That rest, not the threshold, keeps overload rare. [Blame] leaves
+// out the signals of tenants that fail by themselves, and [Breaker] pauses a key that fails even at its lowest limit.
 package adaptive
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 const (
-	// The limit grows by one call for every slowStep successes, or every fastStep while signals are rare.
-	slowStep, fastStep = 32, 4
-	// Signals are rare while State.Stress is below calmBelow. Each adds signalStress, and each success removes 1.
-	calmBelow, signalStress = 128, 48
-	// stressPerCall bounds Stress by the limit, so that it is forgotten after some rounds of calls.
-	stressPerCall = 8
+	// A signal adds signalStress to State.Stress, and a success removes 1.
+	signalStress = 5
+	// A cut needs the stress of enoughSignals, plus one for each call that it cuts and each idle slot. It takes back that
+	// of forgivenSignals.
+	enoughSignals, forgivenSignals = 5, 2
+	// A cut is that part of the limit, and at least one call.
+	cutPart = 64
+	// The limit grows by one call for every growStep successes. After a cut it rests for restCalls and restRounds of them.
+	growStep, restCalls, restRounds = 16, 128, 8
 )
 
 // Cause is why a limit changed. The numbers are stored.
@@ -30,6 +34,7 @@ const (
 	Throttled
 	Overloaded
 	Policy
+	Operator
 )
 
 // Bounds is the range of a limit.
@@ -43,8 +48,9 @@ type State struct {
 	ChangedAt logtime.Instant
 	Cause     Cause
 
-	// Credit is growth that is less than a token so far, in units of 1/slowStep.
+	// Credit is growth that is less than a token so far, in units of 1/growStep. It is negative in the rest after a cut.
 	Credit int64
+	// Stress builds while more than one call in six signals.
 	Stress int64
 	// FullFence is the newest fence when the bucket was last full.
 	FullFence int64
@@ -52,29 +58,39 @@ type State struct {
 	// newest fence: the calls that are then in flight were granted under a limit that has been corrected.
 	Cut, CutFence int64
 
-	// Successes counts all successful calls, for Runs.
+	// Successes and Runs are used only at level 4.
 	Successes int64
 	Runs      []Run
 
 	// Reported is the limit in the last event. A small rise or fall makes no event before NextRise or NextFall.
 	Reported           int64
 	NextRise, NextFall logtime.Instant
+
+	// Blame is used in a POOL bucket, and Breaker in a KEY bucket.
+	Blame   Blame
+	Breaker Breaker
 }
 
 // Start returns the state of a bucket about which nothing is known.
 func Start(b Bounds) State { return State{Limit: b.Min, Reported: b.Min} }
 
-// String is what digests hash.
+// String is what digests hash. It omits the fields of level 5 while they are empty.
 func (s *State) String() string {
 	type fields State
-	return fmt.Sprintf("%+v", (*fields)(s))
+	return strings.Replace(fmt.Sprintf("%+v", (*fields)(s)), fmt.Sprintf(" Blame:%+v Breaker:%+v}", Blame{}, Breaker{}), "}", 1)
 }
 
 // Call is a permit that is being released.
 type Call struct {
 	// Result is Success, Throttled or Overloaded, or 0 if the release says nothing about load.
 	Result Cause
+	// Tenant is empty unless tenants share the bucket.
 	Tenant string
+	// Job identifies the work, and is the same for its retries. Done means that it got done, even if it signals.
+	Job  int64
+	Done bool
+	// Held is how long it ran.
+	Held time.Duration
 	// Fence is its own, and NewestFence that of the latest grant.
 	Fence, NewestFence int64
 	// Charge is what it holds of the bucket, and Used what all permits do, itself included.
@@ -84,22 +100,26 @@ type Call struct {
 
 // After returns the state after a call has ended.
 func (s State) After(c Call, b Bounds) State {
-	if c.Used+c.Charge > s.Limit {
-		s.FullFence = c.NewestFence
-	}
-	switch c.Result {
-	case Success:
-		s.endRun(c.Tenant)
-		if c.Fence <= s.FullFence { // otherwise it shows nothing about the limit
-			s.grow(c, b)
-		}
-	case Throttled, Overloaded:
-		if !s.extendRun(c.Tenant) {
-			s.shrink(c, b)
-		}
+	s.leaveLevel4()
+	s.noteFull(c)
+	switch {
+	case c.Result == 0 || s.Blame.excuses(c):
+	case c.Result == Success:
+		s.grow(c, b)
+	case c.Fence > s.CutFence:
+		s.shrink(c, b)
 	}
 	return s
 }
+
+func (s *State) noteFull(c Call) {
+	if c.Used+c.Charge > s.Limit {
+		s.FullFence = c.NewestFence
+	}
+}
+
+// slowStart reports whether the limit has not been cut yet. It then doubles with each round of calls.
+func (s *State) slowStart() bool { return s.Cut == 0 && s.CutFence == 0 }
 
 // Within returns the state under the bounds of a new policy.
 func (s State) Within(b Bounds, at logtime.Instant) State {
@@ -108,30 +128,36 @@ func (s State) Within(b Bounds, at logtime.Instant) State {
 }
 
 func (s *State) grow(c Call, b Bounds) {
-	credit := min(c.Charge, s.Limit)
-	switch s.Stress = max(s.Stress-1, 0); {
-	case s.Cut == 0 && s.CutFence == 0: // slow start: until the first cut, the limit doubles with each round of calls
-		credit *= slowStep
-	case s.Stress < calmBelow:
-		credit *= slowStep / fastStep
+	if s.Stress = max(s.Stress-1, 0); c.Fence > s.FullFence { // it shows nothing about the limit
+		return
 	}
-	s.Credit += credit
-	s.move(s.Limit+s.Credit/slowStep, b, Success, c.At)
-	s.Credit %= slowStep
+	credit := min(c.Charge, s.Limit)
+	if s.slowStart() {
+		credit *= growStep
+	}
+	if s.Credit += credit; s.Credit > 0 {
+		s.move(s.Limit+s.Credit/growStep, b, Success, c.At)
+		s.Credit %= growStep
+	}
 }
 
 func (s *State) shrink(c Call, b Bounds) {
-	s.Stress = min(s.Stress+signalStress, 2*calmBelow+stressPerCall*(s.Limit/c.Charge))
-	if c.Fence <= s.CutFence {
+	idle := max(s.Limit-c.Used, 0)
+	if s.Stress += signalStress; s.Stress < signalStress*(enoughSignals+(s.Limit/cutPart+idle)/c.Charge) {
 		return
 	}
 	if s.Limit == b.Min { // the backend is down, which says nothing of what it takes once it is back
-		s.Stress, s.Cut, s.CutFence = 0, 0, 0
+		s.Stress, s.Credit, s.Cut, s.CutFence = 0, 0, 0, 0
 		return
 	}
-	cut := min(c.Charge, max(s.Limit/4, 1))
-	s.move(s.Limit-cut, b, c.Result, c.At)
-	if s.Cut += cut; s.Cut >= s.Limit/4 {
+	s.cut(max(min(c.Charge, s.Limit/4), s.Limit/cutPart, 1), c, b)
+	s.Stress -= forgivenSignals * signalStress
+	s.Credit = -restCalls*min(c.Charge, s.Limit) - restRounds*s.Limit
+}
+
+func (s *State) cut(by int64, c Call, b Bounds) {
+	s.move(s.Limit-by, b, c.Result, c.At)
+	if s.Cut += by; s.Cut >= s.Limit/4 {
 		s.Cut, s.CutFence = 0, c.NewestFence
 	}
 }

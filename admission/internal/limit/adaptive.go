@@ -42,21 +42,51 @@ func (b *Bucket) adaptiveCapacity() int64 {
 	if b.state.learned != nil {
 		limit = b.state.learned.Limit
 	}
+	if b.state.dead() { // one probe at a time
+		limit = 1
+	}
 	return min(max(limit, b.charge), b.spec.capacity)
 }
 
-// Adapt learns from a call that still holds its tokens, and reports whether the limit changed enough for an event.
-func (b *Bucket) Adapt(c adaptive.Call) (report bool) {
+func (b *state) dead() bool { return b.learned != nil && b.learned.Breaker.Open() }
+
+// Adapted is what a call has changed that deserves an event.
+type Adapted struct {
+	// Moved means that the limit changed by enough.
+	Moved bool
+	// Died means that the key is now considered dead, and Revived that it no longer is.
+	Died, Revived bool
+}
+
+// Adapt learns from a call that still holds its tokens. It may pause a key, for at most longest.
+func (b *Bucket) Adapt(c adaptive.Call, longest time.Duration) (did Adapted) {
 	b.open()
 	c.Charge, c.Used, c.At = b.charge, b.state.used, b.now
 	was := b.Learned()
-	next := was.After(c, b.Bounds())
+	next := b.spec.learn(was, c)
 	if next.Limit != was.Limit {
-		next, report = next.Report()
+		next, did.Moved = next.Report()
+	}
+	if b.spec.scope == policy.ScopeKey && b.spec.rules.PauseDeadKeys {
+		var pause time.Duration
+		if next.Breaker, pause = was.Breaker.After(c, b.Bounds()); pause > 0 {
+			b.state.throttle(b.spec, b.now, pause, longest)
+		}
+		did.Died, did.Revived = next.Breaker.Open() && !was.Breaker.Open(), was.Breaker.Open() && !next.Breaker.Open()
 	}
 	b.state.learned = &next
 	b.store()
-	return report
+	return did
+}
+
+func (s *spec) learn(was adaptive.State, c adaptive.Call) adaptive.State {
+	if !s.rules.JudgeSignalShare {
+		return was.LegacyAfter(c, s.bounds())
+	}
+	if s.scope != policy.ScopePool {
+		c.Tenant = ""
+	}
+	return was.After(c, s.bounds())
 }
 
 // ExistedIn reports whether the policy of that generation had the bucket.
@@ -69,6 +99,9 @@ func (b *state) forgetsAt(s *spec) logtime.Instant {
 	}
 	return b.at.Add(forgetLimitAfter)
 }
+
+// idles reports whether at stays at the bucket's last use, so that a write for another reason does not put off forgetsAt.
+func (b *state) idles(s *spec) bool { return b.learned != nil && b.used == 0 && s.rules.LeaveIdleKeys }
 
 // keepLearned carries the limit over to a new spec.
 func (b *state) keepLearned(next *spec, now logtime.Instant) {
@@ -100,4 +133,18 @@ func (t *keyTable) storeLearned(name string, learned *adaptive.State) {
 	} else if t.limits.Len() > 0 {
 		t.limits.Delete(keyLimit{name: name})
 	}
+}
+
+// boundKeys gives an adaptive KEY bucket new bounds. It rewrites only the limits that are outside them.
+func boundKeys(was, next *spec, now logtime.Instant) {
+	from, to := was.bounds(), next.bounds()
+	if to.Min <= from.Min && to.Max >= from.Max {
+		return
+	}
+	collection.Scan(collection.Clone(next.keys.limits), func(k keyLimit) bool {
+		if k.learned.Limit < to.Min || k.learned.Limit > to.Max {
+			next.keys.storeLearned(k.name, new(k.learned.Within(to, now)))
+		}
+		return true
+	})
 }

@@ -68,6 +68,16 @@ func (v View) ResetHeld(scopes Scopes) {
 	}
 }
 
+// ResetKeysOf is ResetHeld for the keys of one usage.
+func (v View) ResetKeysOf(u *Usage) {
+	for b := range v.Buckets(KeyScope, u) {
+		if b.spec.concurrent && b.state.used > 0 {
+			b.state.used, b.state.rem = 0, 0
+			b.store()
+		}
+	}
+}
+
 // startOver is for a bucket that starts or stops being concurrent. Its use means something else from then on, so
 // it keeps only its pause.
 func (b *Bucket) startOver() {

@@ -243,6 +243,10 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 	if was.numbers() == next.numbers() && was.calendar == next.calendar && was.adaptiveMin == next.adaptiveMin {
 		return
 	}
+	if s.rules.LeaveIdleKeys && was.adaptiveMin > 0 && next.adaptiveMin > 0 {
+		boundKeys(was, next, now)
+		return
+	}
 	if !s.rules.FollowGrants {
 		legacyReshapeKeys(was, next, now)
 		return

@@ -1,6 +1,12 @@
 package limit
 
 import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/admission/internal/adaptive"
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
@@ -22,16 +28,61 @@ func (b *state) loadPause(pauses collection.Tree[keyPause], name string) {
 	}
 }
 
-// storePause keeps a key's pause until its backoff starts over, and reports whether there is one.
+// storePause keeps a key's pause while the key is dead or until its backoff starts over, and reports whether there is one.
 func (t *keyTable) storePause(b *Bucket) (kept bool) {
 	p := keyPause{b.key.name, b.state.pausedUntil, b.state.throttles}
 	if p.until == 0 {
 		return false
 	}
-	if b.now < p.until || p.throttles > 0 && b.now < p.until.Add(b.spec.quietTime()) {
+	if b.now < p.until || b.state.dead() || p.throttles > 0 && b.now < p.until.Add(b.spec.quietTime()) {
 		t.pauses.Set(p)
 		return true
 	}
 	t.pauses.Delete(p)
 	return false
+}
+
+// ResumeKey is Resume for a KEY bucket. It also clears the strikes, and reports whether the key was considered dead.
+func (b *Bucket) ResumeKey() (revived bool) {
+	b.open()
+	b.spec.keys.pauses.Delete(keyPause{name: b.key.name})
+	if revived = b.state.dead(); b.state.learned != nil {
+		next := *b.state.learned
+		next.Breaker = adaptive.Breaker{}
+		b.state.learned = &next
+	}
+	b.Resume()
+	return revived
+}
+
+// KeyPlace names one value of a KEY bucket.
+type KeyPlace struct{ Bucket, Tenant, Value string }
+
+// Place returns the place of a KEY bucket's value.
+func (b *Bucket) Place() KeyPlace { return KeyPlace{b.spec.name, keyTenant(b.key.name), b.Value()} }
+
+// RecentlyPaused yields the keys after a place that are paused or dead, or were at their last write, in the order of their
+// places. An empty tenant selects all.
+func (s *Set) RecentlyPaused(tenant string, after KeyPlace, now logtime.Instant) iter.Seq[Bucket] {
+	return func(yield func(Bucket) bool) {
+		more := true
+		for _, of := range slices.SortedFunc(slices.Values(s.keyed), func(a, b *spec) int { return cmp.Compare(a.name, b.name) }) {
+			if of.name < after.Bucket || !more {
+				continue
+			}
+			from := keyName(tenant, "")
+			if of.name == after.Bucket {
+				from = max(from, keyName(after.Tenant, after.Value)+keySeparator)
+			}
+			collection.Ascend(of.keys.pauses, keyPause{name: from}, func(p keyPause) bool {
+				if tenant != "" && !strings.HasPrefix(p.name, tenant+keySeparator) {
+					return false
+				}
+				b := Bucket{spec: of, now: now}
+				b.loadKey(p.name)
+				more = yield(b)
+				return more
+			})
+		}
+	}
 }

@@ -44,6 +44,10 @@ type Rules struct {
 	MarkMoney bool
 	// KeepExcess remembers what a fixed allowance has spent beyond its debt limit.
 	KeepExcess bool
+	// JudgeSignalShare selects the rule by which adaptive limits move, and PauseDeadKeys adds the breaker to their keys.
+	JudgeSignalShare, PauseDeadKeys bool
+	// LeaveIdleKeys lets only use renew a learned limit, and a policy edit skip the keys that it does not change.
+	LeaveIdleKeys bool
 }
 
 // NewSet returns a set without buckets.

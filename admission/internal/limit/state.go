@@ -56,6 +56,9 @@ func (b *state) advance(s *spec, now logtime.Instant) {
 	if b.learned != nil && now >= b.forgetsAt(s) {
 		b.learned = nil
 	}
+	if b.idles(s) {
+		return
+	}
 	elapsed := uint64(now - b.at)
 	b.at = now
 	if b.used == b.lent || s.refill == 0 {

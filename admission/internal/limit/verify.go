@@ -47,6 +47,7 @@ func (c *verifier) state(s *spec, b *state) {
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
 	if l := b.learned; l != nil {
 		c.require(s, s.adaptiveMin > 0 && s.bounds().Min <= l.Limit && l.Limit <= s.capacity, "a learned limit is within its bounds")
+		c.require(s, l.Stress >= 0 && (l.Breaker.Strikes > 1 || !l.Breaker.Open()), "stress is not negative, and one strike kills no key")
 	}
 	logged, log := b.lent, b.records()
 	for i, r := range log {
@@ -80,6 +81,7 @@ func (c *verifier) keys(s *spec) {
 		if st.loadLearned(s.keys.limits, row.name); st.learned != nil {
 			limits++
 		}
+		c.require(s, paused || !st.dead(), "a dead key is listed")
 		c.require(s, !s.concurrent || row.used > 0 || paused || st.learned != nil, "a concurrent key that is as new has no row")
 		if st.loadLog(s.keys.logs, &row); st.log != nil {
 			logs++

@@ -25,6 +25,9 @@ func everyOp() []admission.Op {
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
 			op.Overloaded, op.ShareGrants, op.Estimated = true, 3, true
 			op.FailureCode = "Timeout"
+		case admission.Pause:
+			op.Value = "v"
+			ops[i] = op
 		case *admission.Renew:
 			op.Cost, op.Costs = 2, "in=1,"
 		case *admission.LeaseShare:

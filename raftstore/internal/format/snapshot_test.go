@@ -163,6 +163,7 @@ func everyRow() []admission.Row {
 	learned := &admission.AdaptiveRow{
 		Limit: 1, Previous: 2, ChangedAt: 3, Cause: 4, Credit: 5, Stress: 6, FullFence: 7, Cut: 8, CutFence: 9, Successes: 10,
 		Runs: []admission.SignalRunRow{{Tenant: "t", Signals: 1, Since: 2}}, Reported: 11, NextRise: 12, NextFall: 13,
+		Blame: admission.BlameRow{Scores: "\xff", Witness: 1, Shield: 2}, Breaker: admission.BreakerRow{Strikes: 1, Job: -2, Fence: 3, Cause: 4},
 	}
 	bucket := admission.BucketRow{
 		Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01",
@@ -211,7 +212,7 @@ func everyRow() []admission.Row {
 			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
 			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
 			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23, SizeMeter: "m", SizeLeast: 24,
-			LockKey: "l", Keys: "user=2:u7,", MaxHold: 25, Ordered: true, CatchUpLatest: true, Follows: true, Repeated: true,
+			LockKey: "l", Keys: "user=2:u7,", MaxHold: 25, Ordered: true, CatchUpLatest: true, Follows: true, Repeated: true, SentBack: true,
 		},
 		admission.PermitRow{
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,

@@ -32,7 +32,7 @@ type AdaptiveRow struct {
 	ChangedAt int64 `protobuf:"varint,3,opt,name=changed_at,json=changedAt,proto3" json:"changed_at,omitempty"`
 	// Why it changed: 1 success, 2 throttled, 3 overloaded, 4 policy.
 	Cause uint32 `protobuf:"varint,4,opt,name=cause,proto3" json:"cause,omitempty"`
-	// Growth of less than a token, in 32nds.
+	// Growth of less than a token, in 16ths, or at level 4 in 32nds. Negative in the rest after a cut.
 	Credit int64 `protobuf:"varint,5,opt,name=credit,proto3" json:"credit,omitempty"`
 	// How frequent signals have been.
 	Stress int64 `protobuf:"varint,6,opt,name=stress,proto3" json:"stress,omitempty"`
@@ -42,16 +42,20 @@ type AdaptiveRow struct {
 	Cut int64 `protobuf:"varint,8,opt,name=cut,proto3" json:"cut,omitempty"`
 	// Signals up to this fence do not lower it.
 	CutFence int64 `protobuf:"varint,9,opt,name=cut_fence,json=cutFence,proto3" json:"cut_fence,omitempty"`
-	// How many calls have succeeded.
+	// How many calls have succeeded. Only level 4.
 	Successes int64 `protobuf:"varint,10,opt,name=successes,proto3" json:"successes,omitempty"`
-	// The tenants whose last call was a signal.
+	// The tenants whose last call was a signal. Only level 4.
 	Runs []*SignalRunRow `protobuf:"bytes,11,rep,name=runs,proto3" json:"runs,omitempty"`
 	// The limit in the last event.
 	Reported int64 `protobuf:"varint,12,opt,name=reported,proto3" json:"reported,omitempty"`
 	// When a small rise may be reported again, in cluster time.
 	NextRise int64 `protobuf:"varint,13,opt,name=next_rise,json=nextRise,proto3" json:"next_rise,omitempty"`
 	// The same for a small fall.
-	NextFall      int64 `protobuf:"varint,14,opt,name=next_fall,json=nextFall,proto3" json:"next_fall,omitempty"`
+	NextFall int64 `protobuf:"varint,14,opt,name=next_fall,json=nextFall,proto3" json:"next_fall,omitempty"`
+	// The tenants' scores in a POOL bucket. Level 5.
+	Blame *BlameRow `protobuf:"bytes,15,opt,name=blame,proto3" json:"blame,omitempty"`
+	// The failures of a KEY bucket's value. Level 5.
+	Breaker       *BreakerRow `protobuf:"bytes,16,opt,name=breaker,proto3" json:"breaker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -184,6 +188,157 @@ func (x *AdaptiveRow) GetNextFall() int64 {
 	return 0
 }
 
+func (x *AdaptiveRow) GetBlame() *BlameRow {
+	if x != nil {
+		return x.Blame
+	}
+	return nil
+}
+
+func (x *AdaptiveRow) GetBreaker() *BreakerRow {
+	if x != nil {
+		return x.Breaker
+	}
+	return nil
+}
+
+// BlameRow says which tenants' signals to ignore. Level 5.
+type BlameRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One byte for each hash of a tenant, or empty.
+	Scores []byte `protobuf:"bytes,1,opt,name=scores,proto3" json:"scores,omitempty"`
+	// The hash of the last healthy tenant that succeeded.
+	Witness int64 `protobuf:"varint,2,opt,name=witness,proto3" json:"witness,omitempty"`
+	// How many more signals it can outvote.
+	Shield        int64 `protobuf:"varint,3,opt,name=shield,proto3" json:"shield,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlameRow) Reset() {
+	*x = BlameRow{}
+	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlameRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlameRow) ProtoMessage() {}
+
+func (x *BlameRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlameRow.ProtoReflect.Descriptor instead.
+func (*BlameRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_adaptive_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *BlameRow) GetScores() []byte {
+	if x != nil {
+		return x.Scores
+	}
+	return nil
+}
+
+func (x *BlameRow) GetWitness() int64 {
+	if x != nil {
+		return x.Witness
+	}
+	return 0
+}
+
+func (x *BlameRow) GetShield() int64 {
+	if x != nil {
+		return x.Shield
+	}
+	return 0
+}
+
+// BreakerRow is a key's signals at its lowest limit since its last success. Level 5.
+type BreakerRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many.
+	Strikes int64 `protobuf:"varint,1,opt,name=strikes,proto3" json:"strikes,omitempty"`
+	// The job of the last: a hash of its key, or its fence.
+	Job int64 `protobuf:"varint,2,opt,name=job,proto3" json:"job,omitempty"`
+	// The newest fence then.
+	Fence int64 `protobuf:"varint,3,opt,name=fence,proto3" json:"fence,omitempty"`
+	// The signal that last paused the key, as in AdaptiveRow, or 0 if it is not considered dead.
+	Cause         uint32 `protobuf:"varint,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BreakerRow) Reset() {
+	*x = BreakerRow{}
+	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BreakerRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BreakerRow) ProtoMessage() {}
+
+func (x *BreakerRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BreakerRow.ProtoReflect.Descriptor instead.
+func (*BreakerRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_adaptive_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *BreakerRow) GetStrikes() int64 {
+	if x != nil {
+		return x.Strikes
+	}
+	return 0
+}
+
+func (x *BreakerRow) GetJob() int64 {
+	if x != nil {
+		return x.Job
+	}
+	return 0
+}
+
+func (x *BreakerRow) GetFence() int64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *BreakerRow) GetCause() uint32 {
+	if x != nil {
+		return x.Cause
+	}
+	return 0
+}
+
 // SignalRunRow is a tenant's signals since its last success. Level 4.
 type SignalRunRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -199,7 +354,7 @@ type SignalRunRow struct {
 
 func (x *SignalRunRow) Reset() {
 	*x = SignalRunRow{}
-	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[1]
+	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -211,7 +366,7 @@ func (x *SignalRunRow) String() string {
 func (*SignalRunRow) ProtoMessage() {}
 
 func (x *SignalRunRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[1]
+	mi := &file_admit_storage_v1_adaptive_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -224,7 +379,7 @@ func (x *SignalRunRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalRunRow.ProtoReflect.Descriptor instead.
 func (*SignalRunRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_adaptive_proto_rawDescGZIP(), []int{1}
+	return file_admit_storage_v1_adaptive_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SignalRunRow) GetTenant() string {
@@ -252,7 +407,7 @@ var File_admit_storage_v1_adaptive_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_adaptive_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/adaptive.proto\x12\x10admit.storage.v1\"\x9a\x03\n" +
+	"\x1fadmit/storage/v1/adaptive.proto\x12\x10admit.storage.v1\"\x84\x04\n" +
 	"\vAdaptiveRow\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x1a\n" +
 	"\bprevious\x18\x02 \x01(\x03R\bprevious\x12\x1d\n" +
@@ -270,7 +425,19 @@ const file_admit_storage_v1_adaptive_proto_rawDesc = "" +
 	"\x04runs\x18\v \x03(\v2\x1e.admit.storage.v1.SignalRunRowR\x04runs\x12\x1a\n" +
 	"\breported\x18\f \x01(\x03R\breported\x12\x1b\n" +
 	"\tnext_rise\x18\r \x01(\x03R\bnextRise\x12\x1b\n" +
-	"\tnext_fall\x18\x0e \x01(\x03R\bnextFall\"V\n" +
+	"\tnext_fall\x18\x0e \x01(\x03R\bnextFall\x120\n" +
+	"\x05blame\x18\x0f \x01(\v2\x1a.admit.storage.v1.BlameRowR\x05blame\x126\n" +
+	"\abreaker\x18\x10 \x01(\v2\x1c.admit.storage.v1.BreakerRowR\abreaker\"T\n" +
+	"\bBlameRow\x12\x16\n" +
+	"\x06scores\x18\x01 \x01(\fR\x06scores\x12\x18\n" +
+	"\awitness\x18\x02 \x01(\x03R\awitness\x12\x16\n" +
+	"\x06shield\x18\x03 \x01(\x03R\x06shield\"d\n" +
+	"\n" +
+	"BreakerRow\x12\x18\n" +
+	"\astrikes\x18\x01 \x01(\x03R\astrikes\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\x03R\x03job\x12\x14\n" +
+	"\x05fence\x18\x03 \x01(\x03R\x05fence\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\rR\x05cause\"V\n" +
 	"\fSignalRunRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x18\n" +
 	"\asignals\x18\x02 \x01(\x03R\asignals\x12\x14\n" +
@@ -288,18 +455,22 @@ func file_admit_storage_v1_adaptive_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_adaptive_proto_rawDescData
 }
 
-var file_admit_storage_v1_adaptive_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_admit_storage_v1_adaptive_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_admit_storage_v1_adaptive_proto_goTypes = []any{
 	(*AdaptiveRow)(nil),  // 0: admit.storage.v1.AdaptiveRow
-	(*SignalRunRow)(nil), // 1: admit.storage.v1.SignalRunRow
+	(*BlameRow)(nil),     // 1: admit.storage.v1.BlameRow
+	(*BreakerRow)(nil),   // 2: admit.storage.v1.BreakerRow
+	(*SignalRunRow)(nil), // 3: admit.storage.v1.SignalRunRow
 }
 var file_admit_storage_v1_adaptive_proto_depIdxs = []int32{
-	1, // 0: admit.storage.v1.AdaptiveRow.runs:type_name -> admit.storage.v1.SignalRunRow
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	3, // 0: admit.storage.v1.AdaptiveRow.runs:type_name -> admit.storage.v1.SignalRunRow
+	1, // 1: admit.storage.v1.AdaptiveRow.blame:type_name -> admit.storage.v1.BlameRow
+	2, // 2: admit.storage.v1.AdaptiveRow.breaker:type_name -> admit.storage.v1.BreakerRow
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_adaptive_proto_init() }
@@ -313,7 +484,7 @@ func file_admit_storage_v1_adaptive_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_adaptive_proto_rawDesc), len(file_admit_storage_v1_adaptive_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

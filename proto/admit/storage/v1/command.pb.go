@@ -1144,7 +1144,7 @@ func (x *TenantPut) GetRemove() bool {
 // Pause pauses or resumes a target.
 type Pause struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What kind of target: 1 tenant, 2 lane, 3 bucket, 4 group.
+	// What kind of target: 1 tenant, 2 lane, 3 bucket, 4 group, 5 key (level 5).
 	Kind uint32 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The target's pool.
 	Pool string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
@@ -1152,8 +1152,10 @@ type Pause struct {
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	// Whether to resume instead.
 	Resume bool `protobuf:"varint,4,opt,name=resume,proto3" json:"resume,omitempty"`
-	// The tenant of a group.
-	Tenant        string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The tenant of a group or a key.
+	Tenant string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The value of a key. Level 5.
+	Value         string `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1219,6 +1221,13 @@ func (x *Pause) GetResume() bool {
 func (x *Pause) GetTenant() string {
 	if x != nil {
 		return x.Tenant
+	}
+	return ""
+}
+
+func (x *Pause) GetValue() string {
+	if x != nil {
+		return x.Value
 	}
 	return ""
 }
@@ -2525,13 +2534,14 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05clear\x18\x03 \x03(\tR\x05clear\"[\n" +
 	"\tTenantPut\x126\n" +
 	"\x06tenant\x18\x01 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\x12\x16\n" +
-	"\x06remove\x18\x02 \x01(\bR\x06remove\"s\n" +
+	"\x06remove\x18\x02 \x01(\bR\x06remove\"\x89\x01\n" +
 	"\x05Pause\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\bR\x06resume\x12\x16\n" +
-	"\x06tenant\x18\x05 \x01(\tR\x06tenant\"\xcf\x03\n" +
+	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x14\n" +
+	"\x05value\x18\x06 \x01(\tR\x05value\"\xcf\x03\n" +
 	"\aAcquire\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +

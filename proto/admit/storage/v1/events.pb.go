@@ -603,7 +603,7 @@ type LimitChange struct {
 	Limit int64 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The limit before.
 	Previous int64 `protobuf:"varint,2,opt,name=previous,proto3" json:"previous,omitempty"`
-	// Why it changed: 1 success, 2 throttled, 3 overloaded, 4 policy.
+	// Why it changed: 1 success, 2 throttled, 3 overloaded, 4 policy, 5 operator.
 	Cause uint32 `protobuf:"varint,3,opt,name=cause,proto3" json:"cause,omitempty"`
 	// The key's value, for a KEY bucket.
 	KeyValue      string `protobuf:"bytes,4,opt,name=key_value,json=keyValue,proto3" json:"key_value,omitempty"`

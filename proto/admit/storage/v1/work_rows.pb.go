@@ -82,7 +82,7 @@ type EntryRow struct {
 	BuriedAt int64 `protobuf:"varint,28,opt,name=buried_at,json=buriedAt,proto3" json:"buried_at,omitempty"`
 	// Whether it was redriven.
 	Redriven bool `protobuf:"varint,29,opt,name=redriven,proto3" json:"redriven,omitempty"`
-	// When it came due before it was redriven, in wall time.
+	// When it came due before it was redriven or sent back, in wall time.
 	CameDue int64 `protobuf:"varint,30,opt,name=came_due,json=cameDue,proto3" json:"came_due,omitempty"`
 	// Whether its key is remembered when it is done. Level 2.
 	Dedupe bool `protobuf:"varint,34,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
@@ -119,7 +119,9 @@ type EntryRow struct {
 	// It waits for an earlier ordered entry. Level 3.
 	Follows bool `protobuf:"varint,57,opt,name=follows,proto3" json:"follows,omitempty"`
 	// The recurring entry is past its first occurrence. Level 4.
-	Repeated      bool `protobuf:"varint,58,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	Repeated bool `protobuf:"varint,58,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	// Its key throttled it, which set `first`. Level 5.
+	SentBack      bool `protobuf:"varint,59,opt,name=sent_back,json=sentBack,proto3" json:"sent_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -486,6 +488,13 @@ func (x *EntryRow) GetFollows() bool {
 func (x *EntryRow) GetRepeated() bool {
 	if x != nil {
 		return x.Repeated
+	}
+	return false
+}
+
+func (x *EntryRow) GetSentBack() bool {
+	if x != nil {
+		return x.SentBack
 	}
 	return false
 }
@@ -1929,8 +1938,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xe5\n" +
-	"\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\x82\v\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -1985,7 +1993,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aordered\x187 \x01(\bR\aordered\x12&\n" +
 	"\x0fcatch_up_latest\x188 \x01(\bR\rcatchUpLatest\x12\x18\n" +
 	"\afollows\x189 \x01(\bR\afollows\x12\x1a\n" +
-	"\brepeated\x18: \x01(\bR\brepeated\"\x91\x01\n" +
+	"\brepeated\x18: \x01(\bR\brepeated\x12\x1b\n" +
+	"\tsent_back\x18; \x01(\bR\bsentBack\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +

@@ -91,6 +91,20 @@ func chargeOrNil(c admission.ChargeRow) *storagev1.ChargeRow {
 	return m
 }
 
+func blameOrNil(b admission.BlameRow) *storagev1.BlameRow {
+	if b == (admission.BlameRow{}) {
+		return nil
+	}
+	return &storagev1.BlameRow{Scores: widenString(b.Scores), Witness: b.Witness, Shield: b.Shield}
+}
+
+func breakerOrNil(k admission.BreakerRow) *storagev1.BreakerRow {
+	if k == (admission.BreakerRow{}) {
+		return nil
+	}
+	return &storagev1.BreakerRow{Strikes: k.Strikes, Job: k.Job, Fence: k.Fence, Cause: uint32(k.Cause)}
+}
+
 func sweepOrNil(s admission.SweepRow) *storagev1.SweepRow {
 	if !s.Running {
 		return nil

@@ -28,6 +28,7 @@ import (
 // goverter:useUnderlyingTypeMethods
 // goverter:enum no
 // goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil sweepOrNil clockOrNil LeaseOrNil parkingOrNil usageOrNil finishedJobsOrNil
+// goverter:extend blameOrNil breakerOrNil
 // goverter:extend (widen|narrow).*
 type Mappers interface {
 	// Operations.

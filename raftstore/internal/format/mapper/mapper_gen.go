@@ -481,6 +481,7 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.CatchUpLatest = (*source).CatchUpLatest
 		admissionDueEntryRow.Follows = (*source).Follows
 		admissionDueEntryRow.Repeated = (*source).Repeated
+		admissionDueEntryRow.SentBack = (*source).SentBack
 	}
 	return admissionDueEntryRow
 }
@@ -582,6 +583,7 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.CatchUpLatest = source.CatchUpLatest
 		target.Follows = source.Follows
 		target.Repeated = source.Repeated
+		target.SentBack = source.SentBack
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -829,6 +831,7 @@ func PauseFromStorage(source *v1.Pause) admission.Pause {
 		admissionPause.Name = (*source).Name
 		admissionPause.Tenant = (*source).Tenant
 		admissionPause.Resume = (*source).Resume
+		admissionPause.Value = (*source).Value
 	}
 	return admissionPause
 }
@@ -839,6 +842,7 @@ func PauseToStorage(source admission.Pause) *v1.Pause {
 	storagev1Pause.Name = source.Name
 	storagev1Pause.Resume = source.Resume
 	storagev1Pause.Tenant = source.Tenant
+	storagev1Pause.Value = source.Value
 	return &storagev1Pause
 }
 func PausedGroupRowFromStorage(source *v1.PausedGroupRow) admission.PausedGroupRow {
@@ -1979,6 +1983,8 @@ func pAdaptiveStateToPStoragev1AdaptiveRow(source *admission.AdaptiveRow) *v1.Ad
 		storagev1AdaptiveRow.Reported = (*source).Reported
 		storagev1AdaptiveRow.NextRise = logtimeInstantToInt64((*source).NextRise)
 		storagev1AdaptiveRow.NextFall = logtimeInstantToInt64((*source).NextFall)
+		storagev1AdaptiveRow.Blame = blameOrNil((*source).Blame)
+		storagev1AdaptiveRow.Breaker = breakerOrNil((*source).Breaker)
 		pStoragev1AdaptiveRow = &storagev1AdaptiveRow
 	}
 	return pStoragev1AdaptiveRow
@@ -2030,6 +2036,8 @@ func pStoragev1AdaptiveRowToPAdaptiveState(source *v1.AdaptiveRow) *admission.Ad
 		adaptiveState.Reported = (*source).Reported
 		adaptiveState.NextRise = admission.Instant((*source).NextRise)
 		adaptiveState.NextFall = admission.Instant((*source).NextFall)
+		adaptiveState.Blame = pStoragev1BlameRowToAdaptiveBlame((*source).Blame)
+		adaptiveState.Breaker = pStoragev1BreakerRowToAdaptiveBreaker((*source).Breaker)
 		pAdaptiveState = &adaptiveState
 	}
 	return pAdaptiveState
@@ -2043,6 +2051,15 @@ func pStoragev1BatchPolicyToPolicyBatch(source *v1.BatchPolicy) admission.BatchP
 	}
 	return policyBatch
 }
+func pStoragev1BlameRowToAdaptiveBlame(source *v1.BlameRow) admission.BlameRow {
+	var adaptiveBlame admission.BlameRow
+	if source != nil {
+		adaptiveBlame.Scores = narrowString((*source).Scores)
+		adaptiveBlame.Witness = (*source).Witness
+		adaptiveBlame.Shield = (*source).Shield
+	}
+	return adaptiveBlame
+}
 func pStoragev1BoundaryToLimitBoundary(source *v1.Boundary) admission.Boundary {
 	var limitBoundary admission.Boundary
 	if source != nil {
@@ -2050,6 +2067,16 @@ func pStoragev1BoundaryToLimitBoundary(source *v1.Boundary) admission.Boundary {
 		limitBoundary.End = admission.Wall((*source).End)
 	}
 	return limitBoundary
+}
+func pStoragev1BreakerRowToAdaptiveBreaker(source *v1.BreakerRow) admission.BreakerRow {
+	var adaptiveBreaker admission.BreakerRow
+	if source != nil {
+		adaptiveBreaker.Strikes = (*source).Strikes
+		adaptiveBreaker.Job = (*source).Job
+		adaptiveBreaker.Fence = (*source).Fence
+		adaptiveBreaker.Cause = admission.LimitCause(narrowUint8((*source).Cause))
+	}
+	return adaptiveBreaker
 }
 func pStoragev1BucketOverrideToPolicyBucketOverride(source *v1.BucketOverride) admission.BucketOverride {
 	var policyBucketOverride admission.BucketOverride

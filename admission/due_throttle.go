@@ -1,0 +1,45 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/adaptive"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// This file delays a claimed entry that a provider has throttled. Such a claim spends no attempt.
+
+// maxThrottleDoublings takes limit.FirstBackoff past the largest max_pause.
+const maxThrottleDoublings = 17
+
+// delayThrottled moves a claimed entry's due time, so that workers do not retry it in a
+// hot loop when no bucket holds them back.
+func (x *dueIndex) delayThrottled(ref permitRef, retryAfter time.Duration) {
+	e := x.writeEntry(x.claimed(ref))
+	if retryAfter == Absent {
+		retryAfter = limit.FirstBackoff << e.throttles
+		e.throttles = min(e.throttles+1, maxThrottleDoublings)
+	}
+	delay := min(max(retryAfter, limit.FirstBackoff), e.flow().tenant.pool.maxPause)
+	e.due = max(e.due, x.w.Add(delay))
+}
+
+// sendBack delays an entry that its adaptive key has throttled beyond the key's own pause, and puts it behind the key's
+// other jobs: the fault may be its own. An ordered entry keeps its place, and so does a recurring one, whose place is its tick.
+func (x *dueIndex) sendBack(ref permitRef, retryAfter time.Duration) {
+	e := x.writeEntry(x.claimed(ref))
+	e.throttles = min(e.throttles+1, maxThrottleDoublings)
+	longest := e.flow().tenant.pool.maxPause
+	delay := min(max(retryAfter, 0), longest) + adaptive.Backoff(x.t.Sub(ref.permit.granted), int64(e.throttles))
+	if e.due = max(e.due, x.w.Add(min(delay, longest))); e.recur != nil || e.terms().ordered {
+		return
+	}
+	var next entryExtra
+	if e.extra != nil {
+		next = *e.extra
+	}
+	next.sentBack, next.firstDue = true, e.firstDue()
+	e.first, e.extra = e.due, &next
+}
+
+func (e *dueEntry) sentBack() bool { return e.extra != nil && e.extra.sentBack }

@@ -1,0 +1,109 @@
+package adaptive
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file has the rule of level 4, in which each signal undoes the growth of 32 successes.
+
+const (
+	// The limit grows by one call for every slowStep successes, or every fastStep while signals are rare. State.Credit is
+	// in units of 1/slowStep.
+	slowStep, fastStep = 32, 4
+	// Signals are rare while State.Stress is below calmBelow. Each adds legacyStress, and each success removes 1.
+	calmBelow, legacyStress = 128, 48
+	// stressPerCall bounds Stress by the limit, so that it is forgotten after some rounds of calls.
+	stressPerCall = 8
+)
+
+// LegacyAfter is After at level 4. It needs the call's Tenant in every scope.
+func (s State) LegacyAfter(c Call, b Bounds) State {
+	s.noteFull(c)
+	switch c.Result {
+	case Success:
+		s.endRun(c.Tenant)
+		if c.Fence <= s.FullFence {
+			s.legacyGrow(c, b)
+		}
+	case Throttled, Overloaded:
+		if !s.extendRun(c.Tenant) {
+			s.legacyShrink(c, b)
+		}
+	}
+	return s
+}
+
+func (s *State) legacyGrow(c Call, b Bounds) {
+	credit := min(c.Charge, s.Limit)
+	switch s.Stress = max(s.Stress-1, 0); {
+	case s.slowStart():
+		credit *= slowStep
+	case s.Stress < calmBelow:
+		credit *= slowStep / fastStep
+	}
+	s.Credit += credit
+	s.move(s.Limit+s.Credit/slowStep, b, Success, c.At)
+	s.Credit %= slowStep
+}
+
+func (s *State) legacyShrink(c Call, b Bounds) {
+	s.Stress = min(s.Stress+legacyStress, 2*calmBelow+stressPerCall*(s.Limit/c.Charge))
+	switch {
+	case c.Fence <= s.CutFence:
+	case s.Limit == b.Min:
+		s.Stress, s.Cut, s.CutFence = 0, 0, 0
+	default:
+		s.cut(min(c.Charge, max(s.Limit/4, 1)), c, b)
+	}
+}
+
+// leaveLevel4 converts a state that LegacyAfter wrote, on its first use, so that an upgrade visits no key. Each of its
+// calls left a success or a run. The limit stays; the stress was on another scale.
+func (s *State) leaveLevel4() {
+	if s.Successes > 0 || len(s.Runs) > 0 {
+		s.Credit, s.Stress, s.Successes, s.Runs = s.Credit*growStep/slowStep, 0, 0, nil
+	}
+}
+
+// Run is a tenant's signals since its last success. A tenant whose calls all fail must not lower the others' limit.
+type Run struct {
+	Tenant  string
+	Signals int64
+	// Since is State.Successes at the first.
+	Since int64
+}
+
+const (
+	// MaxRuns bounds State.Runs. A new run replaces the shortest, and of those the one that was extended longest ago.
+	MaxRuns = 64
+	// A run is ignored from its signal number longRun on, once othersSucceed calls have succeeded since its first.
+	longRun, othersSucceed = 3, 2
+)
+
+// extendRun counts a signal of the tenant, and reports whether the fault is the tenant's own.
+func (s *State) extendRun(tenant string) (own bool) {
+	run, found := s.takeRun(tenant)
+	if !found {
+		run = Run{Tenant: tenant, Since: s.Successes}
+	}
+	if len(s.Runs) == MaxRuns {
+		s.takeRun(slices.MinFunc(s.Runs, func(a, b Run) int { return cmp.Compare(a.Signals, b.Signals) }).Tenant)
+	}
+	run.Signals = min(run.Signals+1, longRun)
+	s.Runs = append(slices.Clip(s.Runs), run)
+	return run.Signals == longRun && s.Successes-run.Since >= othersSucceed
+}
+
+func (s *State) endRun(tenant string) {
+	s.Successes++
+	s.takeRun(tenant)
+}
+
+func (s *State) takeRun(tenant string) (run Run, found bool) {
+	i := slices.IndexFunc(s.Runs, func(r Run) bool { return r.Tenant == tenant })
+	if i >= 0 {
+		run, s.Runs = s.Runs[i], slices.Concat(s.Runs[:i], s.Runs[i+1:])
+	}
+	return run, i >= 0
+}
