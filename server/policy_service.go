@@ -211,6 +211,9 @@ func (s *policyService) setPause(ctx context.Context, op admission.Pause, done s
 	if op.Tenant != "" {
 		target = append(target, "tenant", op.Tenant)
 	}
+	if op.Value != "" {
+		target = append(target, "key", op.Value)
+	}
 	s.log.InfoContext(ctx, done, target...)
 	return convert.WritePlace(answer.Place), nil
 }
@@ -220,4 +223,5 @@ var targetNames = map[admission.TargetKind]string{
 	admission.TargetLane:   "lane",
 	admission.TargetBucket: "bucket",
 	admission.TargetGroup:  "group",
+	admission.TargetKey:    "bucket",
 }

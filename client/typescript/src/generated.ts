@@ -74,7 +74,7 @@ export interface TenantTraffic { tenant: string; lastMinute?: TrafficCounts; las
 export type LimitScope = 'UNSPECIFIED' | 'POOL' | 'TENANT' | 'LANE' | 'KEY';
 export type CatchUp = 'UNSPECIFIED' | 'OLDEST' | 'LATEST';
 export type ScheduleResultStatus = 'UNSPECIFIED' | 'SCHEDULED' | 'UNCHANGED' | 'REPLACED' | 'SHED' | 'ERROR' | 'DUPLICATE' | 'RERUN';
-export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' | 'BLOCKED' | 'EXHAUSTED' | 'QUEUE_FULL' | 'CARDINALITY' | 'BATCH_ONLY' | 'TENANT_CAP' | 'LANE_CAP' | 'NODE_CAP' | 'LOCK_BUSY' | 'TENANT_RATE' | 'LANE_YIELD' | 'PROVIDER_PAUSED' | 'POOL_CAP' | 'POOL_RATE' | 'RECLAIM_WAIT' | 'CYCLE_CAP' | 'BATCH_FULL' | 'KEY_RATE' | 'FAIR_SHARE' | 'KEY_CAP';
+export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' | 'BLOCKED' | 'EXHAUSTED' | 'QUEUE_FULL' | 'CARDINALITY' | 'BATCH_ONLY' | 'TENANT_CAP' | 'LANE_CAP' | 'NODE_CAP' | 'LOCK_BUSY' | 'TENANT_RATE' | 'LANE_YIELD' | 'PROVIDER_PAUSED' | 'POOL_CAP' | 'POOL_RATE' | 'RECLAIM_WAIT' | 'CYCLE_CAP' | 'BATCH_FULL' | 'KEY_RATE' | 'FAIR_SHARE' | 'KEY_CAP' | 'KEY_PAUSED';
 export interface ItemError { reason: string; message: string; field: string }
 export type EntryState = 'UNSPECIFIED' | 'QUEUED' | 'CLAIMED' | 'DEAD';
 export interface Attempt { number: number; outcome: Outcome; endedAt?: Date; workerId: string; failureCode: string }
@@ -83,7 +83,7 @@ export interface CallStatus { code: number; message: string; details: Any[] }
 export type PermitState = 'UNSPECIFIED' | 'LIVE' | 'RELEASED' | 'LOST' | 'CANCELLED' | 'SPENT';
 export interface Limit { name: string; scope: LimitScope; capacity: number; used: number; asked: number; reserve: number; retryAfterMs?: number; holders: number; refundable: number; money: boolean }
 export interface TrafficCounts { granted: number; cost: number; refused: number; refusals: RefusalCount[]; usage: number; maxError: number; windowMs?: number }
-export type LimitCause = 'UNSPECIFIED' | 'SUCCESS' | 'THROTTLED' | 'OVERLOADED' | 'POLICY';
+export type LimitCause = 'UNSPECIFIED' | 'SUCCESS' | 'THROTTLED' | 'OVERLOADED' | 'POLICY' | 'OPERATOR';
 export interface Any { type_url: string; value: Uint8Array }
 export interface RefusalCount { reason: Reason; count: number }
 export const schema: [namespace: string, types: object][] = [
@@ -145,7 +145,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"HeldTotal":{"fields":{"reason":{"type":"Reason","id":1},"tenants":{"type":"int64","id":2}}}}],
   ["admit.v1",{"TenantTraffic":{"fields":{"tenant":{"type":"string","id":1},"lastMinute":{"type":"TrafficCounts","id":2},"last_15Minutes":{"type":"TrafficCounts","id":3},"weight":{"type":"int64","id":4}}}}],
   ["admit.v1",{"CatchUp":{"values":{"CATCH_UP_UNSPECIFIED":0,"CATCH_UP_OLDEST":1,"CATCH_UP_LATEST":2}}}],
-  ["admit.v1",{"Reason":{"values":{"REASON_UNSPECIFIED":0,"REASON_NEVER_GRANTABLE":1,"REASON_DUPLICATE":2,"REASON_PAUSED":3,"REASON_BLOCKED":4,"REASON_EXHAUSTED":5,"REASON_QUEUE_FULL":6,"REASON_CARDINALITY":7,"REASON_BATCH_ONLY":8,"REASON_TENANT_CAP":9,"REASON_LANE_CAP":10,"REASON_NODE_CAP":11,"REASON_LOCK_BUSY":12,"REASON_TENANT_RATE":13,"REASON_LANE_YIELD":14,"REASON_PROVIDER_PAUSED":15,"REASON_POOL_CAP":16,"REASON_POOL_RATE":17,"REASON_RECLAIM_WAIT":18,"REASON_CYCLE_CAP":19,"REASON_BATCH_FULL":20,"REASON_KEY_RATE":21,"REASON_FAIR_SHARE":22,"REASON_KEY_CAP":23}}}],
+  ["admit.v1",{"Reason":{"values":{"REASON_UNSPECIFIED":0,"REASON_NEVER_GRANTABLE":1,"REASON_DUPLICATE":2,"REASON_PAUSED":3,"REASON_BLOCKED":4,"REASON_EXHAUSTED":5,"REASON_QUEUE_FULL":6,"REASON_CARDINALITY":7,"REASON_BATCH_ONLY":8,"REASON_TENANT_CAP":9,"REASON_LANE_CAP":10,"REASON_NODE_CAP":11,"REASON_LOCK_BUSY":12,"REASON_TENANT_RATE":13,"REASON_LANE_YIELD":14,"REASON_PROVIDER_PAUSED":15,"REASON_POOL_CAP":16,"REASON_POOL_RATE":17,"REASON_RECLAIM_WAIT":18,"REASON_CYCLE_CAP":19,"REASON_BATCH_FULL":20,"REASON_KEY_RATE":21,"REASON_FAIR_SHARE":22,"REASON_KEY_CAP":23,"REASON_KEY_PAUSED":24}}}],
   ["admit.v1",{"ItemError":{"fields":{"reason":{"type":"string","id":1},"message":{"type":"string","id":2},"field":{"type":"string","id":3}}}}],
   ["admit.v1",{"EntryState":{"values":{"ENTRY_STATE_UNSPECIFIED":0,"ENTRY_STATE_QUEUED":1,"ENTRY_STATE_CLAIMED":2,"ENTRY_STATE_DEAD":3}}}],
   ["admit.v1",{"Attempt":{"fields":{"number":{"type":"int32","id":1},"outcome":{"type":"Outcome","id":2},"endedAt":{"type":"google.protobuf.Timestamp","id":3},"workerId":{"type":"string","id":4},"failureCode":{"type":"string","id":5}}}}],
@@ -154,7 +154,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"PermitState":{"values":{"PERMIT_STATE_UNSPECIFIED":0,"PERMIT_STATE_LIVE":1,"PERMIT_STATE_RELEASED":2,"PERMIT_STATE_LOST":3,"PERMIT_STATE_CANCELLED":4,"PERMIT_STATE_SPENT":5}}}],
   ["admit.v1",{"Limit":{"fields":{"name":{"type":"string","id":1},"scope":{"type":"Scope","id":2},"capacity":{"type":"int64","id":3},"used":{"type":"int64","id":4},"asked":{"type":"int64","id":5},"reserve":{"type":"int64","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"holders":{"type":"int64","id":8},"refundable":{"type":"int64","id":9},"money":{"type":"bool","id":10}},"nested":{"Scope":{"values":{"SCOPE_UNSPECIFIED":0,"SCOPE_POOL":1,"SCOPE_TENANT":2,"SCOPE_LANE":3,"SCOPE_KEY":4}}}}}],
   ["admit.v1",{"TrafficCounts":{"fields":{"granted":{"type":"int64","id":1},"cost":{"type":"int64","id":2},"refused":{"type":"int64","id":3},"refusals":{"rule":"repeated","type":"RefusalCount","id":4},"usage":{"type":"int64","id":5},"maxError":{"type":"int64","id":6},"window":{"type":"google.protobuf.Duration","id":7}}}}],
-  ["admit.v1",{"LimitCause":{"values":{"LIMIT_CAUSE_UNSPECIFIED":0,"LIMIT_CAUSE_SUCCESS":1,"LIMIT_CAUSE_THROTTLED":2,"LIMIT_CAUSE_OVERLOADED":3,"LIMIT_CAUSE_POLICY":4}}}],
+  ["admit.v1",{"LimitCause":{"values":{"LIMIT_CAUSE_UNSPECIFIED":0,"LIMIT_CAUSE_SUCCESS":1,"LIMIT_CAUSE_THROTTLED":2,"LIMIT_CAUSE_OVERLOADED":3,"LIMIT_CAUSE_POLICY":4,"LIMIT_CAUSE_OPERATOR":5}}}],
   ["google.protobuf",{"Any":{"fields":{"type_url":{"type":"string","id":1},"value":{"type":"bytes","id":2}}}}],
   ["admit.v1",{"RefusalCount":{"fields":{"reason":{"type":"Reason","id":1},"count":{"type":"int64","id":2}}}}],
 ];

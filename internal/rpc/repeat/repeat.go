@@ -46,7 +46,7 @@ func Safe(req any) bool {
 		*admitv1.GetTenantRequest, *admitv1.ListTenantsRequest, *admitv1.ListPermitsRequest, *admitv1.GetSheddingRequest,
 		*admitv1.WatchSheddingRequest, *admitv1.TopShedRequest, *admitv1.ExplainRequest, *forwardv1.ReadPointRequest,
 		*forwardv1.TrafficRequest, *admitv1.GetPoolRequest, *admitv1alpha1.GetRulesRequest, *admitv1alpha1.CheckRuleSharesRequest,
-		*admitv1.ListFinishedRequest, *admitv1.GetUsageRequest, *admitv1.ListBudgetsRequest,
+		*admitv1.ListFinishedRequest, *admitv1.GetUsageRequest, *admitv1.ListBudgetsRequest, *admitv1.ListPausedKeysRequest,
 		*grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
 		return true // reads
 	case *admitv1.PublishRequest, *admitv1.CommitOffsetRequest, *admitv1.DeleteConsumerRequest,

@@ -36,6 +36,8 @@ const (
 	LimitCause_LIMIT_CAUSE_OVERLOADED LimitCause = 3
 	// The policy's `min` or `capacity` moved past it.
 	LimitCause_LIMIT_CAUSE_POLICY LimitCause = 4
+	// An operator resumed the key.
+	LimitCause_LIMIT_CAUSE_OPERATOR LimitCause = 5
 )
 
 // Enum value maps for LimitCause.
@@ -46,6 +48,7 @@ var (
 		2: "LIMIT_CAUSE_THROTTLED",
 		3: "LIMIT_CAUSE_OVERLOADED",
 		4: "LIMIT_CAUSE_POLICY",
+		5: "LIMIT_CAUSE_OPERATOR",
 	}
 	LimitCause_value = map[string]int32{
 		"LIMIT_CAUSE_UNSPECIFIED": 0,
@@ -53,6 +56,7 @@ var (
 		"LIMIT_CAUSE_THROTTLED":   2,
 		"LIMIT_CAUSE_OVERLOADED":  3,
 		"LIMIT_CAUSE_POLICY":      4,
+		"LIMIT_CAUSE_OPERATOR":    5,
 	}
 )
 
@@ -84,7 +88,7 @@ func (LimitCause) EnumDescriptor() ([]byte, []int) {
 }
 
 // Adaptive moves a concurrent bucket's limit: up while work succeeds in the full bucket, and down
-// with each release that is THROTTLED or `overloaded`.
+// while more than one release in six is THROTTLED or `overloaded`.
 type Adaptive struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The first and lowest limit, 1 to `capacity`. Defaults to 1.
@@ -144,7 +148,9 @@ type AdaptiveLimit struct {
 	// The limit before that change.
 	Previous int64 `protobuf:"varint,5,opt,name=previous,proto3" json:"previous,omitempty"`
 	// The time since that change.
-	ChangedAgo    *durationpb.Duration `protobuf:"bytes,6,opt,name=changed_ago,json=changedAgo,proto3" json:"changed_ago,omitempty"`
+	ChangedAgo *durationpb.Duration `protobuf:"bytes,6,opt,name=changed_ago,json=changedAgo,proto3" json:"changed_ago,omitempty"`
+	// Set for a KEY bucket whose value is paused or considered dead.
+	Pause         *KeyPause `protobuf:"bytes,7,opt,name=pause,proto3" json:"pause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -221,6 +227,78 @@ func (x *AdaptiveLimit) GetChangedAgo() *durationpb.Duration {
 	return nil
 }
 
+func (x *AdaptiveLimit) GetPause() *KeyPause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
+// KeyPause is why a value of a KEY bucket is paused, and for how long.
+type KeyPause struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The release that paused it: THROTTLED or OVERLOADED.
+	Cause LimitCause `protobuf:"varint,1,opt,name=cause,proto3,enum=admit.v1.LimitCause" json:"cause,omitempty"`
+	// How many calls in a row have failed, if the key is considered dead. It then gets one
+	// probe at a time until a call succeeds. 0 if a THROTTLED release only asked for a pause.
+	Failures int64 `protobuf:"varint,2,opt,name=failures,proto3" json:"failures,omitempty"`
+	// The time until the next call may start. 0 if a dead key's probe is due or in flight.
+	NextCallIn    *durationpb.Duration `protobuf:"bytes,3,opt,name=next_call_in,json=nextCallIn,proto3" json:"next_call_in,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyPause) Reset() {
+	*x = KeyPause{}
+	mi := &file_admit_v1_adaptive_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyPause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyPause) ProtoMessage() {}
+
+func (x *KeyPause) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_adaptive_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyPause.ProtoReflect.Descriptor instead.
+func (*KeyPause) Descriptor() ([]byte, []int) {
+	return file_admit_v1_adaptive_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *KeyPause) GetCause() LimitCause {
+	if x != nil {
+		return x.Cause
+	}
+	return LimitCause_LIMIT_CAUSE_UNSPECIFIED
+}
+
+func (x *KeyPause) GetFailures() int64 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *KeyPause) GetNextCallIn() *durationpb.Duration {
+	if x != nil {
+		return x.NextCallIn
+	}
+	return nil
+}
+
 // LimitChange is one change of an adaptive bucket's limit.
 type LimitChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -238,7 +316,7 @@ type LimitChange struct {
 
 func (x *LimitChange) Reset() {
 	*x = LimitChange{}
-	mi := &file_admit_v1_adaptive_proto_msgTypes[2]
+	mi := &file_admit_v1_adaptive_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -250,7 +328,7 @@ func (x *LimitChange) String() string {
 func (*LimitChange) ProtoMessage() {}
 
 func (x *LimitChange) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_adaptive_proto_msgTypes[2]
+	mi := &file_admit_v1_adaptive_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -263,7 +341,7 @@ func (x *LimitChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitChange.ProtoReflect.Descriptor instead.
 func (*LimitChange) Descriptor() ([]byte, []int) {
-	return file_admit_v1_adaptive_proto_rawDescGZIP(), []int{2}
+	return file_admit_v1_adaptive_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *LimitChange) GetLimit() int64 {
@@ -301,7 +379,7 @@ const file_admit_v1_adaptive_proto_rawDesc = "" +
 	"\x17admit/v1/adaptive.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\")\n" +
 	"\bAdaptive\x12\x15\n" +
 	"\x03min\x18\x01 \x01(\x03H\x00R\x03min\x88\x01\x01B\x06\n" +
-	"\x04_min\"\xcd\x01\n" +
+	"\x04_min\"\xf7\x01\n" +
 	"\rAdaptiveLimit\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x10\n" +
 	"\x03min\x18\x02 \x01(\x03R\x03min\x12\x10\n" +
@@ -309,19 +387,26 @@ const file_admit_v1_adaptive_proto_rawDesc = "" +
 	"\x05cause\x18\x04 \x01(\x0e2\x14.admit.v1.LimitCauseR\x05cause\x12\x1a\n" +
 	"\bprevious\x18\x05 \x01(\x03R\bprevious\x12:\n" +
 	"\vchanged_ago\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\n" +
-	"changedAgo\"\x88\x01\n" +
+	"changedAgo\x12(\n" +
+	"\x05pause\x18\a \x01(\v2\x12.admit.v1.KeyPauseR\x05pause\"\x8f\x01\n" +
+	"\bKeyPause\x12*\n" +
+	"\x05cause\x18\x01 \x01(\x0e2\x14.admit.v1.LimitCauseR\x05cause\x12\x1a\n" +
+	"\bfailures\x18\x02 \x01(\x03R\bfailures\x12;\n" +
+	"\fnext_call_in\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"nextCallIn\"\x88\x01\n" +
 	"\vLimitChange\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x1a\n" +
 	"\bprevious\x18\x02 \x01(\x03R\bprevious\x12*\n" +
 	"\x05cause\x18\x03 \x01(\x0e2\x14.admit.v1.LimitCauseR\x05cause\x12\x1b\n" +
-	"\tkey_value\x18\x04 \x01(\tR\bkeyValue*\x91\x01\n" +
+	"\tkey_value\x18\x04 \x01(\tR\bkeyValue*\xab\x01\n" +
 	"\n" +
 	"LimitCause\x12\x1b\n" +
 	"\x17LIMIT_CAUSE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13LIMIT_CAUSE_SUCCESS\x10\x01\x12\x19\n" +
 	"\x15LIMIT_CAUSE_THROTTLED\x10\x02\x12\x1a\n" +
 	"\x16LIMIT_CAUSE_OVERLOADED\x10\x03\x12\x16\n" +
-	"\x12LIMIT_CAUSE_POLICY\x10\x04B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x12LIMIT_CAUSE_POLICY\x10\x04\x12\x18\n" +
+	"\x14LIMIT_CAUSE_OPERATOR\x10\x05B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_adaptive_proto_rawDescOnce sync.Once
@@ -336,23 +421,27 @@ func file_admit_v1_adaptive_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_adaptive_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_adaptive_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_admit_v1_adaptive_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_admit_v1_adaptive_proto_goTypes = []any{
 	(LimitCause)(0),             // 0: admit.v1.LimitCause
 	(*Adaptive)(nil),            // 1: admit.v1.Adaptive
 	(*AdaptiveLimit)(nil),       // 2: admit.v1.AdaptiveLimit
-	(*LimitChange)(nil),         // 3: admit.v1.LimitChange
-	(*durationpb.Duration)(nil), // 4: google.protobuf.Duration
+	(*KeyPause)(nil),            // 3: admit.v1.KeyPause
+	(*LimitChange)(nil),         // 4: admit.v1.LimitChange
+	(*durationpb.Duration)(nil), // 5: google.protobuf.Duration
 }
 var file_admit_v1_adaptive_proto_depIdxs = []int32{
 	0, // 0: admit.v1.AdaptiveLimit.cause:type_name -> admit.v1.LimitCause
-	4, // 1: admit.v1.AdaptiveLimit.changed_ago:type_name -> google.protobuf.Duration
-	0, // 2: admit.v1.LimitChange.cause:type_name -> admit.v1.LimitCause
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	5, // 1: admit.v1.AdaptiveLimit.changed_ago:type_name -> google.protobuf.Duration
+	3, // 2: admit.v1.AdaptiveLimit.pause:type_name -> admit.v1.KeyPause
+	0, // 3: admit.v1.KeyPause.cause:type_name -> admit.v1.LimitCause
+	5, // 4: admit.v1.KeyPause.next_call_in:type_name -> google.protobuf.Duration
+	0, // 5: admit.v1.LimitChange.cause:type_name -> admit.v1.LimitCause
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_adaptive_proto_init() }
@@ -367,7 +456,7 @@ func file_admit_v1_adaptive_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_adaptive_proto_rawDesc), len(file_admit_v1_adaptive_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -847,7 +847,7 @@ type ReleaseRequest struct {
 	// is delayed by retry_after instead, at least 1 s. Any other name is ignored
 	// for a claim (see bucket_ignored) and INVALID_ARGUMENT for other permits.
 	// From feature level 4 it can be a KEY bucket, which pauses for the permit's key.
-	// If the permit holds adaptive buckets, empty means those; only a retry_after pauses them.
+	// If the permit holds adaptive buckets, empty means those; a retry_after pauses the narrowest.
 	// At feature level 1, a wrong name is always INVALID_ARGUMENT, and so is an
 	// empty one unless the pool has exactly one POOL bucket.
 	// INVALID_ARGUMENT with any other outcome.

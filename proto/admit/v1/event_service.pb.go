@@ -39,6 +39,8 @@ type Event struct {
 	//	admit.lane.resumed      the lane
 	//	admit.policy.changed    the revision
 	//	admit.limit.changed     the adaptive bucket
+	//	admit.key.paused        the adaptive KEY bucket, of which a value is considered dead
+	//	admit.key.resumed       the same, after a success or a Resume
 	//	admit.budget.warning    the budget, of which 80% is spent
 	//	admit.budget.spent      the budget
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
@@ -53,7 +55,7 @@ type Event struct {
 	WorkerId string `protobuf:"bytes,7,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// With the same types: as in Attempt.
 	FailureCode string `protobuf:"bytes,8,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
-	// Set with admit.limit.changed.
+	// Set with admit.limit.changed and admit.key.*, in which a dead key's limit is 0.
 	LimitChange   *LimitChange `protobuf:"bytes,9,opt,name=limit_change,json=limitChange,proto3" json:"limit_change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

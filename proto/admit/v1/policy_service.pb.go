@@ -1703,6 +1703,7 @@ type ResumeRequest struct {
 	//	*ResumeRequest_Lane
 	//	*ResumeRequest_Bucket
 	//	*ResumeRequest_Group
+	//	*ResumeRequest_Key
 	Target        isResumeRequest_Target `protobuf_oneof:"target"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1788,6 +1789,15 @@ func (x *ResumeRequest) GetGroup() *GroupTarget {
 	return nil
 }
 
+func (x *ResumeRequest) GetKey() *KeyTarget {
+	if x != nil {
+		if x, ok := x.Target.(*ResumeRequest_Key); ok {
+			return x.Key
+		}
+	}
+	return nil
+}
+
 type isResumeRequest_Target interface {
 	isResumeRequest_Target()
 }
@@ -1812,6 +1822,11 @@ type ResumeRequest_Group struct {
 	Group *GroupTarget `protobuf:"bytes,5,opt,name=group,proto3,oneof"`
 }
 
+type ResumeRequest_Key struct {
+	// One value of a KEY bucket. This also clears its backoff. Requires feature level 5.
+	Key *KeyTarget `protobuf:"bytes,6,opt,name=key,proto3,oneof"`
+}
+
 func (*ResumeRequest_Tenant) isResumeRequest_Target() {}
 
 func (*ResumeRequest_Lane) isResumeRequest_Target() {}
@@ -1819,6 +1834,8 @@ func (*ResumeRequest_Lane) isResumeRequest_Target() {}
 func (*ResumeRequest_Bucket) isResumeRequest_Target() {}
 
 func (*ResumeRequest_Group) isResumeRequest_Target() {}
+
+func (*ResumeRequest_Key) isResumeRequest_Target() {}
 
 // ResumeResponse confirms that the target is not paused.
 type ResumeResponse struct {
@@ -2030,7 +2047,7 @@ var File_admit_v1_policy_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/v1/policy_service.proto\x12\badmit.v1\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/policy.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcb\x01\n" +
+	"\x1dadmit/v1/policy_service.proto\x12\badmit.v1\x1a\x1badmit/v1/log_position.proto\x1a\x19admit/v1/paused_key.proto\x1a\x15admit/v1/policy.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcb\x01\n" +
 	"\x12ApplyPolicyRequest\x12(\n" +
 	"\x06policy\x18\x01 \x01(\v2\x10.admit.v1.PolicyR\x06policy\x120\n" +
 	"\x11expected_revision\x18\x02 \x01(\x03H\x00R\x10expectedRevision\x88\x01\x01\x12\x17\n" +
@@ -2141,13 +2158,14 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"@\n" +
 	"\rPauseResponse\x12/\n" +
-	"\adecided\x18\x01 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xa6\x01\n" +
+	"\adecided\x18\x01 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xcf\x01\n" +
 	"\rResumeRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x18\n" +
 	"\x06tenant\x18\x02 \x01(\tH\x00R\x06tenant\x12\x14\n" +
 	"\x04lane\x18\x03 \x01(\tH\x00R\x04lane\x12\x18\n" +
 	"\x06bucket\x18\x04 \x01(\tH\x00R\x06bucket\x12-\n" +
-	"\x05group\x18\x05 \x01(\v2\x15.admit.v1.GroupTargetH\x00R\x05groupB\b\n" +
+	"\x05group\x18\x05 \x01(\v2\x15.admit.v1.GroupTargetH\x00R\x05group\x12'\n" +
+	"\x03key\x18\x06 \x01(\v2\x13.admit.v1.KeyTargetH\x00R\x03keyB\b\n" +
 	"\x06target\"A\n" +
 	"\x0eResumeResponse\x12/\n" +
 	"\adecided\x18\x01 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"k\n" +
@@ -2159,7 +2177,7 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x15RevokePermitsResponse\x12\x18\n" +
 	"\arevoked\x18\x01 \x01(\x05R\arevoked\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xaf\x06\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\x84\a\n" +
 	"\rPolicyService\x12J\n" +
 	"\vApplyPolicy\x12\x1c.admit.v1.ApplyPolicyRequest\x1a\x1d.admit.v1.ApplyPolicyResponse\x12D\n" +
 	"\tGetPolicy\x12\x1a.admit.v1.GetPolicyRequest\x1a\x1b.admit.v1.GetPolicyResponse\x12>\n" +
@@ -2171,7 +2189,8 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\vResetBucket\x12\x1c.admit.v1.ResetBucketRequest\x1a\x1d.admit.v1.ResetBucketResponse\x12M\n" +
 	"\fCreditBucket\x12\x1d.admit.v1.CreditBucketRequest\x1a\x1e.admit.v1.CreditBucketResponse\x128\n" +
 	"\x05Pause\x12\x16.admit.v1.PauseRequest\x1a\x17.admit.v1.PauseResponse\x12;\n" +
-	"\x06Resume\x12\x17.admit.v1.ResumeRequest\x1a\x18.admit.v1.ResumeResponse\x12P\n" +
+	"\x06Resume\x12\x17.admit.v1.ResumeRequest\x1a\x18.admit.v1.ResumeResponse\x12S\n" +
+	"\x0eListPausedKeys\x12\x1f.admit.v1.ListPausedKeysRequest\x1a .admit.v1.ListPausedKeysResponse\x12P\n" +
 	"\rRevokePermits\x12\x1e.admit.v1.RevokePermitsRequest\x1a\x1f.admit.v1.RevokePermitsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
@@ -2188,40 +2207,43 @@ func file_admit_v1_policy_service_proto_rawDescGZIP() []byte {
 
 var file_admit_v1_policy_service_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_admit_v1_policy_service_proto_goTypes = []any{
-	(*ApplyPolicyRequest)(nil),    // 0: admit.v1.ApplyPolicyRequest
-	(*ApplyPolicyResponse)(nil),   // 1: admit.v1.ApplyPolicyResponse
-	(*ErasedUsage)(nil),           // 2: admit.v1.ErasedUsage
-	(*Draining)(nil),              // 3: admit.v1.Draining
-	(*PutTenantsRequest)(nil),     // 4: admit.v1.PutTenantsRequest
-	(*TenantPut)(nil),             // 5: admit.v1.TenantPut
-	(*PutTenantsResponse)(nil),    // 6: admit.v1.PutTenantsResponse
-	(*UpdateTenantRequest)(nil),   // 7: admit.v1.UpdateTenantRequest
-	(*UpdateTenantResponse)(nil),  // 8: admit.v1.UpdateTenantResponse
-	(*GetPolicyRequest)(nil),      // 9: admit.v1.GetPolicyRequest
-	(*GetPolicyResponse)(nil),     // 10: admit.v1.GetPolicyResponse
-	(*GetPoolRequest)(nil),        // 11: admit.v1.GetPoolRequest
-	(*GetPoolResponse)(nil),       // 12: admit.v1.GetPoolResponse
-	(*ListRevisionsRequest)(nil),  // 13: admit.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil), // 14: admit.v1.ListRevisionsResponse
-	(*PolicyRevision)(nil),        // 15: admit.v1.PolicyRevision
-	(*ResetBucketRequest)(nil),    // 16: admit.v1.ResetBucketRequest
-	(*ResetBucketResponse)(nil),   // 17: admit.v1.ResetBucketResponse
-	(*CreditBucketRequest)(nil),   // 18: admit.v1.CreditBucketRequest
-	(*CreditBucketResponse)(nil),  // 19: admit.v1.CreditBucketResponse
-	(*PauseRequest)(nil),          // 20: admit.v1.PauseRequest
-	(*GroupTarget)(nil),           // 21: admit.v1.GroupTarget
-	(*PauseResponse)(nil),         // 22: admit.v1.PauseResponse
-	(*ResumeRequest)(nil),         // 23: admit.v1.ResumeRequest
-	(*ResumeResponse)(nil),        // 24: admit.v1.ResumeResponse
-	(*RevokePermitsRequest)(nil),  // 25: admit.v1.RevokePermitsRequest
-	(*RevokePermitsResponse)(nil), // 26: admit.v1.RevokePermitsResponse
-	(*Policy)(nil),                // 27: admit.v1.Policy
-	(*LogPosition)(nil),           // 28: admit.v1.LogPosition
-	(Bucket_Scope)(0),             // 29: admit.v1.Bucket.Scope
-	(*timestamppb.Timestamp)(nil), // 30: google.protobuf.Timestamp
-	(*Tenant)(nil),                // 31: admit.v1.Tenant
-	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
-	(*Pool)(nil),                  // 33: admit.v1.Pool
+	(*ApplyPolicyRequest)(nil),     // 0: admit.v1.ApplyPolicyRequest
+	(*ApplyPolicyResponse)(nil),    // 1: admit.v1.ApplyPolicyResponse
+	(*ErasedUsage)(nil),            // 2: admit.v1.ErasedUsage
+	(*Draining)(nil),               // 3: admit.v1.Draining
+	(*PutTenantsRequest)(nil),      // 4: admit.v1.PutTenantsRequest
+	(*TenantPut)(nil),              // 5: admit.v1.TenantPut
+	(*PutTenantsResponse)(nil),     // 6: admit.v1.PutTenantsResponse
+	(*UpdateTenantRequest)(nil),    // 7: admit.v1.UpdateTenantRequest
+	(*UpdateTenantResponse)(nil),   // 8: admit.v1.UpdateTenantResponse
+	(*GetPolicyRequest)(nil),       // 9: admit.v1.GetPolicyRequest
+	(*GetPolicyResponse)(nil),      // 10: admit.v1.GetPolicyResponse
+	(*GetPoolRequest)(nil),         // 11: admit.v1.GetPoolRequest
+	(*GetPoolResponse)(nil),        // 12: admit.v1.GetPoolResponse
+	(*ListRevisionsRequest)(nil),   // 13: admit.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil),  // 14: admit.v1.ListRevisionsResponse
+	(*PolicyRevision)(nil),         // 15: admit.v1.PolicyRevision
+	(*ResetBucketRequest)(nil),     // 16: admit.v1.ResetBucketRequest
+	(*ResetBucketResponse)(nil),    // 17: admit.v1.ResetBucketResponse
+	(*CreditBucketRequest)(nil),    // 18: admit.v1.CreditBucketRequest
+	(*CreditBucketResponse)(nil),   // 19: admit.v1.CreditBucketResponse
+	(*PauseRequest)(nil),           // 20: admit.v1.PauseRequest
+	(*GroupTarget)(nil),            // 21: admit.v1.GroupTarget
+	(*PauseResponse)(nil),          // 22: admit.v1.PauseResponse
+	(*ResumeRequest)(nil),          // 23: admit.v1.ResumeRequest
+	(*ResumeResponse)(nil),         // 24: admit.v1.ResumeResponse
+	(*RevokePermitsRequest)(nil),   // 25: admit.v1.RevokePermitsRequest
+	(*RevokePermitsResponse)(nil),  // 26: admit.v1.RevokePermitsResponse
+	(*Policy)(nil),                 // 27: admit.v1.Policy
+	(*LogPosition)(nil),            // 28: admit.v1.LogPosition
+	(Bucket_Scope)(0),              // 29: admit.v1.Bucket.Scope
+	(*timestamppb.Timestamp)(nil),  // 30: google.protobuf.Timestamp
+	(*Tenant)(nil),                 // 31: admit.v1.Tenant
+	(*durationpb.Duration)(nil),    // 32: google.protobuf.Duration
+	(*Pool)(nil),                   // 33: admit.v1.Pool
+	(*KeyTarget)(nil),              // 34: admit.v1.KeyTarget
+	(*ListPausedKeysRequest)(nil),  // 35: admit.v1.ListPausedKeysRequest
+	(*ListPausedKeysResponse)(nil), // 36: admit.v1.ListPausedKeysResponse
 }
 var file_admit_v1_policy_service_proto_depIdxs = []int32{
 	27, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
@@ -2248,35 +2270,38 @@ var file_admit_v1_policy_service_proto_depIdxs = []int32{
 	21, // 21: admit.v1.PauseRequest.group:type_name -> admit.v1.GroupTarget
 	28, // 22: admit.v1.PauseResponse.decided:type_name -> admit.v1.LogPosition
 	21, // 23: admit.v1.ResumeRequest.group:type_name -> admit.v1.GroupTarget
-	28, // 24: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
-	28, // 25: admit.v1.RevokePermitsResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 26: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
-	9,  // 27: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
-	11, // 28: admit.v1.PolicyService.GetPool:input_type -> admit.v1.GetPoolRequest
-	13, // 29: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
-	4,  // 30: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
-	7,  // 31: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
-	16, // 32: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
-	18, // 33: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
-	20, // 34: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
-	23, // 35: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
-	25, // 36: admit.v1.PolicyService.RevokePermits:input_type -> admit.v1.RevokePermitsRequest
-	1,  // 37: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
-	10, // 38: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
-	12, // 39: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
-	14, // 40: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
-	6,  // 41: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
-	8,  // 42: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
-	17, // 43: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
-	19, // 44: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
-	22, // 45: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
-	24, // 46: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
-	26, // 47: admit.v1.PolicyService.RevokePermits:output_type -> admit.v1.RevokePermitsResponse
-	37, // [37:48] is the sub-list for method output_type
-	26, // [26:37] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	34, // 24: admit.v1.ResumeRequest.key:type_name -> admit.v1.KeyTarget
+	28, // 25: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
+	28, // 26: admit.v1.RevokePermitsResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 27: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
+	9,  // 28: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
+	11, // 29: admit.v1.PolicyService.GetPool:input_type -> admit.v1.GetPoolRequest
+	13, // 30: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
+	4,  // 31: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
+	7,  // 32: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
+	16, // 33: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
+	18, // 34: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
+	20, // 35: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
+	23, // 36: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
+	35, // 37: admit.v1.PolicyService.ListPausedKeys:input_type -> admit.v1.ListPausedKeysRequest
+	25, // 38: admit.v1.PolicyService.RevokePermits:input_type -> admit.v1.RevokePermitsRequest
+	1,  // 39: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
+	10, // 40: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
+	12, // 41: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
+	14, // 42: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
+	6,  // 43: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
+	8,  // 44: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
+	17, // 45: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
+	19, // 46: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
+	22, // 47: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
+	24, // 48: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
+	36, // 49: admit.v1.PolicyService.ListPausedKeys:output_type -> admit.v1.ListPausedKeysResponse
+	26, // 50: admit.v1.PolicyService.RevokePermits:output_type -> admit.v1.RevokePermitsResponse
+	39, // [39:51] is the sub-list for method output_type
+	27, // [27:39] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_service_proto_init() }
@@ -2285,6 +2310,7 @@ func file_admit_v1_policy_service_proto_init() {
 		return
 	}
 	file_admit_v1_log_position_proto_init()
+	file_admit_v1_paused_key_proto_init()
 	file_admit_v1_policy_proto_init()
 	file_admit_v1_policy_service_proto_msgTypes[0].OneofWrappers = []any{}
 	file_admit_v1_policy_service_proto_msgTypes[20].OneofWrappers = []any{
@@ -2298,6 +2324,7 @@ func file_admit_v1_policy_service_proto_init() {
 		(*ResumeRequest_Lane)(nil),
 		(*ResumeRequest_Bucket)(nil),
 		(*ResumeRequest_Group)(nil),
+		(*ResumeRequest_Key)(nil),
 	}
 	file_admit_v1_policy_service_proto_msgTypes[25].OneofWrappers = []any{
 		(*RevokePermitsRequest_Fence)(nil),

@@ -19,17 +19,18 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	PolicyService_ApplyPolicy_FullMethodName   = "/admit.v1.PolicyService/ApplyPolicy"
-	PolicyService_GetPolicy_FullMethodName     = "/admit.v1.PolicyService/GetPolicy"
-	PolicyService_GetPool_FullMethodName       = "/admit.v1.PolicyService/GetPool"
-	PolicyService_ListRevisions_FullMethodName = "/admit.v1.PolicyService/ListRevisions"
-	PolicyService_PutTenants_FullMethodName    = "/admit.v1.PolicyService/PutTenants"
-	PolicyService_UpdateTenant_FullMethodName  = "/admit.v1.PolicyService/UpdateTenant"
-	PolicyService_ResetBucket_FullMethodName   = "/admit.v1.PolicyService/ResetBucket"
-	PolicyService_CreditBucket_FullMethodName  = "/admit.v1.PolicyService/CreditBucket"
-	PolicyService_Pause_FullMethodName         = "/admit.v1.PolicyService/Pause"
-	PolicyService_Resume_FullMethodName        = "/admit.v1.PolicyService/Resume"
-	PolicyService_RevokePermits_FullMethodName = "/admit.v1.PolicyService/RevokePermits"
+	PolicyService_ApplyPolicy_FullMethodName    = "/admit.v1.PolicyService/ApplyPolicy"
+	PolicyService_GetPolicy_FullMethodName      = "/admit.v1.PolicyService/GetPolicy"
+	PolicyService_GetPool_FullMethodName        = "/admit.v1.PolicyService/GetPool"
+	PolicyService_ListRevisions_FullMethodName  = "/admit.v1.PolicyService/ListRevisions"
+	PolicyService_PutTenants_FullMethodName     = "/admit.v1.PolicyService/PutTenants"
+	PolicyService_UpdateTenant_FullMethodName   = "/admit.v1.PolicyService/UpdateTenant"
+	PolicyService_ResetBucket_FullMethodName    = "/admit.v1.PolicyService/ResetBucket"
+	PolicyService_CreditBucket_FullMethodName   = "/admit.v1.PolicyService/CreditBucket"
+	PolicyService_Pause_FullMethodName          = "/admit.v1.PolicyService/Pause"
+	PolicyService_Resume_FullMethodName         = "/admit.v1.PolicyService/Resume"
+	PolicyService_ListPausedKeys_FullMethodName = "/admit.v1.PolicyService/ListPausedKeys"
+	PolicyService_RevokePermits_FullMethodName  = "/admit.v1.PolicyService/RevokePermits"
 )
 
 // PolicyServiceClient is the client API for PolicyService service.
@@ -121,10 +122,15 @@ type PolicyServiceClient interface {
 	// or for a new tenant limits.tenants or limits.new_tenants_per_second).
 	Pause(ctx context.Context, in *PauseRequest, opts ...grpc.CallOption) (*PauseResponse, error)
 	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
-	// provider's 429; resuming a tenant also resumes its buckets. Idempotent.
+	// provider's 429; resuming a tenant also resumes its TENANT buckets. Idempotent.
 	//
-	// Errors: as for Pause.
+	// Errors: as for Pause, and FAILED_PRECONDITION (UPGRADE_REQUIRED) for a key.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
+	// ListPausedKeys lists the paused values of a pool's KEY buckets, ordered by
+	// bucket, tenant and value.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListPausedKeys(ctx context.Context, in *ListPausedKeysRequest, opts ...grpc.CallOption) (*ListPausedKeysResponse, error)
 	// RevokePermits makes one permit or a worker's permits expire now. Their slots and locks
 	// are free at once, and a claim spends its attempt. A holder learns of it at its next
 	// Renew or Release, and may work until then. Token shares are not revoked. Requires
@@ -243,6 +249,16 @@ func (c *policyServiceClient) Resume(ctx context.Context, in *ResumeRequest, opt
 	return out, nil
 }
 
+func (c *policyServiceClient) ListPausedKeys(ctx context.Context, in *ListPausedKeysRequest, opts ...grpc.CallOption) (*ListPausedKeysResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListPausedKeysResponse)
+	err := c.cc.Invoke(ctx, PolicyService_ListPausedKeys_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *policyServiceClient) RevokePermits(ctx context.Context, in *RevokePermitsRequest, opts ...grpc.CallOption) (*RevokePermitsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevokePermitsResponse)
@@ -342,10 +358,15 @@ type PolicyServiceServer interface {
 	// or for a new tenant limits.tenants or limits.new_tenants_per_second).
 	Pause(context.Context, *PauseRequest) (*PauseResponse, error)
 	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
-	// provider's 429; resuming a tenant also resumes its buckets. Idempotent.
+	// provider's 429; resuming a tenant also resumes its TENANT buckets. Idempotent.
 	//
-	// Errors: as for Pause.
+	// Errors: as for Pause, and FAILED_PRECONDITION (UPGRADE_REQUIRED) for a key.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)
+	// ListPausedKeys lists the paused values of a pool's KEY buckets, ordered by
+	// bucket, tenant and value.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListPausedKeys(context.Context, *ListPausedKeysRequest) (*ListPausedKeysResponse, error)
 	// RevokePermits makes one permit or a worker's permits expire now. Their slots and locks
 	// are free at once, and a claim spends its attempt. A holder learns of it at its next
 	// Renew or Release, and may work until then. Token shares are not revoked. Requires
@@ -393,6 +414,9 @@ func (UnimplementedPolicyServiceServer) Pause(context.Context, *PauseRequest) (*
 }
 func (UnimplementedPolicyServiceServer) Resume(context.Context, *ResumeRequest) (*ResumeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Resume not implemented")
+}
+func (UnimplementedPolicyServiceServer) ListPausedKeys(context.Context, *ListPausedKeysRequest) (*ListPausedKeysResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListPausedKeys not implemented")
 }
 func (UnimplementedPolicyServiceServer) RevokePermits(context.Context, *RevokePermitsRequest) (*RevokePermitsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevokePermits not implemented")
@@ -598,6 +622,24 @@ func _PolicyService_Resume_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PolicyService_ListPausedKeys_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListPausedKeysRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PolicyServiceServer).ListPausedKeys(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PolicyService_ListPausedKeys_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PolicyServiceServer).ListPausedKeys(ctx, req.(*ListPausedKeysRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PolicyService_RevokePermits_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RevokePermitsRequest)
 	if err := dec(in); err != nil {
@@ -662,6 +704,10 @@ var PolicyService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Resume",
 			Handler:    _PolicyService_Resume_Handler,
+		},
+		{
+			MethodName: "ListPausedKeys",
+			Handler:    _PolicyService_ListPausedKeys_Handler,
 		},
 		{
 			MethodName: "RevokePermits",

@@ -83,6 +83,9 @@ const (
 	Reason_REASON_FAIR_SHARE Reason = 22
 	// Live permits hold a concurrent KEY bucket for this value of its key.
 	Reason_REASON_KEY_CAP Reason = 23
+	// Queued work waits for a paused value of a concurrent KEY bucket; see ListPausedKeys.
+	// A request for that value is shed as PROVIDER_PAUSED.
+	Reason_REASON_KEY_PAUSED Reason = 24
 )
 
 // Enum value maps for Reason.
@@ -112,6 +115,7 @@ var (
 		21: "REASON_KEY_RATE",
 		22: "REASON_FAIR_SHARE",
 		23: "REASON_KEY_CAP",
+		24: "REASON_KEY_PAUSED",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -138,6 +142,7 @@ var (
 		"REASON_KEY_RATE":        21,
 		"REASON_FAIR_SHARE":      22,
 		"REASON_KEY_CAP":         23,
+		"REASON_KEY_PAUSED":      24,
 	}
 )
 
@@ -832,7 +837,7 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x06window\x18\a \x01(\v2\x19.google.protobuf.DurationR\x06window\"N\n" +
 	"\fRefusalCount\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x03R\x05count*\xa8\x04\n" +
+	"\x05count\x18\x02 \x01(\x03R\x05count*\xbf\x04\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16REASON_NEVER_GRANTABLE\x10\x01\x12\x14\n" +
@@ -858,7 +863,8 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x11REASON_BATCH_FULL\x10\x14\x12\x13\n" +
 	"\x0fREASON_KEY_RATE\x10\x15\x12\x15\n" +
 	"\x11REASON_FAIR_SHARE\x10\x16\x12\x12\n" +
-	"\x0eREASON_KEY_CAP\x10\x17B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x0eREASON_KEY_CAP\x10\x17\x12\x15\n" +
+	"\x11REASON_KEY_PAUSED\x10\x18B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_shedding_proto_rawDescOnce sync.Once

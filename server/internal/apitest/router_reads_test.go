@@ -80,6 +80,9 @@ func TestAllReadsAskTheLeader(t *testing.T) {
 		"GetPool": func(ctx context.Context, stale bool) (proto.Message, error) {
 			return p.Policy.GetPool(ctx, &admitv1.GetPoolRequest{Pool: "email", Stale: stale})
 		},
+		"ListPausedKeys": func(ctx context.Context, stale bool) (proto.Message, error) {
+			return p.Policy.ListPausedKeys(ctx, &admitv1.ListPausedKeysRequest{Pool: "email", Stale: stale})
+		},
 		"ListRevisions": func(ctx context.Context, stale bool) (proto.Message, error) {
 			return p.Policy.ListRevisions(ctx, &admitv1.ListRevisionsRequest{Stale: stale})
 		},

@@ -71,6 +71,7 @@ var rules = map[string]Rule{
 	admitv1.StatusService_GetTenant_FullMethodName:         read,
 	admitv1.StatusService_ListPermits_FullMethodName:       read,
 	admitv1.DueWorkService_ListPausedGroups_FullMethodName: read,
+	admitv1.PolicyService_ListPausedKeys_FullMethodName:    read,
 	admitv1.StatusService_GetShedding_FullMethodName:       read,
 	admitv1.StatusService_WatchShedding_FullMethodName:     read,
 	admitv1.StatusService_TopShed_FullMethodName:           read,

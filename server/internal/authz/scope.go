@@ -128,6 +128,8 @@ func (c *check) request(req any) {
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.ListPausedGroupsRequest:
 		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.ListPausedKeysRequest:
+		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.GetSheddingRequest:
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.WatchSheddingRequest:

@@ -81,7 +81,7 @@ func (f EventFilter) Matches(e *admission.Event) bool {
 var builtInTypes = []string{
 	admission.EventEntryDead, admission.EventPermitExpired, admission.EventProviderPaused, admission.EventProviderResumed,
 	admission.EventLaneYielding, admission.EventLaneResumed, admission.EventPolicyChanged, admission.EventLimitChanged,
-	admission.EventBudgetWarning, admission.EventBudgetSpent,
+	admission.EventBudgetWarning, admission.EventBudgetSpent, admission.EventKeyPaused, admission.EventKeyResumed,
 }
 
 func matchesBuiltIn(pattern string) bool {

@@ -15,16 +15,17 @@ import (
 // used with another filter or made up by mistake; it is no secret.
 
 const (
-	entryKind    = 'e'
-	deadKind     = 'd'
-	RedriveKind  = 'r'
-	PurgeKind    = 'p'
-	tenantKind   = 't'
-	permitKind   = 'l'
-	groupKind    = 'g'
-	usageKind    = 'u'
-	finishedKind = 'f'
-	sumBytes     = 8
+	entryKind     = 'e'
+	deadKind      = 'd'
+	RedriveKind   = 'r'
+	PurgeKind     = 'p'
+	tenantKind    = 't'
+	permitKind    = 'l'
+	groupKind     = 'g'
+	usageKind     = 'u'
+	finishedKind  = 'f'
+	pausedKeyKind = 'k'
+	sumBytes      = 8
 
 	invalidPage = "is invalid; pass the previous next_page_token and keep the same filters"
 )

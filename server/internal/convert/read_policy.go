@@ -93,6 +93,8 @@ func ReadResume(in *admitv1.ResumeRequest) (admission.Pause, error) {
 		kind = admission.TargetBucket
 	case *admitv1.ResumeRequest_Group:
 		kind = admission.TargetGroup
+	case *admitv1.ResumeRequest_Key:
+		return readResumeKey(in.GetPool(), in.GetKey())
 	}
 	op, err := readTarget(in, kind)
 	op.Resume = true

@@ -14,7 +14,7 @@ func writeAdaptive(a admission.AdaptiveLimit) *admitv1.AdaptiveLimit {
 		return nil
 	}
 	out := &admitv1.AdaptiveLimit{Limit: a.Limit, Min: a.Min, Max: a.Max, Cause: admitv1.LimitCause(a.Cause), Previous: a.Previous}
-	if a.Cause != 0 {
+	if out.Pause = writeKeyPause(a.Pause); a.Cause != 0 {
 		out.ChangedAgo = durationpb.New(a.ChangedAgo)
 	}
 	return out

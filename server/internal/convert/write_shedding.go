@@ -34,6 +34,7 @@ var Reasons = map[admission.Reason]admitv1.Reason{
 	admission.KeyRate:        admitv1.Reason_REASON_KEY_RATE,
 	admission.FairShare:      admitv1.Reason_REASON_FAIR_SHARE,
 	admission.KeyCap:         admitv1.Reason_REASON_KEY_CAP,
+	admission.KeyPaused:      admitv1.Reason_REASON_KEY_PAUSED,
 }
 
 // written is a shedding, and what was written of it.

@@ -10,7 +10,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-const numReasons = int(admitv1.Reason_REASON_KEY_CAP) + 1
+const numReasons = int(admitv1.Reason_REASON_KEY_PAUSED) + 1
 
 // event is what one decision adds. It is a refusal if it has a reason.
 type event struct {

@@ -41,7 +41,27 @@ func AdaptiveText(a *admitv1.AdaptiveLimit) string {
 	if a.GetChangedAgo() != nil {
 		text += fmt.Sprintf(", was %d until %s %s ago", a.GetPrevious(), APIName(a.GetCause(), "LIMIT_CAUSE_"), Rough(a.GetChangedAgo()))
 	}
+	if p := a.GetPause(); p != nil {
+		text += fmt.Sprintf("; paused (%s), next call %s", KeyPauseReason(p), NextCall(p))
+	}
 	return text
+}
+
+// KeyPauseReason returns why a key is paused.
+func KeyPauseReason(p *admitv1.KeyPause) string {
+	cause := APIName(p.GetCause(), "LIMIT_CAUSE_")
+	if p.GetFailures() == 0 {
+		return cause
+	}
+	return fmt.Sprintf("dead: %d failures, last %s", p.GetFailures(), cause)
+}
+
+// NextCall returns when a paused key gets its next call.
+func NextCall(p *admitv1.KeyPause) string {
+	if p.GetNextCallIn().AsDuration() == 0 {
+		return "one at a time"
+	}
+	return "in " + Rough(p.GetNextCallIn())
 }
 
 func PausedText(paused bool, rest string) string {

@@ -59,6 +59,9 @@ Has no effect if it is not paused.`, kind, lifted),
 			return a.Print(resp, func(io.Writer) {})
 		}),
 	}
+	if kind == "bucket" {
+		a.addKeyFlags(resume)
+	}
 	cmd.AddCommand(pause, resume)
 	return cli.Group(cmd)
 }

@@ -6,11 +6,18 @@ import { count, number, span } from "./words.js";
 
 const causes = {
   LIMIT_CAUSE_SUCCESS: "work succeeded", LIMIT_CAUSE_THROTTLED: "work was throttled",
-  LIMIT_CAUSE_OVERLOADED: "the backend was overloaded", LIMIT_CAUSE_POLICY: "the policy changed",
+  LIMIT_CAUSE_OVERLOADED: "the backend was overloaded", LIMIT_CAUSE_POLICY: "the policy changed", LIMIT_CAUSE_OPERATOR: "an operator resumed it",
 };
 
+// A dead key's limit is 0 in its events.
+function move(c) {
+  if (!number(c.limit)) return "paused";
+  if (!number(c.previous)) return "resumed";
+  return `${number(c.limit) > number(c.previous) ? "raised" : "lowered"} from ${count(c.previous)} to ${count(c.limit)}`;
+}
+
 // change describes an AdaptiveLimit's last change, or a LimitChange.
-export const change = (c) => `${number(c.limit) > number(c.previous) ? "raised" : "lowered"} from ${count(c.previous)} to ${count(c.limit)}` +
+export const change = (c) => move(c) +
   `${c.changed_ago === undefined ? "" : `, ${span(c.changed_ago)} ago,`} because ${causes[c.cause]}`;
 
 export const adaptiveRule = (a) => h("small", { class: "rule", "data-field": "adaptive" },

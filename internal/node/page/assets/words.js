@@ -73,7 +73,7 @@ const why = {
   LOCK_BUSY: "The lock is held.",
   TENANT_RATE: "The tenant’s bucket has too few tokens.",
   LANE_YIELD: "The lane is yielding to higher lanes.",
-  PROVIDER_PAUSED: "The provider returned 429, or an operator paused the bucket.",
+  PROVIDER_PAUSED: "The provider returned 429, calls for this key keep failing, or an operator paused the bucket.",
   POOL_CAP: "A concurrency limit of the pool is reached, or the rest is reserved for other work.",
   POOL_RATE: "The pool’s bucket has too few tokens.",
   RECLAIM_WAIT: "Free slots are reserved for tenants below their entitlement.",
@@ -81,6 +81,7 @@ const why = {
   BATCH_FULL: "The requested batch size was reached.",
   KEY_RATE: "The bucket for this key has too few tokens.",
   KEY_CAP: "This key has reached its concurrency limit.",
+  KEY_PAUSED: "A key is paused, because its calls were throttled or failed.",
   FAIR_SHARE: "What is left is reserved for tenants that used less.",
 };
 export const because = (name) => why[reason(name)] ?? "";
@@ -90,6 +91,7 @@ export function freedBy(held) {
   if (held.retry_after !== undefined) return span(held.retry_after);
   switch (reason(held.reason)) {
     case "PAUSED": case "PROVIDER_PAUSED": return "when resumed";
+    case "KEY_PAUSED": return "after the pause";
     case "LANE_YIELD": return "after higher lanes";
     case "BLOCKED": case "EXHAUSTED": case "BATCH_ONLY": return "on a policy change";
     case "TENANT_RATE": case "POOL_RATE": case "KEY_RATE": case "FAIR_SHARE": return "in fair order";

@@ -16,7 +16,7 @@ _sym_db = _symbol_database.Default()
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/adaptive.proto\x12\x08\x61\x64mit.v1\x1a\x1egoogle/protobuf/duration.proto\"$\n\x08\x41\x64\x61ptive\x12\x10\n\x03min\x18\x01 \x01(\x03H\x00\x88\x01\x01\x42\x06\n\x04_min\"\x9f\x01\n\rAdaptiveLimit\x12\r\n\x05limit\x18\x01 \x01(\x03\x12\x0b\n\x03min\x18\x02 \x01(\x03\x12\x0b\n\x03max\x18\x03 \x01(\x03\x12#\n\x05\x63\x61use\x18\x04 \x01(\x0e\x32\x14.admit.v1.LimitCause\x12\x10\n\x08previous\x18\x05 \x01(\x03\x12.\n\x0b\x63hanged_ago\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\"f\n\x0bLimitChange\x12\r\n\x05limit\x18\x01 \x01(\x03\x12\x10\n\x08previous\x18\x02 \x01(\x03\x12#\n\x05\x63\x61use\x18\x03 \x01(\x0e\x32\x14.admit.v1.LimitCause\x12\x11\n\tkey_value\x18\x04 \x01(\t*\x91\x01\n\nLimitCause\x12\x1b\n\x17LIMIT_CAUSE_UNSPECIFIED\x10\x00\x12\x17\n\x13LIMIT_CAUSE_SUCCESS\x10\x01\x12\x19\n\x15LIMIT_CAUSE_THROTTLED\x10\x02\x12\x1a\n\x16LIMIT_CAUSE_OVERLOADED\x10\x03\x12\x16\n\x12LIMIT_CAUSE_POLICY\x10\x04\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/adaptive.proto\x12\x08\x61\x64mit.v1\x1a\x1egoogle/protobuf/duration.proto\"$\n\x08\x41\x64\x61ptive\x12\x10\n\x03min\x18\x01 \x01(\x03H\x00\x88\x01\x01\x42\x06\n\x04_min\"\xc2\x01\n\rAdaptiveLimit\x12\r\n\x05limit\x18\x01 \x01(\x03\x12\x0b\n\x03min\x18\x02 \x01(\x03\x12\x0b\n\x03max\x18\x03 \x01(\x03\x12#\n\x05\x63\x61use\x18\x04 \x01(\x0e\x32\x14.admit.v1.LimitCause\x12\x10\n\x08previous\x18\x05 \x01(\x03\x12.\n\x0b\x63hanged_ago\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12!\n\x05pause\x18\x07 \x01(\x0b\x32\x12.admit.v1.KeyPause\"r\n\x08KeyPause\x12#\n\x05\x63\x61use\x18\x01 \x01(\x0e\x32\x14.admit.v1.LimitCause\x12\x10\n\x08\x66\x61ilures\x18\x02 \x01(\x03\x12/\n\x0cnext_call_in\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"f\n\x0bLimitChange\x12\r\n\x05limit\x18\x01 \x01(\x03\x12\x10\n\x08previous\x18\x02 \x01(\x03\x12#\n\x05\x63\x61use\x18\x03 \x01(\x0e\x32\x14.admit.v1.LimitCause\x12\x11\n\tkey_value\x18\x04 \x01(\t*\xab\x01\n\nLimitCause\x12\x1b\n\x17LIMIT_CAUSE_UNSPECIFIED\x10\x00\x12\x17\n\x13LIMIT_CAUSE_SUCCESS\x10\x01\x12\x19\n\x15LIMIT_CAUSE_THROTTLED\x10\x02\x12\x1a\n\x16LIMIT_CAUSE_OVERLOADED\x10\x03\x12\x16\n\x12LIMIT_CAUSE_POLICY\x10\x04\x12\x18\n\x14LIMIT_CAUSE_OPERATOR\x10\x05\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -24,12 +24,14 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.adaptive_pb2', _gl
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_LIMITCAUSE']._serialized_start=374
-  _globals['_LIMITCAUSE']._serialized_end=519
+  _globals['_LIMITCAUSE']._serialized_start=525
+  _globals['_LIMITCAUSE']._serialized_end=696
   _globals['_ADAPTIVE']._serialized_start=69
   _globals['_ADAPTIVE']._serialized_end=105
   _globals['_ADAPTIVELIMIT']._serialized_start=108
-  _globals['_ADAPTIVELIMIT']._serialized_end=267
-  _globals['_LIMITCHANGE']._serialized_start=269
-  _globals['_LIMITCHANGE']._serialized_end=371
+  _globals['_ADAPTIVELIMIT']._serialized_end=302
+  _globals['_KEYPAUSE']._serialized_start=304
+  _globals['_KEYPAUSE']._serialized_end=418
+  _globals['_LIMITCHANGE']._serialized_start=420
+  _globals['_LIMITCHANGE']._serialized_end=522
 # @@protoc_insertion_point(module_scope)

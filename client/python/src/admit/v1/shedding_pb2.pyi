@@ -36,6 +36,7 @@ class Reason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     REASON_KEY_RATE: _ClassVar[Reason]
     REASON_FAIR_SHARE: _ClassVar[Reason]
     REASON_KEY_CAP: _ClassVar[Reason]
+    REASON_KEY_PAUSED: _ClassVar[Reason]
 REASON_UNSPECIFIED: Reason
 REASON_NEVER_GRANTABLE: Reason
 REASON_DUPLICATE: Reason
@@ -60,6 +61,7 @@ REASON_BATCH_FULL: Reason
 REASON_KEY_RATE: Reason
 REASON_FAIR_SHARE: Reason
 REASON_KEY_CAP: Reason
+REASON_KEY_PAUSED: Reason
 
 class Shedding(_message.Message):
     __slots__ = ("cluster_time", "log_index", "policy_revision", "lanes", "held", "totals", "more", "age", "truncated", "traffic")
