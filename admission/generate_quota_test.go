@@ -208,7 +208,9 @@ func (g quotaDice) release(p *PoolPolicy, token Token) *Release {
 		r.Observed = NewAmounts(map[string]int64{pick(g, quotaBuckets...): g.tokens(0, 1, 30)})
 	}
 	r.ActualCosts = g.costs(p, 0, 0, 1, 3, 30)
-	r.Overloaded = g.adaptive && g.oneIn(8)
+	if r.Overloaded = g.adaptive && g.oneIn(8); g.adaptive && g.oneIn(2) { // by chance, work seldom waits for a paused key
+		r.Outcome, r.RetryAfter = OutcomeThrottled, pick(g, Absent, 20*time.Second, time.Minute)
+	}
 	return r
 }
 

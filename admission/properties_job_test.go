@@ -17,7 +17,7 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets), history.EntryKeys|history.Keys)
 		s, replica := admission.New(), admission.New()
-		apply := func(e admission.Entry) {
+		apply := func(e admission.Entry) []admission.Result {
 			results := s.Apply(e)
 			g.Observe(s, e, results)
 			admission.Check(t, s)
@@ -30,6 +30,7 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 					checkClaims(t, s, e.Ops[i].(*admission.NextDue).Pool, polled.Claims)
 				}
 			}
+			return results
 		}
 		first := g.First(g.Policy(t))
 		t.Log(history.Describe(first))
@@ -40,6 +41,12 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 			"backlog": func(t *rapid.T) {
 				at, wall := s.Now()
 				apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "backlog"), g.Op(t, s, "poll")}})
+			},
+			"spell": func(t *rapid.T) {
+				if !g.Uses(history.Adaptive) || rapid.IntRange(0, 2).Draw(t, "plays") < 2 {
+					t.Skip()
+				}
+				g.Spell(t, s, apply)
 			},
 			"look": func(t *rapid.T) {
 				replica = restore(t, s)

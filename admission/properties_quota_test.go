@@ -203,6 +203,7 @@ func (r *quotaRun) apply(e Entry) []Result {
 		}
 		delete(r.waiting, end.Waiter)
 	}
+	r.tally.Held(r.Shedding(r.t, r.w, SheddingQuery{Pool: "p", HeldRows: 10}).Held)
 	check(r, r.State)
 	r.checkTwin(e, results)
 	if r.recorder.State != nil {

@@ -38,6 +38,7 @@ const (
 	Holds                                 // max_hold, Revoke, failure codes and catch_up, likewise
 	EntryKeys                             // locks, keys and order of due entries, likewise
 	Concurrent                            // concurrent buckets, in a history that begins at level 4
+	Adaptive                              // concurrent buckets that learn their limit, and releases that report overload, likewise
 
 	Events          // event streams, Publish and consumers
 	ScheduleOptions // request IDs, dedupe and rerun in a Schedule
@@ -55,7 +56,7 @@ const (
 	All Features = 1<<iota - 1
 	// Quotas are used only by histories that begin at level 2 or later. Each history draws a subset, so that
 	// one feature's refusals do not hide the others.
-	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention | Sliding | Holds | EntryKeys | Concurrent
+	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention | Sliding | Holds | EntryKeys | Concurrent | Adaptive
 )
 
 // The names in a history. They are few, so that operations collide.
@@ -111,6 +112,9 @@ func New(t *rapid.T, allowed Features) *Generator {
 				g.features |= f & allowed
 			}
 		}
+	}
+	if g.level < admission.Level4 {
+		g.features &^= Adaptive
 	}
 	if g.level < admission.Level3 {
 		g.features &^= Holds | EntryKeys

@@ -235,6 +235,9 @@ func (g *Generator) updateTenant() *admission.UpdateTenant {
 }
 
 func (g *Generator) pause() admission.Pause {
+	if g.s.FeatureLevel() >= admission.Level5 && g.sometimes(Keys, 3, "resumes a key") {
+		return g.resumeKey()
+	}
 	op := admission.Pause{Pool: g.pool(), Resume: !g.oneIn(3, "pause")}
 	switch op.Kind = pick(g, "kind", admission.TargetTenant, admission.TargetLane, admission.TargetBucket, admission.TargetGroup, admission.TargetGroup); op.Kind {
 	case admission.TargetTenant:

@@ -147,6 +147,7 @@ func (g *Generator) release() *admission.Release {
 	if op.Outcome != admission.OutcomeDone && g.sometimes(Holds, 2, "has a failure code") {
 		op.FailureCode = pick(g, "failure_code", "Timeout", "Refused")
 	}
+	op.Overloaded = g.sometimes(Adaptive, 3, "overloaded")
 	op.Unbilled = g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Windows|Allowances, 3, "unbilled")
 	if g.sometimes(Meters, 2, "actual_costs") {
 		op.ActualCosts = g.amounts(meters, 0, 2, 1, 5, 50)

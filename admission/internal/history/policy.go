@@ -190,6 +190,9 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 	}
 	if !b.Blocked && g.level >= admission.Level4 && g.sometimes(Concurrent, 2, "concurrent") {
 		b.Refill, b.Period, b.Calendar, b.Concurrent = 0, 0, admission.Calendar{}, true
+		if g.Uses(Adaptive) {
+			b.AdaptiveMin = min(pick[int64](g, "adaptive min", 1, 1, 2, 0), b.Capacity)
+		}
 	}
 	if b.Refill > 0 && g.level >= admission.Level3 && g.sometimes(Sliding, 2, "sliding") {
 		b.Refill, b.Sliding = 0, true
@@ -259,7 +262,7 @@ func (g *Generator) lanePolicy(p *admission.PoolPolicy, name string) admission.L
 		l.LeaveSlots = pick(g, "leave_slots", 1, min(2, p.MaxActive-1), p.MaxActive-1)
 	}
 	for _, b := range p.Buckets {
-		if b.Scope == admission.ScopePool && !b.Blocked && g.oneIn(4, "leaves tokens") {
+		if b.Scope == admission.ScopePool && !b.Blocked && b.AdaptiveMin == 0 && g.oneIn(4, "leaves tokens") {
 			l.LeaveTokens = with(l.LeaveTokens, b.Name, g.number("leave_tokens", 0, b.Capacity-1))
 		}
 	}

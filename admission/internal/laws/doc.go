@@ -13,6 +13,7 @@
 //	run_test.go        plays a world's streams against the leader
 //	workload_test.go   backlogs whose workers have finite capacity; workload_run_test.go plays them
 //	resource_test.go   the kinds of scarce resource in a workload, and what each may lose
+//	backend_test.go    plays calls to a backend behind an adaptive limit
 //	script_test.go     plays one grant and its release
 //	tolerance_test.go  derives the fair shares and every tolerance
 //	budget_test.go     spends a budget, and tries to get it back by editing the policy

@@ -26,11 +26,18 @@ func TestAgree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := history.New(t, modelled)
 		a := &agreement{t: t, core: admission.NewAt(admission.LatestLevel()), n: &naive{}, seen: seen, windows: g.Uses(history.Windows)}
-		step := func(e admission.Entry, ahead time.Duration) { g.Observe(a.core, e, a.step(e, ahead)) }
+		step := func(e admission.Entry, ahead time.Duration) []admission.Result {
+			results := a.step(e, ahead)
+			g.Observe(a.core, e, results)
+			return results
+		}
 		step(g.First(firstPolicy(t, g)), 0)
 		t.Repeat(map[string]func(*rapid.T){"entry": func(t *rapid.T) {
 			if rapid.IntRange(0, 19).Draw(t, "restore") == 19 {
 				a.restore()
+			}
+			if g.Uses(history.Adaptive) && rapid.IntRange(0, 9).Draw(t, "spell") == 9 {
+				g.Spell(t, a.core, func(e admission.Entry) []admission.Result { return step(e, time.Hour) })
 			}
 			most := rapid.SampledFrom([]int{1, 2, 1, 3, 8}).Draw(t, "most ops") // only a single operation is foretold
 			unit := rapid.SampledFrom([]time.Duration{0, time.Millisecond, 100 * time.Millisecond, 1, time.Second, 10 * time.Second})
@@ -47,6 +54,8 @@ func firstPolicy(t *rapid.T, g *history.Generator) admission.Policy {
 		b := admission.BucketPolicy{Name: "seven", Scope: admission.ScopeKey, Key: "user", Capacity: 1, PerPermit: true, Concurrent: true}
 		if rapid.IntRange(0, 2).Draw(t, "by rate") == 2 {
 			b.Concurrent, b.Refill, b.Period = false, 1, time.Minute
+		} else if g.Uses(history.Adaptive) {
+			b.AdaptiveMin, b.Capacity = 1, 2
 		}
 		policy.Pools[0].Buckets = append(policy.Pools[0].Buckets, b)
 	}

@@ -140,4 +140,10 @@ func (a *agreement) pool(at admission.Instant, w admission.Wall, p *naivePool) {
 		a.same("next due in "+name, millis(due.Sub(w)), a.core.NextDueIn(name, w))
 	}
 	a.lists(w, p)
+	keys, _, _ := a.core.ListPausedKeys(at, admission.PausedKeyFilter{Pool: name}, admission.KeyPlace{}, 100)
+	paused := map[admission.KeyPlace]admission.KeyPause{}
+	for _, k := range keys {
+		paused[k.KeyPlace] = k.KeyPause
+	}
+	a.same("paused keys of "+name, a.n.pausedKeys(p), paused)
 }

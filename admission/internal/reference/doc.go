@@ -1,5 +1,5 @@
 // Package reference tests the accounting of package admission against a reference model. The naive* files keep the
-// same accounts with plain lists and none of the engine's code: buckets, refunds, pauses, permits, slots, locks,
+// same accounts with plain lists and none of the engine's code: buckets, adaptive limits, refunds, pauses, permits, slots, locks,
 // dedupe keys, request IDs, entries, policies and overrides. The agree* files give both the same log entries and
 // compare results, views and state.
 //

@@ -29,6 +29,8 @@ type naiveBucket struct {
 	pausedUntil admission.Instant
 	byHand      bool
 	throttles   uint
+	// learned is nil until an adaptive bucket has seen a release.
+	learned *naiveLearned
 
 	// lastMissing is the result of missingAt for lastRefill. It is asked for the same one most of the time.
 	lastRefill  naiveRefill
@@ -46,12 +48,15 @@ type naiveTerms struct {
 	blocked, oneShot    bool
 	calendar            *naiveCalendar // nil without a window
 	sliding, concurrent bool
+	// adaptiveMin is 0 unless it is adaptive. shared means that its scope is POOL.
+	adaptiveMin int64
+	shared      bool
 }
 
 // bucketTerms are the terms of the pool's i-th bucket for a tenant.
 func (p *naivePool) bucketTerms(i int, tenant string) naiveTerms {
 	b := p.policy.Buckets[i]
-	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding, b.Concurrent}
+	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding, b.Concurrent, b.AdaptiveMin, b.Scope == admission.ScopePool}
 	if b.Scope != admission.ScopeTenant {
 		return terms
 	}
@@ -169,6 +174,7 @@ func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int
 // the new period can express.
 func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
 	b.settle(old, at)
+	b.keepLimit(now, at)
 	switch {
 	case now.concurrent:
 		return
@@ -244,6 +250,9 @@ func (b *naiveBucket) throttle(terms naiveTerms, at admission.Instant, retryAfte
 func (b *naiveBucket) forgottenAt(terms naiveTerms, at admission.Instant) (when admission.Instant, ok bool) {
 	if b.throttles > 0 {
 		when = b.pausedUntil.Add(orElse(terms.period, time.Minute))
+	}
+	if b.learnedAt(terms, at) != nil {
+		when = max(when, b.forgetsAt())
 	}
 	if b.lent > 0 {
 		return 0, false

@@ -25,6 +25,7 @@ func (n *naive) credit(op *admission.CreditBucket, got *admission.CreditResult) 
 	}
 	keys := admission.Keys(fmt.Sprintf("%s=%d:%s,", policy.Key, len(op.Key), op.Key))
 	b, terms := p.bucketFor(i, op.Tenant, keys), p.bucketTerms(i, op.Tenant)
+	terms = b.limited(terms, 0, n.t)
 	returned := b.used(terms, n.t) - b.lent
 	if !op.Fill {
 		returned = min(returned, op.Tokens)

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/admitd/admit/admission"
@@ -118,7 +119,13 @@ func (n *naive) finishDrains() {
 func (n *naive) configure() {
 	before, left := n.pools, n.leftBy(n.policy)
 	n.pools = nil
+	var unchanged []*naivePool
 	for _, policy := range n.policy.Pools {
+		if i := slices.IndexFunc(before, func(p *naivePool) bool { return p.staysUnder(policy) }); i >= 0 {
+			n.pools, unchanged = append(n.pools, before[i]), append(unchanged, before[i])
+			continue
+		}
+		written := policy
 		policy = filled(policy)
 		own := slices.Clone(policy.Lanes)
 		for _, l := range left {
@@ -127,7 +134,7 @@ func (n *naive) configure() {
 			}
 		}
 		p := n.adopt(before, policy)
-		p.draining = false
+		p.written, p.draining = written, false
 		for _, l := range p.lanes {
 			l.draining = !hasLane(admission.PoolPolicy{Lanes: own}, l.name)
 		}
@@ -143,10 +150,15 @@ func (n *naive) configure() {
 		}
 	}
 	n.forgetPools(before)
-	for _, p := range n.pools {
+	for _, p := range deleteIf(n.pools, func(p *naivePool) bool { return slices.Contains(unchanged, p) }) {
 		n.recount(p)
 		n.review(p, func(*naiveWaiter) bool { return true })
 	}
+}
+
+// staysUnder reports whether a policy leaves the pool as it is.
+func (p *naivePool) staysUnder(policy admission.PoolPolicy) bool {
+	return reflect.DeepEqual(p.written, policy) && !p.draining && !slices.ContainsFunc(p.lanes, func(l *naiveLane) bool { return l.draining })
 }
 
 // last is the policy of a lane that goes on below those of its pool's new policy:
@@ -158,7 +170,7 @@ func (l naiveLeft) last(policy admission.PoolPolicy) admission.LanePolicy {
 	}
 	leave := make(map[string]int64)
 	for _, b := range policy.Buckets {
-		if least := min(lane.LeaveTokens[b.Name], b.Capacity-1); least > 0 {
+		if least := min(lane.LeaveTokens[b.Name], b.Capacity-1); least > 0 && b.AdaptiveMin == 0 {
 			leave[b.Name] = least
 		}
 	}

@@ -24,7 +24,7 @@ type naiveDraw struct {
 // draw is what a demand asks of the i-th bucket.
 func (p *naivePool) draw(i int, d *naiveDemand, keys admission.Keys, asked int64, at admission.Instant) naiveDraw {
 	b := naiveDraw{p.bucketFor(i, d.tenant.id, keys), p.policy.Buckets[i], p.bucketTerms(i, d.tenant.id), at, asked, 0}
-	if b.shared() {
+	if b.terms = b.limited(b.terms, asked, at); b.shared() {
 		b.leave = p.leave(d.lane, b.policy.Name)
 	}
 	return b

@@ -70,13 +70,16 @@ func (n *naive) countKeys(p *naivePool) {
 			k.throttles = 0
 		}
 		full := k.used(terms, n.t) == 0
+		learns := k.learnedAt(terms, n.t) != nil
 		if full && terms.concurrent {
 			k.checkAt = 0
 		}
-		if k.checkAt != 0 || full && !backsOff {
+		if k.checkAt != 0 || full && !backsOff && !learns {
 			continue
 		}
-		k.checkAt = n.t.Add(time.Hour)
+		if k.checkAt = n.t.Add(time.Hour); learns && k.learned.writtenAt.Add(time.Hour) > n.t {
+			k.checkAt = k.learned.writtenAt.Add(time.Hour)
+		}
 		if full, ok := k.forgottenAt(terms, n.t); ok {
 			k.checkAt = min(k.checkAt, full)
 		}

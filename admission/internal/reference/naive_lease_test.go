@@ -173,7 +173,8 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	var throttled []int
 	ignored := false
 	tenantOnly := op.TenantOnly
-	if op.Outcome == admission.OutcomeThrottled {
+	narrowest, adaptive := p.throttledAdaptive(op)
+	if op.Outcome == admission.OutcomeThrottled && !adaptive {
 		throttled = p.throttled(op.Bucket)
 		wrongName := op.Bucket != "" && len(throttled) == 0
 		rejected := wrongName && p.entry == nil
@@ -198,10 +199,14 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		c, _ := p.chargeIn(i)
 		return p.over(c)
 	})
+	if op.Outcome == admission.OutcomeThrottled && adaptive {
+		throttled = narrowest
+	}
 	for _, i := range throttled {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
+	n.adapt(p, op)
 	n.countKeys(p.pool)
 	n.endLoan(p)
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored

@@ -197,7 +197,7 @@ func (n *naive) grantLevels(at admission.Instant, op *admission.Acquire) (levels
 	for _, scope := range []admission.Scope{admission.ScopePool, admission.ScopeTenant, admission.ScopeKey} {
 		for i, b := range p.policy.Buckets {
 			if b.Scope == scope && wantOf(op).needs(b) {
-				levels = append(levels, n.levelOf(p, i, op.Tenant, lane, op.Keys, at))
+				levels = append(levels, n.levelOf(p, i, op.Tenant, lane, op.Keys, wantOf(op).tokens(b), at))
 			}
 		}
 	}

@@ -109,6 +109,7 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	old := *p
 	p.policy, p.lanes, p.buckets = policy, nil, nil
 	n.adoptCalendars(p)
+	n.noteNewBuckets(&old, p)
 	n.changeKeys(&old, p)
 	p.rememberBlocked(&old)
 	for _, l := range policy.Lanes {
@@ -202,6 +203,11 @@ func (n *naive) pause(op admission.Pause) *admission.PauseResult {
 		return &admission.PauseResult{}
 	case admission.TargetGroup:
 		return &admission.PauseResult{Err: n.pauseGroup(p, op)}
+	case admission.TargetKey:
+		if i := p.bucketNamed(op.Name); i >= 0 && p.policy.Buckets[i].Scope == admission.ScopeKey {
+			n.resumeKey(p, i, op)
+			return &admission.PauseResult{}
+		}
 	case admission.TargetLane:
 		if l := p.lane(op.Name); l != nil {
 			l.paused = !op.Resume

@@ -198,7 +198,7 @@ func (n *naive) levels(at admission.Instant, op *admission.Take) [][]admission.T
 		for _, name := range part.Buckets {
 			j := slices.IndexFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Name == name })
 			if j >= 0 && takes(part, p.policy.Buckets[j]) {
-				rows[i] = append(rows[i], n.levelOf(p, j, part.Tenant, lane, "", at))
+				rows[i] = append(rows[i], n.levelOf(p, j, part.Tenant, lane, "", costIn(p.policy.Buckets[j], part.Tokens), at))
 			}
 		}
 	}
@@ -206,8 +206,9 @@ func (n *naive) levels(at admission.Instant, op *admission.Take) [][]admission.T
 }
 
 // levelOf is how the i-th bucket stands for a request.
-func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission.Keys, at admission.Instant) admission.TakeLevel {
+func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission.Keys, charge int64, at admission.Instant) admission.TakeLevel {
 	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.bucketTerms(i, tenant)
+	terms = b.limited(terms, charge, at)
 	level := admission.TakeLevel{
 		Bucket: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Refill: terms.refill, Period: terms.period,
 	}

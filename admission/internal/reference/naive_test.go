@@ -50,14 +50,17 @@ type naive struct {
 // have forgotten is not known.
 type naivePool struct {
 	policy  admission.PoolPolicy // with the defaults filled in
+	written admission.PoolPolicy // without them
 	puts    []admission.TenantPolicy
 	lanes   []*naiveLane
 	buckets []*naiveBucket
-	tenants []*naiveTenant
-	entries []*naiveEntry
-	skipped int64 // boundaries of grids
-	swept   int64 // dead entries
-	expired int64 // permits
+	// grantsBefore counts, by bucket, the grants before it existed.
+	grantsBefore map[string]int64
+	tenants      []*naiveTenant
+	entries      []*naiveEntry
+	skipped      int64 // boundaries of grids
+	swept        int64 // dead entries
+	expired      int64 // permits
 	// newcomers is the bucket of limits.new_tenants_per_second.
 	newcomers *naiveBucket
 	draining  bool
@@ -111,6 +114,7 @@ func (n *naive) apply(e admission.Entry, given choices) []admission.Result {
 	}
 	n.boundaries = e.Boundaries
 	for _, p := range n.pools {
+		n.ageLimits(p)
 		n.turnWindows(p)
 	}
 	n.finishDrains()

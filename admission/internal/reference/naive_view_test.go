@@ -63,9 +63,11 @@ func (p *naivePool) bucketHealth(at admission.Instant) (all []admission.BucketHe
 }
 
 func (b *naiveBucket) health(name string, terms naiveTerms, at admission.Instant) admission.BucketHealth {
+	status := b.adaptiveStatus(terms, at)
+	terms = b.limited(terms, 0, at)
 	h := admission.BucketHealth{
 		Bucket: name, Level: terms.capacity - b.used(terms, at), Capacity: terms.capacity, Lent: b.lent, Concurrent: terms.concurrent,
-		Paused: terms.blocked || b.paused(at), PausedFor: admission.Absent, Blocked: terms.blocked,
+		Paused: terms.blocked || b.paused(at), PausedFor: admission.Absent, Blocked: terms.blocked, Adaptive: status,
 	}
 	if left := b.pausedUntil.Sub(at); left > 0 && !b.byHand {
 		h.PausedFor = millis(left)
@@ -83,7 +85,7 @@ func (n *naive) tenantHealth(at admission.Instant, p *naivePool, tenant string) 
 	}
 	for i, policy := range p.policy.Buckets {
 		if policy.Scope == admission.ScopeTenant {
-			terms := p.bucketTerms(i, tenant)
+			terms := p.tenant(tenant).buckets[i].limited(p.bucketTerms(i, tenant), 0, at)
 			level := terms.capacity - p.tenant(tenant).buckets[i].used(terms, at)
 			h.Levels = append(h.Levels, admission.BucketLevel{Bucket: policy.Name, Level: level})
 		}

@@ -46,6 +46,15 @@ func (n tally) Holds(model *naive) {
 		contested := model.contested(p, nil)
 		see(!contested, "pools that keep nothing for others")
 		see(contested, "pools that may keep something for others")
+		for i := range p.policy.Buckets {
+			for _, b := range p.allOf(i) {
+				if l := b.learned; l != nil {
+					see(l.cause == admission.CauseSuccess, "limits that grew")
+					see(l.limit < l.previous && l.cause != admission.CausePolicy, "limits that were cut")
+					see(l.deadBy != 0, "dead keys")
+				}
+			}
+		}
 		for _, k := range p.keys {
 			see(k.paused(model.t), "paused keys")
 			see(len(k.holders) > 0, "concurrent keys in use")

@@ -96,5 +96,7 @@ var properties = []property{
 	{"TestBusyLaneLeavesItsSlots", byWorlds, 1, "the slots that may stand idle"},
 	{"TestBacklogsShareByWeight", byWorlds, 2, "shares and utilization with large backlogs"},
 	{"TestIdleLimitsChangeNoWorkload", byWorlds, 2, "limits that are never reached, with busy workers"},
-	{"TestTrueExplanations", byWorlds, 10, "explain and shedding"},
+	{"TestAdaptiveLimitFollowsOnlyLoad", byWorlds, 1, "an adaptive limit, under errors and in quiet hours"},
+	{"TestDeadKeysHoldUpNobody", byWorlds, 1, "the backoff of dead keys"},
+	{"TestTrueExplanations", byWorlds, 8, "explain and shedding"},
 }
