@@ -66,6 +66,7 @@ func writePage(w io.Writer, m host, commit string, rounds int, figures []*figure
 		{"the same, with a backlog of 100,000", "LongestLoad/backlog"},
 		{"the same, with 100,000 keys that wait for their buckets", "LongestLoad/parked-keys"},
 		{"the same, with 10,000 waiting tenants", "LongestLoad/tenants"},
+		{"A policy edit, with 100,000 idle adaptive keys", "LongestEdit"},
 	} {
 		p.duration(row.what, p.figure(row.name, "longest-ms"), 1)
 	}

@@ -32,18 +32,23 @@ func TestWorkIsBounded(t *testing.T) {
 	}
 	for _, l := range loads() {
 		t.Run(l.name, func(t *testing.T) {
-			g := l.growth
-			small, large := l.play(t, g.small).steps, l.play(t, g.large).steps
-			for _, call := range slices.Sorted(maps.Keys(large)) {
-				from, to := small[call].steps, large[call].steps
-				if from == 0 || float64(to) > g.most*float64(from) {
-					t.Errorf("%s: %d steps at size %d, %d at %d; want %s growth, at most %.1f-fold; the busiest loop is at %s",
-						call, from, g.small, to, g.large, g.name, g.most, strings.Split(*loopsFlag, ",")[large[call].loop])
-				} else if testing.Verbose() {
-					t.Logf("%s: %d steps at size %d, %d at %d", call, from, g.small, to, g.large)
-				}
-			}
+			l.growth.check(t, l.play)
 		})
+	}
+	t.Run("adaptive-keys", func(t *testing.T) { logarithmic.check(t, playEdits) })
+}
+
+// check plays at both sizes, and compares the steps of each kind of call.
+func (g growth) check(t *testing.T, play func(testing.TB, int) *run) {
+	small, large := play(t, g.small).steps, play(t, g.large).steps
+	for _, call := range slices.Sorted(maps.Keys(large)) {
+		from, to := small[call].steps, large[call].steps
+		if from == 0 || float64(to) > g.most*float64(from) {
+			t.Errorf("%s: %d steps at size %d, %d at %d; want %s growth, at most %.1f-fold; the busiest loop is at %s",
+				call, from, g.small, to, g.large, g.name, g.most, strings.Split(*loopsFlag, ",")[large[call].loop])
+		} else if testing.Verbose() {
+			t.Logf("%s: %d steps at size %d, %d at %d", call, from, g.small, to, g.large)
+		}
 	}
 }
 
@@ -67,4 +72,10 @@ func BenchmarkLongestLoad(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
 		})
 	}
+}
+
+// BenchmarkLongestEdit measures the slowest policy edit beside 100,000 adaptive keys. It needs -benchtime=1x.
+func BenchmarkLongestEdit(b *testing.B) {
+	b.ReportMetric(playEdits(b, 100_000).longest.Seconds()*1000, "longest-ms")
+	b.ReportMetric(0, "ns/op")
 }
