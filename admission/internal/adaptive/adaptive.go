@@ -103,7 +103,7 @@ func (s State) After(c Call, b Bounds) State {
 	s.leaveLevel4()
 	s.noteFull(c)
 	switch {
-	case c.Result == 0 || s.Blame.excuses(c):
+	case c.Result == 0 || s.Blame.excuses(c, s.slowStart()):
 	case c.Result == Success:
 		s.grow(c, b)
 	case c.Fence > s.CutFence:
@@ -132,8 +132,8 @@ func (s *State) grow(c Call, b Bounds) {
 		return
 	}
 	credit := min(c.Charge, s.Limit)
-	if s.slowStart() {
-		credit *= growStep
+	if s.slowStart() { // errors are quick, so the successes that offset them are from a round half the size
+		credit, s.Stress = credit*growStep, max(s.Stress-1, 0)
 	}
 	if s.Credit += credit; s.Credit > 0 {
 		s.move(s.Limit+s.Credit/growStep, b, Success, c.At)

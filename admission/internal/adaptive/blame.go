@@ -18,8 +18,9 @@ const (
 	shieldSignals = 256
 )
 
-// excuses scores a call, and reports whether it is a signal that says more about its tenant than about the load.
-func (b *Blame) excuses(c Call) bool {
+// excuses scores a call, and reports whether it is a signal that says more about its tenant than about the load. It is
+// quicker to do so while starting: a few wrong cuts then would end the doubling, and leave a tiny limit to grow slowly.
+func (b *Blame) excuses(c Call, starting bool) bool {
 	if c.Tenant == "" {
 		return false
 	}
@@ -32,7 +33,11 @@ func (b *Blame) excuses(c Call) bool {
 		}
 		return false
 	}
-	if b.add(i, signalStress); b.Shield == 0 || b.score(i) <= b.score(b.Witness)+worseBy {
+	margin := worseBy
+	if starting {
+		margin = signalStress
+	}
+	if b.add(i, signalStress); b.Shield == 0 || b.score(i) <= b.score(b.Witness)+margin {
 		return false
 	}
 	b.Shield--

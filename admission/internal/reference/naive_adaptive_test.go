@@ -189,6 +189,8 @@ func said(op *admission.Release, bucket string) admission.LimitCause {
 	return 0
 }
 
+func (l *naiveLearned) doubles() bool { return l.cutSince+l.correctedAt == 0 }
+
 func (l *naiveLearned) ownFault(tenant string, said admission.LimitCause) bool {
 	if said == admission.CauseSuccess {
 		if l.scores[tenant] = max(l.scores[tenant]-1, 0); l.scores[tenant] <= 60 {
@@ -197,7 +199,8 @@ func (l *naiveLearned) ownFault(tenant string, said admission.LimitCause) bool {
 		return false
 	}
 	l.scores[tenant] = min(l.scores[tenant]+5, 250)
-	own := l.shield > 0 && l.scores[tenant] > l.scores[l.witness]+30
+	worseBy := l.scores[tenant] - l.scores[l.witness]
+	own := l.shield > 0 && (worseBy > 30 || worseBy > 5 && l.doubles())
 	if own {
 		l.shield--
 	}
@@ -208,8 +211,8 @@ func (l *naiveLearned) succeed(end naiveEnd, terms naiveTerms) {
 	if l.stress = max(l.stress-1, 0); end.fence > l.fullAt {
 		return
 	}
-	if tokens := min(end.charge, l.limit); l.cutSince+l.correctedAt == 0 {
-		l.sixteenths += 16 * tokens
+	if tokens := min(end.charge, l.limit); l.doubles() {
+		l.sixteenths, l.stress = l.sixteenths+16*tokens, max(l.stress-1, 0)
 	} else {
 		l.sixteenths += tokens
 	}
