@@ -415,7 +415,7 @@ properties: ## run the property tests on HISTORIES=100000 histories from SEED=1 
 
 .PHONY: fairness
 fairness: ## check the figures in docs/profiles/README.md (properties does too)
-	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -timeout 1h -run 'FairnessUnits|Protect|AdaptiveTargets'
+	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -timeout 1h -run 'FairnessUnits|Protect|AdaptiveTargets|DeadEndpoints'
 
 .PHONY: fuzz
 fuzz: ## run each fuzz test for FUZZTIME=10s

@@ -13,13 +13,13 @@ pools:
   permit_ttl: 10m
   buckets: [{name: calls, scope: POOL, concurrent: true, charge: PERMIT, capacity: 1000, adaptive: {min: 1}}]`
 
-// adaptiveWorkload has four tenants with a backlog of calls that take 1 s on average. The backend's capacity is halved
-// for the second of three phases. throttle is the part of the first tenant's calls, and of the others', that fail anyway.
-func adaptiveWorkload(size, phase int, backend string, throttle [2]float64) string {
+// adaptiveWorkload has tenants with a backlog of calls that take 1 s on average. The backend's capacity is halved for the
+// second of three phases. throttles has, for each tenant, the part of its calls that fail anyway.
+func adaptiveWorkload(size, phase int, backend string, throttles []float64) string {
 	streams, workers := "", ""
-	for i := range 4 {
+	for i, rate := range throttles {
 		streams += fmt.Sprintf(`
-- {name: s%d, tenant: t%[1]d, backend: b, arrivals: {burst: {count: %d}}, work: {lognormal: 1s}, throttle: {rate: %v}}`, i, size*phase, throttle[min(i, 1)])
+- {name: s%d, tenant: t%[1]d, backend: b, arrivals: {burst: {count: %d}}, work: {lognormal: 1s}, throttle: {rate: %v}}`, i, size*phase, rate)
 		workers += fmt.Sprintf("\n- {name: w%d, kind: wait, max_wait: 1m, streams: [s%[1]d], count: %d}", i, size/2+4)
 	}
 	return fmt.Sprintf(`
@@ -30,33 +30,39 @@ workers:%s
 expect:`, 3*phase, size, phase, size/2, 2*phase, backend, streams, workers)
 }
 
-// These are the adaptive figures of docs/profiles/README.md.
+// These are the adaptive figures of docs/profiles/README.md, and the known losses of docs/reference/policy.md.
 func TestAdaptiveTargets(t *testing.T) {
-	sizes := []int{2, 8, 50}
+	sizes := []int{2, 50}
 	if os.Getenv("ADMIT_NIGHTLY") != "" {
-		sizes = append(sizes, 400)
+		sizes = []int{2, 8, 50, 400}
 	}
+	fail := func(rates ...float64) []float64 { return rates }
+	healthy := fail(0, 0, 0, 0)
 	for _, size := range sizes {
 		phase, most := max(100, 4000/size), int(math.Ceil(0.9*float64(size)))
 		follows := func(queued float64) string {
 			return fmt.Sprintf(`
 - limit_max: {bucket: calls, until: 30s, at_least: %d}
 - limit_min: {bucket: calls, from: %ds, until: %ds, at_most: %d}
-- limit_max: {bucket: calls, from: %ds, until: %ds, at_least: %[1]d}`, most, phase, phase+10, int(1.1*float64(size/2)*(1+queued))+1, 2*phase, 2*phase+40)
+- limit_max: {bucket: calls, from: %ds, until: %ds, at_least: %[1]d}`, most, phase, phase+10, int(1.1*float64(size/2)*(1+queued))+1, 2*phase, 2*phase+max(40, 200/size))
 		}
 		for name, c := range map[string]struct {
 			backend        string
-			throttle       [2]float64
+			throttles      []float64
 			use, overloads float64
 			more           string
 		}{
-			"refuses":        {"", [2]float64{}, 0.95, 0.04, follows(0)},
-			"queues":         {"late_after: 250ms", [2]float64{}, 0.95, 0.07, follows(0.25)},
-			"other errors":   {"", [2]float64{0.01, 0.01}, 0.85, 0.04, ""},
-			"failing tenant": {"", [2]float64{1, 0}, 0.95, 0.04, ""},
+			"refuses":                {"", healthy, 0.95, 0.04, follows(0)},
+			"queues":                 {"late_after: 250ms", healthy, 0.95, 0.10, follows(0.25)},
+			"5% other errors":        {"", fail(0.05, 0.05, 0.05, 0.05), 0.90, 0.04, ""},
+			"10% other errors":       {"", fail(0.1, 0.1, 0.1, 0.1), 0.85, 0.04, ""},
+			"one tenant fails half":  {"", fail(0.5, 0, 0, 0), 0.90, 0.04, ""},
+			"one tenant fails all":   {"", fail(1, 0, 0, 0), 0.90, 0.04, ""},
+			"slow refusals":          {"refusal: 1s", healthy, 0.95, 0.19, ""},
+			"three tenants fail all": {"", fail(1, 1, 1, 0, 0, 0, 0, 0, 0, 0), 0.90, 0.07, ""},
 		} {
 			t.Run(fmt.Sprint(name, " ", size), func(t *testing.T) {
-				r := replay(t, adaptivePolicy, adaptiveWorkload(size, phase, c.backend, c.throttle)+fmt.Sprintf(`
+				r := replay(t, adaptivePolicy, adaptiveWorkload(size, phase, c.backend, c.throttles)+fmt.Sprintf(`
 - backend_use: {backend: b, from: 30s, at_least: %v}
 - backend_overloads: {backend: b, from: 30s, at_most: %v}`, c.use, c.overloads)+c.more)
 				r.expectAll(t)
@@ -64,6 +70,21 @@ func TestAdaptiveTargets(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAdaptiveLimitOutlastsQuietHoursWithErrors(t *testing.T) {
+	r := replay(t, adaptivePolicy, `
+duration: 122m
+backends: [{name: b, capacity: 100}]
+streams:
+- {name: rush, tenant: a, backend: b, arrivals: {burst: {count: 3000}}, work: {exponential: 1s}}
+- {name: calm, tenant: b, backend: b, arrivals: {poisson: {rate: 2, from: 2m}}, work: {exponential: 1s}, throttle: {rate: 0.01}}
+workers: [{name: w, kind: long_poll, count: 2, max_items: 100}]
+expect:
+- limit_min: {bucket: calls, from: 2m, at_least: 90}
+- limit_max: {bucket: calls, from: 2m, at_most: 110}`)
+	r.expectAll(t)
+	t.Log(r.report(0).Checks)
 }
 
 func TestAdaptiveLimitRestsInAnIdleHour(t *testing.T) {

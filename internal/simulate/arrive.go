@@ -120,7 +120,7 @@ func (r *run) arrive(sources ...*source) {
 			src.lane.ledger.jobs[j.key] = j
 			op.Entries = append(op.Entries, admission.EntrySpec{
 				Tenant: src.want.tenant.id, Key: j.key, Category: src.stream.Category, Relative: true,
-				Route: fmt.Sprint("r", src.jobs%src.stream.Routes),
+				Route: fmt.Sprint("r", (j.turn+1)%src.stream.Routes),
 				Cost:  src.stream.entryCost(), Costs: src.stream.Costs, DeadlineAt: src.stream.DeadlineAt, DeadlineIn: src.stream.DeadlineIn,
 				Keys: j.keys, LockKey: j.lockKey(), Ordered: src.stream.Ordered, MaxHold: src.stream.MaxHold, MaxAttempts: src.stream.MaxAttempts,
 			})
@@ -134,11 +134,12 @@ func (r *run) arrive(sources ...*source) {
 func (r *run) newJob(src *source) *job {
 	r.counts.jobs++
 	src.jobs++
-	j := &job{
-		source: src, since: r.now, key: fmt.Sprint(src.stream.Name, ".", src.want.tenant.id, ".", src.jobs),
-		keys: src.stream.keysOf(src.jobs - 1),
+	j := &job{source: src, since: r.now, key: fmt.Sprint(src.stream.Name, ".", src.want.tenant.id, ".", src.jobs), turn: src.jobs - 1}
+	if src.stream.RandomKeys {
+		j.turn = newRand(r.w.Seed, j.key).Int64N(1 << 62)
 	}
-	j.joinLock(src.stream.locks.at(src.jobs - 1))
+	j.keys = src.stream.keysOf(j.turn)
+	j.joinLock(src.stream.locks.at(j.turn))
 	return j
 }
 

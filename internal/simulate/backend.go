@@ -57,12 +57,16 @@ func (w *Workload) whole() period { return period{until: admission.Instant(w.Dur
 type reply struct {
 	takes         time.Duration
 	refused, late bool
+	// down means that it met an outage.
+	down bool
 }
 
 // attempt returns the reply to the source's next job.
 func (s *source) attempt() reply {
 	r, work := s.lane.ledger.run, s.drawWork()
 	switch b := r.backends[s.stream.Backend]; {
+	case s.stream.Outage.at(r.now):
+		return reply{takes: s.stream.Outage.FailsAfter, down: true}
 	case b == nil:
 		return reply{takes: work}
 	case s.work.Float64() < s.stream.ThrottleRate: // not for its load, so it is no overload

@@ -40,6 +40,8 @@ type job struct {
 	source *source
 	key    string
 	keys   admission.Keys
+	// turn selects its keys, lock and route.
+	turn int64
 	// lock is nil without a lock key, and inLock is its place there.
 	lock   *lock
 	inLock *linked.Element
@@ -149,6 +151,8 @@ func (r *run) finish(h *hold, reply reply) {
 		fate = s.stream.ThrottleRate + fate*(1-s.stream.ThrottleRate)
 	}
 	switch {
+	case reply.down:
+		op.Outcome, op.Overloaded = admission.OutcomeFailed, true
 	case reply.refused || fate < s.stream.ThrottleRate:
 		op.Outcome, op.RetryAfter, op.Bucket = admission.OutcomeThrottled, s.stream.RetryAfter, s.stream.Bucket
 	case fate < s.stream.ThrottleRate+s.stream.FailureRate:

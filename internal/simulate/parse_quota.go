@@ -100,6 +100,6 @@ func (r *parser) checkFields(s *Stream) {
 	refuse("it is only for due work; remove the stream from workers "+s.by.Name, "ordered", "max_attempts")
 	if s.by.kind == workSidecar {
 		refuse("sidecars hold no permits", "lock_key", "max_hold")
-		refuse("sidecars release no permits", "actual_cost", "actual_costs", "observed", "backend")
+		refuse("sidecars release no permits", "actual_cost", "actual_costs", "observed", "backend", "outage")
 	}
 }

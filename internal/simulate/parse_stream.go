@@ -14,7 +14,7 @@ import (
 var streamKeys = []string{
 	"name", "pool", "tenant", "tenants", "category", "cost", "routes", "arrivals", "work", "failure_rate", "throttle",
 	"costs", "keys", "report_limits", "actual_cost", "actual_costs", "observed", "deadline_at", "deadline_in",
-	"lock_key", "ordered", "max_hold", "max_attempts", "backend",
+	"lock_key", "ordered", "max_hold", "max_attempts", "backend", "outage", "random_keys",
 }
 
 func (r *parser) stream(node *yaml.Node) {
@@ -39,6 +39,8 @@ func (r *parser) stream(node *yaml.Node) {
 			s.Costs = r.Amounts(p.Value)
 		case "keys":
 			s.keys = r.keys(p.Value)
+		case "random_keys":
+			s.RandomKeys = r.Flag(p.Value)
 		case "lock_key":
 			s.locks = r.keyValues(p.Value, r.label)
 		case "ordered":
@@ -69,6 +71,8 @@ func (r *parser) stream(node *yaml.Node) {
 			if s.Backend = r.Text(p.Value); !slices.Contains(r.backendNames(), s.Backend) {
 				r.Fail(p.Value, "%s", unknown("backend", s.Backend, r.backendNames()))
 			}
+		case "outage":
+			s.Outage = r.outage(p.Value)
 		case "failure_rate":
 			s.FailureRate = r.Real(p.Value, 0, 1)
 		case "throttle":

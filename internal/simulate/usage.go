@@ -46,7 +46,7 @@ func (s *Stream) settledCost() int64 {
 	return s.ActualCost
 }
 
-// keysOf returns the keys of a tenant's n-th job, from 0: the values take turns.
+// keysOf returns the keys of the job with that turn, from 0.
 func (s *Stream) keysOf(n int64) admission.Keys {
 	if len(s.keys) == 0 {
 		return ""

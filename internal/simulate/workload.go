@@ -55,9 +55,11 @@ type Stream struct {
 	MaxAttempts int32
 	Ordered     bool
 	// Routes is among how many routes the due work of each tenant is spread.
-	Routes   int64
-	Arrivals arrivals
-	Work     spread
+	Routes int64
+	// RandomKeys draws each job's turn in its keys, locks and routes, which otherwise go round.
+	RandomKeys bool
+	Arrivals   arrivals
+	Work       spread
 	// FailureRate and ThrottleRate are parts of 1 of all attempts.
 	FailureRate  float64
 	ThrottleRate float64
@@ -66,6 +68,7 @@ type Stream struct {
 	Bucket     string
 	// Backend names the one that its jobs call, or is empty.
 	Backend string
+	Outage  Outage
 
 	keys  map[string]keyValues
 	locks keyValues
