@@ -1,12 +1,14 @@
 package proxy_test
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/admitd/admit/client"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -18,6 +20,20 @@ func (r *rig) bucket() *admitv1.BucketHealth {
 		r.t.Fatal(err)
 	}
 	return resp.GetPools()[0].GetBuckets()[0]
+}
+
+func (r *rig) signalOverload(calls int) {
+	r.t.Helper()
+	for range calls {
+		err := r.admit.Do(r.t.Context(), client.Work{Pool: "p", Tenant: "a"}, func(_ context.Context, p *client.Permit) error {
+			p.SetOverloaded()
+			return nil
+		})
+		if err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	r.await(0, 0)
 }
 
 func TestSignalsLowerAnAdaptiveLimit(t *testing.T) {
@@ -69,6 +85,7 @@ func TestSignalsLowerAnAdaptiveLimit(t *testing.T) {
 				r.await(0, 0)
 				return r.bucket().GetCapacity() == 2
 			})
+			r.signalOverload(5) // one more lowers the limit
 			if misbehaves.Store(true); c.respond == nil {
 				r.target.Close()
 			}

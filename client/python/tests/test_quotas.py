@@ -60,12 +60,12 @@ def test_unbilled_call_costs_no_allowance(client: admit.Client) -> None:
 
 def test_overloaded_lowers_an_adaptive_limit(client):
     limits = []
-    for call in range(3):
+    for call in range(8):
         with client.permit("adaptive", "acme", report_limits=True) as permit:
             limits.append(permit.limits[0].capacity)
-            if call == 1:
+            if call > 0:
                 permit.set_overloaded()
-    assert limits == [1, 2, 1]
+    assert limits == [1, 2, 2, 2, 2, 2, 2, 1]
 
 
 def test_meters_with_asyncio(node):

@@ -70,13 +70,13 @@ test('an unbilled call costs no allowance', async (t) => {
 test('overloaded lowers an adaptive limit', async (t) => {
   const client = connect(t);
   const limits = [];
-  for (let call = 0; call < 3; call++) {
+  for (let call = 0; call < 8; call++) {
     await client.permit('adaptive', { tenant, reportLimits: true }, (permit) => {
       limits.push(permit.limits[0].capacity);
-      if (call === 1) permit.setOverloaded();
+      if (call > 0) permit.setOverloaded();
     });
   }
-  assert.deepEqual(limits, [1, 2, 1]);
+  assert.deepEqual(limits, [1, 2, 2, 2, 2, 2, 2, 1]);
 });
 
 test('a wrong name is reported, and the permit is released', async (t) => {
