@@ -647,7 +647,7 @@ type Entry struct {
 	// When the entry can next be claimed or, if claimed or dead, last could be.
 	DueAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
 	// When the entry or occurrence first became due. This determines its queue
-	// position; after a redrive, the redrive time does.
+	// position; after a redrive or a THROTTLED by an adaptive key, the new due time does.
 	FirstDueAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=first_due_at,json=firstDueAt,proto3" json:"first_due_at,omitempty"`
 	// Attempts started.
 	Attempts int32 `protobuf:"varint,10,opt,name=attempts,proto3" json:"attempts,omitempty"`
