@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -262,7 +263,7 @@ func (l *naiveLearned) dies(end naiveEnd, terms naiveTerms, done bool) bool {
 // resumeKey ends a key's pause for an operator.
 func (n *naive) resumeKey(p *naivePool, i int, op admission.Pause) {
 	b := p.policy.Buckets[i]
-	k := p.key(b, op.Tenant, admission.NewKeys(map[string]string{b.Key: op.Value}))
+	k := p.key(b, op.Tenant, admission.Keys(fmt.Sprintf("%s=%d:%s,", b.Key, len(op.Value), op.Value)))
 	k.hold(p.bucketTerms(i, op.Tenant), n.t, true)
 	if l := k.learned; l != nil {
 		l.failures, l.failedAt, l.deadBy, l.writtenAt = 0, 0, 0, n.t
