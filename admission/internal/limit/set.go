@@ -40,6 +40,8 @@ type Rules struct {
 	PaceWhenLacked bool
 	// FollowZones continues a window when its time zone changes.
 	FollowZones bool
+	// ConcurrentTogether gives concurrent buckets of one scope and width the same Stage, whatever their order in the policy.
+	ConcurrentTogether bool
 	// MarkMoney lets Bucket.Money be true, which changes results.
 	MarkMoney bool
 	// KeepExcess remembers what a fixed allowance has spent beyond its debt limit.
@@ -137,6 +139,7 @@ func (b *Bucket) reshape(next *spec, keepUsage bool) state {
 	b.state.reshape(b.spec, next, b.now)
 	b.spec = next
 	b.state.advance(next, b.now)
+	b.state.countExcess(next)
 	b.trimLayers()
 	return b.state
 }
