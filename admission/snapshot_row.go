@@ -268,7 +268,7 @@ type DueEntryRow struct {
 	DiedAt   Wall
 	BuriedAt Instant
 	Redriven bool
-	CameDue  Wall // the original due time, if Redriven
+	CameDue  Wall // the original due time, if Redriven or SentBack
 	Letter   uint64
 	Every    time.Duration
 	Cadence  CadencePolicy // no name means none
@@ -298,6 +298,8 @@ type DueEntryRow struct {
 	// UnreadKeys means that its QueueRow has only QueueKeys, because no bucket reads the others.
 	UnreadKeys bool
 	QueueKeys  Keys
+	// SentBack means that First was set when its key throttled it.
+	SentBack bool
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.

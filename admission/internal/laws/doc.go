@@ -14,6 +14,7 @@
 //	workload_test.go   backlogs whose workers have finite capacity; workload_run_test.go plays them
 //	resource_test.go   the kinds of scarce resource in a workload, and what each may lose
 //	jobs_test.go       jobs of very different sizes and lengths, with their own books
+//	backend_test.go    plays calls to a backend behind an adaptive limit
 //	script_test.go     plays one grant and its release
 //	tolerance_test.go  derives the fair shares and every tolerance
 //	budget_test.go     spends a budget, and tries to get it back by editing the policy

@@ -82,7 +82,7 @@ type EntryRow struct {
 	BuriedAt int64 `protobuf:"varint,28,opt,name=buried_at,json=buriedAt,proto3" json:"buried_at,omitempty"`
 	// Whether it was redriven.
 	Redriven bool `protobuf:"varint,29,opt,name=redriven,proto3" json:"redriven,omitempty"`
-	// When it came due before it was redriven, in wall time.
+	// When it came due before it was redriven or sent back, in wall time.
 	CameDue int64 `protobuf:"varint,30,opt,name=came_due,json=cameDue,proto3" json:"came_due,omitempty"`
 	// Whether its key is remembered when it is done. Level 2.
 	Dedupe bool `protobuf:"varint,34,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
@@ -123,7 +123,9 @@ type EntryRow struct {
 	// No bucket reads some of its keys, so its queue has only queue_keys. Level 5.
 	UnreadKeys bool `protobuf:"varint,59,opt,name=unread_keys,json=unreadKeys,proto3" json:"unread_keys,omitempty"`
 	// Packed as keys is. Level 5.
-	QueueKeys     string `protobuf:"bytes,60,opt,name=queue_keys,json=queueKeys,proto3" json:"queue_keys,omitempty"`
+	QueueKeys string `protobuf:"bytes,60,opt,name=queue_keys,json=queueKeys,proto3" json:"queue_keys,omitempty"`
+	// Its key throttled it, which set `first`. Level 5.
+	SentBack      bool `protobuf:"varint,61,opt,name=sent_back,json=sentBack,proto3" json:"sent_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -506,6 +508,13 @@ func (x *EntryRow) GetQueueKeys() string {
 		return x.QueueKeys
 	}
 	return ""
+}
+
+func (x *EntryRow) GetSentBack() bool {
+	if x != nil {
+		return x.SentBack
+	}
+	return false
 }
 
 // Attempt is an attempt at an entry that failed.
@@ -1956,7 +1965,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xa5\v\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc2\v\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -2015,7 +2024,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\vunread_keys\x18; \x01(\bR\n" +
 	"unreadKeys\x12\x1d\n" +
 	"\n" +
-	"queue_keys\x18< \x01(\tR\tqueueKeys\"\x91\x01\n" +
+	"queue_keys\x18< \x01(\tR\tqueueKeys\x12\x1b\n" +
+	"\tsent_back\x18= \x01(\bR\bsentBack\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +

@@ -487,6 +487,7 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.Repeated = (*source).Repeated
 		admissionDueEntryRow.UnreadKeys = (*source).UnreadKeys
 		admissionDueEntryRow.QueueKeys = admission.Keys((*source).QueueKeys)
+		admissionDueEntryRow.SentBack = (*source).SentBack
 	}
 	return admissionDueEntryRow
 }
@@ -590,6 +591,7 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.Repeated = source.Repeated
 		target.UnreadKeys = source.UnreadKeys
 		target.QueueKeys = packedKeysToString(source.QueueKeys)
+		target.SentBack = source.SentBack
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -837,6 +839,7 @@ func PauseFromStorage(source *v1.Pause) admission.Pause {
 		admissionPause.Name = (*source).Name
 		admissionPause.Tenant = (*source).Tenant
 		admissionPause.Resume = (*source).Resume
+		admissionPause.Value = (*source).Value
 	}
 	return admissionPause
 }
@@ -847,6 +850,7 @@ func PauseToStorage(source admission.Pause) *v1.Pause {
 	storagev1Pause.Name = source.Name
 	storagev1Pause.Resume = source.Resume
 	storagev1Pause.Tenant = source.Tenant
+	storagev1Pause.Value = source.Value
 	return &storagev1Pause
 }
 func PausedGroupRowFromStorage(source *v1.PausedGroupRow) admission.PausedGroupRow {
@@ -1991,6 +1995,8 @@ func pAdaptiveStateToPStoragev1AdaptiveRow(source *admission.AdaptiveRow) *v1.Ad
 		storagev1AdaptiveRow.Reported = (*source).Reported
 		storagev1AdaptiveRow.NextRise = logtimeInstantToInt64((*source).NextRise)
 		storagev1AdaptiveRow.NextFall = logtimeInstantToInt64((*source).NextFall)
+		storagev1AdaptiveRow.Blame = blameOrNil((*source).Blame)
+		storagev1AdaptiveRow.Breaker = breakerOrNil((*source).Breaker)
 		pStoragev1AdaptiveRow = &storagev1AdaptiveRow
 	}
 	return pStoragev1AdaptiveRow
@@ -2042,6 +2048,8 @@ func pStoragev1AdaptiveRowToPAdaptiveState(source *v1.AdaptiveRow) *admission.Ad
 		adaptiveState.Reported = (*source).Reported
 		adaptiveState.NextRise = admission.Instant((*source).NextRise)
 		adaptiveState.NextFall = admission.Instant((*source).NextFall)
+		adaptiveState.Blame = pStoragev1BlameRowToAdaptiveBlame((*source).Blame)
+		adaptiveState.Breaker = pStoragev1BreakerRowToAdaptiveBreaker((*source).Breaker)
 		pAdaptiveState = &adaptiveState
 	}
 	return pAdaptiveState
@@ -2055,6 +2063,15 @@ func pStoragev1BatchPolicyToPolicyBatch(source *v1.BatchPolicy) admission.BatchP
 	}
 	return policyBatch
 }
+func pStoragev1BlameRowToAdaptiveBlame(source *v1.BlameRow) admission.BlameRow {
+	var adaptiveBlame admission.BlameRow
+	if source != nil {
+		adaptiveBlame.Scores = narrowString((*source).Scores)
+		adaptiveBlame.Witness = (*source).Witness
+		adaptiveBlame.Shield = (*source).Shield
+	}
+	return adaptiveBlame
+}
 func pStoragev1BoundaryToLimitBoundary(source *v1.Boundary) admission.Boundary {
 	var limitBoundary admission.Boundary
 	if source != nil {
@@ -2062,6 +2079,16 @@ func pStoragev1BoundaryToLimitBoundary(source *v1.Boundary) admission.Boundary {
 		limitBoundary.End = admission.Wall((*source).End)
 	}
 	return limitBoundary
+}
+func pStoragev1BreakerRowToAdaptiveBreaker(source *v1.BreakerRow) admission.BreakerRow {
+	var adaptiveBreaker admission.BreakerRow
+	if source != nil {
+		adaptiveBreaker.Strikes = (*source).Strikes
+		adaptiveBreaker.Job = (*source).Job
+		adaptiveBreaker.Fence = (*source).Fence
+		adaptiveBreaker.Cause = admission.LimitCause(narrowUint8((*source).Cause))
+	}
+	return adaptiveBreaker
 }
 func pStoragev1BucketOverrideToPolicyBucketOverride(source *v1.BucketOverride) admission.BucketOverride {
 	var policyBucketOverride admission.BucketOverride
