@@ -212,7 +212,7 @@ func TestAnOverrideScansAKeyedBacklogOnlyIfItMayNotFit(t *testing.T) {
 }
 
 func TestOnlyKeysThatABucketReadsDivideQueues(t *testing.T) {
-	const jobs = 2 * sweepBudget / sweepMoveCost
+	const jobs = 3 * sweepBudget / sweepMoveCost
 	perKey := func(key string) BucketPolicy {
 		return BucketPolicy{Name: key, Scope: ScopeKey, Key: key, Capacity: 1, Concurrent: true}
 	}

@@ -46,6 +46,16 @@ expect: [{wait_max: {stream: small, between: [179m, 180m]}}]`},
 		"a tenant's small jobs are behind its large one": {eightGPUs, threeHours + largeJob + `
 - {name: small, tenant: a, arrivals: {poisson: {rate: 0.02}}, work: 1m}` + polled + `
 expect: [{wait_max: {stream: small, between: [179m, 180m]}}]`},
+		"unless they have a category with a bucket": {`
+pools:
+- name: p
+  permit_ttl: 1h
+  categories: {short: default}
+  buckets:
+  - {name: gpus, scope: POOL, capacity: 8, concurrent: true}
+  - {name: short, scope: POOL, capacity: 8, concurrent: true, categories: [short]}`, threeHours + largeJob + `
+- {name: small, tenant: a, category: short, arrivals: {poisson: {rate: 0.02}}, work: 1m}` + polled + `
+expect: [{wait_max: {stream: small, at_most: 90s}}]`},
 		"a lower lane is behind an urgent large job": {twoLanes, threeHours + `
 - {name: large, tenant: a, category: urgent, cost: 8, arrivals: {burst: {count: 1, at: 1m}}, work: 1m}` + smallJobs + polled + `
 expect: [{wait_max: {stream: small, between: [179m, 180m]}}]`},
