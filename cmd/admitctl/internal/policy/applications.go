@@ -58,7 +58,7 @@ var applications = []application{{
 }, {
 	name:   "webhooks",
 	short:  "Write a policy for delivering webhooks",
-	long:   "Print a policy in which each endpoint finds its own concurrency limit, so a slow\none holds up no other. Schedule each delivery with the key \"endpoint\".",
+	long:   "Print a policy in which each endpoint finds its own concurrency limit, so a slow\none holds up no other, and a dead one is paused. Schedule each delivery with its\nendpoint as the route and as the key \"endpoint\".",
 	limits: []applicationLimit{{"slots", 100, "deliveries that all workers together run at once"}},
 	pool: func(n map[string]int64) string {
 		return fmt.Sprintf(`  max_active: %d  # deliveries at once, over all workers
@@ -66,10 +66,12 @@ var applications = []application{{
   tenants:
     defaults: {max_active: %d}
   buckets:
-  # Schedule with keys: {endpoint: HOST}. An endpoint's limit grows with successes, and falls when workers report overload.
+  # Schedule with route: ID and keys: {endpoint: ID}. An endpoint's limit grows with successes.
+  # Report a timeout, a refused connection or a 5xx as FAILED with overloaded, and only a 429 as THROTTLED.
   - {name: per-endpoint, scope: KEY, key: endpoint, concurrent: true, charge: PERMIT, capacity: %d, adaptive: {min: 1}}
   retry: {max_attempts: 12, base: 30s, max: 6h}
   max_hold: 1m  # a delivery that runs for longer counts as failed
+  events: {}  # for paused endpoints and dead letters
   finished_jobs: {}  # for admitctl due finished
 `, n["slots"], (n["slots"]+1)/2, max(n["slots"]/8, 1))
 	},
