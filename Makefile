@@ -161,7 +161,7 @@ conformance = $(GO_TEST) -run '^TestConformance$$//^($(SDKS))$$' ./e2e/conforman
 QUICK_E2E := DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9
 MAIN_E2E  := Conformance|DocsCluster|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|Page|WorkersBehindASidecar
 MAIN_E2E  := $(MAIN_E2E)|EmbeddedProxy.*|ProxyMisbehavingProvider|ProxyStarts.*|TheLedgerEqualsTheProvidersBill
-MAIN_E2E  := $(MAIN_E2E)|AgentTrafficIsBilledAsTheProviderBills|ConversationsSurviveTheFaultsOfAnAccount
+MAIN_E2E  := $(MAIN_E2E)|AgentTrafficIsBilledAsTheProviderBills|ConversationsSurviveTheFaultsOfAnAccount|DocsWebhooks|WebhookSimulationStart
 
 # LONG are the packages that take a minute of CPU for a few tests. REPLAY is another, with the releases' logs.
 LONG   := internal/dev/steps internal/simulate

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -26,22 +27,38 @@ func TestDistExamples(t *testing.T) {
 		name := filepath.Base(filepath.Dir(policy))
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			task := newTask(t)
+			task := newTask(t, newNewcomer(t))
 			if strings.HasSuffix(name, "-go") {
 				task.installGo(t)
 			}
-			for _, b := range blocks(readPage(t, "docs/start/"+name+".md")) {
+			for _, b := range blocks(readPage(t, examplePage(name))) {
 				task.follow(t, b)
 			}
-			task.run(t, "admitctl policy lint policy.yaml")
-			files, _ := filepath.Glob(filepath.Join(filepath.Dir(policy), "[a-z]*.*"))
-			for _, file := range files {
-				got, err := os.ReadFile(filepath.Join(task.dir, filepath.Base(file)))
-				if want := task.local.Replace(readPage(t, "examples/"+name+"/"+filepath.Base(file))); string(got) != want {
-					t.Errorf("%s differs from what the page gives: %v\n%s", file, err, got)
-				}
-			}
+			task.checkFiles(t, name)
 		})
+	}
+}
+
+func examplePage(name string) string {
+	if name == "webhooks" {
+		return "docs/guides/webhooks.md"
+	}
+	return "docs/start/" + name + ".md"
+}
+
+// checkFiles compares what the page has left with the example. A page links to its workload, which has its own test.
+func (k *task) checkFiles(t *testing.T, name string) {
+	t.Helper()
+	k.run(t, "admitctl policy lint policy.yaml")
+	files, _ := filepath.Glob(filepath.Join(harness.Root(t), "examples", name, "[a-z]*.*"))
+	for _, file := range files {
+		if file = filepath.Base(file); file == "workload.yaml" {
+			continue
+		}
+		got, err := os.ReadFile(filepath.Join(k.dir, file))
+		if want := k.local.Replace(readPage(t, "examples/"+name+"/"+file)); string(got) != want {
+			t.Errorf("%s differs from what the page gives: %v\n%s", file, err, got)
+		}
 	}
 }
 
@@ -53,18 +70,17 @@ type task struct {
 	servers map[string]string
 }
 
-func newTask(t *testing.T) *task {
+func newTask(t *testing.T, n *newcomer) *task {
 	t.Helper()
-	n := newNewcomer(t)
 	node, proxy, app, provider := harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t), startUnreliableModel(t)
 	n.shell.export(t, "ADMIT_ADDR="+node, "ADMIT_GRPC_ADDR="+node, "ADMIT_HTTP_ADDR=127.0.0.1:0", "OPENAI_API_KEY=test",
 		"ADMIT_PROXY_LISTEN="+proxy, "ADMIT_PROXY_GRPC_ADDR="+node, "ADMIT_PROXY_HTTP_ADDR=127.0.0.1:0")
 	_, port, _ := net.SplitHostPort(app)
 	return &task{
 		newcomer: n,
-		local: strings.NewReplacer(":8000", ":"+port, " 8000", " "+port, "(8000", "("+port,
+		local: strings.NewReplacer(":8000", ":"+port, " 8000", " "+port, "(8000", "("+port, "=8000", "="+port,
 			"127.0.0.1:7425", proxy, "https://api.openai.com", provider, "http://127.0.0.1:8080", provider),
-		servers: map[string]string{"admitd --": node, "admitd proxy": proxy, " app": app},
+		servers: map[string]string{"admitd --": node, "admitd proxy": proxy, " app": app, " receiver.py": app},
 	}
 }
 
@@ -81,16 +97,31 @@ func (k *task) follow(t *testing.T, b block) {
 	case b.lang == "console":
 		for _, c := range b.commands(t) {
 			want := strings.Join(c.want, "\n")
-			if strings.HasPrefix(c.text, "grep ") { // it reads the log of a running worker
-				harness.Eventually(time.Minute, func() bool { return k.run(t, c.text+" || true") == want })
+			if watchesWorker.MatchString(c.text) {
+				harness.Eventually(time.Minute, func() bool { return steady(k.run(t, c.text+" || true")) == steady(want) })
 			}
-			if got := k.run(t, k.local.Replace(c.text)); got != want {
+			if got := k.run(t, k.local.Replace(c.text)); steady(got) != steady(want) {
 				t.Fatalf("line %d: $ %s\nwant:\n%s\ngot:\n%s", c.line, c.text, want, got)
 			}
 		}
 	default:
 		t.Fatalf("line %d: cannot follow a block of %s without a file name", b.line, b.lang)
 	}
+}
+
+var (
+	// watchesWorker matches the commands whose output depends on how far a running worker is.
+	watchesWorker = regexp.MustCompile(`^(grep|admitctl bucket paused-keys|admitctl dead list) `)
+	pausedRow     = regexp.MustCompile(`dead: \d+ (failures, last \w+) +in \S+`)
+	deadRow       = regexp.MustCompile(`(?m)^\d{4}-\S+Z (.* \d+/\d+) +\S+`)
+)
+
+// steady removes what differs between runs from admitctl's tables: times, the number of probes, worker IDs and column widths.
+func steady(output string) string {
+	if !strings.HasPrefix(output, "BUCKET ") && !strings.HasPrefix(output, "DIED ") {
+		return output
+	}
+	return columns.ReplaceAllString(deadRow.ReplaceAllString(pausedRow.ReplaceAllString(output, "$1"), "$1"), " ")
 }
 
 func (k *task) awaitServer(t *testing.T, command string) {

@@ -27,9 +27,7 @@ func TestDocsSingleNode(t *testing.T) {
 				if strings.Contains(b.lines[0], "sh backlog.sh") {
 					o.shell.export(t, startQueues(t)...)
 				}
-				if page != "guides/adaptive.md" || b.lang != "python" { // test_webhook_recipe runs that one
-					o.follow(t, b)
-				}
+				o.follow(t, b)
 			})
 		})
 	}
