@@ -113,15 +113,15 @@ var (
 	// watchesWorker matches the commands whose output depends on how far a running worker is.
 	watchesWorker = regexp.MustCompile(`^(grep|admitctl bucket paused-keys|admitctl dead list) `)
 	pausedRow     = regexp.MustCompile(`dead: \d+ (failures, last \w+) +in \S+`)
-	deadRow       = regexp.MustCompile(`(?m)^\d{4}-\S+Z (.* \d+/\d+) +\S+`)
+	diedAt        = regexp.MustCompile(`(?m)^\d{4}-\S+Z `)
 )
 
-// steady removes what differs between runs from admitctl's tables: times, the number of probes, worker IDs and column widths.
+// steady removes what differs between runs from admitctl's tables: times, the number of probes and column widths.
 func steady(output string) string {
 	if !strings.HasPrefix(output, "BUCKET ") && !strings.HasPrefix(output, "DIED ") {
 		return output
 	}
-	return columns.ReplaceAllString(deadRow.ReplaceAllString(pausedRow.ReplaceAllString(output, "$1"), "$1"), " ")
+	return columns.ReplaceAllString(diedAt.ReplaceAllString(pausedRow.ReplaceAllString(output, "$1"), ""), " ")
 }
 
 func (k *task) awaitServer(t *testing.T, command string) {

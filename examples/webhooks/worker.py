@@ -26,9 +26,10 @@ async def deliver(http: aiohttp.ClientSession, job: admit.Claim) -> None:
     try:
         async with http.post(url, data=body, headers=headers, allow_redirects=False) as response:
             status = response.status
-    except (TimeoutError, aiohttp.ClientError):
+    except (TimeoutError, aiohttp.ClientError) as error:
         job.set_overloaded()
-        raise
+        job.set_failure_code(type(error).__name__)
+        raise RuntimeError(f"no response: {error!r}") from None  # without aiohttp's long traceback
     if 200 <= status < 300:
         logging.info("delivered: %s %s", job.tenant, job.key)
         return
