@@ -88,7 +88,7 @@ func TestEachCallerHasAndReadsItsOwnBudget(t *testing.T) {
 	}
 	r.want(r.do(http.MethodGet, budgetPath, "", "X-Tenant: acme"), http.StatusUnauthorized, "")
 	r.want(r.do(http.MethodGet, budgetPath, "", "Api-Key: other", "X-Tenant: acme"), http.StatusForbidden, "")
-	if strings.Contains(r.log.String(), "no request reaches") {
+	if strings.Contains(r.log.String(), "this KEY bucket") {
 		t.Errorf("the log has a false warning:\n%s", &r.log)
 	}
 }
@@ -163,4 +163,13 @@ func TestBudgetsFromASecuredCluster(t *testing.T) {
 
 	secured.Stop()
 	r.want(r.do(http.MethodGet, budgetPath, "", "Api-Key: a1"), http.StatusServiceUnavailable, "the admit cluster is unavailable")
+}
+
+func TestSpendingBeyondTwiceTheLimitIsReported(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, callerBudgets, generating(800))
+	r.start(callerSettings + "keys_file: " + r.file("keys", namedKey("a", "a1", "tenant=acme")))
+	r.want(r.complete("a1"), http.StatusOK, "")
+	r.wantBudgets("a1", "team 50-120-0=0; own 3-120-0=0; spend 120/120")
+	r.want(r.complete("a1"), http.StatusTooManyRequests, "; 120 of ")
 }
