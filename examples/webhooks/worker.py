@@ -4,9 +4,8 @@ import sqlite3
 import time
 from email.utils import parsedate_to_datetime
 
-import aiohttp
-
 import admit
+import aiohttp
 
 TIMEOUT = 10  # seconds for the whole call, so that a trickle of bytes cannot keep a slot
 db = sqlite3.connect("webhooks.db")
