@@ -95,8 +95,11 @@ func (c *census) checkQueueState(where string, f *flow) {
 		c.equal(where+" tag is at or above the virtual time", at.Tag >= class.Floor(), true)
 	}
 	for src, a := range f.aside {
-		if key := f.asideKey(source(src), c.t); a != nil || key.in != nil {
-			c.equal(where+" is listed as aside", a != nil && a.asideKey == key && (*key.in)[a.index] == a, true)
+		if key := f.asideKey(source(src), c.t); a != nil || key.flow != nil {
+			lines := f.class(key.class).aside
+			i, found := lines.search(key.line)
+			c.equal(where+" is listed as aside", found && a != nil && a.asideKey == key && lines[i].sources[a.index] == a, true)
+			c.equal(where+" is first in the wrong line", a.index == 0 && a.misfiled(c.t), false)
 		}
 	}
 	c.equal(where+" totals", f.row.totals, c.fair.totalsOf(f))

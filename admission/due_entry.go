@@ -235,7 +235,7 @@ type entryExtra struct {
 	// diedAt and deadSince are when it was dead-lettered, in wall and cluster time. A redrive clears them.
 	diedAt    Wall
 	deadSince Instant
-	// redriven means that a redrive set its queue position, and sentBack that dueIndex.sendBack did. firstDue is then
+	// redriven means that a redrive set its queue position, and sentBack that losePlace did. firstDue is then
 	// its original due time.
 	redriven, sentBack bool
 	firstDue           Wall

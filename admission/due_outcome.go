@@ -10,9 +10,12 @@ import (
 
 // This file decides what follows a claim: removal, a retry, a dead letter, the next occurrence or a rerun.
 
+// claimEnd is what a release says beyond its attempt: whether a cadence had a hit, and whether the job's adaptive key is overloaded.
+type claimEnd struct{ hit, keyOverloaded bool }
+
 // finishClaim applies the outcome of a claim that was released or has expired. ended has the attempt's
 // outcome, time and failure code.
-func (s *State) finishClaim(ref permitRef, ended Attempt, hit bool) {
+func (s *State) finishClaim(ref permitRef, ended Attempt, how claimEnd) {
 	e, outcome, at := s.due.claimed(ref), ended.Outcome, ended.EndedAt
 	if outcome == OutcomeDone {
 		s.recordFinished(e, finished.Done, ref.permit)
@@ -45,24 +48,27 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, hit bool) {
 	}
 	switch {
 	case outcome == OutcomeDone:
-		s.due.recur(e, hit, at)
+		s.due.recur(e, how.hit, at)
 	case outcome == OutcomeThrottled:
 		e.attempts--
 		s.due.queueAgain(e, e.due)
 	default:
 		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: ref.permit.worker, FailureCode: ended.FailureCode})
-		s.retry(e, ref.permit, outcome, at)
+		s.retry(e, ref.permit, outcome, at, how)
 	}
 }
 
 // retry queues an entry whose attempt failed at that time, or dead-letters it.
-func (s *State) retry(e *dueEntry, by *permitRow, outcome Outcome, at Wall) {
+func (s *State) retry(e *dueEntry, by *permitRow, outcome Outcome, at Wall, how claimEnd) {
 	if outcome == OutcomeDead || e.attempts >= e.maxAttempts {
 		s.recordFinished(e, finished.Dead, by)
 		s.deadLetter(e, at)
 		return
 	}
-	s.due.queueAgain(e, at.Add(backoff(e.retry, e.key, e.attempts)))
+	if e.due = at.Add(backoff(e.retry, e.key, e.attempts)); how.keyOverloaded && s.featureLevel.has(sendThrottledBack) {
+		e.losePlace()
+	}
+	s.due.queueAgain(e, e.due)
 }
 
 // freeReturns is how many NOT_STARTED releases use no attempt. Later ones count as failures.

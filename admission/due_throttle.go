@@ -25,13 +25,20 @@ func (x *dueIndex) delayThrottled(ref permitRef, retryAfter time.Duration) {
 }
 
 // sendBack delays an entry that its adaptive key has throttled beyond the key's own pause, and puts it behind the key's
-// other jobs: the fault may be its own. An ordered entry keeps its place, and so does a recurring one, whose place is its tick.
+// other jobs.
 func (x *dueIndex) sendBack(ref permitRef, retryAfter time.Duration) {
 	e := x.writeEntry(x.claimed(ref))
 	e.throttles = min(e.throttles+1, maxThrottleDoublings)
 	longest := e.flow().tenant.pool.maxPause
 	delay := min(max(retryAfter, 0), longest) + adaptive.Backoff(x.t.Sub(ref.permit.granted), int64(e.throttles))
-	if e.due = max(e.due, x.w.Add(min(delay, longest))); e.recur != nil || e.terms().ordered {
+	e.due = max(e.due, x.w.Add(min(delay, longest)))
+	e.losePlace()
+}
+
+// losePlace puts an entry that its key has refused behind the jobs that are due before its retry: the fault may be its own, so
+// another is the better probe. An ordered entry keeps its place, and so does a recurring one, whose place is its tick.
+func (e *dueEntry) losePlace() {
+	if e.recur != nil || e.terms().ordered {
 		return
 	}
 	var next entryExtra

@@ -64,7 +64,7 @@ func (h *head) limitKeeping(ahead *setAsides, now Instant) {
 	}
 	h.keeps = h.keeps.AndNot(h.keepsBelow)
 	if (h.polled || !h.entries()) && f.leavesTokensIdle(&h.usage, now) { // due entries hide others only from a poll
-		at := f.stepsAsideAt(h.Source, now)
+		at, _ := f.stepsAsideAt(h.Source, now)
 		if h.stepsAside = at <= now; !h.stepsAside {
 			h.keepsLessAt = min(h.keepsLessAt, at)
 		}

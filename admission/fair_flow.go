@@ -147,7 +147,7 @@ type flowRow struct {
 type sourceState struct {
 	state queueState
 	// key and seq are its position in the fair queue. key is the tag that it was queued with, as converted
-	// by fairqueue.Queue.Key.
+	// by fairqueue.Queue.Key. While it has stepped aside, key is the index of a POOL bucket instead; see asideLine.
 	key int64
 	seq uint64
 	// wakeAt is its key in pool.wakeups while it waits for tokens, or 0.

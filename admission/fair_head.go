@@ -182,7 +182,11 @@ func (f *flow) rankOf(n *need) rank {
 		return rank{f.lane.turn(f.kind()), position{Tag: math.MaxInt64, Flow: f}}
 	}
 	src := n.source()
-	if n.single && n.seq == notWaiting || f.row == nil || !f.row.sources[src].state.queued() {
+	isNew := n.single && n.seq == notWaiting
+	if !isNew && f.row != nil && f.row.sources[src].state == steppedAside && n.seq != f.arrival(src) { // behind its source's head
+		return rank{f.lane.turn(f.kind()), position{Tag: math.MaxInt64, Seq: math.MaxUint64, Flow: f}}
+	}
+	if isNew || f.row == nil || !f.row.sources[src].state.queued() {
 		return f.arrivalRank()
 	}
 	at := rank{f.lane.turn(f.row.sources[src].state.class()), f.front(src)}

@@ -95,16 +95,10 @@ func (s *scheduler) classify(f *flow, src source, sums *ownSums) (queueState, In
 	if why != ReasonNone {
 		return heldFor(why), at
 	}
-	if f.staysAside(src, s.t) {
+	if f.row.sources[src].state == steppedAside && f.pastBound(src, s.t) {
 		return steppedAside, nextAsideCheck(s.t)
 	}
 	return queuedAs(f.kind()), logtime.Never
-}
-
-// queueable reports whether a source belongs in a fair queue.
-func (s *scheduler) queueable(f *flow, src source, sums *ownSums) bool {
-	to, _ := s.classify(f, src, sums)
-	return to.queued()
 }
 
 // stillHead reports whether a head's source belongs in a fair queue, or is still aside.
@@ -244,7 +238,9 @@ func (s *scheduler) reclassify(f *flow, sums *ownSums) {
 			}
 			continue
 		}
-		s.setState(f, src, to, wakeAt)
+		if s.setState(f, src, to, wakeAt); to == steppedAside {
+			s.fileAside(f, src)
+		}
 	}
 	s.updateTotals(f)
 }

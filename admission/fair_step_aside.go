@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/fairqueue"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/reserve"
@@ -15,36 +14,54 @@ import (
 // A head that is past its bound (fair_aside_bound.go) would still hide the smaller work behind it. So its source steps aside:
 // it leaves the fair queue at its turn, and returns to its old place once it fits or may keep tokens again.
 //
-// Each log entry checks the smallest such work of each queue, and a timer the rest. That one is also a head at the very
-// end of its lane and class, where it keeps the pool's tokens from lower lanes.
+// Such work is filed under a bucket in which a permit is in its way. Each log entry checks the smallest for each bucket: while
+// that one lacks it, all do. A timer checks the others, which may have waited long enough to keep tokens. The smallest is also a
+// head at the very end of its lane and class, where it keeps the pool's tokens from lower lanes.
 
 // steppedAside is the queue state of such a source. Nothing else holds one for that reason.
 const steppedAside = heldBase + queueState(PoolCap)
 
-// asideQueues has the sources that have stepped aside from a fair queue, by the source under which it stores them. Each kind
-// counts as waiting under other conditions, so each needs its own first.
-type asideQueues struct {
-	entries, pinned, waiters collection.Heap[*asideSource]
+// asideLines has the sources that have stepped aside from a fair queue. No line is empty.
+type asideLines []*asideLine
+
+// asideLine has those that are filed under one bucket, by its index, and that the fair queue stores under one source. Each
+// such source counts as waiting under other conditions, so each needs its own first.
+type asideLine struct {
+	asideLineID
+	sources collection.Heap[*asideSource]
 }
 
-func (a *asideQueues) of(stored source) *collection.Heap[*asideSource] {
-	switch stored {
-	case fromEntries:
-		return &a.entries
-	case fairqueue.Pinned:
-		return &a.pinned
+type asideLineID struct {
+	bucket int64
+	stored source
+}
+
+func (all asideLines) search(id asideLineID) (int, bool) {
+	return slices.BinarySearchFunc(all, id, func(l *asideLine, id asideLineID) int {
+		return cmp.Or(cmp.Compare(l.bucket, id.bucket), cmp.Compare(l.stored, id.stored))
+	})
+}
+
+func (all *asideLines) add(a *asideSource) {
+	i, found := all.search(a.line)
+	if !found {
+		*all = slices.Insert(*all, i, &asideLine{asideLineID: a.line})
 	}
-	return &a.waiters
+	(*all)[i].sources.Push(a)
 }
 
-func (a *asideQueues) all() [3]*collection.Heap[*asideSource] {
-	return [...]*collection.Heap[*asideSource]{&a.entries, &a.pinned, &a.waiters}
+func (all *asideLines) remove(a *asideSource) {
+	i, _ := all.search(a.line)
+	if (*all)[i].sources.Remove(a.index); len((*all)[i].sources) == 0 {
+		*all = slices.Delete(*all, i, i+1)
+	}
 }
 
-func (a *asideQueues) hasEntries() bool { return len(a.entries)+len(a.pinned) > 0 }
-func (a *asideQueues) any() bool        { return a.hasEntries() || len(a.waiters) > 0 }
+func (all asideLines) hasEntries() bool {
+	return slices.ContainsFunc(all, func(l *asideLine) bool { return l.stored != fromWaiters })
+}
 
-// asideSource is an item of asideQueues. The smallest goes first, and then the one that has waited longest.
+// asideSource is an item of an asideLine. The smallest goes first, and then the one that has waited longest.
 type asideSource struct {
 	asideKey
 	index int
@@ -54,7 +71,7 @@ type asideKey struct {
 	flow   *flow
 	source source
 	class  classKind
-	in     *collection.Heap[*asideSource]
+	line   asideLineID
 	size   int64
 	since  Instant
 }
@@ -70,11 +87,17 @@ func (f *flow) asideKey(src source, now Instant) asideKey {
 	if f.row.sources[src].state != steppedAside || !f.hasHead(src) {
 		return asideKey{}
 	}
-	k := f.kind()
-	return asideKey{f, src, k, f.class(k).aside.of(f.storedAs(src)), f.largestCharge(new(f.headUsage(src)), now), f.waitsSince(src, keyID{})}
+	own := f.row.sources[src]
+	key := asideKey{flow: f, source: src, class: f.kind(), line: asideLineID{own.key, f.storedAs(src)}, since: f.waitsSince(src, keyID{})}
+	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
+		if int64(b.Index()) == own.key {
+			key.size = b.Charge()
+		}
+	}
+	return key
 }
 
-// indexAside brings the flow's items in asideQueues up to date.
+// indexAside brings the flow's items in asideLines up to date.
 func (f *flow) indexAside(now Instant) {
 	for src := fromEntries; src <= fromWaiters; src++ {
 		was := f.aside[src]
@@ -86,25 +109,15 @@ func (f *flow) indexAside(now Instant) {
 			continue
 		}
 		if f.aside[src] = nil; was != nil {
-			was.in.Remove(was.index)
+			f.class(was.class).aside.remove(was)
 			f.lane.aside[was.class]--
 		}
-		if key.in != nil {
+		if key.flow != nil {
 			f.aside[src] = &asideSource{asideKey: key}
-			key.in.Push(f.aside[src])
+			f.class(key.class).aside.add(f.aside[src])
 			f.lane.aside[key.class]++
 		}
 	}
-}
-
-// largestCharge returns the most that a usage takes of any concurrent POOL bucket.
-func (f *flow) largestCharge(u *limit.Usage, now Instant) (most int64) {
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		if b.Concurrent() {
-			most = max(most, b.Charge())
-		}
-	}
-	return most
 }
 
 // leavesTokensIdle reports whether a concurrent POOL bucket has free tokens, but too few for a usage.
@@ -117,18 +130,44 @@ func (f *flow) leavesTokensIdle(u *limit.Usage, now Instant) bool {
 	return false
 }
 
-// stepsAsideAt returns when the permits in the way of a source's first work put it past its bound, or Never.
-func (f *flow) stepsAsideAt(src source, now Instant) Instant {
-	u := f.headUsage(src)
-	if f.largestCharge(&u, now) <= 1 { // nothing smaller could pass it
-		return logtime.Never
+// stepsAsideAt returns when the permits in the way of a source's first work put it past its bound, or Never. It also returns the
+// index of the bucket in which they do, and prefers the one under which the source is filed.
+func (f *flow) stepsAsideAt(src source, now Instant) (at Instant, bucket int64) {
+	at = logtime.Never
+	own, since, large := f.row.sources[src], f.waitsSince(src, keyID{}), false
+	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
+		if !b.Concurrent() || b.Charge() == 0 {
+			continue
+		}
+		large = large || b.Charge() > 1
+		past, i := boundFor(since, b.InTheWay(f.lane.leave(&b))).all, int64(b.Index())
+		if past < at && at > now || past <= now && own.state == steppedAside && own.key == i {
+			at, bucket = past, i
+		}
 	}
-	return boundFor(f.waitsSince(src, keyID{}), f.oldestInTheWay(&u, limit.PoolScope, nil, now)).all
+	if !large { // nothing smaller could pass it
+		return logtime.Never, 0
+	}
+	return at, bucket
 }
 
-// staysAside reports whether a source has stepped aside, and cannot return yet.
-func (f *flow) staysAside(src source, now Instant) bool {
-	return f.row.sources[src].state == steppedAside && f.stepsAsideAt(src, now) <= now
+// pastBound reports whether a source's first work has no claim to stay in its fair queue.
+func (f *flow) pastBound(src source, now Instant) bool {
+	at, _ := f.stepsAsideAt(src, now)
+	return at <= now
+}
+
+// fileAside records the bucket under which a source that has stepped aside is filed.
+func (s *scheduler) fileAside(f *flow, src source) {
+	if _, bucket := f.stepsAsideAt(src, s.t); f.row.sources[src].key != bucket {
+		s.writeFlow(f).sources[src].key = bucket
+	}
+}
+
+// misfiled reports whether the source could step back in, or belongs under another bucket.
+func (a *asideSource) misfiled(now Instant) bool {
+	at, bucket := a.flow.stepsAsideAt(a.source, now)
+	return at > now || bucket != a.line.bucket
 }
 
 // nextAsideCheck is the same for all sources, so that one log entry checks many.
@@ -146,7 +185,7 @@ func (d *dispatch) stepAside(h *head) {
 	d.steppedAside++
 	src, now := h.Source, d.s.t
 	for f := range h.Flow.tenant.flowsIn(h.Flow.lane) {
-		if f.row.sources[src].state.queued() && f.hasHead(src) && f.leavesTokensIdle(new(f.headUsage(src)), now) && f.stepsAsideAt(src, now) <= now {
+		if f.row.sources[src].state.queued() && f.hasHead(src) && f.leavesTokensIdle(new(f.headUsage(src)), now) && f.pastBound(src, now) {
 			d.s.fair.setState(f, src, steppedAside, nextAsideCheck(now))
 		}
 	}
@@ -163,9 +202,9 @@ func (s *scheduler) recall(p *pool) {
 		}
 		for _, tr := range slices.Clone(l.busy) {
 			for k := range classCount {
-				for _, queue := range tr.classes[k].aside.all() {
-					for len(*queue) > 0 && budget > 0 && !(*queue)[0].flow.staysAside((*queue)[0].source, s.t) {
-						t := (*queue)[0].flow.tenant
+				for _, line := range slices.Clone(tr.classes[k].aside) {
+					for len(line.sources) > 0 && budget > 0 && line.sources[0].misfiled(s.t) {
+						t := line.sources[0].flow.tenant
 						budget -= t.wanting
 						s.requeueTenant(t)
 					}
@@ -197,10 +236,8 @@ func (tr *track) appendAsideHeads(heads []headAt, k classKind, polls []*poll, no
 			heads = append(heads, at)
 		}
 	}
-	for _, queue := range tr.classes[k].aside.all() {
-		if len(*queue) > 0 {
-			add((*queue)[0])
-		}
+	for _, line := range tr.classes[k].aside {
+		add(line.sources[0])
 	}
 	for _, q := range polls {
 		if a := q.ownAside(tr); a != nil && a.class == k {

@@ -24,7 +24,7 @@ type class struct {
 	fairqueue.Queue[*flow]
 	lane  *lane
 	kind  classKind
-	aside asideQueues
+	aside asideLines
 }
 
 // position locates one source of a flow in a fair queue.
@@ -112,7 +112,7 @@ func (s *scheduler) beginRound(c *class) {
 // tags that have grown too large are rebased.
 func (s *scheduler) endRounds() {
 	for _, c := range s.inRound {
-		c.EndRound(c.aside.any())
+		c.EndRound(len(c.aside) > 0)
 		if max(c.Top(), c.lane.clocks[c.kind]) > rebaseAt {
 			s.rebase(c.lane, c.kind, maxLead)
 		}

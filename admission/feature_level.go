@@ -159,7 +159,8 @@ const (
 	judgeSignalShare
 	// pauseDeadKeys: an adaptive key whose jobs fail at its lowest limit is paused, and then probed.
 	pauseDeadKeys
-	// sendThrottledBack: a job that its adaptive key throttles doubles its own delay, and goes behind the key's other jobs.
+	// sendThrottledBack: a job that its adaptive key throttles doubles its own delay. Like one that overloads it, it goes
+	// behind the key's other jobs.
 	sendThrottledBack
 	// pauseNarrowest: THROTTLED without a bucket pauses only the permit's narrowest adaptive bucket.
 	pauseNarrowest

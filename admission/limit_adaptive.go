@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/fnv"
 	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -24,19 +25,39 @@ func (s *State) adaptiveBuckets(p *permitRow, op *Release) iter.Seq[limit.Bucket
 	}
 }
 
-// adapt moves the limits. It comes before the permit's tokens return, which wakes the work that then fits.
-func (s *State) adapt(ref permitRef, op *Release) {
+// adapt moves the limits. It comes before the permit's tokens return, which wakes the work that then fits. It reports whether
+// the release has told a key that it is overloaded.
+func (s *State) adapt(ref permitRef, op *Release) (keyOverloaded bool) {
 	p, t := ref.permit, ref.permit.flow.tenant
+	retry := ref.entry() != "" && !ref.cancelled() && s.due.claimed(ref).attempts > 1
+	narrowest := s.narrowestKey(p, op)
 	for b := range s.adaptiveBuckets(p, op) {
 		if b.PerPermit() && !s.permits.isLast(ref) {
 			continue
 		}
 		did := b.Adapt(adaptive.Call{
-			Result: op.resultFor(b.Name()), Tenant: t.id, Job: ref.job(), Done: op.Outcome == OutcomeDone, Held: s.t.Sub(p.granted),
-			Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants,
+			Result: op.resultFor(b.Name()), Tenant: t.id, Job: ref.job(), Retry: retry, Done: op.Outcome == OutcomeDone, Held: s.t.Sub(p.granted),
+			NarrowerKey: b.Bounds().Max > narrowest, Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants,
 		}, t.pool.maxPause)
 		s.emitAdapted(t, &b, did)
+		keyOverloaded = keyOverloaded || b.Scope() == ScopeKey && op.resultFor(b.Name()) == CauseOverloaded
 	}
+	return keyOverloaded
+}
+
+// narrowestKey returns the lowest capacity among the adaptive KEY buckets that a release signals. One dead endpoint must not
+// pause its whole account.
+func (s *State) narrowestKey(p *permitRow, op *Release) int64 {
+	narrowest := int64(math.MaxInt64)
+	if op.Outcome != OutcomeThrottled && !op.Overloaded {
+		return narrowest
+	}
+	for b := range s.adaptiveBuckets(p, op) {
+		if b.Scope() == ScopeKey && op.resultFor(b.Name()) != 0 {
+			narrowest = min(narrowest, b.Bounds().Max)
+		}
+	}
+	return narrowest
 }
 
 // job identifies a claim's job through its retries. Any other permit is a job of its own.

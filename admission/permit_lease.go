@@ -61,9 +61,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 			return res
 		}
 	}
-	if p.flow.tenant.pool.buckets.HasAdaptive() {
-		s.adapt(ref, op)
-	}
+	keyOverloaded := p.flow.tenant.pool.buckets.HasAdaptive() && s.adapt(ref, op)
 	s.recordRelease(ref, op)
 	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
 	s.featureLevel.reservation().releasing(s, ref)
@@ -76,7 +74,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	if ref.cancelled() {
 		res.Result = LeaseCancelled
 	} else if ref.entry() != "" {
-		s.finishClaim(ref, Attempt{Outcome: op.Outcome, EndedAt: s.w, FailureCode: op.FailureCode}, !op.Miss)
+		s.finishClaim(ref, Attempt{Outcome: op.Outcome, EndedAt: s.w, FailureCode: op.FailureCode}, claimEnd{!op.Miss, keyOverloaded})
 	}
 	s.endRef(ref, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
 	s.permits.remember(ref, false, 0)
@@ -136,7 +134,7 @@ func (s *State) expirePermit(p *permitRow, why LossReason) int {
 		s.recordExpiry(ref)
 		s.emitExpired(ref, ended.FailureCode)
 		if !ref.cancelled() && ref.entry() != "" {
-			s.finishClaim(ref, ended, false)
+			s.finishClaim(ref, ended, claimEnd{})
 		}
 		s.endRef(ref, false)
 		if s.featureLevel.has(rememberExpiredPermits) {

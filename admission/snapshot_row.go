@@ -298,7 +298,7 @@ type DueEntryRow struct {
 	// UnreadKeys means that its QueueRow has only QueueKeys, because no bucket reads the others.
 	UnreadKeys bool
 	QueueKeys  Keys
-	// SentBack means that First was set when its key throttled it.
+	// SentBack means that First was set when its key refused it.
 	SentBack bool
 }
 

@@ -37,6 +37,19 @@ expect: [{grants: {stream: large, at_least: 5}}, {wait_max: {stream: large, betw
 		"the same as a queued Acquire": {eightGPUs, amongTenMinuteJobs + `
 workers: [{name: w, kind: wait, max_wait: 1h, streams: [large, small]}]
 expect: [{grants: {stream: large, at_least: 5}}, {wait_max: {stream: large, between: [27m, 28m]}}]`},
+		"one large job at a time": {`
+pools:
+- name: p
+  permit_ttl: 1h
+  fairness: {unit: COST}
+  tenants: {overrides: [{id: a, weight: 10}]}
+  buckets: [{name: gpus, scope: POOL, capacity: 8, concurrent: true}]`, `
+duration: 12h
+streams:
+- {name: small, tenants: [b, c], arrivals: {burst: {count: 500}}, work: {range: [5m, 15m]}}
+- {name: large, tenant: a, cost: 8, arrivals: {burst: {count: 100, at: 20m}}, work: 10m}
+workers: [{name: w, kind: long_poll, count: 1, max_items: 50}, {name: q, kind: wait, streams: [large], max_wait: 12h, count: 1}]
+expect: [{cost_share: {tenant: a, between: [0.255, 0.265]}}]`},
 		"a second long job starts just before the first ends": {eightGPUs, `
 duration: 7h
 streams:

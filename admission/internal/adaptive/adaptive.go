@@ -86,9 +86,12 @@ type Call struct {
 	Result Cause
 	// Tenant is empty unless tenants share the bucket.
 	Tenant string
-	// Job identifies the work, and is the same for its retries. Done means that it got done, even if it signals.
-	Job  int64
-	Done bool
+	// Job identifies the work, and is the same for its retries. Retry means that it has failed before, and Done that it
+	// got done, even if it signals.
+	Job         int64
+	Retry, Done bool
+	// NarrowerKey means that its signal is also for a narrower KEY bucket, which alone may be paused for it.
+	NarrowerKey bool
 	// Held is how long it ran.
 	Held time.Duration
 	// Fence is its own, and NewestFence that of the latest grant.

@@ -5,13 +5,16 @@ import "time"
 // Breaker pauses a key whose calls fail although its concurrency cannot be lowered any further. One job that fails
 // again and again may be a bad job, so it takes two different ones. The zero value is a healthy key.
 type Breaker struct {
-	// Strikes counts such signals since the last call that got done.
+	// Strikes counts the jobs that have failed so since the last call that got done.
 	Strikes int64
 	// Job is the job of the last strike. Calls up to Fence were in flight then, and say nothing new.
 	Job, Fence int64
 	// Cause is the signal that last paused the key, or 0 if the key is not considered dead.
 	Cause Cause
 }
+
+// deadStrikes make a key dead. Only jobs that have not failed before add more.
+const deadStrikes = 2
 
 // Open reports whether the key is considered dead. Between its pauses, one probe runs at a time.
 func (k Breaker) Open() bool { return k.Cause != 0 }
@@ -22,13 +25,18 @@ func (k Breaker) After(c Call, b Bounds) (next Breaker, pause time.Duration) {
 	switch {
 	case c.Done && !(earlier && k.Open()):
 		return Breaker{}, 0
-	case c.Result == 0 || earlier || c.Used > max(b.Min, c.Charge):
+	case c.Result == 0 || c.NarrowerKey || earlier || c.Used > max(b.Min, c.Charge):
 		return k, 0
 	}
-	next = Breaker{Strikes: k.Strikes + 1, Job: c.Job, Fence: c.NewestFence, Cause: k.Cause}
-	if k.Strikes > 0 && c.Job != k.Job {
-		next.Cause, pause = c.Result, Backoff(c.Held, next.Strikes+1)
+	next = Breaker{Strikes: max(k.Strikes, 1), Job: c.Job, Fence: c.NewestFence, Cause: k.Cause}
+	if k.Strikes == 0 || c.Job == k.Job {
+		return next, 0
 	}
+	strikes := k.Strikes + 1
+	if c.Retry { // or a few bad jobs would keep a healthy key paused with their retries
+		strikes = deadStrikes
+	}
+	next.Strikes, next.Cause, pause = max(k.Strikes, strikes), c.Result, Backoff(c.Held, strikes+1)
 	return next, pause
 }
 

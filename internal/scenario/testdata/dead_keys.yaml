@@ -120,3 +120,29 @@ tests:
   - {at: 50m, policy: {pools: [{name: p, limits: {keys: 20}, buckets: [{name: hosts, scope: KEY, key: host, concurrent: true, capacity: 8, adaptive: {min: 4}}]}]}}
   - {at: 59m, acquire: {pool: p, tenant: a, keys: {host: new}}, expect: {reason: CARDINALITY}}
   - {at: 60m, acquire: {pool: p, tenant: a, keys: {host: new}}, expect: {granted: 1}}
+- name: a dead endpoint does not pause its account
+  policy:
+    pools:
+    - name: p
+      buckets:
+      - {name: account, scope: KEY, key: account, concurrent: true, capacity: 50, adaptive: {min: 1}}
+      - {name: endpoint, scope: KEY, key: endpoint, concurrent: true, capacity: 4, adaptive: {min: 1}}
+  steps:
+  - repeat: 2
+    steps:
+    - {acquire: {pool: p, tenant: a, keys: {account: x, endpoint: dead}, as: "p{i}"}}
+    - {release: {permit: "p{i}", outcome: FAILED, overloaded: true}}
+  - {acquire: {pool: p, tenant: a, keys: {account: x, endpoint: dead}}, expect: {reason: PROVIDER_PAUSED}}
+  - {acquire: {pool: p, tenant: a, keys: {account: x, endpoint: fine}}, expect: {granted: 1}}
+- name: one job's failures do not lengthen the first pause
+  policy:
+    pools: [{name: p, buckets: [{name: endpoint, scope: KEY, key: endpoint, concurrent: true, capacity: 4, adaptive: {min: 1}}]}]
+  steps:
+  - {schedule: {pool: p, tenant: a, key: bad, keys: {endpoint: e}, max_attempts: 20}}
+  - repeat: 4
+    steps:
+    - {at: +5m, next_due: {pool: p, as: "c{i}"}, expect: {keys: [bad]}}
+    - {release: {permit: "c{i}.bad", outcome: FAILED, overloaded: true}}
+  - {acquire: {pool: p, tenant: a, keys: {endpoint: e}, as: other}}
+  - {release: {permit: other, outcome: FAILED, overloaded: true}}
+  - {acquire: {pool: p, tenant: a, keys: {endpoint: e}}, expect: {reason: PROVIDER_PAUSED, retry_after: 8s}}

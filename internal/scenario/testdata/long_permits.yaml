@@ -125,3 +125,28 @@ tests:
     - {acquire: {pool: p, tenant: b, category: mail, as: "m{i}"}, expect: {granted: 1}}
     - {release: {permit: "m{i}"}}
     - {acquire: {pool: p, tenant: b, category: bulk}, expect: {reason: TENANT_CAP}}
+- name: a job behind its tenant's large one is told which limit holds it
+  steps:
+  - {acquire: {pool: p, tenant: a, category: job}}
+  - {at: 10m, schedule: {pool: p, tenant: b, category: job, key: large, cost: 4}}
+  - {schedule: {pool: p, tenant: b, category: job, key: small}}
+  - {next_due: {pool: p, max_items: 9}, expect: {keys: []}}
+  - {explain: {pool: p, tenant: b, key: small}, expect: {reason: POOL_CAP, blocking: [gpus]}}
+- name: work that stepped aside for one bucket does not hide work that did for another
+  policy:
+    pools:
+    - name: p
+      permit_ttl: 1h
+      lanes: [{name: high}, {name: low}]
+      categories: {urgent: high, bulk: low}
+      buckets:
+      - {name: gpus, scope: POOL, capacity: 8, concurrent: true, meter: gpu}
+      - {name: memory, scope: POOL, capacity: 64, concurrent: true, meter: gb}
+  steps:
+  - {acquire: {pool: p, tenant: a, category: urgent, costs: {gpu: 1, gb: 1}}}
+  - {acquire: {pool: p, tenant: a, category: urgent, costs: {gpu: 1, gb: 40}, as: long}}
+  - {at: 601s, acquire: {pool: p, tenant: b, category: urgent, costs: {gpu: 1, gb: 32}, max_wait: 1m, as: b}, expect: {waiting: 1}}
+  - {acquire: {pool: p, tenant: c, category: urgent, costs: {gpu: 8, gb: 1}, max_wait: 1m}, expect: {waiting: 1}}
+  - {restore: {}}
+  - {acquire: {pool: p, tenant: d, category: bulk, costs: {gpu: 0, gb: 5}}, expect: {shed: 1}}
+  - {release: {permit: long}, expect: {grants: [b]}}

@@ -124,7 +124,7 @@ type EntryRow struct {
 	UnreadKeys bool `protobuf:"varint,59,opt,name=unread_keys,json=unreadKeys,proto3" json:"unread_keys,omitempty"`
 	// Packed as keys is. Level 5.
 	QueueKeys string `protobuf:"bytes,60,opt,name=queue_keys,json=queueKeys,proto3" json:"queue_keys,omitempty"`
-	// Its key throttled it, which set `first`. Level 5.
+	// Its key refused it, which set `first`. Level 5.
 	SentBack      bool `protobuf:"varint,61,opt,name=sent_back,json=sentBack,proto3" json:"sent_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
