@@ -5,7 +5,7 @@ import "time"
 // Breaker pauses a key whose calls fail although its concurrency cannot be lowered any further. One job that fails
 // again and again may be a bad job, so it takes two different ones. The zero value is a healthy key.
 type Breaker struct {
-	// Strikes counts the jobs that have failed so since the last call that got done.
+	// Strikes counts such signals since the last call that got done.
 	Strikes int64
 	// Job is the job of the last strike. Calls up to Fence were in flight then, and say nothing new.
 	Job, Fence int64
@@ -13,8 +13,9 @@ type Breaker struct {
 	Cause Cause
 }
 
-// deadStrikes make a key dead. Only jobs that have not failed before add more.
-const deadStrikes = 2
+// retryStrikes bounds what jobs that have failed before can do to the pause. Otherwise a few bad jobs would keep a healthy key
+// paused with their retries.
+const retryStrikes = 4
 
 // Open reports whether the key is considered dead. Between its pauses, one probe runs at a time.
 func (k Breaker) Open() bool { return k.Cause != 0 }
@@ -28,15 +29,14 @@ func (k Breaker) After(c Call, b Bounds) (next Breaker, pause time.Duration) {
 	case c.Result == 0 || c.NarrowerKey || earlier || c.Used > max(b.Min, c.Charge):
 		return k, 0
 	}
-	next = Breaker{Strikes: max(k.Strikes, 1), Job: c.Job, Fence: c.NewestFence, Cause: k.Cause}
-	if k.Strikes == 0 || c.Job == k.Job {
-		return next, 0
-	}
 	strikes := k.Strikes + 1
-	if c.Retry { // or a few bad jobs would keep a healthy key paused with their retries
-		strikes = deadStrikes
+	if c.Retry {
+		strikes = min(strikes, retryStrikes)
 	}
-	next.Strikes, next.Cause, pause = max(k.Strikes, strikes), c.Result, Backoff(c.Held, strikes+1)
+	next = Breaker{Strikes: max(k.Strikes, strikes), Job: c.Job, Fence: c.NewestFence, Cause: k.Cause}
+	if k.Strikes > 0 && c.Job != k.Job {
+		next.Cause, pause = c.Result, Backoff(c.Held, strikes+1)
+	}
 	return next, pause
 }
 

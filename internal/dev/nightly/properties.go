@@ -52,6 +52,7 @@ func (p property) flags(histories int, seed uint64) []string {
 var properties = []property{
 	{"TestHistories", byLaws, 100, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
 	{"TestQuotaLaws", byLaws, 110, "meters, categories, keys, windows, deadlines and fairness together"},
+	{"TestQuotaLawsWithLongPermits", byLaws, 110, "the same, where large work waits behind long permits"},
 	{"TestAgree", byNaive, 155, "accounting, by a second implementation"},
 	{"TestEntryKeysInAnyHistory", byTest, 20, "I4 I13, with the locks, keys and order of due entries"},
 	{"TestCorrectionInAnyHistory", byTest, 10, "due times return after a wrong clock"},

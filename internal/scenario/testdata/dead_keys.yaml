@@ -134,15 +134,15 @@ tests:
     - {release: {permit: "p{i}", outcome: FAILED, overloaded: true}}
   - {acquire: {pool: p, tenant: a, keys: {account: x, endpoint: dead}}, expect: {reason: PROVIDER_PAUSED}}
   - {acquire: {pool: p, tenant: a, keys: {account: x, endpoint: fine}}, expect: {granted: 1}}
-- name: one job's failures do not lengthen the first pause
+- name: one job's retries lengthen the first pause only so far
   policy:
     pools: [{name: p, buckets: [{name: endpoint, scope: KEY, key: endpoint, concurrent: true, capacity: 4, adaptive: {min: 1}}]}]
   steps:
   - {schedule: {pool: p, tenant: a, key: bad, keys: {endpoint: e}, max_attempts: 20}}
-  - repeat: 4
+  - repeat: 8
     steps:
     - {at: +5m, next_due: {pool: p, as: "c{i}"}, expect: {keys: [bad]}}
     - {release: {permit: "c{i}.bad", outcome: FAILED, overloaded: true}}
   - {acquire: {pool: p, tenant: a, keys: {endpoint: e}, as: other}}
   - {release: {permit: other, outcome: FAILED, overloaded: true}}
-  - {acquire: {pool: p, tenant: a, keys: {endpoint: e}}, expect: {reason: PROVIDER_PAUSED, retry_after: 8s}}
+  - {acquire: {pool: p, tenant: a, keys: {endpoint: e}}, expect: {reason: PROVIDER_PAUSED, retry_after: 64s}}
