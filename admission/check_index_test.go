@@ -70,7 +70,7 @@ func (c *census) checkQueueState(where string, f *flow) {
 		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= latest ||
 			src == fromEntries && wakeAt == parkNow && c.keyIsKept(f)
 		if own.state == steppedAside && to.queued() {
-			c.equal(where+" could step back in, and is not the first", f.aside[src].index > 0 && own.wakeAt != 0, true)
+			c.equal(where+" could step back in, and has a timer", own.wakeAt != 0, true)
 		} else if !f.tenant.competesWithItself() || !rechecked && (own.state != steppedAside && !own.state.queued() || !behind(to, wakeAt)) {
 			c.equal(where+" queue state", own.state, to)
 			if !hasWindows(f.tenant.pool) { // a window's end moves with the wall clock
@@ -99,7 +99,9 @@ func (c *census) checkQueueState(where string, f *flow) {
 			lines := f.class(key.class).aside
 			i, found := lines.search(key.line)
 			c.equal(where+" is listed as aside", found && a != nil && a.asideKey == key && lines[i].sources[a.index] == a, true)
-			c.equal(where+" is first in the wrong line", a.index == 0 && a.misfiled(c.t), false)
+			for b := range f.lane.pool.buckets.View(c.t).Buckets(limit.PoolScope, new(f.headUsage(a.source))) {
+				c.equal(where+" has what it stepped aside for", int64(b.Index()) == key.line.bucket && b.Gives(b.Charge(), f.lane.leave(&b)), false)
+			}
 		}
 	}
 	c.equal(where+" totals", f.row.totals, c.fair.totalsOf(f))

@@ -171,6 +171,7 @@ func (w *waiter) waitsSince() Instant {
 func (s *scheduler) noteTimeout(w *waiter) {
 	if !w.Slotless && w.flow.lane.pool.boundsKeeping() {
 		s.writeFlow(w.flow).repeated = repeatedWait{w.waitsSince(), s.t}
+		s.markDirty(w.flow)
 	}
 }
 
