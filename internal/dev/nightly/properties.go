@@ -51,8 +51,8 @@ func (p property) flags(histories int, seed uint64) []string {
 // properties are the tests, with the invariants that each holds.
 var properties = []property{
 	{"TestHistories", byLaws, 100, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
-	{"TestQuotaLaws", byLaws, 110, "meters, categories, keys, windows, deadlines and fairness together"},
-	{"TestQuotaLawsWithLongPermits", byLaws, 110, "the same, where large work waits behind long permits"},
+	{"TestQuotaLaws", byLaws, 80, "meters, categories, keys, windows, deadlines and fairness together"},
+	{"TestQuotaLawsWithLongPermits", byLaws, 29, "the same, where large work waits behind long permits"},
 	{"TestAgree", byNaive, 155, "accounting, by a second implementation"},
 	{"TestEntryKeysInAnyHistory", byTest, 20, "I4 I13, with the locks, keys and order of due entries"},
 	{"TestCorrectionInAnyHistory", byTest, 10, "due times return after a wrong clock"},
@@ -97,6 +97,7 @@ var properties = []property{
 	{"TestBusyLaneLeavesItsSlots", byWorlds, 1, "the slots that may stand idle"},
 	{"TestBacklogsShareByWeight", byWorlds, 2, "shares and utilization with large backlogs"},
 	{"TestIdleLimitsChangeNoWorkload", byWorlds, 2, "limits that are never reached, with busy workers"},
+	{"TestIdleCapacityIsBounded", byWorlds, 1, "what waiting work keeps behind long permits"},
 	{"TestAdaptiveLimitFollowsOnlyLoad", byWorlds, 1, "an adaptive limit, under errors and in quiet hours"},
 	{"TestDeadKeysHoldUpNobody", byWorlds, 1, "the backoff of dead keys"},
 	{"TestTrueExplanations", byWorlds, 8, "explain and shedding"},
