@@ -147,6 +147,29 @@ func TestOneTenantCannotLowerASharedLimit(t *testing.T) {
 	want(t, "signals of the healthy tenant that cut it", s.overloadTo(7) < 20, true)
 }
 
+func TestAFailingTenantsFirstCutIsRetracted(t *testing.T) {
+	s := tell(t, adaptivePool(ScopePool, 1, 20))
+	s.growTo(8)
+	fail := func(calls int) {
+		for range calls {
+			s.call("broken", overloaded)
+		}
+	}
+	fail(12)
+	want(t, "before another tenant succeeds", s.limitOf().Limit, 7)
+	for range 8 {
+		s.call("a")
+		fail(100)
+	}
+	for _, token := range s.fill() {
+		s.release(token)
+	}
+	want(t, "after a round", s.limitOf().Limit, 14)
+	s.wait(10 * time.Second)
+	fail(100)
+	want(t, "once the healthy tenant has left", s.limitOf().Limit, 1)
+}
+
 func TestThrottledReleaseChoosesBetweenRateAndAdaptiveBuckets(t *testing.T) {
 	p := adaptivePool(ScopeKey, 1, 20)
 	p.Buckets = append(p.Buckets, BucketPolicy{Name: "rate", Scope: ScopePool, Capacity: 1000, Refill: 1, Period: time.Second})

@@ -72,6 +72,52 @@ func TestAdaptiveTargets(t *testing.T) {
 	}
 }
 
+// Tenants that call at very different rates are still compared fairly.
+func TestAdaptiveLimitWithUnequalTenants(t *testing.T) {
+	const policy = `
+pools: [{name: p, buckets: [{name: q, scope: POOL, concurrent: true, charge: PERMIT, capacity: 500, adaptive: {min: 2}}]}]`
+	failing := func(duration string, jobs int, rate float64) string {
+		return fmt.Sprintf(`
+duration: %s
+backends: [{name: db, capacity: 20}]
+streams:
+- {name: h, tenant: big, backend: db, work: {lognormal: 1s}, arrivals: {burst: {count: %d}}, throttle: {rate: %v}}
+- {name: l, tenant: ok, backend: db, work: {lognormal: 1s}, arrivals: {poisson: {rate: 2}}}
+expect:
+- limit_min: {bucket: q, from: 30s, at_least: 15}
+- wait_p99: {tenant: ok, at_most: 1s}`, duration, jobs, rate)
+	}
+	for name, workload := range map[string]string{
+		"a heavy tenant fails all": failing("45s", 10000, 1),
+		"a heavy tenant fails half": failing("10m", 15000, 0.5) + `
+- backend_overloads: {backend: db, from: 90s, at_most: 0.04}
+- backend_use: {backend: db, from: 90s, at_least: 0.9}`,
+		"Zipf tenants are all late": `
+duration: 6m
+backends: [{name: db, capacity: 40, late_after: 500ms}]
+streams:
+- {name: s, tenants: {prefix: t, count: 200}, backend: db, work: {lognormal: 1s}, arrivals: {zipf: {rate: 60, exponent: 2}}}
+expect:
+- backend_overloads: {backend: db, from: 90s, at_most: 0.1}
+- backend_use: {backend: db, from: 90s, at_least: 0.95}`,
+		"rare callers meet a halving": `
+duration: 6m
+backends: [{name: db, capacity: 40, changes: [{at: 1m, capacity: 20}], late_after: 500ms}]
+streams:
+- {name: heavy, tenant: big, backend: db, arrivals: {burst: {count: 12000}}, work: {lognormal: 1s}}
+- {name: light, tenants: {prefix: t, count: 100}, backend: db, arrivals: {poisson: {rate: 0.01}}, work: {lognormal: 1s}}
+expect:
+- backend_overloads: {backend: db, from: 90s, at_most: 0.1}
+- backend_use: {backend: db, from: 90s, at_least: 0.95}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := replay(t, policy, workload+"\nworkers: [{name: w, kind: long_poll, count: 10, max_items: 20}]")
+			r.expectAll(t)
+			t.Log(r.report(0).Checks)
+		})
+	}
+}
+
 func TestAdaptiveLimitOutlastsQuietHoursWithErrors(t *testing.T) {
 	r := replay(t, adaptivePolicy, `
 duration: 122m

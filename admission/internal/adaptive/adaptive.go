@@ -2,7 +2,7 @@
 //
 // A single signal says little, since calls also fail for other reasons. So the limit falls only while more than one call
 // in six signals, and then rests before it grows again. That rest, not the threshold, keeps overload rare. [Blame] leaves
-// out the signals of tenants that fail by themselves, and [Breaker] pauses a key that fails even at its lowest limit.
+// out the calls of tenants that fail by themselves, and [Breaker] pauses a key that fails even at its lowest limit.
 package adaptive
 
 import (
@@ -103,7 +103,11 @@ func (s State) After(c Call, b Bounds) State {
 	s.leaveLevel4()
 	s.noteFull(c)
 	switch {
-	case c.Result == 0 || s.Blame.excuses(c, s.slowStart()):
+	case c.Result == 0:
+	case s.Blame.excuses(c):
+		if s.Blame.retracts(c) {
+			s.startOver()
+		}
 	case c.Result == Success:
 		s.grow(c, b)
 	case c.Fence > s.CutFence:
@@ -120,6 +124,9 @@ func (s *State) noteFull(c Call) {
 
 // slowStart reports whether the limit has not been cut yet. It then doubles with each round of calls.
 func (s *State) slowStart() bool { return s.Cut == 0 && s.CutFence == 0 }
+
+// startOver lets the limit double again.
+func (s *State) startOver() { s.Stress, s.Credit, s.Cut, s.CutFence = 0, 0, 0, 0 }
 
 // Within returns the state under the bounds of a new policy.
 func (s State) Within(b Bounds, at logtime.Instant) State {
@@ -147,8 +154,12 @@ func (s *State) shrink(c Call, b Bounds) {
 		return
 	}
 	if s.Limit == b.Min { // the backend is down, which says nothing of what it takes once it is back
-		s.Stress, s.Credit, s.Cut, s.CutFence = 0, 0, 0, 0
+		s.startOver()
+		s.Blame.FirstCut = 0
 		return
+	}
+	if s.slowStart() {
+		s.Blame.noteFirstCut(c)
 	}
 	s.cut(max(min(c.Charge, s.Limit/4), s.Limit/cutPart, 1), c, b)
 	s.Stress -= forgivenSignals * signalStress

@@ -21,9 +21,12 @@ type naiveLearned struct {
 	// fullAt and correctedAt count the grants until it was last full, and until a quarter had been cut.
 	fullAt, correctedAt, cutSince int64
 
-	scores  map[string]int64
-	witness string
-	shield  int
+	scores     map[string]int64
+	trust      int64
+	trustUntil admission.Instant
+	// firstCutBy is the tenant that ended the doubling, until that cut is settled.
+	firstCutBy      string
+	firstCutSettled bool
 
 	// failures counts the signals at the lowest limit, of which the last came after failedAt grants.
 	failures, failedAt int64
@@ -35,6 +38,8 @@ type naiveEnd struct {
 	said                         admission.LimitCause
 	fence, grants, charge, inUse int64
 	at                           admission.Instant
+	tenant                       string
+	held                         time.Duration
 }
 
 // learnedAt is nil if the bucket has seen no release, or was unused for an hour.
@@ -160,19 +165,19 @@ func (n *naive) adapt(p *naivePermit, op *admission.Release) {
 		}
 		l := b.learned
 		l.usedAt, l.writtenAt = n.t, n.t
-		end := naiveEnd{said(op, policy.Name), p.orWhole().fence, n.grants, p.holding(policy), b.used(terms, n.t), n.t}
+		end := naiveEnd{said(op, policy.Name), p.orWhole().fence, n.grants, p.holding(policy), b.used(terms, n.t), n.t, p.tenant, n.t.Sub(p.granted)}
 		if end.inUse+end.charge > l.limit {
 			l.fullAt = n.grants
 		}
 		switch {
-		case end.said == 0 || terms.shared && l.ownFault(p.tenant, end.said):
+		case end.said == 0 || terms.shared && l.ownFault(end):
 		case end.said == admission.CauseSuccess:
 			l.succeed(end, terms)
 		case end.fence > l.correctedAt:
 			l.signal(end, terms)
 		}
 		if policy.Scope == admission.ScopeKey && l.dies(end, terms, op.Outcome == admission.OutcomeDone) {
-			held := min(max(n.t.Sub(p.granted), time.Second), time.Hour)
+			held := min(max(end.held, time.Second), time.Hour)
 			b.throttle(terms, n.t, held<<min(l.failures+1, 17), p.pool.policy.MaxPause)
 		}
 	}
@@ -192,18 +197,29 @@ func said(op *admission.Release, bucket string) admission.LimitCause {
 
 func (l *naiveLearned) doubles() bool { return l.cutSince+l.correctedAt == 0 }
 
-func (l *naiveLearned) ownFault(tenant string, said admission.LimitCause) bool {
-	if said == admission.CauseSuccess {
-		if l.scores[tenant] = max(l.scores[tenant]-1, 0); l.scores[tenant] <= 60 {
-			l.witness, l.shield = tenant, 256
-		}
-		return false
+func (l *naiveLearned) ownFault(end naiveEnd) bool {
+	before := l.scores[end.tenant]
+	if end.said == admission.CauseSuccess {
+		l.scores[end.tenant] = max(before-1, 0)
+	} else {
+		l.scores[end.tenant] = min(before+5, 250)
 	}
-	l.scores[tenant] = min(l.scores[tenant]+5, 250)
-	worseBy := l.scores[tenant] - l.scores[l.witness]
-	own := l.shield > 0 && (worseBy > 30 || worseBy > 5 && l.doubles())
-	if own {
-		l.shield--
+	own := before > 50 && l.trust > 0 && end.at < l.trustUntil
+	switch {
+	case before > 50:
+	case end.said == admission.CauseSuccess:
+		l.trust, l.trustUntil = min(l.trust+1, 50), max(l.trustUntil, end.at.Add(10*time.Second), end.at.Add(4*end.held))
+	default:
+		l.trust = max(l.trust-5, 0)
+	}
+	if l.firstCutBy == end.tenant {
+		wrong := own && end.said != admission.CauseSuccess && l.trust >= 8
+		if wrong {
+			l.stress, l.sixteenths, l.cutSince, l.correctedAt = 0, 0, 0, 0
+		}
+		if wrong || l.scores[end.tenant] == 0 {
+			l.firstCutBy, l.firstCutSettled = "", true
+		}
 	}
 	return own
 }
@@ -229,7 +245,11 @@ func (l *naiveLearned) signal(end naiveEnd, terms naiveTerms) {
 	case l.stress < 5*(5+spare):
 	case l.limit == terms.lowest():
 		l.stress, l.sixteenths, l.cutSince, l.correctedAt = 0, 0, 0, 0
+		l.firstCutBy, l.firstCutSettled = "", false
 	default:
+		if l.doubles() && !l.firstCutSettled {
+			l.firstCutBy = end.tenant
+		}
 		cut := max(min(end.charge, l.limit/4), l.limit/64, 1)
 		l.move(l.limit-cut, terms, end.said, end.at)
 		l.stress, l.sixteenths = l.stress-10, -128*min(end.charge, l.limit)-8*l.limit

@@ -163,7 +163,8 @@ func everyRow() []admission.Row {
 	learned := &admission.AdaptiveRow{
 		Limit: 1, Previous: 2, ChangedAt: 3, Cause: 4, Credit: 5, Stress: 6, FullFence: 7, Cut: 8, CutFence: 9, Successes: 10,
 		Runs: []admission.SignalRunRow{{Tenant: "t", Signals: 1, Since: 2}}, Reported: 11, NextRise: 12, NextFall: 13,
-		Blame: admission.BlameRow{Scores: "\xff", Witness: 1, Shield: 2}, Breaker: admission.BreakerRow{Strikes: 1, Job: -2, Fence: 3, Cause: 4},
+		Blame:   admission.BlameRow{Scores: "\xff", Trust: 1, TrustUntil: 2, FirstCut: -1},
+		Breaker: admission.BreakerRow{Strikes: 1, Job: -2, Fence: 3, Cause: 4},
 	}
 	bucket := admission.BucketRow{
 		Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01",

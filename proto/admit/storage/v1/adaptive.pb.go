@@ -202,15 +202,17 @@ func (x *AdaptiveRow) GetBreaker() *BreakerRow {
 	return nil
 }
 
-// BlameRow says which tenants' signals to ignore. Level 5.
+// BlameRow says which tenants' calls to ignore. Level 5.
 type BlameRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One byte for each hash of a tenant, or empty.
 	Scores []byte `protobuf:"bytes,1,opt,name=scores,proto3" json:"scores,omitempty"`
-	// The hash of the last healthy tenant that succeeded.
-	Witness int64 `protobuf:"varint,2,opt,name=witness,proto3" json:"witness,omitempty"`
-	// How many more signals it can outvote.
-	Shield        int64 `protobuf:"varint,3,opt,name=shield,proto3" json:"shield,omitempty"`
+	// How well the healthy tenants' calls have gone.
+	Trust int64 `protobuf:"varint,2,opt,name=trust,proto3" json:"trust,omitempty"`
+	// When that stops excusing the others, in cluster time.
+	TrustUntil int64 `protobuf:"varint,3,opt,name=trust_until,json=trustUntil,proto3" json:"trust_until,omitempty"`
+	// 1 plus the hash of the tenant whose signal ended the doubling, 0 before that, or -1 once the cut is settled.
+	FirstCut      int64 `protobuf:"varint,4,opt,name=first_cut,json=firstCut,proto3" json:"first_cut,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -252,16 +254,23 @@ func (x *BlameRow) GetScores() []byte {
 	return nil
 }
 
-func (x *BlameRow) GetWitness() int64 {
+func (x *BlameRow) GetTrust() int64 {
 	if x != nil {
-		return x.Witness
+		return x.Trust
 	}
 	return 0
 }
 
-func (x *BlameRow) GetShield() int64 {
+func (x *BlameRow) GetTrustUntil() int64 {
 	if x != nil {
-		return x.Shield
+		return x.TrustUntil
+	}
+	return 0
+}
+
+func (x *BlameRow) GetFirstCut() int64 {
+	if x != nil {
+		return x.FirstCut
 	}
 	return 0
 }
@@ -427,11 +436,13 @@ const file_admit_storage_v1_adaptive_proto_rawDesc = "" +
 	"\tnext_rise\x18\r \x01(\x03R\bnextRise\x12\x1b\n" +
 	"\tnext_fall\x18\x0e \x01(\x03R\bnextFall\x120\n" +
 	"\x05blame\x18\x0f \x01(\v2\x1a.admit.storage.v1.BlameRowR\x05blame\x126\n" +
-	"\abreaker\x18\x10 \x01(\v2\x1c.admit.storage.v1.BreakerRowR\abreaker\"T\n" +
+	"\abreaker\x18\x10 \x01(\v2\x1c.admit.storage.v1.BreakerRowR\abreaker\"v\n" +
 	"\bBlameRow\x12\x16\n" +
-	"\x06scores\x18\x01 \x01(\fR\x06scores\x12\x18\n" +
-	"\awitness\x18\x02 \x01(\x03R\awitness\x12\x16\n" +
-	"\x06shield\x18\x03 \x01(\x03R\x06shield\"d\n" +
+	"\x06scores\x18\x01 \x01(\fR\x06scores\x12\x14\n" +
+	"\x05trust\x18\x02 \x01(\x03R\x05trust\x12\x1f\n" +
+	"\vtrust_until\x18\x03 \x01(\x03R\n" +
+	"trustUntil\x12\x1b\n" +
+	"\tfirst_cut\x18\x04 \x01(\x03R\bfirstCut\"d\n" +
 	"\n" +
 	"BreakerRow\x12\x18\n" +
 	"\astrikes\x18\x01 \x01(\x03R\astrikes\x12\x10\n" +

@@ -180,13 +180,18 @@ func (m *BlameRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Shield != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Shield))
+	if m.FirstCut != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FirstCut))
+		i--
+		dAtA[i] = 0x20
+	}
+	if m.TrustUntil != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TrustUntil))
 		i--
 		dAtA[i] = 0x18
 	}
-	if m.Witness != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Witness))
+	if m.Trust != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Trust))
 		i--
 		dAtA[i] = 0x10
 	}
@@ -376,11 +381,14 @@ func (m *BlameRow) SizeVT() (n int) {
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
-	if m.Witness != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Witness))
+	if m.Trust != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Trust))
 	}
-	if m.Shield != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Shield))
+	if m.TrustUntil != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.TrustUntil))
+	}
+	if m.FirstCut != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.FirstCut))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -897,9 +905,9 @@ func (m *BlameRow) UnmarshalVT(dAtA []byte) error {
 			iNdEx = postIndex
 		case 2:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Witness", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Trust", wireType)
 			}
-			m.Witness = 0
+			m.Trust = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -909,16 +917,16 @@ func (m *BlameRow) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Witness |= int64(b&0x7F) << shift
+				m.Trust |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 3:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Shield", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field TrustUntil", wireType)
 			}
-			m.Shield = 0
+			m.TrustUntil = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -928,7 +936,26 @@ func (m *BlameRow) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Shield |= int64(b&0x7F) << shift
+				m.TrustUntil |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FirstCut", wireType)
+			}
+			m.FirstCut = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FirstCut |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -95,7 +95,7 @@ func blameOrNil(b admission.BlameRow) *storagev1.BlameRow {
 	if b == (admission.BlameRow{}) {
 		return nil
 	}
-	return &storagev1.BlameRow{Scores: widenString(b.Scores), Witness: b.Witness, Shield: b.Shield}
+	return &storagev1.BlameRow{Scores: widenString(b.Scores), Trust: b.Trust, TrustUntil: int64(b.TrustUntil), FirstCut: b.FirstCut}
 }
 
 func breakerOrNil(k admission.BreakerRow) *storagev1.BreakerRow {

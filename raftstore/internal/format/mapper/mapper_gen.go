@@ -2067,8 +2067,9 @@ func pStoragev1BlameRowToAdaptiveBlame(source *v1.BlameRow) admission.BlameRow {
 	var adaptiveBlame admission.BlameRow
 	if source != nil {
 		adaptiveBlame.Scores = narrowString((*source).Scores)
-		adaptiveBlame.Witness = (*source).Witness
-		adaptiveBlame.Shield = (*source).Shield
+		adaptiveBlame.Trust = (*source).Trust
+		adaptiveBlame.TrustUntil = admission.Instant((*source).TrustUntil)
+		adaptiveBlame.FirstCut = (*source).FirstCut
 	}
 	return adaptiveBlame
 }
