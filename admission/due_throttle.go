@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/adaptive"
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
@@ -47,6 +48,28 @@ func (e *dueEntry) losePlace() {
 	}
 	next.sentBack, next.firstDue = true, e.firstDue()
 	e.first, e.extra = e.due, &next
+}
+
+// untriedLook bounds the entries that aheadOfUntried visits.
+const untriedLook = 64
+
+// aheadOfUntried reports whether a claimed entry is a retry, and its queue has a due entry that has not failed yet.
+func (x *dueIndex) aheadOfUntried(e *dueEntry) (found bool) {
+	if e.attempts <= 1 {
+		return false
+	}
+	name := e.queue.name()
+	name.keys = name.flow.tenant.queueKeys(e.terms(), e.category, e.seq)
+	q, left := x.otherQueues.Get(name), untriedLook
+	if q == nil {
+		return false
+	}
+	collection.Ascend(x.queued, queueKey{queue: q.num, at: place{first: beginning}}, func(next queueKey) bool {
+		due := next.queue == q.num && next.at.first <= x.w
+		found, left = due && next.entry.attempts == 0, left-1
+		return due && !found && left > 0
+	})
+	return found
 }
 
 func (e *dueEntry) sentBack() bool { return e.extra != nil && e.extra.sentBack }

@@ -29,15 +29,15 @@ func (s *State) adaptiveBuckets(p *permitRow, op *Release) iter.Seq[limit.Bucket
 // the release has told a key that it is overloaded.
 func (s *State) adapt(ref permitRef, op *Release) (keyOverloaded bool) {
 	p, t := ref.permit, ref.permit.flow.tenant
-	retry := ref.entry() != "" && !ref.cancelled() && s.due.claimed(ref).attempts > 1
+	aheadOfUntried := ref.entry() != "" && !ref.cancelled() && s.due.aheadOfUntried(s.due.claimed(ref))
 	narrowest := s.narrowestKey(p, op)
 	for b := range s.adaptiveBuckets(p, op) {
 		if b.PerPermit() && !s.permits.isLast(ref) {
 			continue
 		}
 		did := b.Adapt(adaptive.Call{
-			Result: op.resultFor(b.Name()), Tenant: t.id, Job: ref.job(), Retry: retry, Done: op.Outcome == OutcomeDone, Held: s.t.Sub(p.granted),
-			NarrowerKey: b.Bounds().Max > narrowest, Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants,
+			Result: op.resultFor(b.Name()), Tenant: t.id, Job: ref.job(), Done: op.Outcome == OutcomeDone, Held: s.t.Sub(p.granted),
+			AheadOfUntried: aheadOfUntried, NarrowerKey: b.Bounds().Max > narrowest, Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants,
 		}, t.pool.maxPause)
 		s.emitAdapted(t, &b, did)
 		keyOverloaded = keyOverloaded || b.Scope() == ScopeKey && op.resultFor(b.Name()) == CauseOverloaded

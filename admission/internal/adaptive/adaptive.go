@@ -86,10 +86,11 @@ type Call struct {
 	Result Cause
 	// Tenant is empty unless tenants share the bucket.
 	Tenant string
-	// Job identifies the work, and is the same for its retries. Retry means that it has failed before, and Done that it
-	// got done, even if it signals.
-	Job         int64
-	Retry, Done bool
+	// Job identifies the work, and is the same for its retries. Done means that it got done, even if it signals.
+	Job  int64
+	Done bool
+	// AheadOfUntried means that the job has failed before, and that one which has not is due behind it.
+	AheadOfUntried bool
 	// NarrowerKey means that its signal is also for a narrower KEY bucket, which alone may be paused for it.
 	NarrowerKey bool
 	// Held is how long it ran.

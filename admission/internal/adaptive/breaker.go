@@ -13,8 +13,8 @@ type Breaker struct {
 	Cause Cause
 }
 
-// retryStrikes bounds what jobs that have failed before can do to the pause. Otherwise a few bad jobs would keep a healthy key
-// paused with their retries.
+// retryStrikes bounds what one job can do to the pause, and what retries can while a better probe waits. Otherwise a few bad jobs
+// would keep a healthy key paused.
 const retryStrikes = 4
 
 // Open reports whether the key is considered dead. Between its pauses, one probe runs at a time.
@@ -30,7 +30,7 @@ func (k Breaker) After(c Call, b Bounds) (next Breaker, pause time.Duration) {
 		return k, 0
 	}
 	strikes := k.Strikes + 1
-	if c.Retry {
+	if c.AheadOfUntried || c.Job == k.Job {
 		strikes = min(strikes, retryStrikes)
 	}
 	next = Breaker{Strikes: max(k.Strikes, strikes), Job: c.Job, Fence: c.NewestFence, Cause: k.Cause}
