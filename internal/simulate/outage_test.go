@@ -50,5 +50,5 @@ func TestDeadEndpointsWithOneJobEach(t *testing.T) {
 	if os.Getenv("ADMIT_NIGHTLY") == "" {
 		t.Skip("make fairness runs it")
 	}
-	deliverToEndpoints(t, false, "130s")
+	deliverToEndpoints(t, false, "78s")
 }
