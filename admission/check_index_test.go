@@ -261,7 +261,7 @@ func (c *census) checkTenants(p *pool) {
 // checkIdle checks that a tenant is due for eviction if and only if nothing keeps it, and not
 // before its buckets are full. An evictable tenant must be equivalent to a new one.
 func (c *census) checkIdle(where string, t *tenant) {
-	full := t.row.account.FullAt(t.config.plan)
+	full := t.row.account.FullAt(t.config.numbers)
 	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || full == logtime.Never
 	c.equal(where+" will be forgotten", t.row.idleAt != 0, !kept)
 	if kept {

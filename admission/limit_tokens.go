@@ -17,7 +17,7 @@ func (t *tenant) buckets(now Instant) limit.View {
 	if t.row != nil {
 		account = &t.row.account
 	}
-	return t.pool.buckets.TenantView(t.id, t.config.plan, account, now)
+	return t.pool.buckets.TenantView(t.id, t.config.numbers, account, now)
 }
 
 // writeBuckets is tenant.buckets for writing.

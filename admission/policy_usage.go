@@ -43,7 +43,7 @@ func (p *pool) eachHolder(next *PoolPolicy, yield func(limit.Holder) bool) {
 	}
 	//unordered: the caller only adds up their usage
 	for _, t := range p.tenants.Unordered() {
-		h := limit.Holder{Plan: t.config.plan, Account: &t.row.account, Next: overrides[t.id]}
+		h := limit.Holder{Numbers: t.config.numbers, Account: &t.row.account, Next: overrides[t.id]}
 		if row := p.runtimeOverrides[t.id]; row != nil {
 			h.Next = row.tenant.Buckets
 		}
@@ -71,7 +71,7 @@ func (s *State) checkOverrideUsage(p *pool, rows []TenantPut, field func(i int) 
 		if t == nil {
 			continue
 		}
-		h := limit.Holder{Plan: t.config.plan, Account: &t.row.account, Next: rows[i].Tenant.Buckets}
+		h := limit.Holder{Numbers: t.config.numbers, Account: &t.row.account, Next: rows[i].Tenant.Buckets}
 		if rows[i].Remove {
 			h.Next = nil
 			if cfg := p.overrides[t.id]; cfg != nil {

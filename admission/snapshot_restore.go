@@ -177,7 +177,7 @@ func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
 	if err := p.newTenants.Restore(row.NewTenants); err != nil {
 		return err
 	}
-	p.resolveConfigs(cfg) // the plans must follow the restored buckets
+	p.resolveConfigs(cfg) // the tenants' numbers must follow the restored buckets
 	return nil
 }
 

@@ -18,8 +18,8 @@ type tenantConfig struct {
 	caps      slots.Caps
 	// capped is also set by a cap on a lane that is gone, which logged decisions depend on.
 	capped bool
-	// plan is the TENANT buckets with the overrides in buckets applied.
-	plan    limit.Plan
+	// numbers is the TENANT buckets with the overrides in buckets applied.
+	numbers limit.Numbers
 	buckets map[string]BucketOverride
 }
 
@@ -66,7 +66,7 @@ func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigS
 		cfg.caps = cfg.caps.WithLanes(laneMax)
 	}
 	if len(t.Buckets) > 0 {
-		cfg.buckets, cfg.plan = t.Buckets, p.buckets.Plan(t.Buckets)
+		cfg.buckets, cfg.numbers = t.Buckets, p.buckets.TenantNumbers(t.Buckets)
 	}
 	return &cfg
 }
@@ -79,7 +79,7 @@ func (p *pool) resolveConfigs(cfg *PoolPolicy) {
 			lowest = l
 		}
 	}
-	p.defaults = p.resolveConfig(&cfg.Defaults, &tenantConfig{weight: 1, lane: lowest, plan: p.buckets.Plan(nil)}, FromDefault)
+	p.defaults = p.resolveConfig(&cfg.Defaults, &tenantConfig{weight: 1, lane: lowest, numbers: p.buckets.TenantNumbers(nil)}, FromDefault)
 	p.overrides = make(map[string]*tenantConfig, len(cfg.Overrides))
 	p.overridden = p.overridden[:0]
 	for i := range cfg.Overrides {
@@ -112,7 +112,7 @@ func (s *State) reconfigureTenant(t *tenant) {
 	t.countAsHolder(1)
 	t.pool.countUnconfigured(t, 1)
 	t.pool.debt += t.debt() - debt
-	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))
+	s.writeTenant(t).account.Migrate(was.numbers, t.config.numbers, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
 	if (t.config.lane != was.lane || refused) && t.entries > 0 {
 		t.pool.startSweep()

@@ -117,7 +117,7 @@ func (p *pool) idleBy(now Instant) bool {
 func (s *State) noteIdle(t *tenant) {
 	at := Instant(0)
 	if t.permits == 0 && t.entries == 0 && t.waiting == 0 && t.reports == 0 && !t.row.paused && t.pausedGroups == 0 {
-		at = max(s.t.Add(1), t.row.account.FullAt(t.config.plan)) // not in this log entry
+		at = max(s.t.Add(1), t.row.account.FullAt(t.config.numbers)) // not in this log entry
 		if at == logtime.Never {
 			at = 0 // evicting it would refill a used one_shot bucket
 		}
@@ -162,7 +162,7 @@ func (s *State) forgetIdle(p *pool) {
 			break
 		}
 		switch t := next.tenant; {
-		case t.row.account.FullLate(t.config.plan, s.t):
+		case t.row.account.FullLate(t.config.numbers, s.t):
 			s.noteIdle(t)
 		case t.keepsTurn():
 			s.setIdle(t, s.t+min(idleRecheck, math.MaxInt64-s.t), false)

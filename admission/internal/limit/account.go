@@ -7,14 +7,14 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// Plan is the TENANT buckets with one tenant's numbers. It is immutable, so tenants share it.
-type Plan struct{ specs []*spec }
+// Numbers is the TENANT buckets with one tenant's numbers. It is immutable, so tenants share it.
+type Numbers struct{ specs []*spec }
 
-// Plan returns the plan of a tenant with these overrides. It skips those that do not suit
+// TenantNumbers returns the buckets of a tenant with these overrides. It skips those that do not suit
 // their bucket. It is valid until the next Configure or Restore.
-func (s *Set) Plan(overrides map[string]policy.BucketOverride) Plan {
+func (s *Set) TenantNumbers(overrides map[string]policy.BucketOverride) Numbers {
 	if len(overrides) == 0 {
-		return Plan{s.tenant}
+		return Numbers{s.tenant}
 	}
 	specs := slices.Clone(s.tenant)
 	for i, b := range specs {
@@ -22,7 +22,7 @@ func (s *Set) Plan(overrides map[string]policy.BucketOverride) Plan {
 			specs[i] = b.override(o)
 		}
 	}
-	return Plan{specs}
+	return Numbers{specs}
 }
 
 // Account is the state of one tenant's TENANT buckets.
@@ -38,8 +38,8 @@ func (s *Set) NewAccount(num uint64) Account { return Account{num, make([]state,
 // Clone returns a copy that can be written while the original is being read.
 func (a *Account) Clone() Account { return Account{a.num, append([]state(nil), a.states...)} }
 
-// Migrate carries the buckets over from one plan to the next, by name. keepUsage is as in Configure.
-func (a *Account) Migrate(from, to Plan, now logtime.Instant, keepUsage bool) {
+// Migrate carries the buckets over from one set of numbers to the next, by name. keepUsage is as in Configure.
+func (a *Account) Migrate(from, to Numbers, now logtime.Instant, keepUsage bool) {
 	states := make([]state, len(to.specs))
 	for i, was := range from.specs {
 		next := specNamed(to.specs[min(i, len(to.specs)):], was.name) // most keep their index
@@ -58,7 +58,7 @@ func (a *Account) Migrate(from, to Plan, now logtime.Instant, keepUsage bool) {
 }
 
 // FullAt returns when the account will be equal to a new one if nothing happens, or Never.
-func (a *Account) FullAt(p Plan) (at logtime.Instant) {
+func (a *Account) FullAt(p Numbers) (at logtime.Instant) {
 	for i := range a.states {
 		at = max(at, a.states[i].fullAt(p.specs[i]))
 	}
@@ -67,7 +67,7 @@ func (a *Account) FullAt(p Plan) (at logtime.Instant) {
 
 // FullLate reports whether the account has usage that FullAt may have expected to be gone. The
 // end of a window is a prediction, which is early if the wall clock steps back.
-func (a *Account) FullLate(p Plan, now logtime.Instant) bool {
+func (a *Account) FullLate(p Numbers, now logtime.Instant) bool {
 	for i, s := range p.specs {
 		st := a.states[i]
 		if st.advance(s, now); s.calendar != nil && st.used > 0 {

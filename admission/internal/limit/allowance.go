@@ -72,7 +72,7 @@ func (l *Loss) add(st state, s *spec, now logtime.Instant) {
 
 // Holder is a tenant's TENANT buckets, with the overrides that it would have under the next policy.
 type Holder struct {
-	Plan    Plan
+	Numbers    Numbers
 	Account *Account
 	Next    map[string]policy.BucketOverride
 }
@@ -130,7 +130,7 @@ func (s *Set) loss(was *spec, next *policy.Bucket, tenants iter.Seq[Holder], now
 		for t := range tenants {
 			o := t.Next[was.name]
 			refills := o.Refill > 0 && policy.OverrideFits(o, true, false)
-			if own := t.Plan.specs[was.index]; own.refill == 0 && (!kept || refills) {
+			if own := t.Numbers.specs[was.index]; own.refill == 0 && (!kept || refills) {
 				loss.add(t.Account.states[was.index], own, now)
 			}
 		}

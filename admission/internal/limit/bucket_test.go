@@ -29,7 +29,7 @@ var (
 // fixture is a set with one tenant, used only through the exported API.
 type fixture struct {
 	*Set
-	plan    Plan
+	numbers Numbers
 	account Account
 	now     logtime.Instant
 	// granted has the time of each fence.
@@ -49,8 +49,8 @@ func (f *fixture) moment() Moment {
 
 func (f *fixture) configure(buckets ...policy.Bucket) {
 	f.Configure(buckets, f.moment(), true)
-	f.account.Migrate(f.plan, f.Plan(nil), f.now, true)
-	f.plan = f.Plan(nil)
+	f.account.Migrate(f.numbers, f.TenantNumbers(nil), f.now, true)
+	f.numbers = f.TenantNumbers(nil)
 }
 
 func (f *fixture) wait(seconds logtime.Instant) {
@@ -58,7 +58,7 @@ func (f *fixture) wait(seconds logtime.Instant) {
 	f.Advance(f.moment(), 0)
 }
 
-func (f *fixture) view() View { return f.TenantView("acme", f.plan, &f.account, f.now) }
+func (f *fixture) view() View { return f.TenantView("acme", f.numbers, &f.account, f.now) }
 
 func cost(n int64) *Usage { return &Usage{Cost: n, Keys: "user=1:u,"} }
 
@@ -203,7 +203,7 @@ func TestFullKeysAreSwept(t *testing.T) {
 }
 
 func TestTheEngineSeesNoField(t *testing.T) {
-	for _, v := range []any{Set{}, View{}, Bucket{}, Plan{}, Account{}, Single{}, Snapshot{}, Backfill{}} {
+	for _, v := range []any{Set{}, View{}, Bucket{}, Numbers{}, Account{}, Single{}, Snapshot{}, Backfill{}} {
 		for _, f := range reflect.VisibleFields(reflect.TypeOf(v)) {
 			if f.IsExported() {
 				t.Errorf("%T exports the field %s: add a method that answers the engine's question", v, f.Name)

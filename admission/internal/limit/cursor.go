@@ -16,7 +16,7 @@ func (c *Cursor) Start(v View, scopes Scopes, u *Usage) {
 	if scopes&PoolScope != 0 {
 		c.left.pool = all.pool
 	}
-	if scopes&TenantScope != 0 && v.plan.specs != nil {
+	if scopes&TenantScope != 0 && v.numbers.specs != nil {
 		c.left.tenant = all.tenant
 	}
 	if scopes&KeyScope != 0 {
@@ -34,7 +34,7 @@ func (c *Cursor) Next() bool {
 		}
 	}
 	for len(c.left.tenant) > 0 {
-		if c.selects(v.plan.specs[shift(&c.left.tenant)], &c.usage, nil) {
+		if c.selects(v.numbers.specs[shift(&c.left.tenant)], &c.usage, nil) {
 			c.loadOwn(v.account)
 			return true
 		}

@@ -62,7 +62,7 @@ func (v View) CloseRefund(u *Usage, g Generation, fence int64) {
 		}
 	}
 	for _, i := range sel.tenant {
-		if s, st := v.plan.specs[i], &v.account.states[i]; st.hadLayers {
+		if s, st := v.numbers.specs[i], &v.account.states[i]; st.hadLayers {
 			st.layered = s.mergeLayer(bucketID{v.account.num, s.name}, st.layered, fence)
 		}
 	}

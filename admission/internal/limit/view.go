@@ -10,7 +10,7 @@ import (
 // View is a pool's buckets as one tenant sees them at an instant. Reading through it changes nothing.
 type View struct {
 	set     *Set
-	plan    Plan
+	numbers Numbers
 	tenant  string
 	account *Account
 	now     logtime.Instant
@@ -20,8 +20,8 @@ type View struct {
 func (s *Set) View(now logtime.Instant) View { return View{set: s, now: now} }
 
 // TenantView returns a tenant's view. account is nil for a tenant that has no state yet.
-func (s *Set) TenantView(tenant string, plan Plan, account *Account, now logtime.Instant) View {
-	return View{s, plan, tenant, account, now}
+func (s *Set) TenantView(tenant string, numbers Numbers, account *Account, now logtime.Instant) View {
+	return View{s, numbers, tenant, account, now}
 }
 
 // Scopes is a set of scopes to range over.
@@ -62,10 +62,10 @@ func (v View) Lookup(name, value string) (b Bucket, ok bool) {
 	case policy.ScopeKey:
 		b.loadKey(keyName(v.tenant, value))
 	case policy.ScopeTenant:
-		if v.plan.specs == nil {
+		if v.numbers.specs == nil {
 			return b, false
 		}
-		b.spec = v.plan.specs[s.index]
+		b.spec = v.numbers.specs[s.index]
 		b.loadOwn(v.account)
 	default:
 		b.load(&v.set.states[s.index])
@@ -126,9 +126,9 @@ func (v *View) each(sel *selection, scopes Scopes, u *Usage, f *filter, yield fu
 			}
 		}
 	}
-	if scopes&TenantScope != 0 && v.plan.specs != nil {
+	if scopes&TenantScope != 0 && v.numbers.specs != nil {
 		for _, i := range sel.tenant {
-			if !b.selects(v.plan.specs[i], u, f) {
+			if !b.selects(v.numbers.specs[i], u, f) {
 				continue
 			}
 			if b.loadOwn(v.account); !yield(b) {
