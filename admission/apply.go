@@ -17,6 +17,9 @@ func (s *State) Apply(e Entry) []Result {
 	s.advance(&e)
 	s.ageStreams()
 	s.finishDrains()
+	for _, p := range s.pools.list {
+		s.rollOut(p, rolloutBatch)
+	}
 	s.applyStage(e.Ops, results, s.applyAdminOp)
 	s.due.repairDueTimes(&s.jumps)
 	s.applyStage(e.Ops, results, s.applyPermitOp)

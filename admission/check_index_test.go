@@ -209,7 +209,7 @@ func (c *census) checkTenants(p *pool) {
 		named, ok := p.named.Get(t)
 		c.equal(where+" is named", ok && named == t, true)
 		c.equal(where+" buckets", len(t.row.account.Rows()), p.buckets.Len(ScopeTenant))
-		if p.overrides[id] == nil && p.runtimeOverrides[id] == nil && !t.row.evictable {
+		if p.configs.overrides[id] == nil && p.runtimeOverrides[id] == nil && !t.row.evictable {
 			unconfigured++
 		}
 		wants := 0

@@ -123,7 +123,11 @@ func (s *State) setYielding(l *lane, yielding bool) {
 // policy that was just replaced, or nil if only a drain has ended.
 func (s *State) reconfigurePool(p *pool, previous *Policy) {
 	hadEvents, reported := p.events.Enabled(), p.reportedYields()
-	s.configurePool(p)
+	if previous != nil && s.featureLevel.has(tenantPlans) && s.keepsPolicy(p, previous, policy.EqualButForPlans) {
+		s.startRollout(p)
+	} else {
+		s.configurePool(p)
+	}
 	if !p.events.Enabled() {
 		return
 	}

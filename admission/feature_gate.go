@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/admitd/admit/admission/internal/ident"
 	"github.com/admitd/admit/admission/internal/policy"
@@ -67,6 +68,9 @@ func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
 }
 
 func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
+	if field := policy.Level5Field(op.Policy); field != "" {
+		return ruleLevels[tenantPlans], field
+	}
 	if field := policy.Level4Field(op.Policy); field != "" {
 		return Level4, field
 	}
@@ -95,7 +99,19 @@ func (op Pause) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
-func (*UpdateTenant) requiredLevel() (FeatureLevel, string) { return Level2, "UpdateTenant" }
+func (op *PutTenants) requiredLevel() (FeatureLevel, string) {
+	if slices.ContainsFunc(op.Rows, func(row TenantPut) bool { return row.Tenant.Plan != "" }) {
+		return ruleLevels[tenantPlans], "plan"
+	}
+	return Level1, ""
+}
+
+func (op *UpdateTenant) requiredLevel() (FeatureLevel, string) {
+	if op.Tenant.Plan != "" || slices.Contains(op.Clear, "plan") {
+		return ruleLevels[tenantPlans], "plan"
+	}
+	return Level2, "UpdateTenant"
+}
 
 func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 	switch {

@@ -166,6 +166,8 @@ const (
 	pauseNarrowest
 	// editOnlyChanges: a policy edit leaves alone the pools that it does not change, and idle adaptive keys.
 	editOnlyChanges
+	// tenantPlans: a pool has plans, and an edit that changes only those reaches its tenants over several log entries.
+	tenantPlans
 
 	ruleCount
 )
@@ -238,6 +240,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	sendThrottledBack:   Level5,
 	pauseNarrowest:      Level5,
 	editOnlyChanges:     Level5,
+	tenantPlans:         Level5,
 }
 
 // has reports whether a rule applies at this level.

@@ -16,6 +16,7 @@ import (
 func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	res, left := s.tryPolicy(op)
 	if res.Changed {
+		s.finishRollouts()
 		previous := s.policy
 		s.archivePolicy()
 		s.revision, s.appliedAt, s.appliedBy = res.Revision, s.w, op.AppliedBy
@@ -55,7 +56,7 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 	}
 	res.Err = s.checkRemoval(&op, left)
 	if !op.Force {
-		res.Err = cmp.Or(res.Err, s.checkLedgers(&op.Policy))
+		res.Err = cmp.Or(res.Err, s.checkLedgers(&op.Policy), s.checkPlanRemoval(&op.Policy))
 	}
 	if len(erased) > 0 && !op.Force {
 		res.Err, res.Erased = cmp.Or(res.Err, usageInUse(erased[0])), erased
@@ -98,11 +99,16 @@ func (s *State) configure(previous *Policy) {
 
 // staysAsItIs reports whether a pool has the same policy as before, and nothing that drains.
 func (s *State) staysAsItIs(p *pool, previous *Policy) bool {
+	return s.keepsPolicy(p, previous, policy.PoolsEqual)
+}
+
+// keepsPolicy is staysAsItIs for the parts of a policy that equal compares.
+func (s *State) keepsPolicy(p *pool, previous *Policy, equal func(was, is PoolPolicy) bool) bool {
 	is := policy.FindPool(&s.policy, p.name)
-	if is == nil || p.draining || slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.draining }) {
+	if is == nil || p.configs == nil || p.draining || slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.draining }) {
 		return false
 	}
-	return previous == nil || policy.PoolsEqual(*policy.FindPool(previous, p.name), *is)
+	return previous == nil || equal(*policy.FindPool(previous, p.name), *is)
 }
 
 // poolNames returns the policy's pools, followed by the removed pools that are draining.
@@ -150,7 +156,7 @@ func (s *State) configurePool(p *pool) {
 	p.usage.Configure(cfg.Usage, p.buckets.Meters(), s.t)
 	s.openUsageDay(p)
 	p.configureTracks(cfg)
-	p.resolveConfigs(cfg)
+	p.configs, p.rollout = p.resolveConfigs(cfg), planRollout{}
 	s.reconfigureTenants(p)
 	s.recountLent(p)
 	s.recountHeld(p)

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -37,20 +38,25 @@ func (s *State) ErasedBy(next Policy) (erased []ErasedUsage) {
 
 // eachHolder yields every registered tenant's buckets, with its overrides under the pool's next policy.
 func (p *pool) eachHolder(next *PoolPolicy, yield func(limit.Holder) bool) {
-	overrides := make(map[string]map[string]BucketOverride, len(next.Overrides))
+	overrides := make(map[string]*TenantPolicy, len(next.Overrides))
 	for i := range next.Overrides {
-		overrides[next.Overrides[i].ID] = next.Overrides[i].Buckets
+		overrides[next.Overrides[i].ID] = &next.Overrides[i]
 	}
 	//unordered: the caller only adds up their usage
 	for _, t := range p.tenants.Unordered() {
-		h := limit.Holder{Numbers: t.config.numbers, Account: &t.row.account, Next: overrides[t.id]}
+		own := overrides[t.id]
 		if row := p.runtimeOverrides[t.id]; row != nil {
-			h.Next = row.tenant.Buckets
+			own = &row.tenant
 		}
-		if !yield(h) {
+		if !yield(t.holderUnder(next, own)) {
 			return
 		}
 	}
+}
+
+// holderUnder returns a registered tenant's buckets, with the numbers that a policy and an override, which may be nil, give it.
+func (t *tenant) holderUnder(cfg *PoolPolicy, own *TenantPolicy) limit.Holder {
+	return limit.Holder{Numbers: t.config.numbers, Account: &t.row.account, Next: cfg.Settings(*cmp.Or(own, &TenantPolicy{})).Buckets}
 }
 
 // usageInUse names the first bucket. The result's Erased has the amounts and times.
@@ -71,14 +77,14 @@ func (s *State) checkOverrideUsage(p *pool, rows []TenantPut, field func(i int) 
 		if t == nil {
 			continue
 		}
-		h := limit.Holder{Numbers: t.config.numbers, Account: &t.row.account, Next: rows[i].Tenant.Buckets}
+		own := &rows[i].Tenant
 		if rows[i].Remove {
-			h.Next = nil
-			if cfg := p.overrides[t.id]; cfg != nil {
-				h.Next = cfg.buckets
+			own = nil
+			if cfg := p.configs.overrides[t.id]; cfg != nil {
+				own = cfg.own
 			}
 		}
-		if l, ok := p.buckets.OverrideLoss(h, s.t); ok {
+		if l, ok := p.buckets.OverrideLoss(t.holderUnder(p.configs.policy, own), s.t); ok {
 			return &Error{
 				Reason: InUse, Field: field(i) + ".buckets[" + l.Bucket + "]",
 				Meta: []string{"pool", p.name, "bucket", l.Bucket, "tenant", t.id, "used", strconv.FormatInt(l.Used, 10)},

@@ -57,9 +57,8 @@ type poolConfig struct {
 	categories                   map[string]*lane
 	// bucketCategories are the categories that any bucket names.
 	bucketCategories Names
-	defaults         *tenantConfig
-	overrides        map[string]*tenantConfig
-	overridden       []string // the keys of overrides, sorted
+	configs          *tenantConfigs
+	rollout          planRollout
 	// refuseUnknown refuses tenants that have no override.
 	refuseUnknown bool
 	// draining means that the policy no longer has the pool. It is removed once it is empty.
@@ -73,6 +72,8 @@ type poolTenants struct {
 	tenants          collection.Map[string, *tenant]
 	named            collection.Tree[*tenant] // by ID
 	runtimeOverrides map[string]*overrideRow  // by tenant ID
+	// planUse counts the runtime overrides that name each plan.
+	planUse map[string]int64
 	// unconfigured counts the tenants without an override, except evictable ones.
 	unconfigured int64
 	// newTenants enforces limits.new_tenants_per_second.
@@ -167,7 +168,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 	return &pool{
 		name: name, num: num, featureLevel: level, buckets: limit.NewSet(level.bucketRules()), seen: idempotency.New(),
 		poolTenants: poolTenants{
-			named: collection.NewTree(nameLess), runtimeOverrides: map[string]*overrideRow{},
+			named: collection.NewTree(nameLess), runtimeOverrides: map[string]*overrideRow{}, planUse: map[string]int64{},
 			idle: collection.NewTree(idleKeyLess), evictable: collection.NewTree(idleKeyLess),
 		},
 		poolPermits: poolPermits{expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},

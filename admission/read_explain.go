@@ -52,6 +52,8 @@ type TenantState struct {
 	// MaxActive 0 means no cap.
 	MaxActive int64
 	Paused    bool
+	// Plan is empty if it has none.
+	Plan string
 }
 
 // LineState describes what is ahead of a request or a due entry in its lane.
@@ -166,6 +168,7 @@ func (e *Explanation) describe(f *flow) {
 	e.Share = TenantState{
 		Entitled: f.kind() == entitled, Weight: t.config.weight, Preferred: t.config.preferred,
 		Counted: t.active.UpTo(f.lane.rank), Active: t.active.Total(), MaxActive: t.config.caps.Max(), Paused: t.paused(),
+		Plan: t.config.plan,
 	}
 }
 

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -26,6 +27,20 @@ type TenantStatus struct {
 	// PausedGroups are up to 10 of its paused groups, largest first. MorePausedGroups counts the others.
 	PausedGroups     []PausedGroup
 	MorePausedGroups int64
+	// Own is its override, or nil. The caller must not modify it.
+	Own     *TenantPolicy
+	Waiting int64
+	// Resets parallels Buckets.
+	Resets []BucketReset
+}
+
+// BucketReset is when a bucket's tokens come back.
+type BucketReset struct {
+	// FullIn is as in TakeLevel.
+	FullIn time.Duration
+	// Calendar is set if the bucket has a window. WindowEnd is 0 if no log entry has carried the current window's end.
+	Calendar  Calendar
+	WindowEnd Wall
 }
 
 // TenantStatus returns one tenant's status. An unknown tenant is shown as it would start.
@@ -44,15 +59,52 @@ func (s *State) TenantStatus(at Instant, pool, tenant string) (TenantStatus, *Er
 // ListTenants returns up to limit tenants that are tracked or have an override, in ID order after the given
 // ID.
 func (s *State) ListTenants(at Instant, pool, after string, limit int) ([]TenantStatus, *Error) {
-	p := s.pools.byName(pool)
+	list, _, err := s.FindTenants(at, TenantFilter{Pool: pool, After: after}, limit)
+	return list, err
+}
+
+// TenantFilter selects tenants of a pool. Empty fields select all.
+type TenantFilter struct {
+	Pool, After string
+	// Search is a part of the ID. ASCII letters match in either case.
+	Search string
+	Plan   string
+}
+
+// maxExamined bounds the tenants that a filter looks at in one read.
+const maxExamined = 10_000
+
+// FindTenants is ListTenants with a filter. next is the After that continues the list, or empty at its end.
+func (s *State) FindTenants(at Instant, f TenantFilter, limit int) (list []TenantStatus, next string, err *Error) {
+	p := s.pools.byName(f.Pool)
 	if p == nil {
-		return nil, poolNotFound(pool)
+		return nil, "", poolNotFound(f.Pool)
 	}
-	var list []TenantStatus
-	for id, ok := s.tenantAfter(p, after); ok && len(list) < limit; id, ok = s.tenantAfter(p, id) {
-		list = append(list, s.statusOf(p.tenant(id), max(at, s.t)))
+	search, last := lowerASCII(f.Search), f.After
+	for examined := 0; ; examined++ {
+		id, ok := s.tenantAfter(p, last)
+		if !ok {
+			return list, "", nil
+		}
+		if len(list) >= limit || examined >= max(maxExamined, limit) {
+			return list, last, nil
+		}
+		if last = id; !strings.Contains(lowerASCII(id), search) {
+			continue
+		}
+		if t := p.tenant(id); f.Plan == "" || t.config.plan == f.Plan {
+			list = append(list, s.statusOf(t, max(at, s.t)))
+		}
 	}
-	return list, nil
+}
+
+func lowerASCII(s string) string {
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r - 'A' + 'a'
+		}
+		return r
+	}, s)
 }
 
 // tenantAfter returns the next ID that is tracked, or has a policy or runtime override.
@@ -68,8 +120,8 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 	collection.Ascend(s.overrides, &overrideRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *overrideRow) bool {
 		return r.pool == p && found(r.tenant.ID)
 	})
-	if i, _ := slices.BinarySearch(p.overridden, from); i < len(p.overridden) {
-		found(p.overridden[i])
+	if i, _ := slices.BinarySearch(p.configs.overridden, from); i < len(p.configs.overridden) {
+		found(p.configs.overridden[i])
 	}
 	return next, ok
 }
@@ -77,9 +129,9 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 func (s *State) statusOf(t *tenant, now Instant) TenantStatus {
 	cfg := t.config
 	st := TenantStatus{
-		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.caps.Max(), Lane: cfg.lane.name},
+		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.caps.Max(), Lane: cfg.lane.name, Plan: cfg.plan},
 		Source: cfg.source, Paused: t.paused(), Active: t.active.Total(), Debt: t.debt(), Entries: t.entries,
-		Unknown: !t.registered() && t.unconfigured(),
+		Unknown: !t.registered() && t.unconfigured(), Own: cfg.own, Waiting: t.waiting,
 	}
 	st.PausedGroups, st.MorePausedGroups = s.due.largestPausedGroups(t)
 	for _, own := range cfg.caps.OnLanes() {
@@ -94,6 +146,9 @@ func (s *State) statusOf(t *tenant, now Instant) TenantStatus {
 	for b := range t.buckets(now).All(limit.TenantScope) {
 		st.Share.Buckets[b.Name()] = b.Numbers()
 		st.Buckets = append(st.Buckets, bucketHealth(&b, now))
+		reset := BucketReset{FullIn: fullIn(&b, now)}
+		reset.Calendar, reset.WindowEnd = b.Window()
+		st.Resets = append(st.Resets, reset)
 	}
 	return st
 }
@@ -217,10 +272,15 @@ func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 		v.Left = max(b.Available()-t.displayedReserve(l, b), 0)
 	}
 	v.Refundable = max(min(b.Reserved(), b.Unspent()), 0)
-	if full := b.ReadyAt(v.Capacity, 0); full > at {
-		v.FullIn = untilMillis(at, full)
-	}
+	v.FullIn = fullIn(b, at)
 	return v
+}
+
+func fullIn(b *limit.Bucket, at Instant) time.Duration {
+	if full := b.ReadyAt(b.Capacity(), 0); full > at {
+		return untilMillis(at, full)
+	}
+	return 0
 }
 
 // GrantLevels returns the levels at an instant of the buckets that an Acquire is charged to:

@@ -17,6 +17,7 @@ func (p *pool) row() PoolRow {
 	r := PoolRow{
 		Name: p.name, Num: p.num, Skipped: p.skipped, Swept: p.swept, Expired: p.expired, NewTenants: p.newTenants.Row(),
 		BucketIDs: b.Generation, Buckets: b.Pool, Fair: b.Tenant, Keyed: b.Keyed, Calendars: b.Calendars, Sweep: p.sweep,
+		RolloutFrom: p.rollout.from,
 	}
 	for _, l := range p.lanes {
 		own := l.track.row()
@@ -60,7 +61,10 @@ func exportLease(l reserve.Lease) PollLeaseRow {
 
 func (i tenantItem) export() TenantRow {
 	t := i.row
-	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable, Buckets: t.account.Rows()}
+	return TenantRow{
+		Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable,
+		Buckets: t.account.Rows(), Carried: t.account.Carried(),
+	}
 }
 
 func (i flowItem) export() FlowRow {

@@ -140,6 +140,9 @@ func (r *restorer) buildPools() error {
 		if err := p.restore(r.s.effectivePolicy(p), row, r.s.moment()); err != nil {
 			return fmt.Errorf("pool %q: %w", name, err)
 		}
+		if err := r.s.resumeRollout(p, row.RolloutFrom); err != nil {
+			return fmt.Errorf("pool %q: %w", name, err)
+		}
 	}
 	return nil
 }
@@ -177,7 +180,7 @@ func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
 	if err := p.newTenants.Restore(row.NewTenants); err != nil {
 		return err
 	}
-	p.resolveConfigs(cfg) // the tenants' numbers must follow the restored buckets
+	p.configs = p.resolveConfigs(cfg) // the tenants' numbers must follow the restored buckets
 	return nil
 }
 

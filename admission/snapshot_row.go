@@ -43,6 +43,8 @@ type PoolRow struct {
 	// ClassFronts replaces it from level 3. It has such a list for each class of each lane.
 	ClassFronts []FrontRow
 	Sweep       SweepRow
+	// RolloutFrom is the first tenant that still has the plans of the previous revision, or empty.
+	RolloutFrom string
 }
 
 // SweepRow is the next due entry to check against a changed policy, if Running.
@@ -129,6 +131,7 @@ type TenantRow struct {
 	// Spare means that it is evictable: equal to a new tenant, except that it does not count as new.
 	Spare   bool
 	Buckets []BucketRow
+	Carried []CarriedRow
 }
 
 // KeyRow is the state of the KEY bucket of one tenant and value.

@@ -137,7 +137,7 @@ func (s *State) deadline(p *pool) Instant {
 	if first, ok := p.leases.Min(); ok {
 		at = min(at, first.at)
 	}
-	if _, wakes := p.firstFitting(p.buckets.View(s.t), 0); wakes || p.sweep.Running {
+	if _, wakes := p.firstFitting(p.buckets.View(s.t), 0); wakes || p.sweep.Running || p.rollout.running() {
 		return s.t
 	}
 	if p.waiting == 0 {

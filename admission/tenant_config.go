@@ -4,14 +4,19 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
 	"github.com/admitd/admit/admission/internal/slots"
 )
 
-// tenantConfig is a tenant's effective settings: the pool's defaults with its override applied. Tenants
-// share a config, so it must not be modified.
+// tenantConfig is a tenant's effective settings: the pool's defaults with its plan and then its override applied.
+// Tenants share a config, so it must not be modified.
 type tenantConfig struct {
-	source    ConfigSource
+	source ConfigSource
+	plan   string
+	// own is its override, or nil.
+	own       *TenantPolicy
 	weight    int64
 	preferred int64
 	lane      *lane
@@ -33,23 +38,41 @@ const (
 	FromPut
 )
 
-// configOf returns the tenant's settings from its runtime override, or else the policy's override, or else
-// the defaults.
-func (p *pool) configOf(id string) *tenantConfig {
-	if row := p.runtimeOverrides[id]; row != nil {
-		return p.resolveConfig(&row.tenant, p.defaults, FromPut)
-	}
-	if cfg := p.overrides[id]; cfg != nil {
-		return cfg
-	}
-	return p.defaults
+// tenantConfigs is the tenant settings of one policy, resolved.
+type tenantConfigs struct {
+	policy *PoolPolicy
+	// plans has the defaults alone under "".
+	plans      map[string]*tenantConfig
+	overrides  map[string]*tenantConfig
+	overridden []string // the keys of overrides, sorted
 }
 
-// resolveConfig returns base with the override t applied. It ignores settings for a lane or bucket that is
+// base returns the settings under an override that names this plan.
+func (c *tenantConfigs) base(plan string) *tenantConfig { return c.plans[c.policy.PlanFor(plan)] }
+
+// configOf returns the tenant's settings from its runtime override, or else the policy's override, or else
+// the default plan.
+func (p *pool) configOf(id string) *tenantConfig {
+	if row := p.runtimeOverrides[id]; row != nil {
+		return p.resolveOverride(&row.tenant, p.configsFor(id, row.tenant.Plan), FromPut)
+	}
+	configs := p.configsFor(id, "")
+	if cfg := configs.overrides[id]; cfg != nil {
+		return cfg
+	}
+	return configs.base("")
+}
+
+func (p *pool) resolveOverride(t *TenantPolicy, in *tenantConfigs, source ConfigSource) *tenantConfig {
+	cfg := p.resolveConfig(t, in.base(t.Plan), in.policy.Buckets)
+	cfg.source, cfg.own = source, t
+	return cfg
+}
+
+// resolveConfig returns base with the settings t applied. It ignores settings for a lane or bucket that is
 // gone or no longer suits them, because runtime overrides outlive policies.
-func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigSource) *tenantConfig {
+func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, buckets []BucketPolicy) *tenantConfig {
 	cfg := *base
-	cfg.source = source
 	cfg.weight = cmp.Or(t.Weight, base.weight)
 	cfg.caps, cfg.capped = base.caps.WithMax(t.MaxActive), base.capped || t.MaxActive > 0 || len(t.LaneMaxActive) > 0
 	if t.PreferredActive != nil {
@@ -66,27 +89,32 @@ func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigS
 		cfg.caps = cfg.caps.WithLanes(laneMax)
 	}
 	if len(t.Buckets) > 0 {
-		cfg.buckets, cfg.numbers = t.Buckets, p.buckets.TenantNumbers(t.Buckets)
+		cfg.buckets = policy.LayerBuckets(buckets, base.buckets, t.Buckets)
+		cfg.numbers = p.buckets.TenantNumbers(cfg.buckets)
 	}
 	return &cfg
 }
 
-// resolveConfigs resolves the policy's defaults and overrides.
-func (p *pool) resolveConfigs(cfg *PoolPolicy) {
+// resolveConfigs resolves the policy's defaults, plans and overrides.
+func (p *pool) resolveConfigs(cfg *PoolPolicy) *tenantConfigs {
 	var lowest *lane
 	for _, l := range p.lanes {
 		if !l.draining {
 			lowest = l
 		}
 	}
-	p.defaults = p.resolveConfig(&cfg.Defaults, &tenantConfig{weight: 1, lane: lowest, numbers: p.buckets.TenantNumbers(nil)}, FromDefault)
-	p.overrides = make(map[string]*tenantConfig, len(cfg.Overrides))
-	p.overridden = p.overridden[:0]
-	for i := range cfg.Overrides {
-		p.overrides[cfg.Overrides[i].ID] = p.resolveConfig(&cfg.Overrides[i], p.defaults, FromPolicy)
-		p.overridden = append(p.overridden, cfg.Overrides[i].ID)
+	defaults := p.resolveConfig(&cfg.Defaults, &tenantConfig{source: FromDefault, weight: 1, lane: lowest, numbers: p.buckets.TenantNumbers(nil)}, cfg.Buckets)
+	c := &tenantConfigs{policy: cfg, plans: map[string]*tenantConfig{"": defaults}, overrides: make(map[string]*tenantConfig, len(cfg.Overrides))}
+	for _, name := range collection.SortedKeys(cfg.Plans) {
+		c.plans[name] = p.resolveConfig(new(cfg.Plans[name]), defaults, cfg.Buckets)
+		c.plans[name].plan = name
 	}
-	slices.Sort(p.overridden)
+	for i := range cfg.Overrides {
+		c.overrides[cfg.Overrides[i].ID] = p.resolveOverride(&cfg.Overrides[i], c, FromPolicy)
+		c.overridden = append(c.overridden, cfg.Overrides[i].ID)
+	}
+	slices.Sort(c.overridden)
+	return c
 }
 
 // reconfigureTenants updates every registered tenant after a policy change.
@@ -112,7 +140,7 @@ func (s *State) reconfigureTenant(t *tenant) {
 	t.countAsHolder(1)
 	t.pool.countUnconfigured(t, 1)
 	t.pool.debt += t.debt() - debt
-	s.writeTenant(t).account.Migrate(was.numbers, t.config.numbers, s.t, s.featureLevel.has(keepFixedUsage))
+	s.writeTenant(t).account.Migrate(was.numbers, t.config.numbers, s.t, s.featureLevel.has(keepFixedUsage), was.plan != t.config.plan)
 	t.markCharged()
 	if (t.config.lane != was.lane || refused) && t.entries > 0 {
 		t.pool.startSweep()

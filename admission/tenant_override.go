@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -52,24 +53,34 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 		return &PutTenantsResult{Err: limitReached(p.name, "limits.tenant_rows", p.limits.TenantRows)}
 	}
 	res := &PutTenantsResult{}
-	reconfigured, waiting := map[*tenant]bool{}, int64(0)
+	var changed []*tenant
 	for i := range rows {
-		t := p.tenants.Get(rows[i].Tenant.ID)
-		var was *tenantConfig
-		if t != nil {
-			was = t.config
-		}
 		if !s.putTenant(p, &rows[i]) {
 			continue
 		}
-		if res.Changed++; t != nil && t.mayLoseWaiters(was, s.t) {
+		res.Changed++
+		if t := p.tenants.Get(rows[i].Tenant.ID); t != nil {
+			changed = append(changed, t)
+		}
+	}
+	s.changeSettings(p, changed)
+	return res
+}
+
+// changeSettings gives registered tenants their current plan and override, and ends the work that those rule out.
+func (s *State) changeSettings(p *pool, tenants []*tenant) {
+	reconfigured, waiting := map[*tenant]bool{}, int64(0)
+	for _, t := range tenants {
+		was := t.config
+		s.reconfigureTenant(t)
+		s.due.reviewOverride(t, was)
+		if t.waiting > 0 && t.mayLoseWaiters(was, s.t) {
 			reconfigured[t] = true
 			waiting += t.waiting
 		}
 	}
 	s.endExhausted(p)
 	s.reviewWaiters(waiting, func(t *tenant) bool { return reconfigured[t] }, s.overrideMayEnd)
-	return res
 }
 
 // refusesForGood reports whether waiting may never bring n tokens of a TENANT bucket.
@@ -113,11 +124,9 @@ func (p *pool) added(rows []TenantPut) (n int64) {
 	return n
 }
 
-// putTenant stores or removes one runtime override, and reports whether anything changed. A registered
-// tenant gets its new settings immediately.
+// putTenant stores or removes one runtime override, and reports whether anything changed.
 func (s *State) putTenant(p *pool, put *TenantPut) bool {
-	id := put.Tenant.ID
-	old := p.runtimeOverrides[id]
+	old := p.runtimeOverrides[put.Tenant.ID]
 	switch {
 	case put.Remove && old == nil, !put.Remove && old != nil && policy.TenantsEqual(old.tenant, put.Tenant):
 		return false
@@ -126,22 +135,30 @@ func (s *State) putTenant(p *pool, put *TenantPut) bool {
 	default:
 		s.addOverride(&overrideRow{p, put.Tenant})
 	}
-	if t := p.tenants.Get(id); t != nil {
-		was := t.config
-		s.reconfigureTenant(t)
-		s.due.reviewOverride(t, was)
-	}
 	return true
 }
 
 func (s *State) addOverride(row *overrideRow) {
+	row.pool.countPlan(row.pool.runtimeOverrides[row.tenant.ID], -1)
+	row.pool.countPlan(row, 1)
 	row.pool.runtimeOverrides[row.tenant.ID] = row
 	s.overrides.SetHint(row, &s.lastOverride)
 }
 
 func (s *State) removeOverride(row *overrideRow) {
+	row.pool.countPlan(row, -1)
 	delete(row.pool.runtimeOverrides, row.tenant.ID)
 	s.overrides.Delete(row)
+}
+
+// countPlan adds n to the use of the plan that a row names. The row may be nil.
+func (p *pool) countPlan(row *overrideRow, n int64) {
+	if row == nil || row.tenant.Plan == "" {
+		return
+	}
+	if p.planUse[row.tenant.Plan] += n; p.planUse[row.tenant.Plan] == 0 {
+		delete(p.planUse, row.tenant.Plan)
+	}
 }
 
 // MaxTenantKeys bounds the lanes and buckets that an updated override names. An override keeps the names
@@ -155,7 +172,7 @@ type UpdateTenant struct {
 	Pool string
 	// Tenant holds the ID and the new values. Zero fields change nothing.
 	Tenant TenantPolicy
-	// Clear lists the settings to reset to the pool's defaults first: weight,
+	// Clear lists the settings to reset to the plan or the defaults first: plan, weight,
 	// preferred_active, max_active, lane, lane_max_active or buckets.NAME.
 	Clear []string
 }
@@ -168,7 +185,7 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 		return &PutTenantsResult{Err: poolNotFound(op.Pool)}
 	}
 	id, cfg := op.Tenant.ID, policy.FindPool(&s.policy, op.Pool)
-	if err := p.tenant(id).refused(); err != nil { // an override would admit it
+	if err := p.tenant(id).refused(); err != nil && op.Tenant.Plan == "" { // only a plan enrols it
 		return &PutTenantsResult{Err: err}
 	}
 	row := TenantPolicy{ID: id}
@@ -179,11 +196,13 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 	}
 	row.Buckets = maps.Clone(row.Buckets) // shared with snapshots and the policy
 	for _, setting := range op.Clear {
-		if err := clearSetting(&row, setting, cfg); err != nil {
+		if setting == "plan" && s.featureLevel.has(tenantPlans) {
+			row.Plan = ""
+		} else if err := clearSetting(&row, setting, cfg); err != nil {
 			return &PutTenantsResult{Err: err}
 		}
 	}
-	policy.Merge(&row, &op.Tenant, &cfg.Defaults)
+	policy.Merge(&row, &op.Tenant, cfg)
 	if err := op.check(&row, cfg); err != nil {
 		return &PutTenantsResult{Err: err}
 	}
@@ -198,6 +217,7 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 // an earlier policy, which must not fail the update.
 func (op *UpdateTenant) check(merged *TenantPolicy, cfg *PoolPolicy) *Error {
 	touched := op.Tenant
+	touched.Plan = cmp.Or(touched.Plan, cfg.PlanFor(merged.Plan)) // it decides the max_active that is inherited
 	if touched.MaxActive != 0 || touched.PreferredActive != nil || slices.Contains(op.Clear, "max_active") {
 		touched.MaxActive, touched.PreferredActive = merged.MaxActive, merged.PreferredActive
 	}
@@ -219,7 +239,7 @@ func (op *UpdateTenant) check(merged *TenantPolicy, cfg *PoolPolicy) *Error {
 	return nil
 }
 
-// clearSetting resets one of a tenant's settings to the pool's default.
+// clearSetting resets one of a tenant's settings to what it inherits.
 func clearSetting(t *TenantPolicy, setting string, cfg *PoolPolicy) *Error {
 	switch setting {
 	case "weight":

@@ -80,8 +80,9 @@ func (s *statusService) GetTenant(ctx context.Context, in *admitv1.GetTenantRequ
 	var found admission.TenantStatus
 	var failed *admission.Error
 	var index uint64
-	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, _ admission.Wall) {
-		index = st.Index()
+	var now admission.Wall
+	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, wall admission.Wall) {
+		index, now = st.Index(), wall
 		found, failed = st.TenantStatus(at, pool, tenant)
 	})
 	if err != nil {
@@ -90,7 +91,7 @@ func (s *statusService) GetTenant(ctx context.Context, in *admitv1.GetTenantRequ
 	if failed != nil {
 		return nil, failed
 	}
-	return &admitv1.GetTenantResponse{Tenant: convert.WriteTenant(found), LogIndex: index, Age: old}, nil
+	return &admitv1.GetTenantResponse{Tenant: convert.NewTenantWriter(now).Tenant(found), LogIndex: index, Age: old}, nil
 }
 
 func (s *statusService) ListTenants(ctx context.Context, in *admitv1.ListTenantsRequest) (*admitv1.ListTenantsResponse, error) {
@@ -100,10 +101,12 @@ func (s *statusService) ListTenants(ctx context.Context, in *admitv1.ListTenants
 	}
 	var rows []admission.TenantStatus
 	var failed *admission.Error
+	var next string
 	var index uint64
-	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, _ admission.Wall) {
-		index = st.Index()
-		rows, failed = st.ListTenants(at, l.Pool, l.After, l.Size+1)
+	var now admission.Wall
+	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, wall admission.Wall) {
+		index, now = st.Index(), wall
+		rows, next, failed = st.FindTenants(at, l.TenantFilter, l.Size)
 	})
 	if err != nil {
 		return nil, err
@@ -111,8 +114,8 @@ func (s *statusService) ListTenants(ctx context.Context, in *admitv1.ListTenants
 	if failed != nil {
 		return nil, failed
 	}
-	out := convert.WriteTenants(index, l, rows)
-	out.Age = old
+	out := convert.NewTenantWriter(now).Page(l.Pool, rows, next)
+	out.LogIndex, out.Age = index, old
 	return out, nil
 }
 

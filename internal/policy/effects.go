@@ -35,6 +35,8 @@ type LiveTenant struct {
 	Put bool
 	// Lane is the lane of its requests without a category.
 	Lane string
+	// Plan is the plan that its override names, or empty.
+	Plan string
 }
 
 // Effects returns what comes of a policy in place of another: whose cap falls below
@@ -51,6 +53,7 @@ func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 				e.events()
 				e.records()
 				e.buckets()
+				e.plans()
 				e.tenants()
 				e.oversized()
 				all = append(all, e.all...)
@@ -266,7 +269,9 @@ func (e *effects) tenants() {
 		if a, b := preferred(was), preferred(is); b < a {
 			e.add(t.ID, "is entitled to %d permits, was %d", b, a)
 		}
-		e.ownBuckets(t.ID, was, is)
+		if _, own := e.isTenants.overrides[t.ID]; own || was.Plan+is.Plan == "" { // the others are reported with their plan
+			e.ownBuckets(t.ID, was, is)
+		}
 	}
 	e.weights()
 }
@@ -274,7 +279,7 @@ func (e *effects) tenants() {
 // overrideLane reports a runtime override whose lane is removed, because the policy file does not show it.
 func (e *effects) overrideLane(t LiveTenant) {
 	kept := slices.ContainsFunc(e.is.Lanes, func(l admission.LanePolicy) bool { return l.Name == t.Lane })
-	if to := defaultLane(e.is); !kept && t.Lane != to && t.Lane != defaultLane(e.was) && t.Lane != "" {
+	if to := defaultLane(e.is); !kept && t.Lane != e.was.Plans[e.was.PlanFor(t.Plan)].Lane && t.Lane != to && t.Lane != defaultLane(e.was) && t.Lane != "" {
 		e.add(t.ID, "its runtime override names lane %s, which is removed: its requests move to lane %s", t.Lane, to)
 	}
 }
@@ -321,12 +326,12 @@ func (e *effects) weights() {
 
 // tenantIndex finds a tenant's settings in a pool without scanning its overrides.
 type tenantIndex struct {
-	defaults  admission.TenantPolicy
+	pool      *admission.PoolPolicy
 	overrides map[string]admission.TenantPolicy
 }
 
 func indexTenants(p *admission.PoolPolicy) tenantIndex {
-	x := tenantIndex{p.Defaults, make(map[string]admission.TenantPolicy, len(p.Overrides))}
+	x := tenantIndex{p, make(map[string]admission.TenantPolicy, len(p.Overrides))}
 	for _, o := range p.Overrides {
 		x.overrides[o.ID] = o
 	}
@@ -335,19 +340,7 @@ func indexTenants(p *admission.PoolPolicy) tenantIndex {
 
 // share is what a policy gives a tenant without a runtime override.
 func (x tenantIndex) share(id string) admission.TenantPolicy {
-	share := x.defaults
-	if o, ok := x.overrides[id]; ok {
-		if o.Weight != 0 {
-			share.Weight = o.Weight
-		}
-		if o.PreferredActive != nil {
-			share.PreferredActive = o.PreferredActive
-		}
-		if o.MaxActive != 0 {
-			share.MaxActive = o.MaxActive
-		}
-		share.Buckets = o.Buckets
-	}
+	share := x.pool.Settings(x.overrides[id])
 	share.Weight = max(share.Weight, 1)
 	return share
 }

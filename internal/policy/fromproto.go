@@ -43,6 +43,8 @@ func (c *converter) pool(path string, p *admitv1.Pool) admission.PoolPolicy {
 		Categories:    cloneMap(p.GetCategories()),
 		Defaults:      TenantFromProto(p.GetTenants().GetDefaults()),
 		Overrides:     convert(p.GetTenants().GetOverrides(), path+".tenants.overrides", override),
+		Plans:         mapValues(p.GetTenants().GetPlans(), TenantFromProto),
+		DefaultPlan:   p.GetTenants().GetDefaultPlan(),
 		Retry:         retry(p.GetRetry()),
 		MaxPause:      duration(p.GetMaxPause()),
 		Limits:        limits(p.GetLimits()),
@@ -282,6 +284,7 @@ func TenantFromProto(t *admitv1.Tenant) admission.TenantPolicy {
 		Weight:    positive(t.Weight),
 		MaxActive: positive(t.MaxActive),
 		Lane:      t.GetLane(),
+		Plan:      t.GetPlan(),
 
 		LaneMaxActive: cloneMap(t.GetLaneMaxActive()),
 	}
@@ -407,6 +410,17 @@ func cloneMap[V any](in map[string]V) map[string]V {
 	out := make(map[string]V, len(in))
 	for k, v := range in {
 		out[k] = v
+	}
+	return out
+}
+
+// mapValues converts a map's values. It returns nil for an empty map.
+func mapValues[From, To any](in map[string]From, convert func(From) To) (out map[string]To) {
+	for key, value := range in {
+		if out == nil {
+			out = make(map[string]To, len(in))
+		}
+		out[key] = convert(value)
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -77,7 +78,7 @@ func (l *linter) scoped(scope admission.Scope) (names []string) {
 }
 
 func (l *linter) limits() {
-	if l.pool.MaxActive == 0 && l.pool.Defaults.MaxActive == 0 && len(l.pool.Buckets) == 0 && len(l.pool.Envoy) == 0 {
+	if l.pool.MaxActive == 0 && l.usual().MaxActive == 0 && len(l.pool.Buckets) == 0 && len(l.pool.Envoy) == 0 {
 		l.say(l.at, "the pool is unlimited: it has no bucket, and no max_active for itself or each tenant")
 	}
 	if hold := l.pool.MaxHold; hold > 0 && hold < l.pool.PermitTTL {
@@ -86,7 +87,7 @@ func (l *linter) limits() {
 	if l.pool.Shadow {
 		l.say(l.at+".enforcement", "the pool is in shadow mode: requests over a limit are admitted")
 	}
-	if l.slotsBind() && l.pool.Defaults.MaxActive == 0 && len(l.scoped(admission.ScopeTenant)) == 0 {
+	if l.slotsBind() && l.usual().MaxActive == 0 && len(l.scoped(admission.ScopeTenant)) == 0 {
 		l.say(l.at+".tenants.defaults", "no per-tenant limit: one tenant can hold every slot while the others wait")
 	}
 	for i := range l.pool.Buckets {
@@ -190,24 +191,25 @@ func (l *linter) led(lane string) bool {
 	if own == "" {
 		own = l.pool.Lanes[len(l.pool.Lanes)-1].Name
 	}
-	return own == lane || slices.ContainsFunc(l.pool.Overrides, func(t admission.TenantPolicy) bool { return t.Lane == lane })
+	names := func(t admission.TenantPolicy) bool { return t.Lane == lane }
+	return own == lane || slices.ContainsFunc(l.pool.Overrides, names) || slices.ContainsFunc(slices.Collect(maps.Values(l.pool.Plans)), names)
 }
+
+// usual returns the settings of a tenant without an override.
+func (l *linter) usual() admission.TenantPolicy { return l.pool.Settings(admission.TenantPolicy{}) }
 
 func (l *linter) shares() {
 	sum := int64(0)
 	for i := range l.pool.Overrides {
 		t := &l.pool.Overrides[i]
 		at := fmt.Sprintf("%s.tenants.overrides[%d]", l.at, i)
-		preferred := t.PreferredActive
-		if preferred == nil {
-			preferred = l.pool.Defaults.PreferredActive
-		}
-		if preferred != nil {
-			sum += *preferred
-		}
+		sum += preferred(l.pool.Settings(*t))
 		l.caps(at, t)
 	}
 	l.caps(l.at+".tenants.defaults", &l.pool.Defaults)
+	for _, name := range slices.Sorted(maps.Keys(l.pool.Plans)) {
+		l.caps(l.at+".tenants.plans["+name+"]", new(l.pool.Plans[name]))
+	}
 	if l.pool.MaxActive > 0 && sum > l.pool.MaxActive {
 		l.say(l.at+".tenants.overrides", fmt.Sprintf("preferred_active adds up to %d, but max_active is %d: not every entitlement can be met", sum, l.pool.MaxActive))
 	}

@@ -55,7 +55,7 @@ func (l *linter) suggestProtect() {
 			return
 		}
 	}
-	if l.pool.MaxActive >= minProtectedSlots && l.pool.Defaults.MaxActive == 0 {
+	if l.pool.MaxActive >= minProtectedSlots && l.usual().MaxActive == 0 {
 		l.say(l.at, advice+"slots")
 	}
 }

@@ -45,6 +45,10 @@ func eachAmount(p *admitv1.Policy, visit func(f amountField, money bool)) {
 				all = append(all, amountFields(fmt.Sprintf("%s.buckets[%d]", at, j), b.Name, &b.Capacity, &b.Refill, &b.Money, &b.RefillMoney)...)
 			}
 		}
+		plans := pool.GetTenants().GetPlans()
+		for _, name := range slices.Sorted(maps.Keys(plans)) {
+			all = append(all, tenantAmounts(at+".tenants.plans["+name+"]", plans[name])...)
+		}
 		for j, t := range pool.GetTenants().GetOverrides() {
 			if len(t.GetBuckets()) > 0 {
 				all = append(all, tenantAmounts(fmt.Sprintf("%s.tenants.overrides[%d]", at, j), t)...)

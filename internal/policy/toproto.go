@@ -176,11 +176,11 @@ func yieldMessage(y *admission.YieldPolicy) *admitv1.Yield {
 func tenantsMessage(p admission.PoolPolicy) *admitv1.Tenants {
 	d := p.Defaults
 	noDefaults := d.ID == "" && d.Weight == 0 && d.PreferredActive == nil && d.MaxActive == 0 && d.Lane == "" &&
-		len(d.LaneMaxActive) == 0 && len(d.Buckets) == 0
-	if noDefaults && len(p.Overrides) == 0 && !p.RefuseUnknown {
+		len(d.LaneMaxActive) == 0 && len(d.Buckets) == 0 && d.Plan == ""
+	if noDefaults && len(p.Overrides)+len(p.Plans) == 0 && p.DefaultPlan == "" && !p.RefuseUnknown {
 		return nil
 	}
-	out := &admitv1.Tenants{Overrides: messages(p.Overrides, TenantToProto)}
+	out := &admitv1.Tenants{Overrides: messages(p.Overrides, TenantToProto), Plans: mapValues(p.Plans, TenantToProto), DefaultPlan: p.DefaultPlan}
 	if p.RefuseUnknown {
 		out.Unknown = admitv1.Tenants_REFUSE
 	}
@@ -198,6 +198,7 @@ func TenantToProto(t admission.TenantPolicy) *admitv1.Tenant {
 		Weight:    optional(t.Weight),
 		MaxActive: optional(t.MaxActive),
 		Lane:      t.Lane,
+		Plan:      t.Plan,
 
 		LaneMaxActive: cloneMap(t.LaneMaxActive),
 	}

@@ -253,6 +253,7 @@ func (r *run) updateTenant(c *call, s scope, o *outcome) {
 	o.pool = s.expand(c.texts["pool"])
 	op := &admission.UpdateTenant{Pool: o.pool, Clear: c.lists["clear"], Tenant: admission.TenantPolicy{
 		ID: s.expand(c.texts["tenant"]), Weight: c.numbers["weight"], MaxActive: c.numbers["max_active"], Lane: s.expand(c.texts["lane"]),
+		Plan: s.expand(c.texts["plan"]),
 	}}
 	if n, given := c.numbers["preferred_active"]; given {
 		op.Tenant.PreferredActive = &n

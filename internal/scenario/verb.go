@@ -151,7 +151,7 @@ var verbs = []verb{
 		fields: []field{
 			must("pool", asText), must("tenant", asID), may("weight", asNumber(1, admission.MaxWeight)),
 			may("preferred_active", asNumber(0, admission.MaxSlots)), may("max_active", asNumber(1, admission.MaxSlots)),
-			may("lane", asText), may("clear", asTexts),
+			may("lane", asText), may("plan", asText), may("clear", asTexts),
 		},
 		expects: []string{"error"},
 		do:      (*run).updateTenant,

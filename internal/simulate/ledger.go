@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/admitd/admit/admission"
@@ -123,33 +124,27 @@ func (l *ledger) tenant(id string) *tenant {
 	if t := l.tenants[id]; t != nil {
 		return t
 	}
-	t := &tenant{ledger: l, id: id, num: len(l.list), weight: 1, wants: make([]*want, len(l.lanes))}
-	for _, p := range append([]admission.TenantPolicy{l.policy.Defaults}, l.overrides(id)...) {
-		if p.Weight != 0 {
-			t.weight = p.Weight
-		}
-		if p.PreferredActive != nil {
-			t.preferred = *p.PreferredActive
-		}
-		if p.MaxActive != 0 {
-			t.maxActive = p.MaxActive
-		}
-		if len(p.LaneMaxActive) > 0 {
-			t.laneMaxActive = p.LaneMaxActive
-		}
+	p := l.settings(id)
+	t := &tenant{
+		ledger: l, id: id, num: len(l.list), wants: make([]*want, len(l.lanes)),
+		weight: max(p.Weight, 1), maxActive: p.MaxActive, laneMaxActive: p.LaneMaxActive,
+	}
+	if p.PreferredActive != nil {
+		t.preferred = *p.PreferredActive
 	}
 	l.tenants[id] = t
 	l.list = append(l.list, t)
 	return t
 }
 
-func (l *ledger) overrides(id string) []admission.TenantPolicy {
-	for i := range l.policy.Overrides {
-		if l.policy.Overrides[i].ID == id {
-			return l.policy.Overrides[i : i+1]
-		}
+// settings returns what the policy, and the plan of its stream, give a tenant.
+func (l *ledger) settings(id string) admission.TenantPolicy {
+	var own admission.TenantPolicy
+	if i := slices.IndexFunc(l.policy.Overrides, func(o admission.TenantPolicy) bool { return o.ID == id }); i >= 0 {
+		own = l.policy.Overrides[i]
 	}
-	return nil
+	own.Plan = cmp.Or(l.run.w.plans[poolTenant{l.policy.Name, id}], own.Plan)
+	return l.policy.Settings(own)
 }
 
 // laneOf returns the lane that a category means for a tenant.
@@ -157,12 +152,7 @@ func (l *ledger) laneOf(tenant, category string) *lane {
 	if category != "" {
 		return l.byName[l.policy.Categories[category]]
 	}
-	name := l.policy.Defaults.Lane
-	for _, o := range l.overrides(tenant) {
-		if o.Lane != "" {
-			name = o.Lane
-		}
-	}
+	name := l.settings(tenant).Lane
 	if name == "" {
 		return l.lanes[len(l.lanes)-1]
 	}

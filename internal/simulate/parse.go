@@ -32,7 +32,7 @@ func Parse(name string, data []byte, p admission.Policy) (*Workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &parser{w: &Workload{Name: name, Start: epoch, policy: p}}
+	r := &parser{w: &Workload{Name: name, Start: epoch, policy: p, plans: map[poolTenant]string{}}}
 	r.workload(root)
 	if err := policy.NewFileError(name, r.Problems); err != nil {
 		return nil, err

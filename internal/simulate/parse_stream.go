@@ -14,7 +14,7 @@ import (
 var streamKeys = []string{
 	"name", "pool", "tenant", "tenants", "category", "cost", "routes", "arrivals", "work", "failure_rate", "throttle",
 	"costs", "keys", "report_limits", "actual_cost", "actual_costs", "observed", "deadline_at", "deadline_in",
-	"lock_key", "ordered", "max_hold", "max_attempts", "backend", "outage", "random_keys",
+	"lock_key", "ordered", "max_hold", "max_attempts", "backend", "outage", "random_keys", "plan",
 }
 
 func (r *parser) stream(node *yaml.Node) {
@@ -31,6 +31,8 @@ func (r *parser) stream(node *yaml.Node) {
 			s.Tenants = append(s.Tenants, r.label(p.Value))
 		case "tenants":
 			s.Tenants = append(s.Tenants, r.tenants(p.Value)...)
+		case "plan":
+			s.Plan = r.Text(p.Value)
 		case "category":
 			category, s.Category = p.Value, r.Text(p.Value)
 		case "cost":
@@ -110,6 +112,7 @@ func (r *parser) checkStream(node, category *yaml.Node, s *Stream) {
 		return
 	}
 	r.checkNames(s, pool)
+	r.assignPlan(s, pool)
 	if category != nil && pool.Categories[s.Category] == "" {
 		r.Fail(category, "%s", unknown("category", s.Category, slices.Sorted(maps.Keys(pool.Categories))))
 	}

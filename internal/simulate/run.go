@@ -61,6 +61,7 @@ func (r *run) play() error {
 	if err := r.log(op)[0].(*admission.PolicyResult).Err; err != nil {
 		return err
 	}
+	r.putOnPlans()
 	r.state.Ticked(r.now)
 	r.look()
 	r.begin()

@@ -25,6 +25,8 @@ type Workload struct {
 	Watch func(at time.Duration)
 
 	policy admission.Policy
+	// plans are those that the streams give their tenants.
+	plans  map[poolTenant]string
 	expect []expectation
 }
 
@@ -38,9 +40,11 @@ func (w *Workload) without(streams []string) *Workload {
 
 // Stream is work of one kind from one tenant or from several alike.
 type Stream struct {
-	Name     string
-	Pool     string
-	Tenants  []string
+	Name    string
+	Pool    string
+	Tenants []string
+	// Plan is the plan that its tenants are put on, or empty.
+	Plan     string
 	Category string
 	Cost     int64
 	// Costs are by meter. ActualCost (or Absent), ActualCosts and Observed go with each release.

@@ -40,6 +40,7 @@ const (
 	Concurrent                            // concurrent buckets, in a history that begins at level 4
 	Adaptive                              // concurrent buckets that learn their limit, and releases that report overload, likewise
 
+	Plans           // plans, and tenants that change theirs, at level 5
 	Events          // event streams, Publish and consumers
 	ScheduleOptions // request IDs, dedupe and rerun in a Schedule
 	Updates         // UpdateTenant
@@ -65,6 +66,7 @@ var (
 	Tenants = []string{"a", "b", "c", "d", "e"}
 	Groups  = []string{"g", "h"}
 
+	plans      = []string{"free", "pro", "team"}
 	lanes      = []string{"high", "middle", "low"}
 	categories = []string{"x", "y", "z"}
 	buckets    = []string{"one", "two", "three", "four"}

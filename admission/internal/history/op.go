@@ -229,6 +229,9 @@ func (g *Generator) putTenants() *admission.PutTenants {
 func (g *Generator) updateTenant() *admission.UpdateTenant {
 	pool := g.pool()
 	return &admission.UpdateTenant{Pool: pool, Tenant: g.tenantPolicy(g.policyOf(pool), g.tenant()), Clear: list(g, "clear", 0, 2, func() string {
+		if g.usesPlans() && g.oneIn(5, "clears the plan") {
+			return "plan"
+		}
 		bucket := "buckets." + pick(g, "bucket", g.bucketName(pool), g.bucketName(pool), keyBuckets[0])
 		return pick(g, "setting", "weight", "preferred_active", "max_active", "lane", "lane_max_active", bucket, bucket)
 	})}

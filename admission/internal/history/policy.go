@@ -44,6 +44,9 @@ func (g *Generator) applyPolicy() admission.ApplyPolicy {
 	case !g.oneIn(8, "same policy"):
 		changed := admission.Policy{Pools: slices.Clone(p.Pools)}
 		change := pick(g, "change", g.setBuckets, g.setLanes, g.reorderLanes, g.setTenants, g.setLimits, g.setSlots, g.setCadences, g.moveCategory)
+		if g.usesPlans() && g.oneIn(3, "edits plans") {
+			change = g.setPlans
+		}
 		change(&changed.Pools[g.number("pool", 0, int64(len(p.Pools)-1))])
 		if p = changed; !g.Uses(InvalidPolicies) && len(p.Validate()) > 0 {
 			p = g.validPolicy()
@@ -297,6 +300,7 @@ func (g *Generator) reorderLanes(p *admission.PoolPolicy) {
 func (g *Generator) setTenants(p *admission.PoolPolicy) {
 	p.Defaults, p.Overrides = admission.TenantPolicy{}, nil
 	p.Defaults = g.tenantPolicy(p, "")
+	g.setPlans(p)
 	for _, id := range Tenants {
 		if g.oneIn(3, "override") {
 			p.Overrides = append(p.Overrides, g.tenantPolicy(p, id))
@@ -305,10 +309,37 @@ func (g *Generator) setTenants(p *admission.PoolPolicy) {
 	p.RefuseUnknown = !g.Uses(Contention) && g.oneIn(6, "refuse_unknown")
 }
 
+func (g *Generator) usesPlans() bool { return g.Uses(Plans) && g.level >= admission.Level5 }
+
+func (g *Generator) setPlans(p *admission.PoolPolicy) {
+	p.Plans, p.DefaultPlan = nil, ""
+	if !g.usesPlans() || g.oneIn(3, "no plans") {
+		return
+	}
+	all := map[string]admission.TenantPolicy{}
+	for _, name := range plans[:pick(g, "plans", 3, 3, 2)] {
+		plan := g.tenantPolicy(p, name)
+		for _, b := range p.Buckets {
+			if own, ok := plan.Buckets[b.Name]; ok && b.Sliding {
+				own.Period = 0
+				plan.Buckets[b.Name] = own
+			}
+		}
+		plan.ID = ""
+		all[name] = plan
+	}
+	p.Plans, p.DefaultPlan = all, pick(g, "default plan", plans[0], plans[1], "")
+}
+
 // tenantPolicy draws an override, or the defaults if id is empty. It is occasionally invalid.
 func (g *Generator) tenantPolicy(p *admission.PoolPolicy, id string) admission.TenantPolicy {
 	t := admission.TenantPolicy{
 		ID: id, Weight: pick[int64](g, "weight", 0, 1, 2, 3, 7), MaxActive: pick[int64](g, "tenant max_active", 0, 0, 0, 1, 1, 2, 2, 3, 4),
+	}
+	if id != "" && len(p.Plans) > 0 && !g.oneIn(3, "no plan") {
+		if t.Plan = pick(g, "plan", plans...); g.oneIn(2, "only a plan") {
+			return admission.TenantPolicy{ID: id, Plan: t.Plan}
+		}
 	}
 	if g.oneIn(2, "prefers") {
 		t.PreferredActive = new(pick[int64](g, "preferred_active", 1, 2, 0, 3, 4))

@@ -22,6 +22,9 @@ var undrawn = map[string]string{
 	"EnvoyOptions":     "as for Envoy",
 	"Defaults.ID":      "a valid policy has none",
 	"Defaults.Buckets": "a valid policy has none",
+	"Defaults.Plan":    "a valid policy has none",
+	"Plans.ID":         "a valid policy has none",
+	"Plans.Plan":       "a valid policy has none",
 }
 
 // A new policy field must be drawn, most simply by a row in features, so that the laws cover it.

@@ -2,6 +2,7 @@ package laws
 
 import (
 	"cmp"
+	"maps"
 	"math/rand/v2"
 	"time"
 
@@ -39,6 +40,7 @@ var features = []feature{
 	{"default lane", 6, addDefaultLane},
 	{"bucket overrides", 6, addBucketOverrides},
 	{"known tenants", 8, addKnownTenants},
+	{"plans", 4, addPlans},
 	{"failures", 6, addFailures},
 	{"edit", 4, func(w *world, r *rand.Rand) {
 		if !w.leases() {
@@ -213,6 +215,37 @@ func addBucketOverrides(w *world, _ *rand.Rand) {
 	for _, s := range w.streams {
 		w.overrideBucket(s.tenant, name, admission.BucketOverride{Capacity: manyTokens, Refill: manyTokens, Period: time.Second})
 	}
+}
+
+// addPlans adds a tiny TENANT bucket, and two plans that make it huge and otherwise repeat the defaults. While the work
+// runs, a tenant changes its plan, and a plan is edited.
+func addPlans(w *world, r *rand.Rand) {
+	if w.leases() {
+		return
+	}
+	const name = idlePrefix + "planned"
+	w.pool.Buckets = append(w.pool.Buckets, admission.BucketPolicy{Name: name, Scope: admission.ScopeTenant, Capacity: 1, Refill: 1, Period: time.Hour})
+	d := w.pool.Defaults
+	plan := func(tokens int64) admission.TenantPolicy {
+		return admission.TenantPolicy{
+			Weight: cmp.Or(d.Weight, 1), PreferredActive: cmp.Or(d.PreferredActive, new(int64)), Lane: cmp.Or(d.Lane, low),
+			MaxActive: manySlots, LaneMaxActive: map[string]int64{low: manySlots},
+			Buckets: map[string]admission.BucketOverride{name: {Capacity: tokens, Refill: tokens, Period: time.Second}},
+		}
+	}
+	closed := admission.TenantPolicy{Buckets: map[string]admission.BucketOverride{name: {Blocked: true}}}
+	w.pool.Plans, w.pool.DefaultPlan = map[string]admission.TenantPolicy{"free": plan(manyTokens), "pro": plan(2 * manyTokens), "closed": closed}, "free"
+	w.override("absent").Plan = "closed"
+	tenant := pick(r, w.streams...).tenant
+	w.steps = append(w.steps, step{midRun(r), "put tenant " + tenant + " on plan pro", func(l *leader) {
+		op := &admission.UpdateTenant{Pool: poolName, Tenant: admission.TenantPolicy{ID: tenant, Plan: "pro"}}
+		l.must(l.log(op).(*admission.PutTenantsResult).Err)
+	}}, step{midRun(r), "edit plan free", func(l *leader) {
+		l.edit(func(p *admission.PoolPolicy) {
+			p.Plans = maps.Clone(p.Plans)
+			p.Plans["free"] = plan(3 * manyTokens)
+		})
+	}})
 }
 
 func (w *world) overrideBucket(tenant, bucket string, with admission.BucketOverride) {

@@ -72,7 +72,7 @@ func (l *Loss) add(st state, s *spec, now logtime.Instant) {
 
 // Holder is a tenant's TENANT buckets, with the overrides that it would have under the next policy.
 type Holder struct {
-	Numbers    Numbers
+	Numbers Numbers
 	Account *Account
 	Next    map[string]policy.BucketOverride
 }

@@ -199,6 +199,19 @@ func (b *Bucket) Fixed() bool { return b.spec.fixed() }
 // Windowed reports whether its tokens come back at calendar boundaries.
 func (b *Bucket) Windowed() bool { return b.spec.calendar != nil }
 
+// Window returns the bucket's calendar, if it has one, and the end of the current window. That is 0 until a log entry
+// has carried it.
+func (b *Bucket) Window() (_ policy.Calendar, end logtime.Wall) {
+	c := b.spec.calendar
+	if c == nil {
+		return policy.Calendar{}, 0
+	}
+	if b.now < c.endsAt {
+		end = c.End
+	}
+	return c.Calendar, end
+}
+
 // Numbers returns the configuration in force, with a tenant's override, for display.
 func (b *Bucket) Numbers() policy.BucketOverride { return b.spec.numbers() }
 

@@ -228,12 +228,13 @@ func (a *Account) Rows() (rows []BucketRow) {
 	return rows
 }
 
-// RestoreAccount is the inverse of Account.Rows.
-func (s *Set) RestoreAccount(num uint64, rows []BucketRow) (Account, error) {
+// RestoreAccount is the inverse of Account.Rows and Account.Carried.
+func (s *Set) RestoreAccount(num uint64, rows []BucketRow, carried []Carried) (Account, error) {
 	if len(rows) != len(s.tenant) {
 		return Account{}, fmt.Errorf("%d buckets, the policy has %d", len(rows), len(s.tenant))
 	}
 	a := s.NewAccount(num)
+	a.carried = carried
 	for i, row := range rows {
 		if err := a.states[i].restore(row); err != nil {
 			return Account{}, err

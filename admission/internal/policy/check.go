@@ -22,6 +22,7 @@ const (
 	MaxLanes         = 16
 	MaxCategories    = 1000
 	MaxOverrides     = 10_000
+	MaxPlans         = 100
 	MaxTenantRows    = 1000 // per PutTenants
 	MaxWeight        = 1_000_000
 	MaxAttempts      = 1000

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/ident"
 )
 
-// This file validates tenant defaults and overrides.
+// This file validates tenant defaults, plans and overrides.
 
 func (c *checker) tenants(at string, p *Pool) {
 	defaults := at + ".tenants.defaults"
@@ -20,13 +21,50 @@ func (c *checker) tenants(at string, p *Pool) {
 	if len(p.Defaults.Buckets) > 0 {
 		c.add(defaults+".buckets", "none: the defaults of a TENANT bucket are the bucket's own numbers")
 	}
-	c.tenant(defaults, p, &p.Defaults)
+	if p.Defaults.Plan != "" {
+		c.add(defaults+".plan", "no plan here; set tenants.default_plan instead")
+	}
+	c.tenant(defaults, p, &p.Defaults, p.Defaults.MaxActive)
+	c.plans(at+".tenants", p)
 	c.count(at+".tenants.overrides", len(p.Overrides), MaxOverrides)
 	ids := map[string]bool{}
 	for i := range p.Overrides {
 		t := &p.Overrides[i]
 		at := fmt.Sprintf("%s.tenants.overrides[%d]", at, i)
 		c.tenantOverride(at, p, t, ids)
+	}
+}
+
+func (c *checker) plans(at string, p *Pool) {
+	c.count(at+".plans", len(p.Plans), MaxPlans)
+	c.planName(at+".default_plan", p, p.DefaultPlan)
+	for _, name := range collection.SortedKeys(p.Plans) {
+		plan, at := p.Plans[name], at+".plans["+name+"]"
+		c.name(at, name)
+		if plan.ID != "" {
+			c.add(at+".id", "no id in a plan; to put a tenant on it, give the tenant's override `plan: %s`", name)
+		}
+		if plan.Plan != "" {
+			c.add(at+".plan", "no plan in a plan; put what plans have in common in tenants.defaults")
+		}
+		c.tenant(at, p, &plan, p.Defaults.MaxActive)
+		c.bucketOverrides(at, p, &plan)
+		for _, b := range p.Buckets {
+			if b.Sliding && plan.Buckets[b.Name].Period != 0 { // a shorter one would forget the usage
+				c.add(at+".buckets["+b.Name+"].period", "no period, since a sliding bucket has the same one in every plan; set capacity alone")
+			}
+		}
+	}
+}
+
+// planName checks a reference to a plan, which may be empty.
+func (c *checker) planName(field string, p *Pool, name string) {
+	switch _, known := p.Plans[name]; {
+	case known || name == "":
+	case len(p.Plans) == 0:
+		c.add(field, "a plan of this pool, which has none in tenants.plans, found %.64q", name)
+	default:
+		c.add(field, "a plan of this pool (%.200s), found %.64q", strings.Join(collection.SortedKeys(p.Plans), ", "), name)
 	}
 }
 
@@ -39,18 +77,24 @@ func (c *checker) tenantOverride(at string, p *Pool, t *Tenant, ids map[string]b
 		c.add(at+".id", "1 to %d of A-Z a-z 0-9 . _ : / -", ident.MaxLength)
 	}
 	c.once(ids, at+".id", t.ID)
-	c.tenant(at, p, t)
+	c.planName(at+".plan", p, t.Plan)
+	c.tenant(at, p, t, p.Settings(Tenant{Plan: t.Plan}).MaxActive)
+	c.bucketOverrides(at, p, t)
+}
+
+func (c *checker) bucketOverrides(at string, p *Pool, t *Tenant) {
 	for _, name := range collection.SortedKeys(t.Buckets) {
 		c.bucketOverride(at+".buckets["+name+"]", p, name, t.Buckets[name])
 	}
 }
 
-func (c *checker) tenant(at string, p *Pool, t *Tenant) {
+// tenant checks the settings other than buckets. inheritedMax is the max_active that applies if t has none.
+func (c *checker) tenant(at string, p *Pool, t *Tenant, inheritedMax int64) {
 	c.between(at+".weight", t.Weight, 1, MaxWeight)
 	c.between(at+".max_active", t.MaxActive, 1, MaxSlots)
 	if t.PreferredActive != nil {
 		most := int64(MaxSlots)
-		if limit := cmp.Or(t.MaxActive, p.Defaults.MaxActive); limit > 0 {
+		if limit := cmp.Or(t.MaxActive, inheritedMax); limit > 0 {
 			most = limit
 		}
 		if n := *t.PreferredActive; n < 0 || n > most {

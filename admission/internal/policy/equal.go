@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // This file compares policies, and serializes them for digests.
@@ -32,6 +34,11 @@ func (p Policy) ChangedPools(since Policy) []string {
 
 // PoolsEqual is Equal for pools.
 func PoolsEqual(p, q Pool) bool {
+	return p.DefaultPlan == q.DefaultPlan && maps.EqualFunc(p.Plans, q.Plans, TenantsEqual) && EqualButForPlans(p, q)
+}
+
+// EqualButForPlans is PoolsEqual without the plans and the choice of the default plan.
+func EqualButForPlans(p, q Pool) bool {
 	return p.Name == q.Name && p.MaxActive == q.MaxActive && p.PermitTTL == q.PermitTTL &&
 		p.MaxPause == q.MaxPause && p.MaxHold == q.MaxHold && p.Retry == q.Retry && p.Limits == q.Limits &&
 		p.LockMaxActive == q.LockMaxActive && p.DoneRetention == q.DoneRetention && p.DeadRetention == q.DeadRetention && p.Shadow == q.Shadow &&
@@ -58,7 +65,7 @@ func (l Lane) equal(m Lane) bool {
 func TenantsEqual(t, u Tenant) bool {
 	same := t.PreferredActive == nil && u.PreferredActive == nil ||
 		t.PreferredActive != nil && u.PreferredActive != nil && *t.PreferredActive == *u.PreferredActive
-	return same && t.ID == u.ID && t.Weight == u.Weight && t.MaxActive == u.MaxActive && t.Lane == u.Lane &&
+	return same && t.ID == u.ID && t.Weight == u.Weight && t.MaxActive == u.MaxActive && t.Lane == u.Lane && t.Plan == u.Plan &&
 		maps.Equal(t.LaneMaxActive, u.LaneMaxActive) && maps.Equal(t.Buckets, u.Buckets)
 }
 
@@ -73,10 +80,17 @@ func (b Bucket) String() string {
 func Describe(w io.Writer, p Policy) {
 	for _, pool := range p.Pools {
 		tenants := append([]Tenant{pool.Defaults}, pool.Overrides...)
+		for _, name := range collection.SortedKeys(pool.Plans) {
+			plan := pool.Plans[name]
+			plan.Plan = name
+			tenants = append(tenants, plan)
+		}
 		lanes := pool.Lanes
-		pool.Defaults, pool.Overrides, pool.Lanes = Tenant{}, nil, nil
-		// The fields of levels 4 and 3 count only if they are set.
-		text := strings.Replace(fmt.Sprintf("%+v", pool), fmt.Sprintf(" Usage:%+v FinishedJobs:%+v JobURL:}", Usage{}, FinishedJobs{}), "}", 1)
+		pool.Defaults, pool.Overrides, pool.Lanes, pool.Plans = Tenant{}, nil, nil, nil
+		// The fields of levels 5, 4 and 3 count only if they are set.
+		text := strings.Replace(fmt.Sprintf("%+v", pool), " Plans:map[] DefaultPlan:}", "}", 1)
+		text = strings.Replace(text, " Buckets:map[] Plan:}", " Buckets:map[]}", 1)
+		text = strings.Replace(text, fmt.Sprintf(" Usage:%+v FinishedJobs:%+v JobURL:}", Usage{}, FinishedJobs{}), "}", 1)
 		fmt.Fprintln(w, strings.Replace(text, " MaxHold:0s}", "}", 1))
 		for _, l := range lanes {
 			yield := Yield{}
@@ -100,5 +114,5 @@ func DescribeTenant(w io.Writer, t Tenant) {
 		preferred = *t.PreferredActive
 	}
 	t.PreferredActive = nil
-	fmt.Fprintf(w, "%+v %d\n", t, preferred)
+	fmt.Fprintln(w, strings.Replace(fmt.Sprintf("%+v", t), " Plan:}", "}", 1), preferred)
 }

@@ -1,6 +1,20 @@
 package policy
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
+
+// Level5Field returns the first field in use that needs feature level 5, or "".
+func Level5Field(p Policy) string {
+	hasPlan := func(t Tenant) bool { return t.Plan != "" }
+	for i := range p.Pools {
+		if pool := &p.Pools[i]; len(pool.Plans) > 0 || pool.DefaultPlan != "" || hasPlan(pool.Defaults) || slices.ContainsFunc(pool.Overrides, hasPlan) {
+			return "plans"
+		}
+	}
+	return ""
+}
 
 // Level4Field returns the first field in use that needs feature level 4, or "".
 func Level4Field(p Policy) string {

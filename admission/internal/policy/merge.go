@@ -8,15 +8,16 @@ import (
 )
 
 // Merge applies the non-zero fields of patch to a tenant's settings. It writes to t.Buckets.
-func Merge(t, patch, defaults *Tenant) {
+func Merge(t, patch *Tenant, p *Pool) {
+	t.Plan = cmp.Or(patch.Plan, t.Plan)
 	t.Weight = cmp.Or(patch.Weight, t.Weight)
 	t.PreferredActive = cmp.Or(patch.PreferredActive, t.PreferredActive)
 	t.MaxActive = cmp.Or(patch.MaxActive, t.MaxActive)
 	t.Lane = cmp.Or(patch.Lane, t.Lane)
 	if len(patch.LaneMaxActive) > 0 {
 		inForce := t.LaneMaxActive
-		if len(inForce) == 0 { // a tenant's own caps replace all the default ones
-			inForce = defaults.LaneMaxActive
+		if len(inForce) == 0 { // a tenant's own caps replace all that it inherits
+			inForce = p.Settings(Tenant{Plan: t.Plan}).LaneMaxActive
 		}
 		t.LaneMaxActive = map[string]int64{}
 		maps.Copy(t.LaneMaxActive, inForce)

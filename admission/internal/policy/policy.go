@@ -49,6 +49,9 @@ type Pool struct {
 	FinishedJobs FinishedJobs
 	// JobURL is the template of a job's link, or empty.
 	JobURL string
+	// Plans are named settings that lie between the defaults and a tenant's override. DefaultPlan may be empty.
+	Plans       map[string]Tenant
+	DefaultPlan string
 }
 
 // Fairness is what tenant weights divide, and which callers they cover.
@@ -198,7 +201,7 @@ type Yield struct {
 	ResumeAge time.Duration
 }
 
-// Tenant is a tenant's weight and limits. In an override, a nil or zero field uses the default.
+// Tenant is a tenant's weight and limits. In an override, a nil or zero field uses the plan's value, or else the default.
 type Tenant struct {
 	ID              string
 	Weight          int64
@@ -208,6 +211,8 @@ type Tenant struct {
 	// LaneMaxActive caps, by lane, the tenant's total permits in that lane and all lower ones.
 	LaneMaxActive map[string]int64
 	Buckets       map[string]BucketOverride
+	// Plan is one of the pool's Plans. Only an override can have one.
+	Plan string
 }
 
 // BucketOverride is one tenant's settings for a TENANT bucket.

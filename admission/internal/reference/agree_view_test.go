@@ -49,6 +49,7 @@ func (a *agreement) ahead(unpaced *admission.State, at admission.Instant, w admi
 			if p.draining { // nothing new comes: which lane that would go to is open
 				want.Share.Lane = got.Share.Lane
 			}
+			got.Resets = nil // FullIn is compared in the levels of a Take
 			a.same("status of "+tenant, []any{want, wantErr}, []any{got, gotErr})
 		}
 	}

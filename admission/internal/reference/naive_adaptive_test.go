@@ -176,6 +176,13 @@ func (n *naive) adapt(p *naivePermit, op *admission.Release) {
 		case end.fence > l.correctedAt:
 			l.signal(end, terms)
 		}
+		narrower := func(j int) bool {
+			other := p.pool.policy.Buckets[j]
+			return other.Scope == admission.ScopeKey && other.Capacity < policy.Capacity && said(op, other.Name) != 0
+		}
+		if (op.Overloaded || op.Outcome == admission.OutcomeThrottled) && slices.ContainsFunc(p.adaptive(op), narrower) {
+			end.said = 0 // only the narrowest key takes the blame
+		}
 		if policy.Scope == admission.ScopeKey && l.dies(end, terms, op.Outcome == admission.OutcomeDone) {
 			held := min(max(end.held, time.Second), time.Hour)
 			b.throttle(terms, n.t, held<<min(l.failures+1, 17), p.pool.policy.MaxPause)

@@ -25,6 +25,7 @@ type naiveBucket struct {
 	spent, gone []naiveSpending
 	// holders are the permits that hold tokens of a concurrent bucket.
 	holders []*naivePermit
+	carried naiveCarried
 	// window counts the boundaries that it has passed.
 	window int
 

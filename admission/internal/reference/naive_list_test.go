@@ -28,6 +28,10 @@ func (n *naive) tenantStatus(at admission.Instant, p *naivePool, tenant string) 
 		Active: health.Active, Debt: health.Debt, Entries: p.entriesOf(tenant),
 		Unknown: !p.tenant(tenant).known && p.sourceOf(tenant) == admission.FromDefault,
 	}
+	if own, ok := p.row(tenant); ok {
+		s.Own = &own
+	}
+	s.Waiting = int64(len(n.waitersOf(p, func(w *naiveWaiter) bool { return w.op.Tenant == tenant })))
 	for i, policy := range p.policy.Buckets {
 		if policy.Scope == admission.ScopeTenant {
 			terms := p.bucketTerms(i, tenant)

@@ -26,7 +26,7 @@ func (n *naive) applyPolicy(op admission.ApplyPolicy) *admission.PolicyResult {
 		return &admission.PolicyResult{Revision: n.revision, Err: &admission.Error{Reason: admission.InUse, Field: "policy"}}
 	}
 	erased := n.erasedBy(op.Policy)
-	if len(erased) > 0 && !op.Force {
+	if (len(erased) > 0 || n.removesUsedPlan(op.Policy)) && !op.Force {
 		return &admission.PolicyResult{Revision: n.revision, Err: &admission.Error{Reason: admission.InUse, Field: "policy"}}
 	}
 	res := &admission.PolicyResult{Revision: n.revision + 1, Changed: true, Erased: erased}
@@ -158,7 +158,8 @@ func (n *naive) changeBucket(
 				next.pausedUntil, next.byHand, next.throttles = had[j].pausedUntil, had[j].byHand, had[j].throttles
 				return next
 			}
-			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t)
+			newPlan := b.Scope == admission.ScopeTenant && old.terms(tenant).Plan != now.terms(tenant).Plan
+			had[j].changeCarrying(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t, newPlan)
 			return had[j]
 		}
 	}

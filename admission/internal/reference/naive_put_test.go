@@ -84,7 +84,10 @@ func (p *naivePool) fault(rows []admission.TenantPut) string {
 			return at + ".id"
 		}
 		seen[t.ID] = true
-		if most := orElse(t.MaxActive, p.policy.Defaults.MaxActive); t.PreferredActive != nil && most > 0 && *t.PreferredActive > most {
+		if _, known := p.policy.Plans[t.Plan]; !known && t.Plan != "" {
+			return at + ".plan"
+		}
+		if most := p.termsWith(t).MaxActive; t.PreferredActive != nil && most > 0 && *t.PreferredActive > most {
 			return at + ".preferred_active"
 		}
 		if t.Lane != "" && !p.takes(t.Lane) {

@@ -11,20 +11,36 @@ import (
 // terms are a tenant's share and limits, with nothing left open. What a row has
 // that the pool has no more is left out.
 func (p *naivePool) terms(tenant string) admission.TenantPolicy {
-	terms := p.policy.Defaults
 	own, _ := p.row(tenant)
-	terms.Weight = orElse(own.Weight, terms.Weight)
-	terms.MaxActive = orElse(own.MaxActive, terms.MaxActive)
-	if own.PreferredActive != nil {
-		terms.PreferredActive = own.PreferredActive
+	return p.termsWith(own)
+}
+
+func (p *naivePool) termsWith(own admission.TenantPolicy) admission.TenantPolicy {
+	terms := p.policy.Defaults
+	terms.Plan, terms.Buckets = p.policy.DefaultPlan, map[string]admission.BucketOverride{}
+	if _, ok := p.policy.Plans[own.Plan]; ok {
+		terms.Plan = own.Plan
 	}
-	if p.takes(own.Lane) {
-		terms.Lane = own.Lane
+	for _, layer := range []admission.TenantPolicy{p.policy.Plans[terms.Plan], own} {
+		terms.Weight = orElse(layer.Weight, terms.Weight)
+		terms.MaxActive = orElse(layer.MaxActive, terms.MaxActive)
+		terms.PreferredActive = orElse(layer.PreferredActive, terms.PreferredActive)
+		if p.takes(layer.Lane) {
+			terms.Lane = layer.Lane
+		}
+		if len(layer.LaneMaxActive) > 0 {
+			terms.LaneMaxActive = layer.LaneMaxActive
+		}
+		for name, b := range layer.Buckets {
+			if p.misfit(name, b) != fits || b == (admission.BucketOverride{}) {
+				continue
+			}
+			if was := terms.Buckets[name]; !b.Blocked {
+				b.Capacity, b.Refill, b.Period = orElse(b.Capacity, was.Capacity), orElse(b.Refill, was.Refill), orElse(b.Period, was.Period)
+			}
+			terms.Buckets[name] = b
+		}
 	}
-	if len(own.LaneMaxActive) > 0 {
-		terms.LaneMaxActive = own.LaneMaxActive
-	}
-	terms.Buckets = own.Buckets
 	return terms
 }
 
@@ -80,7 +96,9 @@ func (n *naive) touch(p *naivePool, t *naiveTenant) {
 		if !ok {
 			return
 		}
-		at = max(at, when)
+		if at = max(at, when); b.carried.tokens > 0 {
+			at = max(at, b.carried.until)
+		}
 	}
 	for _, d := range t.demands {
 		if d.report.backlog > 0 {

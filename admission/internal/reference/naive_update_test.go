@@ -25,12 +25,13 @@ func (n *naive) updateTenant(op *admission.UpdateTenant) *admission.PutTenantsRe
 	if p == nil {
 		return &admission.PutTenantsResult{Err: noPool(op.Pool)}
 	}
-	if err := p.refused(given.ID); err != nil {
+	if err := p.refused(given.ID); err != nil && given.Plan == "" {
 		return &admission.PutTenantsResult{Err: err}
 	}
 	old, _ := p.row(given.ID)
 	row := admission.TenantPolicy{
 		ID:              given.ID,
+		Plan:            updated(op, "plan", given.Plan, old.Plan),
 		Weight:          updated(op, "weight", given.Weight, old.Weight),
 		PreferredActive: updated(op, "preferred_active", given.PreferredActive, old.PreferredActive),
 		MaxActive:       updated(op, "max_active", given.MaxActive, old.MaxActive),
@@ -42,7 +43,7 @@ func (n *naive) updateTenant(op *admission.UpdateTenant) *admission.PutTenantsRe
 		maps.Copy(row.LaneMaxActive, old.LaneMaxActive)
 	}
 	if len(row.LaneMaxActive) == 0 && len(given.LaneMaxActive) > 0 {
-		maps.Copy(row.LaneMaxActive, p.policy.Defaults.LaneMaxActive)
+		maps.Copy(row.LaneMaxActive, p.termsWith(admission.TenantPolicy{Plan: row.Plan}).LaneMaxActive)
 	}
 	maps.Copy(row.LaneMaxActive, given.LaneMaxActive)
 
@@ -56,6 +57,7 @@ func (n *naive) updateTenant(op *admission.UpdateTenant) *admission.PutTenantsRe
 		}
 	}
 	checked := given
+	checked.Plan = orElse(given.Plan, p.termsWith(row).Plan)
 	checked.Buckets = map[string]admission.BucketOverride{}
 	for _, name := range slices.Sorted(maps.Keys(given.Buckets)) {
 		b, was := given.Buckets[name], row.Buckets[name]

@@ -438,7 +438,9 @@ type TenantShare struct {
 	// The tenant's cap. Unset means none.
 	MaxActive *int64 `protobuf:"varint,6,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
 	// An operator paused the tenant.
-	Paused        bool `protobuf:"varint,7,opt,name=paused,proto3" json:"paused,omitempty"`
+	Paused bool `protobuf:"varint,7,opt,name=paused,proto3" json:"paused,omitempty"`
+	// The tenant's plan. Empty if it has none.
+	Plan          string `protobuf:"bytes,8,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -520,6 +522,13 @@ func (x *TenantShare) GetPaused() bool {
 		return x.Paused
 	}
 	return false
+}
+
+func (x *TenantShare) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
 }
 
 // LinePosition is a queue position within a lane.
@@ -1025,7 +1034,7 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x0eConsultedLimit\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.admit.v1.LimitR\x05limit\x12(\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x123\n" +
-	"\badaptive\x18\x03 \x01(\v2\x17.admit.v1.AdaptiveLimitR\badaptive\"\xe9\x01\n" +
+	"\badaptive\x18\x03 \x01(\v2\x17.admit.v1.AdaptiveLimitR\badaptive\"\xfd\x01\n" +
 	"\vTenantShare\x12\x1a\n" +
 	"\bentitled\x18\x01 \x01(\bR\bentitled\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12)\n" +
@@ -1034,7 +1043,8 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x06active\x18\x05 \x01(\x03R\x06active\x12\"\n" +
 	"\n" +
 	"max_active\x18\x06 \x01(\x03H\x00R\tmaxActive\x88\x01\x01\x12\x16\n" +
-	"\x06paused\x18\a \x01(\bR\x06pausedB\r\n" +
+	"\x06paused\x18\a \x01(\bR\x06paused\x12\x12\n" +
+	"\x04plan\x18\b \x01(\tR\x04planB\r\n" +
 	"\v_max_active\"\xa1\x01\n" +
 	"\fLinePosition\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x03R\x03tag\x12\x14\n" +

@@ -1565,7 +1565,12 @@ type Tenants struct {
 	// (PutTenants) replaces the one here.
 	Overrides []*Tenant `protobuf:"bytes,2,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	// How to treat a tenant with no policy or runtime override. Defaults to ADMIT.
-	Unknown       Tenants_Unknown `protobuf:"varint,3,opt,name=unknown,proto3,enum=admit.v1.Tenants_Unknown" json:"unknown,omitempty"`
+	Unknown Tenants_Unknown `protobuf:"varint,3,opt,name=unknown,proto3,enum=admit.v1.Tenants_Unknown" json:"unknown,omitempty"`
+	// Up to 100 named sets of settings, such as `free` and `pro`, without `id` or `plan`. A plan's settings replace
+	// the defaults, and a tenant's own replace its plan's, field by field. Requires feature level 5.
+	Plans map[string]*Tenant `protobuf:"bytes,4,rep,name=plans,proto3" json:"plans,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The plan of tenants that have none, or whose plan was removed. Unset gives them the defaults alone.
+	DefaultPlan   string `protobuf:"bytes,5,opt,name=default_plan,json=defaultPlan,proto3" json:"default_plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1621,29 +1626,42 @@ func (x *Tenants) GetUnknown() Tenants_Unknown {
 	return Tenants_UNKNOWN_UNSPECIFIED
 }
 
+func (x *Tenants) GetPlans() map[string]*Tenant {
+	if x != nil {
+		return x.Plans
+	}
+	return nil
+}
+
+func (x *Tenants) GetDefaultPlan() string {
+	if x != nil {
+		return x.DefaultPlan
+	}
+	return ""
+}
+
 // Tenant is one tenant's share and limits.
 type Tenant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant. Required in overrides, not allowed in defaults; 1 to 128 bytes
-	// of `A-Z a-z 0-9 . _ : / -` and, from feature level 2, `@ + | =` and
-	// non-ASCII letters, marks and digits.
+	// The tenant. Required in overrides, not allowed in defaults; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and,
+	// from feature level 2, `@ + | =` and non-ASCII letters, marks and digits.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The tenant's relative fair-share weight, 1 to 1,000,000. Defaults to 1.
 	Weight *int64 `protobuf:"varint,2,opt,name=weight,proto3,oneof" json:"weight,omitempty"`
-	// Permits the tenant is entitled to, 0 to max_active. Defaults to 0. Below
-	// this number it is served before borrowers and, if the pool has max_active,
-	// free slots are reserved for its reported demand.
+	// Permits the tenant is entitled to, 0 to max_active. Defaults to 0. Below this number it is served before
+	// borrowers and, if the pool has max_active, free slots are reserved for its reported demand.
 	PreferredActive *int64 `protobuf:"varint,3,opt,name=preferred_active,json=preferredActive,proto3,oneof" json:"preferred_active,omitempty"`
 	// Maximum permits it may hold, 1 to 2^31. Unset means no cap.
 	MaxActive *int64 `protobuf:"varint,4,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
 	// The lane for requests without a category. Defaults to the lowest.
 	Lane string `protobuf:"bytes,5,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Overrides for TENANT buckets, by name. Not allowed in defaults; configure
-	// the bucket instead.
+	// Overrides for TENANT buckets, by name. Not allowed in defaults; configure the bucket instead.
 	Buckets map[string]*BucketOverride `protobuf:"bytes,6,rep,name=buckets,proto3" json:"buckets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Per lane, the maximum permits the tenant may hold in that lane and lower
-	// lanes combined, 1 to 2^31. Omitted lanes have no cap.
+	// Per lane, the maximum permits the tenant may hold in that lane and lower lanes combined, 1 to 2^31. Omitted
+	// lanes have no cap.
 	LaneMaxActive map[string]int64 `protobuf:"bytes,7,rep,name=lane_max_active,json=laneMaxActive,proto3" json:"lane_max_active,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// One of the pool's plans. Defaults to `default_plan`. Only allowed in overrides. Requires feature level 5.
+	Plan          string `protobuf:"bytes,8,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1725,6 +1743,13 @@ func (x *Tenant) GetLaneMaxActive() map[string]int64 {
 		return x.LaneMaxActive
 	}
 	return nil
+}
+
+func (x *Tenant) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
 }
 
 // BucketOverride overrides a TENANT bucket's settings for one tenant.
@@ -1966,52 +1991,43 @@ func (x *Cadence) GetMax() *durationpb.Duration {
 // least one) is accepted from tenants that hold less than an equal share.
 type Limits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Entries, including dead ones. Defaults to 10,000,000. At the limit,
-	// Schedule sheds with QUEUE_FULL, and a newly dead occurrence evicts its
-	// key's oldest.
+	// Entries, including dead ones. Defaults to 10,000,000. At the limit, Schedule sheds with QUEUE_FULL, and a
+	// newly dead occurrence evicts its key's oldest.
 	Entries *int64 `protobuf:"varint,1,opt,name=entries,proto3,oneof" json:"entries,omitempty"`
 	// Entries per tenant, including dead ones. Defaults to a tenth of `entries`.
 	EntriesPerTenant *int64 `protobuf:"varint,2,opt,name=entries_per_tenant,json=entriesPerTenant,proto3,oneof" json:"entries_per_tenant,omitempty"`
-	// Tracked tenants, excluding those with an override. Defaults to 100,000. At
-	// the limit, new tenants are shed with CARDINALITY, and pausing one is
-	// LIMIT_REACHED. An idle tenant (no work or demand, not paused, full buckets)
-	// is evicted after 100 s, or sooner if its place is needed.
+	// Tracked tenants, excluding those with an override. Defaults to 100,000. At the limit, new tenants are shed
+	// with CARDINALITY, and pausing one is LIMIT_REACHED. An idle tenant (no work or demand, not paused, full
+	// buckets) is evicted after 100 s, or sooner if its place is needed.
 	Tenants *int64 `protobuf:"varint,3,opt,name=tenants,proto3,oneof" json:"tenants,omitempty"`
-	// Retained request IDs. Defaults to 1,000,000. At the limit, a new ID evicts
-	// the oldest ID of ended permits, from the tenant that holds most. Calls are
-	// shed with CARDINALITY only if the IDs of live permits reach the limit. A
-	// NextDue counts toward its highest lane.
+	// Retained request IDs. Defaults to 1,000,000. At the limit, a new ID evicts the oldest ID of ended permits,
+	// from the tenant that holds most. Calls are shed with CARDINALITY only if the IDs of live permits reach the
+	// limit. A NextDue counts toward its highest lane.
 	//
 	// Schedule has a separate table of this size, which evicts in the same way.
 	RequestIds *int64 `protobuf:"varint,4,opt,name=request_ids,json=requestIds,proto3,oneof" json:"request_ids,omitempty"`
-	// Ended permits retained for late calls. Defaults to 100,000. The oldest are
-	// evicted first and then return LEASE_LOST.
+	// Ended permits retained for late calls. Defaults to 100,000. The oldest are evicted first and then return
+	// LEASE_LOST.
 	EndedPermits *int64 `protobuf:"varint,5,opt,name=ended_permits,json=endedPermits,proto3,oneof" json:"ended_permits,omitempty"`
-	// Queued requests. Defaults to 10,000. At the limit, requests that would wait
-	// are shed with QUEUE_FULL.
+	// Queued requests. Defaults to 10,000. At the limit, requests that would wait are shed with QUEUE_FULL.
 	Waiting *int64 `protobuf:"varint,6,opt,name=waiting,proto3,oneof" json:"waiting,omitempty"`
-	// Queued requests per tenant. Defaults to 1,000. At the limit, requests that
-	// would wait are shed with QUEUE_FULL.
+	// Queued requests per tenant. Defaults to 1,000. At the limit, requests that would wait are shed with
+	// QUEUE_FULL.
 	WaitingPerTenant *int64 `protobuf:"varint,7,opt,name=waiting_per_tenant,json=waitingPerTenant,proto3,oneof" json:"waiting_per_tenant,omitempty"`
-	// Dedupe keys of running, queued or completed jobs. Defaults to 1,000,000. At
-	// the limit, new keys are shed with CARDINALITY. Due entries with `dedupe`
-	// have a separate table of this size.
+	// Dedupe keys of running, queued or completed jobs. Defaults to 1,000,000. At the limit, new keys are shed with
+	// CARDINALITY. Due entries with `dedupe` have a separate table of this size.
 	DedupeKeys *int64 `protobuf:"varint,8,opt,name=dedupe_keys,json=dedupeKeys,proto3,oneof" json:"dedupe_keys,omitempty"`
-	// Paused groups across all tenants. Defaults to 10,000. At the limit, Pause
-	// returns LIMIT_REACHED.
+	// Paused groups across all tenants. Defaults to 10,000. At the limit, Pause returns LIMIT_REACHED.
 	PausedGroups *int64 `protobuf:"varint,9,opt,name=paused_groups,json=pausedGroups,proto3,oneof" json:"paused_groups,omitempty"`
-	// Concurrent sidecar token leases. Defaults to 10,000. At the limit,
-	// LeaseShare is shed with CARDINALITY.
+	// Concurrent sidecar token leases. Defaults to 10,000. At the limit, LeaseShare is shed with CARDINALITY.
 	Shares *int64 `protobuf:"varint,10,opt,name=shares,proto3,oneof" json:"shares,omitempty"`
-	// The rate and burst of new tenants, excluding those with an override or
-	// still tracked. Defaults to 1,000. At the limit, new tenants are shed with
-	// CARDINALITY and a retry delay.
+	// The rate and burst of new tenants, excluding those with an override or still tracked. Defaults to 1,000. At
+	// the limit, new tenants are shed with CARDINALITY and a retry delay.
 	NewTenantsPerSecond *int64 `protobuf:"varint,20,opt,name=new_tenants_per_second,json=newTenantsPerSecond,proto3,oneof" json:"new_tenants_per_second,omitempty"`
-	// Runtime overrides. Defaults to 100,000. At the limit, PutTenants returns
-	// LIMIT_REACHED.
+	// Runtime overrides. Defaults to 100,000. At the limit, PutTenants returns LIMIT_REACHED.
 	TenantRows *int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3,oneof" json:"tenant_rows,omitempty"`
-	// Values of each KEY bucket whose bucket is not full. A new value beyond that is
-	// shed as CARDINALITY. Defaults to 2,000,000. Requires feature level 2.
+	// Values of each KEY bucket whose bucket is not full. A new value beyond that is shed as CARDINALITY. Defaults
+	// to 2,000,000. Requires feature level 2.
 	Keys          *int64 `protobuf:"varint,22,opt,name=keys,proto3,oneof" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2407,16 +2423,22 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"resume_age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tresumeAgeB\b\n" +
 	"\x06_aboveB\t\n" +
-	"\a_resume\"\xd7\x01\n" +
+	"\a_resume\"\xfa\x02\n" +
 	"\aTenants\x12,\n" +
 	"\bdefaults\x18\x01 \x01(\v2\x10.admit.v1.TenantR\bdefaults\x12.\n" +
 	"\toverrides\x18\x02 \x03(\v2\x10.admit.v1.TenantR\toverrides\x123\n" +
-	"\aunknown\x18\x03 \x01(\x0e2\x19.admit.v1.Tenants.UnknownR\aunknown\"9\n" +
+	"\aunknown\x18\x03 \x01(\x0e2\x19.admit.v1.Tenants.UnknownR\aunknown\x122\n" +
+	"\x05plans\x18\x04 \x03(\v2\x1c.admit.v1.Tenants.PlansEntryR\x05plans\x12!\n" +
+	"\fdefault_plan\x18\x05 \x01(\tR\vdefaultPlan\x1aJ\n" +
+	"\n" +
+	"PlansEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.admit.v1.TenantR\x05value:\x028\x01\"9\n" +
 	"\aUnknown\x12\x17\n" +
 	"\x13UNKNOWN_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05ADMIT\x10\x01\x12\n" +
 	"\n" +
-	"\x06REFUSE\x10\x02\"\xea\x03\n" +
+	"\x06REFUSE\x10\x02\"\xfe\x03\n" +
 	"\x06Tenant\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
 	"\x06weight\x18\x02 \x01(\x03H\x00R\x06weight\x88\x01\x01\x12.\n" +
@@ -2425,7 +2447,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"max_active\x18\x04 \x01(\x03H\x02R\tmaxActive\x88\x01\x01\x12\x12\n" +
 	"\x04lane\x18\x05 \x01(\tR\x04lane\x127\n" +
 	"\abuckets\x18\x06 \x03(\v2\x1d.admit.v1.Tenant.BucketsEntryR\abuckets\x12K\n" +
-	"\x0flane_max_active\x18\a \x03(\v2#.admit.v1.Tenant.LaneMaxActiveEntryR\rlaneMaxActive\x1aT\n" +
+	"\x0flane_max_active\x18\a \x03(\v2#.admit.v1.Tenant.LaneMaxActiveEntryR\rlaneMaxActive\x12\x12\n" +
+	"\x04plan\x18\b \x01(\tR\x04plan\x1aT\n" +
 	"\fBucketsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12.\n" +
 	"\x05value\x18\x02 \x01(\v2\x18.admit.v1.BucketOverrideR\x05value:\x028\x01\x1a@\n" +
@@ -2517,7 +2540,7 @@ func file_admit_v1_policy_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_admit_v1_policy_proto_goTypes = []any{
 	(Pool_Enforcement)(0),       // 0: admit.v1.Pool.Enforcement
 	(Bucket_Scope)(0),           // 1: admit.v1.Bucket.Scope
@@ -2547,69 +2570,72 @@ var file_admit_v1_policy_proto_goTypes = []any{
 	nil,                         // 25: admit.v1.Pool.CategoriesEntry
 	nil,                         // 26: admit.v1.EnvoyRule.MatchEntry
 	nil,                         // 27: admit.v1.Lane.LeaveTokensEntry
-	nil,                         // 28: admit.v1.Tenant.BucketsEntry
-	nil,                         // 29: admit.v1.Tenant.LaneMaxActiveEntry
-	(*durationpb.Duration)(nil), // 30: google.protobuf.Duration
-	(*UsageLedger)(nil),         // 31: admit.v1.UsageLedger
-	(*FinishedJobs)(nil),        // 32: admit.v1.FinishedJobs
-	(*Adaptive)(nil),            // 33: admit.v1.Adaptive
+	nil,                         // 28: admit.v1.Tenants.PlansEntry
+	nil,                         // 29: admit.v1.Tenant.BucketsEntry
+	nil,                         // 30: admit.v1.Tenant.LaneMaxActiveEntry
+	(*durationpb.Duration)(nil), // 31: google.protobuf.Duration
+	(*UsageLedger)(nil),         // 32: admit.v1.UsageLedger
+	(*FinishedJobs)(nil),        // 33: admit.v1.FinishedJobs
+	(*Adaptive)(nil),            // 34: admit.v1.Adaptive
 }
 var file_admit_v1_policy_proto_depIdxs = []int32{
 	8,  // 0: admit.v1.Policy.pools:type_name -> admit.v1.Pool
-	30, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
+	31, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
 	12, // 2: admit.v1.Pool.buckets:type_name -> admit.v1.Bucket
 	14, // 3: admit.v1.Pool.lanes:type_name -> admit.v1.Lane
 	25, // 4: admit.v1.Pool.categories:type_name -> admit.v1.Pool.CategoriesEntry
 	17, // 5: admit.v1.Pool.tenants:type_name -> admit.v1.Tenants
 	20, // 6: admit.v1.Pool.retry:type_name -> admit.v1.Retry
-	30, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
+	31, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
 	22, // 8: admit.v1.Pool.limits:type_name -> admit.v1.Limits
 	21, // 9: admit.v1.Pool.cadences:type_name -> admit.v1.Cadence
-	30, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
+	31, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
 	0,  // 11: admit.v1.Pool.enforcement:type_name -> admit.v1.Pool.Enforcement
-	30, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
+	31, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
 	9,  // 13: admit.v1.Pool.envoy:type_name -> admit.v1.Envoy
 	23, // 14: admit.v1.Pool.fairness:type_name -> admit.v1.Fairness
 	24, // 15: admit.v1.Pool.events:type_name -> admit.v1.Events
-	30, // 16: admit.v1.Pool.max_hold:type_name -> google.protobuf.Duration
-	31, // 17: admit.v1.Pool.usage:type_name -> admit.v1.UsageLedger
-	32, // 18: admit.v1.Pool.finished_jobs:type_name -> admit.v1.FinishedJobs
+	31, // 16: admit.v1.Pool.max_hold:type_name -> google.protobuf.Duration
+	32, // 17: admit.v1.Pool.usage:type_name -> admit.v1.UsageLedger
+	33, // 18: admit.v1.Pool.finished_jobs:type_name -> admit.v1.FinishedJobs
 	10, // 19: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
 	26, // 20: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
 	11, // 21: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
 	1,  // 22: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
-	30, // 23: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
+	31, // 23: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
 	3,  // 24: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
 	13, // 25: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
 	2,  // 26: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
-	33, // 27: admit.v1.Bucket.adaptive:type_name -> admit.v1.Adaptive
-	30, // 28: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
-	30, // 29: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
+	34, // 27: admit.v1.Bucket.adaptive:type_name -> admit.v1.Adaptive
+	31, // 28: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
+	31, // 29: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
 	4,  // 30: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
 	27, // 31: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
 	16, // 32: admit.v1.Lane.yield:type_name -> admit.v1.Yield
 	15, // 33: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	30, // 34: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	30, // 35: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	30, // 36: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	31, // 34: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	31, // 35: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	31, // 36: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
 	18, // 37: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
 	18, // 38: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
 	5,  // 39: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	28, // 40: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	29, // 41: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	30, // 42: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	30, // 43: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	30, // 44: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	30, // 45: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	30, // 46: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	6,  // 47: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
-	30, // 48: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
-	19, // 49: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	28, // 40: admit.v1.Tenants.plans:type_name -> admit.v1.Tenants.PlansEntry
+	29, // 41: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	30, // 42: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	31, // 43: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	31, // 44: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	31, // 45: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	31, // 46: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	31, // 47: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 48: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	31, // 49: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
+	18, // 50: admit.v1.Tenants.PlansEntry.value:type_name -> admit.v1.Tenant
+	19, // 51: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	52, // [52:52] is the sub-list for method output_type
+	52, // [52:52] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }
@@ -2637,7 +2663,7 @@ func file_admit_v1_policy_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_policy_proto_rawDesc), len(file_admit_v1_policy_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

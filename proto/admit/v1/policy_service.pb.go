@@ -35,8 +35,9 @@ type ApplyPolicyRequest struct {
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Drain removed pools, lanes and categories that are still in use.
 	Drain bool `protobuf:"varint,4,opt,name=drain,proto3" json:"drain,omitempty"`
-	// Allow the policy to erase the usage of window and one_shot buckets. It does
-	// not imply `drain`. Below feature level 3 it is ignored, and every policy may.
+	// Allow the policy to erase the usage of window and one_shot buckets, and to
+	// remove a plan that has tenants. It does not imply `drain`. Below feature level 3
+	// it is ignored, and every policy may.
 	Force         bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -560,7 +561,7 @@ type UpdateTenantRequest struct {
 	// numbers for it; only `clear` unblocks it. The resulting override can name
 	// up to 256 lanes and buckets.
 	Tenant *Tenant `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Settings to reset to the pool's defaults before `tenant` is applied: `weight`,
+	// Settings to reset to the plan or the defaults before `tenant` is applied: `plan`, `weight`,
 	// `preferred_active`, `max_active`, `lane`, `lane_max_active` (all lanes) or
 	// `buckets.NAME`. Up to 256.
 	Clear         []string `protobuf:"bytes,3,rep,name=clear,proto3" json:"clear,omitempty"`

@@ -60,7 +60,8 @@ type PolicyServiceClient interface {
 	// window or one_shot bucket fails with IN_USE unless `force` is set. It does
 	// so if it removes or renames the bucket or its pool, changes its scope or
 	// key, or lets its tokens come back sooner. Draining a pool that has such a
-	// bucket needs both `drain` and `force`.
+	// bucket needs both `drain` and `force`. Removing a plan that runtime overrides
+	// name also needs `force`, and moves their tenants to the default plan.
 	//
 	// Errors: INVALID_ARGUMENT (POLICY_INVALID, every violation at once),
 	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE), UNAVAILABLE.
@@ -93,7 +94,8 @@ type PolicyServiceClient interface {
 	// UpdateTenant atomically changes the settings it names and keeps the others.
 	// It starts from the tenant's runtime override, or else from its override in
 	// the policy, and stores the result as a runtime override, as PutTenants does.
-	// It needs feature level 2.
+	// It needs feature level 2. Setting `plan` puts the tenant on that plan at
+	// once, keeps its usage, and admits it to a pool that refuses unknown tenants.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND; UNKNOWN_TENANT if the
 	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;
@@ -296,7 +298,8 @@ type PolicyServiceServer interface {
 	// window or one_shot bucket fails with IN_USE unless `force` is set. It does
 	// so if it removes or renames the bucket or its pool, changes its scope or
 	// key, or lets its tokens come back sooner. Draining a pool that has such a
-	// bucket needs both `drain` and `force`.
+	// bucket needs both `drain` and `force`. Removing a plan that runtime overrides
+	// name also needs `force`, and moves their tenants to the default plan.
 	//
 	// Errors: INVALID_ARGUMENT (POLICY_INVALID, every violation at once),
 	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE), UNAVAILABLE.
@@ -329,7 +332,8 @@ type PolicyServiceServer interface {
 	// UpdateTenant atomically changes the settings it names and keeps the others.
 	// It starts from the tenant's runtime override, or else from its override in
 	// the policy, and stores the result as a runtime override, as PutTenants does.
-	// It needs feature level 2.
+	// It needs feature level 2. Setting `plan` puts the tenant on that plan at
+	// once, keeps its usage, and admits it to a pool that refuses unknown tenants.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND; UNKNOWN_TENANT if the
 	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;

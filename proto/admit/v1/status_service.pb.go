@@ -10,6 +10,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -196,8 +197,7 @@ type GetTenantRequest struct {
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// The tenant. Required.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
+	// Read local state, which works without a leader. `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -261,8 +261,7 @@ type GetTenantResponse struct {
 	Tenant *TenantStatus `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,3,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -328,9 +327,13 @@ type ListTenantsRequest struct {
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The previous next_page_token, or empty for the first page.
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
-	Stale         bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Read local state, which works without a leader. `age` in the response reports the staleness.
+	Stale bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Filter by a part of the ID, ignoring ASCII case. A call examines up to 10,000 tenants, so a filtered page
+	// can be short or empty and still have a next_page_token.
+	Search string `protobuf:"bytes,5,opt,name=search,proto3" json:"search,omitempty"`
+	// Filter by plan, likewise.
+	Plan          string `protobuf:"bytes,6,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -393,6 +396,20 @@ func (x *ListTenantsRequest) GetStale() bool {
 	return false
 }
 
+func (x *ListTenantsRequest) GetSearch() string {
+	if x != nil {
+		return x.Search
+	}
+	return ""
+}
+
+func (x *ListTenantsRequest) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
+}
+
 // ListTenantsResponse is a page of tenants.
 type ListTenantsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -402,8 +419,7 @@ type ListTenantsResponse struct {
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -490,8 +506,12 @@ type TenantStatus struct {
 	PausedGroups []*PausedGroup `protobuf:"bytes,9,rep,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`
 	// How many more paused groups it has; see ListPausedGroups.
 	MorePausedGroups int64 `protobuf:"varint,10,opt,name=more_paused_groups,json=morePausedGroups,proto3" json:"more_paused_groups,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Its override in the policy or at runtime: the settings that win over its plan. Unset if it has none.
+	Own *Tenant `protobuf:"bytes,11,opt,name=own,proto3" json:"own,omitempty"`
+	// Queued requests.
+	Waiting       int64 `protobuf:"varint,12,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantStatus) Reset() {
@@ -594,6 +614,20 @@ func (x *TenantStatus) GetMorePausedGroups() int64 {
 	return 0
 }
 
+func (x *TenantStatus) GetOwn() *Tenant {
+	if x != nil {
+		return x.Own
+	}
+	return nil
+}
+
+func (x *TenantStatus) GetWaiting() int64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
 // ListPermitsRequest selects a page.
 type ListPermitsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -605,8 +639,7 @@ type ListPermitsRequest struct {
 	PageSize int32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The previous next_page_token, or empty for the first page.
 	PageToken string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
+	// Read local state, which works without a leader. `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -688,8 +721,7 @@ type ListPermitsResponse struct {
 	Ages []*PermitAges `protobuf:"bytes,3,rep,name=ages,proto3" json:"ages,omitempty"`
 	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,4,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,5,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -989,8 +1021,7 @@ type GetSheddingRequest struct {
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Filter by reason. Unset means all.
 	Reason Reason `protobuf:"varint,4,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
+	// Read local state, which works without a leader. `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1068,8 +1099,7 @@ type GetSheddingResponse struct {
 	// log_index, policy_revision, lanes and totals. `more` means another chunk
 	// follows. Rows with queued requests omit retry_after.
 	Shedding *Shedding `protobuf:"bytes,1,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1128,8 +1158,7 @@ type WatchSheddingRequest struct {
 	Interval *durationpb.Duration `protobuf:"bytes,2,opt,name=interval,proto3" json:"interval,omitempty"`
 	// Held tenants to return, 0 to 1000. Defaults to 16. If there are more, the selection rotates every second.
 	HeldRows *int32 `protobuf:"varint,3,opt,name=held_rows,json=heldRows,proto3,oneof" json:"held_rows,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
+	// Read local state, which works without a leader. `age` in the response reports the staleness.
 	Stale bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
 	// Return only this tenant's held rows. Empty means all.
 	Tenant        string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
@@ -1207,8 +1236,7 @@ type WatchSheddingResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool's shedding.
 	Shedding *Shedding `protobuf:"bytes,1,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1269,8 +1297,7 @@ type TopShedRequest struct {
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Filter by reason. Unset means all.
 	Reason Reason `protobuf:"varint,4,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
+	// Read local state, which works without a leader. `age` in the response reports the staleness.
 	Stale bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	// Filter by tenant. Empty means all.
 	Tenant string `protobuf:"bytes,6,opt,name=tenant,proto3" json:"tenant,omitempty"`
@@ -1377,8 +1404,7 @@ type TopShedResponse struct {
 	ClusterTime *durationpb.Duration `protobuf:"bytes,2,opt,name=cluster_time,json=clusterTime,proto3" json:"cluster_time,omitempty"`
 	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	// Recent traffic, which includes callers that do not wait: the `n` tenants with
 	// the most usage and the `n` with the most refusals, by descending requests. With
@@ -1523,8 +1549,7 @@ type ExplainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The explanation.
 	Explanation *Explanation `protobuf:"bytes,1,opt,name=explanation,proto3" json:"explanation,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1579,8 +1604,7 @@ type QueueHealthRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool to show. Empty means all.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
+	// Read local state, which works without a leader. `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1641,8 +1665,7 @@ type QueueHealthResponse struct {
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// The policy's revision.
 	PolicyRevision int64 `protobuf:"varint,4,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
+	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,5,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2218,7 +2241,11 @@ type BucketHealth struct {
 	// Set for an adaptive bucket, whose `capacity` here is its current limit.
 	Adaptive *AdaptiveLimit `protobuf:"bytes,9,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
-	Money         bool `protobuf:"varint,10,opt,name=money,proto3" json:"money,omitempty"`
+	Money bool `protobuf:"varint,10,opt,name=money,proto3" json:"money,omitempty"`
+	// In a TenantStatus: the end of the window, or else when the bucket is full again. Unset if time does not refill it.
+	ResetsAt *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=resets_at,json=resetsAt,proto3" json:"resets_at,omitempty"`
+	// In a TenantStatus: the bucket's calendar window, if it has one.
+	Window        Bucket_Window `protobuf:"varint,12,opt,name=window,proto3,enum=admit.v1.Bucket_Window" json:"window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2323,11 +2350,25 @@ func (x *BucketHealth) GetMoney() bool {
 	return false
 }
 
+func (x *BucketHealth) GetResetsAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ResetsAt
+	}
+	return nil
+}
+
+func (x *BucketHealth) GetWindow() Bucket_Window {
+	if x != nil {
+		return x.Window
+	}
+	return Bucket_WINDOW_UNSPECIFIED
+}
+
 var File_admit_v1_status_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x14admit/v1/entry.proto\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\"]\n" +
+	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x14admit/v1/entry.proto\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"]\n" +
 	"\x10DebugPoolRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"c\n" +
@@ -2341,18 +2382,20 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x11GetTenantResponse\x12.\n" +
 	"\x06tenant\x18\x01 \x01(\v2\x16.admit.v1.TenantStatusR\x06tenant\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"z\n" +
+	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xa6\x01\n" +
 	"\x12ListTenantsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\x04 \x01(\bR\x05stale\"\xb9\x01\n" +
+	"\x05stale\x18\x04 \x01(\bR\x05stale\x12\x16\n" +
+	"\x06search\x18\x05 \x01(\tR\x06search\x12\x12\n" +
+	"\x04plan\x18\x06 \x01(\tR\x04plan\"\xb9\x01\n" +
 	"\x13ListTenantsResponse\x120\n" +
 	"\atenants\x18\x01 \x03(\v2\x16.admit.v1.TenantStatusR\atenants\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xda\x03\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x98\x04\n" +
 	"\fTenantStatus\x12&\n" +
 	"\x05share\x18\x01 \x01(\v2\x10.admit.v1.TenantR\x05share\x125\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x1d.admit.v1.TenantStatus.SourceR\x06source\x12\x16\n" +
@@ -2364,7 +2407,9 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\aunknown\x18\b \x01(\bR\aunknown\x12:\n" +
 	"\rpaused_groups\x18\t \x03(\v2\x15.admit.v1.PausedGroupR\fpausedGroups\x12,\n" +
 	"\x12more_paused_groups\x18\n" +
-	" \x01(\x03R\x10morePausedGroups\"W\n" +
+	" \x01(\x03R\x10morePausedGroups\x12\"\n" +
+	"\x03own\x18\v \x01(\v2\x10.admit.v1.TenantR\x03own\x12\x18\n" +
+	"\awaiting\x18\f \x01(\x03R\awaiting\"W\n" +
 	"\x06Source\x12\x16\n" +
 	"\x12SOURCE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSOURCE_DEFAULT\x10\x01\x12\x11\n" +
@@ -2503,7 +2548,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\vreclaim_age\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"reclaimAge\x12\x1a\n" +
-	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xc3\x02\n" +
+	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xad\x03\n" +
 	"\fBucketHealth\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x03R\x05level\x12\x1a\n" +
@@ -2518,7 +2563,9 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"concurrent\x123\n" +
 	"\badaptive\x18\t \x01(\v2\x17.admit.v1.AdaptiveLimitR\badaptive\x12\x14\n" +
 	"\x05money\x18\n" +
-	" \x01(\bR\x05money2\xed\x05\n" +
+	" \x01(\bR\x05money\x127\n" +
+	"\tresets_at\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\bresetsAt\x12/\n" +
+	"\x06window\x18\f \x01(\x0e2\x17.admit.v1.Bucket.WindowR\x06window2\xed\x05\n" +
 	"\rStatusService\x12J\n" +
 	"\vQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n" +
 	"\vLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12D\n" +
@@ -2586,7 +2633,9 @@ var file_admit_v1_status_service_proto_goTypes = []any{
 	(*PoolSample)(nil),            // 37: admit.v1.PoolSample
 	(*HeldTotal)(nil),             // 38: admit.v1.HeldTotal
 	(*AdaptiveLimit)(nil),         // 39: admit.v1.AdaptiveLimit
-	(*ExplainRequest)(nil),        // 40: admit.v1.ExplainRequest
+	(*timestamppb.Timestamp)(nil), // 40: google.protobuf.Timestamp
+	(Bucket_Window)(0),            // 41: admit.v1.Bucket.Window
+	(*ExplainRequest)(nil),        // 42: admit.v1.ExplainRequest
 }
 var file_admit_v1_status_service_proto_depIdxs = []int32{
 	28, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
@@ -2599,64 +2648,67 @@ var file_admit_v1_status_service_proto_depIdxs = []int32{
 	0,  // 7: admit.v1.TenantStatus.source:type_name -> admit.v1.TenantStatus.Source
 	27, // 8: admit.v1.TenantStatus.buckets:type_name -> admit.v1.BucketHealth
 	30, // 9: admit.v1.TenantStatus.paused_groups:type_name -> admit.v1.PausedGroup
-	10, // 10: admit.v1.ListPermitsResponse.permits:type_name -> admit.v1.ListedPermit
-	11, // 11: admit.v1.ListPermitsResponse.ages:type_name -> admit.v1.PermitAges
-	28, // 12: admit.v1.ListPermitsResponse.age:type_name -> google.protobuf.Duration
-	28, // 13: admit.v1.ListedPermit.held_for:type_name -> google.protobuf.Duration
-	28, // 14: admit.v1.ListedPermit.expires_in:type_name -> google.protobuf.Duration
-	31, // 15: admit.v1.ListedPermit.state:type_name -> admit.v1.PermitState
-	28, // 16: admit.v1.PermitAges.under:type_name -> google.protobuf.Duration
-	32, // 17: admit.v1.GetSheddingRequest.reason:type_name -> admit.v1.Reason
-	33, // 18: admit.v1.GetSheddingResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 19: admit.v1.GetSheddingResponse.age:type_name -> google.protobuf.Duration
-	28, // 20: admit.v1.WatchSheddingRequest.interval:type_name -> google.protobuf.Duration
-	33, // 21: admit.v1.WatchSheddingResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 22: admit.v1.WatchSheddingResponse.age:type_name -> google.protobuf.Duration
-	32, // 23: admit.v1.TopShedRequest.reason:type_name -> admit.v1.Reason
-	18, // 24: admit.v1.TopShedResponse.tenants:type_name -> admit.v1.TopTenant
-	28, // 25: admit.v1.TopShedResponse.cluster_time:type_name -> google.protobuf.Duration
-	28, // 26: admit.v1.TopShedResponse.age:type_name -> google.protobuf.Duration
-	34, // 27: admit.v1.TopShedResponse.traffic:type_name -> admit.v1.PoolTraffic
-	35, // 28: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
-	36, // 29: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
-	28, // 30: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
-	24, // 31: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
-	28, // 32: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
-	28, // 33: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
-	37, // 34: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
-	26, // 35: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
-	27, // 36: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
-	38, // 37: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
-	25, // 38: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
-	28, // 39: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
-	28, // 40: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
-	28, // 41: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
-	39, // 42: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
-	20, // 43: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
-	22, // 44: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
-	3,  // 45: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
-	5,  // 46: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
-	8,  // 47: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
-	12, // 48: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
-	14, // 49: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
-	16, // 50: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
-	40, // 51: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
-	1,  // 52: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
-	21, // 53: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
-	23, // 54: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
-	4,  // 55: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
-	6,  // 56: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
-	9,  // 57: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
-	13, // 58: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
-	15, // 59: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
-	17, // 60: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
-	19, // 61: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
-	2,  // 62: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
-	53, // [53:63] is the sub-list for method output_type
-	43, // [43:53] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	29, // 10: admit.v1.TenantStatus.own:type_name -> admit.v1.Tenant
+	10, // 11: admit.v1.ListPermitsResponse.permits:type_name -> admit.v1.ListedPermit
+	11, // 12: admit.v1.ListPermitsResponse.ages:type_name -> admit.v1.PermitAges
+	28, // 13: admit.v1.ListPermitsResponse.age:type_name -> google.protobuf.Duration
+	28, // 14: admit.v1.ListedPermit.held_for:type_name -> google.protobuf.Duration
+	28, // 15: admit.v1.ListedPermit.expires_in:type_name -> google.protobuf.Duration
+	31, // 16: admit.v1.ListedPermit.state:type_name -> admit.v1.PermitState
+	28, // 17: admit.v1.PermitAges.under:type_name -> google.protobuf.Duration
+	32, // 18: admit.v1.GetSheddingRequest.reason:type_name -> admit.v1.Reason
+	33, // 19: admit.v1.GetSheddingResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 20: admit.v1.GetSheddingResponse.age:type_name -> google.protobuf.Duration
+	28, // 21: admit.v1.WatchSheddingRequest.interval:type_name -> google.protobuf.Duration
+	33, // 22: admit.v1.WatchSheddingResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 23: admit.v1.WatchSheddingResponse.age:type_name -> google.protobuf.Duration
+	32, // 24: admit.v1.TopShedRequest.reason:type_name -> admit.v1.Reason
+	18, // 25: admit.v1.TopShedResponse.tenants:type_name -> admit.v1.TopTenant
+	28, // 26: admit.v1.TopShedResponse.cluster_time:type_name -> google.protobuf.Duration
+	28, // 27: admit.v1.TopShedResponse.age:type_name -> google.protobuf.Duration
+	34, // 28: admit.v1.TopShedResponse.traffic:type_name -> admit.v1.PoolTraffic
+	35, // 29: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
+	36, // 30: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
+	28, // 31: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
+	24, // 32: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
+	28, // 33: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
+	28, // 34: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
+	37, // 35: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
+	26, // 36: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
+	27, // 37: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
+	38, // 38: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
+	25, // 39: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
+	28, // 40: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
+	28, // 41: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
+	28, // 42: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
+	39, // 43: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
+	40, // 44: admit.v1.BucketHealth.resets_at:type_name -> google.protobuf.Timestamp
+	41, // 45: admit.v1.BucketHealth.window:type_name -> admit.v1.Bucket.Window
+	20, // 46: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
+	22, // 47: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
+	3,  // 48: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
+	5,  // 49: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
+	8,  // 50: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
+	12, // 51: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
+	14, // 52: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
+	16, // 53: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
+	42, // 54: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
+	1,  // 55: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
+	21, // 56: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
+	23, // 57: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
+	4,  // 58: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
+	6,  // 59: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
+	9,  // 60: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
+	13, // 61: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
+	15, // 62: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
+	17, // 63: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
+	19, // 64: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
+	2,  // 65: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
+	56, // [56:66] is the sub-list for method output_type
+	46, // [46:56] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_status_service_proto_init() }

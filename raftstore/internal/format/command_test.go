@@ -122,6 +122,8 @@ func fullPolicy() admission.Policy {
 	p.Pools[0].Buckets[0].AdaptiveMin = 2
 	pool.Usage = admission.UsagePolicy{Enabled: true, Retention: 1, By: "model,", TimeZone: "UTC", RowsPerDay: 2, Meters: "in,", MetricsTenants: 3}
 	pool.FinishedJobs, pool.JobURL = admission.FinishedJobsPolicy{Enabled: true, MaxCount: 1, MaxAge: 2}, "https://logs.example/{key}"
+	pool.Defaults.Plan, pool.Overrides[0].Plan = "pro", "pro"
+	pool.Plans, pool.DefaultPlan = map[string]admission.TenantPolicy{"pro": pool.Defaults}, "pro"
 	return p
 }
 

@@ -162,7 +162,7 @@ func (h *history) look(op admission.Op, r admission.Result) {
 func (h *history) lookAround(pool string) {
 	h.state.Limits(h.entry.T, pool)
 	if list, failed := h.state.ListTenants(h.entry.T, pool, "", 3); failed == nil {
-		convert.WriteTenants(h.entry.Index, convert.TenantListing{Pool: pool, Size: 2}, list)
+		convert.NewTenantWriter(h.entry.W).Page(pool, list, "")
 	}
 	shot, failed := h.state.View(h.entry.T, h.entry.W, pool)
 	if failed != nil {

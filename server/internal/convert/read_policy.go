@@ -127,15 +127,21 @@ func ReadGetTenant(in *admitv1.GetTenantRequest) (pool, tenant string, err error
 
 // TenantListing is a page of tenants that was asked for.
 type TenantListing struct {
-	Pool, After string
-	Size        int
+	admission.TenantFilter
+	Size int
 }
 
 func ReadListTenants(in *admitv1.ListTenantsRequest) (TenantListing, error) {
 	c := NewChecker()
 	l := TenantListing{
-		Pool: c.name("pool", in.GetPool()),
-		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
+		TenantFilter: admission.TenantFilter{Pool: c.name("pool", in.GetPool()), Search: in.GetSearch(), Plan: in.GetPlan()},
+		Size:         c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
+	}
+	if l.Plan != "" {
+		c.name("plan", l.Plan)
+	}
+	if len(l.Search) > maxTenantSearch {
+		c.Fail("search", "has %d bytes, but a tenant's ID has at most %d", len(l.Search), maxTenantSearch)
 	}
 	l.After = c.tenantPage("page_token", in.GetPageToken(), l.Pool)
 	return l, c.Err()
@@ -177,3 +183,5 @@ func ReadUpdateTenant(in *admitv1.UpdateTenantRequest) (*admission.UpdateTenant,
 	}
 	return &admission.UpdateTenant{Pool: pool, Tenant: policy.TenantFromProto(in.GetTenant()), Clear: in.GetClear()}, nil
 }
+
+const maxTenantSearch = 128

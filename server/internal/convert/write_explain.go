@@ -52,7 +52,7 @@ func WriteExplanation(e *admission.Explanation) *admitv1.Explanation {
 func writeShare(s *admission.TenantState) *admitv1.TenantShare {
 	out := &admitv1.TenantShare{
 		Entitled: s.Entitled, Weight: s.Weight, PreferredActive: s.Preferred,
-		Counted: s.Counted, Active: s.Active, Paused: s.Paused,
+		Counted: s.Counted, Active: s.Active, Paused: s.Paused, Plan: s.Plan,
 	}
 	if s.MaxActive > 0 {
 		out.MaxActive = &s.MaxActive

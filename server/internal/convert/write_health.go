@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -82,42 +81,6 @@ func writeBucketHealth(b admission.BucketHealth) *admitv1.BucketHealth {
 		Bucket: b.Bucket, Level: b.Level, Capacity: b.Capacity, Lent: b.Lent, Money: b.Money, Paused: b.Paused, PausedFor: Given(b.PausedFor),
 		Blocked: b.Blocked, Concurrent: b.Concurrent, Adaptive: writeAdaptive(b.Adaptive),
 	}
-}
-
-func WriteTenant(t admission.TenantStatus) *admitv1.TenantStatus {
-	// An inherited entitlement can exceed the cap, which PutTenants would not accept back.
-	if s := &t.Share; s.PreferredActive != nil && s.MaxActive > 0 {
-		s.PreferredActive = new(min(*s.PreferredActive, s.MaxActive))
-	}
-	out := &admitv1.TenantStatus{
-		Share: policy.TenantToProto(t.Share), Source: shareSources[t.Source], Paused: t.Paused,
-		Active: t.Active, Debt: t.Debt, Entries: t.Entries, Unknown: t.Unknown,
-		PausedGroups: writeGroups(t.PausedGroups), MorePausedGroups: t.MorePausedGroups,
-	}
-	for _, b := range t.Buckets {
-		out.Buckets = append(out.Buckets, writeBucketHealth(b))
-	}
-	return out
-}
-
-var shareSources = map[admission.ConfigSource]admitv1.TenantStatus_Source{
-	admission.FromDefault: admitv1.TenantStatus_SOURCE_DEFAULT,
-	admission.FromPolicy:  admitv1.TenantStatus_SOURCE_POLICY,
-	admission.FromPut:     admitv1.TenantStatus_SOURCE_PUT,
-}
-
-// WriteTenants makes a page of up to size rows; one more row says that there is
-// another page.
-func WriteTenants(index uint64, l TenantListing, rows []admission.TenantStatus) *admitv1.ListTenantsResponse {
-	out := &admitv1.ListTenantsResponse{LogIndex: index}
-	if len(rows) > l.Size {
-		rows = rows[:l.Size]
-		out.NextPageToken = tenantToken(l.Pool, rows[l.Size-1].Share.ID)
-	}
-	for _, t := range rows {
-		out.Tenants = append(out.Tenants, WriteTenant(t))
-	}
-	return out
 }
 
 // Age is how old a stale answer may be; nil for one that misses nothing, and where

@@ -14,6 +14,8 @@ type application struct {
 	limits            []applicationLimit
 	// pool returns the pool's fields after its name, given the limits by flag.
 	pool func(limits map[string]int64) string
+	// plans adds --plan, which replaces pool by planPool.
+	plans bool
 }
 
 type applicationLimit struct {
@@ -24,8 +26,9 @@ type applicationLimit struct {
 
 var applications = []application{{
 	name:   "api",
+	plans:  true,
 	short:  "Write a policy that limits each customer of your API",
-	long:   "Print a policy for HTTP middleware. Each tenant, such as the owner of an API key,\nhas its own rate and number of requests in flight.",
+	long:   "Print a policy for HTTP middleware. Each tenant, such as the owner of an API key,\nhas its own rate and number of requests in flight.\n\nRepeat --plan to give tenants different limits. The first is the default plan.\nMove a tenant with \"admitctl tenant update POOL TENANT --plan NAME\".",
 	limits: []applicationLimit{{"rpm", 100, "requests per minute for each tenant"}, {"concurrency", 20, "requests in flight for each tenant"}},
 	pool: func(n map[string]int64) string {
 		return fmt.Sprintf(`  buckets:
@@ -33,9 +36,6 @@ var applications = []application{{
   - {name: requests, scope: TENANT, capacity: %d, refill: %[1]d, period: 1m}
   tenants:
     defaults: {max_active: %d}  # requests in flight
-    # For a tenant on another plan:
-    # overrides:
-    # - {id: acme, buckets: {requests: {capacity: 1000, refill: 1000}}}
 `, n["rpm"], n["concurrency"])
 	},
 }, {
@@ -86,7 +86,11 @@ func (a *app) applicationInitCommand(kind application) *cobra.Command {
 		Args:    cobra.NoArgs,
 	}
 	pool := cmd.Flags().String("pool", kind.name, "name of the pool")
-	var names []string
+	var plans, names []string
+	if kind.plans {
+		cmd.Flags().StringArrayVar(&plans, "plan", nil, "a plan's limits, as `NAME:rpm=N,monthly=N,concurrency=N`; repeatable")
+		cmd.Example += "\n  admitctl policy init api --plan free:rpm=60,monthly=1000 --plan pro:rpm=600,monthly=100000,concurrency=50"
+	}
 	for _, l := range kind.limits {
 		cmd.Flags().Int64(l.flag, l.fallback, l.help)
 		names = append(names, l.flag)
@@ -99,7 +103,13 @@ func (a *app) applicationInitCommand(kind application) *cobra.Command {
 		for _, l := range kind.limits {
 			limits[l.flag] = cmp.Or(limits[l.flag], l.fallback)
 		}
-		return a.printStarter("pools:\n- name: " + yamlName(*pool) + "\n" + kind.pool(limits))
+		fields := kind.pool(limits)
+		if len(plans) > 0 {
+			if fields, err = planPool(plans, limits); err != nil {
+				return err
+			}
+		}
+		return a.printStarter("pools:\n- name: " + yamlName(*pool) + "\n" + fields)
 	})
 	return cmd
 }

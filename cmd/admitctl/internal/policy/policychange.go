@@ -206,7 +206,7 @@ func livePools(ctx context.Context, c *client.Client, was, is *admitv1.Policy) (
 		for _, t := range tenants.GetTenants() {
 			l.Tenants = append(l.Tenants, policy.LiveTenant{
 				ID: t.GetShare().GetId(), Active: t.GetActive(), Put: t.GetSource() == admitv1.TenantStatus_SOURCE_PUT,
-				Lane: t.GetShare().GetLane(),
+				Lane: t.GetShare().GetLane(), Plan: t.GetOwn().GetPlan(),
 			})
 		}
 		live[p.GetName()] = l

@@ -261,6 +261,9 @@ func shareText(w io.Writer, s *admitv1.TenantShare) {
 	if s.GetEntitled() {
 		class = "is entitled"
 	}
+	if s.GetPlan() != "" {
+		fmt.Fprintf(w, "the tenant is on plan %s\n", s.GetPlan())
+	}
 	fmt.Fprintf(w, "the tenant %s: %d of %d preferred, %d permits", class, s.GetCounted(), s.GetPreferredActive(), s.GetActive())
 	if s.MaxActive != nil {
 		fmt.Fprintf(w, " of %d", s.GetMaxActive())

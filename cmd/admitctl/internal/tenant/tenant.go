@@ -81,18 +81,28 @@ func ListTenants(ctx context.Context, c *client.Client, pool string, f *cli.List
 }
 
 func TenantTable(w io.Writer, tenants []*admitv1.TenantStatus) {
-	cli.Table(w, "TENANT ACTIVE MAX PREFERRED WEIGHT DEBT ENTRIES FROM STATE", func(row func(...any)) {
+	header, plans := "TENANT ACTIVE MAX PREFERRED WEIGHT DEBT ENTRIES FROM STATE", slices.ContainsFunc(tenants, hasPlan)
+	if plans {
+		header += " PLAN"
+	}
+	cli.Table(w, header, func(row func(...any)) {
 		for _, t := range tenants {
 			s := t.GetShare()
 			limit := ""
 			if s.MaxActive != nil {
 				limit = fmt.Sprint(s.GetMaxActive())
 			}
-			row(s.GetId(), t.GetActive(), limit, s.GetPreferredActive(), s.GetWeight(), t.GetDebt(), t.GetEntries(),
-				strings.ToLower(cli.APIName(t.GetSource(), "SOURCE_")), cli.PausedText(t.GetPaused(), ""))
+			cells := []any{s.GetId(), t.GetActive(), limit, s.GetPreferredActive(), s.GetWeight(), t.GetDebt(), t.GetEntries(),
+				strings.ToLower(cli.APIName(t.GetSource(), "SOURCE_")), cli.PausedText(t.GetPaused(), "")}
+			if plans {
+				cells = append(cells, s.GetPlan())
+			}
+			row(cells...)
 		}
 	})
 }
+
+func hasPlan(t *admitv1.TenantStatus) bool { return t.GetShare().GetPlan() != "" }
 
 // UnknownTenant says that there is no tenant behind what is shown.
 func UnknownTenant(id string) string {

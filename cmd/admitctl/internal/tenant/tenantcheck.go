@@ -54,7 +54,7 @@ func checkRows(pool *admitv1.Pool, file *tenantFile) error {
 		if err != nil {
 			return err
 		}
-		pool.Tenants = &admitv1.Tenants{Defaults: pool.GetTenants().GetDefaults()}
+		pool.Tenants = &admitv1.Tenants{Defaults: pool.GetTenants().GetDefaults(), Plans: pool.GetTenants().GetPlans(), DefaultPlan: pool.GetTenants().GetDefaultPlan()}
 		for _, row := range batch {
 			pool.Tenants.Overrides = append(pool.Tenants.Overrides, row.Value)
 		}

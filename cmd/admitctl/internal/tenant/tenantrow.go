@@ -29,6 +29,9 @@ func rowParts(t *admitv1.Tenant) (parts []rowPart) {
 			parts = append(parts, rowPart{flag: flag, value: fmt.Sprint(*n)})
 		}
 	}
+	if t.GetPlan() != "" {
+		parts = append(parts, rowPart{flag: "--plan ", value: t.GetPlan()})
+	}
 	number("--weight ", t.Weight)
 	number("--preferred-active ", t.PreferredActive)
 	number("--max-active ", t.MaxActive)

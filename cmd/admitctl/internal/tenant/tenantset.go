@@ -19,13 +19,14 @@ import (
 // shareFlags are a tenant's own numbers.
 type shareFlags struct {
 	weight, preferred, most int64
-	lane                    string
+	plan, lane              string
 	laneMax                 map[string]int64
 	buckets                 []string
 }
 
 func (f *shareFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
+	flags.StringVar(&f.plan, "plan", "", "one of the pool's plans; the tenant's own settings win over it")
 	flags.Int64Var(&f.weight, "weight", 0, "the tenant's fair-share weight")
 	flags.Int64Var(&f.preferred, "preferred-active", 0, "number of permits the tenant is entitled to")
 	flags.Int64Var(&f.most, "max-active", 0, "maximum number of permits the tenant may hold")
@@ -45,8 +46,8 @@ func (a *app) tenantSetCommand() *cobra.Command {
 		Long: `Replace all of a tenant's settings with a runtime override. It replaces the previous
 runtime override and the policy's override, applies at once and outlives policy changes.
 
-Omitted flags reset to the pool's defaults, which can unblock a blocked tenant. To change
-only some settings, use "admitctl tenant update".
+Omitted flags reset to the plan or the pool's defaults, which can unblock a blocked tenant. To
+change only some settings, use "admitctl tenant update".
 
 Prints the effective settings and those that were reset. Of two concurrent calls, the
 later one wins.
@@ -56,9 +57,9 @@ is JSON Lines, or CSV with a header row. Both use the fields of a policy's overr
 
   {"id": "acme", "weight": 4, "buckets": {"fair-use": {"capacity": 100}}}
 
-  id,weight,max_active,lane_max_active,buckets
-  acme,4,30,free=5,"fair-use:capacity=100,refill=50 beta:blocked"
-  globex,1,,,budget:money=50.00
+  id,plan,weight,max_active,lane_max_active,buckets
+  acme,pro,4,30,bulk=5,"fair-use:capacity=100,refill=50 beta:blocked"
+  globex,,1,,,budget:money=50.00
 
 The other flags set defaults for the rows. Tenants that are not in the file stay as
 they are, and those that a row unblocks are listed. The whole file is checked first,
@@ -167,7 +168,7 @@ policy, or to the pool's defaults.`,
 
 // tenant returns the row that the flags describe.
 func (f *shareFlags) tenant(cmd *cobra.Command, id string, money moneyBuckets) (*admitv1.Tenant, error) {
-	t := &admitv1.Tenant{Id: id, Lane: f.lane, LaneMaxActive: f.laneMax}
+	t := &admitv1.Tenant{Id: id, Plan: f.plan, Lane: f.lane, LaneMaxActive: f.laneMax}
 	for flag, set := range map[string]func(){
 		"weight":           func() { t.Weight = &f.weight },
 		"preferred-active": func() { t.PreferredActive = &f.preferred },

@@ -16,7 +16,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-const clearableSettings = "weight, preferred-active, max-active, lane, lane-max-active or bucket:NAME"
+const clearableSettings = "plan, weight, preferred-active, max-active, lane, lane-max-active or bucket:NAME"
 
 func (a *app) tenantUpdateCommand() *cobra.Command {
 	var f shareFlags
@@ -27,16 +27,18 @@ func (a *app) tenantUpdateCommand() *cobra.Command {
 		Long: `Atomically change the settings that the flags name and keep the others, including those
 from the tenant's override in the policy. Prints the effective settings.
 
+--plan NAME puts the tenant on one of the pool's plans at once, and keeps its usage.
+
 The result is a runtime override: later edits to the tenant's override in the policy
 have no effect until "admitctl tenant unset".
 
 Blocking a bucket removes the tenant's limits for it; --clear bucket:NAME unblocks it.
-Needs feature level 2.`,
+Needs feature level 2, and --plan level 5.`,
 		Example: "  admitctl tenant update email acme --max-active 50\n  admitctl tenant update email acme --clear max-active",
 		Args:    cobra.ExactArgs(2),
 	}
 	f.register(cmd)
-	cmd.Flags().StringSliceVar(&cleared, "clear", nil, "reset a `SETTING` to the pool's default first: "+clearableSettings)
+	cmd.Flags().StringSliceVar(&cleared, "clear", nil, "reset a `SETTING` to the plan or the defaults first: "+clearableSettings)
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) (err error) {
 		req := &admitv1.UpdateTenantRequest{Pool: args[0]}
 		if req.Tenant, err = f.tenant(cmd, args[1], a.moneyBucketsOf(ctx, args[0])); err != nil {
@@ -47,6 +49,9 @@ Needs feature level 2.`,
 		}
 		if cmd.Flags().Changed("lane") && f.lane == "" {
 			return &cli.UsageError{Problem: "--lane: expected a lane name; to reset the lane, use --clear lane"}
+		}
+		if cmd.Flags().Changed("plan") && f.plan == "" {
+			return &cli.UsageError{Problem: "--plan: expected a plan's name; for the default plan, use --clear plan"}
 		}
 		if len(rowParts(req.Tenant))+len(req.Clear) == 0 {
 			return &cli.UsageError{Problem: "expected at least one setting to change, such as --max-active N"}
@@ -60,7 +65,7 @@ Needs feature level 2.`,
 func settingFields(settings []string) (fields []string, err error) {
 	for _, setting := range settings {
 		switch setting {
-		case "weight", "preferred-active", "max-active", "lane", "lane-max-active":
+		case "plan", "weight", "preferred-active", "max-active", "lane", "lane-max-active":
 			fields = append(fields, strings.ReplaceAll(setting, "-", "_"))
 		default:
 			name, ok := strings.CutPrefix(setting, "bucket:")

@@ -130,7 +130,11 @@ type PoolPolicy struct {
 	// The record of finished jobs.
 	FinishedJobs *FinishedJobsPolicy `protobuf:"bytes,32,opt,name=finished_jobs,json=finishedJobs,proto3" json:"finished_jobs,omitempty"`
 	// The template of a job's link.
-	JobUrl        string `protobuf:"bytes,33,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
+	JobUrl string `protobuf:"bytes,33,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
+	// The plans, by name. Level 5.
+	Plans map[string]*TenantPolicy `protobuf:"bytes,34,rep,name=plans,proto3" json:"plans,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The plan of tenants that name none. Level 5.
+	DefaultPlan   string `protobuf:"bytes,35,opt,name=default_plan,json=defaultPlan,proto3" json:"default_plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -371,6 +375,20 @@ func (x *PoolPolicy) GetFinishedJobs() *FinishedJobsPolicy {
 func (x *PoolPolicy) GetJobUrl() string {
 	if x != nil {
 		return x.JobUrl
+	}
+	return ""
+}
+
+func (x *PoolPolicy) GetPlans() map[string]*TenantPolicy {
+	if x != nil {
+		return x.Plans
+	}
+	return nil
+}
+
+func (x *PoolPolicy) GetDefaultPlan() string {
+	if x != nil {
+		return x.DefaultPlan
 	}
 	return ""
 }
@@ -1157,6 +1175,8 @@ type TenantPolicy struct {
 	Buckets map[string]*BucketOverride `protobuf:"bytes,6,rep,name=buckets,proto3" json:"buckets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// From lane to the most live permits there and below.
 	LaneMaxActive map[string]int64 `protobuf:"bytes,7,rep,name=lane_max_active,json=laneMaxActive,proto3" json:"lane_max_active,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The tenant's plan. Level 5.
+	Plan          string `protobuf:"bytes,8,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1238,6 +1258,13 @@ func (x *TenantPolicy) GetLaneMaxActive() map[string]int64 {
 		return x.LaneMaxActive
 	}
 	return nil
+}
+
+func (x *TenantPolicy) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
 }
 
 // BucketOverride is one tenant's numbers for a bucket.
@@ -1592,8 +1619,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/records.proto\"<\n" +
 	"\x06Policy\x122\n" +
-	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xf7\n" +
-	"\n" +
+	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xb3\f\n" +
 	"\n" +
 	"PoolPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
@@ -1630,10 +1656,16 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\bmax_hold\x18\x1e \x01(\x03R\amaxHold\x123\n" +
 	"\x05usage\x18\x1f \x01(\v2\x1d.admit.storage.v1.UsagePolicyR\x05usage\x12I\n" +
 	"\rfinished_jobs\x18  \x01(\v2$.admit.storage.v1.FinishedJobsPolicyR\ffinishedJobs\x12\x17\n" +
-	"\ajob_url\x18! \x01(\tR\x06jobUrl\x1a=\n" +
+	"\ajob_url\x18! \x01(\tR\x06jobUrl\x12=\n" +
+	"\x05plans\x18\" \x03(\v2'.admit.storage.v1.PoolPolicy.PlansEntryR\x05plans\x12!\n" +
+	"\fdefault_plan\x18# \x01(\tR\vdefaultPlan\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aX\n" +
+	"\n" +
+	"PlansEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
+	"\x05value\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x05value:\x028\x01\"\xb1\x03\n" +
 	"\tEnvoyRule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12<\n" +
 	"\x05match\x18\x02 \x03(\v2&.admit.storage.v1.EnvoyRule.MatchEntryR\x05match\x12\x16\n" +
@@ -1713,7 +1745,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x06resume\x18\x02 \x01(\x12R\x06resume\x12\x1b\n" +
 	"\tabove_age\x18\x03 \x01(\x03R\baboveAge\x12\x1d\n" +
 	"\n" +
-	"resume_age\x18\x04 \x01(\x03R\tresumeAge\"\xf0\x03\n" +
+	"resume_age\x18\x04 \x01(\x03R\tresumeAge\"\x84\x04\n" +
 	"\fTenantPolicy\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12.\n" +
@@ -1722,7 +1754,8 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"max_active\x18\x04 \x01(\x03R\tmaxActive\x12\x12\n" +
 	"\x04lane\x18\x05 \x01(\tR\x04lane\x12E\n" +
 	"\abuckets\x18\x06 \x03(\v2+.admit.storage.v1.TenantPolicy.BucketsEntryR\abuckets\x12Y\n" +
-	"\x0flane_max_active\x18\a \x03(\v21.admit.storage.v1.TenantPolicy.LaneMaxActiveEntryR\rlaneMaxActive\x1a\\\n" +
+	"\x0flane_max_active\x18\a \x03(\v21.admit.storage.v1.TenantPolicy.LaneMaxActiveEntryR\rlaneMaxActive\x12\x12\n" +
+	"\x04plan\x18\b \x01(\tR\x04plan\x1a\\\n" +
 	"\fBucketsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x126\n" +
 	"\x05value\x18\x02 \x01(\v2 .admit.storage.v1.BucketOverrideR\x05value:\x028\x01\x1a@\n" +
@@ -1773,7 +1806,7 @@ func file_admit_storage_v1_policy_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_policy_proto_rawDescData
 }
 
-var file_admit_storage_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_admit_storage_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_admit_storage_v1_policy_proto_goTypes = []any{
 	(*Policy)(nil),             // 0: admit.storage.v1.Policy
 	(*PoolPolicy)(nil),         // 1: admit.storage.v1.PoolPolicy
@@ -1791,12 +1824,13 @@ var file_admit_storage_v1_policy_proto_goTypes = []any{
 	(*LimitsPolicy)(nil),       // 13: admit.storage.v1.LimitsPolicy
 	(*Calendar)(nil),           // 14: admit.storage.v1.Calendar
 	nil,                        // 15: admit.storage.v1.PoolPolicy.CategoriesEntry
-	nil,                        // 16: admit.storage.v1.EnvoyRule.MatchEntry
-	nil,                        // 17: admit.storage.v1.LanePolicy.LeaveTokensEntry
-	nil,                        // 18: admit.storage.v1.TenantPolicy.BucketsEntry
-	nil,                        // 19: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
-	(*UsagePolicy)(nil),        // 20: admit.storage.v1.UsagePolicy
-	(*FinishedJobsPolicy)(nil), // 21: admit.storage.v1.FinishedJobsPolicy
+	nil,                        // 16: admit.storage.v1.PoolPolicy.PlansEntry
+	nil,                        // 17: admit.storage.v1.EnvoyRule.MatchEntry
+	nil,                        // 18: admit.storage.v1.LanePolicy.LeaveTokensEntry
+	nil,                        // 19: admit.storage.v1.TenantPolicy.BucketsEntry
+	nil,                        // 20: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	(*UsagePolicy)(nil),        // 21: admit.storage.v1.UsagePolicy
+	(*FinishedJobsPolicy)(nil), // 22: admit.storage.v1.FinishedJobsPolicy
 }
 var file_admit_storage_v1_policy_proto_depIdxs = []int32{
 	1,  // 0: admit.storage.v1.Policy.pools:type_name -> admit.storage.v1.PoolPolicy
@@ -1809,23 +1843,25 @@ var file_admit_storage_v1_policy_proto_depIdxs = []int32{
 	13, // 7: admit.storage.v1.PoolPolicy.limits:type_name -> admit.storage.v1.LimitsPolicy
 	4,  // 8: admit.storage.v1.PoolPolicy.cadences:type_name -> admit.storage.v1.CadencePolicy
 	2,  // 9: admit.storage.v1.PoolPolicy.envoy:type_name -> admit.storage.v1.EnvoyRule
-	20, // 10: admit.storage.v1.PoolPolicy.usage:type_name -> admit.storage.v1.UsagePolicy
-	21, // 11: admit.storage.v1.PoolPolicy.finished_jobs:type_name -> admit.storage.v1.FinishedJobsPolicy
-	16, // 12: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
-	3,  // 13: admit.storage.v1.EnvoyRule.entries:type_name -> admit.storage.v1.EnvoyEntry
-	6,  // 14: admit.storage.v1.BucketPolicy.share:type_name -> admit.storage.v1.TokenShare
-	14, // 15: admit.storage.v1.BucketPolicy.calendar:type_name -> admit.storage.v1.Calendar
-	17, // 16: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
-	9,  // 17: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
-	8,  // 18: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
-	18, // 19: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
-	19, // 20: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
-	11, // 21: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	21, // 10: admit.storage.v1.PoolPolicy.usage:type_name -> admit.storage.v1.UsagePolicy
+	22, // 11: admit.storage.v1.PoolPolicy.finished_jobs:type_name -> admit.storage.v1.FinishedJobsPolicy
+	16, // 12: admit.storage.v1.PoolPolicy.plans:type_name -> admit.storage.v1.PoolPolicy.PlansEntry
+	17, // 13: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
+	3,  // 14: admit.storage.v1.EnvoyRule.entries:type_name -> admit.storage.v1.EnvoyEntry
+	6,  // 15: admit.storage.v1.BucketPolicy.share:type_name -> admit.storage.v1.TokenShare
+	14, // 16: admit.storage.v1.BucketPolicy.calendar:type_name -> admit.storage.v1.Calendar
+	18, // 17: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
+	9,  // 18: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
+	8,  // 19: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
+	19, // 20: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
+	20, // 21: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	10, // 22: admit.storage.v1.PoolPolicy.PlansEntry.value:type_name -> admit.storage.v1.TenantPolicy
+	11, // 23: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_policy_proto_init() }
@@ -1841,7 +1877,7 @@ func file_admit_storage_v1_policy_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_policy_proto_rawDesc), len(file_admit_storage_v1_policy_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1002,6 +1002,13 @@ func PoolPolicyFromStorage(source *v1.PoolPolicy) admission.PoolPolicy {
 		policyPool.Usage = pStoragev1UsagePolicyToPolicyUsage((*source).Usage)
 		policyPool.FinishedJobs = pStoragev1FinishedJobsPolicyToPolicyFinishedJobs((*source).FinishedJobs)
 		policyPool.JobURL = (*source).JobUrl
+		if (*source).Plans != nil {
+			policyPool.Plans = make(map[string]admission.TenantPolicy, len((*source).Plans))
+			for key, value := range (*source).Plans {
+				policyPool.Plans[key] = pStoragev1TenantPolicyToPolicyTenant(value)
+			}
+		}
+		policyPool.DefaultPlan = (*source).DefaultPlan
 	}
 	return policyPool
 }
@@ -1062,6 +1069,13 @@ func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 	storagev1PoolPolicy.Usage = usageOrNil(source.Usage)
 	storagev1PoolPolicy.FinishedJobs = finishedJobsOrNil(source.FinishedJobs)
 	storagev1PoolPolicy.JobUrl = source.JobURL
+	if source.Plans != nil {
+		storagev1PoolPolicy.Plans = make(map[string]*v1.TenantPolicy, len(source.Plans))
+		for key, value := range source.Plans {
+			storagev1PoolPolicy.Plans[key] = policyTenantToPStoragev1TenantPolicy(value)
+		}
+	}
+	storagev1PoolPolicy.DefaultPlan = source.DefaultPlan
 	return &storagev1PoolPolicy
 }
 func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
@@ -1111,6 +1125,7 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 			}
 		}
 		admissionPoolRow.Sweep = pStoragev1SweepRowToAdmissionSweepRow((*source).Sweep)
+		admissionPoolRow.RolloutFrom = (*source).RolloutFrom
 	}
 	return admissionPoolRow
 }
@@ -1160,6 +1175,7 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 			storagev1PoolRow.ClassFronts[n] = admissionFrontRowToPStoragev1FrontRow(source.ClassFronts[n])
 		}
 	}
+	storagev1PoolRow.RolloutFrom = source.RolloutFrom
 	return &storagev1PoolRow
 }
 func PublishFromStorage(source *v1.Publish) *admission.Publish {
@@ -1649,6 +1665,12 @@ func TenantRowFromStorage(source *v1.TenantRow) admission.TenantRow {
 				admissionTenantRow.Buckets[i] = pStoragev1BucketRowToLimitBucketRow((*source).Buckets[i])
 			}
 		}
+		if (*source).Carried != nil {
+			admissionTenantRow.Carried = make([]admission.CarriedRow, len((*source).Carried))
+			for j := 0; j < len((*source).Carried); j++ {
+				admissionTenantRow.Carried[j] = pStoragev1CarriedRowToLimitCarried((*source).Carried[j])
+			}
+		}
 	}
 	return admissionTenantRow
 }
@@ -1666,6 +1688,12 @@ func TenantRowToStorage(source admission.TenantRow) *v1.TenantRow {
 	}
 	storagev1TenantRow.IdleAt = logtimeInstantToInt64(source.IdleAt)
 	storagev1TenantRow.Spare = source.Spare
+	if source.Carried != nil {
+		storagev1TenantRow.Carried = make([]*v1.CarriedRow, len(source.Carried))
+		for j := 0; j < len(source.Carried); j++ {
+			storagev1TenantRow.Carried[j] = limitCarriedToPStoragev1CarriedRow(source.Carried[j])
+		}
+	}
 	return &storagev1TenantRow
 }
 func TermStartFromStorage(source *v1.TermStart) admission.TermStart {
@@ -1966,6 +1994,14 @@ func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.C
 	storagev1CalendarRow.OriginalEnd = logtimeWallToInt64(source.OriginalEnd)
 	return &storagev1CalendarRow
 }
+func limitCarriedToPStoragev1CarriedRow(source admission.CarriedRow) *v1.CarriedRow {
+	var storagev1CarriedRow v1.CarriedRow
+	storagev1CarriedRow.Bucket = source.Bucket
+	storagev1CarriedRow.Tokens = source.Tokens
+	storagev1CarriedRow.Capacity = source.Capacity
+	storagev1CarriedRow.Until = logtimeInstantToInt64(source.Until)
+	return &storagev1CarriedRow
+}
 func logtimeInstantToInt64(source admission.Instant) int64 {
 	return int64(source)
 }
@@ -2172,6 +2208,16 @@ func pStoragev1CalendarToPolicyCalendar(source *v1.Calendar) admission.Calendar 
 		policyCalendar.TimeZone = (*source).TimeZone
 	}
 	return policyCalendar
+}
+func pStoragev1CarriedRowToLimitCarried(source *v1.CarriedRow) admission.CarriedRow {
+	var limitCarried admission.CarriedRow
+	if source != nil {
+		limitCarried.Bucket = (*source).Bucket
+		limitCarried.Tokens = (*source).Tokens
+		limitCarried.Capacity = (*source).Capacity
+		limitCarried.Until = admission.Instant((*source).Until)
+	}
+	return limitCarried
 }
 func pStoragev1ChargeRowToLimitChargeRow(source *v1.ChargeRow) admission.ChargeRow {
 	var limitChargeRow admission.ChargeRow
@@ -2470,6 +2516,7 @@ func pStoragev1TenantPolicyToPolicyTenant(source *v1.TenantPolicy) admission.Ten
 				policyTenant.Buckets[key] = pStoragev1BucketOverrideToPolicyBucketOverride(value)
 			}
 		}
+		policyTenant.Plan = (*source).Plan
 	}
 	return policyTenant
 }
@@ -2714,6 +2761,7 @@ func policyTenantToPStoragev1TenantPolicy(source admission.TenantPolicy) *v1.Ten
 		}
 	}
 	storagev1TenantPolicy.LaneMaxActive = source.LaneMaxActive
+	storagev1TenantPolicy.Plan = source.Plan
 	return &storagev1TenantPolicy
 }
 func timeDurationToInt64(source time.Duration) int64 {

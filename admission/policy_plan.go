@@ -1,0 +1,99 @@
+package admission
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// This file applies edits to plans. One plan can have every tenant of a pool, so a policy that changes only a pool's
+// plans reaches its tenants over several log entries, in the order of their IDs.
+
+// rolloutBatch bounds a pool's tenants that one log entry moves to edited plans.
+const rolloutBatch = 1000
+
+// planRollout is a plan edit in progress. It is zero if there is none.
+type planRollout struct {
+	// Tenants from this ID on still have the outgoing settings, which are those of the previous revision.
+	from     string
+	outgoing *tenantConfigs
+}
+
+func (r *planRollout) running() bool { return r.outgoing != nil }
+
+// configsFor returns the policy's settings as they apply to a tenant. A plan that the edit added applies at once.
+func (p *pool) configsFor(id, plan string) *tenantConfigs {
+	if r := &p.rollout; r.running() && id >= r.from && (r.outgoing.plans[plan] != nil || p.configs.plans[plan] == nil) {
+		return r.outgoing
+	}
+	return p.configs
+}
+
+// startRollout begins to apply a policy that differs only in the pool's plans.
+func (s *State) startRollout(p *pool) {
+	p.rollout = planRollout{outgoing: p.configs}
+	p.configs = p.resolveConfigs(policy.FindPool(&s.policy, p.name))
+	s.rollOut(p, rolloutBatch)
+}
+
+// rollOut moves the next n tenants to the edited plans.
+func (s *State) rollOut(p *pool, n int) {
+	if !p.rollout.running() {
+		return
+	}
+	var batch []*tenant
+	var rest planRollout
+	collection.Ascend(p.named, &tenant{id: p.rollout.from}, func(t *tenant) bool {
+		if len(batch) == n {
+			rest = planRollout{t.id, p.rollout.outgoing}
+			return false
+		}
+		batch = append(batch, t)
+		return true
+	})
+	p.rollout = rest
+	s.changeSettings(p, batch)
+}
+
+// finishRollouts runs before the policy changes again, so that only the previous revision can be outgoing.
+func (s *State) finishRollouts() {
+	for _, p := range s.pools.list {
+		s.rollOut(p, math.MaxInt)
+	}
+}
+
+// resumeRollout restores a rollout from a snapshot.
+func (s *State) resumeRollout(p *pool, from string) error {
+	if from == "" {
+		return nil
+	}
+	if n := len(s.revisions); n > 0 {
+		if was := policy.FindPool(&s.revisions[n-1].Policy, p.name); was != nil {
+			p.rollout = planRollout{from, p.resolveConfigs(was)}
+			return nil
+		}
+	}
+	return errors.New("its plans are being edited, but the previous revision does not have it")
+}
+
+// checkPlanRemoval refuses a policy without a plan that tenants are on, since a renamed plan would otherwise
+// downgrade them unnoticed.
+func (s *State) checkPlanRemoval(next *Policy) *Error {
+	for _, p := range s.pools.list {
+		cfg := policy.FindPool(next, p.name)
+		for _, name := range collection.SortedKeys(p.configs.policy.Plans) {
+			if n := p.planUse[name]; n > 0 && cfg != nil && cfg.PlanFor(name) != name {
+				return &Error{
+					Reason: InUse, Field: "policy", Meta: []string{"pool", p.name, "plan", name, "tenants", strconv.FormatInt(n, 10)},
+					Message: fmt.Sprintf("the policy would remove plan %s of pool %s, which has tenants (%d); "+
+						"move them to another plan first, or force the policy to put them on the default plan", name, p.name, n),
+				}
+			}
+		}
+	}
+	return nil
+}

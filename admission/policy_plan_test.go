@@ -1,0 +1,242 @@
+package admission
+
+import (
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+)
+
+func perMinute(rate, monthly int64) TenantPolicy {
+	return TenantPolicy{Buckets: map[string]BucketOverride{"rate": {Capacity: rate, Refill: rate}, "quota": {Capacity: monthly}}}
+}
+
+func poolWithPlans() PoolPolicy {
+	return PoolPolicy{
+		Buckets: []BucketPolicy{
+			{Name: "rate", Scope: ScopeTenant, Capacity: 1, Refill: 1, Period: time.Minute},
+			{Name: "quota", Scope: ScopeTenant, Capacity: 1, OneShot: true},
+		},
+		Plans:       map[string]TenantPolicy{"free": perMinute(10, 1e6), "team": perMinute(100, 2e6), "pro": perMinute(1000, 3e6)},
+		DefaultPlan: "free",
+	}
+}
+
+// withPlan returns the pool with one plan replaced, or removed if it has no buckets.
+func withPlan(p PoolPolicy, name string, plan TenantPolicy) PoolPolicy {
+	p.Name, p.Plans = "p", maps.Clone(p.Plans)
+	if p.Plans[name] = plan; plan.Buckets == nil {
+		delete(p.Plans, name)
+	}
+	return p
+}
+
+func (s *story) moveTo(tenant, plan string) {
+	s.Helper()
+	if err := s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: tenant, Plan: plan}})[0].(*PutTenantsResult).Err; err != nil {
+		s.Fatal(err)
+	}
+}
+
+// drainRate takes all that the tenant's bucket "rate" holds, and returns the amount.
+func (s *story) drainRate(tenant string) int64 {
+	s.Helper()
+	n := max(s.rateOf(tenant).Level, 0)
+	if n > 0 && s.acquire(&Acquire{Pool: "p", Tenant: tenant, Cost: n, RateOnly: true}).Shed != nil {
+		s.Fatalf("%d tokens were refused", n)
+	}
+	return n
+}
+
+func (s *story) rateOf(tenant string) BucketHealth {
+	s.Helper()
+	status, err := s.TenantStatus(s.t, "p", tenant)
+	if err != nil {
+		s.Fatal(err)
+	}
+	return status.Buckets[0]
+}
+
+func (s *story) restoreFromSnapshot() {
+	s.Helper()
+	im := s.Snapshot()
+	restored, err := Restore(im.Header(), func(yield func(Row, error) bool) {
+		im.Rows()(func(row Row) bool { return yield(row, nil) })
+	})
+	if err != nil {
+		s.Fatal(err)
+	}
+	want(s, "the digest after a restore", restored.Snapshot().Digest(), im.Digest())
+	s.State = restored
+}
+
+func TestSwitchingPlansGainsNothing(t *testing.T) {
+	for _, detour := range [][]string{{"free"}, {"team", "free"}, {"free", "team"}} {
+		for _, every := range []time.Duration{0, time.Second, 20 * time.Second, 61 * time.Second} {
+			s := tell(t, poolWithPlans())
+			var switching, staying int64
+			s.moveTo("stays", "pro")
+			for range 10 {
+				s.moveTo("switches", "pro")
+				switching += s.drainRate("switches")
+				staying += s.drainRate("stays")
+				if switching > staying {
+					t.Fatalf("through %v every %v: got %d tokens, and %d by staying on the largest plan", detour, every, switching, staying)
+				}
+				for _, plan := range detour {
+					s.moveTo("switches", plan)
+					switching += s.drainRate("switches")
+				}
+				s.restoreFromSnapshot()
+				s.wait(every)
+			}
+		}
+	}
+}
+
+func TestADowngradeDoesNotLockATenantOut(t *testing.T) {
+	s := tell(t, poolWithPlans())
+	s.moveTo("a", "pro")
+	s.drainRate("a")
+	s.moveTo("a", "free")
+	s.wait(6 * time.Second)
+	want(t, "tokens after a tenth of the period", s.drainRate("a"), 1)
+	s.wait(time.Minute)
+	s.moveTo("a", "pro")
+	want(t, "tokens once pro would have refilled", s.rateOf("a").Level, 1000)
+}
+
+func TestAResetForgivesCarriedUsage(t *testing.T) {
+	s := tell(t, poolWithPlans())
+	s.moveTo("a", "pro")
+	s.drainRate("a")
+	s.moveTo("a", "free")
+	s.do(&CreditBucket{Pool: "p", Bucket: "rate", Tenant: "a", Fill: true})
+	s.moveTo("a", "pro")
+	want(t, "tokens", s.rateOf("a").Level, 1000)
+}
+
+func TestAPlanWithTenantsIsRemovedOnlyByForce(t *testing.T) {
+	s := tell(t, poolWithPlans())
+	s.moveTo("a", "pro")
+	op := ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{withPlan(poolWithPlans(), "pro", TenantPolicy{})}}, ExpectedRevision: AnyRevision}
+	if err := s.do(op)[0].(*PolicyResult).Err; err == nil || err.Reason != InUse {
+		t.Fatalf("got %v, want IN_USE", err)
+	}
+	op.Force = true
+	s.do(op)
+	want(t, "the capacity on the default plan", s.rateOf("a").Capacity, 10)
+	s.put(poolWithPlans())
+	want(t, "the capacity once the plan is back", s.rateOf("a").Capacity, 1000)
+}
+
+func TestClearingAPlanIsStillInvalidAtLevel4(t *testing.T) {
+	s := tellAt(t, Level4, PoolPolicy{})
+	if err := s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a"}, Clear: []string{"plan"}})[0].(*PutTenantsResult).Err; err == nil {
+		t.Error("a logged error became a success")
+	}
+}
+
+func planTenant(i int) string { return fmt.Sprintf("t%06d", i) }
+
+// populatePlan puts n tenants on the plan pro. Each has used a token.
+func populatePlan(s *State, n int) {
+	for from := 0; from < n; from += MaxTenantRows {
+		put := &PutTenants{Pool: "p"}
+		ops := []Op{put}
+		for i := from; i < min(from+MaxTenantRows, n); i++ {
+			put.Rows = append(put.Rows, TenantPut{Tenant: TenantPolicy{ID: planTenant(i), Plan: "pro"}})
+			ops = append(ops, &Acquire{Pool: "p", Tenant: planTenant(i), Cost: 1, RateOnly: true})
+		}
+		s.Apply(Entry{Index: s.index + 1, T: s.t, W: s.w, Ops: ops})
+	}
+}
+
+func TestAPlanEditReachesItsTenantsInSteps(t *testing.T) {
+	const n = 2*rolloutBatch + 500
+	edited := withPlan(withPlan(poolWithPlans(), "pro", perMinute(5000, 3e6)), "new", perMinute(7, 7))
+	start := func() *story {
+		s := tell(t, poolWithPlans())
+		populatePlan(s.State, n)
+		s.put(edited)
+		return s
+	}
+	moved := func(s *story) (count int) {
+		for i := range n {
+			if b := s.rateOf(planTenant(i)); b.Capacity == 5000 && b.Level == 4999 {
+				count++
+			}
+		}
+		return count
+	}
+	t.Run("with a restore", func(t *testing.T) {
+		s := start()
+		for _, count := range []int{rolloutBatch, 2 * rolloutBatch} {
+			s.restoreFromSnapshot()
+			want(t, "tenants moved", moved(s), count)
+			at, ok := s.State.Deadline()
+			want(t, "another log entry is due", ok && at == s.t, true)
+			s.do()
+		}
+		want(t, "tenants moved in the end", moved(s), n)
+		_, ok := s.State.Deadline()
+		want(t, "another log entry is due", ok, false)
+	})
+	t.Run("with a change of plan", func(t *testing.T) {
+		s := start()
+		s.moveTo(planTenant(n-1), "new")
+		want(t, "the capacity of an added plan", s.rateOf(planTenant(n-1)).Capacity, 7)
+	})
+	t.Run("with a second edit", func(t *testing.T) {
+		s := start()
+		s.put(withPlan(edited, "free", perMinute(20, 1e6)))
+		s.restoreFromSnapshot()
+		want(t, "tenants moved", moved(s), n)
+	})
+}
+
+func TestASearchExaminesABoundedNumberOfTenants(t *testing.T) {
+	s := tell(t, poolWithPlans())
+	populatePlan(s.State, maxExamined+10)
+	f := TenantFilter{Pool: "p", Search: "T010005", Plan: "pro"}
+	list, next, _ := s.FindTenants(s.t, f, 100)
+	want(t, "the first page", fmt.Sprint(len(list), next), fmt.Sprint(0, planTenant(maxExamined-1)))
+	f.After = next
+	if list, next, _ = s.FindTenants(s.t, f, 100); len(list) != 1 || list[0].Share.ID != "t010005" || next != "" {
+		t.Errorf("the second page: %v, continued after %q", list, next)
+	}
+	f.Plan = "free"
+	list, _, _ = s.FindTenants(s.t, f, 100)
+	want(t, "tenants on another plan", len(list), 0)
+}
+
+// BenchmarkPlanEdit reports the longest log entry of an edit to 100,000 tenants. An edit to the bucket is the baseline.
+func BenchmarkPlanEdit(b *testing.B) {
+	for _, what := range []string{"plan", "bucket"} {
+		b.Run(what, func(b *testing.B) {
+			s := NewAt(LatestLevel())
+			var longest time.Duration
+			apply := func(ops ...Op) {
+				began := time.Now()
+				s.Apply(Entry{Index: s.index + 1, T: s.t, W: birth, Ops: ops})
+				longest = max(longest, time.Since(began))
+			}
+			edit := func(n int64) {
+				p := withPlan(poolWithPlans(), "pro", perMinute(1000+n, 3e6))
+				if what == "bucket" {
+					p.Buckets[0].Capacity += n
+				}
+				for apply(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}, ExpectedRevision: AnyRevision}); s.pools.byName("p").rollout.running(); {
+					apply()
+				}
+			}
+			edit(0)
+			populatePlan(s, 100_000)
+			for n := int64(1); b.Loop(); n++ {
+				s.Snapshot()
+				edit(n)
+			}
+			b.ReportMetric(longest.Seconds()*1000, "longest-ms")
+		})
+	}
+}
