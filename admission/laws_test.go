@@ -58,6 +58,23 @@ func withRows(p *PoolPolicy, rows []TenantPolicy) *PoolPolicy {
 		}
 		q.Overrides = append(q.Overrides, r)
 	}
+	return withoutPlans(&q)
+}
+
+// withoutPlans returns the pool with each tenant's plan written into its override.
+func withoutPlans(p *PoolPolicy) *PoolPolicy {
+	if len(p.Plans) == 0 {
+		return p
+	}
+	q := *p
+	q.Plans, q.DefaultPlan, q.Overrides = nil, "", nil
+	for _, id := range tenantNames {
+		own := TenantPolicy{ID: id}
+		if i := slices.IndexFunc(p.Overrides, func(o TenantPolicy) bool { return o.ID == id }); i >= 0 {
+			own = p.Overrides[i]
+		}
+		q.Overrides = append(q.Overrides, p.Settings(own))
+	}
 	return &q
 }
 

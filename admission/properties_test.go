@@ -317,10 +317,13 @@ func TestNothingIsStranded(t *testing.T) {
 			ops = append(ops, &NextDue{Pool: p.Name, MaxItems: 1000})
 		}
 		// An hour after the longest TTL, the retry delays of expired claims are over too.
-		e := h.later(2*time.Hour, append([]Op{ApplyPolicy{Policy: open, ExpectedRevision: AnyRevision, Force: s.featureLevel.GuardsUsage()}}, ops...)...)
+		e := h.later(2*time.Hour, append([]Op{ApplyPolicy{Policy: open, ExpectedRevision: AnyRevision, Force: true}}, ops...)...)
 		e.W = h.highest.Add(100 * time.Hour)
-		s.Apply(e)
+		applied := s.Apply(e)[0].(*PolicyResult)
 		check(t, s)
+		if applied.Err != nil {
+			t.Fatalf("the open policy was refused: %v", applied.Err)
+		}
 		collection.Scan(s.due.entries, func(i entryItem) bool {
 			if i.row.state == entryQueued {
 				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.flow().tenant.id)
