@@ -153,13 +153,13 @@ conformance-python:
 	$(conformance)
 conformance-typescript:
 	$(conformance)
-conformance = $(GO_TEST) -run '^TestConformance$$//^($(SDKS))$$' ./e2e/conformance
+conformance = $(GO_TEST) -run '^TestConformance$$//^($(SDKS))$$|^TestMiddleware$$/^($(SDKS))' ./e2e/conformance ./e2e/middleware
 
 ##@ Checks for every change (.ci/run)
 
 # QUICK_E2E are the end-to-end tests of `make test`, and MAIN_E2E the others of .ci/run. The rest run nightly.
 QUICK_E2E := DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9
-MAIN_E2E  := Conformance|DocsCluster|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|Page|WorkersBehindASidecar
+MAIN_E2E  := Conformance|Middleware|DocsCluster|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|Page|WorkersBehindASidecar
 MAIN_E2E  := $(MAIN_E2E)|EmbeddedProxy.*|ProxyMisbehavingProvider|ProxyStarts.*|TheLedgerEqualsTheProvidersBill
 MAIN_E2E  := $(MAIN_E2E)|AgentTrafficIsBilledAsTheProviderBills|ConversationsSurviveTheFaultsOfAnAccount|DocsWebhooks|WebhookSimulationStart
 
@@ -200,8 +200,8 @@ replay: ## replay the logs of every release, and test the storage formats
 	$(GO_TEST) ./$(REPLAY)
 
 .PHONY: test-main-e2e
-test-main-e2e: build ## run the SDK conformance table and the main end-to-end tests
-	$(GO_TEST) -run '^Test($(MAIN_E2E))$$' ./e2e ./e2e/conformance ./e2e/deploy
+test-main-e2e: build ## run the SDK and middleware tables and the main end-to-end tests
+	$(GO_TEST) -run '^Test($(MAIN_E2E))$$' ./e2e ./e2e/conformance ./e2e/deploy ./e2e/middleware
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only those for its concurrent
 # commands run with the race detector. Replaying the releases' logs starts no goroutine: nightly-long does that
@@ -327,6 +327,7 @@ test-oldest-python:
 	$(call python-sdk,test-oldest)
 test-bursts:
 	$(GO_TEST) -run '^TestBursts$$' ./e2e/conformance
+	ADMIT_NIGHTLY=1 $(GO_TEST) ./e2e/middleware
 
 ##@ Parts of the nightly checks
 

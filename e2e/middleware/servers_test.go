@@ -1,0 +1,98 @@
+package middleware
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// limit is each tenant's number of requests. None is refilled during a run.
+const limit = 20
+
+// policy gives each tenant one slot, and permits that outlive the run, so that a leak shows.
+var policy = fmt.Sprintf(`
+pools:
+- name: api
+  permit_ttl: 1h
+  buckets: [{name: requests, scope: TENANT, capacity: %d, refill: 1, period: 2h}]
+  tenants:
+    defaults: {max_active: 1}
+    overrides: [{id: burst, max_active: 10000}, {id: warm-burst, max_active: 10000}]
+`, limit)
+
+// servers are an application and its node.
+type servers struct {
+	size
+	node    *harness.Node
+	admin   *client.Client
+	app     *exec.Cmd
+	addr    string
+	holdDir string
+}
+
+func startServers(t *testing.T, a adapter) *servers {
+	command, dir := a.command(t), harness.Folder(t)
+	s := &servers{size: runSize(), node: harness.NewNode(t, dir), addr: harness.FreeAddr(t), holdDir: filepath.Join(dir, "holds")}
+	harness.With("--grpc-addr", harness.FreeAddr(t))(s.node) // the same after a restart
+	s.node.Restart()
+	s.admin = s.node.Dial()
+
+	apply := exec.Command(harness.Binary(t, "admitctl"), "policy", "apply", "-")
+	apply.Env, apply.Stdin = append(os.Environ(), "ADMIT_ADDR="+s.node.Addr()), strings.NewReader(policy)
+	if out, err := apply.CombinedOutput(); err != nil {
+		t.Fatalf("apply the policy: %v\n%s", err, out)
+	}
+	check(t, os.Mkdir(s.holdDir, 0o700))
+	s.startApp(t, command, a.env, filepath.Join(dir, "app.log"))
+	return s
+}
+
+func (s *servers) startApp(t *testing.T, command, env []string, logFile string) {
+	_, port, err := net.SplitHostPort(s.addr)
+	check(t, err)
+	args := oneCore()
+	for _, arg := range command {
+		args = append(args, strings.ReplaceAll(arg, "$PORT", port))
+	}
+	log, err := os.Create(logFile)
+	check(t, err)
+	defer log.Close()
+
+	s.app = exec.Command(args[0], args[1:]...)
+	s.app.Env = append(append(os.Environ(), env...),
+		"ADMIT_ADDR="+s.node.Addr(), "PORT="+port, "HOLD_DIR="+s.holdDir, fmt.Sprint("TIMEOUT_MS=", s.timeout.Milliseconds()))
+	s.app.Stdout, s.app.Stderr = log, log
+	s.app.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a server may have workers
+	check(t, s.app.Start())
+	t.Cleanup(func() {
+		s.signalApp(syscall.SIGKILL)
+		_ = s.app.Wait() // it was killed
+	})
+	harness.WaitFor(t, 2*hangLimit, "the application, whose log is "+logFile, func() bool {
+		return s.fetch(request{path: "/ok"}).status == http.StatusOK
+	})
+}
+
+func (s *servers) signalApp(signal syscall.Signal) {
+	_ = syscall.Kill(-s.app.Process.Pid, signal) // if it has ended, requests fail
+}
+
+// oneCore returns the start of a command line that pins a program to one core, where that is possible.
+func oneCore() []string {
+	status, _ := os.ReadFile("/proc/self/status")
+	core := regexp.MustCompile(`Cpus_allowed_list:\s*(\d+)`).FindSubmatch(status)
+	if _, err := exec.LookPath("taskset"); err != nil || core == nil {
+		return nil
+	}
+	return []string{"taskset", "-c", string(core[1])}
+}
