@@ -206,7 +206,7 @@ test-main-e2e: build ## run the SDK and middleware tables and the main end-to-en
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only those for its concurrent
 # commands run with the race detector. Replaying the releases' logs starts no goroutine: nightly-long does that
 # with the race detector for levels 1 and 2, and later levels would take too long.
-RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/policy ./internal/proxy ./internal/share ./internal/sidecar ./raftstore/... ./server/...
+RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/outage ./internal/policy ./internal/proxy ./internal/share ./internal/sidecar ./raftstore/... ./server/...
 
 .PHONY: race race-packages race-admitctl race-engine
 race: ## test the concurrent packages with the race detector

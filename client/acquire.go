@@ -75,6 +75,9 @@ type Work struct {
 	// TryDo also wait at most this long for the release, which then continues in the background.
 	// 0 leaves both to [WithRetryFor].
 	Timeout time.Duration
+	// WaitWhileBusy makes Timeout count only the time in which no call of this client gets a response, although the
+	// process can listen. The error then has [ErrSilent]. Otherwise the request goes on for [WithRetryFor].
+	WaitWhileBusy bool
 	// MaxHold is the longest that the permit can be held although it is renewed, 1 s to 366 d.
 	// The pool's max_hold applies if it is shorter, or if this is 0. Needs feature level 3.
 	MaxHold time.Duration

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -33,6 +34,8 @@ type acquisition struct {
 	last   Decision
 	// unsent counts the latest attempts in a row that had no room.
 	unsent int
+	// silence is set during each call of work with WaitWhileBusy.
+	silence *outage.Watch
 }
 
 // acquire gets a decision, and waits up to total for a grant. With an error it returns the latest denial, if any.
@@ -58,14 +61,18 @@ func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireReque
 
 // ask makes one call that waits up to maxWait, with retries, and sets a.last.
 func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
-	plan := retryPlan{waitsUntil: time.Now(), longestAttempt: maxWait, afterFailure: a.work.Timeout, spent: a.client.waits.outageSince(a.heldSince)}
+	plan := retryPlan{waitsUntil: time.Now(), longestAttempt: maxWait, spent: a.client.waits.outageSince(a.heldSince)}
 	if maxWait > 0 {
 		plan.waitsUntil = plan.waitsUntil.Add(max(maxWait, min(a.work.MaxWait, maxServerWait, time.Until(a.wait.Until))))
 	}
 	rpc := call{caller: ctx}
 	defer rpc.end()
-	if a.work.Timeout > 0 {
-		rpc.deadline = plan.waitsUntil.Add(a.work.Timeout)
+	if timeout := a.work.Timeout; timeout > 0 && a.work.WaitWhileBusy {
+		a.silence = a.client.watchSilence(ctx, timeout, plan.waitsUntil)
+		defer a.silence.Stop()
+		rpc.caller = a.silence
+	} else if timeout > 0 {
+		rpc.deadline, plan.afterFailure = plan.waitsUntil.Add(timeout), timeout
 	}
 	if !a.wait.Until.IsZero() {
 		rpc.client = a.client.lifetime
@@ -79,12 +86,20 @@ func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
 	}
 	d := newDecision(resp, a.sentAt)
 	if err == nil && d.Permit.dueOnArrival(d.Replayed) && !a.req.GetDryRun() {
+		if a.silence != nil {
+			a.silence.Sent(time.Now())
+		}
 		err = a.client.confirm(rpc.context(), d.Replayed, d.Permit)
 	}
 	if err == nil {
 		a.last = d
-	} else if mayOrphan && gaveUp(rpc.context(), err) {
+		return nil
+	}
+	if mayOrphan && gaveUp(rpc.context(), err) {
 		a.abandon()
+	}
+	if a.silence != nil {
+		return explainSilence(a.silence, err)
 	}
 	return err
 }
@@ -121,13 +136,18 @@ func (a *acquisition) send(rpc *call, plan retryPlan) (resp *admitv1.AcquireResp
 		if a.sent, a.sentAt = a.req, rpc.sentAt; waits {
 			a.sent = a.wait.Request(a.req, plan.attemptWait())
 		}
+		if a.silence != nil {
+			a.silence.Sent(plan.waitsUntil)
+		}
 		if resp, err = a.client.sendAcquire(rpc, a.sent, a.detail); a.work.spends() {
 			err = lossBearable(err)
 		}
 		if a.unsent++; !errors.Is(err, errManyWaits) {
 			a.unsent = 0
 		}
-		a.client.waits.noteAttempt(err)
+		if a.client.waits.noteAttempt(err); a.silence != nil && unanswered(err) {
+			a.silence.Failed(err, plan.spent)
+		}
 		return err
 	})
 	return resp, err

@@ -13,6 +13,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/codec"
 	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -42,6 +43,7 @@ type Client struct {
 	health   *healthChecker   // nil if calls cannot move to another node
 	files    *credentialFiles // nil if there are none
 	lifetime *lifetime
+	outage   *outage.Record
 
 	ignoredOnce sync.Once
 	// warned has the pools for which the cluster's warning was logged.
@@ -105,7 +107,8 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	dial := cfg.dialOptions(files)
+	record := new(outage.Record)
+	dial := append(cfg.dialOptions(files), noteLife(&record.Life))
 	more := &overflow{dial: func() (*grpc.ClientConn, error) { return connect(addr, nodes, false, dial) }}
 	conn, err := connect(addr, nodes, true, slices.Concat(dial, more.dialOptions()))
 	if err != nil {
@@ -127,6 +130,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		overflow:  more,
 		waits:     &waitLimits{unary: waitlimit.New(unaryWaits), polls: waitlimit.New(maxPolls)},
 		lifetime:  newLifetime(),
+		outage:    record,
 	}
 	if nodes != nil && cfg.retryFor > 0 {
 		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: c.lifetime, probes: map[string]*probe{}}
@@ -135,11 +139,11 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	c.permits = c.admission
 	if cfg.session == allCalls || cfg.session == concurrentCalls && !cfg.custom {
 		c.sessions = newSessions(c.lifetime, conn, cfg.session, nodes, cfg.traces)
-		c.sessions.intercepted = cfg.custom
+		c.sessions.intercepted, c.sessions.life = cfg.custom, &record.Life
 		c.permits = c.sessions
 	}
 	if cfg.shares {
-		c.shares = newShares(conn)
+		c.shares = newShares(conn, &record.Life)
 	}
 	c.keeper, c.orphans = newKeeper(c.permits), newOrphans(c.permits)
 	return c, nil

@@ -66,7 +66,7 @@ func (h *healthChecker) watch(ctx context.Context, sentAt time.Time, connections
 // expired reports whether a deadline has passed. gRPC can notice that before the context's timer fires.
 func expired(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
-	return ok && !time.Now().Before(deadline)
+	return ok && !time.Now().Before(deadline) || errors.Is(ctx.Err(), context.DeadlineExceeded)
 }
 
 func abandoned(attempt context.Context) bool { return errors.Is(context.Cause(attempt), errNodeDown) }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -47,6 +48,7 @@ type sessions struct {
 	// nodes is nil where gRPC alone knows them.
 	nodes  *cluster
 	traces *traces
+	life   *outage.Monitor
 	// waits has as many places as the transport that is known to work can carry.
 	waits *waitlimit.Limiter
 	// waitingUnary counts the waiting calls that no session carries.
@@ -106,7 +108,9 @@ func (ss *sessions) acquire(rpc *call, in *admitv1.AcquireRequest, d detail, opt
 		p := new(sessionCall)
 		p.acquire.Acquire, p.frame.Request = in, &p.acquire
 		if err := ss.do(rpc, p); err == nil {
-			return decodeAcquire(p.response, d)
+			resp, err := decodeAcquire(p.response, d)
+			ss.life.Note(resp, err)
+			return resp, err
 		} else if !errors.Is(err, errNotCarried) {
 			return nil, err
 		}
@@ -196,6 +200,9 @@ func (ss *sessions) do(rpc *call, p *sessionCall) (err error) {
 	}
 	if !rpc.mayWaitUntimed() || !p.await(rpc.caller) {
 		s.awaitSlow(rpc.attemptContext(), p)
+	}
+	if p.err != nil || p.frame.GetAcquire() == nil { // a decision is noted once its source is known
+		ss.life.Note(nil, p.err)
 	}
 	return p.err
 }

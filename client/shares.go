@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/healthwatch"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -33,11 +34,11 @@ type shares struct {
 	health *healthwatch.Watcher
 }
 
-func newShares(conn grpc.ClientConnInterface) *shares {
+func newShares(conn grpc.ClientConnInterface, life *outage.Monitor) *shares {
 	health := healthwatch.Start(conn, func(bool) {})
 	return &shares{health: health, Cache: share.New(conn, share.Options{
 		MaxKeys: share.DefaultMaxKeys, Node: &admitv1.NodeShare{Id: share.NewNodeID(), Owned: 1, Total: 1},
-		Serving: health.Serving, Log: slog.Default(),
+		Serving: health.Serving, Life: life, Log: slog.Default(),
 	})}
 }
 

@@ -20,6 +20,10 @@ var httpStatus = map[codes.Code]int{
 // can help, Retry-After. work describes each request; the zero Work exempts it.
 // The permit's outcome is DONE, whatever the response status, unless the handler panics.
 //
+// The permit is held until the handler returns, even if the caller has left, or until it hijacks
+// the connection for an upgrade. A caller that leaves while it waits gives up its place. Over
+// HTTP/1 that needs a body of at most 64 KiB and of known length, which is read before the wait.
+//
 // Responses get RateLimit and RateLimit-Policy, and the older RateLimit-Limit, RateLimit-Remaining
 // and RateLimit-Reset, for the bucket with the smallest fraction left or, on a 429, for the bucket
 // that blocks the request longest. See [WithoutRateLimitHeaders].
@@ -31,13 +35,10 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 			if job != (client.Work{}) && !l.noHeaders {
 				job.ReportLimits = true
 			}
-			rejected := l.serve(r.Context(), job, func(ctx context.Context, p *client.Permit) error {
-				if p != nil && !l.noHeaders {
-					writeGrantHeaders(w.Header(), p.Limits())
-				}
-				next.ServeHTTP(w, r.WithContext(ctx))
-				return nil
-			})
+			if job.MaxWait > 0 {
+				r = readAhead(r)
+			}
+			rejected := l.serveHTTP(w, r, job, next)
 			if rejected == nil {
 				return
 			}
@@ -50,4 +51,22 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 			http.Error(w, rejected.message, httpStatus[rejected.code])
 		})
 	}
+}
+
+func (l *limiter) serveHTTP(w http.ResponseWriter, r *http.Request, job client.Work, next http.Handler) *rejection {
+	run := func(ctx context.Context, p *client.Permit, w http.ResponseWriter) {
+		if p != nil && !l.noHeaders {
+			writeGrantHeaders(w.Header(), p.Limits())
+		}
+		next.ServeHTTP(w, r.WithContext(ctx))
+	}
+	if job != (client.Work{}) && mayUpgrade(r) {
+		return l.serveUpgrade(r.Context(), job, func(ctx context.Context, p *client.Permit, release func()) {
+			run(ctx, p, upgradeWriter{w, release})
+		})
+	}
+	return l.serve(r.Context(), job, func(ctx context.Context, p *client.Permit) error {
+		run(ctx, p, w)
+		return nil
+	})
 }

@@ -5,7 +5,7 @@
 // For a plain rate limit, set RateOnly in the [client.Work].
 //
 // After three requests in a row without a decision, a circuit breaker opens. Requests then
-// fail at once, or pass with [WithFailOpen], until a background probe gets a response.
+// fail at once, or pass with [WithFailOpen], until any call of the client gets a response.
 package middleware
 
 import (
@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -27,8 +28,10 @@ import (
 // Option configures a middleware or an interceptor.
 type Option func(*limiter)
 
-// WithFailOpen serves requests without a permit while admit is unavailable. Denied and
-// invalid requests are still rejected. A running request is not cancelled if its permit
+// WithFailOpen serves requests without a permit while admit is silent: no call of the client
+// has had a response for the timeout. While admit or this process is only busy, a request waits
+// for its decision, and is rejected after the client's retry period. In an outage, a request like
+// one that was denied stays denied until that denial's retry time. A running request is not cancelled if its permit
 // expires in an outage.
 func WithFailOpen() Option { return func(l *limiter) { l.failOpen = true } }
 
@@ -36,8 +39,8 @@ func WithFailOpen() Option { return func(l *limiter) { l.failOpen = true } }
 const failOpenTimeout = 250 * time.Millisecond
 
 // WithTimeout sets the Timeout of each [client.Work] that has none: how long a request waits
-// for a decision beyond its MaxWait. The default is 250 ms with [WithFailOpen], and otherwise the
-// client's retry period.
+// for a decision beyond its MaxWait or, with [WithFailOpen], how long admit may be silent. The
+// default is 250 ms with [WithFailOpen], and otherwise the client's retry period.
 func WithTimeout(d time.Duration) Option { return func(l *limiter) { l.timeout = d } }
 
 // WithStats counts the requests that got no decision in stats, which middleware can share.
@@ -58,20 +61,21 @@ type limiter struct {
 	timeout   time.Duration
 	log       *slog.Logger
 	stats     *Stats
+	refusals  *outage.Refusals
 	breaker   breaker
 	outageLog logLimiter
 	errorLog  logLimiter
 }
 
 func newLimiter(c *client.Client, opts []Option) *limiter {
-	l := &limiter{client: c, log: slog.Default(), stats: new(Stats)}
+	l := &limiter{client: c, log: slog.Default(), stats: new(Stats), refusals: &c.OutageRecord().Refusals}
 	for _, o := range opts {
 		o(l)
 	}
 	if l.failOpen && l.timeout <= 0 {
 		l.timeout = failOpenTimeout
 	}
-	l.breaker.log, l.breaker.stats = l.log, l.stats
+	l.breaker.log, l.breaker.stats, l.breaker.life = l.log, l.stats, &c.OutageRecord().Life
 	return l
 }
 
@@ -97,11 +101,12 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 	if err := l.breaker.refusal(); err != nil {
 		return l.serveUndecided(ctx, w, err, handler)
 	}
-	w.Timeout = cmp.Or(w.Timeout, l.timeout)
+	w.Timeout, w.WaitWhileBusy = cmp.Or(w.Timeout, l.timeout), w.WaitWhileBusy || l.failOpen
 	served := false
 	err := l.client.TryDo(ctx, w, func(held context.Context, p *client.Permit) error {
 		served = true
-		l.breaker.succeeded()
+		l.breaker.granted()
+		l.refusals.Forget(requestOf(&w))
 		if l.failOpen && p.State == admitv1.PermitState_PERMIT_STATE_LIVE {
 			var stop func()
 			held, stop = l.surviveOutage(ctx, held, w)
@@ -115,11 +120,17 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 	r := rejectionFor(err)
 	switch {
 	case ended(ctx):
+	case r.code == codes.Unavailable && busy(&w, err):
+		l.logUndecided(ctx, w, err, false)
+		l.stats.failedClosed.Add(1)
+		r.retryAfter = busyRetryAfter
 	case r.code == codes.Unavailable:
 		l.breaker.failed(err, func() bool { return l.responds(w) })
 		return l.serveUndecided(ctx, w, err, handler)
 	case r.code == codes.ResourceExhausted:
-		l.breaker.succeeded()
+		if shed, ok := errors.AsType[*client.ShedError](err); ok && l.failOpen {
+			l.refusals.Remember(requestOf(&w), shed.Shed)
+		}
 	default:
 		if n := l.errorLog.due(); n > 0 {
 			l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err), "requests", n)
@@ -159,41 +170,6 @@ func ended(ctx context.Context) bool {
 
 // shorten bounds an error's text, which quotes the request.
 func shorten(err error) string { return fmt.Sprintf("%.1000v", err) }
-
-// serveUndecided serves or rejects a request for which admit is unavailable.
-func (l *limiter) serveUndecided(ctx context.Context, w client.Work, err error, handler func(context.Context, *client.Permit) error) *rejection {
-	if n := l.outageLog.due(); n > 0 {
-		l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err), "fail_open", l.failOpen, "requests", n)
-	}
-	if !l.failOpen {
-		l.stats.failedClosed.Add(1)
-		return rejectionFor(err)
-	}
-	l.stats.failedOpen.Add(1)
-	return l.serve(ctx, client.Work{}, handler)
-}
-
-// responds reports whether admit would decide a request like w in time.
-func (l *limiter) responds(w client.Work) bool {
-	w.MaxWait, w.RequestID, w.Timeout = 0, "", cmp.Or(w.Timeout, probeTimeout)
-	_, err := l.client.DryRun(context.Background(), w)
-	return err == nil || rejectionFor(err).code != codes.Unavailable
-}
-
-// surviveOutage returns a context that ends with the request or its permit, unless the permit is lost while admit
-// is unavailable.
-func (l *limiter) surviveOutage(request, held context.Context, w client.Work) (ctx context.Context, stop func()) {
-	ctx, cancel := context.WithCancelCause(request)
-	stopWatching := context.AfterFunc(held, func() {
-		if request.Err() == nil && l.responds(w) {
-			cancel(context.Cause(held))
-		}
-	})
-	return ctx, func() {
-		stopWatching()
-		cancel(nil)
-	}
-}
 
 func rejectionFor(err error) *rejection {
 	if shed, ok := errors.AsType[*client.ShedError](err); ok {

@@ -1,90 +1,72 @@
 package middleware
 
 import (
-	"log/slog"
-	"sync"
-	"sync/atomic"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/outage"
 )
 
-const (
-	// failuresToOpen is how many requests in a row must get no decision.
-	failuresToOpen = 3
-	probeInterval  = 500 * time.Millisecond
-	// probeTimeout applies if requests have no timeout.
-	probeTimeout = 3 * time.Second
-	logInterval  = 10 * time.Second
-)
+// busyRetryAfter is when a request may come back that admit was too busy to decide.
+const busyRetryAfter = time.Second
 
-// Stats counts the requests that got no decision because admit was unavailable. The zero value is ready for
-// [WithStats], and it is safe for concurrent use.
-type Stats struct {
-	failedOpen, failedClosed, openBreakers atomic.Int64
+// busy reports whether a request has no decision although admit is up.
+func busy(w *client.Work, err error) bool {
+	return outage.Overloaded(err) || w.WaitWhileBusy && w.Timeout > 0 && !errors.Is(err, client.ErrSilent)
 }
 
-// FailedOpen returns how many requests were served without a decision.
-func (s *Stats) FailedOpen() int64 { return s.failedOpen.Load() }
-
-// FailedClosed returns how many requests were rejected for lack of a decision.
-func (s *Stats) FailedClosed() int64 { return s.failedClosed.Load() }
-
-// BreakerOpen reports whether requests pass or fail without a call to admit.
-func (s *Stats) BreakerOpen() bool { return s.openBreakers.Load() > 0 }
-
-// breaker is a circuit breaker whose probes run in the background, so that no request waits for one.
-type breaker struct {
-	log      *slog.Logger
-	stats    *Stats
-	failures atomic.Int64 // in a row
-	cause    atomic.Pointer[error]
-}
-
-// refusal returns the error that opened the breaker, or nil if it is closed.
-func (b *breaker) refusal() error {
-	if cause := b.cause.Load(); cause != nil {
-		return *cause
+func requestOf(w *client.Work) outage.Request {
+	r := outage.Request{Pool: w.Pool, Tenant: w.Tenant, Category: w.Category}
+	if keys := w.Keys.Map(); len(keys) > 0 || w.LockKey != "" || w.DedupeKey != "" {
+		r.Keys = fmt.Sprintf("%q%q%q", keys, w.LockKey, w.DedupeKey)
 	}
-	return nil
+	return r
 }
 
-func (b *breaker) succeeded() {
-	if b.failures.Load() != 0 {
-		b.failures.Store(0)
+// serveUndecided serves or rejects a request for which admit is unavailable.
+func (l *limiter) serveUndecided(ctx context.Context, w client.Work, err error, handler func(context.Context, *client.Permit) error) *rejection {
+	l.logUndecided(ctx, w, err, l.failOpen)
+	if !l.failOpen {
+		l.stats.failedClosed.Add(1)
+		return rejectionFor(err)
+	}
+	if shed := l.refusals.Recall(requestOf(&w)); shed != nil {
+		return rejectionFor(&client.ShedError{Shed: shed})
+	}
+	l.stats.failedOpen.Add(1)
+	return l.serve(ctx, client.Work{}, handler)
+}
+
+func (l *limiter) logUndecided(ctx context.Context, w client.Work, err error, failOpen bool) {
+	if n := l.outageLog.due(); n > 0 {
+		l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err), "fail_open", failOpen, "requests", n)
 	}
 }
 
-// failed counts a failure. If that opens the breaker, it stays open until probe returns true.
-func (b *breaker) failed(err error, probe func() bool) {
-	if b.failures.Add(1) < failuresToOpen || !b.cause.CompareAndSwap(nil, &err) {
-		return
-	}
-	b.stats.openBreakers.Add(1)
-	opened := time.Now()
-	go func() {
-		for time.Sleep(probeInterval); !probe(); {
-			time.Sleep(probeInterval)
+// responds reports whether admit is up, by asking it about a request like w.
+func (l *limiter) responds(w client.Work) bool {
+	w.MaxWait, w.RequestID, w.Timeout = 0, "", cmp.Or(w.Timeout, probeTimeout)
+	_, err := l.client.DryRun(context.Background(), w)
+	return err == nil || rejectionFor(err).code != codes.Unavailable || busy(&w, err)
+}
+
+// surviveOutage returns a context that ends with the request or its permit, unless the permit is lost while admit
+// is unavailable.
+func (l *limiter) surviveOutage(request, held context.Context, w client.Work) (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(request)
+	stopWatching := context.AfterFunc(held, func() {
+		if request.Err() == nil && l.responds(w) {
+			cancel(context.Cause(held))
 		}
-		b.log.Info("closed the circuit breaker", "open_for", time.Since(opened).Round(time.Millisecond))
-		b.failures.Store(0)
-		b.cause.Store(nil)
-		b.stats.openBreakers.Add(-1)
-	}()
-}
-
-// logLimiter limits the log to one line in logInterval.
-type logLimiter struct {
-	mu       sync.Mutex
-	next     time.Time
-	requests int
-}
-
-// due counts a request. If a line is due, it returns the number of requests since the last one.
-func (o *logLimiter) due() (requests int) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.requests++; time.Now().Before(o.next) {
-		return 0
+	})
+	return ctx, func() {
+		stopWatching()
+		cancel(nil)
 	}
-	requests, o.requests, o.next = o.requests, 0, time.Now().Add(logInterval)
-	return requests
 }

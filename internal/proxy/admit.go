@@ -6,6 +6,9 @@ import (
 	"net/http"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -104,14 +107,17 @@ func (x *exchange) awaitBackoff(ctx context.Context) *refusal {
 }
 
 // checkTenant refuses a call without a permit if the pool does not know its tenant, or an operator has stopped it.
-// An outage does not stop it.
+// An outage does not stop it, but a cluster that is too busy to tell does.
 func (h *handler) checkTenant(ctx context.Context, c *call, category string) *refusal {
-	if c.route.pool.err() != nil {
+	if err := c.route.pool.err(); err != nil && status.Code(err) != codes.ResourceExhausted {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.DecisionTimeout)
-	defer cancel()
-	d, err := c.route.pool.client.DryRun(ctx, client.Work{Pool: c.route.Pool, Tenant: c.caller.tenant, Category: category})
+	d, err := c.route.pool.client.DryRun(ctx, client.Work{
+		Pool: c.route.Pool, Tenant: c.caller.tenant, Category: category, Timeout: h.cfg.DecisionTimeout, WaitWhileBusy: true,
+	})
+	if code := status.Code(err); !errors.Is(err, client.ErrSilent) && (code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.ResourceExhausted) {
+		return unavailable()
+	}
 	if why := d.Shed.GetReason(); why == admitv1.Reason_REASON_PAUSED || why == admitv1.Reason_REASON_BLOCKED {
 		return shedRefusal(&client.ShedError{Shed: d.Shed})
 	}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -138,7 +139,7 @@ func (c *Cache) Forward(
 		}
 		return err
 	})
-	if err != nil && c.lost(ctx, err) {
+	if err != nil && c.lost(ctx, survives(got.onLoss), err) {
 		return c.fallBack(in, got.onLoss, err)
 	}
 	if resp.GetSource() != admitv1.DecisionSource_DECISION_SOURCE_SHARE && resp.GetDecision().GetPermit() != nil {
@@ -148,8 +149,8 @@ func (c *Cache) Forward(
 }
 
 // reach makes a call to the cluster. One whose failure may be made good for ends as soon
-// as it is known that no node decides, or a node has been silent for too long before the
-// worker's own deadline.
+// as it is known that no node decides, or the cluster has been silent for too long before the
+// worker's own deadline. While other calls get responses, it is only slow.
 func (c *Cache) reach(ctx context.Context, impatient bool, wait time.Duration, ask func(context.Context) error) error {
 	if !impatient {
 		return ask(ctx)
@@ -158,30 +159,33 @@ func (c *Cache) reach(ctx context.Context, impatient bool, wait time.Duration, a
 	if deciding.Err() != nil {
 		return errNoLeader
 	}
-	patience := silentFor + wait
+	patience := silentFor
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
 		if left <= wait {
 			wait = 0
 		}
-		patience = min(patience, wait+(left-wait)*4/5)
+		patience = min(patience, (left-wait)*4/5)
 	}
-	asking, cancel := context.WithTimeout(ctx, patience)
+	silence := c.opts.Life.Watch(ctx, patience, time.Now().Add(wait))
+	defer silence.Stop()
+	asking, cancel := context.WithCancel(silence)
 	defer cancel()
 	defer context.AfterFunc(deciding, cancel)()
 	err := ask(asking)
-	if err != nil && !errinfo.Denied(err) && asking.Err() != nil && ctx.Err() == nil {
+	if err != nil && !errinfo.Denied(err) && !outage.Overloaded(err) && asking.Err() != nil && ctx.Err() == nil {
 		return errNoAnswer
 	}
 	return err
 }
 
-// lost says whether a call failed because no node that decides was reached.
-func (c *Cache) lost(ctx context.Context, err error) bool {
+// lost says whether a call failed because no node that decides was reached. For an impatient
+// call, reach has told silence from a timeout.
+func (c *Cache) lost(ctx context.Context, impatient bool, err error) bool {
 	stopping := c.opts.Stopping != nil && c.opts.Stopping.Err() != nil
 	if ctx.Err() != nil || stopping || errinfo.Denied(err) || errinfo.Reason(err) == errinfo.PermissionsChanged {
 		return false
 	}
 	code := status.Code(err)
-	return code == codes.Unavailable || code == codes.DeadlineExceeded || errinfo.Reason(err) == errinfo.OutcomeUnknown
+	return code == codes.Unavailable || code == codes.DeadlineExceeded && !impatient || errinfo.Reason(err) == errinfo.OutcomeUnknown
 }

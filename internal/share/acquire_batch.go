@@ -39,7 +39,7 @@ func (c *Cache) Batch(ctx context.Context, in *admitv1.BatchAcquireRequest, up B
 			c.awaitAll(ctx, &b)
 			return c.askAll(ctx, &b, up)
 		})
-		if err != nil && b.survives && c.lost(ctx, err) {
+		if err != nil && b.survives && c.lost(ctx, true, err) {
 			err = c.fallBackAll(&b, err)
 		}
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/admitd/admit/internal/outage"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -23,8 +24,10 @@ type Options struct {
 	// Node is who leases, as the cluster divides share.max.
 	Node *admitv1.NodeShare
 	// Serving returns a context that ends when the cluster is known to be unavailable.
-	// Only Acquire and Batch need it.
+	// Only Acquire and Batch need it, and Life.
 	Serving func() context.Context
+	// Life is the monitor of the client that makes their calls.
+	Life *outage.Monitor
 	// Stopping, unless nil, ends when the process shuts down. Calls that fail from then on get no fallback.
 	Stopping context.Context
 	// Observer may be nil.

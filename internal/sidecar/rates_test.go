@@ -376,3 +376,32 @@ func TestASilentClusterIsLost(t *testing.T) {
 		}
 	})
 }
+
+// While other calls get decisions, one that is slow is not let through.
+func TestASlowClusterIsNotLost(t *testing.T) {
+	withShares(t, func(t *testing.T, m *machine, w *conn) {
+		m.node.lends(lent(1, admitv1.TokenShare_OPEN))
+		w.take(t)
+		synctest.Wait()
+		m.node.hook(func(ctx context.Context, _ int, req any) error {
+			if r, ok := req.(*admitv1.AcquireRequest); ok && r.GetDryRun() {
+				return nil
+			}
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		w.take(t)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		var others sync.WaitGroup
+		defer others.Wait()
+		others.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+				_, _ = w.Acquire(ctx, &admitv1.AcquireRequest{Pool: "api", Tenant: "other", DryRun: true})
+			}
+		})
+		if resp, err := w.Acquire(ctx, someTokens); status.Code(err) != codes.DeadlineExceeded {
+			t.Errorf("got %v, %v; want the worker's deadline", resp, err)
+		}
+	})
+}

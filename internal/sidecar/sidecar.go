@@ -103,7 +103,8 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	calls := &upstream{client: up, gate: s.gate, retries: m.retries}
 	s.health = newHealthReporter(up, m)
 	s.shares = share.New(up.Conn(), share.Options{
-		MaxKeys: opts.MaxShares, Node: opts.node(), Serving: s.health.deciding, Stopping: s.gate.closing, Observer: shareObserver{m}, Log: log,
+		MaxKeys: opts.MaxShares, Node: opts.node(), Serving: s.health.deciding, Life: &up.OutageRecord().Life,
+		Stopping: s.gate.closing, Observer: shareObserver{m}, Log: log,
 	})
 	answers := &admission{up: calls, table: s.table, shares: s.shares}
 	s.envoy = newEnvoyService(up.Conn(), s.shares, opts.MaxShares > 0, log)

@@ -1,0 +1,64 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/admitd/admit/internal/outage"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+)
+
+// ErrSilent is in the error of work with WaitWhileBusy if admit has been silent for its Timeout.
+var ErrSilent = outage.ErrSilent
+
+// OutageRecord is for admit's own middleware and sidecar. It is not a stable API.
+func (c *Client) OutageRecord() *outage.Record { return c.outage }
+
+// noteLife shows the unary calls that need a leader to the monitor. Sessions show it their own.
+func noteLife(life *outage.Monitor) grpc.DialOption {
+	return grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		err := invoke(ctx, method, req, reply, cc, opts...)
+		switch method {
+		case admitv1.AdmissionService_Acquire_FullMethodName, admitv1.AdmissionService_Renew_FullMethodName,
+			admitv1.AdmissionService_Release_FullMethodName, admitv1.AdmissionService_BatchRelease_FullMethodName,
+			admitv1alpha1.ShareService_LeaseShare_FullMethodName:
+			life.Note(reply, err)
+		case admitv1.AdmissionService_BatchAcquire_FullMethodName:
+			if err != nil {
+				life.Note(nil, err)
+			} else if batch, ok := reply.(*admitv1.BatchAcquireResponse); ok {
+				for _, r := range batch.GetResults() {
+					if r.GetResponse() != nil {
+						life.Note(r.GetResponse(), nil)
+					}
+				}
+			}
+		}
+		return err
+	})
+}
+
+// watchSilence returns the context of a call for work with WaitWhileBusy. The retries bound the timeout, because
+// nothing listens after them.
+func (c *Client) watchSilence(ctx context.Context, timeout time.Duration, waitsUntil time.Time) *outage.Watch {
+	if c.retryFor > 0 {
+		timeout = min(timeout, c.retryFor)
+	}
+	return c.outage.Life.Watch(ctx, timeout, waitsUntil)
+}
+
+// explainSilence adds ErrSilent to the last error of a call, if silence is why it has no decision.
+func explainSilence(watch *outage.Watch, err error) error {
+	if !unanswered(err) || outage.Overloaded(err) {
+		return err
+	}
+	watch.Failed(err, 0)
+	if watch.AwaitVerdict(); watch.Silent() {
+		return fmt.Errorf("%w: %w", ErrSilent, err)
+	}
+	return err
+}

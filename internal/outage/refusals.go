@@ -1,0 +1,125 @@
+package outage
+
+import (
+	"container/list"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	maxRefusals  = 10_000
+	maxPerTenant = 16
+	// refusedFor applies to a refusal that names no time to come back.
+	refusedFor = time.Minute
+)
+
+// Request identifies the requests that a refusal stands for.
+type Request struct {
+	Pool, Tenant, Category string
+	// Keys has all of its keys, in any fixed form.
+	Keys string
+}
+
+type tenantID struct{ pool, tenant string }
+
+func (r Request) tenantID() tenantID { return tenantID{r.Pool, r.Tenant} }
+
+type refusal struct {
+	Request
+	shed *admitv1.Shed
+	at   time.Time
+	// place is its element of Refusals.byAge.
+	place *list.Element
+}
+
+// Refusals has the latest refusal of each kind of request, for when admit cannot be asked. When it is full, or a
+// tenant's part of it is, it drops the oldest.
+type Refusals struct {
+	mu    sync.Mutex
+	byAge list.List
+	// byTenant has each tenant's refusals, oldest first.
+	byTenant map[tenantID][]*refusal
+}
+
+// Remember notes a refusal. It keeps shed, which must not change afterwards.
+func (t *Refusals) Remember(r Request, shed *admitv1.Shed) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if old := t.findLocked(r); old != nil {
+		t.removeLocked(old)
+	} else if own := t.byTenant[r.tenantID()]; len(own) == maxPerTenant {
+		t.removeLocked(own[0])
+	} else if t.byAge.Len() == maxRefusals {
+		t.removeLocked(t.byAge.Front().Value.(*refusal))
+	}
+	if t.byTenant == nil {
+		t.byTenant = map[tenantID][]*refusal{}
+	}
+	added := &refusal{Request: r, shed: shed, at: time.Now()}
+	added.place = t.byAge.PushBack(added)
+	t.byTenant[r.tenantID()] = append(t.byTenant[r.tenantID()], added)
+}
+
+// Forget drops the refusal of a request that has been granted.
+func (t *Refusals) Forget(r Request) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if old := t.findLocked(r); old != nil {
+		t.removeLocked(old)
+	}
+}
+
+// Recall returns the request's refusal with what is left of its times, or nil if none is in force.
+func (t *Refusals) Recall(r Request) *admitv1.Shed {
+	t.mu.Lock()
+	found := t.findLocked(r)
+	t.mu.Unlock()
+	if found == nil {
+		return nil
+	}
+	age, lasts := time.Since(found.at), refusedFor
+	if d := found.shed.GetRetryAfter(); d != nil {
+		lasts = d.AsDuration()
+	} else if d := found.shed.GetPollAfter(); d != nil {
+		lasts = d.AsDuration()
+	}
+	if age >= lasts {
+		return nil
+	}
+	shed := proto.CloneOf(found.shed)
+	shed.RetryAfter, shed.PollAfter = less(shed.RetryAfter, age), less(shed.PollAfter, age)
+	for _, l := range shed.GetBlocking() {
+		l.RetryAfter = less(l.RetryAfter, age)
+	}
+	return shed
+}
+
+func less(d *durationpb.Duration, by time.Duration) *durationpb.Duration {
+	if d == nil {
+		return nil
+	}
+	return durationpb.New(max(d.AsDuration()-by, 0))
+}
+
+func (t *Refusals) findLocked(r Request) *refusal {
+	for _, own := range t.byTenant[r.tenantID()] {
+		if own.Request == r {
+			return own
+		}
+	}
+	return nil
+}
+
+func (t *Refusals) removeLocked(r *refusal) {
+	t.byAge.Remove(r.place)
+	id := r.tenantID()
+	if t.byTenant[id] = slices.DeleteFunc(t.byTenant[id], func(own *refusal) bool { return own == r }); len(t.byTenant[id]) == 0 {
+		delete(t.byTenant, id)
+	}
+}

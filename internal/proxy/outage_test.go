@@ -1,0 +1,79 @@
+package proxy_test
+
+import (
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func TestARefusalOutlastsAnOutage(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "buckets: [{name: calls, scope: TENANT, capacity: 1, refill: 1, period: 10m}]", ok).start("fail_open: true\ndecision_timeout: 1s\nmax_wait: 0s")
+	r.want(r.post("a", "/", ""), http.StatusOK, "done")
+	r.want(r.post("a", "/", ""), http.StatusTooManyRequests, "TENANT_RATE")
+	r.node.Stop()
+	r.want(r.post("a", "/", ""), http.StatusTooManyRequests, "TENANT_RATE")
+	r.want(r.post("b", "/", ""), http.StatusOK, "done")
+}
+
+// overloadedFor returns an address of the node that answers each Acquire with OVERLOADED until a time after the first.
+// It carries only unary calls.
+func (r *rig) overloadedFor(d time.Duration) string {
+	overloaded, err := status.New(codes.ResourceExhausted, "busy").WithDetails(&errdetails.ErrorInfo{Reason: "OVERLOADED"})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	var first atomic.Pointer[time.Time]
+	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+		method, _ := grpc.MethodFromServerStream(stream)
+		switch method {
+		case admitv1.SessionService_Session_FullMethodName:
+			return status.Error(codes.Unimplemented, "no sessions")
+		case admitv1.AdmissionService_Acquire_FullMethodName:
+			if first.CompareAndSwap(nil, new(time.Now())); time.Since(*first.Load()) < d {
+				return overloaded.Err()
+			}
+		}
+		var req, resp emptypb.Empty // they keep every field as an unknown one
+		if err := stream.RecvMsg(&req); err != nil {
+			return err
+		}
+		if err := r.admit.Conn().Invoke(stream.Context(), method, &req, &resp); err != nil {
+			return err
+		}
+		return stream.SendMsg(&resp)
+	}))
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	go server.Serve(l)
+	r.t.Cleanup(server.Stop)
+	return l.Addr().String()
+}
+
+func TestAnOverloadedClusterDoesNotFailOpen(t *testing.T) {
+	t.Parallel()
+	for name, path := range map[string]string{"with a permit": "/v1/messages", "free": "/v1/messages/count_tokens"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, "max_active: 1", ok)
+			if _, err := r.admit.Policy().Pause(t.Context(), &admitv1.PauseRequest{Pool: "p", Target: &admitv1.PauseRequest_Tenant{Tenant: "a"}}); err != nil {
+				t.Fatal(err)
+			}
+			r.cluster = r.overloadedFor(1500 * time.Millisecond)
+			r.start("provider: anthropic\nfail_open: true\ndecision_timeout: 1s\nmax_wait: 0s")
+			r.want(r.post("a", path, `{"model": "m", "max_tokens": 1}`), http.StatusTooManyRequests, "PAUSED")
+		})
+	}
+}
