@@ -200,6 +200,9 @@ func TestRefusalsOutlastAnOutage(t *testing.T) {
 		decide.Store(new(noQuorum))
 		time.Sleep(40 * time.Second)
 		another.want(t, of("refused"), http.StatusTooManyRequests, "60")
+		if another.stats.FailedOpen() != 0 || another.stats.FailedClosed() != 1 {
+			t.Errorf("%d failed open and %d closed", another.stats.FailedOpen(), another.stats.FailedClosed())
+		}
 		s.want(t, of("upgraded"), http.StatusOK, "")
 		for _, other := range []client.Work{
 			{Pool: "other", Tenant: "refused"}, {Pool: "api", Tenant: "refused", Category: "other"},

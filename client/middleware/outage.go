@@ -37,6 +37,7 @@ func (l *limiter) serveUndecided(ctx context.Context, w client.Work, err error, 
 		return rejectionFor(err)
 	}
 	if shed := l.refusals.Recall(requestOf(&w)); shed != nil {
+		l.stats.failedClosed.Add(1)
 		return rejectionFor(&client.ShedError{Shed: shed})
 	}
 	l.stats.failedOpen.Add(1)

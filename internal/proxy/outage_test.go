@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 func TestARefusalOutlastsAnOutage(t *testing.T) {
@@ -26,21 +27,20 @@ func TestARefusalOutlastsAnOutage(t *testing.T) {
 	r.want(r.post("b", "/", ""), http.StatusOK, "done")
 }
 
-// overloadedFor returns an address of the node that answers each Acquire with OVERLOADED until a time after the first.
+// overloadedWhile returns an address of the node that answers each Acquire with OVERLOADED while busy is set.
 // It carries only unary calls.
-func (r *rig) overloadedFor(d time.Duration) string {
+func (r *rig) overloadedWhile(busy *atomic.Bool) string {
 	overloaded, err := status.New(codes.ResourceExhausted, "busy").WithDetails(&errdetails.ErrorInfo{Reason: "OVERLOADED"})
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	var first atomic.Pointer[time.Time]
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(stream)
 		switch method {
-		case admitv1.SessionService_Session_FullMethodName:
+		case admitv1.SessionService_Session_FullMethodName, admitv1alpha1.SessionService_Session_FullMethodName:
 			return status.Error(codes.Unimplemented, "no sessions")
 		case admitv1.AdmissionService_Acquire_FullMethodName:
-			if first.CompareAndSwap(nil, new(time.Now())); time.Since(*first.Load()) < d {
+			if busy.Load() {
 				return overloaded.Err()
 			}
 		}
@@ -71,8 +71,11 @@ func TestAnOverloadedClusterDoesNotFailOpen(t *testing.T) {
 			if _, err := r.admit.Policy().Pause(t.Context(), &admitv1.PauseRequest{Pool: "p", Target: &admitv1.PauseRequest_Tenant{Tenant: "a"}}); err != nil {
 				t.Fatal(err)
 			}
-			r.cluster = r.overloadedFor(1500 * time.Millisecond)
+			var busy atomic.Bool
+			r.cluster = r.overloadedWhile(&busy)
 			r.start("provider: anthropic\nfail_open: true\ndecision_timeout: 1s\nmax_wait: 0s")
+			busy.Store(true)
+			time.AfterFunc(1500*time.Millisecond, func() { busy.Store(false) })
 			r.want(r.post("a", path, `{"model": "m", "max_tokens": 1}`), http.StatusTooManyRequests, "PAUSED")
 		})
 	}
