@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -216,4 +217,32 @@ func TestRefusalsOutlastAnOutage(t *testing.T) {
 		decide.Store(new(overLimit))
 		time.Sleep(time.Second) // for the probe to end
 	})
+}
+
+// Silence ends a call too early for the health check of slow calls. The client must leave the node all the same.
+func TestSilenceMovesCallsToAnotherNode(t *testing.T) {
+	for way, opts := range ways {
+		t.Run(way, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var first atomic.Pointer[fake]
+				nodes := map[string]*fakeNode{}
+				for _, addr := range []string{"a:1", "b:1"} {
+					f := new(fake)
+					f.onAcquire = func(n int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+						if first.CompareAndSwap(nil, f); first.Load() == f {
+							return hangs(n, r)
+						}
+						return overLimit()
+					}
+					nodes[addr] = serve(f)
+					defer nodes[addr].stop()
+				}
+				c := dialled(t, "a:1,b:1", nodes, opts...)
+				defer c.Close()
+				s := newSite(c)
+				s.want(t, of("acme"), http.StatusOK, "")
+				s.want(t, of("acme"), http.StatusTooManyRequests, "100")
+			})
+		})
+	}
 }

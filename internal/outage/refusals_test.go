@@ -50,10 +50,10 @@ func TestRefusalsEnd(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var table outage.Refusals
 			table.Remember(outage.Request{}, shed)
-			if time.Sleep(lasts - 1); table.Recall(outage.Request{}) == nil {
+			if time.Sleep(lasts - time.Nanosecond); table.Recall(outage.Request{}) == nil {
 				t.Errorf("%v ended before %v", shed, lasts)
 			}
-			if time.Sleep(1); table.Recall(outage.Request{}) != nil {
+			if time.Sleep(time.Nanosecond); table.Recall(outage.Request{}) != nil {
 				t.Errorf("%v outlasted %v", shed, lasts)
 			}
 		})

@@ -3,6 +3,7 @@ package proxy_test
 import (
 	"net"
 	"net/http"
+	"path"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,7 +15,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 func TestARefusalOutlastsAnOutage(t *testing.T) {
@@ -36,10 +36,10 @@ func (r *rig) overloadedWhile(busy *atomic.Bool) string {
 	}
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(stream)
-		switch method {
-		case admitv1.SessionService_Session_FullMethodName, admitv1alpha1.SessionService_Session_FullMethodName:
+		switch path.Base(method) {
+		case "Session":
 			return status.Error(codes.Unimplemented, "no sessions")
-		case admitv1.AdmissionService_Acquire_FullMethodName:
+		case "Acquire":
 			if busy.Load() {
 				return overloaded.Err()
 			}
@@ -64,7 +64,7 @@ func (r *rig) overloadedWhile(busy *atomic.Bool) string {
 
 func TestAnOverloadedClusterDoesNotFailOpen(t *testing.T) {
 	t.Parallel()
-	for name, path := range map[string]string{"with a permit": "/v1/messages", "free": "/v1/messages/count_tokens"} {
+	for name, url := range map[string]string{"with a permit": "/v1/messages", "free": "/v1/messages/count_tokens"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, "max_active: 1", ok)
@@ -76,7 +76,7 @@ func TestAnOverloadedClusterDoesNotFailOpen(t *testing.T) {
 			r.start("provider: anthropic\nfail_open: true\ndecision_timeout: 1s\nmax_wait: 0s")
 			busy.Store(true)
 			time.AfterFunc(1500*time.Millisecond, func() { busy.Store(false) })
-			r.want(r.post("a", path, `{"model": "m", "max_tokens": 1}`), http.StatusTooManyRequests, "PAUSED")
+			r.want(r.post("a", url, `{"model": "m", "max_tokens": 1}`), http.StatusTooManyRequests, "PAUSED")
 		})
 	}
 }
