@@ -67,7 +67,7 @@ func level1Ops() []admission.Op {
 		admission.TermStart{Gap: time.Minute},
 		admission.ApplyPolicy{ExpectedRevision: admission.AnyRevision, Policy: level1Policy(), Drain: true},
 		&admission.PutTenants{Pool: "mail", Rows: []admission.TenantPut{
-			{Tenant: fullPolicy().Pools[0].Defaults, Remove: true},
+			{Tenant: level1Policy().Pools[0].Defaults, Remove: true},
 		}},
 		admission.Pause{Pool: "mail", Kind: admission.TargetGroup, Name: "b", Tenant: "acme", Resume: true},
 		&admission.Acquire{
