@@ -19,12 +19,14 @@ VIEWS = {
     "queued": ("report-1", ["Cancel job otp-1", "Cancel job report-1"]),
     "running": ("running-1", ["Revoke the permit of running-1", "Cancel job running-1"]),
     "dead": ("dead-1", ["Redrive all jobs shown", "Redrive job dead-1"]),
+    "tenants": ("callers waiting", []),
     "job?tenant=acme&key=dead-1": ("Dead since", ["Redrive job dead-1", "Cancel job dead-1"]),
     "?show=acme": (
         "Settings come from",
         [
             *("Pause bucket provider", "Pause lane urgent", "Pause lane bulk"),
             *("Revoke the permit of running-1", "Revoke worker w", "Pause tenant acme"),
+            *(f"Change {setting} of acme" for setting in ("permit limit", "entitled permits", "weight", "default lane")),
         ],
     ),
 }

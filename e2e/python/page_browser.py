@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from playwright.sync_api import Browser, Page, Playwright
+from playwright.sync_api import Browser, Page, Playwright, expect
 
 
 def launch(playwright: Playwright, chromium: str) -> Browser:
@@ -16,3 +16,11 @@ def new_page(browser: Browser, **options: Any) -> Page:
     page = browser.new_page(**options)
     page.set_default_navigation_timeout(120_000)
     return page
+
+
+def shoot(page: Page, folder: str, name: str) -> None:
+    """Saves a narrow and a wide screenshot, and checks that neither scrolls sideways."""
+    for width in (390, 1280):
+        page.set_viewport_size({"width": width, "height": 800})
+        expect(page.locator("html")).to_have_js_property("scrollWidth", width)
+        page.screenshot(path=f"{folder}/{name}-{width}.png", full_page=not page.locator("dialog[open]").count())

@@ -9,19 +9,12 @@ import sys
 import threading
 
 from page_api import Api
-from page_browser import launch, new_page
+from page_browser import launch, new_page, shoot
 from playwright.sync_api import Locator, Page, expect, sync_playwright
 
 chromium, url, folder = sys.argv[1:]
 api = Api(url)
 MARKUP = "<img src=icon.svg>"
-
-
-def shoot(page: Page, name: str) -> None:
-    for width in (390, 1280):
-        page.set_viewport_size({"width": width, "height": 800})
-        expect(page.locator("html")).to_have_js_property("scrollWidth", width)
-        page.screenshot(path=f"{folder}/{name}-{width}.png", full_page=not page.locator("dialog[open]").count())
 
 
 def rows(page: Page) -> Locator:
@@ -53,14 +46,14 @@ def redrives(page: Page) -> None:
     expect(rows(page)).to_have_text(["job-1", "job-10", "job-2", "job-20", "job-3", "job-2"])
     expect(page.locator(".list tbody tr").first).to_contain_text(MARKUP)
     expect(page.locator("main img")).to_have_count(0)
-    shoot(page, "dead")
+    shoot(page, folder, "dead")
 
     page.get_by_label("Tenant", exact=True).fill("acme")
     page.keyboard.press("Enter")
     expect(rows(page)).to_have_count(5)
     question = ask(page, "Redrive job job-1")
     expect(question).to_contain_text(re.compile(r"1 dead job of .*: job-1\."))
-    shoot(page, "confirm")
+    shoot(page, folder, "confirm")
     page.keyboard.press("Enter")  # Back has the focus
     act(page, "Redrive job job-2", "Redrove 1 job.")
     expect(rows(page)).to_have_text(["job-1", "job-10", "job-20", "job-3"])
@@ -101,7 +94,7 @@ def pages_and_goes_back(page: Page) -> None:
     expect(rows(page)).to_have_text(keys[50:100])
     page.get_by_role("link", name="Next").click()
     expect(rows(page)).to_have_text([*keys[100:], "mail-"])
-    shoot(page, "queued")
+    shoot(page, folder, "queued")
     page.get_by_role("link", name="Previous").click()
     expect(rows(page)).to_have_text(keys[50:100])
     page.reload()
@@ -123,7 +116,7 @@ def pages_and_goes_back(page: Page) -> None:
     page.get_by_label("Find a job by key").fill("job-2")
     page.keyboard.press("Enter")
     expect(rows(page)).to_have_text(["job-2", "job-2", "job-20"])
-    shoot(page, "search")
+    shoot(page, folder, "search")
     page.go_back()
     expect(page.get_by_label("Key starts with")).to_have_value("mail-")
     page.get_by_label("Find a job by key").fill(MARKUP)
@@ -138,13 +131,13 @@ def names_a_paused_group(page: Page) -> None:
     api.call("PolicyService/Pause", group={"tenant": "promo", "group": "june"})
     page.goto(url + "#jobs")
     expect(page.get_by_role("table", name="Held tenants")).to_contain_text("group june is paused")
-    shoot(page, "group-held")
+    shoot(page, folder, "group-held")
     page.goto(url + "#jobs/queued?tenant=promo")
     expect(page.locator(".list")).to_contain_text("group june paused")
     page.locator(".list").get_by_text("promo", exact=True).click()
     panel = page.locator("#tenant")
     expect(panel).to_contain_text("Due jobs of group june wait until it is resumed.")
-    shoot(page, "group-tenant")
+    shoot(page, folder, "group-tenant")
     act(page, "Resume group june", "Resumed group june.")
     expect(panel).not_to_contain_text("june")
     page.get_by_role("button", name="Close").click()
@@ -157,23 +150,23 @@ def explains_revokes_and_cancels(page: Page) -> None:
     api.schedule("shop", "ship/1", **order)
     page.goto(url + "#jobs/job?tenant=shop&key=ship/1")
     expect(page.locator(".status")).to_contain_text("ordered behind 1 job with the same lock key")
-    shoot(page, "job-waiting")
+    shoot(page, folder, "job-waiting")
     act(page, "Pause group checkout", "Paused group checkout.")
     expect(page.locator(".status")).to_contain_text("Its group checkout is paused")
     act(page, "Resume group checkout", "Resumed group checkout.")
     page.locator(".status").get_by_role("link", name="charge+1").click()
     expect(page.locator(".status")).to_contain_text(re.compile("Running on worker-7 since .+ Its permit expires in"))
-    shoot(page, "job-running")
+    shoot(page, folder, "job-running")
     page.get_by_role("link", name="Running", exact=True).click()
     expect(rows(page)).to_have_text(["charge+1"])
-    shoot(page, "running")
+    shoot(page, folder, "running")
     ask(page, "Revoke the permit of charge+1")
     page.get_by_role("button", name="Confirm").click()
     expect(page.locator(".list")).to_contain_text("No running jobs")
     assert "LOST" in str(api.send("AdmissionService/Renew", {"tokens": [token]})["results"])
     page.go_back()
     expect(page.locator(".attempts tbody tr")).to_have_text([re.compile("#1.*EXPIRED.*admit.revoked.*worker-7")])
-    shoot(page, "job-retry")
+    shoot(page, folder, "job-retry")
     act(page, "Cancel job charge+1", "Cancelled job charge+1.")
     expect(page.locator(".job h3 .tag")).to_have_text("cancelled")
     assert api.keys("shop", "QUEUED") == ["ship/1"]
@@ -182,7 +175,7 @@ def explains_revokes_and_cancels(page: Page) -> None:
         api.call("AdmissionService/Acquire", tenant="shop", worker_id=worker)
     page.get_by_role("link", name="Permits", exact=True).click()
     expect(rows(page)).to_have_count(2)
-    shoot(page, "permits")
+    shoot(page, folder, "permits")
     act(page, "Revoke worker worker-8", "Revoked 1 permit.")
     assert [p["worker_id"] for p in api.call("StatusService/ListPermits")["permits"]] == ["worker-9"]
 
@@ -197,7 +190,7 @@ def pauses_and_resumes(page: Page) -> None:
     held = page.locator(".held [data-key='bulk bulk']")
     act(page, "Pause bucket provider", "Paused bucket provider.")
     expect(held).to_contain_text(re.compile("PROVIDER_PAUSED.*when resumed"))
-    shoot(page, "overview")
+    shoot(page, folder, "overview")
     held.get_by_role("link").click()
     tenant = page.locator("#tenant")
     expect(tenant.locator(".blocks").first).to_contain_text("an operator resuming it")
@@ -205,7 +198,7 @@ def pauses_and_resumes(page: Page) -> None:
     act(page, "Pause tenant bulk", "Paused tenant bulk.")
     page.reload()
     expect(tenant.locator("[data-why=bulk]")).to_contain_text("Clears when it is resumed")
-    shoot(page, "tenant")
+    shoot(page, folder, "tenant")
     act(page, "Resume tenant bulk", "Resumed tenant bulk.")
     page.go_back()
     expect(tenant).to_be_hidden()
@@ -221,7 +214,7 @@ def knows_no_imaginary_tenant(page: Page) -> None:
     page.get_by_role("link", name="Search for a job with this key").click()
     rows(page).get_by_role("link", name="job-20").click()
     expect(page.locator(".status")).to_contain_text("DEAD with KeyError")
-    shoot(page, "job-dead")
+    shoot(page, folder, "job-dead")
 
 
 def shows_waits(page: Page) -> None:
@@ -242,7 +235,7 @@ def shows_waits(page: Page) -> None:
     expect(page.locator(".lanes dt")).to_have_text(["ready", "longest wait", "permits", "callers waiting"])
     expect(page.locator(".lanes dd")).to_have_text(["12", re.compile(r"^\d{4,} d"), "1", "3"])
     expect(page.locator(".limits [data-key=entries]")).to_be_visible()  # 9 of 10
-    shoot(page, "waiting")
+    shoot(page, folder, "waiting")
 
     # A caller that its tenant's own limit holds is not ready, but has an age.
     api.call("PolicyService/UpdateTenant", tenant={"id": "shop", "max_active": 1})
@@ -282,14 +275,14 @@ def finds_a_finished_job(page: Page) -> None:
     api.send("AdmissionService/Release", {"token": token})
     page.get_by_role("link", name="Finished").click()
     expect(page.locator("[data-label='outcome']").first).to_have_text("done")
-    shoot(page, "finished")
+    shoot(page, folder, "finished")
     page.goto(url + "#jobs/search?key=invoice%2B7")
     expect(rows(page)).to_have_text(["invoice+7"])
     page.get_by_role("link", name="invoice+7").click()
     expect(page.locator(".job h3 .tag")).to_have_text("done")
     expect(page.locator(".job dl")).to_contain_text(MARKUP)
     expect(page.get_by_role("link", name="Logs")).to_have_attribute("href", "https://logs.example/?q=invoice%2B7")
-    shoot(page, "done")
+    shoot(page, folder, "done")
 
 
 def look(page: Page) -> None:

@@ -6,7 +6,7 @@ import { count, number, plural } from "./words.js";
 
 const dialog = document.getElementById("confirm"), notice = document.getElementById("notice");
 const mostRedriven = 1000; // one page of ListDead, so that the count is known
-const name = (text) => h("b", {}, h("bdi", {}, text));
+export const name = (text) => h("b", {}, h("bdi", {}, text));
 
 let asking = null, fading = 0;
 
@@ -14,12 +14,19 @@ let asking = null, fading = 0;
 export function dismiss() {
   dialog.close();
   clearTimeout(fading);
-  notice.replaceChildren();
+  tell("");
 }
 
-// button is absent unless the caller may call the method. `prepare` returns the question,
-// as paragraphs, and `run`, which acts and returns the result in words.
-function button(method, label, subject, prepare, category) {
+// tell shows a result. An open tenant covers the page and makes it inert, so the notice goes inside it.
+function tell(text) {
+  const top = document.querySelector("#tenant[open]") ?? document.body;
+  if (notice.parentNode !== top) top.append(notice);
+  notice.textContent = text;
+}
+
+// button is absent unless the caller may call the method. `prepare` returns the `question`, as paragraphs, and `run`,
+// which acts and returns the result in words. It may add `fields` to fill in, and advice `ifUnknown` for a lost answer.
+export function button(method, label, subject, prepare, category) {
   return may(method, category) && h("button", {
     type: "button", class: "chip action", "aria-label": `${label} ${subject}`, onclick: () => confirm(`${label} ${subject}`, prepare),
   }, label);
@@ -27,27 +34,35 @@ function button(method, label, subject, prepare, category) {
 
 async function confirm(title, prepare) {
   const body = h("div", {}, h("p", {}, "Loading…")), error = h("p", { class: "bad", role: "alert" });
-  const yes = h("button", { type: "button", class: "primary", disabled: true }, "Confirm");
+  const yes = h("button", { type: "submit", class: "primary", disabled: true }, "Confirm");
+  const back = h("button", { type: "button", class: "chip", autofocus: true, onclick: () => dialog.close() }, "Back");
+  const form = h("form", {}, h("h2", { id: "confirm-title" }, title, "?"), body, error, h("div", { class: "buttons" }, back, yes));
   dismiss();
   asking = yes;
-  dialog.replaceChildren(h("h2", { id: "confirm-title" }, title, "?"), body, error,
-    h("div", { class: "buttons" }, h("button", { type: "button", class: "chip", autofocus: true, onclick: () => dialog.close() }, "Back"), yes));
+  dialog.replaceChildren(form);
   dialog.showModal();
   try {
-    const { question, run } = await prepare();
-    body.replaceChildren(...question.filter(Boolean).map((words) => h("p", {}, words)));
+    const { question, run, fields = [], ifUnknown = "The change may have been made: check before you try again." } = await prepare();
+    body.replaceChildren(...question.filter(Boolean).map((words) => h("p", {}, words)), ...fields.map((field) => field.element));
     yes.disabled = false;
-    yes.onclick = async () => {
+    body.querySelector("input, select")?.focus();
+    body.querySelector("input")?.select();
+    form.onsubmit = async (event) => {
+      event.preventDefault();
       yes.disabled = true; // also after a failure: the call may have been applied
+      error.textContent = "";
       try {
-        notice.textContent = await run();
+        tell(await run());
         fading = setTimeout(() => notice.replaceChildren(), 15000);
         if (asking === yes) dialog.close();
       } catch (failure) {
         const unknown = failure.status === 0 || failure.status === 409 || failure.status >= 500;
-        const text = failure.message + (unknown ? ". The change may have been made: check before you try again." : "");
+        const text = failure.message + (unknown ? ". " + ifUnknown : "");
         if (asking === yes && dialog.open) error.textContent = text;
-        else notice.textContent = `${title} failed: ${text}`;
+        else tell(`${title} failed: ${text}`);
+        // A value that was refused changed nothing, and can be corrected.
+        yes.disabled = !(fields.length > 0 && (failure instanceof RangeError || failure.status === 400));
+        if (!form.contains(document.activeElement) || document.activeElement === yes) (yes.disabled ? back : body.querySelector("input, select")).focus();
       }
       document.dispatchEvent(new Event("acted"));
     };

@@ -23,8 +23,11 @@ export function become(at, like) {
   let here = at.firstChild;
   for (const wanted of [...like.childNodes]) {
     const known = keyOf(wanted) && keyed.get(keyOf(wanted));
+    keyed.delete(keyOf(wanted));
     if (known && known !== here && alike(known, wanted)) {
-      at.insertBefore(known, here);
+      // A node that is moved loses the focus, so those before it step aside instead.
+      if (known.contains(document.activeElement)) at.append(...between(here, known));
+      else at.insertBefore(known, here);
       here = known;
     }
     if (here && alike(here, wanted)) {
@@ -39,6 +42,12 @@ export function become(at, like) {
     here.remove();
     here = next;
   }
+}
+
+function between(first, end) {
+  const nodes = [];
+  for (let node = first; node !== end; node = node.nextSibling) nodes.push(node);
+  return nodes;
 }
 
 function same(at, like) {

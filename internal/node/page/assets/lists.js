@@ -1,12 +1,14 @@
-// Pages of jobs and permits. A page can cost the server a scan of the pool, so it is read on demand.
+// Pages of jobs, permits and tenants. A page can cost the server a scan of the pool, so it is read on demand unless it is `live`.
 
-import { read } from "./api.js";
+import { may, read } from "./api.js";
 import { h, part } from "./dom.js";
 import { clock } from "./words.js";
 import { go, here, inPool } from "./route.js";
 import { redriveAllButtons } from "./actions.js";
 import { finishedTable, notRecorded, readFinished } from "./finished.js";
 import { jobTable, permitTable } from "./rows.js";
+import { planNames } from "./settings.js";
+import { readTenants, tenantTable } from "./tenants.js";
 
 const page_size = 50;
 const previous = new Map(); // page tokens lead forward only
@@ -25,6 +27,10 @@ async function readRunning(route) {
 const jobs = (...columns) => (pool, title, found, none) => jobTable(pool, title, columns, found.entries ?? [], none);
 
 export const lists = new Map(Object.entries({
+  tenants: {
+    title: "Tenants", order: "by ID", filters: ["search", "plan"], read: (r, wanted) => readTenants(r, page_size, wanted),
+    table: (_pool, _title, found, none, route) => tenantTable(found, route, none),
+  },
   queued: {
     title: "Queued jobs", order: "by due time", filters: ["key", "tenant", "lane"], read: (r) => readEntries(r, "ENTRY_STATE_QUEUED"),
     table: jobs("key", "tenant", "lane", "due", "attempts", "lock key", "failure code"),
@@ -67,30 +73,33 @@ async function search({ pool, tenant, key }) {
   return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more, finished };
 }
 
-export async function readList(route) {
-  const found = await lists.get(route.view).read(route);
+export async function readList(route, _before, wanted) {
+  const found = await lists.get(route.view).read(route, wanted);
   if (found.next_page_token) previous.set(found.next_page_token, route.page ?? "");
   return { ...found, at: Date.now() / 1000 };
 }
 
-export function listView(pool, { route, found }, act) {
+export function listView(pool, { route, found, policies }, act) {
   const list = lists.get(route.view), filtered = list.filters.some((name) => route[name]);
   const none = route.page ? "This page is empty now." : `No ${list.title.toLowerCase()}${filtered ? " match" : ""}.`;
   return part("list", list.title, found?.at && `${list.order}, as of ${clock(found.at)}`,
-    h("div", { class: "toolbar" }, filters(pool, route, list.filters, act),
+    h("div", { class: "toolbar" }, filters(pool, policies?.get(pool.pool), route, list.filters, act),
       h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButtons(pool.pool, deadFilter(route), found.entries, Boolean(route.page || found.next_page_token)),
         h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),
-    !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none),
+    !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none, route),
     found?.more && h("p", { class: "note" }, "More jobs start with this text. Page through the ",
       ["queued", "running", "dead"].map((view, i) => [["", ", ", " or "][i], h("a", { class: "link", href: inPool(view, { key: route.key, tenant: route.tenant }) }, view)]), " jobs."),
     pager(route.page, found?.next_page_token));
 }
 
-const labels = { job: "Key", key: "Key starts with", tenant: "Tenant", lane: "Lane", code: "Failure code" };
+const labels = { job: "Key", key: "Key starts with", tenant: "Tenant", lane: "Lane", code: "Failure code", search: "ID contains", plan: "Plan" };
 
-function filters(pool, route, names, act) {
-  const field = (name, value = route[name] ?? "") => name !== "lane" ? h("input", { name, value, autocomplete: "off", spellcheck: "false" })
-    : h("select", { name, value }, ["", ...(pool.lanes ?? []).map((l) => l.lane)].map((lane) => h("option", { value: lane, selected: lane === value }, lane || "all")));
+function filters(pool, policy, route, names, act) {
+  // A role that may not read the policy types the plan's name.
+  const choices = { lane: (pool.lanes ?? []).map((l) => l.lane), plan: may("PolicyService/GetPolicy") ? planNames(policy) : undefined };
+  const field = (name, value = route[name] ?? "") => !choices[name] ? h("input", { name, value, autocomplete: "off", spellcheck: "false" })
+    : h("select", { name, value }, [...new Set(["", ...choices[name], value])].map((choice) =>
+      h("option", { "data-key": choice, value: choice, selected: choice === value }, choice || "all")));
   const onsubmit = (event) => {
     event.preventDefault();
     const url = inPool(route.view, Object.fromEntries([...new FormData(event.target)].map(([name, value]) => [name, value.trim()])));
@@ -98,7 +107,8 @@ function filters(pool, route, names, act) {
     else go(url);
   };
   return h("form", { class: "filters", "data-key": `${pool.pool} ${route.view}`, onsubmit },
-    names.map((name) => h("label", {}, labels[name], field(name))), h("button", { type: "submit", class: "chip" }, "Filter"));
+    names.filter((name) => route[name] || choices[name]?.length !== 0).map((name) => h("label", { "data-key": name }, labels[name], field(name))),
+    h("button", { type: "submit", class: "chip", "data-key": "submit" }, "Filter"));
 }
 
 function pager(page, next) {

@@ -40,7 +40,7 @@ async function look() {
     const closely = beats++ % slow === 0 || isStale();
     if (closely) await readPermissions();
     if (!loaded) load();
-    else if (seen.route.view === "job" && !loading) await load(seen.found);
+    else if (!loading && (seen.route.view === "job" || closely && seen.found?.live)) await load(seen.found);
     await lookCloser(closely);
     failing = 0;
     heard = Date.now();
@@ -61,7 +61,8 @@ async function load(before) {
   loaded = contentOf(route);
   loading = Boolean(reader);
   if (!reader) return;
-  const found = await reader(route, before).catch((failure) => ({ failure: failure.message, deadRuns: before?.deadRuns }));
+  const found = await reader(route, before, () => turn === loads)
+    .catch((failure) => ({ failure: failure.message, deadRuns: before?.deadRuns, live: before?.live }));
   if (turn !== loads) return;
   loading = false;
   seen.found = found;

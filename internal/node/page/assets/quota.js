@@ -1,7 +1,7 @@
 // What is left in a pool's and its tenants' buckets.
 
 import { h, part, bar } from "./dom.js";
-import { amount, count, number, span } from "./words.js";
+import { amount, count, moment, number, period, span } from "./words.js";
 import { tenantLink } from "./shares.js";
 import { pauseButton } from "./actions.js";
 import { adaptiveRule, limitChart } from "./adaptive.js";
@@ -10,29 +10,32 @@ import { pastLimits } from "./history.js";
 const resets = { MINUTE: "every minute", HOUR: "every hour", DAY: "at midnight", WEEK: "on Monday", MONTH: "on the 1st" };
 
 // rule says how a bucket fills again. `policy` is missing if the token may not read it.
-function rule(policy, name, override) {
-  const b = policy?.buckets?.find((b) => b.name === name);
+function rule(policy, status, override) {
+  const b = policy?.buckets?.find((b) => b.name === status.bucket);
   if (!b) return "";
-  if (override?.blocked ?? b.blocked) return "blocked";
+  if (status.blocked) return "blocked";
   if (b.one_shot) return "never refills";
   if (resets[b.window]) return `resets ${resets[b.window]} (${b.time_zone ?? "UTC"})`;
-  const period = span(override?.period ?? b.period).replace(/ 0 \w+$/, "");
-  if (b.sliding) return `at most ${count(override?.capacity ?? b.capacity)} in any ${period}`;
-  return `refills ${count(override?.refill ?? b.refill)} every ${period}`;
+  const every = period(override?.period ?? b.period);
+  if (b.sliding) return `at most ${amount(status, override?.capacity ?? b.capacity)} in any ${every}`;
+  return `refills ${amount(status, override?.refill ?? b.refill)} every ${every}`;
 }
 
 const inUse = (b) => `${count(number(b.capacity) - number(b.level))} in use, until their permits end`;
 
 const left = (b) => number(b.capacity) > 0 ? number(b.level) / number(b.capacity) : 0;
 
+export const pausedTag = (b) => b.paused && h("span", { class: "tag bad" }, b.blocked ? "blocked" : b.paused_for === undefined ? "paused" : "paused for " + span(b.paused_for));
+
 // gauge shows a bucket of the pool with its `button` and its limit's `samples`, or one of `tenant` with `owner` before its name.
 export function gauge(b, policy, { tenant, owner, button, samples }) {
   const low = b.paused || left(b) < 0.1;
   return h("li", { "data-key": tenant ? `${tenant.share.id} ${b.bucket}` : b.bucket },
-    h("span", {}, owner && [owner, " "], b.bucket, b.paused && h("span", { class: "tag bad" }, b.blocked ? "blocked" : b.paused_for === undefined ? "paused" : "paused for " + span(b.paused_for)), button),
+    h("span", {}, owner && [owner, " "], b.bucket, pausedTag(b), button),
     h("span", { class: "n" }, h("b", { class: low ? "bad" : null }, amount(b, b.level)), h("small", {}, " of " + amount(b, b.capacity))),
     bar(number(b.level), number(b.capacity), `${amount(b, b.level)} of ${amount(b, b.capacity)}${b.money ? "" : " tokens"}`, undefined, low ? "bad" : ""),
-    h("small", { class: "rule" }, b.concurrent && !b.blocked ? inUse(b) : rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`),
+    h("small", { class: "rule" }, b.concurrent && !b.blocked ? inUse(b) : rule(policy, b, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`,
+      !owner && b.resets_at && left(b) < 1 && h("time", { datetime: b.resets_at }, "full again at ", moment(b.resets_at))),
     b.adaptive && [adaptiveRule(b.adaptive), samples && limitChart(b.bucket, samples)]);
 }
 

@@ -114,7 +114,7 @@ export function shares({ traffic, total, tenants, partial, period, unit }, seen,
     traffic && rows.length > 0 && note(shown, partial));
 }
 
-const permits = (t) => h("span", { class: number(t.debt) ? "bad" : null, "data-field": "active" },
+export const permits = (t) => h("span", { class: number(t.debt) ? "bad" : null, "data-field": "active" },
   count(t.active), t.share.max_active !== undefined && h("small", {}, " of " + count(t.share.max_active)));
 
 function note(shown, partial) {

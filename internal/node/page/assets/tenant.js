@@ -7,9 +7,10 @@ import { gauge } from "./quota.js";
 import { go, here, inPool } from "./route.js";
 import { ahead, limitTable } from "./limits.js";
 import { pauseButton } from "./actions.js";
+import { creditButton, enrolButton, settingsPart } from "./settings.js";
 import { text, withButtons } from "./rows.js";
 
-const dialog = document.getElementById("tenant");
+const dialog = document.getElementById("tenant"), content = dialog.appendChild(h("div"));
 let open = null;
 
 // showTenant opens the tenant that the URL names, or closes the dialog: what it may have, and
@@ -23,7 +24,7 @@ export function showTenant({ show: name, show_lane: first }, pool, policy) {
   } else {
     const lanes = (pool.lanes ?? []).map((l) => l.lane).sort((a, b) => (b === first) - (a === first));
     open = { pool: pool.pool, name, policy, lanes, status: null, whys: new Map(), failure: "" };
-    dialog.replaceChildren();
+    content.replaceChildren();
     show();
     dialog.showModal();
     refreshTenant();
@@ -47,9 +48,9 @@ export async function refreshTenant() {
       if (category === undefined) continue; // nobody can ask for work in it
       at.whys.set(lane, (await read("StatusService/Explain", { pool, tenant, category })).explanation);
     }
-    at.failure = "";
+    Object.assign(at, { failure: "", refused: false });
   } catch (failure) {
-    at.failure = failure.message;
+    Object.assign(at, { failure: failure.message, refused: failure.reason === "UNKNOWN_TENANT" });
   }
   if (open === at) show();
 }
@@ -58,23 +59,31 @@ export async function refreshTenant() {
 const categories = (policy) => new Map(Object.entries(policy?.categories ?? {}).map(([category, lane]) => [lane, category]));
 
 function show() {
-  become(dialog, h("dialog", {},
+  become(content, h("div", {},
     h("div", { class: "dialog-head" }, h("h2", { id: "tenant-name" }, open.name, h("small", {}, " in " + open.pool)),
       h("button", { type: "button", class: "chip", "aria-label": "Close", onclick: () => dialog.close() }, "Close")),
     open.failure && h("p", { class: "trouble", role: "alert" }, open.failure),
+    open.refused && h("div", { class: "buttons why", "data-key": "enrol" }, enrolButton(open.pool, open.name, open.policy)),
     // The API describes any name, as a new tenant would start.
-    open.status && (open.status.unknown && !open.traffic?.tenants ? unknown() : known())));
+    open.status && !open.refused && (open.status.unknown && !open.traffic?.tenants ? unknown() : known())));
 }
 
-const unknown = () => h("p", { "data-key": "unknown" }, "This pool has no tenant with this ID, or has forgotten it while it was idle. ",
-  h("a", { class: "link", href: inPool("search", { key: open.name }) }, "Search for a job with this key"));
+const settings = () => settingsPart(open.pool, open.status, open.policy, open.lanes);
+
+const unknown = () => [
+  h("p", { "data-key": "unknown" }, "This pool has no tenant with this ID, or has forgotten it while it was idle. It would start with the settings below. ",
+    h("a", { class: "link", href: inPool("search", { key: open.name }) }, "Search for a job with this key")),
+  h("div", { class: "buttons", "data-key": "pause" }, pauseButton(open.pool, { tenant: open.name }, false)),
+  settings(),
+];
 
 const known = () => [
   standing(open.status),
   open.status.paused_groups && pausedGroups(open.status),
+  open.status.buckets && h("section", { "data-key": "quota", class: "why" }, h("h3", {}, "Quota left", h("small", {}, "tokens or money")),
+    h("ul", { class: "gauges" }, open.status.buckets.map((b) => gauge(b, open.policy, { tenant: open.status, button: creditButton(open.pool, open.name, b) })))),
+  settings(),
   open.traffic && recent(open.traffic.tenants?.[0]),
-  open.status.buckets && h("section", { "data-key": "quota", class: "why" }, h("h3", {}, "Quota left", h("small", {}, "tokens")),
-    h("ul", { class: "gauges" }, open.status.buckets.map((b) => gauge(b, open.policy, { tenant: open.status })))),
   open.lanes.filter((lane) => open.whys.has(lane)).map((lane) => explained(lane, open.whys.get(lane))),
 ];
 
@@ -84,11 +93,10 @@ function standing(t) {
   return h("div", { "data-key": "standing", class: "standing" },
     h("dl", {},
       h("div", {}, h("dt", {}, "permits"), h("dd", { "data-field": "active" }, count(t.active), h("small", {}, " " + cap))),
-      h("div", {}, h("dt", {}, "entitled to"), h("dd", {}, count(s.preferred_active))),
-      h("div", {}, h("dt", {}, "weight"), h("dd", {}, count(s.weight))),
+      h("div", {}, h("dt", {}, "callers waiting"), h("dd", {}, count(t.waiting))),
       h("div", {}, h("dt", {}, "jobs"), h("dd", {}, count(t.entries))),
       number(t.debt) > 0 && h("div", {}, h("dt", {}, "over cap by"), h("dd", { class: "bad" }, count(t.debt)))),
-    h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Settings come from ", source[short(t.source, "SOURCE_")] ?? "an unknown source", "."),
+    h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Settings come from ", s.plan && ["plan ", h("b", {}, s.plan), " and "], source[short(t.source, "SOURCE_")] ?? "an unknown source", "."),
     h("div", { class: "buttons" }, ["queued", "running", "dead"].map((view) => h("a", { class: "chip", href: inPool(view, { tenant: open.name }) }, view, " jobs")),
       pauseButton(open.pool, { tenant: open.name }, t.paused)));
 }

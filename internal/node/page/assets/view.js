@@ -21,7 +21,7 @@ export function view(seen, act) {
   ];
 }
 
-const tabs = [["", "Overview"], ["queued", "Queued"], ["running", "Running"], ["dead", "Dead"], ["finished", "Finished"], ["permits", "Permits"], ["usage", "Usage"]];
+const tabs = [["", "Overview"], ["tenants", "Tenants"], ["queued", "Queued"], ["running", "Running"], ["dead", "Dead"], ["finished", "Finished"], ["permits", "Permits"], ["usage", "Usage"]];
 
 function poolView(pool, seen, act) {
   const { view } = seen.route, detail = view === "job" ? jobView : view === "usage" ? usageView : lists.has(view) && listView;

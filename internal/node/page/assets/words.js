@@ -54,6 +54,9 @@ export function span(v) {
   return Math.floor(s / 86400) + " d " + Math.floor(s % 86400 / 3600) + " h";
 }
 
+// period is a span without a trailing zero, as in "every 1 min".
+export const period = (v) => span(v).replace(/ 0 \w+$/, "");
+
 // short is a name of an enum without what all of them begin with.
 export const short = (name, prefix) => (name ?? "").replace(prefix, "");
 export const reason = (name) => short(name, "REASON_");
