@@ -31,6 +31,17 @@ pools:
     - {id: "billing+eu@globex.example", plan: suspended}
 - name: plain
   tenants: {overrides: [{id: solo}]}
+- name: kinds
+  lanes: [{name: urgent}, {name: bulk}]
+  buckets:
+  - {name: sliding, scope: TENANT, capacity: 10, period: 1m, sliding: true}
+  - {name: streams, scope: TENANT, capacity: 3, concurrent: true}
+  - {name: trial, scope: TENANT, capacity: 100, one_shot: true}
+  - {name: spend, scope: TENANT, meter: money, money: "2.00", refill_money: "0.25", period: 1h}
+  - {name: beta, scope: TENANT, blocked: true}
+  tenants:
+    plans: {early: {lane_max_active: {bulk: 2}, buckets: {beta: {capacity: 5, refill: 5, period: 1s}}}}
+    overrides: [{id: acme, plan: early}]
 - name: closed
   tenants: {unknown: REFUSE, plans: {basic: {max_active: 2}}}
 - name: crowd
@@ -63,7 +74,7 @@ func TestPageTenants(t *testing.T) {
 		}
 	}
 	want := map[string]int{
-		"olivia UpdateTenant OK": 9, "olivia UpdateTenant InvalidArgument": 1,
+		"olivia UpdateTenant OK": 15, "olivia UpdateTenant InvalidArgument": 1,
 		"olivia Pause OK": 1, "olivia Resume OK": 1, "olivia CreditBucket OK": 3,
 	}
 	if !maps.Equal(got, want) {

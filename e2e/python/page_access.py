@@ -26,7 +26,7 @@ VIEWS = {
         [
             *("Pause bucket provider", "Pause lane urgent", "Pause lane bulk"),
             *("Revoke the permit of running-1", "Revoke worker w", "Pause tenant acme"),
-            *(f"Change {setting} of acme" for setting in ("permit limit", "entitled permits", "weight", "default lane")),
+            *(f"Change {name} of acme" for name in ("permit limit", "entitled permits", "weight", "default lane")),
         ],
     ),
 }

@@ -91,7 +91,7 @@ def lists(page: Page) -> None:
     page.get_by_role("link", name="Tenants", exact=True).click()
     expect(names(page)).to_have_text(["acme", "bad-actor", "billing+eu@globex.example", "hooli", "initech"])
     expect(row(page, "acme").locator("[data-label=plan]")).to_have_text("pro")
-    expect(row(page, "acme").locator("[data-label=permits]")).to_have_text("own 1 of 80")
+    expect(row(page, "acme").locator("[data-label=permits]")).to_have_text("1 of 80 own")
     quotas = ["requests1 of 600", "monthly85,000 of 100,000", "credit150.00 of 200.00"]
     expect(row(page, "acme").locator("li")).to_have_text(quotas)
     expect(row(page, "hooli").locator("td.n")).to_have_text(["1 of 1", "1", "2"])
@@ -183,6 +183,23 @@ def changes_limits(page: Page) -> None:
     expect(setting(page, "bucket requests").first).to_contain_text("5, refills 1")
 
 
+def changes_every_kind_of_limit(page: Page) -> None:
+    page.goto(url + "#kinds/tenants?show=acme")
+    expect(page.locator("#tenant .gauges")).to_contain_text("refills 0.25 every 1 h")
+    expect(page.get_by_role("button", name="Credit bucket streams")).to_have_count(0)
+    for name, value in (
+        ("bucket sliding", "7 in any 1 min"),
+        ("bucket streams", "7 at a time"),
+        ("bucket trial", "7 in total"),
+        ("bucket spend", "7.00, refills 0.25 every 1 h"),
+        ("bucket beta", "7, refills 5 every 1 s"),
+        ("permit limit in lane bulk and below", "7"),
+    ):
+        ask(page, f"Change {name} of acme")
+        type_in(page, "7")
+        expect(setting(page, name).first).to_have_text(value)
+
+
 def changes_a_plan_and_pauses(page: Page) -> None:
     page.goto(url + "#api/tenants?show=initech")
     ask(page, "Change plan of initech")
@@ -206,7 +223,8 @@ def credits_once(page: Page) -> None:
         expect(page.locator("#confirm [role=alert]")).to_contain_text(f"got “{text}”")
     page.get_by_label("Amount").fill("8.2")  # 8.2 * 1e6 is 8199999.999999999
     page.get_by_role("button", name="Confirm").evaluate("yes => { yes.click(); yes.click(); }")
-    expect(page.locator("#tenant #notice")).to_have_text("Credited 8.20 to acme. Bucket credit has 58.20 of 200.00 left.")
+    notice = page.locator("#tenant #notice")  # outside the dialog it would be covered
+    expect(notice).to_have_text("Credited 8.20 to acme. Bucket credit has 58.20 of 200.00 left.")
 
     def lose_the_answer(route: Route) -> None:
         route.fetch()
@@ -269,6 +287,7 @@ def look(page: Page) -> None:
     drops_a_stale_search(page)
     refresh_keeps_the_text_and_the_focus(page)
     changes_limits(page)
+    changes_every_kind_of_limit(page)
     changes_a_plan_and_pauses(page)
     credits_once(page)
     opens_a_new_tenant(page)

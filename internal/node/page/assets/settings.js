@@ -47,6 +47,7 @@ function bucketSetting(b, { share, own }, policy) {
     }),
     patch: (numbers) => ({ buckets: { [b.bucket]: numbers } }),
     clearFirst: entry(own?.buckets, b.bucket)?.blocked && [clear],
+    together: kind.blocked, // it has no numbers to inherit
     effect: now.blocked && "This unblocks the bucket.",
   };
 }
@@ -97,12 +98,13 @@ function changeButton(pool, id, setting, label) {
   return button(updating, label ?? "Change", label ? "of " + id : `${setting.label} of ${id}`, () => {
     const fields = Object.entries(setting.fields());
     return {
-      question: [["The ", setting.label, whose(pool, id), " is now ", name(setting.value), "."],
+      question: [["The ", setting.label, whose(pool, id), " is currently ", name(setting.value), "."],
         setting.effect || "What you change becomes the tenant’s own setting, and stays when its plan changes."],
       fields: fields.map(([, field]) => field),
       async run() {
-        const values = fields.filter(([, field]) => field.changed()).map(([key, field]) => [key, field.read()]);
-        if (values.length === 0) throw new RangeError("Nothing was changed. Enter a new value, or go back.");
+        const edited = fields.filter(([, field]) => field.changed());
+        if (edited.length === 0) throw new RangeError("Nothing was changed. Enter a new value, or go back.");
+        const values = (setting.together ? fields : edited).map(([key, field]) => [key, field.read()]);
         await write(updating, { pool, tenant: { id, ...setting.patch(Object.fromEntries(values)) }, clear: setting.clearFirst });
         return `Changed the ${setting.label} of ${id}.`;
       },

@@ -24,8 +24,9 @@ export async function readTenants({ pool, search, plan, page }, size, wanted) {
 
 export function tenantTable({ tenants }, { search, page }, none) {
   const shown = columns.filter((c) => !c.needs || tenants.some(c.needs));
+  const rows = tenants.map((t) => ({ key: t.share.id, cells: shown.map((c) => c.cell(t)) }));
   return [
-    table("Tenants", shown, tenants.map((t) => ({ key: t.share.id, cells: shown.map((c) => c.cell(t)) })), page ? "No more tenants." : none),
+    h("div", { class: "tenants" }, table("Tenants", shown, rows, page ? "No more tenants." : none)),
     search && !tenants.some((t) => t.share.id === search) && h("p", { class: "note", "data-key": "exact" },
       "Idle tenants without settings of their own may not be listed. ", h("a", { class: "link", href: here({ show: search }) }, "Open “", h("bdi", {}, search), "”")),
   ];
@@ -35,7 +36,7 @@ const columns = [
   { name: "tenant", cell: (t) => h("span", {}, tenantLink(t.share.id), t.paused && h("span", { class: "tag bad" }, "paused"), otherOwn(t)) },
   { name: "plan", needs: (t) => t.share.plan, cell: (t) => t.share.plan ?? "–" },
   { name: "quota used", class: "quotas", needs: (t) => t.buckets, cell: (t) => h("ul", { class: "gauges" }, t.buckets.map((b) => used(b, t.own))) },
-  { name: "permits", class: "n", cell: (t) => h("span", {}, t.own?.max_active && [ownTag(), " "], permits(t)) },
+  { name: "permits", class: "n", cell: (t) => h("span", {}, permits(t), t.own?.max_active && [" ", ownTag()]) },
   { name: "callers waiting", class: "n", cell: (t) => h("span", { class: number(t.waiting) ? "warn" : null }, count(t.waiting)) },
   { name: "jobs", class: "n", cell: (t) => number(t.entries) ? h("a", { class: "link quiet", href: inPool("queued", { tenant: t.share.id }) }, count(t.entries)) : "0" },
 ];
