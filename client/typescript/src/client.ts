@@ -4,6 +4,9 @@ import { Cluster } from './cluster';
 import { Credentials, type SecurityOptions } from './credentials';
 import { LeaseLost, PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
 import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } from './events';
+import { Gate } from './gate/gate';
+import type { MiddlewareOptions } from './gate/options';
+import { Refusals } from './gate/refusals';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { Keeper } from './keeper';
 import type { Grant, Permit } from './lease';
@@ -26,6 +29,7 @@ export class Client {
   /** @internal */
   readonly keeper: Keeper;
   private readonly acquirer: Acquirer;
+  private readonly refusals = new Refusals();
   private readonly workers = new Set<Worker>();
   private readonly watches = new Set<Watch>();
 
@@ -47,17 +51,20 @@ export class Client {
 
   /** Waits for a permit, renews it while `work` runs, and releases it with the outcome. */
   async permit<T>(pool: string, options: PermitOptions, work: (permit: Permit) => T): Promise<Awaited<T>> {
-    return await this.permitWithin(pool, options, undefined, work);
-  }
-
-  /** @internal */
-  async permitWithin<T>(pool: string, options: PermitOptions, withinMs: number | undefined, work: (permit: Permit) => T): Promise<Awaited<T>> {
     check('pool', pool, is.string);
     checkOptions(options, permitRules);
     check('work', work, is.work);
-    const lease = await this.acquirer.acquire({ pool, settle: options.rateOnly, ...options }, withinMs);
+    const lease = await this.acquirer.acquire({ pool, settle: options.rateOnly, ...options });
     if (!lease.permit.token) return await work(lease.permit);
     return (await this.keeper.hold([lease], () => work(lease.permit))).value;
+  }
+
+  /**
+   * The client makes the gate, because a bundler or a hot reload can give an adapter another copy of the SDK's classes.
+   * @internal
+   */
+  gate(pool: string, settings: MiddlewareOptions): Gate {
+    return new Gate(this.keeper, this.acquirer, this.refusals, pool, settings);
   }
 
   /** Waits for bucket tokens. There is nothing to release. */

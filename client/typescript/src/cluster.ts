@@ -28,7 +28,18 @@ const STALL_MS = 20;
 
 export const closedError = () => new AdmitError('the client is closed');
 
-interface CallOptions {
+/** A sidecar decides from its leased tokens also while the cluster is down. */
+const decidedLocally = (response: unknown) => ['SHARE', 'FALLBACK'].includes((response as { source: string }).source);
+
+/** How long a caller is willing to go without a response. */
+export interface Patience {
+  /** How much longer than its wait a whole call may take. Retries also end this long after the first failure. */
+  withinMs?: number;
+  /** Sleeps before a retry. With it, retries go on until it throws or the signal aborts. */
+  backOff?(error: RpcError, delayMs: number): Promise<void>;
+}
+
+interface CallOptions extends Patience {
   /** The request's max_wait. A retry sends what is left of it. */
   waitMs?: number;
   /** Sets each attempt's wait instead. waitMs then only limits the retries of attempts that were queued. */
@@ -37,8 +48,6 @@ interface CallOptions {
   heldSince?: number;
   attemptMs?: number;
   retryForMs?: number;
-  /** How much longer than waitMs the whole call may take. Retries also end this long after the first failure. */
-  withinMs?: number;
   signal?: AbortSignal;
 }
 
@@ -53,13 +62,15 @@ export class Cluster {
   private outage?: { since: number; until: number; error: RpcError };
   private waitsEnded = false;
   closed = false;
+  /** Counts the responses that prove that admit is up: decisions, lease responses and OVERLOADED. */
+  signsOfLife = 0;
   /** Decides which requests wait in the cluster. The others wait in the client. */
   readonly places = new Limiter(() => PLACES[this.useSessions ? this.current.sessions.support : 'no']);
 
   constructor(
     private readonly addresses: string[],
     private readonly credentials: Credentials,
-    private readonly retryForMs: number,
+    readonly retryForMs: number,
     private readonly useSessions: boolean,
   ) {
     this.nodes = addresses.map((address) => this.connect(address));
@@ -80,7 +91,7 @@ export class Cluster {
   async call<M extends keyof Methods>(
     method: M,
     request: Input<Methods[M]['request']>,
-    { waitMs = 0, wait, heldSince, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, signal }: CallOptions = {},
+    { waitMs = 0, wait, heldSince, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, backOff, signal }: CallOptions = {},
   ): Promise<[response: Methods[M]['response'], sent: number]> {
     const stub = stubs[method];
     const shareable = this.useSessions && isSessionMethod(stub);
@@ -90,7 +101,7 @@ export class Cluster {
     for (let attempt = 0, reloaded = false; ; attempt++) {
       signal?.throwIfAborted();
       if (this.closed || (wait && this.waitsEnded)) throw closedError();
-      if (heldSince !== undefined) this.throwIfDownFor(Math.min(retryForMs, withinMs), heldSince);
+      if (heldSince !== undefined && !backOff) this.throwIfDownFor(Math.min(retryForMs, withinMs), heldSince);
       const node = this.current;
       const sent = now();
       const { maxWaitMs, totalWaitMs }: CallWait = wait?.nextCall() ?? { maxWaitMs: Math.max(Math.floor(waitUntil - sent), 0) };
@@ -103,9 +114,11 @@ export class Cluster {
         const response = await (shared ? node.sendShared(next) : node.send(next));
         if (shareable) this.inFlight--;
         this.outage = undefined;
+        if (isSessionMethod(stub) && !decidedLocally(response)) this.signsOfLife++;
         return [response as Methods[M]['response'], sent];
       } catch (error) {
         if (shareable) this.inFlight--;
+        if (error instanceof RpcError && error.reason === 'OVERLOADED') this.signsOfLife++;
         signal?.throwIfAborted();
         if (wait && this.waitsEnded) throw closedError();
         if (!reloaded && (reloaded = this.credentials.mayFix(error))) continue;
@@ -115,6 +128,10 @@ export class Cluster {
           continue;
         }
         const delay = this.failed(node, error, attempt);
+        if (backOff) {
+          await backOff(error, delay);
+          continue;
+        }
         // An attempt that was queued ends a run of failures.
         if (giveUp === undefined || now() - sent > attemptMs) giveUp = Math.min(now(), waitUntil) + Math.min(retryForMs, withinMs);
         if (now() + delay > giveUp) throw error;

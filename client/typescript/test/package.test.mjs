@@ -58,7 +58,7 @@ test('the types work from ESM and CommonJS', async () => {
 });
 
 test('the subpaths have types under module: commonjs', async () => {
-  writeFileSync(join(dir, 'classic.ts'), ['bullmq', 'express', 'testing'].map((name) => `export * as ${name} from '@admitd/client/${name}';`).join('\n'));
+  writeFileSync(join(dir, 'classic.ts'), ['bullmq', 'express', 'fetch', 'testing'].map((name) => `export * as ${name} from '@admitd/client/${name}';`).join('\n'));
   const flags = ['--strict', '--noEmit', '--skipLibCheck', '--module', 'commonjs', '--target', 'es2022'];
   assert.equal(await run(join(source, 'node_modules/.bin/tsc'), [...flags, 'classic.ts']), '');
 });

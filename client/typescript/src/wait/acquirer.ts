@@ -1,3 +1,4 @@
+import type { Patience } from '../cluster';
 import { ATTEMPT_MS } from '../connection';
 import type { Keeper } from '../keeper';
 import type { Lease } from '../lease';
@@ -21,9 +22,8 @@ export class Acquirer {
     this.shared = { keeper, closing, orphans, polls: new Limiter(() => MAX_POLLS), warnings: new Set(), polling: 0, running: 0 };
   }
 
-  /** Each call may take `withinMs` longer than its wait. */
-  acquire(options: Options, withinMs?: number): Promise<Lease> {
-    return new Acquisition(this.shared, options, withinMs).run();
+  acquire(options: Options, patience: Patience = {}): Promise<Lease> {
+    return new Acquisition(this.shared, options, patience).run();
   }
 
   /** Cancels the waits, and releases what cancelled requests were granted. It gives up early on a silent cluster. */

@@ -1,6 +1,6 @@
 import { offAbort, onAbort } from '../abort';
 import type { TakeOptions } from '../acquire';
-import { closedError, type Cluster } from '../cluster';
+import { closedError, type Cluster, type Patience } from '../cluster';
 import { NO_ROOM } from '../connection';
 import { LeaseLost, ShedError } from '../errors';
 import type { AcquireRequest, AcquireResponse } from '../generated';
@@ -62,7 +62,7 @@ export class Acquisition {
   private resume?: () => void;
   private readonly wake = () => this.resume?.();
 
-  constructor(private readonly shared: Shared, { maxWaitMs = Infinity, signal, ...request }: Options, private readonly withinMs?: number) {
+  constructor(private readonly shared: Shared, { maxWaitMs = Infinity, signal, ...request }: Options, private readonly patience: Patience) {
     this.cluster = shared.keeper.cluster;
     this.request = request;
     this.signal = signal;
@@ -110,7 +110,7 @@ export class Acquisition {
       if (decision?.permit) {
         const lease = new Lease(decision.permit, sent, shedding, limits);
         if (this.tokensOnly || decision.permit.state === 'SPENT') return lease;
-        await this.shared.keeper.confirm([lease], this.withinMs);
+        await this.shared.keeper.confirm([lease], this.patience.withinMs);
         if (decision.permit.state === 'LIVE' && lease.usable) return lease;
         if (++expired > MAX_EXPIRED_IN_TRANSIT) throw new LeaseLost();
         [request.requestId, this.undecided] = [undefined, false];
@@ -138,7 +138,7 @@ export class Acquisition {
     this.heldSince ??= now();
     const timeUp = this.wait.leftMs === 0;
     // Otherwise it takes turns: thousands of unary calls at once would hold up releases.
-    if (timeUp && (this.cluster.hasSessions || this.withinMs !== undefined)) return true;
+    if (timeUp && (this.cluster.hasSessions || this.patience.withinMs !== undefined)) return true;
     return (timeUp || ticket.first) && (this.turnToPoll ??= this.shared.polls.enter(ticket.key, this.wake)).placed;
   }
 
@@ -149,12 +149,12 @@ export class Acquisition {
 
   /** Makes one call, with retries. Returns undefined if it could not be sent yet. */
   private async ask(waits: boolean): Promise<[AcquireResponse, sent: number] | undefined> {
-    const { withinMs, signal, heldSince } = this;
+    const { patience: { withinMs, backOff }, signal, heldSince } = this;
     const [wait, waitMs] = waits ? [this.wait, Math.min(this.wait.leftMs, ROUND_MS)] : [];
     if (waits) this.endPoll();
     this.undecided = true;
     try {
-      const reply = await this.cluster.call('Acquire', this.request, { wait, waitMs, heldSince, withinMs, signal });
+      const reply = await this.cluster.call('Acquire', this.request, { wait, waitMs, heldSince, withinMs, backOff, signal });
       [this.noRoomPauses, this.granted] = [0, false];
       this.endPoll();
       return reply;

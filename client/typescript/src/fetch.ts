@@ -1,0 +1,154 @@
+import { check, is } from './check';
+import type { Client } from './client';
+import { followBody } from './gate/fetch-body';
+import type { Verdict } from './gate/gate';
+import type { HeaderChanges } from './gate/headers';
+import type { Hold } from './gate/hold';
+import type { Description, MiddlewareOptions, RequestOptions } from './gate/options';
+import type { Stats } from './gate/outage';
+import type { Permit } from './lease';
+
+export type { Description, MiddlewareOptions, RequestOptions, Stats };
+
+/** nginx's status for a caller that has left. Only logs see it. */
+const CALLER_LEFT = 499;
+
+const permits = new WeakMap<Request, Permit>();
+/** The RateLimit headers of a request or a Hono context. With several limits the last decision's win, as in Express. */
+const limitHeaders = new WeakMap<object, HeaderChanges>();
+
+function withChanges(headers: Headers, changes: HeaderChanges = {}): Headers {
+  for (const [name, value] of Object.entries(changes)) {
+    if (value === undefined) headers.delete(name);
+    else headers.set(name, value);
+  }
+  return headers;
+}
+
+function noteHeaders(key: object, verdict: Verdict): void {
+  if ('headers' in verdict && verdict.headers?.RateLimit) limitHeaders.set(key, verdict.headers);
+}
+
+function refusal(verdict: Exclude<Verdict, { action: 'serve' }>): Response {
+  if (verdict.action === 'drop') return new Response(null, { status: CALLER_LEFT });
+  if (verdict.action === 'refuse') return new Response(verdict.body, { status: verdict.status, headers: withChanges(new Headers(), verdict.headers) });
+  const { status, reason, message } = verdict.error;
+  return Response.json({ reason, message }, { status });
+}
+
+/** Returns a copy, because the headers of a redirect or a fetched response cannot change, and others may be shared. */
+async function finish(request: Request, response: Response, hold: Hold, changes?: HeaderChanges): Promise<Response> {
+  // These cannot be copied: an upgrade, a network error, and Hono's mark for a response that was written directly.
+  if (response.status < 200 || response.headers.has('x-hono-already-sent')) {
+    hold.end(response.status);
+    return response;
+  }
+  const body = await followBody(request, response, hold);
+  return new Response(body, { status: response.status, statusText: response.statusText, headers: withChanges(new Headers(response.headers), changes) });
+}
+
+/** Frameworks throw to redirect and the like: Next.js an Error with a digest, and others a value that is no Error. */
+const isControlFlow = (thrown: unknown) => !(thrown instanceof Error) || 'digest' in thrown;
+
+/** Returns the permit of a request that `admission` has admitted. One that is exempt or failed open has none. */
+export function permitOf(request: Request): Permit | undefined {
+  return permits.get(request);
+}
+
+/**
+ * Returns a function that wraps handlers from Request to Response, such as Next.js route handlers. A wrapped handler runs
+ * with a permit, or the response is 429. `describe` gets the handler's arguments, and returns the options for a request,
+ * or null to exempt it.
+ *
+ * The permit is held until the handler has returned and its body has been read or cancelled. So that the response has
+ * RateLimit headers, an Error that the handler throws becomes a 500 and goes to the client's `onError`.
+ * The function's `stats` counts the requests that got no decision.
+ */
+export function admission<R extends Request = Request, Described extends unknown[] = []>(
+  client: Client,
+  pool: string,
+  describe: (request: R, ...rest: Described) => Description,
+  settings: MiddlewareOptions = {},
+) {
+  const gate = client.gate(pool, settings);
+  check('describe', describe, is.function);
+
+  async function serve(request: Request, hold: Hold, handle: () => Response | Promise<Response>): Promise<Response> {
+    permits.set(request, hold.permit);
+    try {
+      const response = await handle();
+      check('the result of the handler', response, { expected: 'a Response', test: (v) => (v as Response | undefined)?.headers !== undefined });
+      return await finish(request, response, hold, limitHeaders.get(request));
+    } catch (error) {
+      if (isControlFlow(error)) hold.end(200);
+      else hold.fail(error);
+      if (isControlFlow(error) || !limitHeaders.has(request)) throw error;
+      client.keeper.report('a handler failed', error);
+      return new Response('Internal Server Error', { status: 500, headers: withChanges(new Headers(), limitHeaders.get(request)) });
+    }
+  }
+
+  function limit<Req extends R, Rest extends [...Described, ...unknown[]] = [...Described]>(
+    handler: (request: Req, ...rest: Rest) => Response | Promise<Response>,
+  ): (request: Req, ...rest: Rest) => Promise<Response> {
+    check('handler', handler, is.function);
+    return async (request, ...rest) => {
+      const verdict = await gate.decide(() => describe(request, ...(rest as unknown as Described)), request.signal);
+      noteHeaders(request, verdict);
+      if (verdict.action !== 'serve') return refusal(verdict);
+      return await (verdict.hold ? serve(request, verdict.hold, () => handler(request, ...rest)) : handler(request, ...rest));
+    };
+  }
+  return Object.assign(limit, { stats: gate.stats as Readonly<Stats> });
+}
+
+/** The part of Hono's Context that the middleware uses. */
+export interface HonoContext {
+  req: { raw: Request; header(name: string): string | undefined };
+  get res(): Response;
+  set res(response: Response | undefined);
+  finalized: boolean;
+  set(key: never, value: never): void;
+}
+
+/**
+ * Returns Hono middleware that holds a permit, `c.get('permit')`, or responds with 429. `describe` gets the context,
+ * and returns the options for a request, or null to exempt it.
+ *
+ * The permit is held until the handler has returned and its body has been read or cancelled.
+ * The middleware's `stats` counts the requests that got no decision.
+ */
+export function honoAdmission<Context extends HonoContext>(
+  client: Client,
+  pool: string,
+  describe: (c: Context) => Description,
+  settings: MiddlewareOptions = {},
+): ((c: Context, next: () => Promise<void>) => Promise<void>) & { readonly stats: Readonly<Stats> } {
+  const gate = client.gate(pool, settings);
+  check('describe', describe, is.function);
+
+  async function middleware(c: Context, next: () => Promise<void>): Promise<void> {
+    const request = c.req.raw;
+    const verdict = await gate.decide(() => describe(c), request.signal);
+    noteHeaders(c, verdict);
+    if (verdict.action !== 'serve') {
+      void c.res; // Hono then keeps the headers that earlier middleware has set
+      c.res = refusal(verdict);
+      return;
+    }
+    const { hold } = verdict;
+    if (!hold) return await next();
+    c.set('permit' as never, hold.permit as never);
+    try {
+      await next();
+      if (!c.finalized) return hold.end(500); // Hono reports the missing response
+      const response = await finish(request, c.res, hold, limitHeaders.get(c));
+      c.res = undefined; // or Hono would copy the old headers over the new ones
+      c.res = response;
+    } catch (error) {
+      hold.fail(error);
+      throw error;
+    }
+  }
+  return Object.assign(middleware, { stats: gate.stats });
+}

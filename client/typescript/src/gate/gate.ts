@@ -1,0 +1,169 @@
+// The decisions of HTTP middleware. An adapter only translates them for its framework.
+import { offAbort, onAbort } from '../abort';
+import type { PermitOptions } from '../acquire';
+import { check, is } from '../check';
+import { ATTEMPT_MS } from '../connection';
+import { RpcError, ShedError } from '../errors';
+import type { Keeper } from '../keeper';
+import type { Lease } from '../lease';
+import type { Acquirer } from '../wait/acquirer';
+import type { Options } from '../wait/acquisition';
+import { denialHeaders, grantHeaders, type HeaderChanges } from './headers';
+import { Hold } from './hold';
+import { checkSettings, type Description, type MiddlewareOptions, toPermitOptions } from './options';
+import { Breaker, OutageLog, type Stats } from './outage';
+import type { Refusal, Refusals } from './refusals';
+import { Silence, SilenceWatch } from './silence';
+
+const FAIL_OPEN_TIMEOUT_MS = 250;
+const TENANT_RULE = ': the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | =';
+
+export type Verdict =
+  /** Without a hold, the request is exempt or fails open. */
+  | { action: 'serve'; hold?: Hold; headers?: HeaderChanges }
+  | { action: 'refuse'; status: number; headers: HeaderChanges; body: string }
+  /** The request names a tenant or key that admit does not accept. */
+  | { action: 'reject'; error: RpcError & { status: number } }
+  /** The caller has left. */
+  | { action: 'drop' };
+
+const isTransient = (error: unknown): error is RpcError => error instanceof RpcError && error.transient;
+
+function refuse(status: number, reason: string, retryAfterMs?: number, limits?: HeaderChanges): Verdict {
+  const headers: HeaderChanges = { 'Content-Type': 'application/json', ...limits };
+  if (retryAfterMs !== undefined) headers['Retry-After'] = String(Math.max(Math.ceil(retryAfterMs / 1000), 1));
+  return { action: 'refuse', status, headers, body: JSON.stringify({ reason }) };
+}
+
+const unavailable = ({ retryAfterMs = 1000 }: Partial<RpcError>) => refuse(503, 'UNAVAILABLE', retryAfterMs);
+
+function badRequest(error: RpcError): Verdict {
+  const message = error.invalidFields?.includes('tenant') ? error.message + TENANT_RULE : error.message;
+  // Express's own error handler shows the stack.
+  return { action: 'reject', error: Object.assign(error, { status: 400, message, stack: error.stack?.replace(error.message, () => message) }) };
+}
+
+/** Decides the requests of one middleware. */
+export class Gate {
+  readonly stats: Stats;
+  private readonly rateLimitHeaders: boolean;
+  private readonly timeoutMs?: number;
+  /** Set when failing open. */
+  private readonly watch?: SilenceWatch;
+  private readonly breaker: Breaker;
+  private readonly logs = { served: new OutageLog(), rejected: new OutageLog(), invalid: new OutageLog() };
+
+  constructor(
+    private readonly keeper: Keeper,
+    private readonly acquirer: Acquirer,
+    private readonly refusals: Refusals,
+    private readonly pool: string,
+    settings: MiddlewareOptions,
+  ) {
+    check('pool', pool, is.string);
+    checkSettings(settings);
+    this.rateLimitHeaders = settings.rateLimitHeaders ?? true;
+    this.timeoutMs = settings.timeoutMs ?? (settings.failOpen ? FAIL_OPEN_TIMEOUT_MS : undefined);
+    if (settings.failOpen) this.watch = new SilenceWatch(keeper.cluster, this.timeoutMs!);
+    const breaker = (this.breaker = new Breaker(keeper.cluster));
+    this.stats = {
+      failedOpen: 0,
+      failedClosed: 0,
+      get breakerOpen() {
+        return breaker.cause !== undefined;
+      },
+    };
+  }
+
+  /** Throws what is the application's fault, such as an unknown pool. `left` aborts when the caller leaves. */
+  async decide(describe: () => Description, left: AbortSignal): Promise<Verdict> {
+    try {
+      const described = await describe();
+      if (described === null) return { action: 'serve' };
+      left.throwIfAborted();
+      return await this.admit(toPermitOptions(described), left);
+    } catch (error) {
+      if (left.aborted) return { action: 'drop' };
+      if (error instanceof ShedError) return this.deny(error);
+      if (!(error instanceof RpcError)) throw error;
+      if (error.transient) return unavailable(error); // from `describe`
+      if (error.reason === 'UNKNOWN_TENANT') return { action: 'reject', error: Object.assign(error, { status: 403 }) };
+      if (error.reason !== 'INVALID_FIELD') throw error;
+      const requests = this.logs.invalid.due();
+      if (requests) this.keeper.report(`rejected ${requests} with an invalid tenant, key or cost for pool "${this.pool}"`, error);
+      return badRequest(error);
+    }
+  }
+
+  private async admit(options: PermitOptions, left: AbortSignal): Promise<Verdict> {
+    const { pool, refusals, breaker: { cause } } = this;
+    if (cause) return this.whileDown(options, cause);
+    let lease: Lease;
+    try {
+      lease = await this.acquire(options, left);
+    } catch (error) {
+      if (error instanceof ShedError) refusals.remember(pool, options, error);
+      if (!isTransient(error) || left.aborted) throw error;
+      const busy = this.watch ? !(error instanceof Silence) : error.reason === 'OVERLOADED';
+      if (busy) return this.undecided('rejected', error, unavailable(error));
+      this.breaker.failed(error, () => this.responds(options.tenant));
+      return this.whileDown(options, error);
+    }
+    refusals.forget(pool, options);
+    if (left.aborted) {
+      this.giveBack(lease);
+      return { action: 'drop' };
+    }
+    return { action: 'serve', hold: new Hold(this.keeper, lease, left), headers: this.rateLimitHeaders ? grantHeaders(lease.permit.limits) : undefined };
+  }
+
+  private async acquire(options: PermitOptions, left: AbortSignal): Promise<Lease> {
+    const { maxWaitMs = 0, rateOnly: settle } = options;
+    const reportLimits = this.rateLimitHeaders || options.reportLimits;
+    const request = (signal: AbortSignal): Options => ({ ...options, pool: this.pool, settle, reportLimits, maxWaitMs, signal });
+    if (!this.watch) return await this.acquirer.acquire(request(left), { withinMs: this.timeoutMs });
+
+    const asking = new AbortController();
+    const stop = () => asking.abort();
+    let asked: Promise<Lease> | undefined;
+    onAbort(left, stop);
+    try {
+      return await this.watch.run(maxWaitMs, asking.signal, (backOff) => (asked = this.acquirer.acquire(request(asking.signal), { backOff })));
+    } catch (error) {
+      if (!(error instanceof ShedError)) stop();
+      asked?.then((late) => this.giveBack(late), () => {});
+      throw error;
+    } finally {
+      offAbort(left, stop);
+    }
+  }
+
+  private giveBack(lease: Lease): void {
+    if (lease.permit.token) void this.keeper.release(lease, { outcome: 'NOT_STARTED' });
+  }
+
+  private deny({ reason, retryAfterMs, limits }: Refusal): Verdict {
+    return refuse(429, reason, retryAfterMs, this.rateLimitHeaders ? denialHeaders(limits) : undefined);
+  }
+
+  private whileDown(options: PermitOptions, cause: Error): Verdict {
+    if (!this.watch) return this.undecided('rejected', cause, unavailable({}));
+    const refusal = this.refusals.find(this.pool, options);
+    return refusal ? this.undecided('rejected', cause, this.deny(refusal)) : this.undecided('served', cause, { action: 'serve' });
+  }
+
+  /** Counts and logs a request that got no decision. */
+  private undecided(outcome: 'served' | 'rejected', cause: Error, verdict: Verdict): Verdict {
+    const requests = this.logs[outcome].due();
+    if (requests) this.keeper.report(`admit is unavailable; ${outcome} ${requests} without a decision`, cause);
+    this.stats[outcome === 'served' ? 'failedOpen' : 'failedClosed']++;
+    return verdict;
+  }
+
+  /** An attempt may outlast the timeout, since a flooded process would otherwise never hear the response. */
+  private responds(tenant: string): Promise<boolean> {
+    return this.keeper.cluster
+      .call('Acquire', { pool: this.pool, tenant, dryRun: true }, { retryForMs: Math.min(this.timeoutMs ?? Infinity, ATTEMPT_MS) })
+      .then(() => true, (error) => !isTransient(error));
+  }
+}

@@ -1,0 +1,52 @@
+// What an application tells middleware, and the checks of it.
+import { type PermitOptions, permitRules } from '../acquire';
+import { check, checkOptions, is, required } from '../check';
+import { RpcError } from '../errors';
+
+export interface MiddlewareOptions {
+  /** Adds RateLimit, RateLimit-Policy and the older RateLimit-* headers to responses. Default: true. */
+  rateLimitHeaders?: boolean;
+  /** Serves requests without a permit while admit is down, except those that it had just refused. Default: false. */
+  failOpen?: boolean;
+  /**
+   * With failOpen, how long admit must be silent to count as down. Default: 250.
+   * Otherwise, how long a decision may take beyond maxWaitMs. Default: the client's retries.
+   */
+  timeoutMs?: number;
+}
+
+/** What one HTTP request asks for. */
+export interface RequestOptions extends Omit<PermitOptions, 'tenant' | 'maxWaitMs' | 'signal'> {
+  /** A string, such as a UUID, or an integer. */
+  tenant: string | number | bigint;
+  /** How long to wait before responding with 429. Default: 0. */
+  maxWaitMs?: number;
+}
+
+/** The options for a request, or null to exempt it. */
+export type Description = RequestOptions | null | Promise<RequestOptions | null>;
+
+/** More than admit accepts in any field. */
+const MAX_TEXT = 1024;
+
+const timeout = { expected: '1 to 2147483647 milliseconds', test: (v: unknown) => is.timeout.test(v) && Number(v) >= 1 };
+const tenant = { expected: 'a string or an integer', test: (v: unknown) => typeof v === 'string' || typeof v === 'bigint' || Number.isSafeInteger(v) };
+const description = { expected: 'an object with a tenant, or null to exempt the request', test: is.object.test };
+const requestRules = { ...permitRules, tenant: required(tenant) };
+
+export function checkSettings(settings: MiddlewareOptions): void {
+  checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout });
+}
+
+/** Also rejects a huge request, which could time out and so fail open. */
+export function toPermitOptions(described: RequestOptions): PermitOptions {
+  check('the result of describe', described, description);
+  checkOptions(described, requestRules);
+  const options = { ...described, tenant: String(described.tenant) };
+  const texts = [...Object.values(options), ...Object.values(options.keys ?? {})];
+  if (!texts.some((value) => typeof value === 'string' && value.length > MAX_TEXT)) return options;
+  throw Object.assign(
+    new RpcError('INVALID_ARGUMENT', 'the tenant or a key is too long'),
+    { reason: 'INVALID_FIELD', invalidFields: options.tenant.length > MAX_TEXT ? ['tenant'] : [] },
+  );
+}

@@ -1,0 +1,63 @@
+import type { PermitOptions } from '../acquire';
+import type { ShedError } from '../errors';
+import { type Link, List } from '../list';
+import { now } from '../time';
+
+const MAX_REFUSALS = 10_000;
+const MAX_PER_TENANT = 16;
+/** How long a refusal without a retry time stands. */
+const DEFAULT_MS = 60_000;
+
+export type Refusal = Pick<ShedError, 'reason' | 'retryAfterMs' | 'limits'>;
+
+interface Row extends Refusal {
+  readonly tenant: string;
+  readonly key: string;
+  readonly at: number;
+}
+
+const keyOf = (pool: string, { category = '', keys = {} }: PermitOptions) =>
+  JSON.stringify([pool, category, Object.keys(keys).sort().map((name) => [name, keys[name]])]);
+
+/** A client's latest refusals, which stand while admit is down. The oldest is dropped first. */
+export class Refusals {
+  private readonly byAge = new List<Row>();
+  /** Each tenant's rows by key, oldest first. */
+  private readonly tenants = new Map<string, Map<string, Link<Row>>>();
+  private size = 0;
+
+  remember(pool: string, options: PermitOptions, { reason, retryAfterMs, limits }: Refusal): void {
+    const [{ tenant }, key] = [options, keyOf(pool, options)];
+    this.drop(tenant, key);
+    const rows = this.tenants.get(tenant) ?? new Map<string, Link<Row>>();
+    this.tenants.set(tenant, rows.set(key, this.byAge.push({ tenant, key, at: now(), reason, retryAfterMs, limits })));
+    this.size++;
+    if (rows.size > MAX_PER_TENANT) this.drop(tenant, rows.keys().next().value!);
+    if (this.size > MAX_REFUSALS) this.drop(this.byAge.first!.tenant, this.byAge.first!.key);
+  }
+
+  forget(pool: string, options: PermitOptions): void {
+    if (this.tenants.has(options.tenant)) this.drop(options.tenant, keyOf(pool, options));
+  }
+
+  /** Returns the refusal that still stands, with its times counted from now. */
+  find(pool: string, options: PermitOptions): Refusal | undefined {
+    const row = this.tenants.get(options.tenant)?.get(keyOf(pool, options))?.value;
+    if (!row) return undefined;
+    const left = (ms: number) => Math.max(row.at + ms - now(), 0);
+    const retryAfterMs = left(row.retryAfterMs ?? DEFAULT_MS);
+    if (retryAfterMs === 0) return undefined;
+    const limits = row.limits.map((limit) => ({ ...limit, retryAfterMs: limit.retryAfterMs && left(limit.retryAfterMs) }));
+    return { reason: row.reason, retryAfterMs, limits };
+  }
+
+  private drop(tenant: string, key: string): void {
+    const rows = this.tenants.get(tenant);
+    const link = rows?.get(key);
+    if (!rows || !link) return;
+    this.byAge.remove(link);
+    this.size--;
+    rows.delete(key);
+    if (rows.size === 0) this.tenants.delete(tenant);
+  }
+}
