@@ -1,0 +1,28 @@
+// The Express application for e2e/middleware. Usage: express.mjs PACKAGE
+import { Readable } from 'node:stream';
+import { Client } from '@admitd/client';
+import { admission } from '@admitd/client/express';
+import { WebSocketServer } from 'ws';
+import { address, describe, dots, hold, settings } from './contract.mjs';
+
+const { default: express } = await import(process.argv[2]);
+const sockets = new WebSocketServer({ noServer: true });
+
+express()
+  .use(admission(new Client(), 'api', (req) => describe((name) => req.get(name)), settings))
+  .get('/ok', (_, res) => res.send('ok'))
+  .get('/error', (_req, _res, next) => next(Object.assign(new Error('not found'), { status: 404 })))
+  .get('/crash', () => {
+    throw new Error('crash');
+  })
+  .get('/redirect', (_, res) => res.redirect('/ok'))
+  .get('/own', (_, res) => res.writeHead(201, { 'Content-Type': 'text/plain' }).end('own'))
+  .post('/echo', express.raw({ limit: '2mb' }), (req, res) => res.send(req.body))
+  .all('/hold', (req, res) => hold(req.get('X-Hold')).then(() => res.send('ok')))
+  .get('/stream', (req, res) => Readable.from(dots(req.get('X-Hold'))).pipe(res))
+  .get('/background', (req, res) => {
+    res.send('ok');
+    return hold(req.get('X-Hold'));
+  })
+  .get('/upgrade', (req) => sockets.handleUpgrade(req, req.socket, Buffer.alloc(0), () => hold(req.get('X-Hold'))))
+  .listen(address);

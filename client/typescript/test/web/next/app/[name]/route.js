@@ -1,0 +1,27 @@
+// The Next.js application for e2e/middleware, which builds it in a copy of test/web.
+import { Client } from '@admitd/client';
+import { admission } from '@admitd/client/fetch';
+import { after } from 'next/server';
+import { describe, dots, hold, settings } from '../../contract.mjs';
+
+const routes = {
+  ok: () => new Response('ok'),
+  error: () => Response.json('not found', { status: 404 }),
+  crash: () => {
+    throw new Error('crash');
+  },
+  redirect: (request) => Response.redirect(new URL('/ok', request.url)),
+  own: () => new Response('own', { status: 201 }),
+  echo: async (request) => new Response(await request.arrayBuffer()),
+  hold: (request) => hold(request.headers.get('X-Hold')).then(() => new Response('ok')),
+  stream: (request) => new Response(ReadableStream.from(dots(request.headers.get('X-Hold')))),
+  background: (request) => {
+    after(() => hold(request.headers.get('X-Hold')));
+    return new Response('ok');
+  },
+};
+
+const limit = admission(new Client(), 'api', (request) => describe((name) => request.headers.get(name)), settings);
+
+export const GET = limit(async (request, { params }) => routes[(await params).name](request));
+export const POST = GET;
