@@ -1,0 +1,24 @@
+/** Replaces the clock and setTimeout until the test ends. Node 18 has no mock timers with `unref` and `refresh`. */
+export function fakeClock(t) {
+  const timers = new Set();
+  const clock = {
+    ms: 0,
+    /** Timers that come due meanwhile run late, as after a blocked event loop. */
+    advance(ms) {
+      clock.ms += ms;
+      for (const timer of [...timers]) if (timer.at <= clock.ms && timers.delete(timer)) timer.run();
+    },
+  };
+  const real = { setTimeout, clearTimeout };
+  performance.now = () => clock.ms;
+  globalThis.clearTimeout = (timer) => timers.delete(timer) || real.clearTimeout(timer);
+  globalThis.setTimeout = (run, ms) => {
+    const timer = { run, unref: () => timer, refresh: () => (timers.add(timer), Object.assign(timer, { at: clock.ms + ms })) };
+    return timer.refresh();
+  };
+  t.after(() => {
+    Object.assign(globalThis, real);
+    delete performance.now;
+  });
+  return clock;
+}
