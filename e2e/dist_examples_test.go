@@ -31,7 +31,7 @@ func TestDistExamples(t *testing.T) {
 			if strings.HasSuffix(name, "-go") {
 				task.installGo(t)
 			}
-			for _, b := range blocks(readPage(t, examplePage(name))) {
+			for _, b := range blocks(withTab(t, readPage(t, examplePage(name)), "")) {
 				task.follow(t, b)
 			}
 			task.checkFiles(t, name)

@@ -23,6 +23,7 @@ api-check: deps
 lint: build
 	node_modules/.bin/eslint .
 	node_modules/.bin/tsc --noEmit --allowJs --strict --skipLibCheck --module node16 --target es2022 --types node scripts/api-check.mjs
+	node_modules/.bin/tsc --noEmit --strict --skipLibCheck --module node16 --target es2022 test/types.mts
 	node_modules/.bin/tsc --project ../../examples
 	cd ../../examples && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
 	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets

@@ -46,7 +46,7 @@ def typescript() -> str:
     sdk, parts = ROOT / "client/typescript", []
     with TemporaryDirectory() as out:
         subprocess.run([sdk / "node_modules/.bin/typedoc", "--out", out], cwd=sdk, check=True)
-        for module in ("index", "express", "bullmq", "testing"):
+        for module in ("index", "express", "fetch", "bullmq", "testing"):
             text = Path(out, f"{module}.md").read_text()
             text = re.sub(r"\[(`?[\w.]+`?)\]\([^)]*\)|(?m:^\*\*\*$)", r"\1", text)  # its links assume a page per module
             # Only modules, their exports and methods are headings.

@@ -8,6 +8,8 @@ import re
 import shutil
 from pathlib import Path
 
+from tabs import section_tabs
+
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 INDEX = DOCS / "README.md"
@@ -68,5 +70,6 @@ def stage(tree: Path) -> None:
             shutil.copy(file, copy)
             continue
         text = re.sub(rf"(?m)(?:{_BLOCK}\n?){{2,}}", _tabs, _relink(file, pending))
+        text = section_tabs(text)
         hidden = "" if file.is_relative_to(DOCS) else "no-search: true\n"  # design notes would crowd the results
         copy.write_text(text + _navigation(text) if file == INDEX else f"---\norphan: true\n{hidden}---\n{text}")

@@ -104,32 +104,38 @@ export function admission<R extends Request = Request, Described extends unknown
 
 /** The part of Hono's Context that the middleware uses. */
 export interface HonoContext {
-  req: { raw: Request; header(name: string): string | undefined };
+  req: { raw: Request; method: string; path: string; header(name: string): string | undefined };
   get res(): Response;
   set res(response: Response | undefined);
   finalized: boolean;
   set(key: never, value: never): void;
 }
 
+/** Hono middleware. Its type leaves out the context's own `req`, which would erase the types of a route's parameters. */
+export interface HonoMiddleware<Context> {
+  (c: Omit<Context, 'req'> & HonoContext, next: () => Promise<void>): Promise<void>;
+  /** Counts the requests that got no decision. */
+  readonly stats: Readonly<Stats>;
+}
+
 /**
  * Returns Hono middleware that holds a permit, `c.get('permit')`, or responds with 429. `describe` gets the context,
- * and returns the options for a request, or null to exempt it.
+ * and returns the options for a request, or null to exempt it. Declare its parameter as `Context<Env>` to read variables.
  *
  * The permit is held until the handler has returned and its body has been read or cancelled.
- * The middleware's `stats` counts the requests that got no decision.
  */
 export function honoAdmission<Context extends HonoContext>(
   client: Client,
   pool: string,
   describe: (c: Context) => Description,
   settings: MiddlewareOptions = {},
-): ((c: Context, next: () => Promise<void>) => Promise<void>) & { readonly stats: Readonly<Stats> } {
+): HonoMiddleware<Context> {
   const gate = client.gate(pool, settings);
   check('describe', describe, is.function);
 
-  async function middleware(c: Context, next: () => Promise<void>): Promise<void> {
+  async function middleware(c: HonoContext, next: () => Promise<void>): Promise<void> {
     const request = c.req.raw;
-    const verdict = await gate.decide(() => describe(c), request.signal);
+    const verdict = await gate.decide(() => describe(c as Context), request.signal);
     noteHeaders(c, verdict);
     if (verdict.action !== 'serve') {
       void c.res; // Hono then keeps the headers that earlier middleware has set
