@@ -17,7 +17,7 @@ async function watch(t, { waitMs = 0, turnMs = 10, ask = forever, onTurn = () =>
   const clock = fakeClock(t);
   const cluster = { signsOfLife: 0, retryForMs: 15_000 };
   let error;
-  new SilenceWatch(cluster, 250).run(waitMs, new AbortController().signal, (backOff) => ask(backOff, cluster)).catch((thrown) => (error = thrown));
+  new SilenceWatch(cluster, 250).run('acme', waitMs, new AbortController().signal, (backOff) => ask(backOff, cluster)).catch((thrown) => (error = thrown));
   while (!error && clock.ms < 60_000) {
     onTurn(cluster, clock.ms);
     clock.advance(turnMs);
@@ -45,6 +45,22 @@ for (const [name, scenario, want] of [
 ]) {
   test(name, async (t) => assert.deepEqual(await watch(t, scenario), want));
 }
+
+test('a flood takes turns, leaves room for other tenants, and meets silence together', async (t) => {
+  const clock = fakeClock(t);
+  const silence = new SilenceWatch({ signsOfLife: 0, retryForMs: 15_000 }, 250);
+  const asked = { flood: [], other: [] };
+  const run = (tenant) => silence.run(tenant, 0, new AbortController().signal, () => new Promise((resolve) => asked[tenant].push(resolve)));
+  const results = Promise.allSettled([...Array(1000).fill('flood'), 'other'].map(run));
+  assert.deepEqual([asked.flood.length, asked.other.length], [171, 1]);
+  asked.other[0]();
+  asked.flood[0]();
+  await turn();
+  assert.equal(asked.flood.length, 172);
+  for (let i = 0; i < 5; i++) clock.advance(50);
+  assert.equal((await results).filter(({ reason }) => reason instanceof Silence).length, 999);
+  assert.equal(asked.flood.length, 172);
+});
 
 test('any sign of life closes the breaker and restarts its count', (t) => {
   fakeClock(t);

@@ -3,7 +3,7 @@ import { offAbort, onAbort } from '../abort';
 import type { PermitOptions } from '../acquire';
 import { check, is } from '../check';
 import { ATTEMPT_MS } from '../connection';
-import { RpcError, ShedError } from '../errors';
+import { AdmitError, RpcError, ShedError } from '../errors';
 import type { Keeper } from '../keeper';
 import type { Lease } from '../lease';
 import type { Acquirer } from '../wait/acquirer';
@@ -16,6 +16,8 @@ import type { Refusal, Refusals } from './refusals';
 import { Silence, SilenceWatch } from './silence';
 
 const FAIL_OPEN_TIMEOUT_MS = 250;
+/** Shared, because an error is slow to create. */
+const STOPPED = new AdmitError('the request no longer waits for a decision');
 const TENANT_RULE = ': the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | =';
 
 export type Verdict =
@@ -124,11 +126,12 @@ export class Gate {
     if (!this.watch) return await this.acquirer.acquire(request(left), { withinMs: this.timeoutMs });
 
     const asking = new AbortController();
-    const stop = () => asking.abort();
+    const { signal } = asking;
+    const stop = () => asking.abort(STOPPED);
     let asked: Promise<Lease> | undefined;
     onAbort(left, stop);
     try {
-      return await this.watch.run(maxWaitMs, asking.signal, (backOff) => (asked = this.acquirer.acquire(request(asking.signal), { backOff })));
+      return await this.watch.run(options.tenant, maxWaitMs, signal, (backOff) => (asked = this.acquirer.acquire(request(signal), { backOff })));
     } catch (error) {
       if (!(error instanceof ShedError)) stop();
       asked?.then((late) => this.giveBack(late), () => {});

@@ -1,9 +1,16 @@
 // Tells an admit that is down from one that is busy, or that a busy process cannot hear.
+import { offAbort, onAbort } from '../abort';
 import type { Cluster } from '../cluster';
 import { ATTEMPT_MS } from '../connection';
 import { RpcError } from '../errors';
 import { now, sleep } from '../time';
+import { Limiter } from '../wait/limiter';
 
+/**
+ * Further requests take turns, by tenant. Without a session, thousands of calls at once would block the event loop
+ * until they time out, and their retries would keep the process from ever hearing admit.
+ */
+const MAX_CALLS = 512;
 const TICKS = 5;
 const MAX_TICK_MS = 50;
 /** Timers are this late in an idle process too. */
@@ -37,11 +44,12 @@ interface Pending {
 
 type Ask<T> = (backOff: (error: RpcError, delayMs: number) => Promise<void>) => Promise<T>;
 
-const overloaded = (error?: RpcError) => error?.reason === 'OVERLOADED';
+const overloaded = (error: RpcError) => error.reason === 'OVERLOADED';
 
 /** Watches requests with one timer, which runs only while there are any. */
 export class SilenceWatch {
   private readonly pending = new Set<Pending>();
+  private readonly calls = new Limiter(() => MAX_CALLS);
   private readonly tickMs: number;
   /** How long a request waits for a busy admit. */
   private readonly busyMs: number;
@@ -54,20 +62,29 @@ export class SilenceWatch {
   }
 
   /**
-   * Settles as `ask` does, unless it rejects first: with Silence, or with another transient error if admit stays busy.
-   * The caller must then abort `signal`.
+   * Settles as `ask` does, unless it rejects first: with Silence, with another transient error if admit stays busy,
+   * or because `signal` aborts. The caller must abort `signal` after a rejection.
    */
-  async run<T>(waitMs: number, signal: AbortSignal, ask: Ask<T>): Promise<T> {
+  async run<T>(tenant: string, waitMs: number, signal: AbortSignal, ask: Ask<T>): Promise<T> {
     let giveUp!: Pending['giveUp'];
     const givenUp = new Promise<never>((_, reject) => (giveUp = reject));
     const began = now();
     const request: Pending = { began, waitEnds: began + waitMs, giveUp, silentMs: 0, overdueMs: 0 };
+    const leave = () => giveUp(signal.reason);
+    let placed!: () => void;
+    const turn = new Promise<void>((resolve) => (placed = resolve));
+    // A request that may wait has its place among the client's waiting calls instead.
+    const ticket = waitMs > 0 ? undefined : this.calls.enter({ group: '', tenant, limits: '' }, () => ticket?.placed && placed());
     this.pending.add(request);
     if (!this.timer) this.schedule();
+    onAbort(signal, leave);
     try {
+      if (ticket && !ticket.placed) await Promise.race([givenUp, turn]);
       return await Promise.race([givenUp, ask((error, delayMs) => this.backOff(request, error, delayMs, signal))]);
     } finally {
+      offAbort(signal, leave);
       this.pending.delete(request);
+      if (ticket) this.calls.leave(ticket);
     }
   }
 
@@ -87,13 +104,15 @@ export class SilenceWatch {
     const [at, { tickMs }] = [now(), this];
     const elapsed = at - this.last.at;
     const listenedMs = elapsed > tickMs + Math.max(tickMs / 2, JITTER_MS) ? tickMs * LATE_WEIGHT : elapsed;
-    const alive = this.last.signsOfLife !== this.cluster.signsOfLife;
+    const failures = [...this.pending].flatMap(({ backingOff }) => backingOff ?? []);
+    // After OVERLOADED it is the client that keeps quiet.
+    const alive = this.last.signsOfLife !== this.cluster.signsOfLife || failures.some(overloaded);
     // A request may be queued in a quiet admit until its wait ends, but not while calls fail.
-    const failing = [...this.pending].some(({ backingOff }) => backingOff && !overloaded(backingOff));
+    const failing = failures.length > 0;
     for (const request of this.pending) {
       const since = (start: number) => Math.min(Math.max(at - start, 0), listenedMs);
       request.overdueMs += since(request.waitEnds);
-      if (alive || overloaded(request.backingOff)) request.silentMs = 0;
+      if (alive) request.silentMs = 0;
       else request.silentMs += since(failing ? request.began : request.waitEnds);
       if (request.silentMs >= this.timeoutMs) request.giveUp(new Silence(this.timeoutMs, request.lastError));
       else if (request.overdueMs >= this.busyMs) request.giveUp(request.lastError ?? new RpcError('DEADLINE_EXCEEDED', `no decision in ${this.busyMs} ms`));
