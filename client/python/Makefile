@@ -31,7 +31,7 @@ api-check: deps
 	$(BIN)/python scripts/api_check.py "$(RELEASE_DIR)/client/python/src" src
 
 # The other scripts in e2e/python are older than this check.
-E2E_SCRIPTS := $(wildcard ../../e2e/python/page_*.py) ../../e2e/python/llm_caller.py ../../e2e/selfhosted/to_gguf.py
+E2E_SCRIPTS := $(wildcard ../../e2e/python/page_*.py) ../../e2e/python/llm_caller.py ../../e2e/selfhosted/to_gguf.py $(wildcard ../../e2e/middleware/pythonapps/*.py)
 
 OTHER_SOURCES := ../../tools ../../examples
 
@@ -59,7 +59,7 @@ $(LONG:%=run/%): deps
 test-oldest: .venv/oldest/installed
 	export PYTHONPATH=$(CURDIR)/.venv/oldest && $(BIN)/python -c 'import grpc, google.protobuf as p; assert "oldest" in grpc.__file__ and "oldest" in p.__file__' && \
 	$(BIN)/pytest -q tests/test_client.py tests/test_async.py tests/test_quotas.py tests/test_events.py tests/test_job_control.py \
-		tests/test_session.py tests/test_session_faults.py tests/test_waiting.py
+		tests/test_session.py tests/test_session_faults.py tests/test_waiting.py tests/test_fastapi.py
 
 .venv/oldest/installed: .venv/installed requirements-oldest.txt
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --no-deps --upgrade --target .venv/oldest -r requirements-oldest.txt

@@ -4,8 +4,8 @@ import asyncio
 import contextvars
 import gc
 import weakref
-from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from typing import Any
 
@@ -183,13 +183,23 @@ class AsyncTransport(Transport):
     def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
         def start() -> None:
             if self._loop_hook and self._loop is loop:
-                task = asyncio.create_task(job(), name="admit-probe")
-                self._jobs.add(task)
-                task.add_done_callback(self._jobs.discard)
+                self.spawn(job)
 
         if (loop := self._loop) and loop.is_running():
             with suppress(RuntimeError):  # the loop is closed
                 loop.call_soon_threadsafe(start, context=contextvars.Context())
+
+    def spawn(self, job: Callable[[], Coroutine[Any, Any, None]]) -> Callable[[], bool]:
+        self._follow_loop()
+        task = asyncio.create_task(job(), name="admit-job", context=contextvars.Context())
+        self._jobs.add(task)
+        task.add_done_callback(self._jobs.discard)
+        return lambda: task in self._jobs and task.get_loop() is asyncio.get_running_loop()
+
+    @asynccontextmanager
+    async def interruptible(self) -> AsyncIterator[Callable[[], None]]:
+        async with asyncio.timeout(None) as timeout:
+            yield lambda: timeout.reschedule(0)
 
     async def close(self) -> None:
         await self._leave_loop()

@@ -2,8 +2,10 @@
 
 import asyncio
 import threading
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Protocol
+
+from . import _interrupt
 
 _LONGEST_SLEEP = 86400.0
 
@@ -24,7 +26,9 @@ class ThreadCaller:
         self._asleep.acquire()
 
     async def sleep(self, seconds: float) -> None:
-        self._asleep.acquire(timeout=min(seconds, _LONGEST_SLEEP))
+        interrupt = _interrupt.current.get()
+        with interrupt.waiting(self.wake) if interrupt else nullcontext():
+            self._asleep.acquire(timeout=min(seconds, _LONGEST_SLEEP))
 
     def wake(self) -> None:
         with suppress(RuntimeError):  # it was woken already

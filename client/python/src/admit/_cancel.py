@@ -24,14 +24,18 @@ class CancelWhenLost:
                 self._notify()
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
-        self._active = False
-        for permit in self._permits:
-            permit._on_lost = None
+        self.stop()
         if self._cancelled:
             only_ours = self._task.cancelling() == self._earlier_cancels + 1
             self._task.uncancel()
             if only_ours and isinstance(error, asyncio.CancelledError):
                 raise LeaseLost(self._permits[0]._lost_reason) from None
+
+    def stop(self) -> None:
+        """Let the rest of the block run, whatever happens to the permits."""
+        self._active = False
+        for permit in self._permits:
+            permit._on_lost = None
 
     def _notify(self) -> None:
         with suppress(RuntimeError):  # the loop is closed

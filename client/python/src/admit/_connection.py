@@ -2,8 +2,9 @@
 
 import asyncio
 import os
-from collections.abc import Sequence
-from typing import Unpack
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import ClassVar, Unpack
 
 from ._acquisition import Acquisitions
 from ._async_transport import AsyncTransport
@@ -14,16 +15,19 @@ from ._nodes import HealthChecker, Nodes
 from ._options import ClientOptions
 from ._orphans import TICK, Orphans
 from ._places import UNARY_WAITS, Places
+from ._pulse import Pulse
+from ._refusals import Refusals
 from ._renewer import Renewer
 from ._rpc import Rpc
 from ._session.aio import AsyncMultiplexer
 from ._session.blocking import BlockingMultiplexer
 from ._transport import BlockingTransport, Sender, Transport, run_blocking
+from ._watchdog import Watchdog
 
 
 class Connection:
     def __init__(self, config: Config) -> None:
-        nodes = Nodes(config.addresses)
+        nodes, pulse = Nodes(config.addresses), Pulse()
         self._blocking_transport, self._async_transport = BlockingTransport(config), AsyncTransport(config)
         self._blocking_sessions = BlockingMultiplexer(self._blocking_transport, config.credentials)
         self._async_sessions = AsyncMultiplexer(self._async_transport, config.credentials)
@@ -33,7 +37,7 @@ class Connection:
         health = HealthChecker(nodes, self._blocking_transport, [blocking, aio] if fails_over else [])
 
         def rpc(transport: Transport, sender: Sender) -> Rpc:
-            return Rpc(config, nodes, transport, sender, health, renew_now)
+            return Rpc(config, nodes, transport, sender, health, renew_now, pulse)
 
         def leases(calls: Rpc, places: Places) -> Leases:
             places = places if config.session else Places(UNARY_WAITS)
@@ -45,6 +49,8 @@ class Connection:
         self._orphans = Orphans(rpc(cleanup, cleanup), cleanup.leave_grpc)
         self.blocking = leases(blocking_rpc, self._blocking_sessions.places)
         self.aio = leases(rpc(self._async_transport, aio), self._async_sessions.places)
+        self.blocking_watchdog, self.aio_watchdog = Watchdog(self.blocking), Watchdog(self.aio)
+        self.refusals = Refusals()
         # A loop that was left commits when its generator is finalized, which can be after the client closes.
         self.blocking_watches: set[Watch] = set()
         self.async_watches: set[Watch] = set()
@@ -78,9 +84,13 @@ class Connection:
 
 
 class BaseClient:
+    # In a test, the node for clients without addresses, and their connections to it.
+    _redirect: ClassVar[tuple[Config, dict[tuple["BaseClient", int], Connection]] | None] = None
+
     def __init__(self, addresses: str | Sequence[str] | None = None, **options: Unpack[ClientOptions]) -> None:
         """Configure a client for the nodes of one cluster. It connects on first use."""
         self._config = Config(addresses, options)
+        self._has_addresses = addresses is not None
         self._connections: dict[int, Connection] = {}
 
     @property
@@ -88,4 +98,20 @@ class BaseClient:
         # A forked child gets its own channels, locks and leases. It keeps its
         # parent's referenced, because finalizing them could close shared sockets.
         pid = os.getpid()
+        if self._redirect and not self._has_addresses:
+            config, connections = self._redirect
+            return connections.get((self, pid)) or connections.setdefault((self, pid), Connection(config))
         return self._connections.get(pid) or self._connections.setdefault(pid, Connection(self._config))
+
+
+@contextmanager
+def redirect(config: Config) -> Iterator[None]:
+    """During the block, clients that were given no addresses use this configuration, also those that exist."""
+    connections: dict[tuple[BaseClient, int], Connection] = {}
+    earlier, BaseClient._redirect = BaseClient._redirect, (config, connections)
+    try:
+        yield
+    finally:
+        BaseClient._redirect = earlier
+        for connection in connections.values():
+            connection.close()

@@ -1,25 +1,31 @@
-"""Admits HTTP requests, for the ASGI middleware and the FastAPI dependency."""
+"""Decides HTTP requests, for every web framework.
 
-import asyncio
+With a blocking Client the coroutines never suspend, so its adapters call them through run_blocking.
+"""
+
 import logging
 import math
 import re
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+import time
+from collections.abc import Callable, Iterable
 from functools import partial
 from http import HTTPStatus
 from typing import Any
+from uuid import UUID
 
 from ._async_client import AsyncClient
-from ._cancel import CancelWhenLost
-from ._errors import AdmitError, RpcError, ShedError
-from ._limits import denial_headers, grant_headers
+from ._client import Client
+from ._connection import Connection
+from ._errors import AdmitError, NotStarted, RpcError, ShedError
+from ._leases import Leases
+from ._limits import Headers, denial_headers, grant_headers
 from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
 from ._outage import Breaker, LimitedLog, Stats
 from ._permit import Permit
-from ._rpc import ATTEMPT_TIMEOUT
+from ._watchdog import TICK, Ended, Verdict, Waiter, Watchdog
 
-Headers = list[tuple[bytes, bytes]]
+Tenant = str | int | UUID | None
+"""What a tenant function returns. None exempts the request."""
 
 _FAIL_OPEN_TIMEOUT = 0.25
 _MAX_TEXT = 1024  # more than admit accepts in any field
@@ -33,16 +39,26 @@ log = logging.getLogger("admit")
 class Rejected(Exception):
     """The response to a request that is not served."""
 
-    def __init__(self, status: HTTPStatus, headers: Headers, detail: str = "") -> None:
-        self.status, self.headers, self.text = status, headers, status.phrase + detail
+    def __init__(self, status: HTTPStatus, headers: Iterable[tuple[str, str]] = (), detail: str = "") -> None:
+        self.status, self.headers, self.text = status, list(headers), status.phrase + detail
+
+    def plain(self) -> tuple[Headers, bytes]:
+        """Return the headers and the body of a text response."""
+        body = f"{self.text}\n".encode()
+        return [("content-type", "text/plain; charset=utf-8"), ("content-length", str(len(body))), *self.headers], body
+
+
+class _Down(Exception):
+    """admit is silent, or the circuit breaker is open."""
 
 
 class Gate:
-    """Decides the requests of one pool, and keeps its circuit breaker."""
+    """Decides the requests of one pool, and keeps its circuit breaker. `kind` is the client that its adapter needs."""
 
     def __init__(
         self,
-        client: AsyncClient,
+        kind: type[Client | AsyncClient],
+        client: Client | AsyncClient,
         pool: str,
         rate_only: bool,
         fail_open: bool,
@@ -51,127 +67,180 @@ class Gate:
         stats: Stats | None,
         options: PermitOptions,
     ) -> None:
-        check_type("client", client, AsyncClient)
+        check_type("client", client, kind)
         check_type("rate_only", rate_only, bool)
         check_type("fail_open", fail_open, bool)
         check_type("rate_limit_headers", rate_limit_headers, bool)
         check_type("stats", stats, Stats, type(None))
         default_timeout = _FAIL_OPEN_TIMEOUT if fail_open else math.inf
-        self._timeout = default_timeout if timeout is None else seconds("timeout", timeout)
-        if not self._timeout:
+        self.timeout = default_timeout if timeout is None else seconds("timeout", timeout)
+        if not self.timeout:
             raise ValueError(f"timeout must be more than 0 seconds, got {timeout!r}")
         self._schema = TakeOptions if rate_only else PermitOptions
         self._options = parse(self._schema, {"wait": 0, **options})
         check_type("pool", pool, str)
         self._client, self._pool, self._headers = client, pool, rate_limit_headers
-        self._rate_only, self._fail_open = rate_only, fail_open
+        self.rate_only, self.fail_open = rate_only, fail_open
         self.stats = stats or Stats()
         self._breaker = Breaker(self.stats)
         self._outage_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; %s %d without a decision")
         self._invalid_log = LimitedLog(logging.WARNING, "a request is invalid: %.300s; rejected %d")
-        self._releases: set[asyncio.Task[None]] = set()
 
-    async def admit(self, tenant: str, options: PermitOptions) -> Permit | None:
-        """Return a permit, or None to fail open. Raises Rejected."""
-        outcome = await self._acquire(tenant, {**self._options, **options})
-        if isinstance(outcome, Permit):
-            return outcome
-        status, detail = _status(outcome), ""
-        if status == HTTPStatus.SERVICE_UNAVAILABLE:
-            self._outage_log.add(outcome, "served" if self._fail_open else "rejected")
-            if self._fail_open:
-                self.stats.failed_open += 1
-                return None
-            self.stats.failed_closed += 1
-        elif status == HTTPStatus.BAD_REQUEST:
-            self._invalid_log.add(outcome)
-            if (isinstance(outcome, RpcError) and "tenant" in outcome._fields) or not _can_send({"tenant": tenant}):
-                detail = _TENANT_RULE
-        elif status == HTTPStatus.INTERNAL_SERVER_ERROR:
-            log.error("admitting a request failed: %s", outcome)
-        raise Rejected(status, self._denial_headers(outcome) if isinstance(outcome, ShedError) else [], detail)
+    @property
+    def leases(self) -> Leases:
+        return self._watchdog(self._client._connection).leases
+
+    async def admit(
+        self, tenant: object, options: PermitOptions, caller_left: Callable[[], bool] | None
+    ) -> Permit | None:
+        """Return a permit, or None to fail open. Raises Rejected. `caller_left` is polled if the request may wait."""
+        merged = {**self._options, **options, **({"report_limits": True} if self._headers else {})}
+        fields = parse(self._schema, merged, pool=self._pool, tenant=_tenant_name(tenant))
+        connection, may_wait = self._client._connection, fields["wait"] > 0
+        try:
+            permit = await self._decide(self._watchdog(connection), fields, caller_left if may_wait else None)
+        except _Down as down:
+            self._without_decision(down.args[0], connection.refusals.remaining(fields))
+            return None
+        except ShedError as shed:
+            if self.fail_open:
+                connection.refusals.remember(fields, shed.retry_after)
+            headers = denial_headers(shed.limits) if self._headers else []
+            raise Rejected(HTTPStatus.TOO_MANY_REQUESTS, headers + _retry_after(shed.retry_after)) from None
+        except AdmitError as error:
+            raise self._failure(error, fields["tenant"]) from None
+        connection.refusals.forget(fields)
+        return permit
 
     def headers(self, permit: Permit) -> Headers:
         return grant_headers(permit.limits) if self._headers else []
 
-    @asynccontextmanager
-    async def hold(self, permit: Permit) -> AsyncIterator[None]:
-        """Release the permit after the block. If it is lost earlier, cancel the block and raise LeaseLost."""
-        if self._rate_only:
-            yield
-            return
-        error = None
-        try:
-            # When failing open, a permit that expires in an outage does not end its request.
-            with CancelWhenLost([permit], partial(self._responds, permit.tenant) if self._fail_open else None):
-                yield
-        except BaseException as failure:
-            error = failure
-            raise
-        finally:
-            release = asyncio.create_task(self._release(permit, error))
-            self._releases.add(release)
-            release.add_done_callback(self._releases.discard)
-            if not permit.lost.is_set():  # otherwise admit may be down, and the caller is waiting for its 503
-                await asyncio.wait([release], timeout=self._timeout if self._timeout < math.inf else None)
+    def _watchdog(self, connection: Connection) -> Watchdog:
+        return connection.aio_watchdog if isinstance(self._client, AsyncClient) else connection.blocking_watchdog
 
-    async def _acquire(self, tenant: str, options: dict[str, Any]) -> Permit | AdmitError:
-        if self._headers:
-            options["report_limits"] = True
-        fields = parse(self._schema, options, pool=self._pool, tenant=tenant)
+    async def _decide(
+        self, watchdog: Watchdog, fields: dict[str, Any], caller_left: Callable[[], bool] | None
+    ) -> Permit:
+        leases = watchdog.leases
         if not _can_send(fields):
-            return RpcError(
+            raise RpcError(
                 "INVALID_ARGUMENT", "INVALID_FIELD", "the tenant or one of the keys is too long, or not text"
             )
-        if self._breaker.cause:
-            return self._breaker.cause
+        if cause := self._breaker.cause(leases):
+            raise _Down(cause)
+        address = leases.rpc.nodes.current
         try:
-            permit = await self._client._connection.aio.acquire(fields, rate_only=self._rate_only, within=self._timeout)
-        except AdmitError as error:
-            if isinstance(error, ShedError):
-                self._breaker.succeeded()
-            elif _status(error) == HTTPStatus.SERVICE_UNAVAILABLE:
-                self._breaker.failed(error, partial(self._responds, tenant))
-            return error
-        self._breaker.succeeded()
+            return await self._acquire(watchdog, fields, caller_left)
+        except _Down as down:
+            cause = down.args[0]
+        except Ended as ended:
+            if ended.verdict is Verdict.LEFT:
+                raise Rejected(HTTPStatus.REQUEST_TIMEOUT) from None
+            if ended.verdict is Verdict.BUSY:
+                raise RpcError("DEADLINE_EXCEEDED", "", "admit is up, but did not decide in time") from None
+            cause = leases.rpc.pulse.failure or RpcError("DEADLINE_EXCEEDED", "", f"{address} does not respond")
+            leases.rpc.suspect(address)
+        self._breaker.failed(leases, cause, self._pool, fields["tenant"])
+        raise _Down(cause)
+
+    async def _acquire(
+        self, watchdog: Watchdog, fields: dict[str, Any], caller_left: Callable[[], bool] | None
+    ) -> Permit:
+        leases = watchdog.leases
+        if caller_left and caller_left():
+            raise Ended(Verdict.LEFT)
+        if self.fail_open:
+            waiter = Waiter(fields, self.timeout, max(leases.rpc.retry_for, self.timeout), caller_left)
+            permit = await watchdog.watch(waiter, partial(self._persist, leases, fields, waiter.wait_until))
+        elif caller_left:
+            waiter = Waiter(fields, math.inf, math.inf, caller_left)
+            permit = await watchdog.watch(waiter, partial(self._ask, leases, fields))
+        else:
+            return await self._ask(leases, fields)
+        if caller_left and not self.rate_only and caller_left():  # since the last tick
+            leases.rpc.transport.spawn(partial(release, leases, permit, NotStarted()))
+            raise Ended(Verdict.LEFT)
         return permit
 
-    async def _responds(self, tenant: str) -> bool:
-        return await self._client._connection.aio.responds(self._pool, tenant, min(self._timeout, ATTEMPT_TIMEOUT))
-
-    async def _release(self, permit: Permit, error: BaseException | None) -> None:
+    async def _ask(self, leases: Leases, fields: dict[str, Any]) -> Permit:
+        """Acquire when failing closed, where the timeout is a plain bound."""
+        pulse = leases.rpc.pulse
+        beats = pulse.beats
         try:
-            await self._client._connection.aio.release([permit], error)
-        except AdmitError as failure:  # it must not fail finished work; the permit expires
-            if permit._lost_reason != "CLOSED":
-                log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
+            return await leases.acquire(fields, rate_only=self.rate_only, within=self.timeout)
+        except RpcError as error:
+            if error.transient and pulse.beats == beats:
+                raise _Down(error) from None
+            raise
 
-    def _denial_headers(self, shed: ShedError) -> Headers:
-        headers = denial_headers(shed.limits) if self._headers else []
-        if shed.retry_after is not None:
-            headers.append((b"retry-after", b"%d" % max(math.ceil(shed.retry_after), 1)))
-        return headers
+    async def _persist(self, leases: Leases, fields: dict[str, Any], wait_until: float) -> Permit:
+        """Acquire when failing open. The client gives up by the wall clock, so only the watchdog ends this."""
+        while True:
+            try:
+                return await leases.acquire(fields, rate_only=self.rate_only)
+            except RpcError as error:
+                if not error.transient or error.reason == "OVERLOADED":
+                    raise
+            await leases.rpc.transport.sleep(TICK)
+            fields = {**fields, "wait": max(wait_until - time.monotonic(), 0)}
+
+    def _without_decision(self, cause: AdmitError, refused_for: float) -> None:
+        """Count a request while admit is down, and raise Rejected unless it fails open."""
+        if self.fail_open and refused_for:
+            self.stats.failed_closed += 1
+            raise Rejected(HTTPStatus.TOO_MANY_REQUESTS, _retry_after(refused_for)) from None
+        self._outage_log.add(cause, "served" if self.fail_open else "rejected")
+        if not self.fail_open:
+            self.stats.failed_closed += 1
+            raise Rejected(HTTPStatus.SERVICE_UNAVAILABLE) from None
+        self.stats.failed_open += 1
+
+    def _failure(self, error: AdmitError, tenant: str) -> Rejected:
+        match error:
+            case RpcError(transient=True):
+                self._outage_log.add(error, "rejected")
+                self.stats.failed_closed += 1
+                return Rejected(HTTPStatus.SERVICE_UNAVAILABLE, _retry_after(error.retry_after))
+            case RpcError(reason="UNKNOWN_TENANT"):
+                return Rejected(HTTPStatus.FORBIDDEN)
+            case RpcError(reason="INVALID_FIELD") if "tenant" in error.message or "keys" in error.message:
+                self._invalid_log.add(error)
+                in_tenant = "tenant" in error._fields or not _can_send({"tenant": tenant})
+                return Rejected(HTTPStatus.BAD_REQUEST, detail=_TENANT_RULE if in_tenant else "")
+        log.error("admitting a request failed: %s", error)
+        return Rejected(HTTPStatus.INTERNAL_SERVER_ERROR)
+
+
+def check_functions(of: str, tenant: object, request_options: object) -> None:
+    if not (request_options is None or callable(request_options)):
+        raise TypeError(f"request_options must be a function {of}, got {request_options!r}")
+    if not callable(tenant):
+        raise TypeError(f"tenant must be a function {of}, got {tenant!r}")
+
+
+async def release(leases: Leases, permit: Permit, error: BaseException | None) -> None:
+    try:
+        await leases.release([permit], error)
+    except AdmitError as failure:  # it must not fail finished work; the permit expires
+        if permit._lost_reason != "CLOSED":
+            log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
+
+
+def _tenant_name(tenant: object) -> str:
+    if isinstance(tenant, str):
+        return tenant
+    if isinstance(tenant, UUID):
+        return str(tenant)
+    if isinstance(tenant, int) and not isinstance(tenant, bool):
+        return str(int(tenant))
+    raise TypeError(f"tenant must be str, int or UUID, got {type(tenant).__name__}; return an ID, or None to exempt")
+
+
+def _retry_after(delay: float | None) -> Headers:
+    return [] if delay is None else [("retry-after", str(max(math.ceil(delay), 1)))]
 
 
 def _can_send(fields: dict[str, Any]) -> bool:
     """Whether a request is worth sending. A huge one could time out, and so fail open."""
     texts = [value for value in (*fields.values(), *fields.get("keys", {}).values()) if isinstance(value, str)]
     return all(len(text) <= _MAX_TEXT and not _SURROGATE.search(text) for text in texts)
-
-
-def _status(error: AdmitError) -> HTTPStatus:
-    match error:
-        case ShedError():
-            return HTTPStatus.TOO_MANY_REQUESTS
-        case RpcError(transient=True):
-            return HTTPStatus.SERVICE_UNAVAILABLE
-        case RpcError(reason="UNKNOWN_TENANT"):
-            return HTTPStatus.FORBIDDEN
-        case RpcError(reason="INVALID_FIELD") if "tenant" in error.message or "keys" in error.message:
-            return HTTPStatus.BAD_REQUEST
-    return HTTPStatus.INTERNAL_SERVER_ERROR
-
-
-def lost(permit: Permit, cause: Exception) -> Rejected:
-    log.warning("a request of pool %s was cancelled: %s", permit.pool, cause)
-    return Rejected(HTTPStatus.SERVICE_UNAVAILABLE, [])

@@ -68,10 +68,10 @@ class Leases:
         permit._renewed(response.results[0], sent)
         permit.check()
 
-    async def responds(self, pool: str, tenant: str, within: float) -> bool:
-        """Whether admit would decide a request in time."""
+    async def responds(self, pool: str, tenant: str, within: float = math.inf) -> bool:
+        """Whether admit decides one attempt at a dry run in time."""
         try:
-            await self.rpc.call(AcquireRequest(pool=pool, tenant=tenant, dry_run=True), within=within)
+            await self.rpc.call(AcquireRequest(pool=pool, tenant=tenant, dry_run=True), retry=False, within=within)
         except AdmitError as error:
             return not (isinstance(error, RpcError) and error.transient)
         return True

@@ -1,12 +1,14 @@
 """What is left in a bucket, and the RateLimit headers that report it."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Self
 
 from .v1 import decision_pb2
 from .v1.decision_pb2 import Limit
+
+Headers = list[tuple[str, str]]
 
 _MAX_FIELD_INTEGER = 999_999_999_999_999  # in an HTTP structured field
 
@@ -43,7 +45,7 @@ class BucketLimit:
         return cls(limit.bucket, scope, limit.capacity, limit.remaining, full_in)
 
 
-def grant_headers(limits: Sequence[BucketLimit]) -> list[tuple[bytes, bytes]]:
+def grant_headers(limits: Sequence[BucketLimit]) -> Headers:
     """Describe the bucket with the smallest fraction left."""
     if not limits:
         return []
@@ -51,7 +53,7 @@ def grant_headers(limits: Sequence[BucketLimit]) -> list[tuple[bytes, bytes]]:
     return _headers(lowest.bucket, lowest.capacity, lowest.remaining, lowest.full_in)
 
 
-def denial_headers(limits: Sequence[Limit]) -> list[tuple[bytes, bytes]]:
+def denial_headers(limits: Sequence[Limit]) -> Headers:
     """Describe the bucket that blocks the request longest, if any does."""
     buckets = [limit for limit in limits if limit.name not in _NOT_BUCKETS and not limit.name.startswith("limits.")]
     if not buckets:
@@ -60,17 +62,22 @@ def denial_headers(limits: Sequence[Limit]) -> list[tuple[bytes, bytes]]:
     return _headers(last.name, last.capacity, last.capacity - last.used - last.reserve, _blocked_for(last))
 
 
+def has_own(names: Iterable[str]) -> bool:
+    """Whether a response with these header names already describes a limit."""
+    return any(name.lower() in ("ratelimit-limit", "ratelimit") for name in names)
+
+
 def _blocked_for(limit: Limit) -> float:
     return limit.retry_after.ToNanoseconds() / 1e9 if limit.HasField("retry_after") else math.inf
 
 
-def _headers(bucket: str, capacity: int, remaining: int, reset: float | None) -> list[tuple[bytes, bytes]]:
+def _headers(bucket: str, capacity: int, remaining: int, reset: float | None) -> Headers:
     """Return the current IETF fields, and the three of the earlier drafts. Bucket names need no escaping."""
     remaining = max(remaining, 0)
-    headers = [(b"ratelimit-limit", b"%d" % capacity), (b"ratelimit-remaining", b"%d" % remaining)]
-    state = b'"%s";r=%d' % (bucket.encode(), min(remaining, _MAX_FIELD_INTEGER))
+    headers = [("ratelimit-limit", str(capacity)), ("ratelimit-remaining", str(remaining))]
+    state = f'"{bucket}";r={min(remaining, _MAX_FIELD_INTEGER)}'
     if reset is not None and reset < math.inf:
-        headers.append((b"ratelimit-reset", b"%d" % math.ceil(reset)))
-        state += b";t=%d" % math.ceil(reset)
-    policy = b'"%s";q=%d' % (bucket.encode(), min(capacity, _MAX_FIELD_INTEGER))
-    return [*headers, (b"ratelimit-policy", policy), (b"ratelimit", state)]
+        headers.append(("ratelimit-reset", str(math.ceil(reset))))
+        state += f";t={math.ceil(reset)}"
+    policy = f'"{bucket}";q={min(capacity, _MAX_FIELD_INTEGER)}'
+    return [*headers, ("ratelimit-policy", policy), ("ratelimit", state)]

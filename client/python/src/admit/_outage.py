@@ -1,12 +1,15 @@
 """What middleware does while admit is unavailable."""
 
-import asyncio
+import itertools
 import logging
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 
 from ._errors import AdmitError
+from ._leases import Leases
 
 _FAILURES_TO_OPEN = 3
 _PROBE_INTERVAL = 0.5
@@ -30,35 +33,68 @@ class Stats:
 
 
 class Breaker:
-    """A circuit breaker whose probes run in the background, so that no request waits for one."""
+    """A circuit breaker whose probes run in the background, so that no request waits for one. Thread-safe.
+
+    Anything that shows the client that admit is up closes it.
+    """
 
     def __init__(self, stats: Stats) -> None:
-        self.cause: AdmitError | None = None  # set while it is open
-        self._stats, self._failures = stats, 0
-        self._probing: asyncio.Task[None] | None = None
+        self._stats = stats
+        self._outage: _Outage | None = None
 
-    def succeeded(self) -> None:
-        self._failures = 0
+    def cause(self, leases: Leases) -> AdmitError | None:
+        """Return the error that opened it, or None if it is closed."""
+        outage = self._current(leases)
+        return outage.cause if outage else None
 
-    def failed(self, error: AdmitError, probe: Callable[[], Awaitable[bool]]) -> None:
-        """Count a failure. If that opens the breaker, it stays open until `probe` returns true."""
-        self._failures += 1
-        if self._failures >= _FAILURES_TO_OPEN and not self.cause:
-            self.cause = error
-            self._stats._open_breakers += 1
-            self._probing = asyncio.create_task(self._await_recovery(probe))
-            self._probing.add_done_callback(self._close)  # also if its event loop ends
+    def failed(self, leases: Leases, error: AdmitError, pool: str, tenant: str) -> None:
+        """Count a request that met silence."""
+        if not (outage := self._current(leases)):
+            outage = self._outage = _Outage(leases, self._stats)
+        if next(outage.failures) == _FAILURES_TO_OPEN:
+            outage.open(error, pool, tenant)
 
-    async def _await_recovery(self, probe: Callable[[], Awaitable[bool]]) -> None:
-        opened = time.monotonic()
-        await asyncio.sleep(_PROBE_INTERVAL)
-        while not await probe():
-            await asyncio.sleep(_PROBE_INTERVAL)
-        log.info("closed the circuit breaker after %.1f s", time.monotonic() - opened)
+    def _current(self, leases: Leases) -> "_Outage | None":
+        outage = self._outage
+        if outage and (outage.leases is not leases or outage.is_over()):  # a forked child has other leases
+            outage.close()
+            outage = self._outage = None
+        return outage
 
-    def _close(self, _: object) -> None:
-        self.cause, self._failures = None, 0
-        self._stats._open_breakers -= 1
+
+class _Outage:
+    """The failures since admit was last heard."""
+
+    def __init__(self, leases: Leases, stats: Stats) -> None:
+        self.leases, self.failures = leases, itertools.count(1)
+        self.cause: AdmitError | None = None  # set once the breaker has opened
+        self._stats, self._beats = stats, leases.rpc.pulse.beats
+        self._opened_at: list[float] = []  # a list, so that only one thread can take it
+        self._probing: Callable[[], bool] = lambda: True
+
+    def is_over(self) -> bool:
+        return self.leases.rpc.pulse.beats != self._beats or not self._probing()
+
+    def open(self, cause: AdmitError, pool: str, tenant: str) -> None:
+        self._stats._open_breakers += 1
+        self._opened_at.append(time.monotonic())
+        self.cause = cause
+        self._probing = self.leases.rpc.transport.spawn(partial(self._probe, pool, tenant))
+
+    def close(self) -> None:
+        with suppress(IndexError):
+            opened_at = self._opened_at.pop()
+            self._stats._open_breakers -= 1
+            log.info("closed the circuit breaker after %.1f s", time.monotonic() - opened_at)
+
+    async def _probe(self, pool: str, tenant: str) -> None:
+        try:
+            while not self.is_over():
+                await self.leases.rpc.transport.sleep(_PROBE_INTERVAL)
+                if await self.leases.responds(pool, tenant):
+                    return
+        finally:  # also if its event loop ends
+            self.close()
 
 
 class LimitedLog:

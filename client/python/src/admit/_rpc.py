@@ -12,6 +12,7 @@ from ._config import Config
 from ._errors import RpcError
 from ._ids import Ids
 from ._nodes import HealthChecker, Nodes
+from ._pulse import Pulse
 from ._reconnect import Reconnector
 from ._status import decode
 from ._transport import NoRoom, Sender, Transport
@@ -30,12 +31,19 @@ class Rpc:
         sender: Sender,
         health: HealthChecker,
         replaced: Callable[[], None],
+        pulse: Pulse,
     ) -> None:
+        self.pulse = pulse
         self.retry_for, self.credentials = config.retry_for, config.credentials
         self.nodes, self.transport, self._sender, self._health = nodes, transport, sender, health
         self._reconnector = Reconnector(transport, sender, replaced)
         self._failing_since = math.inf  # the first failure after the last response
         self.ids = Ids(config.retry_for)
+
+    def suspect(self, address: str) -> None:
+        """Leave a node whose call was given up, which can be before it counts as slow."""
+        self.nodes.avoid(address)
+        self._reconnector.suspect(address)
 
     async def call(
         self,
@@ -84,6 +92,7 @@ class Rpc:
                     if name == "admit-leader":
                         self.nodes.prefer(value)
                 self._failing_since = math.inf
+                self.pulse.responded(request)
                 return response, sent
             finally:
                 self._health.end(watched)
@@ -97,6 +106,7 @@ class Rpc:
             if error.code == "DEADLINE_EXCEEDED":  # a short timeout ends before the call counts as slow
                 self._reconnector.suspect(address)
             delay = error.retry_after + random.uniform(0, backoff)
+            self.pulse.failed(error, delay)
             now = time.monotonic()
             self._failing_since = min(self._failing_since, now)
             if give_up is None or now - sent > timeout:  # an attempt that was queued ends a run of failures

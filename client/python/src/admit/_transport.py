@@ -9,8 +9,16 @@ import sys
 import threading
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import AbstractContextManager, closing, nullcontext, suppress
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from contextlib import (
+    AbstractAsyncContextManager,
+    AbstractContextManager,
+    asynccontextmanager,
+    closing,
+    nullcontext,
+    suppress,
+)
+from contextvars import Context
 from functools import cache
 from typing import Any, Protocol, TypeVar, cast
 
@@ -18,6 +26,7 @@ import grpc
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
+from . import _interrupt
 from ._caller import Caller, ThreadCaller
 from ._config import Config
 from ._envelopes import RequestEnvelope, ResponseEnvelope
@@ -128,6 +137,14 @@ class Transport(ABC):
         """Start a job in the background, from any thread. It may never run or finish."""
 
     @abstractmethod
+    def spawn(self, job: Callable[[], Coroutine[Any, Any, None]]) -> Callable[[], bool]:
+        """Start a job in the background, from a caller's task or thread. Return a test for whether it still runs."""
+
+    @abstractmethod
+    def interruptible(self) -> AbstractAsyncContextManager[Callable[[], None]]:
+        """Provide a function that ends the block's calls and sleeps, and makes it raise TimeoutError. Call it once."""
+
+    @abstractmethod
     async def probe(self, channel: Any, timeout: float) -> str:
         """Run a health check. Return SERVING, NOT_SERVING or the name of a gRPC status."""
 
@@ -235,6 +252,10 @@ class BlockingTransport(Transport):
             index = self._overflow.enter() if long else 0
             try:
                 stub, now = self._stub(address, index, request), time.monotonic()
+                if interrupt := _interrupt.current.get():  # only a future can be cancelled
+                    call = stub.future(request, timeout, self._credentials.metadata)
+                    with interrupt.waiting(call.cancel):
+                        return call.result(), call.trailing_metadata()
                 if now < self._read_trailers_at:
                     return stub(request, timeout, self._credentials.metadata), None
                 self._read_trailers_at = now + _TRAILER_INTERVAL
@@ -300,11 +321,28 @@ class BlockingTransport(Transport):
             done.set()
 
     async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)
+        if _interrupt.current.get():
+            await ThreadCaller().sleep(seconds)
+        else:
+            time.sleep(seconds)
 
     def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        self.spawn(job)
+
+    def spawn(self, job: Callable[[], Coroutine[Any, Any, None]]) -> Callable[[], bool]:
+        # An empty context, because a thread can inherit its caller's interrupt.
+        thread = threading.Thread(
+            target=Context().run, args=[lambda: run_blocking(job())], name="admit-job", daemon=True
+        )
         with suppress(RuntimeError):  # no more threads, or the interpreter is exiting
-            threading.Thread(target=lambda: run_blocking(job()), name="admit-probe", daemon=True).start()
+            thread.start()
+        return thread.is_alive
+
+    @asynccontextmanager
+    async def interruptible(self) -> AsyncIterator[Callable[[], None]]:
+        interrupt = _interrupt.Interrupt()
+        with interrupt:
+            yield interrupt.fire
 
     async def probe(self, channel: Any, timeout: float) -> str:
         return self._check(lambda: nullcontext(channel), timeout)

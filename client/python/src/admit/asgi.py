@@ -2,14 +2,16 @@
 
 import logging
 from collections.abc import Awaitable, Callable, MutableMapping
+from contextlib import nullcontext
 from typing import Any, Unpack
 
 from ._async_client import AsyncClient
 from ._errors import LeaseLost
-from ._gate import Gate, Rejected, lost
+from ._exchange import Exchange, encode, lost
+from ._gate import Gate, Rejected, Tenant, check_functions
 from ._options import Duration, PermitOptions
 from ._outage import Stats as Stats
-from ._permit import Permit
+from ._starlette import IN_APP, observe_applications
 
 Scope = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[MutableMapping[str, Any]]]
@@ -19,16 +21,18 @@ log = logging.getLogger("admit")  # unused here, but a released name
 
 
 class AdmitMiddleware:
-    """Holds a permit during each request, or responds with 429 and Retry-After.
+    """Holds a permit until each response ends, or responds with 429 and Retry-After.
 
-    `tenant` returns the request's tenant, or None to exempt it. `request_options` returns options that
-    depend on the request, such as `keys`. With `rate_only`, a request takes tokens but no slot.
+    `tenant` returns the request's tenant as a string, an integer or a UUID, or None to exempt it.
+    `request_options` returns options that depend on the request, such as `keys`.
+    With `rate_only`, a request takes tokens but no slot.
     `rate_limit_headers` adds the RateLimit headers to responses, unless the application sets its own.
     The permit is `scope["admit.permit"]`. WebSockets pass through.
 
-    With `fail_open`, requests are served while admit is unavailable. `timeout` bounds the time that a decision may
-    take beyond `wait`: 0.25 s with `fail_open`, otherwise the client's retries. After three requests in a row
-    without one, requests pass or fail at once until a background probe gets a response. `stats` counts them.
+    With `fail_open`, a request is served once admit has been silent for `timeout` (0.25 s) beyond `wait`, unless its
+    tenant was refused and must still wait. Without it, `timeout` bounds the time that a decision may take beyond
+    `wait`, by default the client's retries. After three requests in a row meet silence, requests pass or fail at once
+    until admit is heard again. `stats` counts the requests without a decision.
     """
 
     def __init__(
@@ -37,7 +41,7 @@ class AdmitMiddleware:
         *,
         client: AsyncClient,
         pool: str,
-        tenant: Callable[[Scope], str | None],
+        tenant: Callable[[Scope], Tenant],
         request_options: Callable[[Scope], PermitOptions] | None = None,
         rate_only: bool = False,
         fail_open: bool = False,
@@ -46,47 +50,38 @@ class AdmitMiddleware:
         stats: Stats | None = None,
         **options: Unpack[PermitOptions],
     ) -> None:
-        if not (request_options is None or callable(request_options)):
-            raise TypeError(f"request_options must be a function of the ASGI scope, got {request_options!r}")
-        if not callable(tenant):
-            raise TypeError(f"tenant must be a function of the ASGI scope, got {tenant!r}")
+        check_functions("of the ASGI scope", tenant, request_options)
         self._app, self._tenant, self._request_options = app, tenant, request_options
-        self._gate = Gate(client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
+        self._gate = Gate(AsyncClient, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
         self.stats = self._gate.stats
+        observe_applications()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        permit = None
-        if scope["type"] == "http" and (tenant := self._tenant(scope)) is not None:
-            try:
-                permit = await self._gate.admit(tenant, self._request_options(scope) if self._request_options else {})
-            except Rejected as rejected:
-                await _respond(send, rejected)
-                return
-        await (self._serve(permit, scope, receive, send) if permit else self._app(scope, receive, send))
-
-    async def _serve(self, permit: Permit, scope: Scope, receive: Receive, send: Send) -> None:
-        added, responding = self._gate.headers(permit), False
-
-        async def send_with_headers(message: MutableMapping[str, Any]) -> None:
-            nonlocal responding
-            responding = True
-            if added and message["type"] == "http.response.start":
-                own = list(message.get("headers", ()))
-                keep = any(name.lower() in (b"ratelimit-limit", b"ratelimit") for name, _ in own)
-                message = {**message, "headers": own if keep else own + added}
-            await send(message)
-
+        if scope["type"] != "http" or (tenant := self._tenant(scope)) is None:
+            await self._app(scope, receive, send)
+            return
+        exchange = Exchange(receive, send)
         try:
-            async with self._gate.hold(permit):
-                await self._app({**scope, "admit.permit": permit}, receive, send_with_headers)
+            await self._serve(tenant, scope, exchange)
+        except Rejected as rejected:
+            headers, body = rejected.plain()
+            await send({"type": "http.response.start", "status": rejected.status.value, "headers": encode(headers)})
+            await send({"type": "http.response.body", "body": body})
+        finally:
+            await exchange.close()
+
+    async def _serve(self, tenant: Tenant, scope: Scope, exchange: Exchange) -> None:
+        gate, options = self._gate, self._request_options(scope) if self._request_options else {}
+        if (permit := await gate.admit(tenant, options, exchange.caller_left)) is None:
+            await self._app(scope, exchange.receive, exchange.send)
+            return
+        exchange.headers = gate.headers(permit)
+        if exchange.headers and IN_APP in scope:
+            scope[IN_APP].headers = exchange.headers
+        try:
+            with nullcontext() if gate.rate_only else exchange.hold(gate, permit).working():
+                await self._app({**scope, "admit.permit": permit}, exchange.receive, exchange.send)
         except LeaseLost as error:
-            if responding or not permit.lost.is_set():
+            if exchange.responding or not permit.lost.is_set():
                 raise
-            await _respond(send, lost(permit, error))
-
-
-async def _respond(send: Send, rejected: Rejected) -> None:
-    body = f"{rejected.text}\n".encode()
-    headers = [(b"content-type", b"text/plain; charset=utf-8"), (b"content-length", b"%d" % len(body))]
-    await send({"type": "http.response.start", "status": rejected.status.value, "headers": headers + rejected.headers})
-    await send({"type": "http.response.body", "body": body})
+            raise lost(permit, error) from error

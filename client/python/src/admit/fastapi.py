@@ -1,16 +1,21 @@
-"""A FastAPI dependency that limits a route or a router. It needs FastAPI 0.118 or later."""
+"""A FastAPI dependency that limits a route or a router."""
 
 from collections.abc import AsyncIterator, Callable
+from contextlib import nullcontext
 from typing import Annotated, Unpack
 
-from fastapi import Depends, HTTPException, Response
+from fastapi import Depends, HTTPException
+from fastapi.requests import HTTPConnection
+from fastapi.routing import APIRoute
 
 from ._async_client import AsyncClient
 from ._errors import LeaseLost
-from ._gate import Gate, Rejected, lost
+from ._exchange import Exchange, Hold, lost
+from ._gate import Gate, Rejected
 from ._options import Duration, PermitOptions
 from ._outage import Stats
 from ._permit import Permit
+from ._starlette import IN_APP, IN_ROUTE, observe, observe_applications
 
 
 def limit(
@@ -32,28 +37,34 @@ def limit(
     the tenant, or None to exempt the request. The other arguments are those of `admit.asgi.AdmitMiddleware`.
     The dependency's value is the permit, or None if the request is exempt or fails open.
 
-    FastAPI drops a dependency's headers if the route returns a Response of its own, so that has no RateLimit headers.
+    Background tasks run without the permit. A WebSocket's handshake is admitted, and the connection holds no slot.
     """
     if not callable(tenant):
         raise TypeError(f"tenant must be a function that returns the tenant, without Depends(), got {tenant!r}")
-    gate = Gate(client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
+    gate = Gate(AsyncClient, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
+    observe_applications()
+    observe(APIRoute, "handle", IN_ROUTE)
 
     async def dependency(
-        response: Response,
-        name: Annotated[str | None, Depends(tenant)],
+        connection: HTTPConnection,
+        name: Annotated[object, Depends(tenant)],
         extra: Annotated[PermitOptions, Depends(request_options or _no_options)],
     ) -> AsyncIterator[Permit | None]:
+        exchanges: list[Exchange] = [connection.scope[key] for key in (IN_ROUTE, IN_APP) if key in connection.scope]
         try:
-            permit = None if name is None else await gate.admit(name, extra)
+            caller_left = exchanges[0].caller_left if exchanges else None
+            permit = None if name is None else await gate.admit(name, extra, caller_left)
         except Rejected as rejected:
             raise _exception(rejected) from None
         if permit is None:
             yield None
             return
-        for header, value in gate.headers(permit):
-            response.headers[header.decode()] = value.decode()
+        for exchange in exchanges:
+            exchange.headers = gate.headers(permit) or exchange.headers
+        if not exchanges and not rate_only:  # a WebSocket
+            await Hold(gate, permit).close()
         try:
-            async with gate.hold(permit):
+            with exchanges[0].hold(gate, permit).working() if exchanges and not rate_only else nullcontext():
                 yield permit
         except LeaseLost as error:
             if not permit.lost.is_set():
@@ -68,4 +79,4 @@ async def _no_options() -> PermitOptions:
 
 
 def _exception(rejected: Rejected) -> HTTPException:
-    return HTTPException(rejected.status, rejected.text, {k.decode(): v.decode() for k, v in rejected.headers})
+    return HTTPException(rejected.status, rejected.text, dict(rejected.headers))

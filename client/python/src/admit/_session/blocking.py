@@ -4,11 +4,13 @@ import os
 import threading
 import time
 from collections.abc import Iterator
+from contextlib import nullcontext
 from typing import Any
 
 import grpc
 from google.protobuf.message import Message
 
+from .. import _interrupt
 from .._credentials import Credentials
 from .._errors import AdmitError, RpcError
 from .._fork import guard
@@ -123,9 +125,15 @@ class BlockingMultiplexer(Multiplexer[ThreadSession]):
             self._in_flight.pop()
 
     def _await(self, session: Session, call: Call, result: Result, timeout: float, waits: bool) -> None:
+        def wake() -> None:
+            with self._lock:
+                call.finish(None)
+
+        interrupt = _interrupt.current.get()
         try:
-            if result.wait(timeout):
-                return
+            with interrupt.waiting(wake) if interrupt else nullcontext():
+                if result.wait(timeout):
+                    return
         except BaseException:  # such as KeyboardInterrupt, or a killed greenlet
             with self._lock:
                 session.abandon(call)

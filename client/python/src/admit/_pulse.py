@@ -1,0 +1,38 @@
+"""The evidence that admit is up."""
+
+import time
+
+from ._errors import RpcError
+from .v1 import admission_service_pb2
+
+# Other calls can succeed on a node that cannot decide.
+_DECIDED = frozenset(
+    getattr(admission_service_pb2, f"{name}Request")
+    for name in ("Acquire", "BatchAcquire", "NextDue", "Renew", "Release", "BatchRelease")
+)
+
+
+class Pulse:
+    """Counts the decisions, lease responses and OVERLOADED errors that reach one client, in any thread."""
+
+    def __init__(self) -> None:
+        self.beats = 0
+        self.failure: RpcError | None = None  # the latest transient error, until the next beat
+        self._backing_off_until = 0.0
+
+    def responded(self, request: object) -> None:
+        if type(request) in _DECIDED:
+            self.beats += 1
+            self.failure = None
+
+    def failed(self, error: RpcError, retry_in: float) -> None:
+        if error.reason == "OVERLOADED":
+            self.beats += 1
+            self.failure = None
+            self._backing_off_until = max(self._backing_off_until, time.monotonic() + retry_in)
+        else:
+            self.failure, self._backing_off_until = error, 0.0
+
+    def alive_since(self, beats: int, moment: float) -> bool:
+        """Whether admit was heard after that count and time. It is not silent while it has asked for a pause."""
+        return self.beats != beats or self._backing_off_until > moment

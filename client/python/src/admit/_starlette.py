@@ -1,0 +1,39 @@
+"""Shows the adapters those responses of Starlette and FastAPI that would not pass through them.
+
+A dependency sees nothing of the response, and the 500 of an exception is sent outside all middleware. Neither
+framework has a hook for this, so two of their methods are wrapped, once per process.
+"""
+
+import functools
+import sys
+from typing import Any
+
+from ._exchange import Exchange, Receive, Scope, Send
+
+# The scope's keys for the request as the application and as its route see it. Middleware runs between the two.
+IN_APP, IN_ROUTE = "admit.exchange.app", "admit.exchange.route"
+
+
+def observe_applications() -> None:
+    if errors := sys.modules.get("starlette.middleware.errors"):
+        observe(errors.ServerErrorMiddleware, "__call__", IN_APP)
+
+
+@functools.cache
+def observe(owner: type, method: str, key: str) -> None:
+    """Make an ASGI method keep an Exchange in the scope of each HTTP request."""
+    handle = getattr(owner, method)
+
+    @functools.wraps(handle)
+    async def observed(self: Any, scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] != "http":
+            await handle(self, scope, receive, send)
+            return
+        exchange = scope[key] = Exchange(receive, send)
+        try:
+            await handle(self, scope, exchange.receive, exchange.send)
+        finally:
+            scope.pop(key, None)
+            await exchange.close()
+
+    setattr(owner, method, observed)

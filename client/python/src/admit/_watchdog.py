@@ -1,0 +1,125 @@
+"""Ends a request's wait for its decision if admit is silent or stays busy, or if the caller leaves.
+
+It counts ticks and not wall time, because a process that is too busy to listen must not blame admit.
+"""
+
+import math
+import threading
+import time
+from collections.abc import Awaitable, Callable
+from enum import Enum, auto
+from typing import Any
+
+from ._leases import Leases
+from ._permit import Permit
+
+TICK = 0.05
+_TICKS_IN_TIMEOUT = 5
+# A call and its response take several turns of the event loop or the GIL, and in a flood each can outlast a tick.
+_TURNS_IN_TICK = 8
+
+
+class Verdict(Enum):
+    SILENT = auto()
+    BUSY = auto()
+    LEFT = auto()
+
+
+class Ended(Exception):
+    """The request's wait was ended."""
+
+    def __init__(self, verdict: Verdict) -> None:
+        self.verdict = verdict
+
+
+class Waiter:
+    """One undecided request. After its wait, it bears `timeout` of silence, and `patience` while admit is up."""
+
+    def __init__(
+        self, fields: dict[str, Any], timeout: float, patience: float, caller_left: Callable[[], bool] | None
+    ) -> None:
+        self.pool, self.tenant, self.timeout = fields["pool"], fields["tenant"], timeout
+        self.wait_until: float = time.monotonic() + fields["wait"]
+        self.verdict: Verdict | None = None
+        self._patience, self._caller_left = patience, caller_left
+        self._silent_for = self._overdue = 0.0
+
+    def judge(self, began: float, seconds: float, alive: bool, failing: bool) -> Verdict | None:
+        """Count one tick. A queued request expects no response, so until its wait ends only errors are silence."""
+        due = began >= self.wait_until
+        self._silent_for = self._silent_for + seconds if (due or failing) and not alive else 0
+        self._overdue += seconds if due else 0
+        if self._caller_left and self._caller_left():
+            self.verdict = Verdict.LEFT
+        elif self._silent_for + seconds / 2 > self.timeout:  # the half absorbs rounding
+            self.verdict = Verdict.SILENT
+        elif alive and self._overdue >= self._patience:
+            self.verdict = Verdict.BUSY
+        return self.verdict
+
+
+class Watchdog:
+    """One task or thread for all the waiters of a transport. It runs while there are any."""
+
+    def __init__(self, leases: Leases) -> None:
+        self.leases, self._transport, self._pulse = leases, leases.rpc.transport, leases.rpc.pulse
+        self._lock = threading.Lock()
+        self._waiters: dict[Waiter, Callable[[], None]] = {}
+        self._running: Callable[[], bool] = _never
+        self._probing: Callable[[], bool] = _never
+
+    async def watch(self, waiter: Waiter, work: Callable[[], Awaitable[Permit]]) -> Permit:
+        """Return the result of `work`, or interrupt it and raise Ended."""
+        try:
+            async with self._transport.interruptible() as interrupt:
+                self._add(waiter, interrupt)
+                try:
+                    return await work()
+                finally:
+                    self._waiters.pop(waiter, None)
+        except TimeoutError:
+            if not waiter.verdict:
+                raise
+            raise Ended(waiter.verdict) from None
+
+    def _add(self, waiter: Waiter, interrupt: Callable[[], None]) -> None:
+        with self._lock:
+            self._waiters[waiter] = interrupt
+            if not self._running():
+                self._running = self._transport.spawn(self._run)
+
+    async def _run(self) -> None:
+        while waiters := self._list_waiters():
+            began, beats = time.monotonic(), self._pulse.beats
+            shortest = min(waiters, key=lambda waiter: waiter.timeout)
+            seconds = min(TICK, shortest.timeout / _TICKS_IN_TIMEOUT)
+            if self._pulse.failure and shortest.timeout < math.inf:
+                self._probe(waiters, began)
+            for _ in range(_TURNS_IN_TICK):
+                await self._transport.sleep(0)
+            await self._transport.sleep(max(began + seconds - time.monotonic(), 0))
+            for waiter in waiters:
+                alive, failing = self._pulse.alive_since(beats, began), self._pulse.failure is not None
+                ended = waiter in self._waiters and waiter.judge(began, seconds, alive, failing)
+                if ended and (interrupt := self._waiters.pop(waiter, None)):
+                    interrupt()
+
+    def _list_waiters(self) -> list[Waiter]:
+        with self._lock:
+            if not (waiters := list(self._waiters)):
+                self._running = _never
+            return waiters
+
+    def _probe(self, waiters: list[Waiter], now: float) -> None:
+        """Find out whether an error has passed. A request that is queued again gets no response to show it."""
+
+        async def probe(waiter: Waiter) -> None:
+            if await self.leases.responds(waiter.pool, waiter.tenant):
+                self._pulse.failure = None
+
+        if not self._probing() and (queued := next((w for w in waiters if w.wait_until > now), None)):
+            self._probing = self._transport.spawn(lambda: probe(queued))
+
+
+def _never() -> bool:
+    return False

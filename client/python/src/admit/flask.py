@@ -1,0 +1,94 @@
+"""A decorator that limits a Flask view."""
+
+import functools
+from collections.abc import Callable
+from typing import Any, Unpack
+
+from flask import Response, after_this_request, current_app, request
+from werkzeug.exceptions import default_exceptions
+
+from ._blocking_gate import Body, Hold, admit
+from ._client import Client
+from ._gate import Gate, Rejected, Tenant, check_functions
+from ._limits import Headers, has_own
+from ._options import Duration, PermitOptions
+from ._outage import Stats
+
+
+def limit(
+    client: Client,
+    pool: str,
+    *,
+    tenant: Callable[[], Tenant],
+    request_options: Callable[[], PermitOptions] | None = None,
+    rate_only: bool = False,
+    fail_open: bool = False,
+    rate_limit_headers: bool = True,
+    timeout: Duration | None = None,
+    stats: Stats | None = None,
+    **options: Unpack[PermitOptions],
+) -> Callable[[Callable[..., Any]], Callable[..., Response]]:
+    """Return a decorator that holds a permit during a view and its streamed response, or aborts with 429.
+
+    Put it below `@app.route` and your authentication. `tenant` and `request_options` take no arguments, and can use
+    `request` and `g`. The other arguments are those of `admit.asgi.AdmitMiddleware`.
+    The permit is `request.environ["admit.permit"]`. Your error handlers can format a refusal.
+
+    To limit every route, after the `before_request` functions:
+    `app.dispatch_request = limit(...)(app.dispatch_request)`.
+    """
+    check_functions("without arguments", tenant, request_options)
+    gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
+
+    def enter() -> Hold | None:
+        if (name := tenant()) is None:
+            return None
+        try:
+            return admit(gate, request.environ, name, request_options() if request_options else {})
+        except Rejected as rejected:
+            _add_later(rejected.headers)
+            headers, body = rejected.plain()
+            raise default_exceptions[rejected.status](rejected.text, Response(body, rejected.status, headers)) from None
+
+    def decorator(view: Callable[..., Any]) -> Callable[..., Any]:
+        @functools.wraps(view)
+        def limited(*args: Any, **kwargs: Any) -> Any:
+            call = functools.partial(current_app.ensure_sync(view), *args, **kwargs)
+            return _serve(hold, call) if (hold := enter()) else call()
+
+        return limited
+
+    return decorator
+
+
+def _serve(hold: Hold, view: Callable[[], Any]) -> Any:
+    _add_later(hold.headers)
+    if request.url_rule and request.url_rule.websocket:
+        hold.end()
+        return view()
+    try:
+        response = current_app.make_response(view())
+    except BaseException as error:
+        hold.end(error)
+        raise
+    if response.is_streamed:
+        response.response = Body[Any](response.response, hold)
+    else:
+        hold.end()
+    return response
+
+
+def _add_later(headers: Headers) -> None:
+    """Add headers to the request's response, which may come from an error handler. The last limit's are used."""
+
+    def add(response: Response) -> Response:
+        latest = request.environ["admit.headers"]
+        own = has_own(response.headers.keys())
+        for name, value in latest:
+            if not own or name == "retry-after":
+                response.headers.setdefault(name, value)
+        return response
+
+    if headers:
+        request.environ["admit.headers"] = headers
+        after_this_request(add)
