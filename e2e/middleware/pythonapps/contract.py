@@ -1,0 +1,53 @@
+"""What the applications share of the contract in ../doc.go. Headers are a mapping with lower-case names."""
+
+import asyncio
+import os
+import time
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
+from typing import Any
+from uuid import UUID
+
+OPTIONS: dict[str, Any] = {"pool": "api", "fail_open": True, "timeout": int(os.environ["TIMEOUT_MS"]) / 1000}
+_TYPES = {"str": str, "int": int, "uuid": UUID, "float": float, "bool": bool}
+
+
+def tenant(headers: Any) -> Any:
+    name = headers.get("x-tenant")
+    return None if name is None else _TYPES[headers.get("x-tenant-type", "str")](name)
+
+
+def request_options(headers: Any) -> Any:
+    user = headers.get("x-user")
+    return {"wait": float(headers.get("x-wait", 0)), "keys": {"user": user} if user else None}
+
+
+def _looks(headers: Any) -> Iterator[None]:
+    file = Path(os.environ["HOLD_DIR"], headers["x-hold"])
+    file.touch()
+    while file.exists():
+        yield
+
+
+def stream(headers: Any) -> Iterator[bytes]:
+    for _ in _looks(headers):
+        yield b"."
+        time.sleep(0.01)
+    yield b"end"
+
+
+def hold(headers: Any) -> None:
+    for _ in _looks(headers):
+        time.sleep(0.01)
+
+
+async def async_stream(headers: Any) -> AsyncIterator[bytes]:
+    for _ in _looks(headers):
+        yield b"."
+        await asyncio.sleep(0.01)
+    yield b"end"
+
+
+async def async_hold(headers: Any) -> None:
+    for _ in _looks(headers):
+        await asyncio.sleep(0.01)

@@ -1,0 +1,55 @@
+"""admit.django.limit on a view."""
+
+import threading
+from typing import Any
+
+import contract
+from django.conf import settings
+from django.core.signals import request_finished
+from django.core.wsgi import get_wsgi_application
+from django.dispatch import receiver
+from django.http import Http404, HttpRequest, HttpResponse, HttpResponseRedirect, StreamingHttpResponse
+from django.urls import path
+
+import admit
+from admit.django import limit
+
+settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1"])
+after_response = threading.local()
+
+
+@receiver(request_finished)
+def run_background_task(**_: object) -> None:
+    if headers := vars(after_response).pop("headers", None):
+        contract.hold(headers)
+
+
+@limit(
+    admit.Client(),
+    tenant=lambda request: contract.tenant(request.headers),
+    request_options=lambda request: contract.request_options(request.headers),
+    **contract.OPTIONS,
+)
+def handle(request: HttpRequest, name: str) -> Any:
+    match name:
+        case "error":
+            raise Http404
+        case "crash":
+            raise RuntimeError("crash")
+        case "redirect":
+            return HttpResponseRedirect("/ok")
+        case "own":
+            return HttpResponse(status=201)
+        case "echo":
+            return HttpResponse(request.body)
+        case "hold":
+            contract.hold(request.headers)
+        case "stream":
+            return StreamingHttpResponse(contract.stream(request.headers))
+        case "background":
+            after_response.headers = request.headers
+    return HttpResponse("ok")
+
+
+urlpatterns = [path("<name>", handle)]
+app = get_wsgi_application()
