@@ -157,7 +157,7 @@ class Gate:
             permit = await watchdog.watch(waiter, partial(self._ask, leases, fields))
         else:
             return await self._ask(leases, fields)
-        if caller_left and not self.rate_only and caller_left():  # since the last tick
+        if caller_left and not self.rate_only and caller_left():  # it left since the last tick
             leases.rpc.transport.spawn(partial(release, leases, permit, NotStarted()))
             raise Ended(Verdict.LEFT)
         return permit

@@ -12,11 +12,16 @@ from typing import Any
 
 from ._leases import Leases
 from ._permit import Permit
+from ._places import Places
 
 TICK = 0.05
 _TICKS_IN_TIMEOUT = 5
 # A call and its response take several turns of the event loop or the GIL, and in a flood each can outlast a tick.
-_TURNS_IN_TICK = 8
+_TURNS_IN_TICK = 4
+_LATE_WEIGHT = 0.2  # not 0, so that a process that is always busy still notices an outage
+_FIRST_CONNECTION = 1.0  # gRPC starts in threads of its own, and no tick shows how starved they are
+# With thousands of calls in flight, their deadlines pass in the backlog before any is sent. A tenant gets a third.
+_MAX_CALLS = 768
 
 
 class Verdict(Enum):
@@ -40,6 +45,7 @@ class Waiter:
     ) -> None:
         self.pool, self.tenant, self.timeout = fields["pool"], fields["tenant"], timeout
         self.wait_until: float = time.monotonic() + fields["wait"]
+        self.may_wait: bool = fields["wait"] > 0
         self.verdict: Verdict | None = None
         self._patience, self._caller_left = patience, caller_left
         self._silent_for = self._overdue = 0.0
@@ -67,6 +73,7 @@ class Watchdog:
         self._waiters: dict[Waiter, Callable[[], None]] = {}
         self._running: Callable[[], bool] = _never
         self._probing: Callable[[], bool] = _never
+        self._calls, self._connecting_for = Places(_MAX_CALLS), 0.0
 
     async def watch(self, waiter: Waiter, work: Callable[[], Awaitable[Permit]]) -> Permit:
         """Return the result of `work`, or interrupt it and raise Ended."""
@@ -74,13 +81,24 @@ class Watchdog:
             async with self._transport.interruptible() as interrupt:
                 self._add(waiter, interrupt)
                 try:
-                    return await work()
+                    return await (work() if waiter.may_wait else self._in_turn(waiter, work))
                 finally:
                     self._waiters.pop(waiter, None)
         except TimeoutError:
             if not waiter.verdict:
                 raise
             raise Ended(waiter.verdict) from None
+
+    async def _in_turn(self, waiter: Waiter, work: Callable[[], Awaitable[Permit]]) -> Permit:
+        """Limit the calls of requests without a wait. The others have their own places."""
+        caller = self._transport.caller()
+        ticket = self._calls.enter((waiter.pool, "", waiter.tenant, None), caller.wake)
+        try:
+            while not ticket.placed:
+                await caller.sleep(math.inf)
+            return await work()
+        finally:
+            self._calls.leave(ticket)
 
     def _add(self, waiter: Waiter, interrupt: Callable[[], None]) -> None:
         with self._lock:
@@ -95,14 +113,26 @@ class Watchdog:
             seconds = min(TICK, shortest.timeout / _TICKS_IN_TIMEOUT)
             if self._pulse.failure and shortest.timeout < math.inf:
                 self._probe(waiters, began)
-            for _ in range(_TURNS_IN_TICK):
-                await self._transport.sleep(0)
-            await self._transport.sleep(max(began + seconds - time.monotonic(), 0))
+            seconds = await self._tick(began, seconds)
             for waiter in waiters:
                 alive, failing = self._pulse.alive_since(beats, began), self._pulse.failure is not None
                 ended = waiter in self._waiters and waiter.judge(began, seconds, alive, failing)
                 if ended and (interrupt := self._waiters.pop(waiter, None)):
                     interrupt()
+
+    async def _tick(self, began: float, seconds: float) -> float:
+        """Let a tick pass, and return how much of it counts as listening."""
+        for _ in range(_TURNS_IN_TICK):
+            await self._transport.sleep(0)
+        await self._transport.sleep(max(began + seconds - time.monotonic(), 0))
+        if time.monotonic() - began > seconds + TICK:
+            seconds *= _LATE_WEIGHT
+        failure = self._pulse.failure
+        answered = self._pulse.beats or (failure and failure.code != "DEADLINE_EXCEEDED")
+        if not answered and self._connecting_for < _FIRST_CONNECTION:
+            self._connecting_for += seconds
+            return 0
+        return seconds
 
     def _list_waiters(self) -> list[Waiter]:
         with self._lock:
