@@ -2,6 +2,7 @@
 
 import math
 import select
+import sys
 import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator, MutableMapping
@@ -87,11 +88,13 @@ def _hang_up_check(environ: MutableMapping[str, Any]) -> Callable[[], bool] | No
     socket = environ.get("gunicorn.socket") or environ.get("werkzeug.socket")
     if socket is None or not hasattr(select, "POLLRDHUP"):
         return None
+    monkey = sys.modules.get("gevent.monkey")  # its poll ignores POLLRDHUP
+    new_poll = monkey.get_original("select", "poll") if monkey else select.poll
 
     def hung_up() -> bool:
         if (descriptor := socket.fileno()) < 0:
             return True
-        poll = select.poll()
+        poll = new_poll()
         poll.register(descriptor, select.POLLRDHUP)
         return any(events & (select.POLLRDHUP | select.POLLHUP | select.POLLERR) for _, events in poll.poll(0))
 
