@@ -31,6 +31,8 @@ with sync_playwright() as playwright:
     # One word from a guide, and one from each generated reference.
     for word, found in {
         "fastapi": "start/fastapi",
+        "flask": "start/fastapi",
+        "django": "start/fastapi",
         "held_rows": "reference/api",
         "ADMIT_SIDECAR_GRACE": "reference/admitd",
         "redrive": "reference/admitctl",

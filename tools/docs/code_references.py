@@ -37,8 +37,8 @@ def python() -> str:
     package = ["automodule:: admit\n   :exclude-members: EventSpec", "autoclass:: admit.EventSpec\n   :no-index:"]
     parts = [section("admit", package)]
     parts.append(section("Options", [f"autoclass:: admit.{name}Options" for name in [*options, "_usage.Usage"]]))
-    for module in ("admit.fastapi", "admit.asgi", "admit.celery", "admit.testing"):
-        parts.append(section(module, [f"automodule:: {module}"]))
+    for module in ("fastapi", "asgi", "flask", "django", "wsgi", "celery", "testing"):
+        parts.append(section(f"admit.{module}", [f"automodule:: admit.{module}"]))
     return "".join(parts)
 
 
