@@ -39,7 +39,7 @@ func gunicorn(app string, flags ...string) adapter {
 func syncWorkers(app string, flags ...string) adapter {
 	a := gunicorn(app, append(flags, "--workers=8")...)
 	for _, name := range []string{"frozen", "killed"} {
-		a.notApplicable[name] = "each process remembers only its own refusals; the SDK's test_wsgi.py has this case with one worker"
+		a.notApplicable[name] = "each process remembers only its own refusals; the SDK's test_gunicorn.py has this case with one worker"
 	}
 	return a
 }

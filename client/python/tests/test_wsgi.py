@@ -1,15 +1,8 @@
 """The WSGI, Flask and Django adapters. e2e/middleware has the cases that all adapters share."""
 
-import re
-import signal
-import socket
-import sys
-from http.client import HTTPConnection
-
 import django
 import flask
 import pytest
-from concurrency import metric
 from django.conf import settings
 from django.http import Http404, HttpResponse
 from django.template import engines
@@ -17,7 +10,6 @@ from django.template.response import SimpleTemplateResponse
 from django.test import Client as DjangoClient
 from django.test import override_settings
 from django.urls import path
-from programs import ROOT, run, until
 
 import admit.django
 import admit.flask
@@ -40,67 +32,6 @@ def slot_is_free(wait=0):
     except admit.ShedError:
         return False
     return True
-
-
-@pytest.fixture
-def gunicorn(spawn, tmp_path, free_port):
-    """Serves app.py, and returns a function that requests a path with an API key."""
-
-    def get(path, key):
-        connection = HTTPConnection("127.0.0.1", free_port, timeout=60)
-        connection.request("GET", path, headers={"X-API-Key": key})
-        return connection.getresponse().status
-
-    def start(source, *flags):
-        (tmp_path / "app.py").write_text(source)
-        command = (sys.executable, "-m", "gunicorn", "app:app", f"--bind=127.0.0.1:{free_port}", "--no-control-socket")
-        spawn(*command, *flags).expect("Booting worker")
-        return get
-
-    return start
-
-
-@pytest.fixture
-def api_node(start_node, tmp_path):
-    (tmp_path / "policy.yaml").write_text(POLICY)
-    return start_node("--policy-file", "policy.yaml")
-
-
-def tab(name):
-    page = (ROOT / "docs/start/fastapi.md").read_text()
-    return re.search(rf"### {name}\n\n```python\n(.*?)```", page, re.S)[1]
-
-
-@pytest.mark.parametrize(("name", "unknown_key"), [("Flask", 401), ("Django", 403)])
-def test_task_page(api_node, gunicorn, name, unknown_key):
-    get = gunicorn(tab(name))
-    requests = [("/export", "key-1"), ("/search", "key-1"), ("/search", "key-1"), ("/search", "key-2"), ("/search", "")]
-    assert [get(*request) for request in requests] == [200, 200, 429, 200, unknown_key]
-
-
-def test_sync_worker_forked_from_a_used_client_meets_an_outage(api_node, gunicorn):
-    source = tab("Flask").replace("tenant=customer", "tenant=customer, fail_open=True, timeout=1")
-    get = gunicorn(f"{source}\napp.test_client().get('/export', headers={{'X-API-Key': 'key-1'}})", "--preload")
-    assert [get("/export", "key-1"), get("/search", "key-2")] == [429, 200]
-    for outage in (signal.SIGSTOP, signal.SIGKILL):
-        api_node.send_signal(outage)
-        assert [get("/export", "key-1"), get("/export", "key-2"), get("/export", "key-2")] == [429, 200, 200]
-
-
-@pytest.mark.parametrize("flags", [(), ("--threads=4",), ("--worker-class=gevent",)])
-def test_callers_that_leave_give_up_their_places(api_node, gunicorn, free_port, flags):
-    get = gunicorn(tab("Flask").replace("tenant=customer", "tenant=customer, wait=600"), *flags)
-    token = run("admitctl", "acquire", "api", "--tenant=other").strip()
-    callers = []
-    for waiting in range(1, 4 if flags else 2):  # the later ones wait in a session
-        callers.append(socket.create_connection(("127.0.0.1", free_port)))
-        callers[-1].sendall(b"GET /search HTTP/1.1\r\nHost: x\r\nX-API-Key: key-1\r\n\r\n")
-        until(lambda n=waiting: metric(api_node, "admit_acquires_open") == n)
-    for caller in callers:
-        caller.close()
-    until(lambda: metric(api_node, "admit_acquires_open") == 0, timeout=20)
-    run("admitctl", "release", token)
-    assert [get("/search", "key-1") for _ in range(3)] == [200] * 3
 
 
 @pytest.mark.parametrize("end", ["exhaust", "close", "raise", "drop", "upgrade"])
