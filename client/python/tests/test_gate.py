@@ -105,9 +105,12 @@ async def test_a_request_does_not_fail_open_while_others_get_decisions(admit_nod
 
 
 @in_event_loop
-async def test_a_blocked_event_loop_is_not_an_outage(admit_node):
+async def test_a_blocked_event_loop_is_not_an_outage(admit_node, fail_calls):
+    errors = []
+    fail_calls(lambda _: errors and errors.pop())
     async with limited(admit_node(POLICY), blocking=False, timeout=0.1) as (stats, get, _):
         for _ in range(2):  # before and after the connection exists
+            errors.append(unavailable())  # the retry takes more turns of the loop
             request = asyncio.ensure_future(get("acme"))
             while not request.done():
                 await asyncio.sleep(0)
