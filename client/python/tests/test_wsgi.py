@@ -1,0 +1,122 @@
+"""The WSGI, Flask and Django adapters. e2e/middleware has the cases that all adapters share."""
+
+import django
+import flask
+import pytest
+from django.conf import settings
+from django.http import Http404, HttpResponse
+from django.template import engines
+from django.template.response import SimpleTemplateResponse
+from django.test import Client as DjangoClient
+from django.test import override_settings
+from django.urls import path
+
+import admit.django
+import admit.flask
+from admit.wsgi import AdmitMiddleware
+
+POLICY = """
+pools:
+- name: api
+  max_active: 1
+  permit_ttl: 1h
+  buckets: [{name: hourly, scope: TENANT, capacity: 3, refill: 1, period: 1h}]
+"""
+CLIENT = admit.Client()  # the fixture admit_node redirects it
+
+
+def slot_is_free(wait=0):
+    try:
+        with CLIENT.permit("api", "other", wait=wait) as permit:
+            permit.set_actual_cost(0)
+    except admit.ShedError:
+        return False
+    return True
+
+
+@pytest.mark.parametrize("end", ["exhaust", "close", "raise", "drop", "upgrade"])
+def test_every_end_of_a_body_releases(admit_node, end):
+    def app(environ, start_response):
+        start_response("101 Switching Protocols" if end == "upgrade" else "200 OK", [])
+        yield environ["admit.permit"].tenant.encode()
+        if end == "raise":
+            raise OSError
+
+    admit_node(POLICY)
+    body = AdmitMiddleware(app, client=CLIENT, pool="api", tenant=lambda _: 7)({}, lambda *_: None)
+    chunks = iter(body)
+    assert (next(chunks), slot_is_free()) == (b"7", end == "upgrade")
+    if end == "close":
+        body.close()
+    elif end == "drop":
+        del body, chunks
+    elif end != "upgrade":
+        with pytest.raises(OSError if end == "raise" else StopIteration):
+            next(chunks)
+    assert slot_is_free(wait=30)
+
+
+def test_flask_error_handlers_format_refusals(admit_node):
+    admit_node(POLICY)
+    app = flask.Flask(__name__)
+    app.register_error_handler(429, lambda error: ({"error": error.description}, 429))
+    app.get("/")(admit.flask.limit(CLIENT, "api", tenant=lambda: "acme", cost=3)(lambda: "ok"))
+    first, second = (app.test_client().get("/") for _ in range(2))
+    assert (first.text, second.json) == ("ok", {"error": "Too Many Requests"})
+    assert int(second.headers["Retry-After"]) > 3000 and second.headers["RateLimit-Remaining"] == "0"
+
+
+def test_flask_websocket_holds_no_slot(admit_node):
+    admit_node(POLICY)
+    app = flask.Flask(__name__)
+    app.route("/", websocket=True)(admit.flask.limit(CLIENT, "api", tenant=lambda: "acme")(lambda: [slot_is_free()]))
+    assert app.test_client().get("/", base_url="ws://localhost").json == [True]
+
+
+limited = admit.django.limit(CLIENT, "api", tenant=lambda request: "acme")
+
+
+def page(request, name):
+    if name == "missing":
+        raise Http404
+    return SimpleTemplateResponse(engines["django"].from_string("{{ free }}"), {"free": slot_is_free})
+
+
+class Recover:
+    def __init__(self, get_response):
+        self.get_response = get_response
+
+    def __call__(self, request):
+        return self.get_response(request)
+
+    def process_exception(self, request, error):
+        return HttpResponse(status=410)
+
+
+urlpatterns = [path("limited/<name>", limited(page)), path("<name>", page)]
+
+
+@pytest.mark.parametrize(
+    ("prefix", "middleware", "missing"), [("/limited", "Recover", 410), ("", "limited", 404)], ids=["view", "all"]
+)
+def test_django_templates_and_middleware(admit_node, prefix, middleware, missing):
+    if not settings.configured:
+        templates = [{"BACKEND": "django.template.backends.django.DjangoTemplates"}]
+        settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["testserver"], TEMPLATES=templates)
+        django.setup()
+    admit_node(POLICY)
+    with override_settings(MIDDLEWARE=[f"{__name__}.{middleware}"]):
+        rendered, error = (DjangoClient().get(f"{prefix}/{name}") for name in ("page", "missing"))
+    assert (rendered.content, rendered["RateLimit-Remaining"]) == (b"False", "2")
+    assert (error.status_code, error["RateLimit-Remaining"], slot_is_free()) == (missing, "1", True)
+
+
+def test_slips():
+    async def view(request): ...
+
+    with pytest.raises(TypeError, match=r"is async; use admit\.asgi"):
+        limited(view)
+    with pytest.raises(TypeError, match="client must be Client"):
+        admit.flask.limit(admit.AsyncClient(), "api", tenant=str)
+    with pytest.raises(TypeError, match="tenant must be a function of the request, got 'acme'"):
+        admit.django.limit(CLIENT, "api", tenant="acme")
