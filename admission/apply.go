@@ -168,6 +168,8 @@ func (s *State) applyProducerOp(op Op) Result {
 		return s.schedule(op)
 	case Unschedule:
 		return s.unschedule(op)
+	case *CancelEntries:
+		return s.cancelEntries(op)
 	case *ReportDemand:
 		return s.reportDemand(op)
 	case *Redrive:

@@ -24,8 +24,10 @@ func (c *census) checkEntryKeys(p *pool) {
 		return true
 	})
 	for _, e := range all {
-		if name := (lockName{e.flow().tenant, e.terms().lock}); e.terms().ordered && e.state != entryDead {
-			if ordered++; firsts[name] == nil || e.seq < firsts[name].seq {
+		if name := (lockName{e.flow().tenant, e.terms().lock}); e.hasPlaceInOrder() {
+			indexed, _ := p.ordered.Get(e.inOrder())
+			c.equal("the place of entry "+e.key, indexed, e.inOrder())
+			if ordered++; firsts[name] == nil || e.inOrder().seq < firsts[name].inOrder().seq {
 				firsts[name] = e
 			}
 		}

@@ -168,6 +168,8 @@ func (c *census) checkEntries() {
 			c.equal(where+" is claimed by a live permit that names it", c.holds(e), true)
 		case entryDead:
 			dead[p]++
+			_, expires := p.expiringDead.Get(deadKey{seq: e.seq})
+			c.equal("dead letter "+e.key+" expires", expires, !e.stopsOrder())
 			at, ok := p.deadLetters.Get(deadKey{seq: e.seq})
 			c.equal(where+" is among the dead letters", ok && at.entry == e, true)
 		default:

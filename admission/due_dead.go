@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -18,6 +19,16 @@ type deadKey struct {
 
 func deadKeyLess(a, b deadKey) bool { return a.seq < b.seq }
 
+// indexDead adds a dead letter to its pool's indexes, or removes it. One that stops its successors never expires,
+// because they would then run without it.
+func (e *dueEntry) indexDead(add bool) {
+	p := e.flow().tenant.pool
+	setOrDelete(p.deadLetters, deadKey{e.seq, e}, add)
+	if !e.stopsOrder() {
+		setOrDelete(p.expiringDead, deadKey{e.seq, e}, add)
+	}
+}
+
 // markDead marks an entry as a dead letter and emits the event. The entry must be in no queue; it need not
 // be in the index yet.
 func (s *State) markDead(e *dueEntry) {
@@ -34,9 +45,10 @@ func (s *State) markDead(e *dueEntry) {
 // occurrence and continues as if it had reported a miss at that time.
 func (s *State) deadLetter(e *dueEntry, at Wall) {
 	if e.recur == nil {
-		s.due.leaveOrder(e)
+		s.due.dieInOrder(e)
 		s.markDead(e)
-		e.flow().tenant.pool.deadLetters.Set(deadKey{e.seq, e})
+		e.joinOrder()
+		e.indexDead(true)
 		return
 	}
 	dead := *e
@@ -82,7 +94,7 @@ const sweepLimit = 1000
 // is in cluster time, so a step of the wall clock drops nothing.
 func (s *State) sweep(p *pool, budget int) int {
 	for ; budget > 0; budget-- {
-		first, ok := p.deadLetters.Min()
+		first, ok := p.expiringDead.Min()
 		if !ok || s.t.Sub(first.entry.extra.deadSince) < p.deadRetention {
 			break
 		}
@@ -104,8 +116,8 @@ const (
 )
 
 // redrive queues dead letters again. Each keeps its settings, gets all its attempts back, and takes the
-// position of a newly scheduled entry. A redriven occurrence runs alongside the recurring entry that has
-// the same key.
+// position of a newly scheduled entry, unless it has kept its place in an order. A redriven occurrence runs
+// alongside the recurring entry that has the same key.
 func (s *State) redrive(op *Redrive) *DeadResult {
 	v := s.scanDead(op.Pool, op.Filter, op.Limit, op.From)
 	start := max(s.w, op.From.Due)
@@ -126,13 +138,13 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 
 // revive queues a dead letter with a new due time.
 func (x *dueIndex) revive(e *dueEntry, due Wall) {
-	e.flow().tenant.pool.deadLetters.Delete(deadKey{seq: e.seq})
+	e.indexDead(false)
 	next := *e.extra
 	next.redriven, next.sentBack, next.firstDue = true, false, e.firstDue()
-	next.diedAt, next.deadSince = 0, 0
+	next.diedAt, next.deadSince, next.orderSeq = 0, 0, 0
 	e = x.writeEntry(e)
 	x.seq++
-	e.seq, e.first, e.extra = x.seq, due, &next
+	e.seq, e.first, e.extra = cmp.Or(e.extra.orderSeq, x.seq), due, &next
 	e.state, e.attempts, e.unstarted = entryQueued, 0, 0
 	e.joinOrder()
 	x.queueAgain(e, due)

@@ -149,7 +149,7 @@ func (x *dueIndex) insertEntry(e *dueEntry) {
 	e.joinOrder()
 	p.categoryUse[e.category]++
 	if e.state == entryDead {
-		p.deadLetters.Set(deadKey{e.seq, e})
+		e.indexDead(true)
 	}
 }
 
@@ -179,7 +179,7 @@ func (s *State) dropEntry(e *dueEntry) {
 		delete(p.categoryUse, e.category)
 	}
 	if e.state == entryDead {
-		p.deadLetters.Delete(deadKey{seq: e.seq})
+		e.indexDead(false)
 	}
 	s.noteIdle(f.tenant)
 }
@@ -241,6 +241,8 @@ type entryExtra struct {
 	firstDue           Wall
 	rerun              *rerun
 	terms              terms
+	// orderSeq is the seq that a dead letter keeps among the ordered entries, or 0.
+	orderSeq uint64
 }
 
 // noteFailure records a failed attempt. The row must be writable.

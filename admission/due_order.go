@@ -2,20 +2,23 @@ package admission
 
 import (
 	"cmp"
+	"math"
 
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // A tenant's ordered entries with one lock key run one at a time, in the order of their seq. Only the first is in
 // a queue that can be served, also while it waits for a retry. The others *follow*, in queues that are always
-// parked, where they are counted, paused and dead-lettered like any other.
+// parked, where they are counted, paused and dead-lettered like any other. With stop_at_dead_letter, a dead letter
+// keeps its place, and so stops the order once it is first.
 
-// orderedEntry is the key in pool.ordered of an ordered entry that is queued or claimed.
+// orderedEntry is the key in pool.ordered of an ordered entry that is queued, claimed, or dead and keeps its place.
 type orderedEntry struct {
 	tenant uint64
 	lock   string
 	seq    uint64
 	key    string
+	dead   bool
 }
 
 func orderedEntryLess(a, b orderedEntry) bool {
@@ -23,13 +26,24 @@ func orderedEntryLess(a, b orderedEntry) bool {
 }
 
 func (e *dueEntry) inOrder() orderedEntry {
-	return orderedEntry{e.flow().tenant.num, e.terms().lock, e.seq, e.key}
+	return orderedEntry{e.flow().tenant.num, e.terms().lock, cmp.Or(e.extra.orderSeq, e.seq), e.key, e.state == entryDead}
+}
+
+// stopsOrder reports whether the entry is a dead letter that keeps its place.
+func (e *dueEntry) stopsOrder() bool { return e.extra != nil && e.extra.orderSeq != 0 }
+
+func (e *dueEntry) hasPlaceInOrder() bool {
+	return e.terms().ordered && (e.state != entryDead || e.stopsOrder())
 }
 
 // firstOrdered returns the tenant's first ordered entry with a lock key.
 func (t *tenant) firstOrdered(lock string) (orderedEntry, bool) {
-	first, ok := collection.AtOrAfter(t.pool.ordered, orderedEntry{tenant: t.num, lock: lock})
-	return first, ok && first.tenant == t.num && first.lock == lock
+	return firstOrdered(t.pool.ordered, t.num, lock)
+}
+
+func firstOrdered(all collection.Tree[orderedEntry], tenant uint64, lock string) (orderedEntry, bool) {
+	first, ok := collection.AtOrAfter(all, orderedEntry{tenant: tenant, lock: lock})
+	return first, ok && first.tenant == tenant && first.lock == lock
 }
 
 // queueKeys returns the keys of the queue for an entry with these terms, that category and that seq.
@@ -71,20 +85,42 @@ func (s *State) hasPlace(p *pool, spec *EntrySpec) bool {
 }
 
 func (e *dueEntry) joinOrder() {
-	if e.terms().ordered && e.state != entryDead {
+	if e.hasPlaceInOrder() {
 		e.flow().tenant.pool.ordered.Set(e.inOrder())
 	}
 }
 
+// dieInOrder runs before an entry becomes a dead letter. The row must be writable.
+func (x *dueIndex) dieInOrder(e *dueEntry) {
+	if !e.terms().ordered || !e.flow().tenant.pool.stopAtDeadLetter {
+		x.leaveOrder(e)
+		return
+	}
+	next := *e.extra
+	next.orderSeq = e.seq
+	e.extra = &next
+}
+
+// replace removes an entry for a spec with its key. It returns the seq that the new entry takes over from a dead letter
+// that stops their order, or 0.
+func (s *State) replace(old *dueEntry, spec *EntrySpec) (seq uint64) {
+	if !old.stopsOrder() || !spec.Ordered || spec.LockKey != old.terms().lock {
+		s.withdraw(old)
+		return 0
+	}
+	s.dropEntry(old)
+	return old.extra.orderSeq
+}
+
 // leaveOrder removes an entry that has finished or died from its order, and lets the next one go.
 func (x *dueIndex) leaveOrder(e *dueEntry) {
-	if !e.terms().ordered || e.state == entryDead {
+	if !e.hasPlaceInOrder() {
 		return
 	}
 	t := e.flow().tenant
 	t.pool.ordered.Delete(e.inOrder())
 	first, ok := t.firstOrdered(e.terms().lock)
-	if !ok || first.seq < e.seq {
+	if !ok || first.dead || first.seq < e.inOrder().seq {
 		return
 	}
 	next := x.entry(t, first.key)
@@ -98,4 +134,19 @@ func (e *dueEntry) predecessors() (first string, n int64) {
 	t := e.flow().tenant
 	front, _ := t.firstOrdered(e.terms().lock)
 	return front.key, collection.Rank(t.pool.ordered, e.inOrder(), orderedEntryLess) - collection.Rank(t.pool.ordered, front, orderedEntryLess)
+}
+
+// describeStop fills in how a dead letter affects the entry's order. all is its pool's ordered entries.
+func (e *dueEntry) describeStop(row *ListedEntry, all collection.Tree[orderedEntry]) {
+	if !e.hasPlaceInOrder() {
+		return
+	}
+	own := e.inOrder()
+	if first, _ := firstOrdered(all, own.tenant, own.lock); first.dead && first.seq < own.seq {
+		row.StoppedBy = first.key
+	}
+	if row.StopsOrder = e.stopsOrder(); row.StopsOrder {
+		end := orderedEntry{tenant: own.tenant, lock: own.lock, seq: math.MaxUint64}
+		row.Successors = collection.Rank(all, end, orderedEntryLess) - collection.Rank(all, own, orderedEntryLess) - 1
+	}
 }

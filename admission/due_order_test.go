@@ -1,6 +1,9 @@
 package admission
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestARerunKeepsThePlaceOfAJobThatDidNotSucceed(t *testing.T) {
 	for outcome, order := range map[Outcome][2]string{
@@ -25,4 +28,65 @@ func TestARerunDoesNotOvertakeAShedJob(t *testing.T) {
 	again.Rerun = true
 	got := s.plan(ordered("shed"), ordered("running"), again)
 	want(t, "statuses", [3]ScheduleStatus{got[0].Status, got[1].Status, got[2].Status}, [3]ScheduleStatus{ScheduleShed, ScheduleUnchanged, ScheduleShed})
+}
+
+// stopped returns a pool whose order has stopped at the dead letter "charge".
+func stopped(t *testing.T) *story {
+	s := tell(t, PoolPolicy{StopAtDeadLetter: true, DeadRetention: time.Minute})
+	s.plan(ordered("charge"), ordered("pack"), in(0, "a", "unordered"))
+	for _, c := range s.claims("charge unordered") {
+		s.release(c.Permit.Token, with(OutcomeDead))
+	}
+	s.plan(ordered("ship"))
+	s.wait(time.Hour)
+	s.State = restored(t, s.State)
+	s.claims("")
+	return s
+}
+
+func TestAnOrderStopsAtADeadLetter(t *testing.T) {
+	again, elsewhere := ordered("charge"), locked("charge", "other")
+	again.Rerun = true
+	for name, c := range map[string]struct {
+		op    Op
+		order []string
+	}{
+		"redriven":                {&Redrive{Pool: "p", Limit: 10}, []string{"charge", "pack", "ship"}},
+		"scheduled again":         {&Schedule{Pool: "p", Entries: []EntrySpec{again}}, []string{"charge", "pack", "ship"}},
+		"scheduled without order": {&Schedule{Pool: "p", Entries: []EntrySpec{elsewhere}}, []string{"pack charge", "ship"}},
+		"purged":                  {&PurgeDead{Pool: "p", Limit: 10}, []string{"pack", "ship"}},
+		"cancelled":               {Unschedule{Pool: "p", Tenant: "a", Key: "charge"}, []string{"pack", "ship"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := stopped(t)
+			s.do(c.op)
+			for _, keys := range c.order {
+				s.release(s.claims(keys)[0].Permit.Token)
+			}
+			want(t, "stopping dead letters", s.Health(s.t, s.w, "p")[0].StoppingDead, 0)
+		})
+	}
+}
+
+func TestAStoppedOrderIsShown(t *testing.T) {
+	s := stopped(t)
+	h := s.Health(s.t, s.w, "p")[0]
+	want(t, "dead, stopping and swept", [3]int64{h.Dead, h.StoppingDead, h.Swept}, [3]int64{1, 1, 1})
+	dead, _ := s.Snapshot().ListDead("p", DeadFilter{}, DeadPlace{}, 10)
+	want(t, "successors", dead[0].StopsOrder && dead[0].Successors == 2, true)
+	ship, _ := s.GetEntry("p", "a", "ship")
+	want(t, "stopped by", ship.StoppedBy, "charge")
+	want(t, "startable", s.Runnable(s.t, "p")[0].Startable, 0)
+}
+
+func TestAJobThatDiesInTheQueueStopsOnlyItsSuccessors(t *testing.T) {
+	s, late := tell(t, PoolPolicy{StopAtDeadLetter: true}), ordered("late")
+	late.DeadlineIn = time.Second
+	s.plan(ordered("first"), late, ordered("last"))
+	s.wait(2 * time.Second)
+	s.release(s.claims("first")[0].Permit.Token)
+	s.claims("")
+	s.do(&Redrive{Pool: "p", Limit: 10})
+	s.release(s.claims("late")[0].Permit.Token)
+	s.claims("last")
 }

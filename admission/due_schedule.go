@@ -52,14 +52,13 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	case spec.Dedupe && (old == nil || !old.dedupe) && t.entryDedupeKeysFull(lane):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
 	}
-	status := Scheduled
+	status, seq := Scheduled, uint64(0)
 	if old != nil {
-		s.withdraw(old)
-		status = ScheduleReplaced
+		status, seq = ScheduleReplaced, s.replace(old, spec)
 	} else if why := s.entryRefusal(t, lane); why != ReasonNone {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
-	s.queueEntry(f, spec, spec.due(s.w), recur, 0)
+	s.queueEntry(f, spec, spec.due(s.w), recur, seq)
 	return ScheduledEntry{Status: status, dead: s.tooLate(spec)}
 }
 

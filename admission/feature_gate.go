@@ -69,7 +69,7 @@ func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
 
 func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
 	if field := policy.Level5Field(op.Policy); field != "" {
-		return ruleLevels[tenantPlans], field
+		return Level5, field
 	}
 	if field := policy.Level4Field(op.Policy); field != "" {
 		return Level4, field

@@ -138,6 +138,7 @@ func (s *State) configurePool(p *pool) {
 	p.lockMax, p.limits, p.retry = cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
 	p.permitTTL, p.maxHold, p.maxPause = cfg.PermitTTL, cfg.MaxHold, cfg.MaxPause
 	p.doneRetention, p.deadRetention = cfg.DoneRetention, cfg.DeadRetention
+	p.stopAtDeadLetter = cfg.StopAtDeadLetter
 	p.newTenants.SetRate("limits.new_tenants_per_second", cfg.Limits.NewTenantsPerSecond, s.t)
 	p.seen.SetDoneRetention(cfg.DoneRetention)
 	p.events.Configure(cfg.Events)

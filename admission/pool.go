@@ -62,9 +62,10 @@ type poolConfig struct {
 	// refuseUnknown refuses tenants that have no override.
 	refuseUnknown bool
 	// draining means that the policy no longer has the pool. It is removed once it is empty.
-	draining bool
-	shadow   bool
-	yields   bool // some lane has a yield policy
+	draining         bool
+	shadow           bool
+	stopAtDeadLetter bool
+	yields           bool // some lane has a yield policy
 }
 
 // poolTenants indexes a pool's tenants.
@@ -150,6 +151,7 @@ type poolEntries struct {
 	entryDeadlines              collection.Tree[entryDeadline] // of queued entries
 	oversized                   collection.Tree[entryDeadline] // queued entries that no longer fit a bucket
 	deadLetters                 collection.Tree[deadKey]       // oldest first
+	expiringDead                collection.Tree[deadKey]       // those of them that dead_retention drops
 	pausedGroups                int64
 	// swept counts the dead letters that were dropped for their age or number, and skipped the
 	// boundaries of recurring entries that never ran.
@@ -183,7 +185,8 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 			keyWaiters:    collection.NewTree(keyWaiterLess), capLines: collection.NewTree(keyWaiterLess), refundWaiters: collection.NewTree(parkedKeyLess),
 		},
 		poolEntries: poolEntries{
-			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),
+			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess),
+			deadLetters: collection.NewTree(deadKeyLess), expiringDead: collection.NewTree(deadKeyLess),
 			oversized: collection.NewTree(entryDeadlineLess), ordered: collection.NewTree(orderedEntryLess),
 			keyLines: collection.NewTree(keyedQueueLess), keyContenders: collection.NewTree(keyedQueueLess), keyTimers: collection.NewTree(queueTimerLess),
 		},

@@ -287,7 +287,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 		return s.entryGone(q.Request.Pool, q.Request.Tenant, q.Key)
 	}
 	f := row.flow()
-	e.Entry = &EntryState{ListedEntry: row.listed(s.w-Wall(s.t), s.permits.live, s.permits.parts, s.due.pausedGroups), DueIn: row.due.Sub(w)}
+	e.Entry = &EntryState{ListedEntry: s.listed(row), DueIn: row.due.Sub(w)}
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.due.turnOf(row)

@@ -32,6 +32,8 @@ type PoolHealth struct {
 	Held             []HeldTotal
 	// Draining means that it was removed from the policy, and is deleted once it is empty.
 	Draining bool
+	// StoppingDead counts the dead letters that keep their place in an order.
+	StoppingDead int64
 }
 
 // LaneHealth is the status of one lane.
@@ -96,7 +98,7 @@ func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 	h := PoolHealth{
 		Pool: p.name, MaxActive: p.caps.Max(), Active: p.active.Total(), Waiting: p.waiting, Tenants: int64(p.tenants.Len()),
 		Entries: p.entries - int64(p.deadLetters.Len()), Dead: int64(p.deadLetters.Len()), Swept: p.swept, Skipped: p.skipped, Held: v.totals(),
-		Expired: p.expired, TenantDebt: p.debt, Draining: p.draining,
+		Expired: p.expired, TenantDebt: p.debt, Draining: p.draining, StoppingDead: int64(p.deadLetters.Len() - p.expiringDead.Len()),
 	}
 	h.Debt = p.caps.Debt(&p.active)
 	for _, l := range p.lanes {

@@ -69,6 +69,11 @@ type ListedEntry struct {
 	ClaimedAt Wall
 	// GroupPaused means that it is not claimed until its group is resumed.
 	GroupPaused bool
+	// StopsOrder means that it is a dead letter that keeps its place, with so many ordered Successors.
+	StopsOrder bool
+	Successors int64
+	// StoppedBy is the key of the dead letter at which its order has stopped, or empty.
+	StoppedBy string
 }
 
 // DeadPlace is a cursor for ListDead. The zero value is the start.
@@ -90,7 +95,7 @@ func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	if e == nil {
 		return ListedEntry{}, s.entryGone(pool, tenant, key)
 	}
-	return e.listed(s.w-Wall(s.t), s.permits.live, s.permits.parts, s.due.pausedGroups), nil
+	return s.listed(e), nil
 }
 
 // ListEntries returns up to limit queued and claimed entries after the cursor, ordered by due time and then
@@ -125,7 +130,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	slices.SortFunc(page, func(a, b *dueEntry) int { return a.duePlace().compare(b.duePlace()) })
 	rows := make([]ListedEntry, len(page))
 	for i, e := range page {
-		rows[i] = e.listed(im.header.W-Wall(im.header.T), im.permits, im.parts, im.pausedGroups)
+		rows[i] = im.listed(e)
 	}
 	return rows, nil
 }
@@ -150,7 +155,7 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 	after.Letter++
 	err := im.entriesOf(pool, f.Tenant, after, func(e *dueEntry) bool {
 		if e.state == entryDead && e.matches(&f) && len(rows) < limit {
-			rows = append(rows, e.listed(im.header.W-Wall(im.header.T), im.permits, im.parts, im.pausedGroups))
+			rows = append(rows, im.listed(e))
 		}
 		return len(rows) < limit
 	})
@@ -197,6 +202,21 @@ func (im *Image) tenantNumber(pool, id string) (num uint64) {
 }
 
 func (e *dueEntry) duePlace() place { return place{e.due, e.seq} }
+
+func (s *State) listed(e *dueEntry) ListedEntry {
+	row := e.listed(s.w-Wall(s.t), s.permits.live, s.permits.parts, s.due.pausedGroups)
+	e.describeStop(&row, e.flow().tenant.pool.ordered)
+	return row
+}
+
+func (im *Image) listed(e *dueEntry) ListedEntry {
+	row := e.listed(im.header.W-Wall(im.header.T), im.permits, im.parts, im.pausedGroups)
+	if row.Ordered {
+		i := slices.IndexFunc(im.perPool, func(p poolImage) bool { return p.num == e.flow().tenant.pool.num })
+		e.describeStop(&row, im.perPool[i].ordered)
+	}
+	return row
+}
 
 // listed takes the wall time at cluster time 0, as of the last log entry.
 func (e *dueEntry) listed(origin Wall, permits collection.Tree[permitItem], parts collection.Tree[partItem], paused collection.Tree[pausedGroup]) ListedEntry {

@@ -195,6 +195,9 @@ func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) 
 	return l.name, nil
 }
 
+// PoolNames returns the pools, including those that are draining.
+func (s *State) PoolNames() []string { return s.poolNames() }
+
 // HasPool reports whether the pool exists.
 func (s *State) HasPool(pool string) bool { return s.pools.byName(pool) != nil }
 

@@ -69,14 +69,15 @@ type poolImage struct {
 	num     uint32
 	buckets limit.Snapshot
 	seen    idempotency.Snapshot
-	events  *eventlog.Snapshot // nil if the pool never had events
+	ordered collection.Tree[orderedEntry] // only for lists
+	events  *eventlog.Snapshot            // nil if the pool never had events
 	// These are nil unless the policy has them.
 	usage    *usage.Snapshot
 	finished *finished.Snapshot
 }
 
 func (p *pool) image() poolImage {
-	im := poolImage{name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), seen: p.seen.Snapshot()}
+	im := poolImage{name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), seen: p.seen.Snapshot(), ordered: collection.Clone(p.ordered)}
 	if p.events.Exists() {
 		im.events = new(p.events.Snapshot())
 	}
@@ -242,7 +243,8 @@ func (im *Image) Digest() uint64 {
 		case FlowRow: // these two are hashed under their released names
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.DemandRow %+v", row), " AskingSince:0 TimedOutAt:0}", "}", 1))
 		case DueEntryRow:
-			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " SentBack:false}", "}", 1)
+			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " OrderSeq:0}", "}", 1)
+			text = strings.Replace(text, " SentBack:false}", "}", 1)
 			text = strings.Replace(text, " UnreadKeys:false QueueKeys:}", "}", 1)
 			fmt.Fprintln(h, strings.Replace(text, " Repeated:false", "", 1))
 		case QueueRow, WaiterRow:

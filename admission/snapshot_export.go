@@ -117,7 +117,7 @@ func (i entryItem) export() DueEntryRow {
 	}
 	if h := e.extra; h != nil {
 		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.deadSince
-		row.Redriven, row.SentBack, row.CameDue = h.redriven, h.sentBack, h.firstDue
+		row.Redriven, row.SentBack, row.CameDue, row.OrderSeq = h.redriven, h.sentBack, h.firstDue, h.orderSeq
 		row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn = h.terms.cost, h.terms.costs, h.terms.deadlineAt, h.terms.deadlineIn
 		row.LockKey, row.Keys, row.MaxHold, row.Ordered = h.terms.lock, h.terms.keys, h.terms.maxHold, h.terms.ordered
 	}

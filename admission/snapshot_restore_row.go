@@ -138,7 +138,7 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 		return fmt.Errorf("entry %q is dead without a failed attempt", row.Key)
 	}
 	if len(row.History) > 0 || row.SentBack {
-		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.SentBack, row.CameDue, nil, e.terms()}
+		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.SentBack, row.CameDue, nil, e.terms(), row.OrderSeq}
 	}
 	if row.Rerun.Key != "" {
 		e.setRerun(row.Rerun, row.RerunDue)

@@ -303,6 +303,8 @@ type DueEntryRow struct {
 	QueueKeys  Keys
 	// SentBack means that First was set when its key refused it.
 	SentBack bool
+	// OrderSeq is the Seq that a dead letter keeps among the ordered entries, or 0.
+	OrderSeq uint64
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,7 @@ type Worker struct {
 	// TTL is how long a claim lives unless renewed, 1 s to 24 h. 0 means the
 	// pool's permit_ttl.
 	TTL time.Duration
-	// ID identifies the worker to operators. Optional.
+	// ID identifies the worker to operators. The default is the host and the process ID, as in "web-1:4242".
 	ID string
 	// DrainTimeout is how long handlers may keep running after Run's context ends. Their
 	// contexts are then cancelled with cause ErrDrained. 0 means no limit.
@@ -179,7 +180,7 @@ func (r *run) free(slots int) {
 // claim asks for up to n claims, waits for the first, and groups them by permit.
 func (r *run) claim(ctx context.Context, n int) ([][]*Claim, error) {
 	req := &admitv1.NextDueRequest{
-		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, Tenant: r.Tenant, WorkerId: r.ID,
+		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, Tenant: r.Tenant, WorkerId: cmp.Or(r.ID, processName()),
 		Ttl: optionalDuration(r.TTL), RequestId: r.Client.NewRetryID(pollFor + releaseWithin),
 		MaxWait: optionalDuration(pollFor), Batch: r.BatchHandler != nil, MaxHold: optionalDuration(r.MaxHold),
 	}

@@ -78,6 +78,8 @@ func classify(op admission.Op) (class, flowKey, int) {
 		return schedules, flowKey{op.Pool, op.Filter.Tenant}, admission.MaxRedrive
 	case *admission.PurgeDead:
 		return schedules, flowKey{op.Pool, op.Filter.Tenant}, admission.MaxRedrive
+	case *admission.CancelEntries:
+		return schedules, flowKey{op.Pool, op.Tenant}, admission.MaxRedrive
 	case admission.Unschedule:
 		return schedules, flowKey{op.Pool, op.Tenant}, 1
 	case *admission.PutTenants:

@@ -17,6 +17,7 @@ type admissionService struct {
 	store   Store
 	metrics *metrics
 	drain   *drain
+	workers workerWatch
 }
 
 func (s *admissionService) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error) {
@@ -138,6 +139,7 @@ func (s *admissionService) NextDue(ctx context.Context, in *admitv1.NextDueReque
 	if err != nil {
 		return nil, err
 	}
+	defer s.workers.polling(req.Op.(*admission.NextDue))()
 	poll, end := s.drain.wait(ctx, true)
 	defer end()
 	answer, err := s.store.NextDue(poll, req, wait)

@@ -64,6 +64,9 @@ func (l *auditLog) changed(ctx context.Context, method string, req, resp any, er
 	if revoked, ok := resp.(*admitv1.RevokePermitsResponse); ok && err == nil {
 		details = append(details, slog.Int("revoked", int(revoked.GetRevoked())))
 	}
+	if cancel, ok := resp.(*admitv1.CancelEntriesResponse); ok && err == nil {
+		details = append(details, slog.Int64("entries", cancel.GetCancelled()))
+	}
 	l.write(slog.LevelInfo, "change", identityOf(ctx), method, peerAddress(ctx), details...)
 }
 

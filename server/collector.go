@@ -21,6 +21,7 @@ type stateCollector struct {
 	tenants, entries, dead, swept, held          *prometheus.Desc
 	limitUsed, limitCapacity, expired, debt      *prometheus.Desc
 	lent                                         *prometheus.Desc
+	stoppingDead                                 *prometheus.Desc
 	rank, requestIDWindow                        *prometheus.Desc
 }
 
@@ -59,6 +60,7 @@ func newStateCollector(replica Replica) *stateCollector {
 		limitUsed:       desc("limit_used", "Usage of a pool limit; for a per-tenant limit, the highest usage of any tenant.", "pool", "limit"),
 		limitCapacity:   desc("limit_capacity", "Capacity of a pool limit.", "pool", "limit"),
 		requestIDWindow: desc("request_id_window_seconds", "Age below which no request ID has been evicted; 600 unless limits.request_ids is reached.", "pool"),
+		stoppingDead:    desc("entries_dead_stopping", "Dead entries that keep their place among ordered entries, which stop there.", "pool"),
 		held:            desc("held", "Pairs of tenant and lane that are held, by reason.", "pool", "reason"),
 	}
 }
@@ -68,7 +70,7 @@ func (c *stateCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		c.revision, c.permits, c.depth, c.oldest, c.waiting, c.yielding, c.lanePaused, c.level, c.lent, c.capacity, c.bucketPaused, c.bucketHeld,
 		c.tenants, c.entries, c.dead, c.swept, c.held, c.limitUsed, c.limitCapacity,
-		c.expired, c.borrowed, c.reclaim, c.reclaimAge, c.debt, c.rank, c.requestIDWindow,
+		c.expired, c.borrowed, c.reclaim, c.reclaimAge, c.debt, c.rank, c.requestIDWindow, c.stoppingDead,
 		adaptiveLimit, adaptiveChange, adaptiveChangeAge,
 	} {
 		ch <- d
@@ -131,6 +133,7 @@ func (c *stateCollector) collectPool(gauge func(*prometheus.Desc, float64, ...st
 	gauge(c.tenants, float64(p.Tenants), p.Pool)
 	gauge(c.entries, float64(p.Entries), p.Pool)
 	gauge(c.dead, float64(p.Dead), p.Pool)
+	gauge(c.stoppingDead, float64(p.StoppingDead), p.Pool)
 	for _, h := range p.Held {
 		gauge(c.held, float64(h.Tenants), p.Pool, h.Reason.String())
 	}

@@ -11,12 +11,13 @@ import (
 
 type dueWorkService struct {
 	admitv1.UnsafeDueWorkServiceServer
-	store Store
+	store   Store
+	workers workerWatch
 	longReads
 }
 
-func newDueWorkService(store Store, reads reads) *dueWorkService {
-	return &dueWorkService{store: store, longReads: newLongReads(reads)}
+func newDueWorkService(store Store, reads reads, workers workerWatch) *dueWorkService {
+	return &dueWorkService{store: store, workers: workers, longReads: newLongReads(reads)}
 }
 
 func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {

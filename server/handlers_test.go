@@ -11,7 +11,7 @@ import (
 
 func TestListsWaitForTheirTurn(t *testing.T) {
 	store := apitest.NewStore()
-	s := newDueWorkService(store, reads{store, &router{}})
+	s := newDueWorkService(store, reads{store, &router{}}, workerWatch{})
 	for range cap(s.listing) {
 		s.listing <- struct{}{}
 	}

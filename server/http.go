@@ -53,6 +53,7 @@ var uiMethods = map[string]bool{
 	admitv1.PolicyService_GetPolicy_FullMethodName:    true,
 	admitv1.ClusterService_ListMembers_FullMethodName: true,
 
+	admitv1.DueWorkService_ListWorkers_FullMethodName:  true,
 	admitv1.DueWorkService_ListFinished_FullMethodName: true,
 	admitv1.UsageService_GetUsage_FullMethodName:       true,
 	admitv1.UsageService_ListBudgets_FullMethodName:    true,

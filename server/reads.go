@@ -95,14 +95,21 @@ func newLongReads(r reads) longReads {
 	return longReads{r, make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
 }
 
-// image waits for a turn, which the caller ends with done.
-func (s longReads) image(ctx context.Context, stale bool) (im *admission.Image, old convert.Age, done func(), err error) {
+// turn waits for a turn, which the caller ends with done.
+func (s longReads) turn(ctx context.Context) (done func(), err error) {
 	select {
 	case s.listing <- struct{}{}:
+		return func() { <-s.listing }, nil
 	case <-ctx.Done():
-		return nil, nil, nil, ctx.Err()
+		return nil, ctx.Err()
 	}
-	done = func() { <-s.listing }
+}
+
+// image is turn, and returns the state to read in it.
+func (s longReads) image(ctx context.Context, stale bool) (im *admission.Image, old convert.Age, done func(), err error) {
+	if done, err = s.turn(ctx); err != nil {
+		return nil, nil, nil, err
+	}
 	if im, old, err = s.reads.image(ctx, stale); err != nil {
 		done()
 		return nil, nil, nil, err

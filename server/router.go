@@ -19,6 +19,7 @@ import (
 	"github.com/admitd/admit/server/forward"
 	"github.com/admitd/admit/server/internal/debuglog"
 	"github.com/admitd/admit/server/internal/tracing"
+	"github.com/admitd/admit/server/internal/workers"
 )
 
 // leaderTrailer tells callers where the leader is, beside answers that came from
@@ -37,6 +38,7 @@ type router struct {
 	holder  *holder
 	evictor evictor
 	traffic *trafficCounter
+	workers *workers.Registry
 	// electionTimeout is 0 if it is not known.
 	electionTimeout time.Duration
 	// forwarder is nil where the node is alone.
@@ -55,6 +57,7 @@ func (r *router) follow() {
 			r.holder.backdate(time.Now().Add(r.electionTimeout - r.store.Age()))
 		}
 		r.traffic.setLeading(leader.NodeID == r.store.NodeID())
+		r.workers.SetLeading(leader.NodeID == r.store.NodeID())
 		if leader.NodeID != r.store.NodeID() {
 			r.debug.EndAll("this node does not lead any more")
 		}

@@ -109,12 +109,12 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	audit := &auditLog{handler: log.Handler()}
 	drain, gate, overload := newDrain(), checkpoint{opts.Guard, audit}, limiter.New(errTooManyCalls)
 	calls := grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
-	traffic := newTrafficCounter(store)
+	traffic, workers := newTrafficCounter(store), newWorkerWatch(store)
 	decisions, sessions := newMetrics(traffic), newSessionMetrics()
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
 	past, envoy, shares := lanehistory.New(store), newEnvoyMetrics(), newShareMetrics()
 	collectors := slices.Concat(decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
-		past.Collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store), usageCollector{store}})
+		past.Collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store), usageCollector{store}, workers})
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}
@@ -125,7 +125,10 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	if traces != nil {
 		store = tracedStore{store}
 	}
-	router := &router{store: store, drain: drain, traces: traces, debug: debug, traffic: traffic, holder: newHolder(opts.LeaderWait, drain.ctx.Done())}
+	router := &router{
+		store: store, drain: drain, traces: traces, debug: debug, traffic: traffic, workers: workers.registry,
+		holder: newHolder(opts.LeaderWait, drain.ctx.Done()),
+	}
 	reads := reads{store, router}
 	chains := &middleware{log: log, calls: calls, drain: drain, router: router, traces: traces, authorizer: newAuthorizer(reads, audit)}
 	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate),
@@ -134,12 +137,12 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP, httpInFlight: newInFlight()}
 	router.electionTimeout = opts.ElectionTimeout
 	router.evictor = evictor{connections: &s.connections, holder: router.holder, log: log}
-	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
+	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain, workers: workers})
 	sessionrpc.Register(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug, authorizer: chains.authorizer,
 	})
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, reads: reads, metrics: shares, traffic: traffic})
-	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
+	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads, workers))
 	s.events = eventhub.New(store)
 	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events, clusterID: clusterID})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})

@@ -37,13 +37,13 @@ func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealth
 	if err != nil {
 		return nil, err
 	}
-	p := convert.Picture{Limits: map[string][]admission.LimitUse{}}
+	p := convert.Picture{Limits: map[string][]admission.LimitUse{}, Jobs: map[string][]admission.LaneJobs{}}
 	p.Age, err = s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, w admission.Wall) {
 		p.At, p.Index = at, st.Index()
 		_, p.Revision, _ = st.Policy()
 		p.Pools = st.Health(at, w, pool)
 		for _, h := range p.Pools {
-			p.Limits[h.Pool] = st.Limits(at, h.Pool)
+			p.Limits[h.Pool], p.Jobs[h.Pool] = st.Limits(at, h.Pool), st.Runnable(at, h.Pool)
 		}
 	})
 	if err != nil {

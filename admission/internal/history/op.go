@@ -37,6 +37,9 @@ func (g *Generator) op() admission.Op {
 	if kind == "event" && !g.Uses(Events) || kind == "UpdateTenant" && !g.Uses(Updates) {
 		kind = "Acquire"
 	}
+	if kind == "PurgeDead" && g.s.FeatureLevel() >= admission.Level5 && g.sometimes(EntryKeys, 2, "cancels") {
+		return g.cancelEntries()
+	}
 	if (kind == "Release" || kind == "Pause") && g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Credits, 6, "credit") {
 		kind = "CreditBucket"
 	}

@@ -155,3 +155,10 @@ func (g *Generator) purge() *admission.PurgeDead {
 	}
 	return op
 }
+
+func (g *Generator) cancelEntries() *admission.CancelEntries {
+	return &admission.CancelEntries{
+		Pool: g.pool(), Tenant: pick(g, "tenant", "", "a", "b"), Category: pick(g, "category", "", "", categories[0]),
+		Group: pick(g, "group", "", "", Groups[0]), KeyPrefix: pick(g, "key_prefix", "", "k", "k1"), From: admission.CancelCursor{Heads: g.oneIn(2, "heads")},
+	}
+}

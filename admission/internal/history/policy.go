@@ -97,6 +97,7 @@ func (g *Generator) poolPolicy(name string) admission.PoolPolicy {
 			Max:         pick(g, "max", 0, 5*time.Second),
 		},
 	}
+	p.StopAtDeadLetter = g.level >= admission.Level5 && g.sometimes(EntryKeys, 2, "stop_at_dead_letter")
 	if g.Uses(Events) && !g.oneIn(3, "no events") {
 		p.Events = admission.EventsPolicy{Enabled: true, MaxCount: rarely[int64](g, 4, "max_count", 20), MaxAge: pick(g, "max_age", 0, time.Minute)}
 	}

@@ -20,6 +20,7 @@ func drawLockWorld(t *trial, lanes [2]string, modes [2][]mode) *world {
 	t.option("ordered", 3, func(*rand.Rand) { w.streams[0].ordered = w.pool.LockMaxActive == 1 })
 	w.addPolls(w.streams, anyFilter...)
 	w.addFeatures()
+	t.option("stop at dead letters", 3, func(*rand.Rand) { w.pool.StopAtDeadLetter = w.streams[0].outcome != admission.OutcomeFailed })
 	w.noteWorld()
 	t.kind = fmt.Sprintf("a lock, %s against %s", w.streams[0].mode, w.streams[1].mode)
 	return w

@@ -43,7 +43,7 @@ func EqualButForPlans(p, q Pool) bool {
 		p.MaxPause == q.MaxPause && p.MaxHold == q.MaxHold && p.Retry == q.Retry && p.Limits == q.Limits &&
 		p.LockMaxActive == q.LockMaxActive && p.DoneRetention == q.DoneRetention && p.DeadRetention == q.DeadRetention && p.Shadow == q.Shadow &&
 		p.RefuseUnknown == q.RefuseUnknown && p.Fairness == q.Fairness && p.Events == q.Events && p.EnvoyOptions == q.EnvoyOptions &&
-		p.Usage == q.Usage && p.FinishedJobs == q.FinishedJobs && p.JobURL == q.JobURL &&
+		p.Usage == q.Usage && p.FinishedJobs == q.FinishedJobs && p.JobURL == q.JobURL && p.StopAtDeadLetter == q.StopAtDeadLetter &&
 		slices.Equal(p.Buckets, q.Buckets) && slices.Equal(p.Cadences, q.Cadences) && slices.EqualFunc(p.Lanes, q.Lanes, Lane.equal) &&
 		maps.Equal(p.Categories, q.Categories) && TenantsEqual(p.Defaults, q.Defaults) &&
 		slices.EqualFunc(p.Overrides, q.Overrides, TenantsEqual) && slices.EqualFunc(p.Envoy, q.Envoy, EnvoyRule.equal)
@@ -88,7 +88,7 @@ func Describe(w io.Writer, p Policy) {
 		lanes := pool.Lanes
 		pool.Defaults, pool.Overrides, pool.Lanes, pool.Plans = Tenant{}, nil, nil, nil
 		// The fields of levels 5, 4 and 3 count only if they are set.
-		text := strings.Replace(fmt.Sprintf("%+v", pool), " Plans:map[] DefaultPlan:}", "}", 1)
+		text := strings.Replace(fmt.Sprintf("%+v", pool), " Plans:map[] DefaultPlan: StopAtDeadLetter:false}", "}", 1)
 		text = strings.Replace(text, " Buckets:map[] Plan:}", " Buckets:map[]}", 1)
 		text = strings.Replace(text, fmt.Sprintf(" Usage:%+v FinishedJobs:%+v JobURL:}", Usage{}, FinishedJobs{}), "}", 1)
 		fmt.Fprintln(w, strings.Replace(text, " MaxHold:0s}", "}", 1))

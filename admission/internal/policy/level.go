@@ -12,6 +12,9 @@ func Level5Field(p Policy) string {
 		if pool := &p.Pools[i]; len(pool.Plans) > 0 || pool.DefaultPlan != "" || hasPlan(pool.Defaults) || slices.ContainsFunc(pool.Overrides, hasPlan) {
 			return "plans"
 		}
+		if p.Pools[i].StopAtDeadLetter {
+			return "stop_at_dead_letter"
+		}
 	}
 	return ""
 }

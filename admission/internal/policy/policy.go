@@ -52,6 +52,8 @@ type Pool struct {
 	// Plans are named settings that lie between the defaults and a tenant's override. DefaultPlan may be empty.
 	Plans       map[string]Tenant
 	DefaultPlan string
+	// StopAtDeadLetter lets an ordered dead letter keep its place, so that its successors wait.
+	StopAtDeadLetter bool
 }
 
 // Fairness is what tenant weights divide, and which callers they cover.

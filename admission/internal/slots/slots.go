@@ -27,6 +27,9 @@ func (c *Counts) Add(rank int, n int64) {
 	}
 }
 
+// Clone returns a copy that can be changed independently.
+func (c *Counts) Clone() Counts { return Counts{c.total, slices.Clone(c.below)} }
+
 // Total counts all lanes.
 func (c *Counts) Total() int64 { return c.total }
 

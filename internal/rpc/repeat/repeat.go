@@ -33,6 +33,8 @@ func Safe(req any) bool {
 	case *admitv1.ApplyPolicyRequest:
 		// Without a revision, a retry could undo a change that was applied in between.
 		return r.ExpectedRevision != nil || r.GetDryRun()
+	case *admitv1.CancelEntriesRequest:
+		return r.GetDryRun() // a repeat would go on past the lost response, and miscount
 	case *admitv1.RevokePermitsRequest:
 		return r.GetFence() != 0 // a worker may have new permits by then
 	case *admitv1.RenewRequest, *admitv1.ReleaseRequest, *admitv1.BatchReleaseRequest, *admitv1.UnscheduleRequest,
@@ -47,7 +49,7 @@ func Safe(req any) bool {
 		*admitv1.WatchSheddingRequest, *admitv1.TopShedRequest, *admitv1.ExplainRequest, *forwardv1.ReadPointRequest,
 		*forwardv1.TrafficRequest, *admitv1.GetPoolRequest, *admitv1alpha1.GetRulesRequest, *admitv1alpha1.CheckRuleSharesRequest,
 		*admitv1.ListFinishedRequest, *admitv1.GetUsageRequest, *admitv1.ListBudgetsRequest, *admitv1.ListPausedKeysRequest,
-		*grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
+		*admitv1.ListWorkersRequest, *grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
 		return true // reads
 	case *admitv1.PublishRequest, *admitv1.CommitOffsetRequest, *admitv1.DeleteConsumerRequest,
 		*admitv1.WatchEventsRequest, *admitv1.ListEventsRequest, *admitv1.ListConsumersRequest:

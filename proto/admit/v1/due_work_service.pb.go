@@ -434,6 +434,189 @@ func (x *UnscheduleResponse) GetDecided() *LogPosition {
 	return nil
 }
 
+// CancelEntriesRequest selects the entries that match every filter that is set. At least one is required.
+type CancelEntriesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// Filter by tenant.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Filter by the category as scheduled.
+	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
+	// Filter by group.
+	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
+	// Filter by key prefix, in the same format as a key.
+	KeyPrefix string `protobuf:"bytes,5,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	// Count the entries without cancelling them.
+	DryRun bool `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The previous next_page_token, or empty to start. A token that was not
+	// issued for this request is INVALID_ARGUMENT.
+	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelEntriesRequest) Reset() {
+	*x = CancelEntriesRequest{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelEntriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelEntriesRequest) ProtoMessage() {}
+
+func (x *CancelEntriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelEntriesRequest.ProtoReflect.Descriptor instead.
+func (*CancelEntriesRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *CancelEntriesRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *CancelEntriesRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *CancelEntriesRequest) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *CancelEntriesRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *CancelEntriesRequest) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
+}
+
+func (x *CancelEntriesRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *CancelEntriesRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// CancelEntriesResponse reports the progress of a cancellation.
+type CancelEntriesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many entries this call cancelled, or with dry_run found.
+	Cancelled int64 `protobuf:"varint,1,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	// How many of them a worker had claimed.
+	Claimed int64 `protobuf:"varint,2,opt,name=claimed,proto3" json:"claimed,omitempty"`
+	// The token for the next call. Empty when the scan is complete.
+	NextPageToken string `protobuf:"bytes,3,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// With dry_run: up to 10 of the entries.
+	Examples []*Entry `protobuf:"bytes,4,rep,name=examples,proto3" json:"examples,omitempty"`
+	// The log position of the decision. Unset with dry_run.
+	Decided       *LogPosition `protobuf:"bytes,5,opt,name=decided,proto3" json:"decided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelEntriesResponse) Reset() {
+	*x = CancelEntriesResponse{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelEntriesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelEntriesResponse) ProtoMessage() {}
+
+func (x *CancelEntriesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelEntriesResponse.ProtoReflect.Descriptor instead.
+func (*CancelEntriesResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *CancelEntriesResponse) GetCancelled() int64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *CancelEntriesResponse) GetClaimed() int64 {
+	if x != nil {
+		return x.Claimed
+	}
+	return 0
+}
+
+func (x *CancelEntriesResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *CancelEntriesResponse) GetExamples() []*Entry {
+	if x != nil {
+		return x.Examples
+	}
+	return nil
+}
+
+func (x *CancelEntriesResponse) GetDecided() *LogPosition {
+	if x != nil {
+		return x.Decided
+	}
+	return nil
+}
+
 // ListEntriesRequest selects entries.
 type ListEntriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -465,7 +648,7 @@ type ListEntriesRequest struct {
 
 func (x *ListEntriesRequest) Reset() {
 	*x = ListEntriesRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[5]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -477,7 +660,7 @@ func (x *ListEntriesRequest) String() string {
 func (*ListEntriesRequest) ProtoMessage() {}
 
 func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[5]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -490,7 +673,7 @@ func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesRequest.ProtoReflect.Descriptor instead.
 func (*ListEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{5}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListEntriesRequest) GetPool() string {
@@ -581,7 +764,7 @@ type ListEntriesResponse struct {
 
 func (x *ListEntriesResponse) Reset() {
 	*x = ListEntriesResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[6]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -593,7 +776,7 @@ func (x *ListEntriesResponse) String() string {
 func (*ListEntriesResponse) ProtoMessage() {}
 
 func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[6]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -606,7 +789,7 @@ func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesResponse.ProtoReflect.Descriptor instead.
 func (*ListEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{6}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListEntriesResponse) GetEntries() []*Entry {
@@ -655,7 +838,7 @@ type GetEntryRequest struct {
 
 func (x *GetEntryRequest) Reset() {
 	*x = GetEntryRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -667,7 +850,7 @@ func (x *GetEntryRequest) String() string {
 func (*GetEntryRequest) ProtoMessage() {}
 
 func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -680,7 +863,7 @@ func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryRequest.ProtoReflect.Descriptor instead.
 func (*GetEntryRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{7}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetEntryRequest) GetPool() string {
@@ -727,7 +910,7 @@ type GetEntryResponse struct {
 
 func (x *GetEntryResponse) Reset() {
 	*x = GetEntryResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -739,7 +922,7 @@ func (x *GetEntryResponse) String() string {
 func (*GetEntryResponse) ProtoMessage() {}
 
 func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -752,7 +935,7 @@ func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryResponse.ProtoReflect.Descriptor instead.
 func (*GetEntryResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{8}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetEntryResponse) GetEntry() *Entry {
@@ -799,7 +982,7 @@ type DeadFilter struct {
 
 func (x *DeadFilter) Reset() {
 	*x = DeadFilter{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +994,7 @@ func (x *DeadFilter) String() string {
 func (*DeadFilter) ProtoMessage() {}
 
 func (x *DeadFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +1007,7 @@ func (x *DeadFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadFilter.ProtoReflect.Descriptor instead.
 func (*DeadFilter) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{9}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeadFilter) GetTenant() string {
@@ -890,7 +1073,7 @@ type ListDeadRequest struct {
 
 func (x *ListDeadRequest) Reset() {
 	*x = ListDeadRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -902,7 +1085,7 @@ func (x *ListDeadRequest) String() string {
 func (*ListDeadRequest) ProtoMessage() {}
 
 func (x *ListDeadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -915,7 +1098,7 @@ func (x *ListDeadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{10}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListDeadRequest) GetPool() string {
@@ -971,7 +1154,7 @@ type ListDeadResponse struct {
 
 func (x *ListDeadResponse) Reset() {
 	*x = ListDeadResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -983,7 +1166,7 @@ func (x *ListDeadResponse) String() string {
 func (*ListDeadResponse) ProtoMessage() {}
 
 func (x *ListDeadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -996,7 +1179,7 @@ func (x *ListDeadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{11}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListDeadResponse) GetEntries() []*Entry {
@@ -1049,7 +1232,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1061,7 +1244,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1074,7 +1257,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{12}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RedriveRequest) GetPool() string {
@@ -1127,7 +1310,7 @@ type RedriveResponse struct {
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1139,7 +1322,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1152,7 +1335,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{13}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RedriveResponse) GetRedriven() int32 {
@@ -1194,7 +1377,7 @@ type PurgeDeadRequest struct {
 
 func (x *PurgeDeadRequest) Reset() {
 	*x = PurgeDeadRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1206,7 +1389,7 @@ func (x *PurgeDeadRequest) String() string {
 func (*PurgeDeadRequest) ProtoMessage() {}
 
 func (x *PurgeDeadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1219,7 +1402,7 @@ func (x *PurgeDeadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeDeadRequest.ProtoReflect.Descriptor instead.
 func (*PurgeDeadRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{14}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PurgeDeadRequest) GetPool() string {
@@ -1265,7 +1448,7 @@ type PurgeDeadResponse struct {
 
 func (x *PurgeDeadResponse) Reset() {
 	*x = PurgeDeadResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1277,7 +1460,7 @@ func (x *PurgeDeadResponse) String() string {
 func (*PurgeDeadResponse) ProtoMessage() {}
 
 func (x *PurgeDeadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1290,7 +1473,7 @@ func (x *PurgeDeadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeDeadResponse.ProtoReflect.Descriptor instead.
 func (*PurgeDeadResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{15}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PurgeDeadResponse) GetPurged() int32 {
@@ -1336,7 +1519,7 @@ type ListPausedGroupsRequest struct {
 
 func (x *ListPausedGroupsRequest) Reset() {
 	*x = ListPausedGroupsRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1348,7 +1531,7 @@ func (x *ListPausedGroupsRequest) String() string {
 func (*ListPausedGroupsRequest) ProtoMessage() {}
 
 func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1361,7 +1544,7 @@ func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausedGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListPausedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{16}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListPausedGroupsRequest) GetPool() string {
@@ -1424,7 +1607,7 @@ type ListPausedGroupsResponse struct {
 
 func (x *ListPausedGroupsResponse) Reset() {
 	*x = ListPausedGroupsResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1436,7 +1619,7 @@ func (x *ListPausedGroupsResponse) String() string {
 func (*ListPausedGroupsResponse) ProtoMessage() {}
 
 func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1449,7 +1632,7 @@ func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausedGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListPausedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{17}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListPausedGroupsResponse) GetGroups() []*PausedGroup {
@@ -1476,6 +1659,271 @@ func (x *ListPausedGroupsResponse) GetLogIndex() uint64 {
 func (x *ListPausedGroupsResponse) GetAge() *durationpb.Duration {
 	if x != nil {
 		return x.Age
+	}
+	return nil
+}
+
+// ListWorkersRequest names a pool.
+type ListWorkersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// Maximum workers to return, 1 to 1000. 0 means 100.
+	Limit         int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWorkersRequest) Reset() {
+	*x = ListWorkersRequest{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWorkersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWorkersRequest) ProtoMessage() {}
+
+func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
+func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ListWorkersRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *ListWorkersRequest) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// ListWorkersResponse is a pool's workers.
+type ListWorkersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first workers, by ID. One that has not polled for 10 minutes and runs no job is left out.
+	Workers []*Worker `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
+	// The number of workers, including those beyond the limit.
+	Total int64 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	// The lanes whose jobs could start, but that no worker serves.
+	Unpolled      []*UnpolledLane `protobuf:"bytes,3,rep,name=unpolled,proto3" json:"unpolled,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWorkersResponse) Reset() {
+	*x = ListWorkersResponse{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWorkersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWorkersResponse) ProtoMessage() {}
+
+func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
+func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ListWorkersResponse) GetWorkers() []*Worker {
+	if x != nil {
+		return x.Workers
+	}
+	return nil
+}
+
+func (x *ListWorkersResponse) GetTotal() int64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *ListWorkersResponse) GetUnpolled() []*UnpolledLane {
+	if x != nil {
+		return x.Unpolled
+	}
+	return nil
+}
+
+// Worker is the polls and claims that have one worker_id.
+type Worker struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The worker_id. Empty for all workers that set none.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The lanes that it polls. Empty means all, or that this leader has seen no poll.
+	Lanes []string `protobuf:"bytes,2,rep,name=lanes,proto3" json:"lanes,omitempty"`
+	// The tenants that its polls are limited to. Empty means all.
+	Tenants []string `protobuf:"bytes,3,rep,name=tenants,proto3" json:"tenants,omitempty"`
+	// The jobs that it has claimed. A batch counts once.
+	Running int64 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	// The time since its last poll, or 0 while one is open. Unset if this leader has seen none.
+	LastPoll      *durationpb.Duration `protobuf:"bytes,5,opt,name=last_poll,json=lastPoll,proto3" json:"last_poll,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Worker) Reset() {
+	*x = Worker{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Worker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Worker) ProtoMessage() {}
+
+func (x *Worker) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Worker.ProtoReflect.Descriptor instead.
+func (*Worker) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Worker) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Worker) GetLanes() []string {
+	if x != nil {
+		return x.Lanes
+	}
+	return nil
+}
+
+func (x *Worker) GetTenants() []string {
+	if x != nil {
+		return x.Tenants
+	}
+	return nil
+}
+
+func (x *Worker) GetRunning() int64 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *Worker) GetLastPoll() *durationpb.Duration {
+	if x != nil {
+		return x.LastPoll
+	}
+	return nil
+}
+
+// UnpolledLane is a lane for which no worker has polled for 15 s, and none of whose workers runs a job.
+type UnpolledLane struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The lane.
+	Lane string `protobuf:"bytes,1,opt,name=lane,proto3" json:"lane,omitempty"`
+	// As in LaneHealth.
+	StartableJobs int64 `protobuf:"varint,2,opt,name=startable_jobs,json=startableJobs,proto3" json:"startable_jobs,omitempty"`
+	// The time since its last poll, or since this leader began to watch.
+	UnpolledFor   *durationpb.Duration `protobuf:"bytes,3,opt,name=unpolled_for,json=unpolledFor,proto3" json:"unpolled_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnpolledLane) Reset() {
+	*x = UnpolledLane{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnpolledLane) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnpolledLane) ProtoMessage() {}
+
+func (x *UnpolledLane) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnpolledLane.ProtoReflect.Descriptor instead.
+func (*UnpolledLane) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *UnpolledLane) GetLane() string {
+	if x != nil {
+		return x.Lane
+	}
+	return ""
+}
+
+func (x *UnpolledLane) GetStartableJobs() int64 {
+	if x != nil {
+		return x.StartableJobs
+	}
+	return 0
+}
+
+func (x *UnpolledLane) GetUnpolledFor() *durationpb.Duration {
+	if x != nil {
+		return x.UnpolledFor
 	}
 	return nil
 }
@@ -1516,7 +1964,23 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x12UnscheduleResponse\x12\x1f\n" +
 	"\vwas_claimed\x18\x01 \x01(\bR\n" +
 	"wasClaimed\x12/\n" +
-	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xc9\x02\n" +
+	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xcb\x01\n" +
+	"\x14CancelEntriesRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
+	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\x05 \x01(\tR\tkeyPrefix\x12\x17\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\"\xd5\x01\n" +
+	"\x15CancelEntriesResponse\x12\x1c\n" +
+	"\tcancelled\x18\x01 \x01(\x03R\tcancelled\x12\x18\n" +
+	"\aclaimed\x18\x02 \x01(\x03R\aclaimed\x12&\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\x12+\n" +
+	"\bexamples\x18\x04 \x03(\v2\x0f.admit.v1.EntryR\bexamples\x12/\n" +
+	"\adecided\x18\x05 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xc9\x02\n" +
 	"\x12ListEntriesRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1602,18 +2066,37 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x06groups\x18\x01 \x03(\v2\x15.admit.v1.PausedGroupR\x06groups\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age2\x9e\x05\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\">\n" +
+	"\x12ListWorkersRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\x05R\x05limit\"\x8b\x01\n" +
+	"\x13ListWorkersResponse\x12*\n" +
+	"\aworkers\x18\x01 \x03(\v2\x10.admit.v1.WorkerR\aworkers\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\x03R\x05total\x122\n" +
+	"\bunpolled\x18\x03 \x03(\v2\x16.admit.v1.UnpolledLaneR\bunpolled\"\x9a\x01\n" +
+	"\x06Worker\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05lanes\x18\x02 \x03(\tR\x05lanes\x12\x18\n" +
+	"\atenants\x18\x03 \x03(\tR\atenants\x12\x18\n" +
+	"\arunning\x18\x04 \x01(\x03R\arunning\x126\n" +
+	"\tlast_poll\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\blastPoll\"\x87\x01\n" +
+	"\fUnpolledLane\x12\x12\n" +
+	"\x04lane\x18\x01 \x01(\tR\x04lane\x12%\n" +
+	"\x0estartable_jobs\x18\x02 \x01(\x03R\rstartableJobs\x12<\n" +
+	"\funpolled_for\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vunpolledFor2\xbc\x06\n" +
 	"\x0eDueWorkService\x12A\n" +
 	"\bSchedule\x12\x19.admit.v1.ScheduleRequest\x1a\x1a.admit.v1.ScheduleResponse\x12G\n" +
 	"\n" +
-	"Unschedule\x12\x1b.admit.v1.UnscheduleRequest\x1a\x1c.admit.v1.UnscheduleResponse\x12J\n" +
+	"Unschedule\x12\x1b.admit.v1.UnscheduleRequest\x1a\x1c.admit.v1.UnscheduleResponse\x12P\n" +
+	"\rCancelEntries\x12\x1e.admit.v1.CancelEntriesRequest\x1a\x1f.admit.v1.CancelEntriesResponse\x12J\n" +
 	"\vListEntries\x12\x1c.admit.v1.ListEntriesRequest\x1a\x1d.admit.v1.ListEntriesResponse\x12A\n" +
 	"\bGetEntry\x12\x19.admit.v1.GetEntryRequest\x1a\x1a.admit.v1.GetEntryResponse\x12A\n" +
 	"\bListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12M\n" +
 	"\fListFinished\x12\x1d.admit.v1.ListFinishedRequest\x1a\x1e.admit.v1.ListFinishedResponse\x12>\n" +
 	"\aRedrive\x12\x18.admit.v1.RedriveRequest\x1a\x19.admit.v1.RedriveResponse\x12D\n" +
 	"\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponse\x12Y\n" +
-	"\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponse\x12J\n" +
+	"\vListWorkers\x12\x1c.admit.v1.ListWorkersRequest\x1a\x1d.admit.v1.ListWorkersResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_due_work_service_proto_rawDescOnce sync.Once
@@ -1628,7 +2111,7 @@ func file_admit_v1_due_work_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_due_work_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(ScheduleResult_Status)(0),       // 0: admit.v1.ScheduleResult.Status
 	(*ScheduleRequest)(nil),          // 1: admit.v1.ScheduleRequest
@@ -1636,81 +2119,97 @@ var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(*ScheduleResult)(nil),           // 3: admit.v1.ScheduleResult
 	(*UnscheduleRequest)(nil),        // 4: admit.v1.UnscheduleRequest
 	(*UnscheduleResponse)(nil),       // 5: admit.v1.UnscheduleResponse
-	(*ListEntriesRequest)(nil),       // 6: admit.v1.ListEntriesRequest
-	(*ListEntriesResponse)(nil),      // 7: admit.v1.ListEntriesResponse
-	(*GetEntryRequest)(nil),          // 8: admit.v1.GetEntryRequest
-	(*GetEntryResponse)(nil),         // 9: admit.v1.GetEntryResponse
-	(*DeadFilter)(nil),               // 10: admit.v1.DeadFilter
-	(*ListDeadRequest)(nil),          // 11: admit.v1.ListDeadRequest
-	(*ListDeadResponse)(nil),         // 12: admit.v1.ListDeadResponse
-	(*RedriveRequest)(nil),           // 13: admit.v1.RedriveRequest
-	(*RedriveResponse)(nil),          // 14: admit.v1.RedriveResponse
-	(*PurgeDeadRequest)(nil),         // 15: admit.v1.PurgeDeadRequest
-	(*PurgeDeadResponse)(nil),        // 16: admit.v1.PurgeDeadResponse
-	(*ListPausedGroupsRequest)(nil),  // 17: admit.v1.ListPausedGroupsRequest
-	(*ListPausedGroupsResponse)(nil), // 18: admit.v1.ListPausedGroupsResponse
-	(*EntrySpec)(nil),                // 19: admit.v1.EntrySpec
-	(*Shedding)(nil),                 // 20: admit.v1.Shedding
-	(*LogPosition)(nil),              // 21: admit.v1.LogPosition
-	(Reason)(0),                      // 22: admit.v1.Reason
-	(*ItemError)(nil),                // 23: admit.v1.ItemError
-	(*timestamppb.Timestamp)(nil),    // 24: google.protobuf.Timestamp
-	(EntryState)(0),                  // 25: admit.v1.EntryState
-	(*Entry)(nil),                    // 26: admit.v1.Entry
-	(*durationpb.Duration)(nil),      // 27: google.protobuf.Duration
-	(Outcome)(0),                     // 28: admit.v1.Outcome
-	(*PausedGroup)(nil),              // 29: admit.v1.PausedGroup
-	(*ListFinishedRequest)(nil),      // 30: admit.v1.ListFinishedRequest
-	(*ListFinishedResponse)(nil),     // 31: admit.v1.ListFinishedResponse
+	(*CancelEntriesRequest)(nil),     // 6: admit.v1.CancelEntriesRequest
+	(*CancelEntriesResponse)(nil),    // 7: admit.v1.CancelEntriesResponse
+	(*ListEntriesRequest)(nil),       // 8: admit.v1.ListEntriesRequest
+	(*ListEntriesResponse)(nil),      // 9: admit.v1.ListEntriesResponse
+	(*GetEntryRequest)(nil),          // 10: admit.v1.GetEntryRequest
+	(*GetEntryResponse)(nil),         // 11: admit.v1.GetEntryResponse
+	(*DeadFilter)(nil),               // 12: admit.v1.DeadFilter
+	(*ListDeadRequest)(nil),          // 13: admit.v1.ListDeadRequest
+	(*ListDeadResponse)(nil),         // 14: admit.v1.ListDeadResponse
+	(*RedriveRequest)(nil),           // 15: admit.v1.RedriveRequest
+	(*RedriveResponse)(nil),          // 16: admit.v1.RedriveResponse
+	(*PurgeDeadRequest)(nil),         // 17: admit.v1.PurgeDeadRequest
+	(*PurgeDeadResponse)(nil),        // 18: admit.v1.PurgeDeadResponse
+	(*ListPausedGroupsRequest)(nil),  // 19: admit.v1.ListPausedGroupsRequest
+	(*ListPausedGroupsResponse)(nil), // 20: admit.v1.ListPausedGroupsResponse
+	(*ListWorkersRequest)(nil),       // 21: admit.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),      // 22: admit.v1.ListWorkersResponse
+	(*Worker)(nil),                   // 23: admit.v1.Worker
+	(*UnpolledLane)(nil),             // 24: admit.v1.UnpolledLane
+	(*EntrySpec)(nil),                // 25: admit.v1.EntrySpec
+	(*Shedding)(nil),                 // 26: admit.v1.Shedding
+	(*LogPosition)(nil),              // 27: admit.v1.LogPosition
+	(Reason)(0),                      // 28: admit.v1.Reason
+	(*ItemError)(nil),                // 29: admit.v1.ItemError
+	(*Entry)(nil),                    // 30: admit.v1.Entry
+	(*timestamppb.Timestamp)(nil),    // 31: google.protobuf.Timestamp
+	(EntryState)(0),                  // 32: admit.v1.EntryState
+	(*durationpb.Duration)(nil),      // 33: google.protobuf.Duration
+	(Outcome)(0),                     // 34: admit.v1.Outcome
+	(*PausedGroup)(nil),              // 35: admit.v1.PausedGroup
+	(*ListFinishedRequest)(nil),      // 36: admit.v1.ListFinishedRequest
+	(*ListFinishedResponse)(nil),     // 37: admit.v1.ListFinishedResponse
 }
 var file_admit_v1_due_work_service_proto_depIdxs = []int32{
-	19, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
+	25, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
 	3,  // 1: admit.v1.ScheduleResponse.results:type_name -> admit.v1.ScheduleResult
-	20, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
-	21, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
+	26, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
+	27, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
 	0,  // 4: admit.v1.ScheduleResult.status:type_name -> admit.v1.ScheduleResult.Status
-	22, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
-	23, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
-	21, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
-	24, // 8: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
-	25, // 9: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
-	26, // 10: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
-	27, // 11: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
-	26, // 12: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
-	27, // 13: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
-	28, // 14: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
-	10, // 15: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	26, // 16: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
-	27, // 17: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
-	10, // 18: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
-	21, // 19: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
-	10, // 20: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	21, // 21: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
-	29, // 22: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
-	27, // 23: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
-	1,  // 24: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
-	4,  // 25: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
-	6,  // 26: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
-	8,  // 27: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
-	11, // 28: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
-	30, // 29: admit.v1.DueWorkService.ListFinished:input_type -> admit.v1.ListFinishedRequest
-	13, // 30: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
-	15, // 31: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
-	17, // 32: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
-	2,  // 33: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
-	5,  // 34: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
-	7,  // 35: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
-	9,  // 36: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
-	12, // 37: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
-	31, // 38: admit.v1.DueWorkService.ListFinished:output_type -> admit.v1.ListFinishedResponse
-	14, // 39: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
-	16, // 40: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
-	18, // 41: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
-	33, // [33:42] is the sub-list for method output_type
-	24, // [24:33] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	28, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
+	29, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
+	27, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
+	30, // 8: admit.v1.CancelEntriesResponse.examples:type_name -> admit.v1.Entry
+	27, // 9: admit.v1.CancelEntriesResponse.decided:type_name -> admit.v1.LogPosition
+	31, // 10: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
+	32, // 11: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
+	30, // 12: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
+	33, // 13: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
+	30, // 14: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
+	33, // 15: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
+	34, // 16: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
+	12, // 17: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
+	30, // 18: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
+	33, // 19: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
+	12, // 20: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
+	27, // 21: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
+	12, // 22: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
+	27, // 23: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
+	35, // 24: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
+	33, // 25: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
+	23, // 26: admit.v1.ListWorkersResponse.workers:type_name -> admit.v1.Worker
+	24, // 27: admit.v1.ListWorkersResponse.unpolled:type_name -> admit.v1.UnpolledLane
+	33, // 28: admit.v1.Worker.last_poll:type_name -> google.protobuf.Duration
+	33, // 29: admit.v1.UnpolledLane.unpolled_for:type_name -> google.protobuf.Duration
+	1,  // 30: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
+	4,  // 31: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
+	6,  // 32: admit.v1.DueWorkService.CancelEntries:input_type -> admit.v1.CancelEntriesRequest
+	8,  // 33: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
+	10, // 34: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
+	13, // 35: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
+	36, // 36: admit.v1.DueWorkService.ListFinished:input_type -> admit.v1.ListFinishedRequest
+	15, // 37: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
+	17, // 38: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
+	19, // 39: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
+	21, // 40: admit.v1.DueWorkService.ListWorkers:input_type -> admit.v1.ListWorkersRequest
+	2,  // 41: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
+	5,  // 42: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
+	7,  // 43: admit.v1.DueWorkService.CancelEntries:output_type -> admit.v1.CancelEntriesResponse
+	9,  // 44: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
+	11, // 45: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
+	14, // 46: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
+	37, // 47: admit.v1.DueWorkService.ListFinished:output_type -> admit.v1.ListFinishedResponse
+	16, // 48: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
+	18, // 49: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
+	20, // 50: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
+	22, // 51: admit.v1.DueWorkService.ListWorkers:output_type -> admit.v1.ListWorkersResponse
+	41, // [41:52] is the sub-list for method output_type
+	30, // [30:41] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_due_work_service_proto_init() }
@@ -1730,7 +2229,7 @@ func file_admit_v1_due_work_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_due_work_service_proto_rawDesc), len(file_admit_v1_due_work_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   18,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	DueWorkService_Schedule_FullMethodName         = "/admit.v1.DueWorkService/Schedule"
 	DueWorkService_Unschedule_FullMethodName       = "/admit.v1.DueWorkService/Unschedule"
+	DueWorkService_CancelEntries_FullMethodName    = "/admit.v1.DueWorkService/CancelEntries"
 	DueWorkService_ListEntries_FullMethodName      = "/admit.v1.DueWorkService/ListEntries"
 	DueWorkService_GetEntry_FullMethodName         = "/admit.v1.DueWorkService/GetEntry"
 	DueWorkService_ListDead_FullMethodName         = "/admit.v1.DueWorkService/ListDead"
@@ -28,6 +29,7 @@ const (
 	DueWorkService_Redrive_FullMethodName          = "/admit.v1.DueWorkService/Redrive"
 	DueWorkService_PurgeDead_FullMethodName        = "/admit.v1.DueWorkService/PurgeDead"
 	DueWorkService_ListPausedGroups_FullMethodName = "/admit.v1.DueWorkService/ListPausedGroups"
+	DueWorkService_ListWorkers_FullMethodName      = "/admit.v1.DueWorkService/ListWorkers"
 )
 
 // DueWorkServiceClient is the client API for DueWorkService service.
@@ -62,6 +64,17 @@ type DueWorkServiceClient interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it
 	// may be gone already), UNAVAILABLE.
 	Unschedule(ctx context.Context, in *UnscheduleRequest, opts ...grpc.CallOption) (*UnscheduleResponse, error)
+	// CancelEntries is Unschedule for the queued and claimed entries that match a
+	// filter. Dead entries stay; see PurgeDead. Cancelling an ordered entry never
+	// starts a later one that matches too.
+	//
+	// A call cancels up to 250 entries and scans a bounded number, so it can match
+	// none before the end. Continue until next_page_token is empty. An entry that is
+	// scheduled meanwhile may be cancelled or not. Requires feature level 5.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (UPGRADE_REQUIRED), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	CancelEntries(ctx context.Context, in *CancelEntriesRequest, opts ...grpc.CallOption) (*CancelEntriesResponse, error)
 	// ListEntries lists queued and claimed entries by due_at, then insertion
 	// order. Each page is a consistent view; the index may change between pages.
 	//
@@ -85,7 +98,7 @@ type DueWorkServiceClient interface {
 	ListFinished(ctx context.Context, in *ListFinishedRequest, opts ...grpc.CallOption) (*ListFinishedResponse, error)
 	// Redrive requeues dead entries, longest dead first. Each keeps its
 	// retry settings and category, has its attempts reset, and queues as if
-	// scheduled now. An occurrence of a recurring entry runs once more in
+	// scheduled now, unless it stops its ordered successors. An occurrence of a recurring entry runs once more in
 	// addition to the entry, with the same key and that occurrence's due_at.
 	//
 	// A call redrives at most `limit` entries and scans a bounded number, so it
@@ -105,6 +118,12 @@ type DueWorkServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
 	ListPausedGroups(ctx context.Context, in *ListPausedGroupsRequest, opts ...grpc.CallOption) (*ListPausedGroupsResponse, error)
+	// ListWorkers lists the workers that poll a pool or run its jobs, and the lanes
+	// whose jobs nobody polls for. Polls are known only to the leader, so a new leader
+	// starts without them.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
 }
 
 type dueWorkServiceClient struct {
@@ -129,6 +148,16 @@ func (c *dueWorkServiceClient) Unschedule(ctx context.Context, in *UnscheduleReq
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UnscheduleResponse)
 	err := c.cc.Invoke(ctx, DueWorkService_Unschedule_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *dueWorkServiceClient) CancelEntries(ctx context.Context, in *CancelEntriesRequest, opts ...grpc.CallOption) (*CancelEntriesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelEntriesResponse)
+	err := c.cc.Invoke(ctx, DueWorkService_CancelEntries_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -205,6 +234,16 @@ func (c *dueWorkServiceClient) ListPausedGroups(ctx context.Context, in *ListPau
 	return out, nil
 }
 
+func (c *dueWorkServiceClient) ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListWorkersResponse)
+	err := c.cc.Invoke(ctx, DueWorkService_ListWorkers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DueWorkServiceServer is the server API for DueWorkService service.
 // All implementations must embed UnimplementedDueWorkServiceServer
 // for forward compatibility.
@@ -237,6 +276,17 @@ type DueWorkServiceServer interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it
 	// may be gone already), UNAVAILABLE.
 	Unschedule(context.Context, *UnscheduleRequest) (*UnscheduleResponse, error)
+	// CancelEntries is Unschedule for the queued and claimed entries that match a
+	// filter. Dead entries stay; see PurgeDead. Cancelling an ordered entry never
+	// starts a later one that matches too.
+	//
+	// A call cancels up to 250 entries and scans a bounded number, so it can match
+	// none before the end. Continue until next_page_token is empty. An entry that is
+	// scheduled meanwhile may be cancelled or not. Requires feature level 5.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (UPGRADE_REQUIRED), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	CancelEntries(context.Context, *CancelEntriesRequest) (*CancelEntriesResponse, error)
 	// ListEntries lists queued and claimed entries by due_at, then insertion
 	// order. Each page is a consistent view; the index may change between pages.
 	//
@@ -260,7 +310,7 @@ type DueWorkServiceServer interface {
 	ListFinished(context.Context, *ListFinishedRequest) (*ListFinishedResponse, error)
 	// Redrive requeues dead entries, longest dead first. Each keeps its
 	// retry settings and category, has its attempts reset, and queues as if
-	// scheduled now. An occurrence of a recurring entry runs once more in
+	// scheduled now, unless it stops its ordered successors. An occurrence of a recurring entry runs once more in
 	// addition to the entry, with the same key and that occurrence's due_at.
 	//
 	// A call redrives at most `limit` entries and scans a bounded number, so it
@@ -280,6 +330,12 @@ type DueWorkServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
 	ListPausedGroups(context.Context, *ListPausedGroupsRequest) (*ListPausedGroupsResponse, error)
+	// ListWorkers lists the workers that poll a pool or run its jobs, and the lanes
+	// whose jobs nobody polls for. Polls are known only to the leader, so a new leader
+	// starts without them.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)
 	mustEmbedUnimplementedDueWorkServiceServer()
 }
 
@@ -295,6 +351,9 @@ func (UnimplementedDueWorkServiceServer) Schedule(context.Context, *ScheduleRequ
 }
 func (UnimplementedDueWorkServiceServer) Unschedule(context.Context, *UnscheduleRequest) (*UnscheduleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Unschedule not implemented")
+}
+func (UnimplementedDueWorkServiceServer) CancelEntries(context.Context, *CancelEntriesRequest) (*CancelEntriesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelEntries not implemented")
 }
 func (UnimplementedDueWorkServiceServer) ListEntries(context.Context, *ListEntriesRequest) (*ListEntriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListEntries not implemented")
@@ -316,6 +375,9 @@ func (UnimplementedDueWorkServiceServer) PurgeDead(context.Context, *PurgeDeadRe
 }
 func (UnimplementedDueWorkServiceServer) ListPausedGroups(context.Context, *ListPausedGroupsRequest) (*ListPausedGroupsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListPausedGroups not implemented")
+}
+func (UnimplementedDueWorkServiceServer) ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListWorkers not implemented")
 }
 func (UnimplementedDueWorkServiceServer) mustEmbedUnimplementedDueWorkServiceServer() {}
 func (UnimplementedDueWorkServiceServer) testEmbeddedByValue()                        {}
@@ -370,6 +432,24 @@ func _DueWorkService_Unschedule_Handler(srv interface{}, ctx context.Context, de
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(DueWorkServiceServer).Unschedule(ctx, req.(*UnscheduleRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DueWorkService_CancelEntries_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelEntriesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DueWorkServiceServer).CancelEntries(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DueWorkService_CancelEntries_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DueWorkServiceServer).CancelEntries(ctx, req.(*CancelEntriesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -500,6 +580,24 @@ func _DueWorkService_ListPausedGroups_Handler(srv interface{}, ctx context.Conte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DueWorkService_ListWorkers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListWorkersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DueWorkServiceServer).ListWorkers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DueWorkService_ListWorkers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DueWorkServiceServer).ListWorkers(ctx, req.(*ListWorkersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DueWorkService_ServiceDesc is the grpc.ServiceDesc for DueWorkService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -514,6 +612,10 @@ var DueWorkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Unschedule",
 			Handler:    _DueWorkService_Unschedule_Handler,
+		},
+		{
+			MethodName: "CancelEntries",
+			Handler:    _DueWorkService_CancelEntries_Handler,
 		},
 		{
 			MethodName: "ListEntries",
@@ -542,6 +644,10 @@ var DueWorkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListPausedGroups",
 			Handler:    _DueWorkService_ListPausedGroups_Handler,
+		},
+		{
+			MethodName: "ListWorkers",
+			Handler:    _DueWorkService_ListWorkers_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

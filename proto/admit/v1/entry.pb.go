@@ -693,7 +693,13 @@ type Entry struct {
 	// Its group is paused, so it is not claimed until the group is resumed.
 	GroupPaused bool `protobuf:"varint,28,opt,name=group_paused,json=groupPaused,proto3" json:"group_paused,omitempty"`
 	// For a claimed entry: when it was claimed.
-	ClaimedAt     *timestamppb.Timestamp `protobuf:"bytes,29,opt,name=claimed_at,json=claimedAt,proto3" json:"claimed_at,omitempty"`
+	ClaimedAt *timestamppb.Timestamp `protobuf:"bytes,29,opt,name=claimed_at,json=claimedAt,proto3" json:"claimed_at,omitempty"`
+	// It is a dead letter that keeps its place among the ordered entries; see Pool.stop_at_dead_letter.
+	StopsOrder bool `protobuf:"varint,30,opt,name=stops_order,json=stopsOrder,proto3" json:"stops_order,omitempty"`
+	// With `stops_order`: the number of ordered entries behind it.
+	Successors int64 `protobuf:"varint,31,opt,name=successors,proto3" json:"successors,omitempty"`
+	// The key of the dead letter at which its ordered entries have stopped, or empty.
+	StoppedBy     string `protobuf:"bytes,32,opt,name=stopped_by,json=stoppedBy,proto3" json:"stopped_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -942,6 +948,27 @@ func (x *Entry) GetClaimedAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Entry) GetStopsOrder() bool {
+	if x != nil {
+		return x.StopsOrder
+	}
+	return false
+}
+
+func (x *Entry) GetSuccessors() int64 {
+	if x != nil {
+		return x.Successors
+	}
+	return 0
+}
+
+func (x *Entry) GetStoppedBy() string {
+	if x != nil {
+		return x.StoppedBy
+	}
+	return ""
+}
+
 type isEntry_Recurrence interface {
 	isEntry_Recurrence()
 }
@@ -1166,7 +1193,8 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xb4\t\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x94\n" +
+	"\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -1200,7 +1228,14 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\tworker_id\x18\x1b \x01(\tR\bworkerId\x12!\n" +
 	"\fgroup_paused\x18\x1c \x01(\bR\vgroupPaused\x129\n" +
 	"\n" +
-	"claimed_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\tclaimedAt\x1a8\n" +
+	"claimed_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\tclaimedAt\x12\x1f\n" +
+	"\vstops_order\x18\x1e \x01(\bR\n" +
+	"stopsOrder\x12\x1e\n" +
+	"\n" +
+	"successors\x18\x1f \x01(\x03R\n" +
+	"successors\x12\x1d\n" +
+	"\n" +
+	"stopped_by\x18  \x01(\tR\tstoppedBy\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

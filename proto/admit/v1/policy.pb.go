@@ -520,9 +520,12 @@ type Pool struct {
 	FinishedJobs *FinishedJobs `protobuf:"bytes,21,opt,name=finished_jobs,json=finishedJobs,proto3" json:"finished_jobs,omitempty"`
 	// Links a job to your logs: an http or https URL of up to 2000 bytes, with {pool}, {tenant} or
 	// {key} after the host. Requires feature level 4.
-	JobUrl        string `protobuf:"bytes,22,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	JobUrl string `protobuf:"bytes,22,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
+	// An `ordered` entry that becomes a dead letter keeps its place, so the later ones wait until it is redriven,
+	// replaced or purged. dead_retention never drops it. A change applies to new dead letters. Requires feature level 5.
+	StopAtDeadLetter bool `protobuf:"varint,23,opt,name=stop_at_dead_letter,json=stopAtDeadLetter,proto3" json:"stop_at_dead_letter,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Pool) Reset() {
@@ -707,6 +710,13 @@ func (x *Pool) GetJobUrl() string {
 		return x.JobUrl
 	}
 	return ""
+}
+
+func (x *Pool) GetStopAtDeadLetter() bool {
+	if x != nil {
+		return x.StopAtDeadLetter
+	}
+	return false
 }
 
 // Envoy maps rate limit descriptors to buckets. All descriptors in a request
@@ -2271,7 +2281,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x16admit/v1/records.proto\x1a\x1egoogle/protobuf/duration.proto\".\n" +
 	"\x06Policy\x12$\n" +
-	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xbf\t\n" +
+	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xee\t\n" +
 	"\x04Pool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -2299,7 +2309,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x12+\n" +
 	"\x05usage\x18\x14 \x01(\v2\x15.admit.v1.UsageLedgerR\x05usage\x12;\n" +
 	"\rfinished_jobs\x18\x15 \x01(\v2\x16.admit.v1.FinishedJobsR\ffinishedJobs\x12\x17\n" +
-	"\ajob_url\x18\x16 \x01(\tR\x06jobUrl\x1a=\n" +
+	"\ajob_url\x18\x16 \x01(\tR\x06jobUrl\x12-\n" +
+	"\x13stop_at_dead_letter\x18\x17 \x01(\bR\x10stopAtDeadLetter\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"C\n" +

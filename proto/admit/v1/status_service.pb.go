@@ -1095,9 +1095,8 @@ func (x *GetSheddingRequest) GetStale() bool {
 // GetSheddingResponse is one chunk of the view.
 type GetSheddingResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 1000 rows. The first chunk also has the pool-wide cluster_time,
-	// log_index, policy_revision, lanes and totals. `more` means another chunk
-	// follows. Rows with queued requests omit retry_after.
+	// Up to 1000 rows. The first chunk also has the pool-wide cluster_time, log_index, policy_revision, lanes and
+	// totals. `more` means another chunk follows. Rows with queued requests omit retry_after.
 	Shedding *Shedding `protobuf:"bytes,1,opt,name=shedding,proto3" json:"shedding,omitempty"`
 	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age           *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
@@ -1406,10 +1405,9 @@ type TopShedResponse struct {
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
 	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
-	// Recent traffic, which includes callers that do not wait: the `n` tenants with
-	// the most usage and the `n` with the most refusals, by descending requests. With
-	// `reason`, only tenants that were refused for it. `lane` does not apply. Unset if
-	// the leader cannot be reached.
+	// Recent traffic, which includes callers that do not wait: the `n` tenants with the most usage and the `n` with
+	// the most refusals, by descending requests. With `reason`, only tenants that were refused for it. `lane` does
+	// not apply. Unset if the leader cannot be reached.
 	Traffic       *PoolTraffic `protobuf:"bytes,5,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1864,7 +1862,9 @@ type PoolHealth struct {
 	// The pool was removed from the policy and is deleted when empty.
 	Draining bool `protobuf:"varint,20,opt,name=draining,proto3" json:"draining,omitempty"`
 	// How much of each limit is used.
-	Limits        []*LimitHealth `protobuf:"bytes,21,rep,name=limits,proto3" json:"limits,omitempty"`
+	Limits []*LimitHealth `protobuf:"bytes,21,rep,name=limits,proto3" json:"limits,omitempty"`
+	// Dead entries that keep their place among the ordered entries; see Pool.stop_at_dead_letter.
+	StoppingDead  int64 `protobuf:"varint,22,opt,name=stopping_dead,json=stoppingDead,proto3" json:"stopping_dead,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2018,6 +2018,13 @@ func (x *PoolHealth) GetLimits() []*LimitHealth {
 	return nil
 }
 
+func (x *PoolHealth) GetStoppingDead() int64 {
+	if x != nil {
+		return x.StoppingDead
+	}
+	return 0
+}
+
 // LimitHealth is the usage of one pool limit.
 type LimitHealth struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2107,7 +2114,11 @@ type LaneHealth struct {
 	// demand has no age. Unset if none are waiting.
 	ReclaimAge *durationpb.Duration `protobuf:"bytes,10,opt,name=reclaim_age,json=reclaimAge,proto3" json:"reclaim_age,omitempty"`
 	// The lane was removed from the policy and is deleted when empty.
-	Draining      bool `protobuf:"varint,20,opt,name=draining,proto3" json:"draining,omitempty"`
+	Draining bool `protobuf:"varint,20,opt,name=draining,proto3" json:"draining,omitempty"`
+	// Jobs that workers have claimed. A batch counts once.
+	RunningJobs int64 `protobuf:"varint,21,opt,name=running_jobs,json=runningJobs,proto3" json:"running_jobs,omitempty"`
+	// Due jobs that the limits would let start now, counted up to a few thousand queues.
+	StartableJobs int64 `protobuf:"varint,22,opt,name=startable_jobs,json=startableJobs,proto3" json:"startable_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2217,6 +2228,20 @@ func (x *LaneHealth) GetDraining() bool {
 		return x.Draining
 	}
 	return false
+}
+
+func (x *LaneHealth) GetRunningJobs() int64 {
+	if x != nil {
+		return x.RunningJobs
+	}
+	return 0
+}
+
+func (x *LaneHealth) GetStartableJobs() int64 {
+	if x != nil {
+		return x.StartableJobs
+	}
+	return 0
 }
 
 // BucketHealth is the status of one bucket.
@@ -2505,7 +2530,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x12LaneHistoryRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"E\n" +
 	"\x13LaneHistoryResponse\x12.\n" +
-	"\asamples\x18\x01 \x03(\v2\x14.admit.v1.PoolSampleR\asamples\"\x9e\x04\n" +
+	"\asamples\x18\x01 \x03(\v2\x14.admit.v1.PoolSampleR\asamples\"\xc3\x04\n" +
 	"\n" +
 	"PoolHealth\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -2527,12 +2552,13 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\vtenant_debt\x18\x0f \x01(\x03R\n" +
 	"tenantDebt\x12\x1a\n" +
 	"\bdraining\x18\x14 \x01(\bR\bdraining\x12-\n" +
-	"\x06limits\x18\x15 \x03(\v2\x15.admit.v1.LimitHealthR\x06limitsB\r\n" +
+	"\x06limits\x18\x15 \x03(\v2\x15.admit.v1.LimitHealthR\x06limits\x12#\n" +
+	"\rstopping_dead\x18\x16 \x01(\x03R\fstoppingDeadB\r\n" +
 	"\v_max_active\"S\n" +
 	"\vLimitHealth\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x1a\n" +
-	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\"\xed\x02\n" +
+	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\"\xb7\x03\n" +
 	"\n" +
 	"LaneHealth\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x14\n" +
@@ -2548,7 +2574,9 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\vreclaim_age\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"reclaimAge\x12\x1a\n" +
-	"\bdraining\x18\x14 \x01(\bR\bdraining\"\xad\x03\n" +
+	"\bdraining\x18\x14 \x01(\bR\bdraining\x12!\n" +
+	"\frunning_jobs\x18\x15 \x01(\x03R\vrunningJobs\x12%\n" +
+	"\x0estartable_jobs\x18\x16 \x01(\x03R\rstartableJobs\"\xad\x03\n" +
 	"\fBucketHealth\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x03R\x05level\x12\x1a\n" +

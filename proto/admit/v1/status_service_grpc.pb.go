@@ -44,9 +44,8 @@ type StatusServiceClient interface {
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND).
 	QueueHealth(ctx context.Context, in *QueueHealthRequest, opts ...grpc.CallOption) (*QueueHealthResponse, error)
-	// LaneHistory returns the last 15 minutes of lane samples. Each node samples
-	// the policy's first 1000 lanes every 5 s while it can serve reads. History
-	// is local to the node and lost on restart.
+	// LaneHistory returns the last 15 minutes of lane samples. Each node samples the policy's first 1000 lanes every
+	// 5 s while it can serve reads. History is local to the node and lost on restart.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	LaneHistory(ctx context.Context, in *LaneHistoryRequest, opts ...grpc.CallOption) (*LaneHistoryResponse, error)
@@ -60,8 +59,7 @@ type StatusServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListTenants(ctx context.Context, in *ListTenantsRequest, opts ...grpc.CallOption) (*ListTenantsResponse, error)
-	// ListPermits lists a pool's live permits, oldest first. Each page is
-	// consistent at its own log_index.
+	// ListPermits lists a pool's live permits, oldest first. Each page is consistent at its own log_index.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED
 	// with RetryInfo (OVERLOADED) if the node is already serving 8 such reads.
@@ -72,14 +70,12 @@ type StatusServiceClient interface {
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
 	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(ctx context.Context, in *GetSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[GetSheddingResponse], error)
-	// WatchShedding streams a pool's shedding status until cancelled:
-	// immediately, then on each change (ignoring ages and times), at most once
-	// per interval.
+	// WatchShedding streams a pool's shedding status until cancelled: immediately, then on each change (ignoring
+	// ages and times), at most once per interval.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(ctx context.Context, in *WatchSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchSheddingResponse], error)
-	// TopShed returns the tenants with the most held due entries and queued
-	// requests combined.
+	// TopShed returns the tenants with the most held due entries and queued requests combined.
 	//
 	// Errors: as for GetShedding.
 	TopShed(ctx context.Context, in *TopShedRequest, opts ...grpc.CallOption) (*TopShedResponse, error)
@@ -88,11 +84,9 @@ type StatusServiceClient interface {
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
-	// DebugPool makes the leader temporarily log every decision for a pool: one
-	// info line per operation, with the blocking limit. Lines beyond 100 per
-	// second are only counted. The setting is not replicated. Logging ends, with
-	// a final line, on timeout or loss of leadership. Calling again restarts the
-	// timer.
+	// DebugPool makes the leader temporarily log every decision for a pool: one info line per operation, with the
+	// blocking limit. Lines beyond 100 per second are only counted. The setting is not replicated. Logging ends,
+	// with a final line, on timeout or loss of leadership. Calling again restarts the timer.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION
 	// (LIMIT_REACHED) if 16 other pools are being logged.
@@ -238,9 +232,8 @@ type StatusServiceServer interface {
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND).
 	QueueHealth(context.Context, *QueueHealthRequest) (*QueueHealthResponse, error)
-	// LaneHistory returns the last 15 minutes of lane samples. Each node samples
-	// the policy's first 1000 lanes every 5 s while it can serve reads. History
-	// is local to the node and lost on restart.
+	// LaneHistory returns the last 15 minutes of lane samples. Each node samples the policy's first 1000 lanes every
+	// 5 s while it can serve reads. History is local to the node and lost on restart.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	LaneHistory(context.Context, *LaneHistoryRequest) (*LaneHistoryResponse, error)
@@ -254,8 +247,7 @@ type StatusServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListTenants(context.Context, *ListTenantsRequest) (*ListTenantsResponse, error)
-	// ListPermits lists a pool's live permits, oldest first. Each page is
-	// consistent at its own log_index.
+	// ListPermits lists a pool's live permits, oldest first. Each page is consistent at its own log_index.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED
 	// with RetryInfo (OVERLOADED) if the node is already serving 8 such reads.
@@ -266,14 +258,12 @@ type StatusServiceServer interface {
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
 	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(*GetSheddingRequest, grpc.ServerStreamingServer[GetSheddingResponse]) error
-	// WatchShedding streams a pool's shedding status until cancelled:
-	// immediately, then on each change (ignoring ages and times), at most once
-	// per interval.
+	// WatchShedding streams a pool's shedding status until cancelled: immediately, then on each change (ignoring
+	// ages and times), at most once per interval.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(*WatchSheddingRequest, grpc.ServerStreamingServer[WatchSheddingResponse]) error
-	// TopShed returns the tenants with the most held due entries and queued
-	// requests combined.
+	// TopShed returns the tenants with the most held due entries and queued requests combined.
 	//
 	// Errors: as for GetShedding.
 	TopShed(context.Context, *TopShedRequest) (*TopShedResponse, error)
@@ -282,11 +272,9 @@ type StatusServiceServer interface {
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
-	// DebugPool makes the leader temporarily log every decision for a pool: one
-	// info line per operation, with the blocking limit. Lines beyond 100 per
-	// second are only counted. The setting is not replicated. Logging ends, with
-	// a final line, on timeout or loss of leadership. Calling again restarts the
-	// timer.
+	// DebugPool makes the leader temporarily log every decision for a pool: one info line per operation, with the
+	// blocking limit. Lines beyond 100 per second are only counted. The setting is not replicated. Logging ends,
+	// with a final line, on timeout or loss of leadership. Calling again restarts the timer.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION
 	// (LIMIT_REACHED) if 16 other pools are being logged.

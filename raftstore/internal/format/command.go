@@ -120,6 +120,8 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_Redrive{Redrive: mapper.RedriveToStorage(op)}}, nil
 	case *admission.PurgeDead:
 		return &storagev1.Op{Kind: &storagev1.Op_PurgeDead{PurgeDead: mapper.PurgeDeadToStorage(op)}}, nil
+	case *admission.CancelEntries:
+		return &storagev1.Op{Kind: &storagev1.Op_CancelEntries{CancelEntries: mapper.CancelEntriesToStorage(op)}}, nil
 	case *admission.Publish:
 		return &storagev1.Op{Kind: &storagev1.Op_Publish{Publish: mapper.PublishToStorage(op)}}, nil
 	case *admission.CommitOffset:
@@ -174,6 +176,8 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		return mapper.RedriveFromStorage(k.Redrive), nil
 	case *storagev1.Op_PurgeDead:
 		return mapper.PurgeDeadFromStorage(k.PurgeDead), nil
+	case *storagev1.Op_CancelEntries:
+		return mapper.CancelEntriesFromStorage(k.CancelEntries), nil
 	case *storagev1.Op_Publish:
 		return mapper.PublishFromStorage(k.Publish), nil
 	case *storagev1.Op_CommitOffset:

@@ -53,6 +53,9 @@ func everyOp() []admission.Op {
 		&admission.CommitOffset{Pool: "mail", Consumer: admission.Consumer{Tenant: "acme", Name: "audit", Offset: 1 << 63}},
 		&admission.DeleteConsumer{Pool: "mail", Tenant: "acme", Name: "audit"},
 		&admission.Revoke{Pool: "mail", Fence: 1 << 50, WorkerID: "w"},
+		&admission.CancelEntries{
+			Pool: "mail", Tenant: "t", Category: "c", Group: "g", KeyPrefix: "k", From: admission.CancelCursor{Heads: true, Tenant: 1, Key: "k1", Occurrence: 2},
+		},
 		&admission.CorrectUsage{
 			Pool: "mail", Row: admission.UsageKey{Tenant: "t", Category: "c", Keys: "user=2:u7,"}, DayEnd: 7, Cost: -2, Meters: "in=-5,", Budgets: "b,",
 		},
@@ -122,6 +125,7 @@ func fullPolicy() admission.Policy {
 	p.Pools[0].Buckets[0].AdaptiveMin = 2
 	pool.Usage = admission.UsagePolicy{Enabled: true, Retention: 1, By: "model,", TimeZone: "UTC", RowsPerDay: 2, Meters: "in,", MetricsTenants: 3}
 	pool.FinishedJobs, pool.JobURL = admission.FinishedJobsPolicy{Enabled: true, MaxCount: 1, MaxAge: 2}, "https://logs.example/{key}"
+	pool.StopAtDeadLetter = true
 	pool.Defaults.Plan, pool.Overrides[0].Plan = "pro", "pro"
 	pool.Plans, pool.DefaultPlan = map[string]admission.TenantPolicy{"pro": pool.Defaults}, "pro"
 	return p

@@ -140,6 +140,8 @@ func (c *check) request(req any) {
 		c.within("pool", c.Pools, r.GetPool())
 	case *admitv1.ListTenantsRequest:
 		c.within("pool", c.Pools, r.GetPool())
+	case *admitv1.ListWorkersRequest:
+		c.within("pool", c.Pools, r.GetPool())
 	case *admitv1.GetPoolRequest:
 		c.within("pool", c.Pools, r.GetPool())
 	case *admitv1.QueueHealthRequest:

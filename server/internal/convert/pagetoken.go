@@ -25,6 +25,7 @@ const (
 	usageKind     = 'u'
 	finishedKind  = 'f'
 	pausedKeyKind = 'k'
+	cancelKind    = 'c'
 	sumBytes      = 8
 
 	invalidPage = "is invalid; pass the previous next_page_token and keep the same filters"

@@ -135,3 +135,10 @@ func (c Checker) exactKey(field string, in keyFilter) bool {
 	}
 	return in.GetExactKey()
 }
+
+// ReadListWorkers returns the pool, and the most workers to list.
+func ReadListWorkers(in *admitv1.ListWorkersRequest) (pool string, limit int, err error) {
+	c := NewChecker()
+	pool, limit = c.name("pool", in.GetPool()), c.orDefault("limit", in.GetLimit(), MaxItems, defaultPage)
+	return pool, limit, c.Err()
+}

@@ -16,8 +16,9 @@ type Picture struct {
 	Age      Age
 	Revision int64
 	Pools    []admission.PoolHealth
-	// Limits are those of each pool.
+	// Limits and Jobs are those of each pool.
 	Limits map[string][]admission.LimitUse
+	Jobs   map[string][]admission.LaneJobs
 }
 
 func WriteQueueHealth(p Picture) *admitv1.QueueHealthResponse {
@@ -28,7 +29,11 @@ func WriteQueueHealth(p Picture) *admitv1.QueueHealthResponse {
 		Age:            p.Age,
 	}
 	for _, h := range p.Pools {
-		out.Pools = append(out.Pools, writePoolHealth(h, p.Limits[h.Pool]))
+		pool := writePoolHealth(h, p.Limits[h.Pool])
+		for rank, jobs := range p.Jobs[h.Pool] {
+			pool.Lanes[rank].RunningJobs, pool.Lanes[rank].StartableJobs = jobs.Running, jobs.Startable
+		}
+		out.Pools = append(out.Pools, pool)
 	}
 	return out
 }
@@ -48,7 +53,8 @@ func writePoolHealth(h admission.PoolHealth, limits []admission.LimitUse) *admit
 		Held:     writeTotals(h.Held),
 		Draining: h.Draining,
 
-		TenantDebt: h.TenantDebt,
+		TenantDebt:   h.TenantDebt,
+		StoppingDead: h.StoppingDead,
 	}
 	if h.MaxActive > 0 {
 		out.MaxActive = &h.MaxActive

@@ -130,6 +130,8 @@ func EntryNotes(e *admitv1.Entry) (notes []string) {
 	}
 	add(e.GetLockKey() != "", "lock "+e.GetLockKey())
 	add(e.GetOrdered(), "ordered")
+	add(e.GetStopsOrder(), fmt.Sprintf("stops %d later jobs until it is redriven or purged", e.GetSuccessors()))
+	add(e.GetStoppedBy() != "", "stopped by dead letter "+e.GetStoppedBy())
 	add(len(e.GetKeys()) > 0, "keys "+AmountsText(e.GetKeys()))
 	add(e.GetMaxHold() != nil, "max_hold "+Short(e.GetMaxHold()))
 	add(e.GetCatchUp() == admitv1.CatchUp_CATCH_UP_LATEST, "catch_up LATEST")

@@ -86,7 +86,10 @@ func (a *app) deadListCommand() *cobra.Command {
 		Long: `List dead-lettered entries by tenant and key. To retry an entry, use "dead
 redrive" or schedule it again with different fields. Otherwise it is deleted
 after the pool's dead_retention. To see its failed attempts, use "due get" or -o
-json.`,
+json.
+
+With stop_at_dead_letter, STOPS counts the ordered jobs that wait for an entry. It
+stays until you redrive or purge it, and a purge lets them run without it.`,
 		Example: "  admitctl dead list email --tenant acme --reason EXPIRED -o json",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -133,6 +136,10 @@ func deadTable(w io.Writer, entries []*admitv1.Entry) {
 	if wide {
 		head += " WORKER FAILURE-CODE"
 	}
+	stops := slices.ContainsFunc(entries, (*admitv1.Entry).GetStopsOrder)
+	if stops {
+		head += " STOPS"
+	}
 	cli.Table(w, head, func(row func(...any)) {
 		for _, e := range entries {
 			last, reason := lastAttempt(e), ""
@@ -142,6 +149,11 @@ func deadTable(w io.Writer, entries []*admitv1.Entry) {
 			cells := []any{cli.Moment(e.GetDiedAt()), e.GetTenant(), e.GetKey(), e.GetLane(), reason, attempts(e)}
 			if wide {
 				cells = append(cells, last.GetWorkerId(), last.GetFailureCode())
+			}
+			if e.GetStopsOrder() {
+				cells = append(cells, e.GetSuccessors())
+			} else if stops {
+				cells = append(cells, "")
 			}
 			row(cells...)
 		}

@@ -105,6 +105,10 @@ func entryTable(w io.Writer, entries []*admitv1.Entry) {
 	if paused {
 		head += " PAUSED-GROUP"
 	}
+	stopped := slices.ContainsFunc(entries, func(e *admitv1.Entry) bool { return e.GetStoppedBy() != "" })
+	if stopped {
+		head += " STOPPED-BY"
+	}
 	cli.Table(w, head, func(row func(...any)) {
 		for _, e := range entries {
 			cells := []any{cli.Moment(e.GetDueAt()), e.GetTenant(), e.GetKey(), e.GetLane(), e.GetRoute(),
@@ -119,6 +123,9 @@ func entryTable(w io.Writer, entries []*admitv1.Entry) {
 				cells = append(cells, e.GetGroup())
 			} else if paused {
 				cells = append(cells, "")
+			}
+			if stopped {
+				cells = append(cells, e.GetStoppedBy())
 			}
 			row(cells...)
 		}

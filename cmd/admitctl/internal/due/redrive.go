@@ -33,7 +33,7 @@ just recovered. Entries dead-lettered while the command runs are skipped.`,
 			return err
 		}
 		all := &admitv1.RedriveResponse{}
-		err := a.eachDead(ctx, which.need, &f, "redriven", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
+		err := a.inPages(ctx, which.need, &f, "redriven", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
 			resp, err := c.DueWork().Redrive(ctx, &admitv1.RedriveRequest{
 				Pool: args[0], Filter: &which.filter, Limit: limit, PerSecond: perSecond, PageToken: all.NextPageToken,
 			})
@@ -69,7 +69,7 @@ while the command runs are kept.`,
 			return err
 		}
 		all := &admitv1.PurgeDeadResponse{}
-		err := a.eachDead(ctx, which.need, &f, "purged", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
+		err := a.inPages(ctx, which.need, &f, "purged", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
 			resp, err := c.DueWork().PurgeDead(ctx, &admitv1.PurgeDeadRequest{
 				Pool: args[0], Filter: &which.filter, Limit: limit, PageToken: all.NextPageToken,
 			})
@@ -84,10 +84,10 @@ while the command runs are kept.`,
 	return cmd
 }
 
-// eachDead makes a call until it is through or has done as many as were wanted. The
+// inPages makes a call until it is through or has done as many as were wanted. The
 // call returns how many were done so far, and where to go on. Each has the timeout
 // for itself.
-func (a *app) eachDead(
+func (a *app) inPages(
 	ctx context.Context, need cli.Need, f *cli.ListFlags, done string,
 	call func(ctx context.Context, c *client.Client, limit int32) (int32, string, error),
 ) error {

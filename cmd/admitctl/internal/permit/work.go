@@ -47,7 +47,7 @@ other workers can claim its entries when their permits expire.`,
 	flags.StringVar(&w.Tenant, "tenant", "", "claim only this tenant's entries; required if the credential has several tenants")
 	flags.DurationVar(&w.TTL, "ttl", 0, "claim lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
 	flags.DurationVar(&w.MaxHold, "max-hold", 0, "longest time for one command, 1s to 366d; a shorter max_hold of the pool or entry applies")
-	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in permit listings")
+	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in listings (default: HOST:PID)")
 	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "maximum wait for running commands on shutdown (default: no limit)")
 	c.feedback.add(flags)
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {

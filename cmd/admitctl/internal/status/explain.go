@@ -56,6 +56,11 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 			return err
 		}
 		if a.Output == cli.OutputText {
+			if resp.GetExplanation().GetPermit() == nil {
+				unpolledText(cli.TextWriter(a.Stdout), req.GetPool(), slices.DeleteFunc(unpolledLanes(ctx, c, req.GetPool()), func(l *admitv1.UnpolledLane) bool {
+					return req.GetKey()+req.GetCategory() != "" && l.GetLane() != resp.GetExplanation().GetLane()
+				}))
+			}
 			defer a.reservationsText(ctx, c, resp.GetExplanation())
 		}
 		if req.GetPermit() != "" || req.GetKey() != "" || a.Output != cli.OutputText {
@@ -243,7 +248,9 @@ func attemptText(w io.Writer, last *admitv1.Attempt) {
 // waitsForText names the ordered entry, the lock and the KEY buckets that hold an entry.
 func waitsForText(w io.Writer, s *admitv1.EntryStanding, shed *admitv1.Shed) {
 	e := s.GetEntry()
-	if s.GetWaitsFor() != "" {
+	if e.GetStoppedBy() != "" {
+		fmt.Fprintf(w, "waits for: dead letter %s, until it is redriven or purged\n", e.GetStoppedBy())
+	} else if s.GetWaitsFor() != "" {
 		fmt.Fprintf(w, "waits for: ordered entry %s, the first of %d before it\n", s.GetWaitsFor(), s.GetAhead())
 	}
 	for _, l := range shed.GetBlocking() {

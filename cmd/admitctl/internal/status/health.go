@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,7 +32,14 @@ func (a *app) healthCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Print(resp, func(w io.Writer) { healthText(w, resp) })
+			return a.Print(resp, func(w io.Writer) {
+				for _, p := range resp.GetPools() {
+					if slices.ContainsFunc(p.GetLanes(), func(l *admitv1.LaneHealth) bool { return l.GetStartableJobs() > 0 }) {
+						unpolledText(w, p.GetPool(), unpolledLanes(ctx, c, p.GetPool()))
+					}
+				}
+				healthText(w, resp)
+			})
 		}),
 	}
 }
@@ -53,6 +61,9 @@ func healthText(w io.Writer, h *admitv1.QueueHealthResponse) {
 		})
 		if len(p.GetBuckets()) > 0 {
 			cli.BucketTable(w, p.GetBuckets())
+		}
+		if n := p.GetStoppingDead(); n > 0 {
+			fmt.Fprintf(w, "stopped: %d dead letters hold up the ordered jobs behind them; see admitctl dead list %s\n", n, p.GetPool())
 		}
 		for _, l := range p.GetLimits() {
 			if l.GetUsed() > l.GetCapacity()/2 {

@@ -207,6 +207,7 @@ type Op struct {
 	//	*Op_CreditBucket
 	//	*Op_Revoke
 	//	*Op_CorrectUsage
+	//	*Op_CancelEntries
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -465,6 +466,15 @@ func (x *Op) GetCorrectUsage() *CorrectUsage {
 	return nil
 }
 
+func (x *Op) GetCancelEntries() *CancelEntries {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_CancelEntries); ok {
+			return x.CancelEntries
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -589,6 +599,11 @@ type Op_CorrectUsage struct {
 	CorrectUsage *CorrectUsage `protobuf:"bytes,31,opt,name=correct_usage,json=correctUsage,proto3,oneof"`
 }
 
+type Op_CancelEntries struct {
+	// Level 5.
+	CancelEntries *CancelEntries `protobuf:"bytes,32,opt,name=cancel_entries,json=cancelEntries,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -636,6 +651,8 @@ func (*Op_CreditBucket) isOp_Kind() {}
 func (*Op_Revoke) isOp_Kind() {}
 
 func (*Op_CorrectUsage) isOp_Kind() {}
+
+func (*Op_CancelEntries) isOp_Kind() {}
 
 // Revoke makes permits expire for an operator.
 type Revoke struct {
@@ -2468,7 +2485,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xbb\v\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\x85\f\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2500,7 +2517,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x0fdelete_consumer\x18\x1c \x01(\v2 .admit.storage.v1.DeleteConsumerH\x00R\x0edeleteConsumer\x12E\n" +
 	"\rcredit_bucket\x18\x1d \x01(\v2\x1e.admit.storage.v1.CreditBucketH\x00R\fcreditBucket\x122\n" +
 	"\x06revoke\x18\x1e \x01(\v2\x18.admit.storage.v1.RevokeH\x00R\x06revoke\x12E\n" +
-	"\rcorrect_usage\x18\x1f \x01(\v2\x1e.admit.storage.v1.CorrectUsageH\x00R\fcorrectUsageB\x06\n" +
+	"\rcorrect_usage\x18\x1f \x01(\v2\x1e.admit.storage.v1.CorrectUsageH\x00R\fcorrectUsage\x12H\n" +
+	"\x0ecancel_entries\x18  \x01(\v2\x1f.admit.storage.v1.CancelEntriesH\x00R\rcancelEntriesB\x06\n" +
 	"\x04kind\"O\n" +
 	"\x06Revoke\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
@@ -2702,9 +2720,10 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*CommitOffset)(nil),   // 31: admit.storage.v1.CommitOffset
 	(*DeleteConsumer)(nil), // 32: admit.storage.v1.DeleteConsumer
 	(*CorrectUsage)(nil),   // 33: admit.storage.v1.CorrectUsage
-	(*Policy)(nil),         // 34: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 35: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 36: admit.storage.v1.Calendar
+	(*CancelEntries)(nil),  // 34: admit.storage.v1.CancelEntries
+	(*Policy)(nil),         // 35: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 37: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
@@ -2734,23 +2753,24 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	4,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
 	3,  // 25: admit.storage.v1.Op.revoke:type_name -> admit.storage.v1.Revoke
 	33, // 26: admit.storage.v1.Op.correct_usage:type_name -> admit.storage.v1.CorrectUsage
-	34, // 27: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	10, // 28: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	35, // 29: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	35, // 30: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	13, // 31: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	25, // 32: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	17, // 33: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	20, // 34: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	20, // 35: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	22, // 36: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	17, // 37: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	36, // 38: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	39, // [39:39] is the sub-list for method output_type
-	39, // [39:39] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	34, // 27: admit.storage.v1.Op.cancel_entries:type_name -> admit.storage.v1.CancelEntries
+	35, // 28: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	10, // 29: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	36, // 30: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	36, // 31: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	13, // 32: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	25, // 33: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	17, // 34: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	20, // 35: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	20, // 36: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	22, // 37: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	17, // 38: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	37, // 39: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	40, // [40:40] is the sub-list for method output_type
+	40, // [40:40] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -2787,6 +2807,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_CreditBucket)(nil),
 		(*Op_Revoke)(nil),
 		(*Op_CorrectUsage)(nil),
+		(*Op_CancelEntries)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

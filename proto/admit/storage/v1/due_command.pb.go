@@ -712,6 +712,170 @@ func (x *PurgeDead) GetFrom() *DeadCursor {
 	return nil
 }
 
+// CancelEntries removes the queued and claimed entries that match. Level 5.
+type CancelEntries struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant, or empty for all.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The category, or empty for all.
+	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
+	// The group, or empty for all.
+	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
+	// The start of the key.
+	KeyPrefix string `protobuf:"bytes,5,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	// Where to begin.
+	From          *CancelCursor `protobuf:"bytes,6,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelEntries) Reset() {
+	*x = CancelEntries{}
+	mi := &file_admit_storage_v1_due_command_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelEntries) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelEntries) ProtoMessage() {}
+
+func (x *CancelEntries) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_due_command_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelEntries.ProtoReflect.Descriptor instead.
+func (*CancelEntries) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_due_command_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *CancelEntries) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *CancelEntries) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *CancelEntries) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *CancelEntries) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *CancelEntries) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
+}
+
+func (x *CancelEntries) GetFrom() *CancelCursor {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+// CancelCursor is the next entry that a cancellation examines.
+type CancelCursor struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether this is the pass for the first entries of ordered sequences.
+	Heads bool `protobuf:"varint,1,opt,name=heads,proto3" json:"heads,omitempty"`
+	// The tenant's number.
+	Tenant uint64 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The entry's key.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The occurrence, or 0 for the entry itself.
+	Occurrence    uint64 `protobuf:"varint,4,opt,name=occurrence,proto3" json:"occurrence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelCursor) Reset() {
+	*x = CancelCursor{}
+	mi := &file_admit_storage_v1_due_command_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelCursor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelCursor) ProtoMessage() {}
+
+func (x *CancelCursor) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_due_command_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelCursor.ProtoReflect.Descriptor instead.
+func (*CancelCursor) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_due_command_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CancelCursor) GetHeads() bool {
+	if x != nil {
+		return x.Heads
+	}
+	return false
+}
+
+func (x *CancelCursor) GetTenant() uint64 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+func (x *CancelCursor) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *CancelCursor) GetOccurrence() uint64 {
+	if x != nil {
+		return x.Occurrence
+	}
+	return 0
+}
+
 var File_admit_storage_v1_due_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_due_command_proto_rawDesc = "" +
@@ -780,7 +944,22 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x124\n" +
 	"\x06filter\x18\x02 \x01(\v2\x1c.admit.storage.v1.DeadFilterR\x06filter\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\x03R\x05limit\x120\n" +
-	"\x04from\x18\x04 \x01(\v2\x1c.admit.storage.v1.DeadCursorR\x04fromB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x04from\x18\x04 \x01(\v2\x1c.admit.storage.v1.DeadCursorR\x04from\"\xc0\x01\n" +
+	"\rCancelEntries\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
+	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\x05 \x01(\tR\tkeyPrefix\x122\n" +
+	"\x04from\x18\x06 \x01(\v2\x1e.admit.storage.v1.CancelCursorR\x04from\"n\n" +
+	"\fCancelCursor\x12\x14\n" +
+	"\x05heads\x18\x01 \x01(\bR\x05heads\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"occurrence\x18\x04 \x01(\x04R\n" +
+	"occurrenceB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_due_command_proto_rawDescOnce sync.Once
@@ -794,15 +973,17 @@ func file_admit_storage_v1_due_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_due_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_due_command_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_admit_storage_v1_due_command_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_admit_storage_v1_due_command_proto_goTypes = []any{
-	(*Schedule)(nil),   // 0: admit.storage.v1.Schedule
-	(*EntrySpec)(nil),  // 1: admit.storage.v1.EntrySpec
-	(*Unschedule)(nil), // 2: admit.storage.v1.Unschedule
-	(*DeadFilter)(nil), // 3: admit.storage.v1.DeadFilter
-	(*DeadCursor)(nil), // 4: admit.storage.v1.DeadCursor
-	(*Redrive)(nil),    // 5: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),  // 6: admit.storage.v1.PurgeDead
+	(*Schedule)(nil),      // 0: admit.storage.v1.Schedule
+	(*EntrySpec)(nil),     // 1: admit.storage.v1.EntrySpec
+	(*Unschedule)(nil),    // 2: admit.storage.v1.Unschedule
+	(*DeadFilter)(nil),    // 3: admit.storage.v1.DeadFilter
+	(*DeadCursor)(nil),    // 4: admit.storage.v1.DeadCursor
+	(*Redrive)(nil),       // 5: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),     // 6: admit.storage.v1.PurgeDead
+	(*CancelEntries)(nil), // 7: admit.storage.v1.CancelEntries
+	(*CancelCursor)(nil),  // 8: admit.storage.v1.CancelCursor
 }
 var file_admit_storage_v1_due_command_proto_depIdxs = []int32{
 	1, // 0: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
@@ -810,11 +991,12 @@ var file_admit_storage_v1_due_command_proto_depIdxs = []int32{
 	4, // 2: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
 	3, // 3: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
 	4, // 4: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	8, // 5: admit.storage.v1.CancelEntries.from:type_name -> admit.storage.v1.CancelCursor
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_due_command_proto_init() }
@@ -828,7 +1010,7 @@ func file_admit_storage_v1_due_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_due_command_proto_rawDesc), len(file_admit_storage_v1_due_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -134,9 +134,11 @@ type PoolPolicy struct {
 	// The plans, by name. Level 5.
 	Plans map[string]*TenantPolicy `protobuf:"bytes,34,rep,name=plans,proto3" json:"plans,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The plan of tenants that name none. Level 5.
-	DefaultPlan   string `protobuf:"bytes,35,opt,name=default_plan,json=defaultPlan,proto3" json:"default_plan,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DefaultPlan string `protobuf:"bytes,35,opt,name=default_plan,json=defaultPlan,proto3" json:"default_plan,omitempty"`
+	// Whether an ordered dead letter keeps its place. Level 5.
+	StopAtDeadLetter bool `protobuf:"varint,36,opt,name=stop_at_dead_letter,json=stopAtDeadLetter,proto3" json:"stop_at_dead_letter,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *PoolPolicy) Reset() {
@@ -391,6 +393,13 @@ func (x *PoolPolicy) GetDefaultPlan() string {
 		return x.DefaultPlan
 	}
 	return ""
+}
+
+func (x *PoolPolicy) GetStopAtDeadLetter() bool {
+	if x != nil {
+		return x.StopAtDeadLetter
+	}
+	return false
 }
 
 // EnvoyRule says what a descriptor of Envoy's takes.
@@ -1619,7 +1628,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/records.proto\"<\n" +
 	"\x06Policy\x122\n" +
-	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xb3\f\n" +
+	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xe2\f\n" +
 	"\n" +
 	"PoolPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
@@ -1658,7 +1667,8 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\rfinished_jobs\x18  \x01(\v2$.admit.storage.v1.FinishedJobsPolicyR\ffinishedJobs\x12\x17\n" +
 	"\ajob_url\x18! \x01(\tR\x06jobUrl\x12=\n" +
 	"\x05plans\x18\" \x03(\v2'.admit.storage.v1.PoolPolicy.PlansEntryR\x05plans\x12!\n" +
-	"\fdefault_plan\x18# \x01(\tR\vdefaultPlan\x1a=\n" +
+	"\fdefault_plan\x18# \x01(\tR\vdefaultPlan\x12-\n" +
+	"\x13stop_at_dead_letter\x18$ \x01(\bR\x10stopAtDeadLetter\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aX\n" +

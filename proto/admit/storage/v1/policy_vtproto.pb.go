@@ -93,6 +93,18 @@ func (m *PoolPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.StopAtDeadLetter {
+		i--
+		if m.StopAtDeadLetter {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xa0
+	}
 	if len(m.DefaultPlan) > 0 {
 		i -= len(m.DefaultPlan)
 		copy(dAtA[i:], m.DefaultPlan)
@@ -1602,6 +1614,9 @@ func (m *PoolPolicy) SizeVT() (n int) {
 	l = len(m.DefaultPlan)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.StopAtDeadLetter {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3194,6 +3209,26 @@ func (m *PoolPolicy) UnmarshalVT(dAtA []byte) error {
 			}
 			m.DefaultPlan = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 36:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StopAtDeadLetter", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.StopAtDeadLetter = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -125,7 +125,9 @@ type EntryRow struct {
 	// Packed as keys is. Level 5.
 	QueueKeys string `protobuf:"bytes,60,opt,name=queue_keys,json=queueKeys,proto3" json:"queue_keys,omitempty"`
 	// Its key refused it, which set `first`. Level 5.
-	SentBack      bool `protobuf:"varint,61,opt,name=sent_back,json=sentBack,proto3" json:"sent_back,omitempty"`
+	SentBack bool `protobuf:"varint,61,opt,name=sent_back,json=sentBack,proto3" json:"sent_back,omitempty"`
+	// The seq that a dead letter keeps among the ordered entries, or 0. Level 5.
+	OrderSeq      uint64 `protobuf:"varint,62,opt,name=order_seq,json=orderSeq,proto3" json:"order_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -515,6 +517,13 @@ func (x *EntryRow) GetSentBack() bool {
 		return x.SentBack
 	}
 	return false
+}
+
+func (x *EntryRow) GetOrderSeq() uint64 {
+	if x != nil {
+		return x.OrderSeq
+	}
+	return 0
 }
 
 // Attempt is an attempt at an entry that failed.
@@ -1965,7 +1974,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc2\v\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xdf\v\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -2025,7 +2034,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"unreadKeys\x12\x1d\n" +
 	"\n" +
 	"queue_keys\x18< \x01(\tR\tqueueKeys\x12\x1b\n" +
-	"\tsent_back\x18= \x01(\bR\bsentBack\"\x91\x01\n" +
+	"\tsent_back\x18= \x01(\bR\bsentBack\x12\x1b\n" +
+	"\torder_seq\x18> \x01(\x04R\borderSeq\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +

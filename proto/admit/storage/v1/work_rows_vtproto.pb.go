@@ -49,6 +49,13 @@ func (m *EntryRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.OrderSeq != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.OrderSeq))
+		i--
+		dAtA[i] = 0x3
+		i--
+		dAtA[i] = 0xf0
+	}
 	if m.SentBack {
 		i--
 		if m.SentBack {
@@ -1810,6 +1817,9 @@ func (m *EntryRow) SizeVT() (n int) {
 	if m.SentBack {
 		n += 3
 	}
+	if m.OrderSeq != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.OrderSeq))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3536,6 +3546,25 @@ func (m *EntryRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.SentBack = bool(v != 0)
+		case 62:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OrderSeq", wireType)
+			}
+			m.OrderSeq = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.OrderSeq |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

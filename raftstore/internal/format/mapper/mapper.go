@@ -45,6 +45,8 @@ type Mappers interface {
 	RedriveFromStorage(*storagev1.Redrive) *admission.Redrive
 	PurgeDeadToStorage(*admission.PurgeDead) *storagev1.PurgeDead
 	PurgeDeadFromStorage(*storagev1.PurgeDead) *admission.PurgeDead
+	CancelEntriesToStorage(*admission.CancelEntries) *storagev1.CancelEntries
+	CancelEntriesFromStorage(*storagev1.CancelEntries) *admission.CancelEntries
 	PublishToStorage(*admission.Publish) *storagev1.Publish
 	PublishFromStorage(*storagev1.Publish) *admission.Publish
 	DeleteConsumerToStorage(*admission.DeleteConsumer) *storagev1.DeleteConsumer

@@ -211,6 +211,34 @@ func CadencePolicyToStorage(source admission.CadencePolicy) *v1.CadencePolicy {
 	storagev1CadencePolicy.Max = timeDurationToInt64(source.Max)
 	return &storagev1CadencePolicy
 }
+func CancelEntriesFromStorage(source *v1.CancelEntries) *admission.CancelEntries {
+	var pAdmissionCancelEntries *admission.CancelEntries
+	if source != nil {
+		var admissionCancelEntries admission.CancelEntries
+		admissionCancelEntries.Pool = (*source).Pool
+		admissionCancelEntries.Tenant = (*source).Tenant
+		admissionCancelEntries.Category = (*source).Category
+		admissionCancelEntries.Group = (*source).Group
+		admissionCancelEntries.KeyPrefix = (*source).KeyPrefix
+		admissionCancelEntries.From = pStoragev1CancelCursorToAdmissionCancelCursor((*source).From)
+		pAdmissionCancelEntries = &admissionCancelEntries
+	}
+	return pAdmissionCancelEntries
+}
+func CancelEntriesToStorage(source *admission.CancelEntries) *v1.CancelEntries {
+	var pStoragev1CancelEntries *v1.CancelEntries
+	if source != nil {
+		var storagev1CancelEntries v1.CancelEntries
+		storagev1CancelEntries.Pool = (*source).Pool
+		storagev1CancelEntries.Tenant = (*source).Tenant
+		storagev1CancelEntries.Category = (*source).Category
+		storagev1CancelEntries.Group = (*source).Group
+		storagev1CancelEntries.KeyPrefix = (*source).KeyPrefix
+		storagev1CancelEntries.From = admissionCancelCursorToPStoragev1CancelCursor((*source).From)
+		pStoragev1CancelEntries = &storagev1CancelEntries
+	}
+	return pStoragev1CancelEntries
+}
 func CommitOffsetFromStorage(source *v1.CommitOffset) *admission.CommitOffset {
 	var pAdmissionCommitOffset *admission.CommitOffset
 	if source != nil {
@@ -488,6 +516,7 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.UnreadKeys = (*source).UnreadKeys
 		admissionDueEntryRow.QueueKeys = admission.Keys((*source).QueueKeys)
 		admissionDueEntryRow.SentBack = (*source).SentBack
+		admissionDueEntryRow.OrderSeq = (*source).OrderSeq
 	}
 	return admissionDueEntryRow
 }
@@ -592,6 +621,7 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.UnreadKeys = source.UnreadKeys
 		target.QueueKeys = packedKeysToString(source.QueueKeys)
 		target.SentBack = source.SentBack
+		target.OrderSeq = source.OrderSeq
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -1009,6 +1039,7 @@ func PoolPolicyFromStorage(source *v1.PoolPolicy) admission.PoolPolicy {
 			}
 		}
 		policyPool.DefaultPlan = (*source).DefaultPlan
+		policyPool.StopAtDeadLetter = (*source).StopAtDeadLetter
 	}
 	return policyPool
 }
@@ -1076,6 +1107,7 @@ func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 		}
 	}
 	storagev1PoolPolicy.DefaultPlan = source.DefaultPlan
+	storagev1PoolPolicy.StopAtDeadLetter = source.StopAtDeadLetter
 	return &storagev1PoolPolicy
 }
 func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
@@ -1873,6 +1905,14 @@ func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.Sign
 	storagev1SignalRunRow.Since = source.Since
 	return &storagev1SignalRunRow
 }
+func admissionCancelCursorToPStoragev1CancelCursor(source admission.CancelCursor) *v1.CancelCursor {
+	var storagev1CancelCursor v1.CancelCursor
+	storagev1CancelCursor.Heads = source.Heads
+	storagev1CancelCursor.Tenant = source.Tenant
+	storagev1CancelCursor.Key = source.Key
+	storagev1CancelCursor.Occurrence = source.Occurrence
+	return &storagev1CancelCursor
+}
 func admissionDeadCursorToPStoragev1DeadCursor(source admission.DeadCursor) *v1.DeadCursor {
 	var storagev1DeadCursor v1.DeadCursor
 	storagev1DeadCursor.After = source.After
@@ -2208,6 +2248,16 @@ func pStoragev1CalendarToPolicyCalendar(source *v1.Calendar) admission.Calendar 
 		policyCalendar.TimeZone = (*source).TimeZone
 	}
 	return policyCalendar
+}
+func pStoragev1CancelCursorToAdmissionCancelCursor(source *v1.CancelCursor) admission.CancelCursor {
+	var admissionCancelCursor admission.CancelCursor
+	if source != nil {
+		admissionCancelCursor.Heads = (*source).Heads
+		admissionCancelCursor.Tenant = (*source).Tenant
+		admissionCancelCursor.Key = (*source).Key
+		admissionCancelCursor.Occurrence = (*source).Occurrence
+	}
+	return admissionCancelCursor
 }
 func pStoragev1CarriedRowToLimitCarried(source *v1.CarriedRow) admission.CarriedRow {
 	var limitCarried admission.CarriedRow

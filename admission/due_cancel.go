@@ -1,0 +1,130 @@
+package admission
+
+import (
+	"strings"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// CancelEntries removes the queued and claimed entries that match every filter that is set, a bounded number at a
+// time. It needs Level5. Its result is a *CancelResult.
+type CancelEntries struct {
+	Pool                               string
+	Tenant, Category, Group, KeyPrefix string
+	From                               CancelCursor
+}
+
+func (*CancelEntries) isOp() {}
+
+func (*CancelEntries) requiredLevel() (FeatureLevel, string) { return Level5, "CancelEntries" }
+
+// CancelCursor is the next entry to examine. The zero value is the start.
+//
+// A first pass skips the first entry of each order, and a second one, Heads, takes what is left. Otherwise a successor that is
+// about to be cancelled could be claimed between two calls.
+type CancelCursor struct {
+	Heads      bool
+	Tenant     uint64
+	Key        string
+	Occurrence uint64
+}
+
+// CancelResult is the result of CancelEntries.
+type CancelResult struct {
+	// Claimed is how many of the Cancelled entries a worker had.
+	Cancelled, Claimed int64
+	// Next is zero at the end.
+	Next CancelCursor
+	Err  *Error
+}
+
+const (
+	// MaxCancel is the most entries that one CancelEntries removes.
+	MaxCancel = 250
+	// cancelScanLimit bounds the entries that one call examines. Skipping a tenant counts as cancelSeekCost entries.
+	cancelScanLimit = 10_000
+	cancelSeekCost  = 10
+	cancelExamples  = 10
+)
+
+func (s *State) cancelEntries(op *CancelEntries) *CancelResult {
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		return &CancelResult{Err: poolNotFound(op.Pool)}
+	}
+	var found []entryItem
+	res := &CancelResult{}
+	res.Next = s.scanToCancel(p, op, func(e *dueEntry) bool {
+		if op.From.Heads || !e.terms().ordered || e.queue.keys.follows {
+			found = append(found, e.item())
+		}
+		return len(found) < MaxCancel
+	})
+	if res.Next == (CancelCursor{}) && !op.From.Heads && p.ordered.Len() > 0 {
+		res.Next.Heads = true
+	}
+	for _, at := range found {
+		at, _ = s.due.entries.Get(at) // removing its predecessor has rewritten it
+		s.recordCancelled(at.row)
+		if res.Cancelled++; s.withdraw(at.row) {
+			res.Claimed++
+		}
+	}
+	return res
+}
+
+// CheckCancel is a dry run of CancelEntries, with a few of the entries. It takes fewer calls.
+func (s *State) CheckCancel(op *CancelEntries) (res CancelResult, examples []ListedEntry) {
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		return CancelResult{Err: poolNotFound(op.Pool)}, nil
+	}
+	next := s.scanToCancel(p, op, func(e *dueEntry) bool {
+		if res.Cancelled++; e.state == entryClaimed {
+			res.Claimed++
+		}
+		if len(examples) < cancelExamples {
+			examples = append(examples, s.listed(e))
+		}
+		return true
+	})
+	res.Next = next
+	return res, examples
+}
+
+// scanToCancel visits the matching entries from the cursor on, until visit or the scan's budget ends it. It returns where
+// to continue, or zero.
+func (s *State) scanToCancel(p *pool, op *CancelEntries, visit func(*dueEntry) bool) (next CancelCursor) {
+	from, last := entryItem{tenant: op.From.Tenant, key: op.From.Key, occurrence: op.From.Occurrence}, ^uint64(0)
+	if op.Tenant != "" {
+		last = p.tenant(op.Tenant).num // 0 if it is unknown
+		if from.tenant < last {
+			from = entryItem{tenant: last}
+		}
+	}
+	for budget, seek := cancelScanLimit, true; seek; budget -= cancelSeekCost {
+		seek = false
+		collection.Ascend(s.due.entries, from, func(i entryItem) bool {
+			switch ours := i.row.flow().tenant.pool == p; {
+			case i.tenant > last:
+			case budget <= 0:
+				next = CancelCursor{op.From.Heads, i.tenant, i.key, i.occurrence}
+			case ours && i.key < op.KeyPrefix:
+				from, seek = entryItem{tenant: i.tenant, key: op.KeyPrefix}, true
+			case !ours || !strings.HasPrefix(i.key, op.KeyPrefix):
+				from, seek = entryItem{tenant: i.tenant + 1}, true
+			default:
+				if budget--; op.matches(i.row) && !visit(i.row) {
+					budget = 0
+				}
+				return true
+			}
+			return false
+		})
+	}
+	return next
+}
+
+func (op *CancelEntries) matches(e *dueEntry) bool {
+	return e.state != entryDead && (op.Category == "" || op.Category == e.category) && (op.Group == "" || op.Group == e.queue.group)
+}

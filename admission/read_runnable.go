@@ -1,0 +1,195 @@
+package admission
+
+import (
+	"math"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slots"
+)
+
+// This file counts the jobs that could run, for autoscalers. The fair queue knows that only as far as polls have made it
+// check, so this takes slots, locks and tokens on paper instead, higher lanes first.
+
+// LaneJobs is how many workers a lane can keep busy. A batch counts as one job.
+type LaneJobs struct {
+	Lane    string
+	Running int64
+	// Startable counts the due entries that the limits would let start together. Beyond runnableTenants or runnableSteps it is a lower bound.
+	Startable int64
+}
+
+const (
+	// runnableTenants bounds the tenants that a lane takes from each index.
+	runnableTenants = 500
+	// runnableSteps is how many queues, or entries with costs, a lane's tenants share. Each gets at least runnableStepsEach.
+	runnableSteps     = 4000
+	runnableStepsEach = 4
+)
+
+// Runnable returns the jobs of each of a pool's lanes, by rank.
+func (s *State) Runnable(at Instant, pool string) []LaneJobs {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return nil
+	}
+	r := paperGrants{due: &s.due, now: max(at, s.t), tokens: map[paperLimit]int64{}, tenantSlots: map[*tenant]*slots.Counts{}, poolSlots: p.active.Clone()}
+	jobs := make([]LaneJobs, len(p.lanes))
+	for _, l := range p.lanes {
+		jobs[l.rank] = LaneJobs{Lane: l.name, Running: l.claims}
+		if l.entries == 0 || l.paused || l.yielding || p.caps.Room(&r.poolSlots, l.rank) <= 0 {
+			continue
+		}
+		flows := l.flowsWithDueWork(r.now)
+		for _, f := range flows {
+			r.steps = max(runnableSteps/len(flows), runnableStepsEach)
+			jobs[l.rank].Startable += r.startFlow(f)
+		}
+	}
+	return jobs
+}
+
+// flowsWithDueWork returns the flows that may have startable entries. In a pool with many tenants those are the oldest in the
+// fair queue, those that wait only for a log entry to wake them, and a sample of the rest.
+func (l *lane) flowsWithDueWork(now Instant) (flows []*flow) {
+	seen, left := map[*tenant]bool{}, 0
+	add := func(t *tenant) bool {
+		for _, f := range t.flows {
+			if !seen[t] && f.lane == l && f.due+f.parkedDue > 0 {
+				flows = append(flows, f)
+			}
+		}
+		seen[t] = true
+		left--
+		return left > 0
+	}
+	left = runnableTenants
+	collection.Scan(l.oldest, func(at flowAge) bool { return add(at.flow.tenant) })
+	left = runnableTenants
+	collection.Scan(l.pool.wakeups, func(w wakeup) bool { return w.at <= now && add(w.flow.tenant) })
+	left = runnableTenants
+	collection.Scan(l.pool.keyTimers, func(k queueTimer) bool { return k.at <= now && add(k.queue.route.flow.tenant) })
+	left = runnableTenants
+	collection.Scan(l.pool.wanting, func(k wantKey) bool { return add(k.tenant) })
+	return flows
+}
+
+// paperGrants is what the jobs counted so far would take.
+type paperGrants struct {
+	due         *dueIndex
+	now         Instant
+	poolSlots   slots.Counts
+	tenantSlots map[*tenant]*slots.Counts
+	tokens      map[paperLimit]int64
+	// steps is what the current flow has left.
+	steps int
+}
+
+// paperLimit names a bucket or, without a name, a lock. A POOL bucket has no tenant.
+type paperLimit struct {
+	tenant        *tenant
+	bucket, value string
+}
+
+func (r *paperGrants) startFlow(f *flow) (started int64) {
+	t := f.tenant
+	if t.paused() || f.lingers() {
+		return 0
+	}
+	if r.tenantSlots[t] == nil {
+		r.tenantSlots[t] = new(t.active.Clone())
+	}
+	start := func(queues []*queue) {
+		for _, q := range queues {
+			if r.steps--; r.steps < 0 || r.slotsFor(f) <= 0 {
+				return
+			}
+			if !q.keys.follows {
+				started += r.startQueue(q)
+			}
+		}
+	}
+	for i := 0; i < len(f.heads) && r.steps > 0 && r.slotsFor(f) > 0; i++ {
+		start(f.heads[i].ready)
+	}
+	start(f.parkedQueues) // their keys may have become free since the last poll
+	return started
+}
+
+func (r *paperGrants) slotsFor(f *flow) int64 {
+	t := f.tenant
+	return min(t.config.caps.Room(r.tenantSlots[t], f.lane.rank), t.pool.caps.Room(&r.poolSlots, f.lane.rank))
+}
+
+// startQueue counts a queue's due entries in one step, unless their costs can differ.
+func (r *paperGrants) startQueue(q *queue) (started int64) {
+	f, due := q.route.flow, max(q.counted, 1)
+	if b := f.lane.batch; b.Only && !q.keyed() {
+		due = (due + b.Size - 1) / b.Size
+	}
+	if f.lane.pool.costlyEntries == 0 || f.lane.batch.Size > 0 {
+		return r.start(f, q.first, due)
+	}
+	collection.Ascend(r.due.queued, queueKey{queue: q.num, at: q.head}, func(next queueKey) bool {
+		n := r.start(f, next.entry, 1)
+		started, r.steps = started+n, r.steps-1
+		return n > 0 && started < due && r.steps > 0
+	})
+	return started
+}
+
+// start takes up to n jobs like an entry, and returns how many fit.
+func (r *paperGrants) start(f *flow, e *dueEntry, n int64) int64 {
+	t, u := f.tenant, e.usage()
+	n = min(n, r.slotsFor(f))
+	lock := paperLimit{tenant: t, value: e.terms().lock}
+	if lock.value != "" {
+		n = min(n, t.pool.lockMax-t.lockHolders(lock.value)-r.tokens[lock])
+	}
+	for b := range t.buckets(r.now).Buckets(limit.AllScopes, &u) {
+		n = min(n, r.fitting(f, &b))
+	}
+	if n <= 0 {
+		return 0
+	}
+	for b := range t.buckets(r.now).Buckets(limit.AllScopes, &u) {
+		r.tokens[paperLimitOf(t, &b)] += n * b.Charge()
+	}
+	if lock.value != "" {
+		r.tokens[lock] += n
+	}
+	r.poolSlots.Add(f.lane.rank, n)
+	r.tenantSlots[t].Add(f.lane.rank, n)
+	return n
+}
+
+// fitting returns how many more times a bucket gives its charge.
+func (r *paperGrants) fitting(f *flow, b *limit.Bucket) int64 {
+	switch leave := f.lane.leave(b); {
+	case b.Charge() == 0:
+		return math.MaxInt64
+	case !b.Gives(b.Charge(), leave) || f.lane.pool.keysFull(b):
+		return 0
+	default:
+		return (b.Available() - leave - r.tokens[paperLimitOf(f.tenant, b)]) / b.Charge()
+	}
+}
+
+func paperLimitOf(t *tenant, b *limit.Bucket) paperLimit {
+	if b.Scope() == ScopePool {
+		return paperLimit{bucket: b.Name()}
+	}
+	return paperLimit{t, b.Name(), b.Value()}
+}
+
+// RunningJobs counts a pool's claims by worker ID, as LaneJobs.Running does.
+func (im *Image) RunningJobs(pool string) map[string]int64 {
+	running := map[string]int64{}
+	collection.Scan(im.permits, func(i permitItem) bool {
+		if p := i.row; p.flow.tenant.pool.name == pool && (p.entry != "" || p.batch) {
+			running[p.worker]++
+		}
+		return true
+	})
+	return running
+}

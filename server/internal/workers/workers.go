@@ -1,0 +1,160 @@
+// Package workers remembers who polls each pool. It is in the leader's memory only, and no decision reads it.
+package workers
+
+import (
+	"container/list"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// MaxPollers bounds what a pool remembers of the polls for all tenants, and separately of those for one. The
+	// poller that was seen longest ago makes room, and returns with its next poll.
+	MaxPollers = 10_000
+	// maxPerTenant keeps one tenant's workers from pushing out the others'.
+	maxPerTenant = 100
+	// forgetAfter is how long a poller is listed after its last poll.
+	forgetAfter = 10 * time.Minute
+)
+
+// Poller is a kind of poll. A worker has several if it polls with different filters.
+type Poller struct {
+	Worker, Tenant string
+	// Lanes is empty for all lanes.
+	Lanes []string
+	// Idle is the time since its last poll ended, or 0 while one is open.
+	Idle time.Duration
+}
+
+type pollerKey struct{ worker, tenant, lanes string }
+
+type poller struct {
+	pollerKey
+	lanes []string
+	open  int
+	seen  time.Time
+	place *list.Element
+}
+
+type pool struct {
+	pollers map[pollerKey]*poller
+	// byAge has the pollers for all tenants, and then those for one, each with the latest last.
+	byAge     [2]list.List
+	perTenant map[string]int
+}
+
+// Registry is the pollers of all pools. It is safe for concurrent use.
+type Registry struct {
+	now func() time.Time
+
+	mu      sync.Mutex
+	pools   map[string]*pool
+	leading bool
+	since   time.Time
+}
+
+// New returns an empty registry for a node that leads.
+func New(now func() time.Time) *Registry {
+	return &Registry{now: now, pools: map[string]*pool{}, leading: true, since: now()}
+}
+
+// SetLeading forgets everything when the node gains or loses the leadership.
+func (r *Registry) SetLeading(leading bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if leading != r.leading {
+		r.pools, r.leading, r.since = map[string]*pool{}, leading, r.now()
+	}
+}
+
+// Poll records a poll, which lasts until end is called. exists is asked about a pool that is new here, so that
+// mistyped names take no memory.
+func (r *Registry) Poll(poolName string, who Poller, exists func() bool) (end func()) {
+	r.mu.Lock()
+	leading, known := r.leading, r.pools[poolName] != nil
+	r.mu.Unlock()
+	if !leading || !known && !exists() {
+		return func() {}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.pools[poolName]
+	if p == nil {
+		p = &pool{pollers: map[pollerKey]*poller{}, perTenant: map[string]int{}}
+		r.pools[poolName] = p
+	}
+	w := p.touch(who, r.now())
+	w.open++
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		w.open, w.seen = w.open-1, r.now()
+	}
+}
+
+// touch returns the poller, which is not listed if its tenant has too many.
+func (p *pool) touch(who Poller, now time.Time) *poller {
+	key := pollerKey{who.Worker, who.Tenant, strings.Join(who.Lanes, ",")}
+	byAge := p.listOf(key)
+	if w := p.pollers[key]; w != nil {
+		byAge.MoveToBack(w.place)
+		return w
+	}
+	for byAge.Len() > 0 {
+		oldest := byAge.Front().Value.(*poller)
+		if byAge.Len() < MaxPollers && oldest.idle(now) < forgetAfter {
+			break
+		}
+		p.remove(oldest)
+	}
+	w := &poller{pollerKey: key, lanes: slices.Clone(who.Lanes)}
+	if key.tenant == "" || p.perTenant[key.tenant] < maxPerTenant {
+		p.pollers[key], w.place = w, byAge.PushBack(w)
+		p.perTenant[key.tenant]++
+	}
+	return w
+}
+
+func (p *pool) listOf(key pollerKey) *list.List { return &p.byAge[min(len(key.tenant), 1)] }
+
+func (p *pool) remove(w *poller) {
+	p.listOf(w.pollerKey).Remove(w.place)
+	delete(p.pollers, w.pollerKey)
+	if p.perTenant[w.tenant]--; p.perTenant[w.tenant] == 0 {
+		delete(p.perTenant, w.tenant)
+	}
+}
+
+func (w *poller) idle(now time.Time) time.Duration {
+	if w.open > 0 {
+		return 0
+	}
+	return now.Sub(w.seen)
+}
+
+// View returns a pool's pollers.
+func (r *Registry) View(poolName string) View {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.now()
+	v := View{Watched: now.Sub(r.since)}
+	if p := r.pools[poolName]; p != nil {
+		for _, w := range p.pollers {
+			v.Pollers = append(v.Pollers, Poller{w.worker, w.tenant, w.lanes, w.idle(now)})
+		}
+	}
+	return v
+}
+
+// Keep forgets the other pools.
+func (r *Registry) Keep(pools []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for name := range r.pools {
+		if !slices.Contains(pools, name) {
+			delete(r.pools, name)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package workers
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+type fixture struct {
+	*Registry
+	at time.Time
+}
+
+func newFixture() *fixture {
+	f := &fixture{at: time.Unix(0, 0)}
+	f.Registry = New(func() time.Time { return f.at })
+	return f
+}
+
+func (f *fixture) pass(d time.Duration) { f.at = f.at.Add(d) }
+
+func (f *fixture) poll(who Poller) func() { return f.Poll("p", who, func() bool { return true }) }
+
+func TestUnpolled(t *testing.T) {
+	f := newFixture()
+	check := func(what, lane string, running map[string]int64, want time.Duration) {
+		t.Helper()
+		if got := f.View("p").Unpolled(lane, func() map[string]int64 { return running }); got != want {
+			t.Errorf("%s: unpolled for %v, want %v", what, got, want)
+		}
+	}
+	check("a new leader", "high", nil, 0)
+	end := f.poll(Poller{Worker: "w", Lanes: []string{"high"}})
+	f.pass(time.Minute)
+	check("an open poll", "high", nil, 0)
+	check("another lane", "low", nil, time.Minute)
+	end()
+	f.pass(3 * time.Hour)
+	check("a dead worker", "high", nil, 3*time.Hour)
+	check("a worker with a long job", "high", map[string]int64{"w": 1}, 0)
+	check("a long job, and another lane", "low", map[string]int64{"w": 1}, 3*time.Hour+time.Minute)
+	check("a job from before this leader", "low", map[string]int64{"earlier": 1}, 0)
+	f.SetLeading(false)
+	f.poll(Poller{Worker: "forwarded"})
+	f.SetLeading(true)
+	f.pass(time.Minute)
+	check("after an election", "high", nil, time.Minute)
+}
+
+func TestWorkersMergesPollsAndJobs(t *testing.T) {
+	f := newFixture()
+	f.poll(Poller{Worker: "busy", Lanes: []string{"low"}})()
+	f.poll(Poller{Worker: "gone"})()
+	f.pass(forgetAfter - time.Second)
+	f.poll(Poller{Worker: "two", Lanes: []string{"low"}, Tenant: "acme"})()
+	f.poll(Poller{Worker: "two", Lanes: []string{"high"}})
+	f.pass(time.Second)
+	got := fmt.Sprint(f.View("p").Workers(map[string]int64{"busy": 2, "earlier": 1}))
+	if want := "[{busy [low] [] 2 10m0s true} {earlier [] [] 1 0s false} {two [high low] [] 0 0s true}]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestTheTableIsBounded(t *testing.T) {
+	f := newFixture()
+	f.Poll("typo", Poller{}, func() bool { return false })()
+	f.poll(Poller{Worker: "w", Tenant: "quiet"})()
+	for i := range 2 * MaxPollers {
+		f.poll(Poller{Worker: fmt.Sprint(i)})()
+		f.poll(Poller{Worker: fmt.Sprint(i), Tenant: "noisy"})()
+	}
+	byTenant := map[string]int{}
+	for _, p := range f.View("p").Pollers {
+		byTenant[p.Tenant]++
+	}
+	if got, want := fmt.Sprint(byTenant), fmt.Sprint(map[string]int{"": MaxPollers, "noisy": maxPerTenant, "quiet": 1}); got != want || len(f.pools) != 1 {
+		t.Errorf("got %s in %d pools, want %s in one", got, len(f.pools), want)
+	}
+	if f.Keep(nil); len(f.pools) != 0 {
+		t.Error("a removed pool is remembered")
+	}
+}

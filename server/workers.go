@@ -1,0 +1,120 @@
+package server
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/workers"
+)
+
+// workerWatch joins the leader's record of polls with the state's claims and due jobs.
+type workerWatch struct {
+	store    Store
+	registry *workers.Registry
+}
+
+func newWorkerWatch(store Store) workerWatch { return workerWatch{store, workers.New(time.Now)} }
+
+// polling records a poll until end is called.
+func (w workerWatch) polling(op *admission.NextDue) (end func()) {
+	return w.registry.Poll(op.Pool, workers.Poller{Worker: op.WorkerID, Tenant: op.Tenant, Lanes: op.Lanes}, func() (exists bool) {
+		w.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { exists = st.HasPool(op.Pool) })
+		return exists
+	})
+}
+
+// poolWorkers is one pool's workers and jobs. lanes is nil if there is no such pool.
+type poolWorkers struct {
+	workers.View
+	lanes   []admission.LaneJobs
+	running workers.Running
+}
+
+func (w workerWatch) of(pool string) poolWorkers {
+	p := poolWorkers{View: w.registry.View(pool), running: sync.OnceValue(func() map[string]int64 { return w.store.Image().RunningJobs(pool) })}
+	w.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) { p.lanes = st.Runnable(at, pool) })
+	return p
+}
+
+// unpolled returns for how long a lane's startable jobs have had no worker, or 0.
+func (p poolWorkers) unpolled(l admission.LaneJobs) time.Duration {
+	if l.Startable == 0 {
+		return 0
+	}
+	return p.Unpolled(l.Lane, p.running)
+}
+
+func (s *dueWorkService) ListWorkers(ctx context.Context, in *admitv1.ListWorkersRequest) (*admitv1.ListWorkersResponse, error) {
+	pool, limit, err := convert.ReadListWorkers(in)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.store.ReadPoint(ctx); err != nil { // a follower forwards the call
+		return nil, err
+	}
+	done, err := s.turn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	p := s.workers.of(pool)
+	if p.lanes == nil {
+		return nil, unknownPool(pool)
+	}
+	all := p.Workers(p.running())
+	out := &admitv1.ListWorkersResponse{Total: int64(len(all))}
+	for _, w := range all[:min(limit, len(all))] {
+		row := &admitv1.Worker{Id: w.ID, Lanes: w.Lanes, Tenants: w.Tenants, Running: w.Running}
+		if w.Polled {
+			row.LastPoll = durationpb.New(w.Idle)
+		}
+		out.Workers = append(out.Workers, row)
+	}
+	for _, l := range p.lanes {
+		if d := p.unpolled(l); d > 0 {
+			out.Unpolled = append(out.Unpolled, &admitv1.UnpolledLane{Lane: l.Lane, StartableJobs: l.Startable, UnpolledFor: durationpb.New(d)})
+		}
+	}
+	return out, nil
+}
+
+var (
+	jobsRunning  = prometheus.NewDesc("admit_jobs_running", "Jobs that workers have claimed. A batch counts once.", []string{"pool", "lane"}, nil)
+	jobsRunnable = prometheus.NewDesc("admit_jobs_runnable",
+		"Running jobs, plus the due jobs that the limits would let start now. Scale workers on this.", []string{"pool", "lane"}, nil)
+	laneUnpolled = prometheus.NewDesc("admit_lane_unpolled_seconds",
+		"On the leader: time since a worker served the lane, while its jobs could start; otherwise 0.", []string{"pool", "lane"}, nil)
+)
+
+// Describe implements prometheus.Collector.
+func (workerWatch) Describe(ch chan<- *prometheus.Desc) {
+	ch <- jobsRunning
+	ch <- jobsRunnable
+	ch <- laneUnpolled
+}
+
+// Collect implements prometheus.Collector. It reads one pool at a time, so that decisions go on in between.
+func (w workerWatch) Collect(ch chan<- prometheus.Metric) {
+	var pools []string
+	w.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { pools = st.PoolNames() })
+	w.registry.Keep(pools)
+	leads := w.store.Leader().NodeID == w.store.NodeID()
+	for _, pool := range pools {
+		p := w.of(pool)
+		for _, l := range p.lanes {
+			ch <- prometheus.MustNewConstMetric(jobsRunning, prometheus.GaugeValue, float64(l.Running), pool, l.Lane)
+			ch <- prometheus.MustNewConstMetric(jobsRunnable, prometheus.GaugeValue, float64(l.Running+l.Startable), pool, l.Lane)
+			if leads {
+				ch <- prometheus.MustNewConstMetric(laneUnpolled, prometheus.GaugeValue, p.unpolled(l).Seconds(), pool, l.Lane)
+			}
+		}
+	}
+}
