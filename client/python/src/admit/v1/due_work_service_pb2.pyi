@@ -87,6 +87,38 @@ class UnscheduleResponse(_message.Message):
     decided: _log_position_pb2.LogPosition
     def __init__(self, was_claimed: _Optional[bool] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
+class CancelEntriesRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "category", "group", "key_prefix", "dry_run", "page_token")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    CATEGORY_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    DRY_RUN_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    category: str
+    group: str
+    key_prefix: str
+    dry_run: bool
+    page_token: str
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., group: _Optional[str] = ..., key_prefix: _Optional[str] = ..., dry_run: _Optional[bool] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class CancelEntriesResponse(_message.Message):
+    __slots__ = ("cancelled", "claimed", "next_page_token", "examples", "decided")
+    CANCELLED_FIELD_NUMBER: _ClassVar[int]
+    CLAIMED_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    EXAMPLES_FIELD_NUMBER: _ClassVar[int]
+    DECIDED_FIELD_NUMBER: _ClassVar[int]
+    cancelled: int
+    claimed: int
+    next_page_token: str
+    examples: _containers.RepeatedCompositeFieldContainer[_entry_pb2.Entry]
+    decided: _log_position_pb2.LogPosition
+    def __init__(self, cancelled: _Optional[int] = ..., claimed: _Optional[int] = ..., next_page_token: _Optional[str] = ..., examples: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+
 class ListEntriesRequest(_message.Message):
     __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key")
     POOL_FIELD_NUMBER: _ClassVar[int]
@@ -260,3 +292,45 @@ class ListPausedGroupsResponse(_message.Message):
     log_index: int
     age: _duration_pb2.Duration
     def __init__(self, groups: _Optional[_Iterable[_Union[_entry_pb2.PausedGroup, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class ListWorkersRequest(_message.Message):
+    __slots__ = ("pool", "limit")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    limit: int
+    def __init__(self, pool: _Optional[str] = ..., limit: _Optional[int] = ...) -> None: ...
+
+class ListWorkersResponse(_message.Message):
+    __slots__ = ("workers", "total", "unpolled")
+    WORKERS_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_FIELD_NUMBER: _ClassVar[int]
+    UNPOLLED_FIELD_NUMBER: _ClassVar[int]
+    workers: _containers.RepeatedCompositeFieldContainer[Worker]
+    total: int
+    unpolled: _containers.RepeatedCompositeFieldContainer[UnpolledLane]
+    def __init__(self, workers: _Optional[_Iterable[_Union[Worker, _Mapping]]] = ..., total: _Optional[int] = ..., unpolled: _Optional[_Iterable[_Union[UnpolledLane, _Mapping]]] = ...) -> None: ...
+
+class Worker(_message.Message):
+    __slots__ = ("id", "lanes", "tenants", "running", "last_poll")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    LANES_FIELD_NUMBER: _ClassVar[int]
+    TENANTS_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    LAST_POLL_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    lanes: _containers.RepeatedScalarFieldContainer[str]
+    tenants: _containers.RepeatedScalarFieldContainer[str]
+    running: int
+    last_poll: _duration_pb2.Duration
+    def __init__(self, id: _Optional[str] = ..., lanes: _Optional[_Iterable[str]] = ..., tenants: _Optional[_Iterable[str]] = ..., running: _Optional[int] = ..., last_poll: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class UnpolledLane(_message.Message):
+    __slots__ = ("lane", "startable_jobs", "unpolled_for")
+    LANE_FIELD_NUMBER: _ClassVar[int]
+    STARTABLE_JOBS_FIELD_NUMBER: _ClassVar[int]
+    UNPOLLED_FOR_FIELD_NUMBER: _ClassVar[int]
+    lane: str
+    startable_jobs: int
+    unpolled_for: _duration_pb2.Duration
+    def __init__(self, lane: _Optional[str] = ..., startable_jobs: _Optional[int] = ..., unpolled_for: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
