@@ -11,6 +11,7 @@ const pageJobsPolicy = `
 pools:
 - name: jobs
   finished_jobs: {}
+  stop_at_dead_letter: true
   job_url: https://logs.example/?q={key}
   permit_ttl: 1h
   buckets:
@@ -30,6 +31,15 @@ func TestPageJobs(t *testing.T) {
 	dir := harness.Folder(t)
 	node := startForJobs(t, dir)
 	runBrowser(t, python, "page_jobs.py", []string{chromium, "http://" + node.HTTPAddr() + "/", dir}, nil)
+}
+
+// The web UI says first that no worker polls, or that an order has stopped at a dead letter.
+func TestPageWorkers(t *testing.T) {
+	t.Parallel()
+	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	dir := harness.Folder(t)
+	node := startForJobs(t, dir)
+	runBrowser(t, python, "page_workers.py", []string{chromium, "http://" + node.HTTPAddr() + "/", dir}, nil)
 }
 
 // Only a caller that may act gets buttons, and another site cannot act for it.

@@ -43,7 +43,7 @@ func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealth
 		_, p.Revision, _ = st.Policy()
 		p.Pools = st.Health(at, w, pool)
 		for _, h := range p.Pools {
-			p.Limits[h.Pool], p.Jobs[h.Pool] = st.Limits(at, h.Pool), st.Runnable(at, h.Pool)
+			p.Limits[h.Pool] = st.Limits(at, h.Pool)
 		}
 	})
 	if err != nil {
@@ -51,6 +51,11 @@ func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealth
 	}
 	if pool != "" && len(p.Pools) == 0 {
 		return nil, unknownPool(pool)
+	}
+	for _, h := range p.Pools {
+		if h.Entries+h.Active > 0 {
+			p.Jobs[h.Pool] = runnableJobs(s.reads.replica, h.Pool)
+		}
 	}
 	return convert.WriteQueueHealth(p), nil
 }

@@ -39,9 +39,13 @@ type poolWorkers struct {
 }
 
 func (w workerWatch) of(pool string) poolWorkers {
-	p := poolWorkers{View: w.registry.View(pool), running: sync.OnceValue(func() map[string]int64 { return w.store.Image().RunningJobs(pool) })}
-	w.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) { p.lanes = st.Runnable(at, pool) })
-	return p
+	return poolWorkers{w.registry.View(pool), runnableJobs(w.store, pool), sync.OnceValue(func() map[string]int64 { return w.store.Image().RunningJobs(pool) })}
+}
+
+// runnableJobs takes a view for one pool, so that decisions go on between the pools.
+func runnableJobs(r Replica, pool string) (lanes []admission.LaneJobs) {
+	r.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) { lanes = st.Runnable(at, pool) })
+	return lanes
 }
 
 // unpolled returns for how long a lane's startable jobs have had no worker, or 0.
@@ -101,7 +105,7 @@ func (workerWatch) Describe(ch chan<- *prometheus.Desc) {
 	ch <- laneUnpolled
 }
 
-// Collect implements prometheus.Collector. It reads one pool at a time, so that decisions go on in between.
+// Collect implements prometheus.Collector.
 func (w workerWatch) Collect(ch chan<- prometheus.Metric) {
 	var pools []string
 	w.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { pools = st.PoolNames() })

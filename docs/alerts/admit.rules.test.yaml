@@ -40,6 +40,8 @@ tests:
   - {eval_time: 100m, alertname: AdmitProviderPaused}
   - {eval_time: 100m, alertname: AdmitCapDebt}
   - {eval_time: 100m, alertname: AdmitDeadLetters}
+  - {eval_time: 100m, alertname: AdmitOrderStopped}
+  - {eval_time: 100m, alertname: AdmitNoWorkers}
   - {eval_time: 100m, alertname: AdmitSlowCommits}
   - {eval_time: 100m, alertname: AdmitDiskFull}
   - {eval_time: 100m, alertname: AdmitClockOffset}
@@ -62,6 +64,8 @@ tests:
   - {series: 'admit_bucket_paused{job="admit", instance="a", pool="email", bucket="provider"}', values: '1x120'}
   - {series: 'admit_cap_debt{job="admit", instance="a", pool="email", cap="tenant"}', values: '3x120'}
   - {series: 'admit_entries_dead{job="admit", instance="a", pool="email"}', values: '7x90 9x30'}
+  - {series: 'admit_entries_dead_stopping{job="admit", instance="a", pool="email"}', values: '1x120'}
+  - {series: 'admit_lane_unpolled_seconds{job="admit", instance="a", pool="email", lane="low"}', values: '15+60x120'}
   - {series: 'admit_commit_seconds_bucket{job="admit", instance="a", le="0.01"}', values: '0+90x120'}
   - {series: 'admit_commit_seconds_bucket{job="admit", instance="a", le="1"}', values: '0+100x120'}
   - {series: 'admit_commit_seconds_bucket{job="admit", instance="a", le="+Inf"}', values: '0+100x120'}
@@ -90,6 +94,8 @@ tests:
     - {labels: '{alertname="AdmitProviderPaused"}', value: 1}
     - {labels: '{alertname="AdmitCapDebt"}', value: 1}
     - {labels: '{alertname="AdmitDeadLetters"}', value: 1}
+    - {labels: '{alertname="AdmitOrderStopped"}', value: 1}
+    - {labels: '{alertname="AdmitNoWorkers"}', value: 1}
     - {labels: '{alertname="AdmitSlowCommits"}', value: 1}
     - {labels: '{alertname="AdmitDiskFull"}', value: 1}
     - {labels: '{alertname="AdmitClockOffset"}', value: 1}

@@ -116,6 +116,22 @@ groups:
       summary: "{{ $value }} entries in pool {{ $labels.pool }} were dead-lettered in the last hour."
       cure: "Inspect them with admitctl dead list {{ $labels.pool }} and retry them with admitctl dead redrive {{ $labels.pool }}."
       runbook: docs/operate/runbook.md#admitdeadletters
+  - alert: AdmitOrderStopped
+    expr: max by (job, pool) (admit_entries_dead_stopping) > 0
+    for: 15m
+    labels: {severity: ticket}
+    annotations:
+      summary: "Ordered jobs in pool {{ $labels.pool }} stop at {{ $value }} dead letters."
+      cure: "Find them with admitctl dead list {{ $labels.pool }}, then redrive or purge them."
+      runbook: docs/operate/runbook.md#admitorderstopped
+  - alert: AdmitNoWorkers
+    expr: max by (job, pool, lane) (admit_lane_unpolled_seconds) > 0
+    for: 5m
+    labels: {severity: page}
+    annotations:
+      summary: "Jobs in lane {{ $labels.lane }} of pool {{ $labels.pool }} could start, but no worker has polled for {{ $value | humanizeDuration }}."
+      cure: "See the last workers with admitctl workers {{ $labels.pool }}, and start one for this lane."
+      runbook: docs/operate/runbook.md#admitnoworkers
   - alert: AdmitSlowCommits
     expr: histogram_quantile(0.99, sum by (job, le) (rate(admit_commit_seconds_bucket[5m]))) > 0.25
     for: 10m

@@ -5,6 +5,3 @@ pools:
   - {name: requests, scope: TENANT, capacity: 3, refill: 3, period: 1m}
   tenants:
     defaults: {max_active: 20}  # requests in flight
-    # For a tenant on another plan:
-    # overrides:
-    # - {id: acme, buckets: {requests: {capacity: 1000, refill: 1000}}}

@@ -7,5 +7,6 @@ pools:
   lanes: [{name: urgent}, {name: normal, leave_slots: 1}]  # kept for urgent jobs
   categories: {urgent: urgent}  # a job without a category is normal
   retry: {max_attempts: 5, base: 1s, max: 1h}
+  stop_at_dead_letter: true  # ordered jobs wait behind one that failed permanently
   max_hold: 1h  # a job that runs for longer counts as failed
   finished_jobs: {}  # for admitctl due finished

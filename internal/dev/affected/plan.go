@@ -21,6 +21,7 @@ var rules = []rule{
 	{paths: []string{
 		"client/python/src/admit/celery", "client/python/src/admit/_celery", "client/python/pyproject.toml",
 		"client/python/tests/test_celery", "client/python/tests/test_docs.py", "client/python/tests/test_job_control.py",
+		"client/python/tests/test_gunicorn.py",
 	}, targets: []string{"lint-python", "test-long-python"}},
 	{paths: []string{
 		"client/typescript/src/bullmq", "client/typescript/package", "client/typescript/test/bullmq",

@@ -30,8 +30,12 @@ func WriteQueueHealth(p Picture) *admitv1.QueueHealthResponse {
 	}
 	for _, h := range p.Pools {
 		pool := writePoolHealth(h, p.Limits[h.Pool])
-		for rank, jobs := range p.Jobs[h.Pool] {
-			pool.Lanes[rank].RunningJobs, pool.Lanes[rank].StartableJobs = jobs.Running, jobs.Startable
+		for _, l := range pool.Lanes {
+			for _, jobs := range p.Jobs[h.Pool] {
+				if jobs.Lane == l.Lane {
+					l.RunningJobs, l.StartableJobs = jobs.Running, jobs.Startable
+				}
+			}
 		}
 		out.Pools = append(out.Pools, pool)
 	}

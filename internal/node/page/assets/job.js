@@ -47,7 +47,8 @@ export function jobView({ pool }, { route, found }) {
 
 function status(why, entry) {
   const { due_in, waits_for } = why.entry, last = entry.history?.at(-1);
-  if (stateOf(entry) === "DEAD") return ["Dead since ", time(entry.died_at), `: ${outcome(last)}`, last.failure_code && [" with ", text(last.failure_code)], ". It does not run again unless it is redriven."];
+  if (stateOf(entry) === "DEAD") return ["Dead since ", time(entry.died_at), `: ${outcome(last)}`, last.failure_code && [" with ", text(last.failure_code)], ". It does not run again unless it is redriven.",
+    entry.stops_order && ` It stops the ordered jobs behind it (${count(entry.successors)}) until it is redriven or cancelled.`];
   if (stateOf(entry) === "CLAIMED") {
     const permit = why.permit?.permit ?? {};
     return ["Running", entry.worker_id && [" on ", text(entry.worker_id)], " since ", time(entry.claimed_at), ". ",
@@ -56,6 +57,7 @@ function status(why, entry) {
   const due = due_in !== undefined && `${number(entry.attempts) ? "The next attempt is due" : "Due"} in ${span(due_in)}. `;
   const group = entry.group_paused && ["Its group ", text(entry.group), " is paused. "];
   const paused = group || reason(why.shed?.reason) === "PAUSED" && because(why.shed.reason) + " ";
+  if (entry.stopped_by) return [paused, "It waits for the dead job ", jobLink(entry.tenant, entry.stopped_by), ", until that is redriven or cancelled."];
   if (waits_for) return [paused, due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
   if (due) return [paused, due];
   return [group, why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} ${clears(why.shed)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",

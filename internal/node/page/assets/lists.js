@@ -9,6 +9,7 @@ import { finishedTable, notRecorded, readFinished } from "./finished.js";
 import { jobTable, permitTable } from "./rows.js";
 import { planNames } from "./settings.js";
 import { readTenants, tenantTable } from "./tenants.js";
+import { readWorkers, workerTable } from "./workers.js";
 
 const page_size = 50;
 const previous = new Map(); // page tokens lead forward only
@@ -48,6 +49,10 @@ export const lists = new Map(Object.entries({
     read: (r) => readFinished({ pool: r.pool, tenant: r.tenant, key: r.job, page_size, page_token: r.page }),
     table: (_, title, found, none) => found.recorded ? finishedTable(title, found.jobs ?? [], none) : h("p", { class: "none" }, notRecorded()),
   },
+  workers: {
+    title: "Workers", order: "by ID", filters: [], read: readWorkers,
+    table: (_pool, _title, found, none) => workerTable(found, none),
+  },
   permits: {
     title: "Permits", order: "oldest first", filters: ["tenant"],
     read: (r) => read("StatusService/ListPermits", { pool: r.pool, tenant: r.tenant, page_size, page_token: r.page }),
@@ -83,7 +88,7 @@ export function listView(pool, { route, found, policies }, act) {
   const list = lists.get(route.view), filtered = list.filters.some((name) => route[name]);
   const none = route.page ? "This page is empty now." : `No ${list.title.toLowerCase()}${filtered ? " match" : ""}.`;
   return part("list", list.title, found?.at && `${list.order}, as of ${clock(found.at)}`,
-    h("div", { class: "toolbar" }, filters(pool, policies?.get(pool.pool), route, list.filters, act),
+    h("div", { class: "toolbar" }, list.filters.length > 0 && filters(pool, policies?.get(pool.pool), route, list.filters, act),
       h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButtons(pool.pool, deadFilter(route), found.entries, Boolean(route.page || found.next_page_token)),
         h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),
     !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none, route),

@@ -12,6 +12,7 @@ import { lists, readList } from "./lists.js";
 import { readJob } from "./job.js";
 import { readUsage } from "./usage.js";
 import { dismiss } from "./actions.js";
+import { readUnpolled } from "./workers.js";
 
 const beat = 1000; // how often the page asks, in ms
 const slow = 3; // what changes slowly or costs more is asked for each so many beats
@@ -22,7 +23,7 @@ let nextCard = 0, policyRevision, loaded = "", loads = 0, loading = false;
 let beats = 0, failing = 0, heard = 0, locked = false, timer = 0, busy = false;
 
 function unseen() {
-  return { held: [], backlog: [], tenants: null, permits: null, events: null, find: "" };
+  return { held: [], backlog: [], unpolled: [], tenants: null, permits: null, events: null, find: "" };
 }
 
 // look asks for all that is shown, one after the other, and shows it.
@@ -89,7 +90,8 @@ async function lookCloser(closely) {
     const tenants = await read("StatusService/ListTenants", { pool, page_size: 1000 });
     const permits = await read("StatusService/ListPermits", { pool, page_size: 10 });
     const events = await readEvents(pool, seen.policies?.get(pool));
-    if (pool === seen.pool) Object.assign(seen, { tenants, permits, events });
+    const unpolled = openPool() ? await readUnpolled(openPool()) : [];
+    if (pool === seen.pool) Object.assign(seen, { tenants, permits, events, unpolled });
     seen.members = await members();
     await readCards();
   }

@@ -1,7 +1,7 @@
 // Tables of jobs and permits, with the buttons for each row.
 
 import { h, table } from "./dom.js";
-import { count, moment, short, span } from "./words.js";
+import { count, moment, plural, short, span } from "./words.js";
 import { inPool } from "./route.js";
 import { tenantLink } from "./shares.js";
 import { cancelButton, redriveButton, revokeButton, revokeWorkerButton } from "./actions.js";
@@ -29,9 +29,10 @@ const jobColumns = {
   state: stateTag,
   tenant: (e) => tenantLink(e.tenant),
   lane: (e) => e.lane,
-  due: (e) => [time(e.due_at), e.group_paused && [" ", h("span", { class: "tag warn" }, "group ", text(e.group), " paused")]],
+  due: (e) => [time(e.due_at), e.group_paused && [" ", h("span", { class: "tag warn" }, "group ", text(e.group), " paused")],
+    e.stopped_by && [" ", h("span", { class: "tag bad" }, "waits for dead job ", text(e.stopped_by))]],
   "running for": runningFor,
-  died: (e) => time(e.died_at),
+  died: (e) => [time(e.died_at), e.stops_order && [" ", h("span", { class: "tag bad" }, `stops ${plural(e.successors, "job")}`)]],
   attempts: (e) => `${count(e.attempts)} of ${count(e.max_attempts)}`,
   "lock key": (e) => text(e.lock_key),
   outcome: (e) => outcome(last(e)),

@@ -10,6 +10,7 @@ import { lists, listView } from "./lists.js";
 import { jobView } from "./job.js";
 import { usageView } from "./usage.js";
 import { permitTable } from "./rows.js";
+import { stalled } from "./workers.js";
 
 // view is the whole page: the pools, and one of them closely.
 export function view(seen, act) {
@@ -21,7 +22,7 @@ export function view(seen, act) {
   ];
 }
 
-const tabs = [["", "Overview"], ["tenants", "Tenants"], ["queued", "Queued"], ["running", "Running"], ["dead", "Dead"], ["finished", "Finished"], ["permits", "Permits"], ["usage", "Usage"]];
+const tabs = [["", "Overview"], ["tenants", "Tenants"], ["queued", "Queued"], ["running", "Running"], ["dead", "Dead"], ["finished", "Finished"], ["workers", "Workers"], ["permits", "Permits"], ["usage", "Usage"]];
 
 function poolView(pool, seen, act) {
   const { view } = seen.route, detail = view === "job" ? jobView : view === "usage" ? usageView : lists.has(view) && listView;
@@ -35,6 +36,7 @@ function poolView(pool, seen, act) {
       })),
       !detail && h("div", { class: "periods", role: "group", "aria-label": "Period" }, Object.entries(periods).map(([name, p]) =>
         h("button", { type: "button", class: "chip", "aria-pressed": String(p === seen.period), onclick: () => go(here({ period: name })) }, p.label)))),
+    stalled(pool, seen.unpolled),
     detail ? h("div", { class: "column", "data-key": "detail" }, detail(pool, seen, act)) : overview(pool, seen, act),
   ];
 }

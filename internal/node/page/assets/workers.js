@@ -1,0 +1,36 @@
+// A pool's workers, and the banner for jobs that no worker or a dead letter holds up.
+
+import { may, read } from "./api.js";
+import { h, table } from "./dom.js";
+import { count, number, plural, seconds, span } from "./words.js";
+import { inPool } from "./route.js";
+import { text } from "./rows.js";
+
+const method = "DueWorkService/ListWorkers";
+
+export const readWorkers = async ({ pool }) => ({ ...await read(method, { pool, limit: 1000 }), live: true });
+
+// readUnpolled returns nothing without a leader that knows, because the rest of the page works without it.
+export async function readUnpolled(pool) {
+  if (!may(method) || !pool.lanes?.some((l) => number(l.startable_jobs) > 0)) return [];
+  return (await read(method, { pool: pool.pool, limit: 1 }).catch(() => ({}))).unpolled ?? [];
+}
+
+export function stalled(pool, unpolled) {
+  const stopped = number(pool.stopping_dead), link = (view, words) => h("a", { class: "link", href: inPool(view) }, words);
+  return (unpolled.length > 0 || stopped > 0) && h("p", { class: "summary refusing", role: "status", "data-key": "stalled" },
+    unpolled.map((l) => [h("b", {}, `No worker has polled lane ${l.lane} for ${span(l.unpolled_for)}`), `, and ${plural(l.startable_jobs, "job")} could start. `]),
+    unpolled.length > 0 && ["Start a worker, or see the ", link("workers", "last workers"), ". "],
+    stopped > 0 && [h("b", {}, `Ordered jobs stop at ${plural(stopped, "dead job")}`), ". ", link("dead", "Redrive or cancel"), stopped === 1 ? " it." : " them."]);
+}
+
+export function workerTable(found, none) {
+  const all = found.workers ?? [], more = number(found.total) - all.length;
+  const names = (worker, list) => worker.last_poll === undefined ? "–" : list ? text(list.join(", ")) : "all";
+  const lastPoll = ({ last_poll: idle }) => idle === undefined ? "not under this leader" : seconds(idle) ? span(idle) + " ago" : "now";
+  return [
+    table("Workers", [{ name: "worker" }, { name: "lanes" }, { name: "tenants" }, { name: "running", class: "n" }, { name: "last poll", class: "n" }],
+      all.map((w) => ({ key: w.id ?? "", cells: [w.id ? text(w.id) : "unnamed", names(w, w.lanes), names(w, w.tenants), count(w.running), lastPoll(w)] })), none),
+    more > 0 && h("p", { class: "note" }, `And ${count(more)} more.`),
+  ];
+}
