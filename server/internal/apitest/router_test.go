@@ -92,6 +92,12 @@ func TestWhatOnlyTheLeaderDecidesGoesThere(t *testing.T) {
 		"PurgeDead": func(ctx context.Context) (proto.Message, error) {
 			return p.Due.PurgeDead(ctx, &admitv1.PurgeDeadRequest{Pool: "email"})
 		},
+		"ListWorkers": func(ctx context.Context) (proto.Message, error) {
+			return p.Due.ListWorkers(ctx, &admitv1.ListWorkersRequest{Pool: "email"})
+		},
+		"CancelEntries": func(ctx context.Context) (proto.Message, error) {
+			return p.Due.CancelEntries(ctx, &admitv1.CancelEntriesRequest{Pool: "email", Tenant: "nobody"})
+		},
 		"ApplyPolicy": func(ctx context.Context) (proto.Message, error) {
 			return p.Policy.ApplyPolicy(ctx, &admitv1.ApplyPolicyRequest{Policy: Policy()})
 		},
