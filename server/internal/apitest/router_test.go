@@ -92,9 +92,6 @@ func TestWhatOnlyTheLeaderDecidesGoesThere(t *testing.T) {
 		"PurgeDead": func(ctx context.Context) (proto.Message, error) {
 			return p.Due.PurgeDead(ctx, &admitv1.PurgeDeadRequest{Pool: "email"})
 		},
-		"ListWorkers": func(ctx context.Context) (proto.Message, error) {
-			return p.Due.ListWorkers(ctx, &admitv1.ListWorkersRequest{Pool: "email"})
-		},
 		"CancelEntries": func(ctx context.Context) (proto.Message, error) {
 			return p.Due.CancelEntries(ctx, &admitv1.CancelEntriesRequest{Pool: "email", Tenant: "nobody"})
 		},
@@ -300,5 +297,21 @@ func TestOnlyNodesForward(t *testing.T) {
 	_, err := forwardv1.NewForwardServiceClient(h.Conn).ReadPoint(Soon(t), &forwardv1.ReadPointRequest{}, grpc.PerRPCCredentials(as("node")))
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("a read point by itself: %v", err)
+	}
+}
+
+func TestAFollowerListsTheLeadersWorkers(t *testing.T) {
+	lead := StoreWithPolicy(t)
+	lead.leader = raftstore.Leader{NodeID: lead.NodeID()}
+	follow := StoreWithPolicy(t)
+	follow.Follow(Listening(t, startWith(t, lead, inPlain, insecure.NewCredentials()).server))
+	follow.leader.NodeID = "other"
+	p := startWith(t, follow, inPlain, insecure.NewCredentials())
+	if _, err := p.NextDue(Soon(t), &admitv1.NextDueRequest{Pool: "email", WorkerId: "web-1:42", Lanes: []string{"marketing"}}); err != nil {
+		t.Fatal(err)
+	}
+	got, err := p.Due.ListWorkers(Soon(t), &admitv1.ListWorkersRequest{Pool: "email"})
+	if err != nil || got.GetTotal() != 1 || got.GetWorkers()[0].GetId() != "web-1:42" || len(got.GetWorkers()[0].GetLanes()) != 1 {
+		t.Errorf("got %v, %v", got, err)
 	}
 }
