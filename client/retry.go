@@ -14,7 +14,7 @@ import (
 
 const (
 	firstBackoff = 50 * time.Millisecond
-	maxBackoff   = 2 * time.Second
+	maxBackoff   = time.Second
 	// tryFor is what one try may take beyond the time that the call may wait: a node
 	// that is silent for longer has lost its place, and another knows who has it.
 	tryFor = 3 * time.Second

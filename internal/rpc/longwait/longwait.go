@@ -77,12 +77,12 @@ func (w *Wait) Continues(call *admitv1.AcquireRequest, sent time.Time, shed *adm
 		return false
 	}
 	if !shed.GetQueued() {
-		if maxWait := call.GetMaxWait().AsDuration(); maxWait == 0 || time.Since(sent) < maxWait*9/10 {
+		final := shed.GetRetryAfter() == nil && shed.GetPollAfter() == nil
+		if maxWait := call.GetMaxWait().AsDuration(); final || maxWait == 0 || time.Since(sent) < maxWait*9/10 {
 			return false
 		}
-		w.oldServer = true
 	}
-	w.queuedAt = sent
+	w.oldServer, w.queuedAt = !shed.GetQueued(), sent
 	return true
 }
 
