@@ -1,4 +1,4 @@
-"""One request for a permit, through all the calls that it takes."""
+"""One request for a permit, through all the calls that it takes. docs/reference/waiting.md has its states."""
 
 import math
 import random
@@ -81,15 +81,14 @@ class Acquisition:
         try:
             if not ticket.placed and (granted := await self._await_place(ticket, until)):
                 return granted
-            wait, began = Wait(until), time.monotonic()
-            while True:
+            wait = Wait(until)
+            while True:  # the state Queued; Rpc.call has Retrying and Paused
                 response, sent = await self._call(wait)
                 if response.decision.HasField("permit"):
                     return response, sent
-                response = self._denied(response)
-                if not wait.continues(response.decision.shed, time.monotonic() - sent):
-                    await self._back_off(response, ticket, wait, began)
-                    began = time.monotonic()
+                response, took = self._denied(response), time.monotonic() - sent
+                if not wait.continues(response.decision.shed, took):
+                    await self._back_off(response, ticket, wait, took)
         finally:
             places.leave(ticket)
 
@@ -131,19 +130,18 @@ class Acquisition:
         response = self._denied(response)
         raise ShedError(response.decision.shed, response.shedding)
 
-    async def _back_off(self, denial: AcquireResponse, ticket: Ticket, wait: Wait, began: float) -> None:
-        """Sleep until a request that has left the cluster's queue may be repeated, or raise ShedError."""
-        error, now = partial(ShedError, denial.decision.shed, denial.shedding), time.monotonic()
+    async def _back_off(self, denial: AcquireResponse, ticket: Ticket, wait: Wait, took: float) -> None:
+        """The state Refused: sleep until a request that was not queued may be repeated, or raise ShedError."""
+        error, left = partial(ShedError, denial.decision.shed, denial.shedding), wait.until - time.monotonic()
         shed = error()
-        timed_out = not wait.split and now - began >= (wait.until - began) / 2
-        if timed_out or shed.retry_after is None or now + shed.retry_after > wait.until:
+        if wait.ended(took) or (delay := _retry_delay(shed, left)) is None:
             raise error()  # raising a local variable would make a reference cycle
         self._owner.places.set_refused(ticket, shed.reason == "QUEUE_FULL")
-        await self._sleep(_jittered(shed.retry_after))
+        await self._sleep(min(_jittered(delay), left))
         self._owner.places.set_refused(ticket, False)
 
     async def _await_place(self, ticket: Ticket, until: float) -> tuple[Any, float] | None:
-        """Wait in the client until the request has a place or is decided.
+        """The states Behind and Polling: wait in the client until the request has a place or is decided.
 
         The first of each key polls, because what blocks others may not block it. Each asks when its time is up.
         """
@@ -156,9 +154,8 @@ class Acquisition:
             try:
                 return await self._poll(ticket, until)
             except ShedError as shed:
-                left, delay = until - time.monotonic(), shed.retry_after
-                # Without retry_after it needs a release, which can come at any time.
-                if delay is None or left <= (delay if shed.shed.HasField("retry_after") else 0):
+                left = until - time.monotonic()
+                if (delay := _retry_delay(shed, left)) is None:
                     raise
             between_polls.add(self)
             try:
@@ -188,6 +185,13 @@ def _key(fields: dict[str, Any], rate_only: bool) -> Key:
     keys = fields.get("keys")
     limits = fields.get("lock_key", ""), rate_only, frozenset(keys.items()) if keys else None
     return fields["pool"], fields.get("category", ""), fields["tenant"], limits
+
+
+def _retry_delay(denial: ShedError, left: float) -> float | None:
+    """Return the server's delay, or None if the request cannot be granted in the time that is left."""
+    # Without retry_after it needs a release, which can come at any time.
+    needs = denial.retry_after if denial.shed.HasField("retry_after") else None
+    return denial.retry_after if left > (needs or 0) else None
 
 
 def _jittered(seconds: float) -> float:

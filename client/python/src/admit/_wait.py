@@ -49,6 +49,10 @@ class Wait:
         self._old_server = not shed.queued
         return True
 
+    def ended(self, took: float) -> bool:
+        """Whether a shed came from the end of the wait's last call, and not from a refusal to queue it."""
+        return not self.split and took >= self.call / 2
+
 
 def may_wait(request: Any) -> bool:
     return type(request) in (AcquireRequest, NextDueRequest) and request.HasField("max_wait")
