@@ -42,7 +42,7 @@ export interface Shared {
 const keyOf = ({ pool, category = '', tenant, lockKey = '', rateOnly, keys }: Options): Key =>
   ({ group: `${pool} ${category}`, tenant, limits: `${rateOnly ? 'rate' : 'slot'} ${lockKey} ${keys ? JSON.stringify(keys) : ''}` });
 
-/** One request for a permit, through all the calls that it takes. */
+/** One request for a permit, through all the calls that it takes. docs/reference/waiting.md has its states. */
 export class Acquisition {
   private readonly cluster: Cluster;
   private readonly request: Options;
@@ -121,7 +121,10 @@ export class Acquisition {
       if (meaning === 'continues') continue;
       this.undecided = false;
       const delayMs = shed?.retryAfterMs ?? shed?.pollAfterMs;
-      if (delayMs === undefined || meaning === 'ended' || wait.leftMs === 0) throw new ShedError(shed ?? {}, shedding);
+      // Without retryAfterMs it needs a release, which can come at any time. After a sidecar's denial, it may still queue.
+      const tooLate = wait.leftMs <= (local ? 0 : (shed?.retryAfterMs ?? 0));
+      if (delayMs === undefined || meaning === 'ended' || tooLate) throw new ShedError(shed ?? {}, shedding);
+      // The state Refused, or Polling without a place.
       if (waits && shed?.reason === 'QUEUE_FULL') await this.cluster.places.whileRefused(this.ticket!, this.backOff(delayMs));
       else if (waits) await this.backOff(delayMs);
       else if (!this.ticket!.placed) await this.betweenPolls(delayMs, now() - sent);
@@ -129,7 +132,7 @@ export class Acquisition {
   }
 
   /**
-   * Without a place, the first request of each key polls, because what blocks the others may not block it.
+   * False in the state Behind. Without a place, the first request of each key polls, because what blocks the others may not block it.
    * Each asks once more when its time is up.
    */
   private mayAsk(): boolean {
@@ -147,7 +150,7 @@ export class Acquisition {
     this.turnToPoll = undefined;
   }
 
-  /** Makes one call, with retries. Returns undefined if it could not be sent yet. */
+  /** Makes one call, with retries. Returns undefined after the state Paused, if it could not be sent. */
   private async ask(waits: boolean): Promise<[AcquireResponse, sent: number] | undefined> {
     const { patience: { withinMs, backOff }, signal, heldSince } = this;
     const [wait, waitMs] = waits ? [this.wait, Math.min(this.wait.leftMs, ROUND_MS)] : [];
