@@ -15,7 +15,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// acquisition is one request for a permit, through all the calls that it takes.
+// acquisition is one request for a permit, through all the calls that it takes. docs/reference/waiting.md has its states.
 type acquisition struct {
 	client *Client
 	work   Work
@@ -104,7 +104,7 @@ func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
 	return err
 }
 
-// abandon releases what the request may yet be granted. A caller with its own request ID may come back for that.
+// abandon enters the state Abandoned, which releases a late grant. A caller with its own request ID may come back for that.
 func (a *acquisition) abandon() {
 	if w := &a.work; w.RequestID == "" && !a.req.GetDryRun() && (!w.RateOnly || w.Settle) {
 		a.client.orphans.search(a.sent)

@@ -74,7 +74,8 @@ func (w *Work) waitKey() waitlimit.Key {
 	return key
 }
 
-// waitFor asks for a decision until a time has passed. With an error, a.last is the latest denial.
+// waitFor asks for a decision until a time has passed. Its loop is the states Queued and Paused. With an error, a.last
+// is the latest denial.
 func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
 	if a.client.orphans.expect() {
 		defer a.client.orphans.waiting.Done()
@@ -123,7 +124,7 @@ func (a *acquisition) worthRetrying() bool {
 	return later && delay < time.Until(a.wait.Until)
 }
 
-// backOff sleeps after a request was refused instead of queued. It reports false if ctx ends.
+// backOff is the state Refused: it sleeps after a denial that did not queue the request. It reports false if ctx ends.
 func (a *acquisition) backOff(ctx context.Context, ticket *waitlimit.Ticket) bool {
 	if a.last.Shed.GetReason() == admitv1.Reason_REASON_QUEUE_FULL {
 		ticket.SetRefused(true)
@@ -135,8 +136,8 @@ func (a *acquisition) backOff(ctx context.Context, ticket *waitlimit.Ticket) boo
 	return sleep(ctx, min(withJitter(delay), time.Until(a.wait.Until))) == nil
 }
 
-// awaitPlace waits in the client until the request may wait in the cluster, or is decided. The first request of each
-// kind polls, because what blocks the others may not block it. Each asks once more when its time is up.
+// awaitPlace is the states Behind and Polling: it waits until the request has a place, or is decided. The first request
+// of each kind polls, because what blocks the others may not block it. Each asks once more when its time is up.
 func (a *acquisition) awaitPlace(ctx context.Context, ticket *waitlimit.Ticket) (over bool, err error) {
 	for at := ticket.Status(); at != waitlimit.Placed && err == nil; at = ticket.Status() {
 		a.heldSince = cmp.Or(a.heldSince, time.Now())

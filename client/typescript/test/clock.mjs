@@ -8,6 +8,14 @@ export function fakeClock(t) {
       clock.ms += ms;
       for (const timer of [...timers]) if (timer.at <= clock.ms && timers.delete(timer)) timer.run();
     },
+    /** Runs each timer on time, and lets the promises settle in between. */
+    async runUntil(ms) {
+      while (clock.ms < ms) {
+        await new Promise(setImmediate);
+        const next = Math.min(ms, ...Array.from(timers, ({ at }) => Math.ceil(at)));
+        clock.advance(Math.max(next - clock.ms, 0));
+      }
+    },
   };
   const real = { setTimeout, clearTimeout };
   performance.now = () => clock.ms;

@@ -26,6 +26,7 @@ var rules = []rule{
 		"client/typescript/src/bullmq", "client/typescript/package", "client/typescript/test/bullmq",
 		"client/typescript/test/job-control", "client/typescript/test/package",
 	}, targets: []string{"lint-typescript", "test-long-typescript"}},
+	{paths: []string{"client/testdata/"}, targets: []string{"test-python", "test-typescript"}},
 	{paths: []string{"client/python/"}, targets: []string{"lint-python", "test-python", "conformance-python"}},
 	{paths: []string{"client/typescript/"}, targets: []string{"lint-typescript", "test-typescript", "conformance-typescript"}},
 	{paths: []string{"client/"}, targets: []string{"conformance-go"}, e2e: []string{"Go", "Admittest", "Cancelled", "TheGoClient", "EmbeddedProxy", "WorkersBehindASidecar", "OutboxThroughKills"}},
