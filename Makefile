@@ -208,12 +208,15 @@ test-main-e2e: build ## run the SDK and middleware tables and the main end-to-en
 # with the race detector for levels 1 and 2, and later levels would take too long.
 RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/outage ./internal/policy ./internal/proxy ./internal/share ./internal/sidecar ./raftstore/... ./server/...
 
+# The Go client's tests with hundreds of waiting calls take ten times as long with the race detector, so test-bursts does that.
+CLIENT_BURSTS := RequestsThatWaitInTheClient|BacklogFailsTogetherInAnOutage|WaitsOutliveSessions|AWaitWithoutRoomCollectsALostGrant|WaitingCallsBeyondTheLimitStayOnSessions
+
 .PHONY: race race-packages race-admitctl race-engine
 race: ## test the concurrent packages with the race detector
 	go build -race ./cmd/... # once, since the three would each compile it
 	@$(MAKE) $(TOGETHER) race-packages race-admitctl race-engine
 race-packages:
-	$(GO_TEST) -race -skip '^TestFrozenLogsReplay$$' $(RACED)
+	$(GO_TEST) -race -skip '^Test(FrozenLogsReplay|$(CLIENT_BURSTS))$$' $(RACED)
 race-admitctl:
 	$(GO_TEST) -race -run '^TestScripts$$/^(exec|progress|signal|wait|work)' ./cmd/admitctl
 race-engine:
@@ -327,6 +330,9 @@ test-oldest-python:
 	$(call python-sdk,test-oldest)
 test-bursts:
 	$(GO_TEST) -run '^TestBursts$$' ./e2e/conformance
+	$(GO_TEST) -race -run '^Test($(CLIENT_BURSTS))$$' ./client
+	$(call python-sdk,test-bursts)
+	$(call typescript-sdk,test-bursts)
 	ADMIT_NIGHTLY=1 $(GO_TEST) ./e2e/middleware
 
 ##@ Parts of the nightly checks

@@ -4,7 +4,7 @@ PROTOS := adaptive admission_service decision due_work_service entry event_servi
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 
-.PHONY: deps docs-deps generate generate-check api-check lint test test-long test-oldest bench
+.PHONY: deps docs-deps generate generate-check api-check lint test test-long test-bursts test-oldest bench
 
 deps: .venv/installed
 
@@ -54,6 +54,9 @@ test: deps
 test-long: $(LONG:%=run/%)
 $(LONG:%=run/%): deps
 	$(BIN)/pytest -q $(@:run/%=%)
+
+test-bursts: deps
+	ADMIT_NIGHTLY=1 $(BIN)/pytest -q tests/test_waiting.py
 
 # The client's own tests, with the oldest libraries that pyproject.toml allows.
 test-oldest: .venv/oldest/installed

@@ -1,4 +1,4 @@
-.PHONY: build deps generate generate-check api-check lint test test-long bench
+.PHONY: build deps generate generate-check api-check lint test test-long test-bursts bench
 
 build: dist/index.js
 deps: node_modules/.package-lock.json
@@ -36,6 +36,9 @@ test: build
 
 test-long: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) sh -c 'node --test $(LONG) && BULLMQ=bullmq6 node --test test/bullmq*.test.mjs'
+
+test-bursts: build
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) ADMIT_NIGHTLY=1 node --test test/waiting.test.mjs
 
 bench: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node scripts/bench.mjs

@@ -24,6 +24,16 @@ func (f *fixture) expectWaiting(n int) {
 	f.eventually("waiters", fmt.Sprint(n), func() string { return fmt.Sprint(f.health().GetWaiting()) })
 }
 
+// TestLongWaits runs nightly, because each case waits for more than 20 s.
+func TestLongWaits(t *testing.T) {
+	for _, tc := range []testCase{
+		{"long wait keeps its place", behind(envoy), oneSlot, keepsItsPlace},
+		{"long wait by socket", sidecarSocket, oneSlot, keepsItsPlace},
+	} {
+		t.Run(tc.name, tc.runAll)
+	}
+}
+
 // A wait that takes several calls keeps its position and its age.
 func keepsItsPlace(f *fixture) {
 	awaitAge := func(age time.Duration) {

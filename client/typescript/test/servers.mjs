@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 
 const bin = process.env.ADMIT_BIN_DIR;
 assert(bin, 'run `make test`, or set ADMIT_BIN_DIR to the directory of admitd and admitctl');
+export const nightlyOnly = !process.env.ADMIT_NIGHTLY && 'make test-bursts runs it';
 for (const name in process.env) if (name.startsWith('ADMIT_')) delete process.env[name];
 process.env.ADMITD = join(bin, 'admitd');
 
