@@ -37,11 +37,14 @@ func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (re
 	return resp, err
 }
 
-func upgradeRequired(err error) bool {
+func upgradeRequired(err error) bool { return reasonOf(err) == "UPGRADE_REQUIRED" }
+
+// reasonOf returns an error's admit reason, or "".
+func reasonOf(err error) string {
 	for _, d := range status.Convert(err).Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok {
-			return info.GetReason() == "UPGRADE_REQUIRED"
+			return info.GetReason()
 		}
 	}
-	return false
+	return ""
 }

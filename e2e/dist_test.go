@@ -18,12 +18,19 @@ type newcomer struct {
 	shell *terminal
 }
 
-func newNewcomer(t *testing.T) *newcomer {
+// distDir returns the directory of the built packages, or skips the test.
+func distDir(t *testing.T) string {
 	t.Helper()
 	dist := os.Getenv("ADMIT_DIST")
 	if dist == "" {
 		t.Skip("needs the built packages: run make release-test")
 	}
+	return dist
+}
+
+func newNewcomer(t *testing.T) *newcomer {
+	t.Helper()
+	dist := distDir(t)
 	n := &newcomer{dir: harness.Folder(t)}
 	n.shell = openTerminal(t, n.dir, "DIST="+dist, "PATH="+pathWithout(t, "go", "admitd", "admitctl"), "ADMITD=", "npm_config_audit=false")
 	return n

@@ -1,6 +1,7 @@
 PYTHON ?= python3
 BIN := .venv/bin
-PROTOS := adaptive admission_service decision due_work_service entry event_service finished log_position permit session_service shedding usage_service
+PROTOS := adaptive admission_service decision due_work_service entry event_service explanation finished lane_history log_position paused_key permit \
+	policy policy_service records session_service shedding status_service traffic usage_service
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 
@@ -59,7 +60,7 @@ $(LONG:%=run/%): deps
 test-oldest: .venv/oldest/installed
 	export PYTHONPATH=$(CURDIR)/.venv/oldest && $(BIN)/python -c 'import grpc, google.protobuf as p; assert "oldest" in grpc.__file__ and "oldest" in p.__file__' && \
 	$(BIN)/pytest -q tests/test_client.py tests/test_async.py tests/test_quotas.py tests/test_events.py tests/test_job_control.py \
-		tests/test_session.py tests/test_session_faults.py tests/test_waiting.py tests/test_fastapi.py
+		tests/test_session.py tests/test_session_faults.py tests/test_waiting.py tests/test_fastapi.py tests/test_plans.py tests/test_job_state.py
 
 .venv/oldest/installed: .venv/installed requirements-oldest.txt
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --no-deps --upgrade --target .venv/oldest -r requirements-oldest.txt

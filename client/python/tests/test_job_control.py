@@ -29,7 +29,7 @@ def working(work, handler, concurrency=4, pool=POOL, **options):
 
 
 def revoke(node, worker_id):
-    """The SDK has no stubs for the operators' services, so this encodes the fields pool and worker_id itself."""
+    """The SDK has no call for this, so this encodes the fields pool and worker_id itself."""
     request = b"".join(bytes([n << 3 | 2, len(text)]) + text.encode() for n, text in ((1, POOL), (3, worker_id)))
     with grpc.insecure_channel(node.address) as channel:
         channel.unary_unary("/admit.v1.PolicyService/RevokePermits")(request, timeout=30)

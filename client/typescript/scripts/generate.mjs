@@ -4,9 +4,11 @@ import protobuf from 'protobufjs';
 
 const services = {
   AdmissionService: ['Acquire', 'Renew', 'Release', 'NextDue'],
-  DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead'],
+  DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead', 'ListFinished', 'Redrive'],
   EventService: ['Publish', 'WatchEvents', 'CommitOffset'],
+  PolicyService: ['UpdateTenant'],
   SessionService: ['Session'],
+  StatusService: ['GetTenant'],
   UsageService: ['GetUsage'],
 };
 const native = { Duration: 'number', Timestamp: 'Date' };
@@ -16,7 +18,7 @@ const lastRequired = { BucketLimit: 6, UsageRow: 13 };
 
 const root = new protobuf.Root();
 root.resolvePath = (_, file) => fileURLToPath(new URL(`../../../proto/${file}`, import.meta.url));
-root.loadSync(['admission', 'due_work', 'event', 'session', 'usage'].map((name) => `admit/v1/${name}_service.proto`)).resolveAll();
+root.loadSync(['admission', 'due_work', 'event', 'policy', 'session', 'status', 'usage'].map((name) => `admit/v1/${name}_service.proto`)).resolveAll();
 
 const types = new Set();
 function nameOf(type) {
@@ -29,7 +31,7 @@ function property(field) {
   if (field.repeated) type += '[]';
   if (field.map) type = `Record<string, ${type}>`;
   const added = field.id > (lastRequired[field.parent.name] ?? Infinity);
-  const optional = added || (!field.repeated && (field.partOf || field.resolvedType instanceof protobuf.Type));
+  const optional = added || (!field.repeated && !field.map && (field.partOf || field.resolvedType instanceof protobuf.Type));
   return `${field.name}${field.resolvedType?.name === 'Duration' ? 'Ms' : ''}${optional ? '?' : ''}: ${type}`;
 }
 
@@ -46,8 +48,8 @@ console.log(`}\nexport const paths = ${JSON.stringify(paths)};`);
 
 for (const type of types) {
   if (type instanceof protobuf.Enum) {
-    const prefix = type.valuesById[0].indexOf('UNSPECIFIED');
-    console.log(`export type ${nameOf(type)} = ${Object.keys(type.values).map((v) => `'${v.slice(prefix)}'`).join(' | ')};`);
+    const prefix = type.valuesById[0].replace('UNSPECIFIED', '');
+    console.log(`export type ${nameOf(type)} = ${Object.keys(type.values).map((v) => `'${v.replace(prefix, '')}'`).join(' | ')};`);
   } else if (!native[type.name]) {
     console.log(`export interface ${nameOf(type)} { ${type.fieldsArray.map(property).join('; ')} }`);
   }

@@ -8,8 +8,10 @@ import { Gate } from './gate/gate';
 import type { MiddlewareOptions } from './gate/options';
 import { Refusals } from './gate/refusals';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
+import { getJob, type Job, type JobId, redrive, waitForJob } from './job';
 import { Keeper } from './keeper';
 import type { Grant, Permit } from './lease';
+import { getQuota, type Quota, type QuotaOptions, setQuota, type TenantId } from './quota';
 import { type Entry, schedule } from './schedule';
 import { usage, type UsageOptions } from './usage';
 import { Acquirer } from './wait/acquirer';
@@ -87,13 +89,38 @@ export class Client {
     return many ? results : results[0];
   }
 
-  /** Removes an entry, if it exists, and cancels its claim. */
+  /** Cancels a job: removes its entry, if it exists, and cancels its claim. */
   async unschedule(pool: string, entry: Pick<Entry, 'tenant' | 'key'>): Promise<void> {
     check('pool', pool, is.string);
     checkOptions(entry, { tenant: required(is.string), key: required(is.string) });
     await this.keeper.cluster.call('Unschedule', { pool, ...entry }).catch((error) => {
       if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
     });
+  }
+
+  /** Returns the state of the latest job with this key. DONE and CANCELLED need the pool's `finished_jobs`. */
+  job(pool: string, id: JobId): Promise<Job> {
+    return getJob(this.keeper.cluster, pool, id);
+  }
+
+  /** Polls a job, at least once a second, until it is neither QUEUED nor RUNNING. Throws the reason of a `signal` that aborts. */
+  waitForJob(pool: string, id: JobId, options: { signal?: AbortSignal } = {}): Promise<Job> {
+    return waitForJob(this.keeper.cluster, pool, id, options);
+  }
+
+  /** Queues a dead letter again, and returns whether there was one. Needs the admin role. */
+  redrive(pool: string, id: JobId): Promise<boolean> {
+    return redrive(this.keeper.cluster, pool, id);
+  }
+
+  /** Returns a tenant's plan and limits, and what is left of them. It takes no tokens. */
+  quota(pool: string, tenant: TenantId): Promise<Quota> {
+    return getQuota(this.keeper.cluster, pool, tenant);
+  }
+
+  /** Sets a tenant's plan or own limits, all or nothing, and keeps its other settings. Needs the admin role. */
+  setQuota(pool: string, tenant: TenantId, options: QuotaOptions): Promise<void> {
+    return setQuota(this.keeper.cluster, pool, tenant, options);
   }
 
   /** Lowers what a live permit has reserved. The buckets get the difference back at once. */

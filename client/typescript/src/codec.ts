@@ -27,12 +27,14 @@ function toNumber(value: unknown): number {
 
 export const toMs = (time: Fields) => toNumber(time.seconds) * 1000 + toNumber(time.nanos) / 1e6;
 const identity = (value: unknown) => value;
-const toNumbers = (map: Fields) => Object.fromEntries(Object.entries(map).map(([name, value]) => [name, toNumber(value)]));
+const eachValue = (convert: (value: unknown) => unknown) => (map: Fields) =>
+  Object.fromEntries(Object.entries(map).map(([name, value]) => [name, convert(value)]));
+const toNumbers = eachValue(toNumber);
 
 function valueConverter({ resolvedType: type, long, map }: Field): Converter {
   if (type instanceof Enum) {
     const prefix = type.valuesById[0].replace('UNSPECIFIED', '');
-    const ids = new Map(Object.entries(type.values).map(([name, id]) => [name.slice(prefix.length), id]));
+    const ids = new Map(Object.entries(type.values).map(([name, id]) => [name.replace(prefix, ''), id]));
     const names = new Map([...ids].map(([name, id]) => [id, name]));
     return { toWire: (name: string) => ids.get(name), fromWire: (id: number) => names.get(id) ?? 'UNSPECIFIED' };
   }
@@ -40,7 +42,10 @@ function valueConverter({ resolvedType: type, long, map }: Field): Converter {
   if (type?.name === 'Timestamp') {
     return { toWire: (date: Date) => splitMs(date.getTime()), fromWire: (time: Fields) => new Date(toMs(time)) };
   }
-  if (type) return messageConverter(type);
+  if (type) {
+    const message = messageConverter(type);
+    return map ? { toWire: eachValue(message.toWire), fromWire: eachValue(message.fromWire) } : message;
+  }
   return { toWire: identity, fromWire: long ? (map ? toNumbers : toNumber) : identity };
 }
 

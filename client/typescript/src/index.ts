@@ -5,7 +5,9 @@ export {
 } from './errors';
 export type { AdmitEvent, EventsOptions, EventSpec } from './events';
 export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
+export type { Job, JobId } from './job';
 export type { Grant, Permit } from './lease';
+export type { BucketQuota, BucketSettings, Quota, QuotaOptions, TenantId } from './quota';
 export type { Entry } from './schedule';
 export { money, type UsageOptions } from './usage';
 export type { Claim, WorkOptions } from './worker';

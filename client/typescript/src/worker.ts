@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { offAbort, onAbort } from './abort';
 import { is, type Rules } from './check';
 import { ATTEMPT_MS } from './connection';
@@ -42,6 +43,7 @@ export interface WorkOptions {
   ttlMs?: number;
   /** The longest that each claim can be held, although it is renewed. */
   maxHoldMs?: number;
+  /** The worker's name in admitctl and the web UI. Default: HOST:PID. */
   workerId?: string;
 }
 
@@ -50,12 +52,16 @@ export const workRules: Rules<WorkOptions> = {
   lanes: is.strings, tenant: is.string, ttlMs: is.ms, maxHoldMs: is.ms, workerId: is.string,
 };
 
+/** A host name can be longer than an ID. */
+const processName = () => `${Buffer.from(hostname()).toString('utf8', 0, 64).replaceAll('\uFFFD', '')}:${process.pid}`;
+
 /** Claims that share a permit. */
 type Batch = { lease: Lease; claim: Claim }[];
 
 export class Worker {
   readonly done: Promise<void>;
   private readonly stopping = new AbortController();
+  private readonly workerId: string;
   private readonly held = new Set<Lease>();
   private onRelease = () => {};
   readonly stop = () => {
@@ -68,6 +74,7 @@ export class Worker {
     private readonly options: WorkOptions & { pool: string; batch: boolean },
     private readonly handler: (claims: Claim[], stopping: AbortSignal) => unknown,
   ) {
+    this.workerId = options.workerId || processName();
     if (options.signal?.aborted) this.stop();
     onAbort(options.signal, this.stop);
     this.done = this.poll().finally(() => this.drain());
@@ -99,7 +106,7 @@ export class Worker {
   private async claim(maxItems: number): Promise<Batch[]> {
     const { cluster } = this.keeper;
     const { signal } = this.stopping;
-    const request = { ...this.options, maxItems, requestId: cluster.retryId(CALL_MS) };
+    const request = { ...this.options, workerId: this.workerId, maxItems, requestId: cluster.retryId(CALL_MS) };
     const [{ claims, shedding }, sent] = await cluster.call('NextDue', request, { waitMs: CALL_MS, signal }).catch((error) => {
       if (!signal.aborted) throw error;
       // The cancelled poll may have claimed entries. The same request ID finds them.

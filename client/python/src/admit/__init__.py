@@ -14,15 +14,19 @@ from ._errors import (
     Throttled,
 )
 from ._events import Event
+from ._job import Job
 from ._limits import BucketLimit
 from ._options import Entry, EventSpec
 from ._permit import Claim, Permit
+from ._quota import BucketQuota, BucketSettings, Quota
 from ._usage import Usage, money
 
 __all__ = [
     "AdmitError",
     "AsyncClient",
     "BucketLimit",
+    "BucketQuota",
+    "BucketSettings",
     "Claim",
     "Client",
     "Dead",
@@ -30,10 +34,12 @@ __all__ = [
     "Event",
     "EventSpec",
     "EventsExpired",
+    "Job",
     "LeaseLost",
     "NotStarted",
     "NothingFound",
     "Permit",
+    "Quota",
     "RpcError",
     "ShedError",
     "Throttled",

@@ -6,11 +6,12 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, suppress
 from typing import Any, Self, Unpack
 
-from . import _events, _schedule, _usage
+from . import _events, _job, _quota, _schedule, _usage
 from ._cancel import CancelWhenLost
 from ._connection import BaseClient
 from ._errors import AdmitError
 from ._options import (
+    Duration,
     Entry,
     EventSpec,
     PermitOptions,
@@ -22,6 +23,7 @@ from ._options import (
     parse,
 )
 from ._permit import Claim, Permit
+from ._tenant import TenantId
 from ._worker import Worker
 
 
@@ -75,8 +77,31 @@ class AsyncClient(BaseClient):
         return await _schedule.schedule_many(self._connection.aio.rpc, pool, entries)
 
     async def unschedule(self, pool: str, tenant: str, key: str) -> None:
-        """Remove a due entry if it exists, and cancel its claim."""
+        """Cancel a job: remove its entry if it exists, and cancel its claim."""
         await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
+
+    async def job(self, pool: str, tenant: str, key: str) -> _job.Job:
+        """Return the state of the latest job with this key. DONE and CANCELLED need the pool's `finished_jobs`."""
+        return await _job.get(self._connection.aio.rpc, pool, tenant, key)
+
+    async def wait_for_job(self, pool: str, tenant: str, key: str, *, timeout: Duration | None = None) -> _job.Job:
+        """Poll a job, at least once a second, until it is neither QUEUED nor RUNNING.
+
+        Raises TimeoutError if it still is after `timeout`. An outage can add the client's `retry_for` to that.
+        """
+        return await _job.wait(self._connection.aio.rpc, pool, tenant, key, timeout)
+
+    async def redrive(self, pool: str, tenant: str, key: str) -> bool:
+        """Queue a dead letter again, and return whether there was one. Needs the admin role."""
+        return await _job.redrive(self._connection.aio.rpc, pool, tenant, key)
+
+    async def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
+        """Return a tenant's plan and limits, and what is left of them. It takes no tokens."""
+        return await _quota.get(self._connection.aio.rpc, pool, tenant)
+
+    async def set_quota(self, pool: str, tenant: TenantId, **options: Unpack[_quota.QuotaOptions]) -> None:
+        """Set a tenant's plan or own limits, all or nothing, and keep its other settings. Needs the admin role."""
+        await _quota.update(self._connection.aio.rpc, pool, tenant, options)
 
     async def usage(self, pool: str, **options: Unpack[_usage.UsageOptions]) -> list[_usage.Usage]:
         """Add up the pool's usage ledger, by default for this month, in one row for each group in `by`."""

@@ -6,10 +6,11 @@ from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from concurrent import futures
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
-from . import _events, _schedule, _usage
+from . import _events, _job, _quota, _schedule, _usage
 from ._connection import BaseClient
 from ._errors import AdmitError
 from ._options import (
+    Duration,
     Entry,
     EventSpec,
     PermitOptions,
@@ -21,6 +22,7 @@ from ._options import (
     parse,
 )
 from ._permit import Claim, Permit
+from ._tenant import TenantId
 from ._transport import run_blocking
 from ._worker import Worker
 
@@ -58,8 +60,31 @@ class Client(BaseClient):
         return run_blocking(_schedule.schedule_many(self._connection.blocking.rpc, pool, entries))
 
     def unschedule(self, pool: str, tenant: str, key: str) -> None:
-        """Remove a due entry if it exists, and cancel its claim."""
+        """Cancel a job: remove its entry if it exists, and cancel its claim."""
         run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
+
+    def job(self, pool: str, tenant: str, key: str) -> _job.Job:
+        """Return the state of the latest job with this key. DONE and CANCELLED need the pool's `finished_jobs`."""
+        return run_blocking(_job.get(self._connection.blocking.rpc, pool, tenant, key))
+
+    def wait_for_job(self, pool: str, tenant: str, key: str, *, timeout: Duration | None = None) -> _job.Job:
+        """Poll a job, at least once a second, until it is neither QUEUED nor RUNNING.
+
+        Raises TimeoutError if it still is after `timeout`. An outage can add the client's `retry_for` to that.
+        """
+        return run_blocking(_job.wait(self._connection.blocking.rpc, pool, tenant, key, timeout))
+
+    def redrive(self, pool: str, tenant: str, key: str) -> bool:
+        """Queue a dead letter again, and return whether there was one. Needs the admin role."""
+        return run_blocking(_job.redrive(self._connection.blocking.rpc, pool, tenant, key))
+
+    def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
+        """Return a tenant's plan and limits, and what is left of them. It takes no tokens."""
+        return run_blocking(_quota.get(self._connection.blocking.rpc, pool, tenant))
+
+    def set_quota(self, pool: str, tenant: TenantId, **options: Unpack[_quota.QuotaOptions]) -> None:
+        """Set a tenant's plan or own limits, all or nothing, and keep its other settings. Needs the admin role."""
+        run_blocking(_quota.update(self._connection.blocking.rpc, pool, tenant, options))
 
     def usage(self, pool: str, **options: Unpack[_usage.UsageOptions]) -> list[_usage.Usage]:
         """Add up the pool's usage ledger, by default for this month, in one row for each group in `by`."""

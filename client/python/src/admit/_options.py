@@ -86,7 +86,7 @@ class WorkOptions(TypedDict, total=False):
     lanes: list[str] | tuple[str, ...] | None
     ttl: Duration | None
     max_hold: Duration | None
-    worker_id: str | None
+    worker_id: str | None  #: The worker's name in admitctl and the web UI. Default: HOST:PID.
     stop: Event | None  #: Default: SIGINT or SIGTERM, in the main thread, unless the application handles them.
     drain_timeout: Duration | None  #: How long after a stop the handlers lose their permits. Default: never.
 
@@ -182,7 +182,7 @@ def parse(schema: type, options: Mapping[str, Any], **names: str) -> dict[str, A
 
 def for_proto(fields: dict[str, Any]) -> dict[str, Any]:
     """Convert parsed durations in place to the type that protobuf accepts."""
-    for name in ("ttl", "due_in", "every", "deadline_in", "max_hold"):
+    for name in ("ttl", "due_in", "every", "deadline_in", "max_hold", "period"):
         if name in fields:
             try:
                 fields[name] = timedelta(seconds=fields[name])

@@ -34,7 +34,7 @@ from ._errors import AdmitError
 from ._fork import guard
 from ._overflow import Overflow
 from ._wait import may_wait
-from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2, usage_service_pb2
+from .v1 import due_work_service_pb2
 
 T = TypeVar("T")
 
@@ -57,12 +57,12 @@ _CHANNEL_OPTIONS = (
     ("grpc.client_idle_timeout_ms", 2**31 - 1),  # never: a sidecar releases the permits of a connection that closes
 )
 
-_METHOD_BY_REQUEST = {
-    method.input_type: method
-    for module in (admission_service_pb2, due_work_service_pb2, event_service_pb2, usage_service_pb2)
-    for service in module.DESCRIPTOR.services_by_name.values()
-    for method in service.methods
-}
+
+def _method_for(request: Message) -> Any:
+    """Find the method in the request's own file, so that no service is imported before it is used."""
+    files = (request.DESCRIPTOR.file, due_work_service_pb2.DESCRIPTOR)  # ListFinished has its messages elsewhere
+    methods = (method for file in files for service in file.services_by_name.values() for method in service.methods)
+    return next(method for method in methods if method.input_type == request.DESCRIPTOR)
 
 
 def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
@@ -203,7 +203,7 @@ class Transport(ABC):
         key = (address, index, type(request))
         if (stub := self._stubs.get(key)) is None:
             channel = self._channel(address, index)
-            method = _METHOD_BY_REQUEST[request.DESCRIPTOR]
+            method = _method_for(request)
             make = channel.unary_stream if method.server_streaming else channel.unary_unary
             stub = self._stubs[key] = make(
                 f"/{method.containing_service.full_name}/{method.name}",

@@ -2,6 +2,8 @@
 
 import logging
 import math
+import os
+import socket
 import time
 from abc import ABC, abstractmethod
 from collections import deque
@@ -26,6 +28,11 @@ _HUNG_AFTER = 5.0  # seconds that a handler may take to stop before it is report
 log = logging.getLogger("admit")
 
 
+def _process_name() -> str:
+    """Not cached, because a forked child has another ID. A host name can be longer than an ID, or not be text."""
+    return f"{socket.gethostname().encode(errors='ignore')[:64].decode(errors='ignore')}:{os.getpid()}"
+
+
 class Worker(ABC):
     """Subclasses run handlers in threads or in asyncio tasks."""
 
@@ -48,6 +55,7 @@ class Worker(ABC):
         self._leases, self._handler, self._concurrency, self._size = leases, handler, concurrency, size
         self._stop = fields.pop("stop", None)
         self._drain_timeout = fields.pop("drain_timeout", math.inf)
+        fields["worker_id"] = fields.get("worker_id") or _process_name()
         self._request = NextDueRequest(batch=size is not None, **for_proto(fields))
         self._running: dict[Any, list[Claim]] = {}
         self._hung: set[Any] = set()

@@ -1,0 +1,65 @@
+package client_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// fakePlans returns its errors before it stores a plan. If it is old, it acts as the releases without plans do.
+type fakePlans struct {
+	admitv1.UnimplementedPolicyServiceServer
+	errs []error
+	old  bool
+	plan string
+}
+
+func (f *fakePlans) UpdateTenant(_ context.Context, r *admitv1.UpdateTenantRequest) (_ *admitv1.UpdateTenantResponse, err error) {
+	switch {
+	case len(f.errs) > 0:
+		err, f.errs = f.errs[0], f.errs[1:]
+	case f.old && slices.Contains(r.GetClear(), "plan"):
+		err = status.Error(codes.InvalidArgument,
+			`clear: expected weight, preferred_active, max_active, lane, lane_max_active or buckets.NAME, got "plan"`)
+	case !f.old:
+		f.plan = r.GetTenant().GetPlan()
+	}
+	return &admitv1.UpdateTenantResponse{}, err
+}
+
+func TestSetPlan(t *testing.T) {
+	for name, tc := range map[string]struct {
+		node          fakePlans
+		plan, message string
+		code          codes.Code
+	}{
+		"lost response": {node: fakePlans{errs: []error{refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0)}}, plan: "pro"},
+		"old node":      {node: fakePlans{old: true}, code: codes.FailedPrecondition, message: "feature level 5"},
+		"old node, closed pool": {
+			node: fakePlans{errs: []error{refusal(codes.NotFound, "UNKNOWN_TENANT", 0)}}, code: codes.FailedPrecondition, message: "feature level 5",
+		},
+		"sidecar": {node: fakePlans{errs: []error{status.Error(codes.Unimplemented, "")}}, code: codes.Unimplemented, message: "sidecar"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNode()
+				admitv1.RegisterPolicyServiceServer(n.server, &tc.node)
+				n.start()
+				defer n.stop()
+				c := dialled(t, "node:1", map[string]*fakeNode{"node:1": n})
+				defer c.Close()
+				st := status.Convert(c.SetPlan(t.Context(), "api", "acme", "pro"))
+				if st.Code() != tc.code || !strings.Contains(st.Message(), tc.message) || tc.node.plan != tc.plan {
+					t.Errorf("got %v and plan %q, want %v with %q and plan %q", st, tc.node.plan, tc.code, tc.message, tc.plan)
+				}
+			})
+		})
+	}
+}

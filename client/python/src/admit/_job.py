@@ -1,0 +1,109 @@
+"""Following one job to its end, and redriving it."""
+
+import math
+import time
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Literal
+
+from ._errors import RpcError, upgrade_required
+from ._options import Duration, check_type, seconds
+from ._rpc import Rpc
+from ._schedule import get_entry
+from .v1 import entry_pb2
+from .v1.due_work_service_pb2 import DeadFilter, ListDeadRequest, RedriveRequest
+from .v1.finished_pb2 import FinishedJob, ListFinishedRequest
+
+State = Literal["QUEUED", "RUNNING", "DONE", "DEAD", "CANCELLED", "UNKNOWN"]
+
+_FIRST_POLL, _LONGEST_POLL = 0.05, 1.0
+_STATES: dict[int, State] = {
+    entry_pb2.ENTRY_STATE_QUEUED: "QUEUED",
+    entry_pb2.ENTRY_STATE_CLAIMED: "RUNNING",
+    entry_pb2.ENTRY_STATE_DEAD: "DEAD",
+}
+_OUTCOMES: dict[int, State] = {
+    FinishedJob.OUTCOME_DONE: "DONE",
+    FinishedJob.OUTCOME_DEAD: "DEAD",
+    FinishedJob.OUTCOME_CANCELLED: "CANCELLED",
+}
+
+
+@dataclass(frozen=True)
+class Job:
+    """The latest job with a key. UNKNOWN means that it was never scheduled, or has ended and left no record."""
+
+    state: State
+    attempts: int = 0  #: Attempts started since it was scheduled or redriven.
+    worker_id: str = ""  #: The worker that runs it, or ended it.
+    failure_code: str = ""  #: Of the last failed attempt. Empty once it is DONE or CANCELLED.
+    stopped_by: str = ""  #: The key of the dead letter that this ordered job waits for.
+    due_at: datetime | None = None  #: If it is QUEUED, when it can next start.
+    finished_at: datetime | None = None
+
+
+async def get(rpc: Rpc, pool: str, tenant: str, key: str) -> Job:
+    _check_names(pool=pool, tenant=tenant, key=key)
+    # The entry comes first: while a key is queued again, its record is that of the earlier run.
+    if entry := await get_entry(rpc, pool, tenant, key):
+        return _from_entry(entry)
+    try:
+        page, _ = await rpc.call(ListFinishedRequest(pool=pool, tenant=tenant, key=key))
+    except RpcError as error:
+        if error.code != "UNIMPLEMENTED":  # a release that keeps no records
+            raise
+        return Job("UNKNOWN")
+    return _from_record(page.jobs[0]) if page.jobs else Job("UNKNOWN")
+
+
+async def wait(rpc: Rpc, pool: str, tenant: str, key: str, timeout: Duration | None) -> Job:
+    deadline = time.monotonic() + (math.inf if timeout is None else seconds("timeout", timeout))
+    pause = _FIRST_POLL
+    while (job := await get(rpc, pool, tenant, key)).state in ("QUEUED", "RUNNING"):
+        if (left := deadline - time.monotonic()) <= 0:
+            behind = f" behind the dead letter {job.stopped_by!r}" if job.stopped_by else ""
+            raise TimeoutError(f"job {key!r} of tenant {tenant!r} is still {job.state}{behind}")
+        await rpc.transport.sleep(min(pause, left))
+        pause = min(pause * 2, _LONGEST_POLL)
+    return job
+
+
+async def redrive(rpc: Rpc, pool: str, tenant: str, key: str) -> bool:
+    _check_names(pool=pool, tenant=tenant, key=key)
+    only = DeadFilter(tenant=tenant, key_prefix=key, exact_key=True)
+    dead, _ = await rpc.call(ListDeadRequest(pool=pool, filter=only))
+    if any(entry.key != key for entry in dead.entries):  # the node ignores exact_key, and would redrive these too
+        raise upgrade_required("redrive", 3)
+    request, redriven = RedriveRequest(pool=pool, filter=only), False
+    while True:
+        page, _ = await rpc.call(request)
+        redriven = redriven or page.redriven > 0
+        if not page.next_page_token:
+            return redriven
+        request.page_token = page.next_page_token
+
+
+def _check_names(**names: str) -> None:
+    for name, value in names.items():
+        check_type(name, value, str)
+        if not value:  # in a filter it would match every job
+            raise ValueError(f"{name} must not be empty")
+
+
+def _from_entry(entry: entry_pb2.Entry) -> Job:
+    state = _STATES.get(entry.state, "UNKNOWN")
+    last = entry.history[-1] if entry.history else entry_pb2.Attempt()
+    return Job(
+        state,
+        entry.attempts,
+        last.worker_id if state == "DEAD" else entry.worker_id,
+        last.failure_code,
+        entry.stopped_by,
+        due_at=entry.due_at.ToDatetime(UTC) if state == "QUEUED" else None,
+        finished_at=entry.died_at.ToDatetime(UTC) if state == "DEAD" else None,
+    )
+
+
+def _from_record(record: FinishedJob) -> Job:
+    state, finished_at = _OUTCOMES.get(record.outcome, "UNKNOWN"), record.finished_at.ToDatetime(UTC)
+    return Job(state, record.attempts, record.worker_id, record.failure_code, finished_at=finished_at)

@@ -1,0 +1,16 @@
+pools:
+- name: api
+  buckets:
+  - {name: requests, scope: TENANT, capacity: 5, refill: 1, period: 1h}
+  - {name: monthly, scope: TENANT, capacity: 100, window: MONTH}
+  - {name: spend, scope: TENANT, meter: money, money: "2.00", refill_money: "0.25", period: 24h}
+  - {name: shared, scope: POOL, capacity: 1000, refill: 1000, period: 1s}
+  tenants:
+    default_plan: free
+    plans:
+      free: {max_active: 2}
+      pro: {buckets: {monthly: {capacity: 5000}}}
+- name: jobs
+  finished_jobs: {}
+  stop_at_dead_letter: true
+- name: unrecorded

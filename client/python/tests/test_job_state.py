@@ -1,0 +1,114 @@
+import asyncio
+import os
+import socket
+import sys
+import threading
+from types import SimpleNamespace
+
+import pytest
+from programs import TESTS
+
+import admit
+from admit._rpc import Rpc
+
+
+@pytest.fixture
+def node(start_node):
+    return start_node("--policy-file", TESTS / "plans.yaml")
+
+
+def run_one(client, handler=lambda claim: None, pool="jobs", **options):
+    stop = threading.Event()
+
+    def once(claim):
+        stop.set()
+        handler(claim)
+
+    client.work(pool, once, stop=stop, **options)
+
+
+def die(claim):
+    raise admit.Dead
+
+
+def test_states_of_a_key_that_runs_twice(client):
+    seen = []
+    assert client.job("jobs", "acme", "a") == admit.Job("UNKNOWN")
+    client.schedule("jobs", "acme", "a")
+    run_one(client, lambda claim: seen.append(client.job("jobs", "acme", "a")))
+    name = f"{socket.gethostname()[:64]}:{os.getpid()}"
+    assert seen == [admit.Job("RUNNING", 1, name)]
+    done = client.wait_for_job("jobs", "acme", "a")
+    assert (done.state, done.attempts, done.worker_id, bool(done.finished_at)) == ("DONE", 1, name, True)
+
+    client.schedule("jobs", "acme", "a", due_in=3600)
+    assert client.job("jobs", "acme", "a").due_at > done.finished_at
+    with pytest.raises(TimeoutError, match="job 'a' of tenant 'acme' is still QUEUED"):
+        client.wait_for_job("jobs", "acme", "a", timeout=0.1)
+    client.unschedule("jobs", "acme", "a")
+    assert client.wait_for_job("jobs", "acme", "a").state == "CANCELLED"
+
+
+def test_a_pool_without_records_does_not_guess(client):
+    client.schedule("unrecorded", "acme", "a")
+    run_one(client, pool="unrecorded")
+    assert client.wait_for_job("unrecorded", "acme", "a").state == "UNKNOWN"
+
+
+def test_redrive_takes_only_its_key(client):
+    client.schedule("jobs", "acme", "order-10")
+    run_one(client, die)
+    for key in ("order-1", "ship"):
+        client.schedule("jobs", "acme", key, lock_key="order", ordered=True)
+    run_one(client, die, worker_id="mine")
+    dead = client.wait_for_job("jobs", "acme", "order-1")
+    assert (dead.state, dead.worker_id, dead.failure_code, bool(dead.finished_at)) == ("DEAD", "mine", "Dead", True)
+    with pytest.raises(TimeoutError, match="behind the dead letter 'order-1'"):
+        client.wait_for_job("jobs", "acme", "ship", timeout=0)
+    for tenant, key in (("", "order-1"), ("acme", "")):
+        with pytest.raises(ValueError, match="must not be empty"):
+            client.redrive("jobs", tenant, key)
+    assert [client.redrive("jobs", "acme", "order-1") for _ in range(2)] == [True, False]
+    assert [client.job("jobs", "acme", key).state for key in ("order-1", "order-10")] == ["QUEUED", "DEAD"]
+
+
+def test_redrive_refuses_a_release_that_matches_prefixes(monkeypatch):
+    async def old_release(_, request):
+        assert type(request).__name__ == "ListDeadRequest"
+        return SimpleNamespace(entries=[SimpleNamespace(key="order-10")]), 0
+
+    monkeypatch.setattr(Rpc, "call", old_release)
+    with admit.Client() as client, pytest.raises(admit.RpcError, match="redrive needs feature level 3"):
+        client.redrive("jobs", "acme", "order-1")
+
+
+def test_async_wait(node):
+    async def main():
+        stop = asyncio.Event()
+
+        async def fail_once(claim):
+            if not runs:
+                runs.append(claim.key)
+                raise admit.Dead
+
+        async with admit.AsyncClient() as client:
+            await client.schedule("jobs", "acme", "a", due_in=0.1)
+            worker = asyncio.create_task(client.work("jobs", fail_once, stop=stop))
+            assert (await client.wait_for_job("jobs", "acme", "a", timeout=90)).state == "DEAD"
+            assert await client.redrive("jobs", "acme", "a")
+            assert (await client.wait_for_job("jobs", "acme", "a", timeout=90)).state == "DONE"
+            assert (await client.job("jobs", "acme", "a")).state == "DONE"
+            stop.set()
+            await worker
+
+    runs = []
+    asyncio.run(main())
+
+
+def test_a_forked_worker_has_its_own_name(node, spawn, client):
+    for key in ("parent", "child"):
+        client.schedule("jobs", "acme", key)
+    process = spawn(sys.executable, TESTS / "forking_worker.py")
+    assert process.wait(90) == 0, process.log.read_text()
+    pids = [client.job("jobs", "acme", key).worker_id.rpartition(":")[2] for key in ("parent", "child")]
+    assert pids == [str(process.pid), process.expect(r"child (\d+)")[1]]

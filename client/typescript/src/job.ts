@@ -1,0 +1,94 @@
+import { check, checkOptions, is, required } from './check';
+import type { Cluster } from './cluster';
+import { RpcError, upgradeRequired } from './errors';
+import type { DeadFilter, Entry, FinishedJob } from './generated';
+import { sleep } from './time';
+
+const FIRST_POLL_MS = 50;
+const LONGEST_POLL_MS = 1000;
+
+export interface JobId {
+  tenant: string;
+  key: string;
+}
+
+/** The latest job with a key. */
+export interface Job {
+  /** UNKNOWN means that it was never scheduled, or has ended and left no record. */
+  state: 'QUEUED' | 'RUNNING' | 'DONE' | 'DEAD' | 'CANCELLED' | 'UNKNOWN';
+  /** Attempts started since it was scheduled or redriven. */
+  attempts: number;
+  /** The worker that runs it, or ended it. */
+  workerId: string;
+  /** Of the last failed attempt. Empty once it is DONE or CANCELLED. */
+  failureCode: string;
+  /** The key of the dead letter that this ordered job waits for, or empty. */
+  stoppedBy: string;
+  /** If it is QUEUED, when it can next start. */
+  dueAt: Date | null;
+  finishedAt: Date | null;
+}
+
+const unknown: Job = { state: 'UNKNOWN', attempts: 0, workerId: '', failureCode: '', stoppedBy: '', dueAt: null, finishedAt: null };
+const states = { UNSPECIFIED: 'UNKNOWN', QUEUED: 'QUEUED', CLAIMED: 'RUNNING', DEAD: 'DEAD' } as const;
+// In a filter, an empty name would match every job.
+const name = required({ expected: 'a string that is not empty', test: (v) => typeof v === 'string' && v !== '' });
+
+function checkJob(pool: string, id: JobId): void {
+  check('pool', pool, is.string);
+  checkOptions(id, { tenant: name, key: name });
+}
+
+export async function getJob(cluster: Cluster, pool: string, id: JobId, signal?: AbortSignal): Promise<Job> {
+  checkJob(pool, id);
+  // The entry comes first: while a key is queued again, its record is that of the earlier run.
+  try {
+    const [{ entry }] = await cluster.call('GetEntry', { pool, ...id }, { signal });
+    return fromEntry(entry!);
+  } catch (error) {
+    if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
+  }
+  try {
+    const [{ jobs }] = await cluster.call('ListFinished', { pool, ...id }, { signal });
+    if (jobs.length > 0) return fromRecord(jobs[0]);
+  } catch (error) {
+    if (!(error instanceof RpcError && error.code === 'UNIMPLEMENTED')) throw error; // a release that keeps no records
+  }
+  return { ...unknown };
+}
+
+export async function waitForJob(cluster: Cluster, pool: string, id: JobId, options: { signal?: AbortSignal }): Promise<Job> {
+  checkOptions(options, { signal: is.signal });
+  for (let pause = FIRST_POLL_MS; ; pause = Math.min(pause * 2, LONGEST_POLL_MS)) {
+    const job = await getJob(cluster, pool, id, options.signal);
+    if (job.state !== 'QUEUED' && job.state !== 'RUNNING') return job;
+    await sleep(pause, options.signal);
+  }
+}
+
+export async function redrive(cluster: Cluster, pool: string, id: JobId): Promise<boolean> {
+  checkJob(pool, id);
+  const filter = { tenant: id.tenant, keyPrefix: id.key, exactKey: true } as DeadFilter;
+  const [{ entries }] = await cluster.call('ListDead', { pool, filter });
+  // A node that ignores exactKey would redrive the others too.
+  if (entries.some(({ key }) => key !== id.key)) throw upgradeRequired('redrive', 3);
+  let [redriven, pageToken] = [0, ''];
+  do {
+    const [page] = await cluster.call('Redrive', { pool, filter, pageToken });
+    redriven += page.redriven;
+    pageToken = page.nextPageToken;
+  } while (pageToken);
+  return redriven > 0;
+}
+
+function fromEntry({ state, attempts, workerId, history, stoppedBy, dueAt, diedAt }: Entry): Job {
+  const last = history.at(-1);
+  return {
+    state: states[state], attempts, workerId: state === 'DEAD' ? (last?.workerId ?? '') : workerId, failureCode: last?.failureCode ?? '',
+    stoppedBy, dueAt: state === 'QUEUED' ? dueAt! : null, finishedAt: diedAt ?? null,
+  };
+}
+
+function fromRecord({ outcome, attempts, workerId, failureCode, finishedAt }: FinishedJob): Job {
+  return { ...unknown, state: outcome === 'UNSPECIFIED' ? 'UNKNOWN' : outcome, attempts, workerId, failureCode, finishedAt: finishedAt! };
+}

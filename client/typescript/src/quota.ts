@@ -1,0 +1,111 @@
+import { check, checkOptions, is, type Rule } from './check';
+import type { Cluster } from './cluster';
+import { RpcError, upgradeRequired } from './errors';
+import type { BucketHealth, BucketOverride, Tenant } from './generated';
+
+/** A string, such as a UUID, or an integer. */
+export type TenantId = string | number | bigint;
+
+/** One of a tenant's own buckets. With `money`, the amounts are millionths of a currency unit. */
+export interface BucketQuota {
+  /** The limit. */
+  capacity: number;
+  /** Never negative. */
+  remaining: number;
+  /** The end of the window, or when the bucket is full. Null if time does not refill it. */
+  resetsAt: Date | null;
+  /** The calendar window, if it has one. */
+  window: 'MINUTE' | 'HOUR' | 'DAY' | 'WEEK' | 'MONTH' | null;
+  /** Tokens added in each period. */
+  refill: number | null;
+  /** Without `refill`, the span of a sliding bucket. */
+  periodMs: number | null;
+  blocked: boolean;
+  money: boolean;
+}
+
+/** A tenant's limits in force, and what is left of them. */
+export interface Quota {
+  plan: string | null;
+  /** Null if there is no cap. */
+  maxActive: number | null;
+  /** Permits that it holds. */
+  active: number;
+  paused: boolean;
+  /** The pool's TENANT buckets by name. */
+  buckets: Record<string, BucketQuota>;
+}
+
+/** A tenant's own numbers for a bucket, as in the policy. For an amount of money, use `money()`. */
+export interface BucketSettings {
+  capacity?: number;
+  refill?: number;
+  periodMs?: number;
+  /** Only `clear` lifts a block. */
+  blocked?: boolean;
+}
+
+export interface QuotaOptions {
+  /** One of the pool's plans. */
+  plan?: string;
+  maxActive?: number;
+  buckets?: Record<string, BucketSettings>;
+  /** Settings to remove first. */
+  clear?: ('plan' | 'maxActive' | `buckets.${string}`)[];
+}
+
+const tenantId: Rule = { expected: 'a string or an integer', test: (v) => typeof v === 'string' || typeof v === 'bigint' || Number.isSafeInteger(v) };
+const planName: Rule = { expected: "a plan's name; for the default plan, pass clear: ['plan']", test: (v) => typeof v === 'string' && v !== '' };
+const settingNames: Rule = {
+  expected: "an array of 'plan', 'maxActive' or 'buckets.NAME'",
+  test: (v) => is.strings.test(v) && (v as string[]).every((name) => /^(plan|maxActive|buckets\..+)$/.test(name)),
+};
+
+export async function getQuota(cluster: Cluster, pool: string, tenant: TenantId): Promise<Quota> {
+  check('pool', pool, is.string);
+  check('tenant', tenant, tenantId);
+  const [response] = await cluster.call('GetTenant', { pool, tenant: String(tenant) });
+  const { share, active, paused, buckets } = response.tenant!;
+  return {
+    plan: share!.plan || null, maxActive: share!.maxActive ?? null, active, paused,
+    buckets: Object.fromEntries(buckets.map((health) => [health.bucket, toBucket(health, share!.buckets[health.bucket])])),
+  };
+}
+
+function toBucket({ capacity, level, resetsAt, window, blocked, money }: BucketHealth, settings?: BucketOverride): BucketQuota {
+  return {
+    capacity, remaining: blocked ? 0 : Math.max(level, 0), resetsAt: resetsAt ?? null, window: window === 'UNSPECIFIED' ? null : window,
+    refill: settings?.refill || null, periodMs: settings?.periodMs || null, blocked, money,
+  };
+}
+
+export async function setQuota(cluster: Cluster, pool: string, tenant: TenantId, options: QuotaOptions): Promise<void> {
+  check('pool', pool, is.string);
+  check('tenant', tenant, tenantId);
+  checkOptions(options, { plan: planName, maxActive: is.cost, buckets: is.object, clear: settingNames });
+  const { plan, maxActive, buckets = {} } = options;
+  for (const [name, settings] of Object.entries(buckets)) checkBucket(name, settings);
+  const clear: string[] = options.clear?.map((name) => (name === 'maxActive' ? 'max_active' : name)) ?? [];
+  if (plan) clear.unshift('plan'); // a node without plans would ignore the plan, but rejects this and changes nothing
+  const settings = { id: String(tenant), plan, maxActive, buckets } as Tenant;
+  await cluster.call('UpdateTenant', { pool, tenant: settings, clear }).catch((error) => {
+    throw error instanceof RpcError ? explain(error, plan) : error;
+  });
+}
+
+function checkBucket(name: string, settings: BucketSettings): void {
+  check(`buckets.${name}`, settings, is.object);
+  checkOptions(settings, { capacity: is.cost, refill: is.cost, periodMs: is.ms, blocked: is.boolean });
+  if (Object.values(settings).every((value) => value === undefined || value === false)) {
+    throw new TypeError(`buckets.${name} sets nothing; to unblock or reset it, pass clear: ['buckets.${name}']`);
+  }
+}
+
+function explain(error: RpcError, plan?: string): RpcError {
+  if (error.code === 'UNIMPLEMENTED') {
+    return new RpcError(error.code, "a sidecar, or a node of the first release, cannot set a quota; connect to the cluster's nodes");
+  }
+  // A node with plans enrols an unknown tenant that is given one.
+  const refused = plan && error.reason === 'UNKNOWN_TENANT';
+  return refused || (error.invalidFields?.includes('clear') && error.message.includes('got "plan"')) ? upgradeRequired('a plan', 5) : error;
+}

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
+import { after, test } from 'node:test';
+import { Client, Dead } from '@admitd/client';
+import { redrive } from '../dist/job.js';
+import { startNode } from './servers.mjs';
+
+const node = await startNode([{ name: 'jobs', finished_jobs: {}, stop_at_dead_letter: true }, { name: 'unrecorded' }]);
+const client = new Client(node.address, { onError() {} });
+after(() => client.close());
+
+function runOne(pool, tenant, handler = () => {}, workerId = undefined) {
+  const stop = new AbortController();
+  return client.work(pool, () => (stop.abort(), handler()), { tenant, workerId, signal: stop.signal });
+}
+
+const die = () => Promise.reject(new Dead());
+
+test('the states of a key that runs twice', async () => {
+  const id = { tenant: 'twice', key: 'a' };
+  const name = `${hostname().slice(0, 64)}:${process.pid}`;
+  assert.equal((await client.job('jobs', id)).state, 'UNKNOWN');
+  await client.schedule('jobs', { ...id, dueInMs: 100 });
+  const ended = client.waitForJob('jobs', id);
+  let running;
+  await runOne('jobs', id.tenant, async () => (running = await client.job('jobs', id)));
+  assert.deepEqual(running, { state: 'RUNNING', attempts: 1, workerId: name, failureCode: '', stoppedBy: '', dueAt: null, finishedAt: null });
+  const done = await ended;
+  assert.deepEqual([done.state, done.attempts, done.workerId], ['DONE', 1, name]);
+
+  await client.schedule('jobs', { ...id, dueInMs: 3_600_000 });
+  assert((await client.job('jobs', id)).dueAt > done.finishedAt);
+  await assert.rejects(client.waitForJob('jobs', id, { signal: AbortSignal.timeout(100) }), { name: 'TimeoutError' });
+  await client.unschedule('jobs', id);
+  assert.equal((await client.waitForJob('jobs', id)).state, 'CANCELLED');
+});
+
+test('a pool without records does not guess', async () => {
+  const id = { tenant: 'acme', key: 'a' };
+  await client.schedule('unrecorded', id);
+  await runOne('unrecorded', id.tenant);
+  assert.equal((await client.waitForJob('unrecorded', id)).state, 'UNKNOWN');
+});
+
+test('redrive takes only its key', async () => {
+  const tenant = 'shop';
+  const [id, longer, ship] = ['order-1', 'order-10', 'ship'].map((key) => ({ tenant, key }));
+  await client.schedule('jobs', longer);
+  await runOne('jobs', tenant, die);
+  await client.schedule('jobs', [id, ship].map((job) => ({ ...job, lockKey: 'order', ordered: true })));
+  await runOne('jobs', tenant, die, 'mine');
+  const dead = await client.waitForJob('jobs', id);
+  assert.deepEqual([dead.state, dead.workerId, dead.failureCode, dead.finishedAt instanceof Date], ['DEAD', 'mine', 'Dead', true]);
+  assert.equal((await client.job('jobs', ship)).stoppedBy, 'order-1');
+  for (const empty of [{ tenant: '' }, { key: '' }]) await assert.rejects(client.redrive('jobs', { ...id, ...empty }), /not empty/);
+  assert.deepEqual([await client.redrive('jobs', id), await client.redrive('jobs', id)], [true, false]);
+  assert.deepEqual([(await client.job('jobs', id)).state, (await client.job('jobs', longer)).state], ['QUEUED', 'DEAD']);
+});
+
+test('redrive refuses a release that matches prefixes', async () => {
+  const oldRelease = { call: async () => [{ entries: [{ key: 'order-10' }] }] };
+  await assert.rejects(redrive(oldRelease, 'jobs', { tenant: 'shop', key: 'order-1' }), { reason: 'UPGRADE_REQUIRED' });
+});
