@@ -36,7 +36,8 @@ def python() -> str:
     # Indexed, EventSpec.type would make the annotation `type` ambiguous.
     package = ["automodule:: admit\n   :exclude-members: EventSpec", "autoclass:: admit.EventSpec\n   :no-index:"]
     parts = [section("admit", package)]
-    parts.append(section("Options", [f"autoclass:: admit.{name}Options" for name in [*options, "_usage.Usage", "_quota.Quota"]]))
+    options += ["_usage.Usage", "_quota.Quota"]
+    parts.append(section("Options", [f"autoclass:: admit.{name}Options" for name in options]))
     for module in ("fastapi", "asgi", "flask", "django", "wsgi", "celery", "testing"):
         parts.append(section(f"admit.{module}", [f"automodule:: admit.{module}"]))
     return "".join(parts)
