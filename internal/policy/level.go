@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // optionalFields clear the pool fields that are no limit, by the names that the feature gate gives them. Later releases add
@@ -31,4 +32,11 @@ func ForLevel(p admission.Policy, level admission.FeatureLevel) (_ admission.Pol
 		}
 		omitted = append(omitted, field)
 	}
+}
+
+// RequiredLevel returns the feature level that a policy needs, and the field that needs it.
+func RequiredLevel(p *admitv1.Policy) (level uint32, field string) {
+	converted, _ := FromProto(p)
+	required, field := admission.RequiredLevel(admission.ApplyPolicy{Policy: converted})
+	return uint32(required), field
 }

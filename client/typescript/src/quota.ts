@@ -2,9 +2,7 @@ import { check, checkOptions, is, type Rule } from './check';
 import type { Cluster } from './cluster';
 import { RpcError, upgradeRequired } from './errors';
 import type { BucketHealth, BucketOverride, Tenant } from './generated';
-
-/** A string, such as a UUID, or an integer. */
-export type TenantId = string | number | bigint;
+import { type TenantId, tenantId } from './tenant';
 
 /** One of a tenant's own buckets. With `money`, the amounts are millionths of a currency unit. */
 export interface BucketQuota {
@@ -54,7 +52,6 @@ export interface QuotaOptions {
   clear?: ('plan' | 'maxActive' | `buckets.${string}`)[];
 }
 
-const tenantId: Rule = { expected: 'a string or an integer', test: (v) => typeof v === 'string' || typeof v === 'bigint' || Number.isSafeInteger(v) };
 const planName: Rule = { expected: "a plan's name; for the default plan, pass clear: ['plan']", test: (v) => typeof v === 'string' && v !== '' };
 const settingNames: Rule = {
   expected: "an array of 'plan', 'maxActive' or 'buckets.NAME'",

@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from http import HTTPStatus
 from typing import Any
-from uuid import UUID
 
 from ._async_client import AsyncClient
 from ._client import Client
@@ -22,9 +21,10 @@ from ._limits import Headers, denial_headers, grant_headers
 from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
 from ._outage import Breaker, LimitedLog, Stats
 from ._permit import Permit
+from ._tenant import TenantId, tenant_name
 from ._watchdog import TICK, Ended, Verdict, Waiter, Watchdog
 
-Tenant = str | int | UUID | None
+Tenant = TenantId | None
 """What a tenant function returns. None exempts the request."""
 
 _FAIL_OPEN_TIMEOUT = 0.25
@@ -95,7 +95,7 @@ class Gate:
     ) -> Permit | None:
         """Return a permit, or None to fail open. Raises Rejected. `caller_left` is polled if the request may wait."""
         merged = {**self._options, **options, **({"report_limits": True} if self._headers else {})}
-        fields = parse(self._schema, merged, pool=self._pool, tenant=_tenant_name(tenant))
+        fields = parse(self._schema, merged, pool=self._pool, tenant=tenant_name(tenant, "; return an ID, or None to exempt"))
         connection, may_wait = self._client._connection, fields["wait"] > 0
         try:
             permit = await self._decide(self._watchdog(connection), fields, caller_left if may_wait else None)
@@ -224,16 +224,6 @@ async def release(leases: Leases, permit: Permit, error: BaseException | None) -
     except AdmitError as failure:  # it must not fail finished work; the permit expires
         if permit._lost_reason != "CLOSED":
             log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
-
-
-def _tenant_name(tenant: object) -> str:
-    if isinstance(tenant, str):
-        return tenant
-    if isinstance(tenant, UUID):
-        return str(tenant)
-    if isinstance(tenant, int) and not isinstance(tenant, bool):
-        return str(int(tenant))
-    raise TypeError(f"tenant must be str, int or UUID, got {type(tenant).__name__}; return an ID, or None to exempt")
 
 
 def _retry_after(delay: float | None) -> Headers:

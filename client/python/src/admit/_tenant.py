@@ -5,11 +5,11 @@ from uuid import UUID
 TenantId = str | int | UUID
 
 
-def tenant_name(tenant: object) -> str:
+def tenant_name(tenant: object, advice: str = "") -> str:
     if isinstance(tenant, str):
         return tenant
     if isinstance(tenant, UUID):
         return str(tenant)
     if isinstance(tenant, int) and not isinstance(tenant, bool):
         return str(int(tenant))
-    raise TypeError(f"tenant must be str, int or UUID, got {type(tenant).__name__}")
+    raise TypeError(f"tenant must be str, int or UUID, got {type(tenant).__name__}{advice}")

@@ -2,6 +2,7 @@
 import { type PermitOptions, permitRules } from '../acquire';
 import { check, checkOptions, is, required } from '../check';
 import { RpcError } from '../errors';
+import { type TenantId, tenantId } from '../tenant';
 
 export interface MiddlewareOptions {
   /** Adds RateLimit, RateLimit-Policy and the older RateLimit-* headers to responses. Default: true. */
@@ -18,7 +19,7 @@ export interface MiddlewareOptions {
 /** What one HTTP request asks for. */
 export interface RequestOptions extends Omit<PermitOptions, 'tenant' | 'maxWaitMs' | 'signal'> {
   /** A string, such as a UUID, or an integer. */
-  tenant: string | number | bigint;
+  tenant: TenantId;
   /** How long to wait before responding with 429. Default: 0. */
   maxWaitMs?: number;
 }
@@ -30,9 +31,8 @@ export type Description = RequestOptions | null | Promise<RequestOptions | null>
 const MAX_TEXT = 1024;
 
 const timeout = { expected: '1 to 2147483647 milliseconds', test: (v: unknown) => is.timeout.test(v) && Number(v) >= 1 };
-const tenant = { expected: 'a string or an integer', test: (v: unknown) => typeof v === 'string' || typeof v === 'bigint' || Number.isSafeInteger(v) };
 const description = { expected: 'an object with a tenant, or null to exempt the request', test: is.object.test };
-const requestRules = { ...permitRules, tenant: required(tenant) };
+const requestRules = { ...permitRules, tenant: required(tenantId) };
 
 export function checkSettings(settings: MiddlewareOptions): void {
   checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout });

@@ -56,6 +56,9 @@ Needs feature level 2, and --plan level 5.`,
 		if len(rowParts(req.Tenant))+len(req.Clear) == 0 {
 			return &cli.UsageError{Problem: "expected at least one setting to change, such as --max-active N"}
 		}
+		if err := cli.FlagNeed(cmd, 5, "plan").Check(ctx, c); err != nil {
+			return err
+		}
 		return a.updateTenant(ctx, c, req)
 	})
 	return cmd
