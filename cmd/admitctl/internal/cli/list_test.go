@@ -39,3 +39,16 @@ func TestEachPage(t *testing.T) {
 		}
 	}
 }
+
+// A filtered list can have empty pages before its first match.
+func TestEachPageGoesOnAfterAnEmptyPage(t *testing.T) {
+	tokens := map[string]string{"": "a", "a": "b", "b": ""}
+	calls := 0
+	err := (&ListFlags{}).EachPage(func(_ int32, token string) (int, string, error) {
+		calls++
+		return 0, tokens[token], nil
+	})
+	if err != nil || calls != len(tokens) {
+		t.Errorf("got %d calls and %v, want %d", calls, err, len(tokens))
+	}
+}
