@@ -20,8 +20,9 @@ type LaneJobs struct {
 }
 
 const (
-	// runnableTenants bounds the tenants that a lane takes from each index.
-	runnableTenants = 500
+	// runnableTenants bounds the tenants that a lane takes from each index. Its tracks share them, with at least runnableTenantsEach.
+	runnableTenants     = 500
+	runnableTenantsEach = 8
 	// runnableSteps is how many queues, or entries with costs, a lane's tenants share. Each gets at least runnableStepsEach.
 	runnableSteps     = 4000
 	runnableStepsEach = 4
@@ -49,8 +50,8 @@ func (s *State) Runnable(at Instant, pool string) []LaneJobs {
 	return jobs
 }
 
-// flowsWithDueWork returns the flows that may have startable entries. In a pool with many tenants those are the oldest in the
-// fair queue, those that wait only for a log entry to wake them, and a sample of the rest.
+// flowsWithDueWork returns the flows that may have startable entries. In a pool with many tenants those are the first in each
+// track's fair queue, those that wait only for a log entry to wake them, and a sample of the rest.
 func (l *lane) flowsWithDueWork(now Instant) (flows []*flow) {
 	seen, left := map[*tenant]bool{}, 0
 	add := func(t *tenant) bool {
@@ -63,8 +64,12 @@ func (l *lane) flowsWithDueWork(now Instant) (flows []*flow) {
 		left--
 		return left > 0
 	}
-	left = runnableTenants
-	collection.Scan(l.oldest, func(at flowAge) bool { return add(at.flow.tenant) })
+	for _, tr := range l.busy { // one track's POOL bucket may hold back thousands of tenants
+		left = max(runnableTenants/len(l.busy), runnableTenantsEach)
+		for k := range tr.classes {
+			tr.classes[k].Scan(fromEntries, func(at position) bool { return add(at.Flow.tenant) })
+		}
+	}
 	left = runnableTenants
 	collection.Scan(l.pool.wakeups, func(w wakeup) bool { return w.at <= now && add(w.flow.tenant) })
 	left = runnableTenants

@@ -80,6 +80,26 @@ func TestRunnableNeedsNoLogEntry(t *testing.T) {
 	}
 }
 
+func TestRunnableSeesPastASpentPoolBucket(t *testing.T) {
+	s := tell(t, PoolPolicy{
+		Categories: map[string]string{"metered": "default", "plain": "default"},
+		Buckets:    []BucketPolicy{{Name: "provider", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Hour, Categories: NewNames([]string{"metered"})}},
+	})
+	s.quick = true
+	schedule := func(tenant, category string) {
+		spec := in(0, tenant, "k")
+		spec.Category = category
+		s.plan(spec)
+		s.wait(time.Millisecond)
+	}
+	for i := range 3 * runnableTenants {
+		schedule(fmt.Sprint("metered", i), "metered")
+	}
+	s.release(s.claims("k")[0].Permit.Token)
+	schedule("z", "plain")
+	want(t, "startable", s.Runnable(s.t, "p")[0].Startable, 1)
+}
+
 // BenchmarkRunnable reads a million due jobs in a pool that has no cap, so that nothing ends the count early.
 func BenchmarkRunnable(b *testing.B) {
 	for _, c := range []struct{ tenants, orders int }{{10, 0}, {100_000, 0}, {10, 250_000}} {
