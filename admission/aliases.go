@@ -175,8 +175,6 @@ type (
 	LimitCause = adaptive.Cause
 	// LimitChange is one such change, in an Event.
 	LimitChange = eventlog.LimitChange
-	// CarriedRow is usage that did not fit into a smaller plan, in a snapshot.
-	CarriedRow = limit.Carried
 	// AdaptiveRow is what a bucket has learned, in a snapshot.
 	AdaptiveRow = adaptive.State
 	// SignalRunRow is one tenant's part of an AdaptiveRow.

@@ -65,10 +65,6 @@ func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 	}
 	if op.Fill {
 		p.noteReset(op.Tenant, &b)
-		if t.registered() && len(t.row.account.Carried()) > 0 {
-			s.writeTenant(t).account.DropCarried(op.Bucket)
-			s.noteIdle(t)
-		}
 	}
 	return &CreditResult{Returned: b.Available() - b.Excess() - before, Available: b.Available(), Capacity: b.Capacity(), Money: b.Money()}
 }

@@ -25,9 +25,9 @@ type planRollout struct {
 
 func (r *planRollout) running() bool { return r.outgoing != nil }
 
-// configsFor returns the policy's settings as they apply to a tenant. A plan that the edit added applies at once.
-func (p *pool) configsFor(id, plan string) *tenantConfigs {
-	if r := &p.rollout; r.running() && id >= r.from && (r.outgoing.plans[plan] != nil || p.configs.plans[plan] == nil) {
+// configsFor returns the policy's settings as they apply to a tenant.
+func (p *pool) configsFor(id string) *tenantConfigs {
+	if r := &p.rollout; r.running() && id >= r.from {
 		return r.outgoing
 	}
 	return p.configs
@@ -62,6 +62,13 @@ func (s *State) rollOut(p *pool, n int) {
 // finishRollouts runs before the policy changes again, so that only the previous revision can be outgoing.
 func (s *State) finishRollouts() {
 	for _, p := range s.pools.list {
+		s.rollOut(p, math.MaxInt)
+	}
+}
+
+// finishRolloutFor runs before a tenant is put on a plan, which the outgoing settings may lack.
+func (s *State) finishRolloutFor(p *pool, t *TenantPolicy) {
+	if t.Plan != "" && p.configsFor(t.ID).plans[t.Plan] == nil {
 		s.rollOut(p, math.MaxInt)
 	}
 }

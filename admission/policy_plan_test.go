@@ -94,26 +94,31 @@ func TestSwitchingPlansGainsNothing(t *testing.T) {
 	}
 }
 
-func TestADowngradeDoesNotLockATenantOut(t *testing.T) {
+func TestADowngradeLeavesADebtThatAResetForgives(t *testing.T) {
 	s := tell(t, poolWithPlans())
-	s.moveTo("a", "pro")
+	s.moveTo("a", "team")
 	s.drainRate("a")
 	s.moveTo("a", "free")
-	s.wait(6 * time.Second)
-	want(t, "tokens after a tenth of the period", s.drainRate("a"), 1)
-	s.wait(time.Minute)
-	s.moveTo("a", "pro")
-	want(t, "tokens once pro would have refilled", s.rateOf("a").Level, 1000)
+	want(t, "the wait for 91 tokens at 10 a minute", s.shed("a", TenantRate).RetryAfter, 546*time.Second)
+	s.do(&CreditBucket{Pool: "p", Bucket: "rate", Tenant: "a", Fill: true})
+	want(t, "tokens after a reset", s.drainRate("a"), 10)
 }
 
-func TestAResetForgivesCarriedUsage(t *testing.T) {
-	s := tell(t, poolWithPlans())
-	s.moveTo("a", "pro")
-	s.drainRate("a")
-	s.moveTo("a", "free")
-	s.do(&CreditBucket{Pool: "p", Bucket: "rate", Tenant: "a", Fill: true})
-	s.moveTo("a", "pro")
-	want(t, "tokens", s.rateOf("a").Level, 1000)
+func TestACostSettlesAlikeAfterADetour(t *testing.T) {
+	blocked := TenantPolicy{Buckets: map[string]BucketOverride{"rate": {Blocked: true}}}
+	for _, detour := range []string{"free", "blocked"} {
+		for _, c := range []struct{ reserved, actual int64 }{{1000, 0}, {1000, 1000}, {5, 900}, {500, 900}} {
+			s := tell(t, withPlan(poolWithPlans(), "blocked", blocked))
+			s.moveTo("a", "pro")
+			token := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: c.reserved}).Permit.Token
+			s.moveTo("a", detour)
+			s.restoreFromSnapshot()
+			s.release(token, func(r *Release) { r.ActualCost = c.actual })
+			s.moveTo("a", "free")
+			s.moveTo("a", "pro")
+			want(t, fmt.Sprint("tokens through ", detour, c), s.rateOf("a").Level, 1000-c.actual)
+		}
+	}
 }
 
 func TestAPlanWithTenantsIsRemovedOnlyByForce(t *testing.T) {
@@ -186,6 +191,15 @@ func TestAPlanEditReachesItsTenantsInSteps(t *testing.T) {
 		s := start()
 		s.moveTo(planTenant(n-1), "new")
 		want(t, "the capacity of an added plan", s.rateOf(planTenant(n-1)).Capacity, 7)
+	})
+	t.Run("with a plan that is back", func(t *testing.T) {
+		s := tell(t, poolWithPlans())
+		populatePlan(s.State, n)
+		s.do(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{withPlan(poolWithPlans(), "pro", TenantPolicy{})}}, ExpectedRevision: AnyRevision, Force: true})
+		s.put(poolWithPlans())
+		running := s.rateOf(planTenant(n - 1))
+		s.restoreFromSnapshot()
+		want(t, "the last tenant's bucket after a restore", s.rateOf(planTenant(n-1)), running)
 	})
 	t.Run("with a second edit", func(t *testing.T) {
 		s := start()

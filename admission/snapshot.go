@@ -257,8 +257,6 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, text)
 		case PoolRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " RolloutFrom:}", "}", 1))
-		case TenantRow:
-			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Carried:[]}", "}", 1))
 		case EventRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " LimitChange:<nil>}", "}", 1))
 		case KeyRow:

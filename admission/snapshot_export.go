@@ -61,10 +61,7 @@ func exportLease(l reserve.Lease) PollLeaseRow {
 
 func (i tenantItem) export() TenantRow {
 	t := i.row
-	return TenantRow{
-		Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable,
-		Buckets: t.account.Rows(), Carried: t.account.Carried(),
-	}
+	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable, Buckets: t.account.Rows()}
 }
 
 func (i flowItem) export() FlowRow {

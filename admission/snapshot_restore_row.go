@@ -50,7 +50,7 @@ func (r *restorer) addTenant(row TenantRow) error {
 	if err != nil {
 		return err
 	}
-	account, err := p.buckets.RestoreAccount(row.Num, row.Buckets, row.Carried)
+	account, err := p.buckets.RestoreAccount(row.Num, row.Buckets)
 	if err != nil {
 		return fmt.Errorf("tenant %q: %w", row.ID, err)
 	}

@@ -131,7 +131,6 @@ type TenantRow struct {
 	// Spare means that it is evictable: equal to a new tenant, except that it does not count as new.
 	Spare   bool
 	Buckets []BucketRow
-	Carried []CarriedRow
 }
 
 // KeyRow is the state of the KEY bucket of one tenant and value.

@@ -54,9 +54,9 @@ func (c *tenantConfigs) base(plan string) *tenantConfig { return c.plans[c.polic
 // the default plan.
 func (p *pool) configOf(id string) *tenantConfig {
 	if row := p.runtimeOverrides[id]; row != nil {
-		return p.resolveOverride(&row.tenant, p.configsFor(id, row.tenant.Plan), FromPut)
+		return p.resolveOverride(&row.tenant, p.configsFor(id), FromPut)
 	}
-	configs := p.configsFor(id, "")
+	configs := p.configsFor(id)
 	if cfg := configs.overrides[id]; cfg != nil {
 		return cfg
 	}
@@ -140,7 +140,9 @@ func (s *State) reconfigureTenant(t *tenant) {
 	t.countAsHolder(1)
 	t.pool.countUnconfigured(t, 1)
 	t.pool.debt += t.debt() - debt
-	s.writeTenant(t).account.Migrate(was.numbers, t.config.numbers, s.t, s.featureLevel.has(keepFixedUsage), was.plan != t.config.plan)
+	s.writeTenant(t).account.Migrate(was.numbers, t.config.numbers, s.t, limit.Migration{
+		KeepUsage: s.featureLevel.has(keepFixedUsage), HasPlans: len(t.pool.configs.plans) > 0, NewPlan: was.plan != t.config.plan,
+	})
 	t.markCharged()
 	if (t.config.lane != was.lane || refused) && t.entries > 0 {
 		t.pool.startSweep()

@@ -52,6 +52,9 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 	if room := max(p.limits.TenantRows-int64(len(p.runtimeOverrides)), 0); int64(len(rows)) > room && p.added(rows) > room {
 		return &PutTenantsResult{Err: limitReached(p.name, "limits.tenant_rows", p.limits.TenantRows)}
 	}
+	for i := range rows {
+		s.finishRolloutFor(p, &rows[i].Tenant)
+	}
 	res := &PutTenantsResult{}
 	var changed []*tenant
 	for i := range rows {

@@ -159,6 +159,7 @@ func TestUpdateChangesOnlyWhatItNames(t *testing.T) {
 			h.Apply(h.next(t, 6))
 			put := h.drawPut(t)
 			patch := put.Rows[0].Tenant
+			patch.Plan = "" // a plan names every setting
 			before, errBefore := h.TenantStatus(h.t, put.Pool, patch.ID)
 			update := &UpdateTenant{Pool: put.Pool, Tenant: patch}
 			res := h.Apply(Entry{Index: h.index + 1, T: h.t, W: h.w, Ops: []Op{update}})[0].(*PutTenantsResult)

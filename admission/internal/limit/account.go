@@ -30,8 +30,6 @@ type Account struct {
 	// num identifies the tenant in refund layers.
 	num    uint64
 	states []state
-	// carried is replaced, never modified.
-	carried []Carried
 }
 
 // NewAccount returns full buckets for a tenant. num must be unique and not 0.
@@ -40,13 +38,19 @@ func (s *Set) NewAccount(num uint64) Account {
 }
 
 // Clone returns a copy that can be written while the original is being read.
-func (a *Account) Clone() Account { return Account{a.num, slices.Clone(a.states), a.carried} }
+func (a *Account) Clone() Account { return Account{a.num, slices.Clone(a.states)} }
 
-// Migrate carries the buckets over from one set of numbers to the next, by name. keepUsage is as in Configure.
-// With newPlan, usage above a lower capacity is Carried instead of forgiven.
-func (a *Account) Migrate(from, to Numbers, now logtime.Instant, keepUsage, newPlan bool) {
+// Migration says what usage survives a change of a tenant's numbers, beyond the new capacity.
+type Migration struct {
+	// KeepUsage is as in Configure.
+	KeepUsage bool
+	// In a pool that HasPlans, only a lower capacity without a NewPlan forgives usage, so switching plans gains nothing.
+	HasPlans, NewPlan bool
+}
+
+// Migrate carries the buckets over from one set of numbers to the next, by name.
+func (a *Account) Migrate(from, to Numbers, now logtime.Instant, m Migration) {
 	states := make([]state, len(to.specs))
-	var carried []Carried
 	for i, was := range from.specs {
 		next := specNamed(to.specs[min(i, len(to.specs)):], was.name) // most keep their index
 		if next == nil {
@@ -55,29 +59,19 @@ func (a *Account) Migrate(from, to Numbers, now logtime.Instant, keepUsage, newP
 		if next != nil {
 			b := Bucket{spec: was, now: now, account: a.num}
 			b.load(&a.states[i])
-			c, used := a.carriedOf(was.name, now), b.state.used
-			b.reshape(next, keepUsage)
-			if newPlan {
-				c.add(was, used, b.state.used, now)
-			}
-			if c.restore(was, &b); c.Tokens > 0 {
-				carried = append(carried, c)
-			}
+			b.reshape(next, m.KeepUsage, m.NewPlan || m.HasPlans && next.capacity >= was.capacity)
 			states[next.index] = b.state
 		} else {
 			was.dropLayers(a.num)
 		}
 	}
-	a.states, a.carried = states, carried
+	a.states = states
 }
 
 // FullAt returns when the account will be equal to a new one if nothing happens, or Never.
 func (a *Account) FullAt(p Numbers) (at logtime.Instant) {
 	for i := range a.states {
 		at = max(at, a.states[i].fullAt(p.specs[i]))
-	}
-	for _, c := range a.carried {
-		at = max(at, c.Until)
 	}
 	return at
 }

@@ -257,7 +257,7 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 		if was.calendar != nil { // a row does not store how much a higher capacity let it use
 			b.state.usedLimit = b.state.used
 		}
-		b.reshape(next, true)
+		b.reshape(next, true, false)
 		b.store()
 		return true
 	})

@@ -54,7 +54,7 @@ func legacyReshapeKeys(was, next *spec, now logtime.Instant) {
 	collection.Scan(collection.Clone(next.keys.rows), func(row keyRow) bool {
 		st := row.state(was)
 		st.keepUsage(was, next)
-		st.reshape(was, next, now)
+		st.reshape(was, next, now, false)
 		row.setState(&st)
 		next.keys.rows.Set(row)
 		return true

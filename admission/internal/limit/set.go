@@ -113,15 +113,15 @@ func (s *Set) addPool(next *spec, old *Set, now logtime.Instant, keepUsage bool)
 	if was != nil {
 		b := Bucket{spec: was, now: now}
 		b.load(&old.states[was.index])
-		st = b.reshape(next, keepUsage)
+		st = b.reshape(next, keepUsage, false)
 	}
 	next.index, next.history = len(s.pool), s.historyOf(next, was)
 	next.mask = MaskOf(next.index)
 	s.pool, s.states = append(s.pool, next), append(s.states, st)
 }
 
-// reshape returns the state of a bucket under its next spec.
-func (b *Bucket) reshape(next *spec, keepUsage bool) state {
+// reshape returns the state of a bucket under its next spec. keepDebt is as in state.reshape.
+func (b *Bucket) reshape(next *spec, keepUsage, keepDebt bool) state {
 	b.open()
 	if next.concurrent != b.spec.concurrent {
 		b.startOver()
@@ -136,7 +136,7 @@ func (b *Bucket) reshape(next *spec, keepUsage bool) state {
 	if keepUsage {
 		b.state.keepUsage(b.spec, next)
 	}
-	b.state.reshape(b.spec, next, b.now)
+	b.state.reshape(b.spec, next, b.now, keepDebt)
 	b.spec = next
 	b.state.advance(next, b.now)
 	b.state.countExcess(next)
@@ -181,7 +181,7 @@ type Single struct {
 func (s *Single) SetRate(name string, perSecond int64, now logtime.Instant) {
 	next := &spec{name: name, capacity: perSecond, refill: perSecond, period: time.Second, layers: collection.NewTree(layerLess)}
 	if s.spec != nil {
-		s.state.reshape(s.spec, next, now)
+		s.state.reshape(s.spec, next, now, false)
 	}
 	s.spec = next
 }

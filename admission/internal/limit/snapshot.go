@@ -20,7 +20,7 @@ type BucketRow struct {
 	PausedUntil  logtime.Instant
 	PausedByHand bool
 	Throttles    uint32
-	// UsedLimit is how high earlier capacities of a one_shot bucket let Used go, or 0.
+	// UsedLimit is how high earlier capacities of a one_shot bucket, or earlier plans, let Used go, or 0.
 	UsedLimit int64
 	// Window is the calendar window that Used counts in, or 0.
 	Window uint64
@@ -228,13 +228,12 @@ func (a *Account) Rows() (rows []BucketRow) {
 	return rows
 }
 
-// RestoreAccount is the inverse of Account.Rows and Account.Carried.
-func (s *Set) RestoreAccount(num uint64, rows []BucketRow, carried []Carried) (Account, error) {
+// RestoreAccount is the inverse of Account.Rows.
+func (s *Set) RestoreAccount(num uint64, rows []BucketRow) (Account, error) {
 	if len(rows) != len(s.tenant) {
 		return Account{}, fmt.Errorf("%d buckets, the policy has %d", len(rows), len(s.tenant))
 	}
 	a := s.NewAccount(num)
-	a.carried = carried
 	for i, row := range rows {
 		if err := a.states[i].restore(row); err != nil {
 			return Account{}, err

@@ -18,7 +18,7 @@ type state struct {
 	lent int64
 	// layered is the sum of the bucket's refund layers.
 	layered amount
-	// usedLimit is the highest debtLimit that a fixed allowance had under earlier capacities, or 0.
+	// usedLimit is the highest debtLimit that a fixed allowance had under earlier capacities, or any bucket under earlier plans, or 0.
 	usedLimit int64
 	// excess is what a fixed allowance has spent beyond its debt limit.
 	excess int64
@@ -177,8 +177,8 @@ func (b *state) keepUsage(old, next *spec) {
 
 // reshape carries the state over to a new spec. Usage is kept, but cut to a lower capacity,
 // and lent tokens stay lent. A blocked bucket without numbers has no capacity to cut to, so it
-// is not full when it is unblocked.
-func (b *state) reshape(old, next *spec, now logtime.Instant) {
+// is not full when it is unblocked. With keepDebt, nothing is cut.
+func (b *state) reshape(old, next *spec, now logtime.Instant, keepDebt bool) {
 	b.advance(old, now)
 	b.keepLearned(next, now)
 	if !next.pacesLike(old) {
@@ -194,7 +194,11 @@ func (b *state) reshape(old, next *spec, now logtime.Instant) {
 		return
 	}
 	lowered := next.capacity < old.capacity || old.capacity == 0
-	if next.refill > 0 {
+	if keepDebt {
+		if lowered = false; b.used > 0 {
+			b.usedLimit = max(b.debtLimit(old), b.used)
+		}
+	} else if next.refill > 0 {
 		lowered = lowered || 2*next.capacity < b.usedLimit
 		b.usedLimit = 0
 	} else if b.usedLimit > 0 { // see keepUsage

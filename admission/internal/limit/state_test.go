@@ -205,14 +205,14 @@ func TestReshape(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := state{used: 8}
-			b.reshape(old, &c.next, now)
+			b.reshape(old, &c.next, now, false)
 			want(t, "used", b.used, c.used)
 			want(t, "carried", b.rem, c.rem)
 			want(t, "as of", b.at, now)
 		})
 	}
 	full := state{}
-	full.reshape(old, &spec{capacity: 3, refill: 1, period: time.Hour}, now)
+	full.reshape(old, &spec{capacity: 3, refill: 1, period: time.Hour}, now, false)
 	want(t, "a full bucket stays full", full.used, 0)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // Verify recomputes what the view's buckets keep twice and checks their invariants. It is for
@@ -41,7 +42,7 @@ func (c *verifier) state(s *spec, b *state) {
 	c.require(s, b.used >= b.lent && b.used >= 0, "lent tokens are used, and the level is at most the capacity")
 	inherits := s.keys != nil && !s.rules.FollowGrants // legacyReshapeKeys carries all of a window's usage over
 	c.require(s, s.blocked || s.sliding || s.concurrent || inherits || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
-	c.require(s, s.refill == 0 || b.usedLimit == 0, "a refilling bucket keeps no older debt limit")
+	c.require(s, s.refill == 0 || b.usedLimit == 0 || s.scope == policy.ScopeTenant, "a refilling bucket keeps an older debt limit only for a plan")
 	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1) || s.concurrent && b.used >= maxCounted, "the remainder is less than a token")
 	c.require(s, b.excess == 0 || b.excess > 0 && b.used > 0 && s.rules.KeepExcess, "there is no excess without usage")
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")

@@ -16,7 +16,7 @@ type naiveBucket struct {
 	lent int64
 	// lows are the lowest that missing has been since each grant, by fence.
 	lows map[int64]*big.Rat
-	// mostUsed is how high earlier capacities of a one_shot bucket let usage go.
+	// mostUsed is how high earlier capacities of a one_shot bucket, or earlier plans, let usage go.
 	mostUsed int64
 	// excess is what a fixed allowance has spent beyond that, or beyond a debt of one capacity.
 	excess int64
@@ -25,7 +25,6 @@ type naiveBucket struct {
 	spent, gone []naiveSpending
 	// holders are the permits that hold tokens of a concurrent bucket.
 	holders []*naivePermit
-	carried naiveCarried
 	// window counts the boundaries that it has passed.
 	window int
 
@@ -198,7 +197,7 @@ func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int
 // change goes on under new terms: what was used stays used, but no more than
 // fits where the capacity was lowered; a part of a token is rounded down to what
 // the new period can express.
-func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
+func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant, keepDebt bool) {
 	b.settle(old, at)
 	b.keepLimit(now, at)
 	if excess := b.excess; now.capacity > 0 {
@@ -220,7 +219,7 @@ func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
 			b.lows[fence] = new(big.Rat).SetInt(new(big.Int).Quo(low.Num(), low.Denom()))
 		}
 	}
-	keeps := now.fixed() || old.fixed() && now.capacity == 0
+	keeps := keepDebt || now.fixed() || old.fixed() && now.capacity == 0
 	if used := b.used(old, at); keeps && used > 0 {
 		b.mostUsed = max(b.mostUsed, 2*old.capacity, used)
 	}

@@ -2,7 +2,6 @@ package reference
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/admitd/admit/admission"
 )
@@ -36,10 +35,6 @@ func (n *naive) credit(op *admission.CreditBucket, got *admission.CreditResult) 
 	}
 	if returned > 0 {
 		b.take(terms, n.t, -returned)
-	}
-	if t := p.tenant(op.Tenant); op.Fill && op.Tenant != "" && slices.ContainsFunc(t.buckets, func(b *naiveBucket) bool { return b.carried.tokens > 0 }) {
-		b.carried = naiveCarried{}
-		n.touch(p, t)
 	}
 	if op.Tenant != "" {
 		switch t := p.tenant(op.Tenant); {

@@ -112,7 +112,7 @@ func (n *naive) changeKeys(old, now *naivePool) {
 			k.missing = new(big.Rat)
 		}
 		if was != terms {
-			k.change(was, terms, n.t)
+			k.change(was, terms, n.t, false)
 			k.mostUsed = 0
 		}
 		now.keys = append(now.keys, k)

@@ -123,7 +123,7 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	for i, b := range policy.Buckets {
 		p.buckets = append(p.buckets, n.changeBucket(old.buckets, &old, p, b, i, ""))
 	}
-	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t)
+	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t, false)
 	for _, t := range p.tenants {
 		kept := t.demands[:0]
 		for _, d := range t.demands {
@@ -158,8 +158,10 @@ func (n *naive) changeBucket(
 				next.pausedUntil, next.byHand, next.throttles = had[j].pausedUntil, had[j].byHand, had[j].throttles
 				return next
 			}
-			newPlan := b.Scope == admission.ScopeTenant && old.terms(tenant).Plan != now.terms(tenant).Plan
-			had[j].changeCarrying(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t, newPlan)
+			from, to := old.bucketTerms(j, tenant), now.bucketTerms(i, tenant)
+			keepDebt := b.Scope == admission.ScopeTenant &&
+				(old.terms(tenant).Plan != now.terms(tenant).Plan || len(now.policy.Plans) > 0 && to.capacity >= from.capacity)
+			had[j].change(from, to, n.t, keepDebt)
 			return had[j]
 		}
 	}

@@ -96,9 +96,7 @@ func (n *naive) touch(p *naivePool, t *naiveTenant) {
 		if !ok {
 			return
 		}
-		if at = max(at, when); b.carried.tokens > 0 {
-			at = max(at, b.carried.until)
-		}
+		at = max(at, when)
 	}
 	for _, d := range t.demands {
 		if d.report.backlog > 0 {
@@ -132,6 +130,9 @@ const naiveSpareTime = 100 * time.Second
 func (t *naiveTenant) forget() {
 	t.known, t.spare = false, false
 	t.demands = nil
+	for _, b := range t.buckets {
+		b.mostUsed = 0
+	}
 }
 
 // makeRoom forgets tenants that are spare, the longest first, while there are too many.

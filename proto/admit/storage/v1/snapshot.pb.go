@@ -1684,9 +1684,7 @@ type TenantRow struct {
 	// From when on it has nothing that is its own, in cluster time; 0 while it has.
 	IdleAt int64 `protobuf:"varint,6,opt,name=idle_at,json=idleAt,proto3" json:"idle_at,omitempty"`
 	// Whether nothing tells it from a new tenant but that it was here.
-	Spare bool `protobuf:"varint,7,opt,name=spare,proto3" json:"spare,omitempty"`
-	// The usage that did not fit into a smaller plan. Level 5.
-	Carried       []*CarriedRow `protobuf:"bytes,8,rep,name=carried,proto3" json:"carried,omitempty"`
+	Spare         bool `protobuf:"varint,7,opt,name=spare,proto3" json:"spare,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1770,86 +1768,6 @@ func (x *TenantRow) GetSpare() bool {
 	return false
 }
 
-func (x *TenantRow) GetCarried() []*CarriedRow {
-	if x != nil {
-		return x.Carried
-	}
-	return nil
-}
-
-// CarriedRow is a refilling bucket's usage above the capacity of a tenant's new plan.
-type CarriedRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The bucket's name.
-	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// The usage.
-	Tokens int64 `protobuf:"varint,2,opt,name=tokens,proto3" json:"tokens,omitempty"`
-	// The capacity at which it was used.
-	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
-	// When the earlier plan would have refilled it, in cluster time.
-	Until         int64 `protobuf:"varint,4,opt,name=until,proto3" json:"until,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CarriedRow) Reset() {
-	*x = CarriedRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CarriedRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CarriedRow) ProtoMessage() {}
-
-func (x *CarriedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CarriedRow.ProtoReflect.Descriptor instead.
-func (*CarriedRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
-}
-
-func (x *CarriedRow) GetBucket() string {
-	if x != nil {
-		return x.Bucket
-	}
-	return ""
-}
-
-func (x *CarriedRow) GetTokens() int64 {
-	if x != nil {
-		return x.Tokens
-	}
-	return 0
-}
-
-func (x *CarriedRow) GetCapacity() int64 {
-	if x != nil {
-		return x.Capacity
-	}
-	return 0
-}
-
-func (x *CarriedRow) GetUntil() int64 {
-	if x != nil {
-		return x.Until
-	}
-	return 0
-}
-
 // DemandRow is what a tenant wants in a lane.
 type DemandRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1908,7 +1826,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1920,7 +1838,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1933,7 +1851,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2108,7 +2026,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2120,7 +2038,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2133,7 +2051,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2212,7 +2130,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2224,7 +2142,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2237,7 +2155,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2386,7 +2304,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2316,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2329,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2449,7 +2367,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2461,7 +2379,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2474,7 +2392,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2542,7 +2460,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2554,7 +2472,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2567,7 +2485,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2634,7 +2552,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2646,7 +2564,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2659,7 +2577,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2825,7 +2743,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"pacedUntil\x12\x1b\n" +
 	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\x129\n" +
 	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
-	"\x06excess\x18\x0e \x01(\x03R\x06excess\"\xf7\x01\n" +
+	"\x06excess\x18\x0e \x01(\x03R\x06excess\"\xbf\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -2833,14 +2751,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\x126\n" +
-	"\acarried\x18\b \x03(\v2\x1c.admit.storage.v1.CarriedRowR\acarried\"n\n" +
-	"\n" +
-	"CarriedRow\x12\x16\n" +
-	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
-	"\x06tokens\x18\x02 \x01(\x03R\x06tokens\x12\x1a\n" +
-	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12\x14\n" +
-	"\x05until\x18\x04 \x01(\x03R\x05until\"\xa8\x05\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\"\xa8\x05\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -2934,7 +2845,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -2949,98 +2860,96 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*LaneRow)(nil),        // 10: admit.storage.v1.LaneRow
 	(*BucketRow)(nil),      // 11: admit.storage.v1.BucketRow
 	(*TenantRow)(nil),      // 12: admit.storage.v1.TenantRow
-	(*CarriedRow)(nil),     // 13: admit.storage.v1.CarriedRow
-	(*DemandRow)(nil),      // 14: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 15: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 16: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 17: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 18: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 19: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 20: admit.storage.v1.FrontRow
-	(*ClockRow)(nil),       // 21: admit.storage.v1.ClockRow
-	(*KeyRow)(nil),         // 22: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 30: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 31: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 32: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 33: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 34: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 35: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 36: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 37: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 38: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 39: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 40: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 41: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 42: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 43: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 44: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 45: admit.storage.v1.ParkingRow
+	(*DemandRow)(nil),      // 13: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 14: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 15: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 16: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 17: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 18: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 19: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 20: admit.storage.v1.ClockRow
+	(*KeyRow)(nil),         // 21: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 22: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 23: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 24: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 25: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 26: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 27: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 28: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 29: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 30: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 31: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 33: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 34: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 35: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 36: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 37: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 38: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 39: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 40: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 41: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 42: admit.storage.v1.SweepRow
+	(*AdaptiveRow)(nil),    // 43: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 44: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	21, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	20, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	4,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	8,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	5,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
 	12, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	22, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	14, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	16, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	23, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	24, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	25, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	26, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	27, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	28, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	29, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	17, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	30, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	31, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	32, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	33, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	34, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	35, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	36, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	37, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	38, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	39, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	40, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	40, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	40, // 29: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	41, // 30: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	21, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	13, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	15, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	22, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	23, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	24, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	25, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	26, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	27, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	28, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	16, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	29, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	30, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	31, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	32, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	33, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	34, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	35, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	36, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	37, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	38, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	39, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	39, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	39, // 29: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	40, // 30: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
 	7,  // 31: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	42, // 32: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	41, // 32: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
 	10, // 33: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
 	11, // 34: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
 	6,  // 35: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
 	11, // 36: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
 	6,  // 37: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	18, // 38: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	19, // 39: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	20, // 40: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	43, // 41: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	20, // 42: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	17, // 38: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	18, // 39: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	19, // 40: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	42, // 41: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	19, // 42: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
 	9,  // 43: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
 	6,  // 44: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	44, // 45: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	43, // 45: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
 	11, // 46: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	13, // 47: admit.storage.v1.TenantRow.carried:type_name -> admit.storage.v1.CarriedRow
-	15, // 48: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	9,  // 49: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	45, // 50: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	42, // 51: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	14, // 47: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 48: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	44, // 49: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	41, // 50: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	51, // [51:51] is the sub-list for method output_type
+	51, // [51:51] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3088,7 +2997,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -6,8 +6,9 @@ package mapper
 import (
 	admission "github.com/admitd/admit/admission"
 
-	v1 "github.com/admitd/admit/proto/admit/storage/v1"
 	"time"
+
+	v1 "github.com/admitd/admit/proto/admit/storage/v1"
 )
 
 func init() {
@@ -1697,12 +1698,6 @@ func TenantRowFromStorage(source *v1.TenantRow) admission.TenantRow {
 				admissionTenantRow.Buckets[i] = pStoragev1BucketRowToLimitBucketRow((*source).Buckets[i])
 			}
 		}
-		if (*source).Carried != nil {
-			admissionTenantRow.Carried = make([]admission.CarriedRow, len((*source).Carried))
-			for j := 0; j < len((*source).Carried); j++ {
-				admissionTenantRow.Carried[j] = pStoragev1CarriedRowToLimitCarried((*source).Carried[j])
-			}
-		}
 	}
 	return admissionTenantRow
 }
@@ -1720,12 +1715,6 @@ func TenantRowToStorage(source admission.TenantRow) *v1.TenantRow {
 	}
 	storagev1TenantRow.IdleAt = logtimeInstantToInt64(source.IdleAt)
 	storagev1TenantRow.Spare = source.Spare
-	if source.Carried != nil {
-		storagev1TenantRow.Carried = make([]*v1.CarriedRow, len(source.Carried))
-		for j := 0; j < len(source.Carried); j++ {
-			storagev1TenantRow.Carried[j] = limitCarriedToPStoragev1CarriedRow(source.Carried[j])
-		}
-	}
 	return &storagev1TenantRow
 }
 func TermStartFromStorage(source *v1.TermStart) admission.TermStart {
@@ -2034,14 +2023,6 @@ func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.C
 	storagev1CalendarRow.OriginalEnd = logtimeWallToInt64(source.OriginalEnd)
 	return &storagev1CalendarRow
 }
-func limitCarriedToPStoragev1CarriedRow(source admission.CarriedRow) *v1.CarriedRow {
-	var storagev1CarriedRow v1.CarriedRow
-	storagev1CarriedRow.Bucket = source.Bucket
-	storagev1CarriedRow.Tokens = source.Tokens
-	storagev1CarriedRow.Capacity = source.Capacity
-	storagev1CarriedRow.Until = logtimeInstantToInt64(source.Until)
-	return &storagev1CarriedRow
-}
 func logtimeInstantToInt64(source admission.Instant) int64 {
 	return int64(source)
 }
@@ -2258,16 +2239,6 @@ func pStoragev1CancelCursorToAdmissionCancelCursor(source *v1.CancelCursor) admi
 		admissionCancelCursor.Occurrence = (*source).Occurrence
 	}
 	return admissionCancelCursor
-}
-func pStoragev1CarriedRowToLimitCarried(source *v1.CarriedRow) admission.CarriedRow {
-	var limitCarried admission.CarriedRow
-	if source != nil {
-		limitCarried.Bucket = (*source).Bucket
-		limitCarried.Tokens = (*source).Tokens
-		limitCarried.Capacity = (*source).Capacity
-		limitCarried.Until = admission.Instant((*source).Until)
-	}
-	return limitCarried
 }
 func pStoragev1ChargeRowToLimitChargeRow(source *v1.ChargeRow) admission.ChargeRow {
 	var limitChargeRow admission.ChargeRow
