@@ -39,7 +39,7 @@ type Monitor struct {
 
 // Note takes the outcome of a call that only a cluster with a leader can answer.
 func (m *Monitor) Note(response any, err error) {
-	if !m.heard.Load() && (err == nil && fromCluster(response) || Overloaded(err)) {
+	if !m.heard.Load() && (err == nil && fromCluster(response) || Overloaded(err) || callersFault(err)) {
 		m.heard.Store(true)
 	}
 }
@@ -48,6 +48,12 @@ func (m *Monitor) Note(response any, err error) {
 func fromCluster(response any) bool {
 	r, ok := response.(*admitv1.AcquireResponse)
 	return !ok || r.GetSource() != admitv1.DecisionSource_DECISION_SOURCE_SHARE && r.GetSource() != admitv1.DecisionSource_DECISION_SOURCE_FALLBACK
+}
+
+// callersFault is true for the errors of bad tenants and keys. In a flood of those, they may be all that arrives for a while.
+func callersFault(err error) bool {
+	reason := errinfo.Reason(err)
+	return reason == errinfo.UnknownTenant || reason == errinfo.InvalidField
 }
 
 // Overloaded reports whether err says that admit is up, but too busy for the call.

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+	"google.golang.org/grpc/codes"
 
 	"github.com/admitd/admit/internal/outage"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -40,6 +42,21 @@ func TestASidecarsOwnGrantsAreNoLife(t *testing.T) {
 	}
 	if m.Note(&admitv1.AcquireResponse{}, nil); m.Lives() == 0 {
 		t.Error("a decision did not count as life")
+	}
+}
+
+func TestWhichErrorsAreSignsOfLife(t *testing.T) {
+	for err, want := range map[error]bool{
+		errinfo.New(codes.PermissionDenied, errinfo.UnknownTenant, "", 0): true,
+		errinfo.New(codes.InvalidArgument, errinfo.InvalidField, "", 0):   true,
+		errinfo.New(codes.ResourceExhausted, errinfo.Overloaded, "", 0):   true,
+		errinfo.New(codes.Unavailable, errinfo.NotLeader, "", 0):          false,
+		context.DeadlineExceeded: false,
+	} {
+		var m outage.Monitor
+		if m.Note(nil, err); (m.Lives() > 0) != want {
+			t.Errorf("%v: got %d signs of life", err, m.Lives())
+		}
 	}
 }
 

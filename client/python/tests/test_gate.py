@@ -104,6 +104,35 @@ async def test_a_request_does_not_fail_open_while_others_get_decisions(admit_nod
         assert (*request.result(), stats.failed_open) == (503, RETRY_IN_A_SECOND, 0)
 
 
+@both_adapters
+@pytest.mark.parametrize(("tenant", "status"), [("stranger", 403), ("not valid", 400)])
+@in_event_loop
+async def test_a_flood_of_bad_tenants_is_not_an_outage(admit_node, fail_calls, blocking, tenant, status):
+    node = admit_node(POLICY + "  tenants: {unknown: REFUSE}\n")
+    fail_calls(lambda request: request.tenant == "unlucky" and unavailable())
+    async with limited(node, blocking, retry_for=0, timeout=1) as (stats, get, _):
+        request = asyncio.ensure_future(get("unlucky"))
+        while not request.done():
+            assert (await get(tenant))[0] == status
+        assert (request.result()[0], stats.failed_open) == (503, 0)
+
+
+@in_event_loop
+async def test_a_tenant_waits_in_only_two_threads(admit_node):
+    node = admit_node(POLICY)
+    with admit.Client(node.address) as other:
+        async with limited(node, blocking=True, wait=20) as (_, get, _):
+            with other.permit("api", "other"):
+                requests = [asyncio.ensure_future(get("acme")) for _ in range(4)]
+                refused = asyncio.as_completed(requests, timeout=10)
+                assert [(await next(refused))[0] for _ in range(2)] == [429, 429]
+            assert sorted([(await request)[0] for request in requests]) == [200, 200, 429, 429]
+            with other.permit("api", "other"):
+                later = asyncio.ensure_future(get("globex"))
+                assert not (await asyncio.wait([later], timeout=0.3))[0]
+            assert (await later)[0] == 200
+
+
 @in_event_loop
 async def test_a_blocked_event_loop_is_not_an_outage(admit_node, fail_calls):
     errors = []

@@ -118,7 +118,7 @@ export class Cluster {
         return [response as Methods[M]['response'], sent];
       } catch (error) {
         if (shareable) this.inFlight--;
-        if (error instanceof RpcError && error.reason === 'OVERLOADED') this.signsOfLife++;
+        if (error instanceof RpcError && provesLife(error, stub)) this.signsOfLife++;
         signal?.throwIfAborted();
         if (wait && this.waitsEnded) throw closedError();
         if (!reloaded && (reloaded = this.credentials.mayFix(error))) continue;
@@ -230,4 +230,9 @@ export class Cluster {
     this.current = node;
     this.places.dispatch();
   }
+}
+
+/** Anyone can flood an application with bad tenants, whose errors may be all that arrives for a while. */
+function provesLife({ reason }: RpcError, stub: Parameters<typeof isSessionMethod>[0]): boolean {
+  return reason === 'OVERLOADED' || (isSessionMethod(stub) && (reason === 'UNKNOWN_TENANT' || reason === 'INVALID_FIELD'));
 }

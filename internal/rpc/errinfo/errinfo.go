@@ -23,6 +23,8 @@ const (
 	UpgradeRequired    = "UPGRADE_REQUIRED"
 	Unauthenticated    = "UNAUTHENTICATED"
 	PermissionsChanged = "PERMISSIONS_CHANGED"
+	UnknownTenant      = "UNKNOWN_TENANT"
+	InvalidField       = "INVALID_FIELD"
 )
 
 // New returns a status with a reason and, unless retryIn is 0, a retry delay.

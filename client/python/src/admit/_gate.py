@@ -22,6 +22,7 @@ from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, s
 from ._outage import Breaker, LimitedLog, Stats
 from ._permit import Permit
 from ._tenant import TenantId, tenant_name
+from ._waiting_threads import WaitingThreads
 from ._watchdog import TICK, Ended, Verdict, Waiter, Watchdog
 
 Tenant = TenantId | None
@@ -34,6 +35,7 @@ _TENANT_RULE = ": the tenant must be 1 to 128 bytes of letters, digits and . _ :
 _SURROGATE = re.compile("[\ud800-\udfff]")
 
 log = logging.getLogger("admit")
+_waiting_threads = WaitingThreads()  # for all routes, since they share the server's threads
 
 
 class Rejected(Exception):
@@ -96,6 +98,12 @@ class Gate:
         """Return a permit, or None to fail open. Raises Rejected. `caller_left` is polled if the request may wait."""
         merged = {**self._options, **options, **({"report_limits": True} if self._headers else {})}
         fields = parse(self._schema, merged, pool=self._pool, tenant=tenant_name(tenant, "; return an ID, or None to exempt"))
+        if isinstance(self._client, AsyncClient) or not fields["wait"]:
+            return await self._admit(fields, caller_left)
+        with _waiting_threads.place(fields["tenant"]) as may_wait:
+            return await self._admit(fields if may_wait else {**fields, "wait": 0}, caller_left)
+
+    async def _admit(self, fields: dict[str, Any], caller_left: Callable[[], bool] | None) -> Permit | None:
         connection, may_wait = self._client._connection, fields["wait"] > 0
         try:
             permit = await self._decide(self._watchdog(connection), fields, caller_left if may_wait else None)

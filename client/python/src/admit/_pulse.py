@@ -10,10 +10,12 @@ _DECIDED = frozenset(
     getattr(admission_service_pb2, f"{name}Request")
     for name in ("Acquire", "BatchAcquire", "NextDue", "Renew", "Release", "BatchRelease")
 )
+# Anyone can flood an application with such requests, and their errors may be all that arrives for a while.
+_CALLERS_FAULT = ("UNKNOWN_TENANT", "INVALID_FIELD")
 
 
 class Pulse:
-    """Counts the decisions, lease responses and OVERLOADED errors that reach one client, in any thread."""
+    """Counts the signs of life that reach one client, in any thread."""
 
     def __init__(self) -> None:
         self.beats = 0
@@ -24,6 +26,10 @@ class Pulse:
         if type(request) in _DECIDED:
             self.beats += 1
             self.failure = None
+
+    def refused(self, request: object, error: RpcError) -> None:
+        if error.reason in _CALLERS_FAULT:
+            self.responded(request)
 
     def failed(self, error: RpcError, retry_in: float) -> None:
         if error.reason == "OVERLOADED":

@@ -101,6 +101,7 @@ class Rpc:
                 reloaded = True
                 continue
             if not error.transient:
+                self.pulse.refused(request, error)
                 raise error
             self.nodes.avoid(address)
             if error.code == "DEADLINE_EXCEEDED":  # a short timeout ends before the call counts as slow
