@@ -141,7 +141,7 @@ func (s *State) reconfigureTenant(t *tenant) {
 	t.pool.countUnconfigured(t, 1)
 	t.pool.debt += t.debt() - debt
 	s.writeTenant(t).account.Migrate(was.numbers, t.config.numbers, s.t, limit.Migration{
-		KeepUsage: s.featureLevel.has(keepFixedUsage), HasPlans: len(t.pool.configs.plans) > 0, NewPlan: was.plan != t.config.plan,
+		KeepUsage: s.featureLevel.has(keepFixedUsage), HasPlans: len(t.pool.configs.policy.Plans) > 0, NewPlan: was.plan != t.config.plan,
 	})
 	t.markCharged()
 	if (t.config.lane != was.lane || refused) && t.entries > 0 {

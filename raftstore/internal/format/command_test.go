@@ -28,6 +28,8 @@ func everyOp() []admission.Op {
 		case admission.Pause:
 			op.Value = "v"
 			ops[i] = op
+		case *admission.PutTenants:
+			op.Rows[0].Tenant.Plan = "pro"
 		case *admission.Renew:
 			op.Cost, op.Costs = 2, "in=1,"
 		case *admission.LeaseShare:

@@ -97,7 +97,8 @@ class Gate:
     ) -> Permit | None:
         """Return a permit, or None to fail open. Raises Rejected. `caller_left` is polled if the request may wait."""
         merged = {**self._options, **options, **({"report_limits": True} if self._headers else {})}
-        fields = parse(self._schema, merged, pool=self._pool, tenant=tenant_name(tenant, "; return an ID, or None to exempt"))
+        name = tenant_name(tenant, "; return an ID, or None to exempt")
+        fields = parse(self._schema, merged, pool=self._pool, tenant=name)
         if isinstance(self._client, AsyncClient) or not fields["wait"]:
             return await self._admit(fields, caller_left)
         with _waiting_threads.place(fields["tenant"]) as may_wait:
