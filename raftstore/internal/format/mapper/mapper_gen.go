@@ -6,9 +6,8 @@ package mapper
 import (
 	admission "github.com/admitd/admit/admission"
 
-	"time"
-
 	v1 "github.com/admitd/admit/proto/admit/storage/v1"
+	"time"
 )
 
 func init() {
