@@ -58,7 +58,7 @@ endif
 $(TESTING): export RAPID_SEED ?= 1
 
 # Tests run the binaries of `make build`. Without this, each test package builds its own.
-$(TESTING) e2e k8s-test agents-test docs-test upgrade-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
+$(TESTING) e2e k8s-test autoscale-test agents-test docs-test upgrade-test: export ADMIT_BIN_DIR := $(CURDIR)/bin
 
 # -count=1 runs a test afresh. The test cache cannot see into the programs that a test starts.
 GO_TEST := go test -count=1 -timeout 30m
@@ -277,7 +277,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 ##@ Nightly checks (need an idle machine)
 
 # Each part takes less than 45 minutes on two cores, and can run alone: make nightly-e2e
-NIGHTLY := nightly-long nightly-e2e nightly-sdks nightly-release nightly-upgrade nightly-k8s nightly-faults nightly-soak nightly-bench nightly-properties
+NIGHTLY := nightly-long nightly-e2e nightly-sdks nightly-release nightly-upgrade nightly-k8s nightly-autoscale nightly-faults nightly-soak nightly-bench nightly-properties
 # These sizes keep a part short. A target that is made alone runs at its full size.
 NIGHTLY_SIZES := KILLS=25 LLM_CALLS=400 BENCHTIME=200ms HISTORIES=15000 SOAK_FOR=3m SEED=0
 part = @$(MAKE) $(EVERY) -j1 $(NIGHTLY_SIZES)
@@ -303,6 +303,8 @@ nightly-upgrade: ## upgrade-test
 	$(part) upgrade-test
 nightly-k8s: ## k8s-test
 	$(part) k8s-test
+nightly-autoscale: ## autoscale-test
+	$(part) autoscale-test
 nightly-faults: ## faults and blast
 	$(part) faults blast
 nightly-soak: ## soak and self-hosted-test
@@ -393,6 +395,11 @@ upgrade-test: build ## upgrade from each of RELEASES and roll back under load, a
 k8s-test: build ## install, upgrade, scale and restore the Helm chart on a real API server, under load (needs Kubernetes, etcd, Helm)
 	@$(call each-release,$(lastword $(RELEASES)),go build -C "$$release" -o bin/ ./cmd/... && \
 		CI=true ADMIT_K8S_RELEASE="$$release" go test -count=1 -v -timeout 60m ./e2e/kubernetes)
+
+.PHONY: autoscale-test
+autoscale-test: build ## scale workers to zero and back with KEDA and an HPA, which it builds first (needs Kubernetes, etcd, Helm, Prometheus)
+	e2e/kubernetes/build-autoscalers.sh bin/autoscalers
+	CI=true ADMIT_K8S_AUTOSCALERS=$(CURDIR)/bin/autoscalers $(GO_TEST) -v -run '^TestAutoscalers$$' ./e2e/kubernetes
 
 .PHONY: java-test
 java-test: ## compile the Java example and run it against a node (needs Maven and JDK 17)

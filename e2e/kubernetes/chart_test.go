@@ -28,10 +28,10 @@ const (
 )
 
 func TestChart(t *testing.T) {
-	requireNamespaces(t)
+	requireNamespaces(t, releaseEnv, "k8s-test")
 	dir, bin := harness.Folder(t), filepath.Dir(harness.Binary(t, "admitctl"))
 	startNetwork(t, dir)
-	startControlPlane(t, dir)
+	startControlPlane(t, dir, nil)
 	k := startKubelet(t, dir, map[string]string{
 		"registry.example.com/admit:1":       bin,
 		"registry.example.com/admit:release": filepath.Join(os.Getenv(releaseEnv), "bin"),

@@ -38,7 +38,8 @@ contexts: [{name: test, context: {cluster: test, user: test}}]
 `
 
 // startControlPlane starts etcd, the API server and the controllers, and writes dir/kubeconfig.
-func startControlPlane(t *testing.T, dir string) {
+// moreFlags is by program.
+func startControlPlane(t *testing.T, dir string, moreFlags map[string]string) {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
@@ -46,7 +47,7 @@ func startControlPlane(t *testing.T, dir string) {
 	must(t, writeFile(filepath.Join(dir, "users.csv"), []byte(apiToken+",admin,1,system:masters\n")))
 	must(t, writeFile(filepath.Join(dir, "kubeconfig"), []byte(kubeconfig)))
 	start := func(program, flags string) {
-		cmd := exec.Command(program, strings.Fields(flags)...)
+		cmd := exec.Command(program, strings.Fields(flags+" "+moreFlags[program])...)
 		cmd.Dir = dir
 		harness.StartProcess(t, filepath.Join(dir, program+".log"), cmd)
 	}

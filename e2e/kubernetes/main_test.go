@@ -19,7 +19,9 @@ import (
 const (
 	// releaseEnv names the source of a release, with its programs in bin/. `make k8s-test` sets it.
 	releaseEnv = "ADMIT_K8S_RELEASE"
-	insideEnv  = "ADMIT_K8S_INSIDE"
+	// autoscalersEnv names the output of build-autoscalers.sh. `make autoscale-test` sets it.
+	autoscalersEnv = "ADMIT_K8S_AUTOSCALERS"
+	insideEnv      = "ADMIT_K8S_INSIDE"
 
 	// patience only catches hangs.
 	patience = 4 * time.Minute
@@ -28,7 +30,7 @@ const (
 // TestMain runs the tests again in new user, network, mount and PID namespaces, so that they
 // reach nothing else and leave no process behind.
 func TestMain(m *testing.M) {
-	if os.Getenv(releaseEnv) == "" || os.Getenv(insideEnv) != "" {
+	if os.Getenv(releaseEnv)+os.Getenv(autoscalersEnv) == "" || os.Getenv(insideEnv) != "" {
 		os.Exit(m.Run())
 	}
 	cmd := exec.Command("unshare", append([]string{"-Urnmpf", "--kill-child", "--mount-proc"}, os.Args...)...)
@@ -41,11 +43,11 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// requireNamespaces skips the test outside `make k8s-test`.
-func requireNamespaces(t *testing.T) {
+// requireNamespaces skips the test outside the make target that sets env. The namespaces have room for one cluster.
+func requireNamespaces(t *testing.T, env, target string) {
 	t.Helper()
-	if os.Getenv(insideEnv) == "" {
-		t.Skip("run by make k8s-test")
+	if os.Getenv(env) == "" {
+		t.Skip("run by make " + target)
 	}
 	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "helm", "ip", "nsenter"} {
 		if _, err := exec.LookPath(program); err != nil {

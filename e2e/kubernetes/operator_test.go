@@ -116,7 +116,13 @@ var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?) *```")
 // guide returns the one shell block of the Kubernetes guide that contains a text.
 func (o operator) guide(text string) string {
 	o.t.Helper()
-	page, err := os.ReadFile(filepath.Join(harness.Root(o.t), "docs/operate/kubernetes.md"))
+	return o.block("docs/operate/kubernetes.md", text)
+}
+
+// block returns the one shell block of a page that contains a text.
+func (o operator) block(path, text string) string {
+	o.t.Helper()
+	page, err := os.ReadFile(filepath.Join(harness.Root(o.t), path))
 	must(o.t, err)
 	var found []string
 	for _, block := range shellBlock.FindAllStringSubmatch(string(page), -1) {
@@ -125,7 +131,7 @@ func (o operator) guide(text string) string {
 		}
 	}
 	if len(found) != 1 {
-		o.t.Fatalf("%d blocks of the guide contain %q", len(found), text)
+		o.t.Fatalf("%d blocks of %s contain %q", len(found), path, text)
 	}
 	return found[0]
 }

@@ -1,0 +1,6 @@
+externalRules:
+  - seriesQuery: admit_jobs_runnable
+    resources: {namespaced: false}
+    metricsQuery: >-
+      sum(max by (lane) (<<.Series>>{<<.LabelMatchers>>}
+      and on (job, instance) admit_raft_leader == 1))
