@@ -12,7 +12,7 @@ import (
 
 var laws = []law{
 	priority, noStarvation, noUselessWaiting, idleLimitsChangeNothing,
-	feedbackBelongsToItsGrant, successMeansThatItWillRun, trueExplanations,
+	feedbackBelongsToItsGrant, successMeansThatItWillRun, trueExplanations, noStarvationAtLock,
 }
 
 // undrawn are the policy fields that no law sets, with the reason. A struct's fields go with it.
