@@ -114,13 +114,15 @@ var (
 	watchesWorker = regexp.MustCompile(`^(grep|admitctl bucket paused-keys|admitctl dead list) `)
 	pausedRow     = regexp.MustCompile(`dead: \d+ (failures, last \w+) +in \S+`)
 	diedAt        = regexp.MustCompile(`(?m)^\d{4}-\S+Z `)
+	hostAndPID    = regexp.MustCompile(` \S+:\d+ `)
 )
 
-// steady removes what differs between runs from admitctl's tables: times, the number of probes and column widths.
+// steady removes what differs between runs from admitctl's tables: times, workers' names, the number of probes and column widths.
 func steady(output string) string {
 	if !strings.HasPrefix(output, "BUCKET ") && !strings.HasPrefix(output, "DIED ") {
 		return output
 	}
+	output = hostAndPID.ReplaceAllString(output, " HOST:PID ")
 	return columns.ReplaceAllString(diedAt.ReplaceAllString(pausedRow.ReplaceAllString(output, "$1"), ""), " ")
 }
 
