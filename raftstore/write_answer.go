@@ -10,7 +10,7 @@ func (t *term) answer(st *admission.State, p *proposal, e admission.Entry, resul
 		result := results[i]
 		if key := inLine(result); key != (admission.WaiterKey{}) {
 			it.call.beginWait()
-			t.waits.listen(key, st.WaitEnds(key), it)
+			t.waits.queued(it.listener, key, st.WaitEnds(key))
 			continue
 		}
 		place := Place{Index: e.Index, Position: i}

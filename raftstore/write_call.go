@@ -159,16 +159,9 @@ type item struct {
 	// whole is set for a part of a Schedule, whose entries begin at offset.
 	whole  *wholeSchedule
 	offset int
-	// wait is set for an Acquire that may wait, left when its call has ended, withdrawn
-	// when it is to leave the line, ends when its wait has ended and its call is about to
-	// be told.
-	wait      *wait
-	left      bool
-	withdrawn bool
-	ends      bool
-	// timer is set for an Acquire that may wait and has a request ID, so that its wait may outlast the call.
-	timer *callTimer
-	next  *item
+	// listener is set for an Acquire that may wait.
+	listener *listener
+	next     *item
 }
 
 // wholeSchedule puts the results of a Schedule's parts together.

@@ -77,14 +77,14 @@ func (t *term) decide(ctx context.Context, reqs []Request, answers []Answer) ([]
 	}
 	if slices.ContainsFunc(reqs, mayWait) {
 		deadline, _ := ctx.Deadline()
-		t.waits.enter(c, reqs, deadline)
-		defer t.waits.leave(c)
+		t.waits.callBegan(c, reqs, deadline)
+		defer t.waits.callEnded(c)
 	}
 	if err := t.submit(c); err != nil {
 		return nil, err
 	}
 	answers, err = c.wait()
-	if err == nil || ctx.Err() == nil || !t.part(c) {
+	if err == nil || ctx.Err() == nil || !t.waits.cancelAndWait(c) {
 		return answers, err
 	}
 	// It was granted at the last moment, or nothing came of it.

@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -21,29 +22,28 @@ const (
 	overrun = time.Second
 )
 
-// callTimer first ends the call of a queued Acquire, and then the time in which the next call is expected.
+// callTimer ends a listening call, or the time in which the next call is expected.
 type callTimer struct {
-	item *item
-	at   admission.Instant
+	at admission.Instant
 	// maxWait is that of a call without CallWait, or else 0.
 	maxWait time.Duration
 	// seq is 0 unless the timer is running.
 	seq uint64
 }
 
-func (t *term) newCallTimer(it *item, maxWait, callWait time.Duration, deadline time.Time) *callTimer {
+func (t *term) newCallTimer(maxWait, callWait time.Duration, deadline time.Time) callTimer {
 	now, _ := t.now()
 	if callWait == 0 {
-		return &callTimer{item: it, at: now.Add(maxWait), maxWait: maxWait}
+		return callTimer{at: now.Add(maxWait), maxWait: maxWait}
 	}
-	return &callTimer{item: it, at: now.Add(t.s.patience(deadline, callWait))}
+	return callTimer{at: now.Add(t.s.patience(deadline, callWait))}
 }
 
-// needed reports whether the call must end before its waiter, which is queued until an instant. Without CallWait,
-// that happens if an earlier call asked for a longer wait.
-func (c *callTimer) needed(until admission.Instant, t *term) bool {
-	now, _ := t.now()
-	return c.maxWait == 0 || until > now.Add(c.maxWait+overrun)
+// outlastsCall reports whether a listener's call must end before its waiter, which is queued until an instant. Without
+// CallWait, that happens if an earlier call with its request ID asked for a longer wait.
+func (ws *waits) outlastsCall(l *listener, until admission.Instant) bool {
+	now, _ := ws.t.now()
+	return l.wait.name.requestID != "" && (l.timer.maxWait == 0 || until > now.Add(l.timer.maxWait+overrun))
 }
 
 // callTimers are the running timers, earliest first. waits.mu guards them.
@@ -57,35 +57,37 @@ type callTimers struct {
 // timerQueue hides the B-tree's type, which every importer would otherwise compile again.
 type timerQueue interface {
 	Len() int
-	Set(*callTimer) (*callTimer, bool)
-	Delete(*callTimer) (*callTimer, bool)
-	Min() (*callTimer, bool)
+	Set(*listener) (*listener, bool)
+	Delete(*listener) (*listener, bool)
+	Min() (*listener, bool)
 }
 
 func newCallTimers() callTimers {
-	less := func(a, b *callTimer) bool { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.seq, b.seq)) < 0 }
+	less := func(a, b *listener) bool {
+		return cmp.Or(cmp.Compare(a.timer.at, b.timer.at), cmp.Compare(a.timer.seq, b.timer.seq)) < 0
+	}
 	return callTimers{running: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true}), earlier: make(chan struct{}, 1)}
 }
 
-func (ts *callTimers) start(c *callTimer) {
+func (ts *callTimers) start(l *listener) {
 	ts.lastSeq++
-	c.seq = ts.lastSeq
-	if ts.running.Set(c); ts.first() == c {
+	l.timer.seq = ts.lastSeq
+	if ts.running.Set(l); ts.first() == l {
 		notify(ts.earlier)
 	}
 }
 
-// stop accepts nil, and a timer that is not running.
-func (ts *callTimers) stop(c *callTimer) {
-	if c != nil && c.seq != 0 {
-		ts.running.Delete(c)
-		c.seq = 0
+// stop accepts a listener whose timer is not running.
+func (ts *callTimers) stop(l *listener) {
+	if l.timer.seq != 0 {
+		ts.running.Delete(l)
+		l.timer.seq = 0
 	}
 }
 
-func (ts *callTimers) first() *callTimer {
-	c, _ := ts.running.Min()
-	return c
+func (ts *callTimers) first() *listener {
+	l, _ := ts.running.Min()
+	return l
 }
 
 // watch fires the timers until quit is closed.
@@ -121,46 +123,44 @@ func (ws *waits) fire(st *admission.State, at admission.Instant) (ended []*item,
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	for range looksInTurn {
-		c := ws.timers.first()
+		l := ws.timers.first()
 		switch {
-		case c == nil:
+		case l == nil:
 			return ended, never
-		case c.at > at:
-			return ended, c.at.Sub(at)
-		case c.item.wait.expected == c:
-			ws.stopExpectingLocked(c.item.wait)
-		case ws.endCallLocked(st, at, c):
-			ended = append(ended, c.item)
+		case l.timer.at > at:
+			return ended, l.timer.at.Sub(at)
+		case l.state == listenerExpected:
+			ws.closeLocked(l)
+		case ws.endCallLocked(st, at, l):
+			ended = append(ended, l.item)
 		}
 	}
 	return ended, 0
 }
 
-// endCallLocked gives a timer's call the response that it is still queued, and expects the next call. It reports false
+// endCallLocked gives a listening call the response that it is still queued, and expects the next call. It reports false
 // if the call is about to get another response.
-func (ws *waits) endCallLocked(st *admission.State, at admission.Instant, c *callTimer) bool {
-	ws.timers.stop(c)
-	it, w := c.item, c.item.wait
+func (ws *waits) endCallLocked(st *admission.State, at admission.Instant, l *listener) bool {
+	w := l.wait
 	shed := st.WhyWaiting(at, w.key)
-	if shed == nil || w.detached || !ws.removeLocked(it) {
+	if shed == nil || w.state == waitDetaching {
+		ws.timers.stop(l)
 		return false
 	}
-	it.ends = true
-	it.call.answers[it.place] = Answer{
+	ws.setLocked(l, listenerAnswered)
+	l.item.call.answers[l.item.place] = Answer{
 		Result: &admission.AcquireResult{Decision: admission.Decision{Shed: shed}},
 		Queued: true, NextDueIn: admission.Absent, Place: offLog(st),
 	}
 	ws.stopExpectingLocked(w)
-	w.calls++
-	w.expected, c.at = c, at.Add(betweenCalls)
-	ws.timers.start(c)
+	next := w.addListener(listenerExpected, nil)
+	next.timer.at = at.Add(betweenCalls)
+	ws.timers.start(next)
 	return true
 }
 
 func (ws *waits) stopExpectingLocked(w *wait) {
-	if w.expected != nil {
-		ws.timers.stop(w.expected)
-		w.expected = nil
-		ws.dropCallLocked(w)
+	if i := slices.IndexFunc(w.listeners, func(l *listener) bool { return l.state == listenerExpected }); i >= 0 {
+		ws.closeLocked(w.listeners[i])
 	}
 }

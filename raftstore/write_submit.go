@@ -74,7 +74,7 @@ func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
 			continue
 		}
 		if mayWait(sub.Request) {
-			t.waits.enter(c, reqs, sub.Deadline)
+			t.waits.callBegan(c, reqs, sub.Deadline)
 		}
 		calls = append(calls, c)
 	}
@@ -96,8 +96,8 @@ func (t *term) submitEach(calls []*call) {
 // ended tells the submission's caller what became of it.
 func (sub *Submission) ended() {
 	c := &sub.call
-	if c.items[0].wait != nil {
-		sub.term.waits.leave(c)
+	if c.items[0].listener != nil {
+		sub.term.waits.callEnded(c)
 	}
 	answers, err := c.outcome(nil)
 	if err != nil {
@@ -118,48 +118,8 @@ func (s *Store) Withdraw(subs ...*Submission) {
 			continue // it was answered at once
 		}
 		sub.call.give()
-		sub.term.waits.withdraw(&sub.call)
-	}
-}
-
-// errLeftInLine is told to who leaves a wait that goes on.
-var errLeftInLine = fmt.Errorf("%w: the caller disconnected; its queue position is kept", ErrOutcomeUnknown)
-
-func mayWait(r Request) bool {
-	a, ok := r.Op.(*admission.Acquire)
-	return ok && a.MaxWait > 0
-}
-
-// withdraw has a call of one item leave the line, at once or as soon as it is in it.
-func (ws *waits) withdraw(c *call) {
-	it := &c.items[0]
-	ws.mu.Lock()
-	it.withdrawn = true
-	over := ws.withdrawLocked(it)
-	ws.mu.Unlock()
-	if over != nil {
-		c.fail(over, false)
-	}
-}
-
-// withdrawLocked has the waiter of an item detached, if the item is in line. Where that
-// can't be, it returns what to tell: others listen for the same waiter and it may yet
-// be granted, or the log has no room.
-func (ws *waits) withdrawLocked(it *item) (over error) {
-	w := it.wait
-	if w == nil || !ws.listens(it) || w.detached {
-		return nil
-	}
-	if w.calls == 1 {
-		gone := ws.detachLocked(w.key, func(err error) {
-			if err == nil && ws.deafen(it) {
-				it.call.fail(context.Canceled, true)
-			}
-		})
-		if w.detached = gone != nil; w.detached {
-			return nil
+		if l := sub.call.items[0].listener; l != nil {
+			sub.term.waits.withdraw(l)
 		}
 	}
-	ws.removeLocked(it)
-	return errLeftInLine
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
 )
@@ -55,10 +57,7 @@ func (n *node) waitWaiting(inLine int64, listening int) {
 	n.t.Helper()
 	n.eventually(fmt.Sprintf("%d in line, %d listening", inLine, listening),
 		func(st *admission.State, at admission.Instant, w admission.Wall) bool {
-			ws := n.term.Load().waits
-			ws.mu.Lock()
-			defer ws.mu.Unlock()
-			return st.Health(at, w, "mail")[0].Waiting == inLine && ws.listening == listening
+			return st.Health(at, w, "mail")[0].Waiting == inLine && testutil.ToFloat64(n.metrics.waiting) == float64(listening)
 		})
 }
 
@@ -402,7 +401,7 @@ func TestACallThatEndsWhileItIsToldHearsIt(t *testing.T) {
 	var key admission.WaiterKey
 	for key = range ws.byKey {
 	}
-	items, _ := ws.end(key)
+	items, _ := ws.decided(key)
 	c := items[0].call
 	cancel()
 	n.eventually("the call has ended", func(*admission.State, admission.Instant, admission.Wall) bool {
