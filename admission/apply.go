@@ -14,6 +14,7 @@ import (
 // them is valid.
 func (s *State) Apply(e Entry) []Result {
 	results := make([]Result, len(e.Ops))
+	last := s.t
 	s.advance(&e)
 	s.ageStreams()
 	s.finishDrains()
@@ -26,7 +27,7 @@ func (s *State) Apply(e Entry) []Result {
 	for _, p := range s.pools.list {
 		s.endExhausted(p)
 	}
-	s.runTimers()
+	s.runTimers(s.featureLevel.ExpiryBudget(s.t.Sub(last), len(e.Ops)))
 	s.applyStage(e.Ops, results, s.applyProducerOp)
 	for _, p := range s.pools.list {
 		s.deadLetterOverdue(p)
@@ -141,10 +142,10 @@ func (s *State) applyTokenOp(op Op) Result {
 
 // runTimers does the time-driven work: it expires permits and reports, wakes flows and waiters whose tokens
 // have refilled, and drops old records.
-func (s *State) runTimers() {
+func (s *State) runTimers(poolExpiries int) {
 	budget, sweeps, records := MaxExpiries, sweepLimit, sweepLimit
 	for _, p := range s.pools.list {
-		budget = s.expire(p, budget)
+		budget -= s.expire(p, min(budget, poolExpiries))
 		s.endReports(p)
 		sweeps = s.sweep(p, sweeps)
 		if p.finished.Enabled() {

@@ -150,6 +150,8 @@ const (
 	boundedKeeping
 	// queuesByKeysRead: due entries share a queue unless they differ in a key that one of their buckets reads.
 	queuesByKeysRead
+	// pacedExpiry: permits that run out together expire a few in each log entry, and each pool has its own budget.
+	pacedExpiry
 
 	// ledgerKeepsTenants: unless usage.rows_per_day is set, a full day still gives each further tenant a row.
 	ledgerKeepsTenants
@@ -232,6 +234,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	boundedKeeping:   Level5,
 	queuesByKeysRead: Level5,
+	pacedExpiry:      Level5,
 
 	ledgerKeepsTenants:  Level5,
 	trackForCorrections: Level5,

@@ -1,6 +1,9 @@
 package admission
 
-import "cmp"
+import (
+	"cmp"
+	"time"
+)
 
 // This file renews, releases and expires permits, and remembers the ones that ended recently.
 
@@ -89,18 +92,28 @@ func (c *counters) tenantOnly(op *Release) bool {
 // count as live, which can only reduce admissions.
 const MaxExpiries = 1000
 
-// expire ends expired permits, earliest first, and returns the remaining budget. An expired claim uses up
+// ExpiryBudget bounds one pool's expiries in a log entry, given the time since the last entry and the number of
+// operations. Frequent entries each expire few, so a mass expiry delays no call for long, yet keeps up with new grants.
+func (l FeatureLevel) ExpiryBudget(elapsed time.Duration, ops int) int {
+	const least, interval = 16, 200 * time.Microsecond
+	if !l.has(pacedExpiry) {
+		return MaxExpiries
+	}
+	return int(min(least+int64(ops)+int64(elapsed/interval), MaxExpiries))
+}
+
+// expire ends expired permits, earliest first, and returns how many. An expired claim uses up
 // an attempt, and its entry's next run is timed from the expiry, not from this sweep.
-func (s *State) expire(p *pool, budget int) int {
-	for budget > 0 {
+func (s *State) expire(p *pool, budget int) (ended int) {
+	for ended < budget {
 		next, ok := p.expiries.Min()
 		if !ok || next.at > s.lease() {
 			break
 		}
 		permit := s.permits.get(next.permit)
-		budget -= s.expirePermit(permit, permit.lossAtExpiry())
+		ended += s.expirePermit(permit, permit.lossAtExpiry())
 	}
-	return budget
+	return ended
 }
 
 // endRef ends a permit or one part of a batch permit, which ends with its last part. done is as in

@@ -34,7 +34,7 @@ func TestOneOffTenantsLeaveNothing(t *testing.T) {
 	p := s.pools.byName("p")
 	s.wait(time.Second)
 	for range tenants/min(MaxExpiries, forgetLimit) + 1 {
-		s.wait(time.Millisecond)
+		s.wait(200 * time.Millisecond)
 	}
 	want(t, "unconfigured tenants once all are idle", p.unconfigured, 0)
 	s.wait(evictableFor)

@@ -55,13 +55,14 @@ func (r *run) apply(calls ...call) {
 	for i := range calls {
 		ops[i] = calls[i].op
 	}
+	last, _ := r.state.Now()
 	results := r.log(ops...)
 	r.look()
 	for i := range calls {
 		r.settle(&calls[i], results[i])
 	}
 	for _, l := range r.ledgers {
-		l.expire()
+		l.expire(r.state.FeatureLevel().ExpiryBudget(r.now.Sub(last), len(ops)))
 		l.recheck()
 	}
 	ended := r.waitsEnded()
@@ -200,8 +201,8 @@ func (r *run) look() {
 
 // expire books the permits of those who vanished, as the entry has let them
 // expire.
-func (l *ledger) expire() {
-	for range admission.MaxExpiries {
+func (l *ledger) expire(budget int) {
+	for range budget {
 		if len(l.lost) == 0 || l.lost[0].expires > l.run.now {
 			return
 		}

@@ -264,13 +264,21 @@ func (n *naive) delay(e *naiveEntry, retryAfter, maxPause time.Duration) {
 // The most permits that one entry expires.
 const naiveSweep = 1000
 
-func (n *naive) expire() {
+func (n *naive) expire(perPool int) {
 	now := n.leaseNow()
 	due := deleteIf(n.permits, func(p *naivePermit) bool { return p.expires > now })
 	pool := func(p *naivePermit) int {
 		return slices.IndexFunc(n.pools, func(o *naivePool) bool { return o == p.pool })
 	}
 	slices.SortStableFunc(due, func(a, b *naivePermit) int { return cmp.Or(pool(a)-pool(b), cmp.Compare(a.expires, b.expires)) })
+	taken, later := map[*naivePool]int{}, map[*naivePermit]bool{}
+	for _, p := range due { // a batch expires whole, and counts as its parts
+		later[p] = taken[p.pool] >= perPool
+		if !p.batch {
+			taken[p.pool]++
+		}
+	}
+	due = deleteIf(due, func(p *naivePermit) bool { return later[cmp.Or(p.whole, p)] })
 	n.lose(due[:min(len(due), naiveSweep)])
 }
 

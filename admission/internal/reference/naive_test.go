@@ -103,6 +103,7 @@ type naiveDemand struct {
 
 // apply books a log entry with the engine's choices, and returns the results that must follow from them.
 func (n *naive) apply(e admission.Entry, given choices) []admission.Result {
+	last := n.t
 	n.index, n.t, n.w, n.latest = e.Index, max(n.t, e.T), e.W, max(n.latest, e.W)
 	n.granted, n.calls, n.ends, n.given, n.thinned = 0, nil, nil, given, false
 	results := make([]admission.Result, len(e.Ops))
@@ -153,7 +154,7 @@ func (n *naive) apply(e admission.Entry, given choices) []admission.Result {
 	for _, p := range n.pools {
 		n.endExhausted(p)
 	}
-	n.expire()
+	n.expire(16 + len(e.Ops) + int(n.t.Sub(last).Microseconds()/200))
 	for _, p := range n.pools {
 		n.endReports(p)
 		n.sweepOld(p)
