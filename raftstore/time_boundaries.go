@@ -13,8 +13,8 @@ import (
 func (t *term) boundaries(w admission.Wall, items []*item) []admission.Boundary {
 	var policies []admission.Op
 	for _, it := range items {
-		if it.policy != nil {
-			policies = append(policies, it.policy)
+		if _, ok := it.request.(admission.ApplyPolicy); ok {
+			policies = append(policies, it.request)
 		}
 	}
 	var missing []admission.Calendar

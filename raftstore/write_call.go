@@ -111,8 +111,8 @@ type call struct {
 	ctx     context.Context
 	answers []Answer
 	items   []item
-	// bulk says that it gives way to other calls: see queue.bulkRows.
-	bulk bool
+	// rows is the sum over its items.
+	rows int
 	// until is when nobody waits for it any more, if that is known before: who waits
 	// in Do has a context for it.
 	until time.Time
@@ -136,11 +136,18 @@ type call struct {
 	one [1]item
 }
 
+// A call with more than fewRows is large.
+const fewRows = 32
+
+func (c *call) largeBatch() bool { return len(c.items) > 1 && c.rows > fewRows }
+
 // item is one operation in the queue, and in an entry.
 type item struct {
 	call  *call
 	class class
 	flow  flowKey
+	// occupant is whom the queue counts its rows for.
+	occupant *occupant
 	// rows are what it may touch, load is what it counts for in the queue.
 	rows, load int
 	// brings says for which parked polls it may be news.
@@ -149,8 +156,8 @@ type item struct {
 	op []byte
 	// refusable is the operation, if it may yet be refused without a log entry.
 	refusable admission.Op
-	// policy is the operation if it is an ApplyPolicy, whose calendars need boundaries.
-	policy admission.Op
+	// request is the caller's operation: for a part of a Schedule, the whole.
+	request admission.Op
 	// place is the answer's place in the call.
 	place    int
 	heldRows int
@@ -204,19 +211,19 @@ func (c *call) init(ctx context.Context, reqs []Request, answers []Answer) error
 			return err
 		}
 	}
-	rows := 0
+	c.rows = 0
 	for i := range c.items {
 		c.items[i].call = c
-		rows += c.items[i].rows
+		c.rows += c.items[i].rows
 	}
-	c.left, c.bulk = len(c.items), len(c.items) > 1 && rows > fewRows
+	c.left = len(c.items)
 	return nil
 }
 
 func (c *call) add(buf []byte, place int, r Request) ([]byte, error) {
 	s, ok := r.Op.(*admission.Schedule)
 	if !ok || len(s.Entries) <= 1 {
-		return c.addItem(buf, r.Op, item{place: place, heldRows: r.HeldRows, limitsOf: r.limitsOf()})
+		return c.addItem(buf, r.Op, item{request: r.Op, place: place, heldRows: r.HeldRows, limitsOf: r.limitsOf()})
 	}
 	// All parts stay in one flow, and so in order.
 	_, flow, _ := classify(s)
@@ -224,7 +231,7 @@ func (c *call) add(buf []byte, place int, r Request) ([]byte, error) {
 	from := 0
 	for _, part := range s.Split(partEnd) {
 		var err error
-		if buf, err = c.addItem(buf, part, item{place: place, flow: flow, whole: whole, offset: from}); err != nil {
+		if buf, err = c.addItem(buf, part, item{request: r.Op, place: place, flow: flow, whole: whole, offset: from}); err != nil {
 			return nil, err
 		}
 		whole.parts++
@@ -263,9 +270,6 @@ func (c *call) addItem(buf []byte, op admission.Op, it item) ([]byte, error) {
 	it.load, it.brings, it.refusable = loadOf(op, it.rows), newsOf(op), refusableLate(op)
 	if it.class != control {
 		it.load = max(it.load, len(it.op)/bytesPerLoad)
-	}
-	if _, ok := op.(admission.ApplyPolicy); ok {
-		it.policy = op
 	}
 	c.items = append(c.items, it)
 	return buf, nil

@@ -75,6 +75,7 @@ func (t *term) decide(ctx context.Context, reqs []Request, answers []Answer) ([]
 	if err != nil {
 		return nil, err
 	}
+	t.resolveFlows(c)
 	if slices.ContainsFunc(reqs, mayWait) {
 		deadline, _ := ctx.Deadline()
 		t.waits.callBegan(c, reqs, deadline)

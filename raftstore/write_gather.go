@@ -34,7 +34,7 @@ func (t *term) gather(last []*item, took time.Duration) {
 	}
 	over := time.NewTimer(min(took, mostGathering)) // callers come in real time, whatever the clock
 	defer over.Stop()
-	for t.queue.rows() < min(rows*9/10, ampleRows) {
+	for t.queue.rows() < min(rows*9/10, t.queue.worthWaitingFor()) {
 		select {
 		case <-t.wake:
 		case <-over.C:

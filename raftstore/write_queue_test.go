@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -241,34 +240,6 @@ func TestErrorsOfScheduleParts(t *testing.T) {
 	}
 }
 
-func TestBulkGivesWayWhileThereAreSingleCalls(t *testing.T) {
-	var q queue
-	mustPush(t, &q, slices.Repeat([]admission.Op{releaseOp()}, 5*maxEntryRows)...)
-	now := noon
-	for _, step := range []struct {
-		what          string
-		after, pace   time.Duration
-		singles, bulk int
-	}{
-		{"alone", 0, 0, 0, maxEntryRows},
-		{"beside a single call, though that is less urgent", 0, 0, 1, leastBulk},
-		{"while another is expected", singlesStay, 0, 0, leastBulk},
-		{"where entries take longer", 0, 200 * timePerRow, 1, 200},
-		{"on a slow disk", 0, time.Second, 1, mostBulk},
-		{"alone again", 2 * singlesStay, 0, 0, maxEntryRows},
-	} {
-		for range step.singles {
-			mustPush(t, &q, acquireOp("quiet"))
-		}
-		now = now.Add(step.after)
-		q.took(step.pace)
-		got := order(q.fill(now))
-		if singles, bulk := strings.Count(got, "quiet"), strings.Count(got, "leases"); singles != step.singles || bulk != step.bulk {
-			t.Errorf("%s: %d single calls and %d rows of bulk, want %d and %d", step.what, singles, bulk, step.singles, step.bulk)
-		}
-	}
-}
-
 func TestALargeOperationIsNotKeptOutByBulk(t *testing.T) {
 	for _, large := range []admission.Op{
 		&admission.Renew{Tokens: make([]admission.Token, 1000)}, &admission.NextDue{MaxItems: 1000}, &admission.Redrive{},
@@ -279,16 +250,6 @@ func TestALargeOperationIsNotKeptOutByBulk(t *testing.T) {
 		if !slices.Contains(append(q.fill(noon), q.fill(noon)...), &c.items[0]) {
 			t.Errorf("%T is in neither of two entries", large)
 		}
-	}
-}
-
-func TestEachClassHasItsRowsForBulk(t *testing.T) {
-	var q queue
-	mustPush(t, &q, slices.Repeat([]admission.Op{releaseOp(), acquireOp("bulk")}, maxEntryRows)...)
-	mustPush(t, &q, acquireOp("quiet"))
-	q.took(time.Second)
-	if got := order(q.fill(noon)); strings.Count(got, "bulk") != mostBulk || !strings.Contains(got, "quiet") {
-		t.Errorf("an entry of %s", got)
 	}
 }
 

@@ -1,99 +1,107 @@
 package raftstore
 
-// ring gives each flow with items its turn.
+// ring serves items round-robin: by pool, within a pool by lane, and within a lane by tenant. A turn is one item.
 type ring struct {
 	load, rows int
-	flows      map[flowKey]*flow
-	// first and last are the flows in order of turns.
-	first, last *flow
-	// spare are flows to use again.
-	spare *flow
+	root       branch
+	branches   map[branchKey]*branch
+	// spare is a free list.
+	spare *branch
 }
 
-// flow is one (pool, tenant)'s items, first in first out.
-type flow struct {
-	key         flowKey
-	load        int
-	first, last *item
-	next        *flow
+// branch is a pool, a lane or a tenant. It exists only while it has items.
+type branch struct {
+	branchKey
+	// first and last are the branches below it in order of turns, linked by next.
+	first, last, next *branch
+	// head and tail are a tenant's items, oldest first.
+	head, tail *item
 }
 
-// loadOf returns what a flow has queued.
-func (r *ring) loadOf(key flowKey) int {
-	if f := r.flows[key]; f != nil {
-		return f.load
-	}
-	return 0
+type branchKey struct {
+	parent *branch
+	name   string
+	// batch gives a tenant's large batches a turn of their own, so that its single calls do not wait for them.
+	batch bool
+}
+
+// has reports whether the ring has items in the same turn as it.
+func (r *ring) has(it *item) bool {
+	pool := r.branches[branchKey{parent: &r.root, name: it.flow.pool}]
+	lane := r.branches[branchKey{parent: pool, name: it.flow.lane}]
+	return r.branches[branchKey{lane, it.flow.tenant, it.call.largeBatch()}] != nil
 }
 
 func (r *ring) push(it *item) {
 	r.load += it.load
 	r.rows += it.rows
-	f, ok := r.flows[it.flow]
-	if !ok {
-		f = r.newFlow(it.flow)
-	}
-	f.load += it.load
-	if f.last == nil {
-		f.first = it
+	pool := r.branch(branchKey{parent: &r.root, name: it.flow.pool})
+	lane := r.branch(branchKey{parent: pool, name: it.flow.lane})
+	b := r.branch(branchKey{lane, it.flow.tenant, it.call.largeBatch()})
+	if b.head == nil {
+		b.head = it
 	} else {
-		f.last.next = it
+		b.tail.next = it
 	}
-	f.last = it
+	b.tail = it
 }
 
-func (r *ring) peek() *item {
-	if r.first == nil {
-		return nil
+// peek returns the next item, or nil. A push never puts another before it.
+func (r *ring) peek() *item { return r.current().head }
+
+// current returns the tenant whose turn it is, or the root of an empty ring.
+func (r *ring) current() *branch {
+	b := &r.root
+	for b.first != nil {
+		b = b.first
 	}
-	return r.first.first
+	return b
 }
 
-// pop takes the item that peek shows and passes the turn on.
+// pop removes the next item, and ends the turns of its tenant, lane and pool.
 func (r *ring) pop() *item {
-	f := r.first
-	it := f.first
+	b := r.current()
+	it := b.head
 	r.load -= it.load
 	r.rows -= it.rows
-	f.load -= it.load
-	f.first, it.next = it.next, nil
-	r.first = f.next
-	if r.first == nil {
-		r.last = nil
+	b.head, it.next = it.next, nil
+	for b.parent != nil {
+		parent := b.parent
+		parent.first = b.next
+		if b.head != nil || b.first != nil {
+			parent.append(b)
+		} else {
+			delete(r.branches, b.branchKey)
+			*b, r.spare = branch{next: r.spare}, b
+		}
+		b = parent
 	}
-	if f.first != nil {
-		r.append(f)
-		return it
-	}
-	delete(r.flows, f.key)
-	*f = flow{next: r.spare}
-	r.spare = f
 	return it
 }
 
-func (r *ring) newFlow(key flowKey) *flow {
-	if r.flows == nil {
-		r.flows = make(map[flowKey]*flow)
+// branch finds a branch, or adds it after its siblings.
+func (r *ring) branch(key branchKey) *branch {
+	b := r.branches[key]
+	if b != nil {
+		return b
 	}
-	f := r.spare
-	if f == nil {
-		f = new(flow)
-	} else {
-		r.spare = f.next
+	if b = r.spare; b == nil {
+		b = new(branch)
 	}
-	f.key = key
-	r.flows[key] = f
-	r.append(f)
-	return f
+	if r.branches == nil {
+		r.branches = make(map[branchKey]*branch)
+	}
+	r.spare, r.branches[key], b.branchKey = b.next, b, key
+	key.parent.append(b)
+	return b
 }
 
-// append puts f at the end of the ring.
-func (r *ring) append(f *flow) {
-	f.next = nil
-	if r.last == nil {
-		r.first = f
+func (b *branch) append(child *branch) {
+	child.next = nil
+	if b.first == nil {
+		b.first = child
 	} else {
-		r.last.next = f
+		b.last.next = child
 	}
-	r.last = f
+	b.last = child
 }

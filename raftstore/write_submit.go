@@ -39,6 +39,7 @@ func (s *Store) Submit(ctx context.Context, subs ...*Submission) {
 		return
 	}
 	if calls := t.begin(ctx, subs); len(calls) > 0 {
+		t.resolveFlows(calls...)
 		t.submitEach(calls)
 	}
 }

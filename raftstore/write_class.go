@@ -1,0 +1,142 @@
+package raftstore
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
+
+// class is the urgency of an operation. What frees room goes before what takes
+// it, and what merely announces work goes last.
+type class uint8
+
+const (
+	control class = iota
+	leases
+	grants
+	schedules
+	classes
+)
+
+var classNames = [classes]string{"control", "leases", "grants", "schedules"}
+
+// classLoads bounds the load of each class's queue. As each has its own, no
+// flood of Acquires makes a Release be refused. A full queue accepts as much again of light calls, so that a flood
+// keeps nobody else out.
+var classLoads = [classes]int{256, 64 << 10, 32 << 10, 32 << 10}
+
+// bytesPerLoad makes a large operation count as several, so that classLoads also bounds
+// memory: keys and costs can add 12 KiB to an Acquire.
+const bytesPerLoad = 1 << 10
+
+// flowKey says whose turn it is within a class.
+type flowKey struct{ pool, lane, tenant string }
+
+// waitRows is what an Acquire costs to apply that gets in line, by one that does not.
+const waitRows = 4
+
+// classify returns an operation's class, its flow, and how many rows it may
+// touch: what it costs to apply.
+func classify(op admission.Op) (class, flowKey, int) {
+	switch op := op.(type) {
+	case *admission.Release:
+		return leases, flowKey{}, 1
+	case *admission.Renew:
+		return leases, flowKey{}, max(1, len(op.Tokens))
+	case admission.Detach:
+		return leases, flowKey{}, 1 // it frees a place in line, perhaps the first
+	case *admission.Acquire:
+		if op.MaxWait > 0 {
+			return grants, flowKey{pool: op.Pool, tenant: op.Tenant}, waitRows
+		}
+		return grants, flowKey{pool: op.Pool, tenant: op.Tenant}, 1
+	case *admission.LeaseShare:
+		return grants, flowKey{pool: op.Pool, tenant: op.Tenant}, 1
+	case *admission.Take:
+		return grants, flowKey{pool: op.Pool}, max(1, len(op.Parts))
+	case *admission.ReportDemand:
+		return grants, flowKey{pool: op.Pool, tenant: op.Tenant}, 1
+	case *admission.NextDue:
+		flow := flowKey{pool: op.Pool, tenant: op.Tenant}
+		if len(op.Lanes) == 1 {
+			flow.lane = op.Lanes[0]
+		}
+		return grants, flow, max(1, op.MaxItems)
+	case *admission.Schedule:
+		if len(op.Entries) == 0 {
+			return schedules, flowKey{pool: op.Pool}, 1
+		}
+		return schedules, flowKey{pool: op.Pool, tenant: op.Entries[0].Tenant}, len(op.Entries)
+	case *admission.Publish:
+		if len(op.Events) == 0 {
+			return schedules, flowKey{pool: op.Pool}, 1
+		}
+		return schedules, flowKey{pool: op.Pool, tenant: op.Events[0].Tenant}, len(op.Events)
+	case *admission.CommitOffset:
+		return schedules, flowKey{pool: op.Pool, tenant: op.Consumer.Tenant}, 1
+	case *admission.DeleteConsumer:
+		return schedules, flowKey{pool: op.Pool, tenant: op.Tenant}, 1
+	case *admission.Redrive:
+		return schedules, flowKey{pool: op.Pool, tenant: op.Filter.Tenant}, admission.MaxRedrive
+	case *admission.PurgeDead:
+		return schedules, flowKey{pool: op.Pool, tenant: op.Filter.Tenant}, admission.MaxRedrive
+	case *admission.CancelEntries:
+		return schedules, flowKey{pool: op.Pool, tenant: op.Tenant}, admission.MaxRedrive
+	case admission.Unschedule:
+		return schedules, flowKey{pool: op.Pool, tenant: op.Tenant}, 1
+	case *admission.PutTenants:
+		return control, flowKey{pool: op.Pool}, max(1, len(op.Rows))
+	}
+	return control, flowKey{}, 1
+}
+
+// loadOf is what an operation costs to keep: its rows, unless it brings none
+// with it.
+func loadOf(op admission.Op, rows int) int {
+	switch op.(type) {
+	case *admission.Acquire, *admission.NextDue, *admission.PutTenants:
+		return 1
+	}
+	return rows
+}
+
+// resolveFlows completes the flows of calls with what only the state knows: lanes, and the owners of permits.
+func (t *term) resolveFlows(calls ...*call) {
+	for some := range slices.Chunk(calls, looksInTurn) {
+		t.s.fsm.read(func(st *admission.State) {
+			for _, c := range some {
+				for i := range c.items {
+					c.items[i].flow.resolve(st, c.items[i].request)
+				}
+			}
+		})
+	}
+}
+
+// resolve goes by the first part of an operation that has several.
+func (f *flowKey) resolve(st *admission.State, op admission.Op) {
+	lane := func(category string) { f.lane, _ = st.LaneOf(f.pool, f.tenant, category) }
+	switch op := op.(type) {
+	case *admission.Release:
+		f.pool, f.tenant, f.lane = st.PermitOwner(op.Token)
+	case *admission.Renew:
+		if len(op.Tokens) > 0 {
+			f.pool, f.tenant, f.lane = st.PermitOwner(op.Tokens[0])
+		}
+	case *admission.Acquire:
+		lane(op.Category)
+	case *admission.LeaseShare:
+		lane(op.Category)
+	case *admission.ReportDemand:
+		lane(op.Category)
+	case *admission.Take:
+		if len(op.Parts) > 0 {
+			f.tenant = op.Parts[0].Tenant
+			lane(op.Parts[0].Category)
+		}
+	case *admission.Schedule:
+		if len(op.Entries) > 0 {
+			lane(op.Entries[0].Category)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package raftstore
+
+import (
+	"math"
+	"time"
+)
+
+// occupancy tells light callers from a flood. It measures how many rows each pool, lane and tenant keeps in the queue and
+// in the log entry in flight. Call rates would not do: each of 2,000 tenants that call in a loop has a low rate, but always
+// has a call waiting.
+//
+// Its clock is the time that log entries have taken, so it stands still on an idle node.
+type occupancy struct {
+	now, swept time.Duration
+	root       occupant
+	// occupants has those with rows, those seen since the last sweep, and at most 1/negligibleRows others for each row
+	// of the queue's average length.
+	occupants map[occupantKey]*occupant
+}
+
+const (
+	// lightRatio is how many times less than its typical sibling a light occupant keeps queued.
+	lightRatio = 8
+	// negligibleRows is added to an occupant's rows in that comparison. So nobody is light beside siblings that have a
+	// call waiting less than half of the time.
+	negligibleRows = 0.5 / lightRatio
+	// occupancyWindow is the time constant of an occupant's average.
+	occupancyWindow = time.Second
+	// typicalWindow is the number of arriving rows over which the typical sibling is averaged.
+	typicalWindow = 256
+)
+
+// occupant is a pool, a lane or a tenant.
+type occupant struct {
+	parent *occupant
+	// rows are queued or in flight. mean is their moving average until at.
+	rows int
+	mean float64
+	at   time.Duration
+	// typical is the size of the occupants below it, averaged over their arriving rows.
+	typical float64
+}
+
+type occupantKey struct {
+	parent *occupant
+	name   string
+}
+
+// arrive records that a flow offers rows, and returns its tenant. The flow is light if its pool, its lane or its tenant
+// would be so with extra rows more.
+func (o *occupancy) arrive(flow flowKey, rows, extra int) (tenant *occupant, light bool) {
+	if o.occupants == nil {
+		o.occupants = make(map[occupantKey]*occupant)
+	}
+	parent := &o.root
+	for _, name := range [...]string{flow.pool, flow.lane, flow.tenant} {
+		key := occupantKey{parent, name}
+		n := o.occupants[key]
+		if n == nil {
+			n = &occupant{parent: parent, at: o.now}
+			o.occupants[key] = n
+		}
+		size := max(n.meanAt(o.now), float64(n.rows+extra))
+		light = light || lightRatio*(size+negligibleRows) < parent.typical
+		parent.typical += (size - parent.typical) * float64(rows) / float64(rows+typicalWindow)
+		parent = n
+	}
+	return parent, light
+}
+
+// add changes the rows of a tenant, its lane and its pool.
+func (o *occupancy) add(tenant *occupant, rows int) {
+	for n := tenant; n.parent != nil; n = n.parent {
+		n.meanAt(o.now)
+		n.rows += rows
+	}
+}
+
+// advance lets time pass, and once in a window forgets who has gone.
+func (o *occupancy) advance(d time.Duration) {
+	if o.now += d; o.now-o.swept < occupancyWindow {
+		return
+	}
+	o.swept = o.now
+	for key, n := range o.occupants {
+		if n.rows == 0 && n.meanAt(o.now) < negligibleRows {
+			delete(o.occupants, key)
+		}
+	}
+}
+
+func (n *occupant) meanAt(now time.Duration) float64 {
+	if now != n.at {
+		n.mean += (n.mean - float64(n.rows)) * math.Expm1(float64(n.at-now)/float64(occupancyWindow))
+		n.at = now
+	}
+	return n.mean
+}
