@@ -449,6 +449,10 @@ benchmarks: ## benchmark the core and update bench/README.md (needs an idle mach
 bench-peers: ## compare admit with other systems and update bench/README.md (flags in ARGS)
 	cd bench && go run . $(ARGS)
 
+.PHONY: bench-isolation
+bench-isolation: ## measure how much floods delay light callers, and update bench/README.md (flags in ARGS)
+	cd bench && go run ./isolation $(ARGS)
+
 .PHONY: bench-proxy
 bench-proxy: bench/proxy/.venv/installed ## compare admitd proxy with a bare proxy and LiteLLM, and update bench/README.md (flags in ARGS)
 	cd bench && go run ./proxy $(ARGS)

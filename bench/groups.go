@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/admitd/admit/bench/admitd"
@@ -29,7 +27,7 @@ func groups(ctx context.Context, root, dir string, round, sustain time.Duration,
 	if err != nil {
 		return nil, err
 	}
-	admit := func(nodes int) *admitd.Admit { return admitd.New(programs, nodes, commit(ctx, root)) }
+	admit := func(nodes int) *admitd.Admit { return admitd.New(programs, nodes, admitd.Commit(ctx, root)) }
 	return []run.Group{
 		summaryGroup(admit(3)),
 		echoGroup(admit(3)),
@@ -49,17 +47,6 @@ func groups(ctx context.Context, root, dir string, round, sustain time.Duration,
 		overloadGroup(admit(1).OnCore(overload.ServerCore)),
 		sustainedGroup(admit(3), sustain),
 	}, nil
-}
-
-// commit is what the checkout says it is.
-func commit(ctx context.Context, root string) string {
-	cmd := exec.CommandContext(ctx, "git", "describe", "--always", "--dirty")
-	cmd.Dir = root
-	out, err := cmd.Output()
-	if err != nil {
-		return "no version"
-	}
-	return strings.TrimSpace(string(out))
 }
 
 // bareEcho answers as those nodes do.

@@ -32,6 +32,15 @@ func Build(ctx context.Context, root, dir string) (Programs, error) {
 	return Programs{dir}, nil
 }
 
+// Commit names the version of the checkout at root.
+func Commit(ctx context.Context, root string) string {
+	out, err := exec.CommandContext(ctx, "git", "-C", root, "describe", "--always", "--dirty").Output()
+	if err != nil {
+		return "unknown"
+	}
+	return strings.TrimSpace(string(out))
+}
+
 func (p Programs) path(name string) string { return filepath.Join(p.dir, name) }
 
 // Admit is the system.

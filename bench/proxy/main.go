@@ -11,11 +11,9 @@ import (
 	"log"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
 	"time"
 
@@ -90,7 +88,7 @@ func (o options) measure(ctx context.Context, dir string) (r report, err error) 
 	m := new(mock)
 	server := httptest.NewServer(m)
 	defer server.Close()
-	version := commit(ctx, o.root)
+	version := admitd.Commit(ctx, o.root)
 	ours, fresh := admitd.NewProxy(programs, server.URL, version), admitd.NewProxy(programs, server.URL, version)
 	theirs := &liteLLM{venv: o.venv, target: server.URL, workers: o.workers}
 	plain := &bareProxy{target: server.URL}
@@ -129,12 +127,4 @@ func start(ctx context.Context, p proxy, dir, name string) error {
 		return fmt.Errorf("make a directory: %w", err)
 	}
 	return p.Start(ctx, dir)
-}
-
-func commit(ctx context.Context, root string) string {
-	out, err := exec.CommandContext(ctx, "git", "-C", root, "describe", "--always", "--dirty").Output()
-	if err != nil {
-		return "unknown"
-	}
-	return strings.TrimSpace(string(out))
 }
