@@ -101,15 +101,17 @@ func (x *dueIndex) dieInOrder(e *dueEntry) {
 	e.extra = &next
 }
 
-// replace removes an entry for a spec with its key. It returns the seq that the new entry takes over from a dead letter
-// that stops their order, or 0.
+// replace removes an entry for a spec with its key. Where jobs depend on those before them, the new entry takes over the
+// place in their order: it returns that seq, or 0.
 func (s *State) replace(old *dueEntry, spec *EntrySpec) (seq uint64) {
-	if !old.stopsOrder() || !spec.Ordered || spec.LockKey != old.terms().lock {
+	dependedOn := old.stopsOrder() || old.hasPlaceInOrder() && old.flow().tenant.pool.stopAtDeadLetter
+	if !dependedOn || !spec.Ordered || spec.LockKey != old.terms().lock {
 		s.withdraw(old)
 		return 0
 	}
+	s.stopEntry(old)
 	s.dropEntry(old)
-	return old.extra.orderSeq
+	return old.inOrder().seq
 }
 
 // leaveOrder removes an entry that has finished or died from its order, and lets the next one go.

@@ -90,3 +90,42 @@ func TestAJobThatDiesInTheQueueStopsOnlyItsSuccessors(t *testing.T) {
 	s.release(s.claims("late")[0].Permit.Token)
 	s.claims("last")
 }
+
+func TestAChangedJobKeepsItsPlaceWhereOrdersStop(t *testing.T) {
+	for _, running := range []bool{false, true} {
+		s := tell(t, PoolPolicy{StopAtDeadLetter: true})
+		s.plan(ordered("charge"), ordered("pack"), ordered("ship"))
+		var claims []Claim
+		if running {
+			claims = s.claims("charge")
+		}
+		for _, key := range []string{"pack", "charge"} {
+			changed := ordered(key)
+			changed.Group = "expedited"
+			want(t, key, s.plan(changed)[0].Status, ScheduleReplaced)
+		}
+		s.State = restored(t, s.State)
+		for _, c := range claims {
+			s.claims("")
+			s.release(c.Permit.Token)
+		}
+		for _, key := range []string{"charge", "pack", "ship"} {
+			s.release(s.claims(key)[0].Permit.Token)
+		}
+	}
+}
+
+func TestAnOversizedJobStopsItsOrder(t *testing.T) {
+	s, charge := tell(t, PoolPolicy{
+		StopAtDeadLetter: true, Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 10, Refill: 10, Period: time.Second}},
+	}), ordered("charge")
+	charge.Cost = 11
+	for range 2 {
+		want(t, "reported as dead", s.plan(charge, ordered("ship"))[0].Dead(), true)
+		s.claims("")
+		want(t, "stopping dead letters", s.Health(s.t, s.w, "p")[0].StoppingDead, 1)
+	}
+	s.plan(ordered("charge"))
+	s.release(s.claims("charge")[0].Permit.Token)
+	s.claims("ship")
+}

@@ -42,13 +42,16 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 		return ScheduledEntry{Status: ScheduleError, Err: err}
 	}
 	f := t.flowOn(lane.trackFor(new(spec.terms().usage(spec.Category))))
-	if refused, ok := f.checkTerms(spec, s.t); !ok {
+	refused, ok := f.checkTerms(spec, s.t)
+	// Shedding it would let its successors run without it, so it becomes a dead letter that stops them.
+	oversized := !ok && refused.Reason == NeverGrantable && spec.Ordered && p.stopAtDeadLetter
+	if !ok && !oversized {
 		return refused
 	}
 	switch {
 	case spec.Rerun && running:
 		s.due.writeEntry(old).setRerun(*spec, spec.due(s.w))
-		return ScheduledEntry{Status: ScheduleRerun, dead: s.tooLate(spec)}
+		return ScheduledEntry{Status: ScheduleRerun, dead: oversized || s.tooLate(spec)}
 	case spec.Dedupe && (old == nil || !old.dedupe) && t.entryDedupeKeysFull(lane):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
 	}
@@ -59,7 +62,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
 	s.queueEntry(f, spec, spec.due(s.w), recur, seq)
-	return ScheduledEntry{Status: status, dead: s.tooLate(spec)}
+	return ScheduledEntry{Status: status, dead: oversized || s.tooLate(spec)}
 }
 
 // keepEqual handles a spec that equals an existing entry's. It reports false if the spec must be scheduled
@@ -175,15 +178,20 @@ func (s *State) entryRefusal(t *tenant, l *lane) Reason {
 
 // withdraw removes an entry in any state. A claim on it stays live, marked as cancelled.
 func (s *State) withdraw(e *dueEntry) (wasClaimed bool) {
+	wasClaimed = e.state == entryClaimed
+	s.stopEntry(e)
+	s.removeEntry(e)
+	return wasClaimed
+}
+
+// stopEntry takes an entry out of its queue, or cancels its claim.
+func (s *State) stopEntry(e *dueEntry) {
 	switch e.state {
 	case entryQueued:
 		s.due.dequeue(e)
 	case entryClaimed:
 		s.permits.cancel(e.claim)
-		wasClaimed = true
 	}
-	s.removeEntry(e)
-	return wasClaimed
 }
 
 // unschedule removes an entry in any state, and its redriven occurrences. Dead occurrences stay.

@@ -96,6 +96,7 @@ export function freedBy(held) {
     case "PAUSED": case "PROVIDER_PAUSED": return "when resumed";
     case "KEY_PAUSED": return "after the pause";
     case "LANE_YIELD": return "after higher lanes";
+    case "LOCK_BUSY": return "after earlier work";
     case "BLOCKED": case "EXHAUSTED": case "BATCH_ONLY": return "on a policy change";
     case "TENANT_RATE": case "POOL_RATE": case "KEY_RATE": case "FAIR_SHARE": return "in fair order";
   }
