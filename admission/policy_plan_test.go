@@ -254,3 +254,25 @@ func BenchmarkPlanEdit(b *testing.B) {
 		})
 	}
 }
+
+func TestThePolicysOverrideStillWinsOverAPlan(t *testing.T) {
+	p := poolWithPlans()
+	s := tell(t, p)
+	s.moveTo("a", "pro")
+	for _, rate := range []int64{7, 5} {
+		own := perMinute(rate, 100)
+		own.ID = "a"
+		p.Name, p.Overrides = "p", []TenantPolicy{own}
+		s.do(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}, ExpectedRevision: s.revision})
+		want(t, "capacity after the edit", s.rateOf("a").Capacity, rate)
+		s.do(&PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: TenantPolicy{ID: "a", Plan: "free"}}}})
+		s.moveTo("a", "team")
+		s.State = restored(t, s.State)
+		want(t, "capacity on another plan", s.rateOf("a").Capacity, rate)
+	}
+	cleared := s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a"}, Clear: []string{"buckets.rate", "buckets.quota"}})
+	want(t, "a clear without effect fails", cleared[0].(*PutTenantsResult).Err != nil, true)
+	p.Overrides = nil
+	s.do(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}, ExpectedRevision: s.revision})
+	want(t, "capacity without the override", s.rateOf("a").Capacity, 100)
+}

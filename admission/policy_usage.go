@@ -46,7 +46,7 @@ func (p *pool) eachHolder(next *PoolPolicy, yield func(limit.Holder) bool) {
 	for _, t := range p.tenants.Unordered() {
 		own := overrides[t.id]
 		if row := p.runtimeOverrides[t.id]; row != nil {
-			own = &row.tenant
+			own = effectiveOverride(&row.tenant, own)
 		}
 		if !yield(t.holderUnder(next, own)) {
 			return
@@ -77,12 +77,9 @@ func (s *State) checkOverrideUsage(p *pool, rows []TenantPut, field func(i int) 
 		if t == nil {
 			continue
 		}
-		own := &rows[i].Tenant
-		if rows[i].Remove {
-			own = nil
-			if cfg := p.configs.overrides[t.id]; cfg != nil {
-				own = cfg.own
-			}
+		own := p.configs.overrideOf(t.id)
+		if !rows[i].Remove {
+			own = effectiveOverride(&rows[i].Tenant, own)
 		}
 		if l, ok := p.buckets.OverrideLoss(t.holderUnder(p.configs.policy, own), s.t); ok {
 			return &Error{

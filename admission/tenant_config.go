@@ -50,13 +50,32 @@ type tenantConfigs struct {
 // base returns the settings under an override that names this plan.
 func (c *tenantConfigs) base(plan string) *tenantConfig { return c.plans[c.policy.PlanFor(plan)] }
 
+// overrideOf returns the policy's override of a tenant, or nil.
+func (c *tenantConfigs) overrideOf(id string) *TenantPolicy {
+	if cfg := c.overrides[id]; cfg != nil {
+		return cfg.own
+	}
+	return nil
+}
+
+// effectiveOverride returns a runtime override, unless that only names a plan. Then the policy's override, which may be nil,
+// still applies on top of that plan: a billing webhook must not undo an operator's block.
+func effectiveOverride(runtime, inPolicy *TenantPolicy) *TenantPolicy {
+	if inPolicy == nil || runtime.Plan == "" || !policy.TenantsEqual(*runtime, TenantPolicy{ID: runtime.ID, Plan: runtime.Plan}) {
+		return runtime
+	}
+	own := *inPolicy
+	own.Plan = runtime.Plan
+	return &own
+}
+
 // configOf returns the tenant's settings from its runtime override, or else the policy's override, or else
 // the default plan.
 func (p *pool) configOf(id string) *tenantConfig {
-	if row := p.runtimeOverrides[id]; row != nil {
-		return p.resolveOverride(&row.tenant, p.configsFor(id), FromPut)
-	}
 	configs := p.configsFor(id)
+	if row := p.runtimeOverrides[id]; row != nil {
+		return p.resolveOverride(effectiveOverride(&row.tenant, configs.overrideOf(id)), configs, FromPut)
+	}
 	if cfg := configs.overrides[id]; cfg != nil {
 		return cfg
 	}

@@ -191,11 +191,11 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 	if err := p.tenant(id).refused(); err != nil && op.Tenant.Plan == "" { // only a plan enrols it
 		return &PutTenantsResult{Err: err}
 	}
-	row := TenantPolicy{ID: id}
+	row, inPolicy := TenantPolicy{ID: id}, p.configs.overrideOf(id)
 	if put := p.runtimeOverrides[id]; put != nil {
-		row = put.tenant
-	} else if i := slices.IndexFunc(cfg.Overrides, func(o TenantPolicy) bool { return o.ID == id }); i >= 0 {
-		row = cfg.Overrides[i]
+		row = *effectiveOverride(&put.tenant, inPolicy)
+	} else if inPolicy != nil {
+		row = *inPolicy
 	}
 	row.Buckets = maps.Clone(row.Buckets) // shared with snapshots and the policy
 	for _, setting := range op.Clear {
@@ -208,6 +208,12 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 	policy.Merge(&row, &op.Tenant, cfg)
 	if err := op.check(&row, cfg); err != nil {
 		return &PutTenantsResult{Err: err}
+	}
+	if plan := (TenantPolicy{ID: id, Plan: row.Plan}); row.Plan != "" && policy.TenantsEqual(row, *effectiveOverride(&plan, inPolicy)) {
+		row = plan // so that it follows later policies
+	} else if effectiveOverride(&row, inPolicy) != &row {
+		return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: "clear", Message: fmt.Sprintf(
+			"would leave tenant %s only its plan, so its override in the policy would apply; remove it there, or return to it with tenant set --plan", id)}}
 	}
 	rows := []TenantPut{{Tenant: row}}
 	if err := s.checkOverrideUsage(p, rows, func(int) string { return "tenant" }); err != nil {

@@ -15,11 +15,22 @@ func (p *naivePool) row(tenant string) (row admission.TenantPolicy, ok bool) {
 	for _, rows := range [][]admission.TenantPolicy{p.puts, p.policy.Overrides} {
 		for _, row := range rows {
 			if row.ID == tenant {
-				return row, true
+				return p.withPolicyOverride(row), true
 			}
 		}
 	}
 	return row, false
+}
+
+// withPolicyOverride adds the policy's override to a row that has only a plan.
+func (p *naivePool) withPolicyOverride(row admission.TenantPolicy) admission.TenantPolicy {
+	for _, o := range p.policy.Overrides {
+		if row.Plan != "" && sameRow(row, admission.TenantPolicy{ID: o.ID, Plan: row.Plan}) {
+			o.Plan = row.Plan
+			return o
+		}
+	}
+	return row
 }
 
 // putTenants puts all rows or none.

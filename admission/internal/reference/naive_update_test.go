@@ -75,5 +75,11 @@ func (n *naive) updateTenant(op *admission.UpdateTenant) *admission.PutTenantsRe
 	if field := p.fault([]admission.TenantPut{{Tenant: checked}}); field != "" {
 		return invalid(strings.TrimPrefix(field, "rows[0]."))
 	}
+	if !sameRow(row, p.withPolicyOverride(row)) {
+		return invalid("clear")
+	}
+	if plan := (admission.TenantPolicy{ID: row.ID, Plan: row.Plan}); sameRow(row, p.withPolicyOverride(plan)) {
+		row = plan
+	}
 	return n.putRows(p, []admission.TenantPut{{Tenant: row}}, func(int) string { return "tenant" })
 }
