@@ -2,6 +2,7 @@ package admission
 
 import (
 	"math"
+	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -17,6 +18,8 @@ type LaneJobs struct {
 	Running int64
 	// Startable counts the due entries that the limits would let start together. Beyond runnableTenants or runnableSteps it is a lower bound.
 	Startable int64
+	// ByTenant has the tenants' parts of Startable.
+	ByTenant map[string]int64
 }
 
 const (
@@ -37,22 +40,27 @@ func (s *State) Runnable(at Instant, pool string) []LaneJobs {
 	r := paperGrants{due: &s.due, now: max(at, s.t), tokens: map[paperLimit]int64{}, tenantSlots: map[*tenant]*slots.Counts{}, poolSlots: p.active.Clone()}
 	jobs := make([]LaneJobs, len(p.lanes))
 	for _, l := range p.lanes {
-		jobs[l.rank] = LaneJobs{Lane: l.name, Running: l.claims}
+		jobs[l.rank] = LaneJobs{Lane: l.name, Running: l.claims, ByTenant: map[string]int64{}}
 		if l.entries == 0 || l.paused || l.yielding || p.caps.Room(&r.poolSlots, l.rank) <= 0 {
 			continue
 		}
-		flows := l.flowsWithDueWork(r.now)
+		flows, refilled := l.flowsWithDueWork(r.now)
 		for _, f := range flows {
 			r.steps = max(runnableSteps/len(flows), runnableStepsEach)
-			jobs[l.rank].Startable += r.startFlow(f)
+			if n := r.startFlow(f, refilled[f]); n > 0 {
+				jobs[l.rank].Startable += n
+				jobs[l.rank].ByTenant[f.tenant.id] += n
+			}
 		}
 	}
 	return jobs
 }
 
 // flowsWithDueWork returns the flows that may have startable entries. In a pool with many tenants those are the first in each
-// track's fair queue, those that wait only for a log entry to wake them, and a sample of the rest.
-func (l *lane) flowsWithDueWork(now Instant) (flows []*flow) {
+// track's fair queue, those that wait only for a log entry to wake them, and a sample of the rest. refilled has their
+// parked queues whose keys have tokens again.
+func (l *lane) flowsWithDueWork(now Instant) (flows []*flow, refilled map[*flow][]*queue) {
+	refilled = map[*flow][]*queue{}
 	seen, left := map[*tenant]bool{}, 0
 	add := func(t *tenant) bool {
 		for _, f := range t.flows {
@@ -73,10 +81,17 @@ func (l *lane) flowsWithDueWork(now Instant) (flows []*flow) {
 	left = runnableTenants
 	collection.Scan(l.pool.wakeups, func(w wakeup) bool { return w.at <= now && add(w.flow.tenant) })
 	left = runnableTenants
-	collection.Scan(l.pool.keyTimers, func(k queueTimer) bool { return k.at <= now && add(k.queue.route.flow.tenant) })
+	collection.Scan(l.pool.keyTimers, func(k queueTimer) bool {
+		if k.at > now {
+			return false
+		}
+		f := k.queue.route.flow
+		refilled[f] = append(refilled[f], k.queue)
+		return add(f.tenant)
+	})
 	left = runnableTenants
 	collection.Scan(l.pool.wanting, func(k wantKey) bool { return add(k.tenant) })
-	return flows
+	return flows, refilled
 }
 
 // paperGrants is what the jobs counted so far would take.
@@ -96,7 +111,7 @@ type paperLimit struct {
 	bucket, value string
 }
 
-func (r *paperGrants) startFlow(f *flow) (started int64) {
+func (r *paperGrants) startFlow(f *flow, refilled []*queue) (started int64) {
 	t := f.tenant
 	if t.paused() || f.lingers() {
 		return 0
@@ -104,20 +119,22 @@ func (r *paperGrants) startFlow(f *flow) (started int64) {
 	if r.tenantSlots[t] == nil {
 		r.tenantSlots[t] = new(t.active.Clone())
 	}
-	start := func(queues []*queue) {
+	start := func(queues, except []*queue) {
 		for _, q := range queues {
 			if r.steps--; r.steps < 0 || r.slotsFor(f) <= 0 {
 				return
 			}
-			if !q.keys.follows {
+			if !q.keys.follows && !slices.Contains(except, q) {
 				started += r.startQueue(q)
 			}
 		}
 	}
 	for i := 0; i < len(f.heads) && r.steps > 0 && r.slotsFor(f) > 0; i++ {
-		start(f.heads[i].ready)
+		start(f.heads[i].ready, nil)
 	}
-	start(f.parkedQueues) // their keys may have become free since the last poll
+	r.steps = max(r.steps, 0) + len(refilled)
+	start(refilled, nil)
+	start(f.parkedQueues, refilled) // their keys may have become free since the last poll
 	return started
 }
 

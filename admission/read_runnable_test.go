@@ -76,7 +76,8 @@ func TestRunnableNeedsNoLogEntry(t *testing.T) {
 		s.release(c.Permit.Token)
 	}
 	for hours, startable := range []int64{0, 1, 2, 2} {
-		want(t, fmt.Sprint("after hours: ", hours), s.Runnable(s.t.Add(time.Duration(hours)*time.Hour), "p")[0], LaneJobs{"default", 0, startable})
+		got := s.Runnable(s.t.Add(time.Duration(hours)*time.Hour), "p")[0]
+		want(t, fmt.Sprint("after hours: ", hours), [3]int64{got.Running, got.Startable, got.ByTenant["a"]}, [3]int64{0, startable, startable})
 	}
 }
 
@@ -126,4 +127,20 @@ func BenchmarkRunnable(b *testing.B) {
 			b.ReportMetric(float64(startable), "startable")
 		})
 	}
+}
+
+func TestRunnableFindsTheOneKeyThatHasRefilled(t *testing.T) {
+	s := tell(t, PoolPolicy{PermitTTL: time.Hour, Buckets: []BucketPolicy{{Name: "b", Scope: ScopeKey, Key: "user", Capacity: 10, Refill: 1, Period: time.Minute}}})
+	s.quick = true
+	for user := range runnableSteps + 10 {
+		spec := in(0, "a", fmt.Sprint(user))
+		spec.Cost, spec.Keys = 10, NewKeys(map[string]string{"user": spec.Key})
+		s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 10, Keys: spec.Keys, RateOnly: true})
+		if user == runnableSteps+5 {
+			spec.Cost = 1
+		}
+		s.plan(spec)
+		s.claims("")
+	}
+	want(t, "startable", s.Runnable(s.t.Add(2*time.Minute), "p")[0].Startable, 1)
 }

@@ -48,14 +48,6 @@ func runnableJobs(r Replica, pool string) (lanes []admission.LaneJobs) {
 	return lanes
 }
 
-// unpolled returns for how long a lane's startable jobs have had no worker, or 0.
-func (p poolWorkers) unpolled(l admission.LaneJobs) time.Duration {
-	if l.Startable == 0 {
-		return 0
-	}
-	return p.Unpolled(l.Lane, p.running)
-}
-
 func (s *dueWorkService) ListWorkers(ctx context.Context, in *admitv1.ListWorkersRequest) (*admitv1.ListWorkersResponse, error) {
 	pool, limit, err := convert.ReadListWorkers(in)
 	if err != nil {
@@ -83,8 +75,8 @@ func (s *dueWorkService) ListWorkers(ctx context.Context, in *admitv1.ListWorker
 		out.Workers = append(out.Workers, row)
 	}
 	for _, l := range p.lanes {
-		if d := p.unpolled(l); d > 0 {
-			out.Unpolled = append(out.Unpolled, &admitv1.UnpolledLane{Lane: l.Lane, StartableJobs: l.Startable, UnpolledFor: durationpb.New(d)})
+		if jobs, d := p.Unpolled(l.Lane, l.ByTenant, p.running); jobs > 0 {
+			out.Unpolled = append(out.Unpolled, &admitv1.UnpolledLane{Lane: l.Lane, StartableJobs: jobs, UnpolledFor: durationpb.New(d)})
 		}
 	}
 	return out, nil
@@ -117,7 +109,8 @@ func (w workerWatch) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(jobsRunning, prometheus.GaugeValue, float64(l.Running), pool, l.Lane)
 			ch <- prometheus.MustNewConstMetric(jobsRunnable, prometheus.GaugeValue, float64(l.Running+l.Startable), pool, l.Lane)
 			if leads {
-				ch <- prometheus.MustNewConstMetric(laneUnpolled, prometheus.GaugeValue, p.unpolled(l).Seconds(), pool, l.Lane)
+				_, idle := p.Unpolled(l.Lane, l.ByTenant, p.running)
+				ch <- prometheus.MustNewConstMetric(laneUnpolled, prometheus.GaugeValue, idle.Seconds(), pool, l.Lane)
 			}
 		}
 	}

@@ -15,4 +15,4 @@ spec:
           name: admit_jobs_runnable
           selector:
             matchLabels: {job: admit, pool: mail}
-        target: {type: AverageValue, averageValue: "4"} # the concurrency of one worker
+        target: {type: AverageValue, averageValue: 3500m} # 7/8 of one worker's concurrency

@@ -19,6 +19,6 @@ spec:
         query: >-
           sum(max by (lane) (admit_jobs_runnable{job="admit", pool="mail"}
           and on (job, instance) admit_raft_leader == 1))
-        threshold: "4" # the concurrency of one worker
+        threshold: "3.5" # 7/8 of one worker's concurrency
         activationThreshold: "0" # one job starts a worker
         ignoreNullValues: "false" # by default, KEDA reads no data as zero jobs

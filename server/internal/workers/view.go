@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -21,24 +22,40 @@ type Running func() map[string]int64
 
 func (p *Poller) serves(lane string) bool { return len(p.Lanes) == 0 || slices.Contains(p.Lanes, lane) }
 
-// Unpolled returns for how long no worker has served a lane, or 0 if one does. A worker that runs jobs may be too busy
-// to poll, so it counts for the lanes of its last polls, or for all if those are not known.
-func (v View) Unpolled(lane string, running Running) time.Duration {
-	idle, serves := v.Watched, map[string]bool{}
+// Unpolled returns how many of a lane's startable jobs, given by tenant, have no worker, and for how long at least. A worker
+// that runs jobs may be too busy to poll, so it counts for what it last polled, or for everything if that is not known.
+func (v View) Unpolled(lane string, startable map[string]int64, running Running) (jobs int64, idle time.Duration) {
+	if jobs, _ = v.unpolled(lane, startable, nil); jobs == 0 {
+		return 0, 0
+	}
+	busy, known := running(), map[string]bool{}
 	for _, p := range v.Pollers {
-		if serves[p.Worker] = serves[p.Worker] || p.serves(lane); p.serves(lane) {
-			idle = min(idle, p.Idle)
+		known[p.Worker] = true
+	}
+	for id := range busy {
+		if !known[id] {
+			return 0, 0
 		}
 	}
-	if idle < unpolledAfter {
-		return 0
-	}
-	for id := range running() {
-		if does, known := serves[id]; does || !known {
-			return 0
+	return v.unpolled(lane, startable, busy)
+}
+
+func (v View) unpolled(lane string, startable, busy map[string]int64) (jobs int64, idle time.Duration) {
+	served := map[string]time.Duration{} // since this leader began, by tenant; "" is all of them
+	for _, p := range v.Pollers {
+		if busy[p.Worker] > 0 {
+			p.Idle = 0
+		}
+		if p.serves(lane) {
+			served[p.Tenant] = max(served[p.Tenant], v.Watched-p.Idle)
 		}
 	}
-	return idle
+	for tenant, n := range startable {
+		if d := v.Watched - max(served[""], served[tenant]); d >= unpolledAfter {
+			jobs, idle = jobs+n, min(cmp.Or(idle, d), d)
+		}
+	}
+	return jobs, idle
 }
 
 // Worker is all that has one worker ID.

@@ -25,7 +25,7 @@ func TestUnpolled(t *testing.T) {
 	f := newFixture()
 	check := func(what, lane string, running map[string]int64, want time.Duration) {
 		t.Helper()
-		if got := f.View("p").Unpolled(lane, func() map[string]int64 { return running }); got != want {
+		if _, got := f.View("p").Unpolled(lane, map[string]int64{"acme": 1}, func() map[string]int64 { return running }); got != want {
 			t.Errorf("%s: unpolled for %v, want %v", what, got, want)
 		}
 	}
@@ -45,6 +45,11 @@ func TestUnpolled(t *testing.T) {
 	f.SetLeading(true)
 	f.pass(time.Minute)
 	check("after an election", "high", nil, time.Minute)
+	f.poll(Poller{Worker: "dedicated", Tenant: "vip"})
+	check("another tenant's worker", "high", nil, time.Minute)
+	check("another tenant's busy worker", "high", map[string]int64{"dedicated": 1}, time.Minute)
+	f.poll(Poller{Worker: "own", Tenant: "acme"})
+	check("its own worker", "high", nil, 0)
 }
 
 func TestWorkersMergesPollsAndJobs(t *testing.T) {
