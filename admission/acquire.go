@@ -17,7 +17,7 @@ func (s *State) prepareAcquire(a *pendingAcquire, now Instant) bool {
 	op := a.op
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		a.result.Err = poolNotFound(op.Pool)
+		a.result.Err = s.moves.notServed(op.Pool)
 		return false
 	}
 	if op.IssuedAt != 0 && s.w.Sub(op.IssuedAt) >= idempotency.Window {
@@ -116,7 +116,7 @@ func (d *dispatch) retried(a *pendingAcquire) bool {
 // refuse queues or sheds a request that the check blocks, and reports whether the state changed.
 func (s *State) refuse(a *pendingAcquire, c *limitCheck) bool {
 	switch {
-	case c.pool.shadow:
+	case c.pool.shadow && c.pool.move == NotMoving: // a move waits for the last permit
 		s.grantShadowed(a, c.shed())
 	case a.op.MaxWait > 0 && !c.final:
 		s.addWaiter(a)

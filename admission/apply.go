@@ -17,6 +17,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.advance(&e)
 	s.ageStreams()
 	s.finishDrains()
+	s.deleteMoved()
 	for _, p := range s.pools.list {
 		s.rollOut(p, rolloutBatch)
 	}
@@ -105,6 +106,8 @@ func (s *State) applyAdminOp(op Op) Result {
 		return s.correctUsage(op)
 	case *Revoke:
 		return s.revoke(op)
+	case *MovePool:
+		return s.movePool(op)
 	case Pause:
 		return s.pause(op)
 	case Detach:

@@ -111,7 +111,7 @@ func (c *census) checkRows() {
 	collection.Scan(c.tenants, func(i tenantItem) bool {
 		row := i.row
 		c.equal("tenant "+row.id+" has its row", row.tenant.row == row && row.pool.tenants.Get(row.id) == row.tenant, true)
-		c.equal("tenant "+row.id+" has a pool", c.pools.byName(row.pool.name) == row.pool, true)
+		c.equal("tenant "+row.id+" has a pool", c.pools.names[row.pool.name] == row.pool, true)
 		return true
 	})
 	collection.Scan(c.fair.flows, func(i flowItem) bool {

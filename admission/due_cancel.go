@@ -50,7 +50,7 @@ const (
 func (s *State) cancelEntries(op *CancelEntries) *CancelResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return &CancelResult{Err: poolNotFound(op.Pool)}
+		return &CancelResult{Err: s.moves.notServed(op.Pool)}
 	}
 	var found []entryItem
 	res := &CancelResult{}
@@ -77,7 +77,7 @@ func (s *State) cancelEntries(op *CancelEntries) *CancelResult {
 func (s *State) CheckCancel(op *CancelEntries) (res CancelResult, examples []ListedEntry) {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return CancelResult{Err: poolNotFound(op.Pool)}, nil
+		return CancelResult{Err: s.moves.notServed(op.Pool)}, nil
 	}
 	next := s.scanToCancel(p, op, func(e *dueEntry) bool {
 		if res.Cancelled++; e.state == entryClaimed {

@@ -169,7 +169,7 @@ type deadScan struct {
 func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) deadScan {
 	p := s.pools.byName(pool)
 	if p == nil {
-		return deadScan{DeadResult: DeadResult{Err: poolNotFound(pool)}}
+		return deadScan{DeadResult: DeadResult{Err: s.moves.notServed(pool)}}
 	}
 	if f.Lane != "" && p.lane(f.Lane) == nil {
 		return deadScan{DeadResult: DeadResult{Err: unknownLane(pool, "filter.lane", f.Lane)}}

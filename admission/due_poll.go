@@ -35,7 +35,7 @@ func (s *State) preparePoll(op *NextDue) (*poll, *NextDueResult) {
 	res := &NextDueResult{op: op}
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		res.Err = poolNotFound(op.Pool)
+		res.Err = s.moves.notServed(op.Pool)
 		return nil, res
 	}
 	q := &poll{op: op, pool: p, result: res}

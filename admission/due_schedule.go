@@ -8,7 +8,7 @@ import "strconv"
 func (s *State) schedule(op *Schedule) *ScheduleResult {
 	p := s.pools.open(op.Pool)
 	if p == nil {
-		return &ScheduleResult{Err: poolNotFound(op.Pool)}
+		return &ScheduleResult{Err: s.moves.notServed(op.Pool)}
 	}
 	if op.RequestID != "" {
 		return s.scheduleOnce(p, op)
@@ -190,7 +190,7 @@ func (s *State) withdraw(e *dueEntry) (wasClaimed bool) {
 func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return &UnscheduleResult{Err: poolNotFound(op.Pool)}
+		return &UnscheduleResult{Err: s.moves.notServed(op.Pool)}
 	}
 	res, found := &UnscheduleResult{}, false
 	for _, e := range s.due.occurrences(p.tenant(op.Tenant), op.Key) {

@@ -33,6 +33,8 @@ const (
 	UsageDisabled    ErrorReason = "USAGE_DISABLED"
 	OffsetAhead      ErrorReason = "OFFSET_AHEAD"
 	StreamChanged    ErrorReason = "STREAM_CHANGED"
+	PoolMoved        ErrorReason = "POOL_MOVED"
+	MoveConflict     ErrorReason = "MOVE_CONFLICT"
 )
 
 // Error is why an operation could not be decided. An operation that fails with one changes nothing.

@@ -34,7 +34,7 @@ type PublishedEvent struct {
 func (*Publish) isOp() {}
 
 func (s *State) publish(op *Publish) *PublishResult {
-	log, err := streamOf(s.pools.open(op.Pool), op.Pool)
+	log, err := s.streamOf(s.pools.open(op.Pool), op.Pool)
 	if err != nil {
 		return &PublishResult{Err: err}
 	}
@@ -54,10 +54,10 @@ func (s *State) publish(op *Publish) *PublishResult {
 }
 
 // streamOf returns a pool's stream, or an error if p is nil or keeps no events.
-func streamOf(p *pool, name string) (*eventlog.Log, *Error) {
+func (s *State) streamOf(p *pool, name string) (*eventlog.Log, *Error) {
 	switch {
 	case p == nil:
-		return nil, poolNotFound(name)
+		return nil, s.moves.notServed(name)
 	case !p.events.Enabled():
 		return nil, &Error{
 			Reason: EventsDisabled, Meta: []string{"pool", name},
@@ -97,7 +97,7 @@ func (*CommitOffset) isOp()   {}
 func (*DeleteConsumer) isOp() {}
 
 func (s *State) commitOffset(op *CommitOffset) *ConsumerResult {
-	log, err := streamOf(s.pools.byName(op.Pool), op.Pool)
+	log, err := s.streamOf(s.pools.byName(op.Pool), op.Pool)
 	if err != nil {
 		return &ConsumerResult{Err: err}
 	}
@@ -123,7 +123,7 @@ func tooManyConsumers(pool, limit string, capacity int) *Error {
 }
 
 func (s *State) deleteConsumer(op *DeleteConsumer) *ConsumerResult {
-	log, err := streamOf(s.pools.byName(op.Pool), op.Pool)
+	log, err := s.streamOf(s.pools.byName(op.Pool), op.Pool)
 	if err != nil {
 		return &ConsumerResult{Err: err}
 	}
@@ -144,7 +144,7 @@ func (s *State) EventRange(pool string) (StreamRange, *Error) {
 		return StreamRange{}, err
 	}
 	p := s.pools.byName(pool)
-	log, err := streamOf(p, pool)
+	log, err := s.streamOf(p, pool)
 	if err != nil {
 		return StreamRange{}, err
 	}

@@ -144,7 +144,7 @@ func (f *flow) behindOwnWork(src source, sums *ownSums, now Instant) bool {
 
 // ownHold returns the time parkNow if the work must be parked.
 func (setAsideRule) ownHold(f *flow, src source, sums *ownSums, now Instant) (why Reason, at Instant) {
-	if !f.lane.paused && sums.unbound(f.tenant, now) {
+	if !f.lane.stopped() && sums.unbound(f.tenant, now) {
 		return ReasonNone, logtime.Never
 	}
 	n, queued := f.headNeed(src), src < queuedSources

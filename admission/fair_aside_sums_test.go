@@ -19,7 +19,7 @@ func (c *census) checkOwnSums(f *flow) {
 			continue
 		}
 		c.checkSumsFor(f, f.headNeed(src))
-		if f.tenant.unbound(c.t) && !f.lane.paused {
+		if f.tenant.unbound(c.t) && !f.lane.stopped() {
 			why, _ := setAsideRule{}.ownHold(f, src, nil, c.t)
 			c.equal("what holds an unbound tenant", why, ReasonNone)
 		}

@@ -240,7 +240,7 @@ func flowTimerLess(a, b flowTimer) bool {
 func (s *State) reportDemand(op *ReportDemand) *ReportResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return &ReportResult{Err: poolNotFound(op.Pool)}
+		return &ReportResult{Err: s.moves.notServed(op.Pool)}
 	}
 	t := p.tenant(op.Tenant)
 	lane, err := t.laneFor(op.Category)

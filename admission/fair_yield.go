@@ -93,7 +93,7 @@ func (s *State) serviceable(f *flow, op *Acquire) bool {
 		}
 	}
 	live, done := t.duplicate(op.DedupeKey, s.t)
-	return !t.paused() && !f.lane.paused && (op.RateOnly || f.capReason() == ReasonNone) &&
+	return !t.paused() && !f.lane.stopped() && (op.RateOnly || f.capReason() == ReasonNone) &&
 		!live && !done && !f.lockBusy(new(op.need()), nil, s.t)
 }
 

@@ -9,7 +9,7 @@ import (
 
 // lawFeatures are what the property tests of package admission can check. Their laws do not model
 // quotas, which TestQuotaLaws and TestAgree cover, nor the other features that are left out.
-const lawFeatures = history.All &^ (history.Quotas | history.ScheduleOptions | history.Updates | history.TenantOnly | history.Credits)
+const lawFeatures = history.All &^ (history.Quotas | history.ScheduleOptions | history.Updates | history.TenantOnly | history.Credits | history.Moves)
 
 // The property tests need the engine's internals, so they cannot import a package that imports
 // the engine. This file can, and passes it to them.

@@ -140,7 +140,7 @@ func (c *limitCheck) reservedBy(b *limit.Bucket) (why Reason) {
 // pauses.
 func (s *State) legacyFits(f *flow, n need, now Instant) bool {
 	t, l := f.tenant, f.lane
-	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
+	if t.paused() || l.stopped() || l.yielding || n.single && l.batch.Only {
 		return false
 	}
 	if !n.Slotless && (f.capReason() != ReasonNone || !l.slotFor(f.kind()) || n.noWait && f.slotsReserved()) {

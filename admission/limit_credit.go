@@ -40,7 +40,7 @@ type CreditResult struct {
 func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return &CreditResult{Err: poolNotFound(op.Pool)}
+		return &CreditResult{Err: s.moves.notServed(op.Pool)}
 	}
 	t := p.tenant(op.Tenant)
 	b, found := s.writeBuckets(t).Lookup(op.Bucket, op.Key)

@@ -59,7 +59,7 @@ const pausedKeysScanned = 5000
 func (s *State) ListPausedKeys(at Instant, f PausedKeyFilter, after KeyPlace, size int) (list []PausedKey, next KeyPlace, err *Error) {
 	p := s.pools.byName(f.Pool)
 	if p == nil {
-		return nil, KeyPlace{}, poolNotFound(f.Pool)
+		return nil, KeyPlace{}, s.moves.notServed(f.Pool)
 	}
 	at, scanned := max(at, s.t), 0
 	for b := range p.buckets.RecentlyPaused(f.Tenant, limit.KeyPlace(after), at) {

@@ -66,7 +66,7 @@ func (l *limitList) start(f *flow, n *need, kinds limitKinds, now Instant) {
 	l.flow = f
 	l.startShared(f.lane, f.kind(), n, kinds)
 	l.gate(kinds&tenantPause, t.paused(), true)
-	l.gate(kinds&lanePause, f.lane.paused, true)
+	l.gate(kinds&lanePause, f.lane.stopped(), true)
 	l.gate(kinds&batchGate, f.lane.batch.Only, n.single)
 	if kinds&dedupeGate != 0 && n.dedupeKey != "" {
 		live, done := t.duplicate(n.dedupeKey, now)

@@ -54,7 +54,7 @@ func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *Leas
 func (s *State) shareBuckets(op *LeaseShare, at Instant) (f *flow, buckets []limit.Bucket, err *Error) {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return nil, nil, poolNotFound(op.Pool)
+		return nil, nil, s.moves.notServed(op.Pool)
 	}
 	t := p.tenant(op.Tenant)
 	l, err := t.laneFor(op.Category)

@@ -46,7 +46,7 @@ const maxAsked = 2 * MaxTokens
 func (s *State) checkTake(op *Take, at Instant) *takeCheck {
 	k := &takeCheck{s: s, op: op, pool: s.pools.byName(op.Pool), at: at, result: &TakeResult{}}
 	if k.pool == nil || k.pool.draining {
-		k.result.Err = poolNotFound(op.Pool)
+		k.result.Err = s.moves.notServed(op.Pool)
 		return k
 	}
 	k.result.Held = make([]*Shed, len(op.Parts))

@@ -95,7 +95,7 @@ type RevokeResult struct {
 func (s *State) revoke(op *Revoke) *RevokeResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return &RevokeResult{Err: poolNotFound(op.Pool)}
+		return &RevokeResult{Err: s.moves.notServed(op.Pool)}
 	}
 	fence := s.permits.wholeFence(op.Fence)
 	var found []*permitRow

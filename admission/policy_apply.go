@@ -49,6 +49,9 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
 		return res, Policy{}
 	}
+	if res.Err = s.checkMovedPools(&op.Policy); res.Err != nil {
+		return res, Policy{}
+	}
 	left, draining := s.removedBy(&op.Policy)
 	var erased []ErasedUsage
 	if s.featureLevel.has(guardUsage) {
@@ -111,11 +114,13 @@ func (s *State) keepsPolicy(p *pool, previous *Policy, equal func(was, is PoolPo
 	return previous == nil || equal(*policy.FindPool(previous, p.name), *is)
 }
 
-// poolNames returns the policy's pools, followed by the removed pools that are draining.
+// poolNames returns the policy's pools that have not moved away, followed by the removed pools that are draining.
 func (s *State) poolNames() []string {
 	var names []string
 	for i := range s.policy.Pools {
-		names = append(names, s.policy.Pools[i].Name)
+		if name := s.policy.Pools[i].Name; s.moves.of(name).Phase != MoveFinished {
+			names = append(names, name)
+		}
 	}
 	for i := range s.draining.Pools {
 		if name := s.draining.Pools[i].Name; policy.FindPool(&s.policy, name) == nil {
@@ -126,7 +131,7 @@ func (s *State) poolNames() []string {
 }
 
 func (s *State) addPool(p *pool) {
-	p.waiterQueues = s.waiters.queues
+	p.waiterQueues, p.move = s.waiters.queues, s.moves.of(p.name).Phase
 	s.pools.list = append(s.pools.list, p)
 	s.pools.names[p.name] = p
 }

@@ -76,7 +76,7 @@ func (s *State) finishDrains() {
 // drained reports whether any draining pool or lane is empty.
 func (s *State) drained() bool {
 	for i := range s.draining.Pools {
-		p := s.pools.byName(s.draining.Pools[i].Name)
+		p := s.pools.names[s.draining.Pools[i].Name]
 		if p.draining && p.use() == (use{}) {
 			return true
 		}
@@ -93,7 +93,7 @@ func (s *State) drained() bool {
 // pools or lanes draining.
 func (s *State) checkRemoval(op *ApplyPolicy, left Policy) *Error {
 	for i := range left.Pools {
-		p := s.pools.byName(left.Pools[i].Name)
+		p := s.pools.names[left.Pools[i].Name]
 		if policy.FindPool(&op.Policy, p.name) == nil {
 			if !p.draining && !op.Drain || len(left.Pools) > MaxPools {
 				return inUse(p, "", "", p.use())

@@ -8,7 +8,7 @@ import "github.com/admitd/admit/admission/internal/limit"
 func (s *State) pause(op Pause) *PauseResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return &PauseResult{Err: poolNotFound(op.Pool)}
+		return &PauseResult{Err: s.moves.notServed(op.Pool)}
 	}
 	missing := "the pool has no such target"
 	switch op.Kind {
@@ -98,3 +98,6 @@ func (s *State) pauseBucket(p *pool, name string, on bool) (found bool) {
 	}
 	return false
 }
+
+// stopped reports whether an operator or a move has paused the lane.
+func (l *lane) stopped() bool { return l.paused || l.pool.move != NotMoving }

@@ -18,6 +18,8 @@ type pool struct {
 	num  uint32
 	// featureLevel mirrors the state's, for rules that see only the pool.
 	featureLevel FeatureLevel
+	// move mirrors its phase in State.moves.
+	move MovePhase
 	poolConfig
 	lanes []*lane // by rank, highest first
 	// tracks are those of all lanes.

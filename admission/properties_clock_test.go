@@ -14,7 +14,7 @@ import (
 func TestCorrectionInAnyHistory(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	rapid.Check(t, func(t *rapid.T) {
-		g, s := history.New(t, history.All&^(history.EarlierLevels|history.ManyBuckets|history.ClockJumps)), admission.New()
+		g, s := history.New(t, history.All&^(history.EarlierLevels|history.ManyBuckets|history.Moves|history.ClockJumps)), admission.New()
 		apply := func(e admission.Entry) { g.Observe(s, e, s.Apply(e)) }
 		step := func(by time.Duration, ops ...admission.Op) {
 			at, wall := s.Now()

@@ -15,7 +15,7 @@ import (
 // model does not have them, so this looks at what callers can see, and at a replica that is restored now and then.
 func TestEntryKeysInAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		g := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets), history.EntryKeys|history.Keys)
+		g := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets|history.Moves), history.EntryKeys|history.Keys)
 		s, replica := admission.New(), admission.New()
 		apply := func(e admission.Entry) []admission.Result {
 			results := s.Apply(e)

@@ -103,7 +103,7 @@ func (s *State) Explain(at Instant, w Wall, q *ExplainQuery) (*Explanation, *Err
 func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
-		return poolNotFound(op.Pool)
+		return s.moves.notServed(op.Pool)
 	}
 	if w := s.waiters.byID.Get(requestKey{p.num, op.Tenant, op.RequestID}); w != nil && op.RequestID != "" {
 		s.explainNeed(e, w.flow, w.need(), w.source())
@@ -280,7 +280,7 @@ type PermitInfo struct {
 func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	p := s.pools.byName(q.Request.Pool)
 	if p == nil {
-		return poolNotFound(q.Request.Pool)
+		return s.moves.notServed(q.Request.Pool)
 	}
 	row := s.due.entry(p.tenant(q.Request.Tenant), q.Key)
 	if row == nil {

@@ -36,7 +36,7 @@ type GroupFilter struct {
 func (s *State) ListPausedGroups(f GroupFilter, after GroupPlace, limit int) ([]PausedGroup, *Error) {
 	p := s.pools.byName(f.Pool)
 	if p == nil {
-		return nil, poolNotFound(f.Pool)
+		return nil, s.moves.notServed(f.Pool)
 	}
 	from := pausedGroup{&tenant{num: after.Tenant}, after.Group + "\x00"}
 	only := p.tenants.Get(f.Tenant)

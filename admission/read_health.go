@@ -86,7 +86,7 @@ func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {
 func (s *State) Health(at Instant, w Wall, pool string) []PoolHealth {
 	var rows []PoolHealth
 	for _, p := range s.pools.list {
-		if pool == "" || pool == p.name {
+		if p.move < MoveSealed && (pool == "" || pool == p.name) {
 			rows = append(rows, s.poolHealth(p, max(at, s.t), w))
 		}
 	}
@@ -103,7 +103,7 @@ func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 	h.Debt = p.caps.Debt(&p.active)
 	for _, l := range p.lanes {
 		lh := LaneHealth{
-			LaneState: l.state(w), Active: p.active.In(l.rank), Borrowed: l.borrowed, Waiting: l.waiters, Paused: l.paused, Draining: l.draining,
+			LaneState: l.state(w), Active: p.active.In(l.rank), Borrowed: l.borrowed, Waiting: l.waiters, Paused: l.stopped(), Draining: l.draining,
 		}
 		if !l.slotFree() {
 			lh.ReclaimAge = oldestAge(l.entitled, w)

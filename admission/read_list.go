@@ -89,7 +89,7 @@ type DeadPlace struct {
 func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
-		return ListedEntry{}, poolNotFound(pool)
+		return ListedEntry{}, s.moves.notServed(pool)
 	}
 	e := s.due.entry(p.tenant(tenant), key)
 	if e == nil {
@@ -166,7 +166,7 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 // tenant restricts it to that tenant.
 func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*dueEntry) bool) *Error {
 	if !im.hasPool(pool) {
-		return poolNotFound(pool)
+		return im.moves().notServed(pool)
 	}
 	only := uint64(0)
 	if tenant != "" {
@@ -187,7 +187,7 @@ func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*dueEntr
 }
 
 func (im *Image) hasPool(name string) bool {
-	return slices.ContainsFunc(im.pools, func(p PoolRow) bool { return p.Name == name })
+	return im.moves().of(name).Phase < MoveSealed && slices.ContainsFunc(im.pools, func(p PoolRow) bool { return p.Name == name })
 }
 
 // tenantNumber returns the number of a pool's tenant, or 0 if it is unknown.
@@ -315,7 +315,7 @@ type PermitsByAge [permitAges + 1]int64
 // scans the permits of all pools from the cursor until the page is full.
 func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limit int) ([]ListedPermit, *Error) {
 	if !im.hasPool(f.Pool) {
-		return nil, poolNotFound(f.Pool)
+		return nil, im.moves().notServed(f.Pool)
 	}
 	var rows []ListedPermit
 	from := permitKey{after.Index, after.Position + 1}

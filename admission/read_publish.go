@@ -9,7 +9,7 @@ import (
 // recent events out of the stream. It is 0 for a call with the events of several tenants, or of none: the
 // delay would hold up those too. Apply does not enforce it.
 func (s *State) PublishDelay(at Instant, op *Publish) time.Duration {
-	log, err := streamOf(s.pools.open(op.Pool), op.Pool)
+	log, err := s.streamOf(s.pools.open(op.Pool), op.Pool)
 	if err != nil || len(op.Events) == 0 || !s.featureLevel.has(throttlePublish) {
 		return 0
 	}

@@ -38,7 +38,7 @@ func (s *State) Runnable(at Instant, pool string) []LaneJobs {
 	jobs := make([]LaneJobs, len(p.lanes))
 	for _, l := range p.lanes {
 		jobs[l.rank] = LaneJobs{Lane: l.name, Running: l.claims}
-		if l.entries == 0 || l.paused || l.yielding || p.caps.Room(&r.poolSlots, l.rank) <= 0 {
+		if l.entries == 0 || l.stopped() || l.yielding || p.caps.Room(&r.poolSlots, l.rank) <= 0 {
 			continue
 		}
 		flows := l.flowsWithDueWork(r.now)

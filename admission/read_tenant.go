@@ -47,7 +47,7 @@ type BucketReset struct {
 func (s *State) TenantStatus(at Instant, pool, tenant string) (TenantStatus, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
-		return TenantStatus{}, poolNotFound(pool)
+		return TenantStatus{}, s.moves.notServed(pool)
 	}
 	t := p.tenant(tenant)
 	if err := t.refused(); err != nil && !t.registered() {
@@ -78,7 +78,7 @@ const maxExamined = 10_000
 func (s *State) FindTenants(at Instant, f TenantFilter, limit int) (list []TenantStatus, next string, err *Error) {
 	p := s.pools.byName(f.Pool)
 	if p == nil {
-		return nil, "", poolNotFound(f.Pool)
+		return nil, "", s.moves.notServed(f.Pool)
 	}
 	search, last := lowerASCII(f.Search), f.After
 	for examined := 0; ; examined++ {
@@ -186,7 +186,7 @@ func (s *State) Tenant(at Instant, pool, tenant string) TenantHealth {
 func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
-		return "", poolNotFound(pool)
+		return "", s.moves.notServed(pool)
 	}
 	l, err := p.tenant(tenant).laneFor(category)
 	if err != nil {
@@ -198,7 +198,7 @@ func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) 
 // PoolNames returns the pools, including those that are draining.
 func (s *State) PoolNames() []string { return s.poolNames() }
 
-// HasPool reports whether the pool exists.
+// HasPool reports whether the pool exists and has not moved.
 func (s *State) HasPool(pool string) bool { return s.pools.byName(pool) != nil }
 
 // CategoryLane returns the lane that a pool maps a category to, or "".

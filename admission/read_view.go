@@ -46,7 +46,7 @@ type HeldFilter struct {
 func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
-		return nil, poolNotFound(pool)
+		return nil, s.moves.notServed(pool)
 	}
 	v := s.shedView(p, at, w)
 	view := &View{
@@ -65,7 +65,7 @@ func (v *shedView) trackView(tr *track) trackView {
 	alike := !l.pool.weighsEntries() && !l.pool.protected.Any() // otherwise the time depends on the entry
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
-		if alike && !l.yielding && !l.paused && l.slotFor(k) && !l.pool.reservation().behind(v, l, k) {
+		if alike && !l.yielding && !l.stopped() && l.slotFor(k) && !l.pool.reservation().behind(v, l, k) {
 			view.readyAt[k] = tr.oneItemAt(v.at)
 		}
 	}

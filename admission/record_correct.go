@@ -40,7 +40,7 @@ func (s *State) correctUsage(op *CorrectUsage) *CorrectionResult {
 	p := s.pools.byName(op.Pool)
 	switch {
 	case p == nil:
-		return &CorrectionResult{Err: poolNotFound(op.Pool)}
+		return &CorrectionResult{Err: s.moves.notServed(op.Pool)}
 	case !p.usage.Enabled():
 		return &CorrectionResult{Err: usageDisabled(op.Pool)}
 	}

@@ -75,7 +75,7 @@ type FinishedPage struct {
 func (s *State) ListFinished(at Instant, pool string, f FinishedFilter, limit int) (FinishedPage, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
-		return FinishedPage{}, poolNotFound(pool)
+		return FinishedPage{}, s.moves.notServed(pool)
 	}
 	page := FinishedPage{Recorded: p.finished.Enabled(), JobURL: s.effectivePolicy(p).JobURL}
 	if page.Recorded {

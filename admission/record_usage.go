@@ -157,8 +157,8 @@ func (s *State) checkLedgers(next *Policy) *Error {
 func (im *Image) Usage(pool string) (*UsageLedger, *Error) {
 	i := slices.IndexFunc(im.perPool, func(p poolImage) bool { return p.name == pool })
 	switch {
-	case i < 0:
-		return nil, poolNotFound(pool)
+	case !im.hasPool(pool):
+		return nil, im.moves().notServed(pool)
 	case im.perPool[i].usage == nil:
 		return nil, usageDisabled(pool)
 	}

@@ -119,7 +119,7 @@ func (s *State) Snapshot() *Image {
 			Grants: s.grants, Seq: s.seq, Pools: s.pools.nums, Revision: s.revision, AppliedAt: s.appliedAt,
 			FeatureLevel: s.featureLevel, Clock: s.jumps,
 		},
-		policy:    PolicyRow{s.policy, s.draining, s.appliedBy},
+		policy:    PolicyRow{s.policy, s.draining, s.appliedBy, s.moves},
 		revisions: s.revisions,
 		rows:      s.cloneRows(),
 	}
@@ -234,6 +234,9 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, "draining")
 			policy.Describe(h, row.Draining)
 			fmt.Fprint(h, row.AppliedBy)
+			for _, m := range row.Moves {
+				fmt.Fprintf(h, "%+v\n", m)
+			}
 		case RevisionRow:
 			fmt.Fprintf(h, "%d %d %s", row.Revision, row.AppliedAt, row.AppliedBy)
 			policy.Describe(h, row.Policy)

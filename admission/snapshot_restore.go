@@ -61,7 +61,7 @@ type restorer struct {
 func (r *restorer) add(row Row) error {
 	switch row := row.(type) {
 	case PolicyRow:
-		r.s.policy, r.s.draining, r.s.appliedBy = row.Policy, row.Draining, row.AppliedBy
+		r.s.policy, r.s.draining, r.s.appliedBy, r.s.moves = row.Policy, row.Draining, row.AppliedBy, row.Moves
 		return nil
 	case RevisionRow:
 		r.s.revisions = append(r.s.revisions, row)
@@ -191,7 +191,7 @@ func (tr *track) restore(r TrackRow) {
 }
 
 func (r *restorer) pool(name string) (*pool, error) {
-	if p := r.s.pools.byName(name); p != nil {
+	if p := r.s.pools.names[name]; p != nil {
 		return p, nil
 	}
 	return nil, fmt.Errorf("unknown pool %q", name)

@@ -303,18 +303,18 @@ func (r *restorer) addStreamRow(row Row) error {
 	case StreamRow:
 		return r.inPool(row.Pool, func(p *pool) error { return p.events.Restore(row.First) })
 	case EventRow:
-		if _, err := streamOf(r.s.pools.byName(row.Pool), row.Pool); err != nil {
+		if _, err := r.s.streamOf(r.s.pools.names[row.Pool], row.Pool); err != nil {
 			return err
 		}
 		return r.inPool(row.Pool, func(p *pool) error { return p.events.RestoreEvent(row.Event) })
 	case ConsumerRow:
-		p := r.s.pools.byName(row.Pool)
+		p := r.s.pools.names[row.Pool]
 		if p == nil || !p.events.Exists() {
 			return fmt.Errorf("pool %q has no stream", row.Pool)
 		}
 		p.events.Commit(row.Consumer)
 	case OpenPauseRow:
-		log, err := streamOf(r.s.pools.byName(row.Pool), row.Pool)
+		log, err := r.s.streamOf(r.s.pools.names[row.Pool], row.Pool)
 		if err != nil {
 			return err
 		}

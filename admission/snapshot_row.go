@@ -16,6 +16,7 @@ type PolicyRow struct {
 	Draining Policy
 	// AppliedBy is as in RevisionRow.
 	AppliedBy string
+	Moves     []PoolMove
 }
 
 // PoolRow is a pool's state, apart from its policy.

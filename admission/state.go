@@ -23,6 +23,7 @@ type State struct {
 	appliedBy string
 	revisions []RevisionRow // earlier policies, oldest first
 	pools     registry
+	moves     moveTable
 
 	tenants   collection.Tree[tenantItem]
 	overrides collection.Tree[*overrideRow]
@@ -72,7 +73,13 @@ type registry struct {
 	nums uint32
 }
 
-func (r *registry) byName(name string) *pool { return r.names[name] }
+// byName returns the pool if the cluster serves it, or nil. Every operation and read finds its pool here.
+func (r *registry) byName(name string) *pool {
+	if p := r.names[name]; p != nil && p.move < MoveSealed {
+		return p
+	}
+	return nil
+}
 
 // New returns an empty state: no policy, no pools, at instant 0 and feature level 1.
 func New() *State {
@@ -137,7 +144,7 @@ func (s *State) deadline(p *pool) Instant {
 	if first, ok := p.leases.Min(); ok {
 		at = min(at, first.at)
 	}
-	if _, wakes := p.firstFitting(p.buckets.View(s.t), 0); wakes || p.sweep.Running || p.rollout.running() {
+	if _, wakes := p.firstFitting(p.buckets.View(s.t), 0); wakes || p.sweep.Running || p.rollout.running() || p.move == MoveDeleting {
 		return s.t
 	}
 	if p.waiting == 0 {

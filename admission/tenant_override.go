@@ -33,7 +33,7 @@ func overrideLess(a, b *overrideRow) bool {
 func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 	p := s.pools.open(op.Pool)
 	if p == nil {
-		return &PutTenantsResult{Err: poolNotFound(op.Pool)}
+		return &PutTenantsResult{Err: s.moves.notServed(op.Pool)}
 	}
 	cfg, ids := policy.FindPool(&s.policy, op.Pool), make(map[string]bool, len(op.Rows))
 	for i := range op.Rows {
@@ -185,7 +185,7 @@ func (*UpdateTenant) isOp() {}
 func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 	p := s.pools.open(op.Pool)
 	if p == nil {
-		return &PutTenantsResult{Err: poolNotFound(op.Pool)}
+		return &PutTenantsResult{Err: s.moves.notServed(op.Pool)}
 	}
 	id, cfg := op.Tenant.ID, policy.FindPool(&s.policy, op.Pool)
 	if err := p.tenant(id).refused(); err != nil && op.Tenant.Plan == "" { // only a plan enrols it

@@ -22,12 +22,23 @@ func WriteBackup(ctx context.Context, w io.Writer, image *admission.Image, onRow
 //
 // Errors: ErrInUse, ErrCorrupt, ErrUnknownFormat, and those of the file system.
 func Restore(ctx context.Context, cfg SeedConfig, path string) (SeedResult, error) {
+	return RestorePools(ctx, cfg, path, nil)
+}
+
+// RestorePools is Restore for only the named pools, which must be sealed in the backup. Without names it restores
+// everything, and sealed pools stay sealed.
+func RestorePools(ctx context.Context, cfg SeedConfig, path string, pools []string) (SeedResult, error) {
 	if err := disk.CheckEmpty(cfg.Dir); err != nil {
 		return SeedResult{}, err
 	}
 	st, err := readBackup(path)
 	if err != nil {
 		return SeedResult{}, err
+	}
+	if len(pools) > 0 {
+		if st, err = st.Snapshot().Extract(pools); err != nil {
+			return SeedResult{}, fmt.Errorf("%s: %w", path, err)
+		}
 	}
 	return seed(ctx, cfg, st, "")
 }

@@ -39,6 +39,8 @@ type SeedResult struct {
 	PolicyRevision int64
 	FeatureLevel   admission.FeatureLevel
 	FirstFence     int64
+	// Moves counts the pools that stay paused or sealed, because they were moving to another cluster.
+	Moves int
 }
 
 // seed forks st into an empty directory, with new node and cluster IDs. replaces is the old
@@ -77,6 +79,7 @@ func fork(cfg SeedConfig, st *admission.State) (SeedResult, error) {
 			res.FirstFence, int64(maxFirstFence))
 	}
 	_, res.PolicyRevision, _ = st.Policy()
+	res.Moves = len(st.Moves())
 	res.ForkSummary = st.Fork(res.FirstFence)
 	return res, nil
 }

@@ -100,7 +100,7 @@ func sheddingQuery(op admission.Op, result admission.Result, it *item) admission
 
 // ifKnown drops the query where the pool does not exist.
 func ifKnown(err *admission.Error, q admission.SheddingQuery) admission.SheddingQuery {
-	if err != nil && err.Reason == admission.PoolNotFound {
+	if err != nil && (err.Reason == admission.PoolNotFound || err.Reason == admission.PoolMoved) {
 		return admission.SheddingQuery{}
 	}
 	return q

@@ -51,7 +51,10 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 		return nil, err
 	}
 	switch {
-	case res.Err != nil && res.Err.Reason == admission.PoolNotFound:
+	case res.Err != nil && (res.Err.Reason == admission.PoolNotFound || res.Err.Reason == admission.PoolMoved):
+		if to := domainMovedTo(s.store, q.Domain); to != "" {
+			return s.denyMoved(in, to), nil
+		}
 		q = asked.By(nil)
 	case res.Err != nil:
 		return nil, res.Err
@@ -77,10 +80,26 @@ func invalidRateLimit(problems []ratelimit.Problem) error {
 	return c.Err()
 }
 
-// warnUnknown logs at most one domain a minute, because callers choose them.
-func (s *envoyService) warnUnknown(domain string) {
+// denyMoved denies a request for a pool that has moved. On an error, Envoy would by default let it through.
+func (s *envoyService) denyMoved(in *ratelimitv3.RateLimitRequest, to string) *ratelimitv3.RateLimitResponse {
+	if s.mayWarn() {
+		s.log.Warn("the pool of this Envoy domain has moved, so its requests are denied; point Envoy at the new cluster", "domain", in.GetDomain(), "to", to)
+	}
+	out := &ratelimitv3.RateLimitResponse{OverallCode: ratelimitv3.RateLimitResponse_OVER_LIMIT}
+	for range in.GetDescriptors() {
+		out.Statuses = append(out.Statuses, &ratelimitv3.RateLimitResponse_DescriptorStatus{Code: out.OverallCode})
+	}
+	return out
+}
+
+// mayWarn allows one line about a domain a minute, because callers choose them.
+func (s *envoyService) mayWarn() bool {
 	last, now := s.warned.Load(), time.Now()
-	if (last == nil || now.Sub(*last) >= time.Minute) && s.warned.CompareAndSwap(last, &now) {
+	return (last == nil || now.Sub(*last) >= time.Minute) && s.warned.CompareAndSwap(last, &now)
+}
+
+func (s *envoyService) warnUnknown(domain string) {
+	if s.mayWarn() {
 		s.log.Warn("no pool serves this Envoy domain, so its requests are allowed; add a pool with that name or envoy.domain",
 			"domain", domain[:min(len(domain), 256)])
 	}

@@ -147,13 +147,18 @@ func (s *policyService) GetPool(ctx context.Context, in *admitv1.GetPoolRequest)
 		return nil, err
 	}
 	var current admission.Policy
+	var moved *admission.Error
 	out := &admitv1.GetPoolResponse{}
 	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, _ admission.Instant, _ admission.Wall) {
 		current, out.Revision, _ = st.Policy()
+		moved = st.Moved(pool)
 		out.LogIndex, out.FeatureLevel = st.Index(), uint32(st.FeatureLevel())
 	})
 	if err != nil {
 		return nil, err
+	}
+	if moved != nil {
+		return nil, moved
 	}
 	if out.Pool, out.Age = convert.WritePool(current, pool), old; out.Pool == nil {
 		return nil, &admission.Error{Reason: admission.PoolNotFound, Field: "pool", Message: "there is no such pool", Meta: []string{"pool", pool}}

@@ -134,7 +134,7 @@ func (s *statusService) shedding(ctx context.Context, stale bool, q admission.Sh
 		now = convert.WriteShedding(&shedding)
 	})
 	if err == nil && now == nil {
-		err = unknownPool(q.Pool)
+		err = unknownPool(s.reads.replica, q.Pool)
 	}
 	return now, old, err
 }

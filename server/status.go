@@ -162,7 +162,8 @@ func coreCode(r admission.ErrorReason) codes.Code {
 	case admission.PoolNotFound, admission.EntryNotFound, admission.RevisionNotFound, admission.TargetNotFound, admission.UnknownTenant:
 		return codes.NotFound
 	case admission.RevisionConflict, admission.RequestMismatch, admission.StaleRequest, admission.InUse,
-		admission.LimitReached, admission.NotShared, admission.UpgradeRequired, admission.EventsDisabled, admission.UsageDisabled, admission.StreamChanged:
+		admission.LimitReached, admission.NotShared, admission.UpgradeRequired, admission.EventsDisabled, admission.UsageDisabled, admission.StreamChanged,
+		admission.PoolMoved, admission.MoveConflict:
 		return codes.FailedPrecondition
 	case admission.EventsExpired, admission.OffsetAhead:
 		return codes.OutOfRange

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -42,6 +43,7 @@ func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealth
 		p.At, p.Index = at, st.Index()
 		_, p.Revision, _ = st.Policy()
 		p.Pools = st.Health(at, w, pool)
+		p.Moves = slices.DeleteFunc(slices.Clone(st.Moves()), func(m admission.PoolMove) bool { return pool != "" && m.Pool != pool })
 		for _, h := range p.Pools {
 			p.Limits[h.Pool] = st.Limits(at, h.Pool)
 		}
@@ -50,7 +52,7 @@ func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealth
 		return nil, err
 	}
 	if pool != "" && len(p.Pools) == 0 {
-		return nil, unknownPool(pool)
+		return nil, unknownPool(s.reads.replica, pool)
 	}
 	for _, h := range p.Pools {
 		if h.Entries+h.Active > 0 {
@@ -72,7 +74,7 @@ func (s *statusService) LaneHistory(ctx context.Context, in *admitv1.LaneHistory
 		return nil, err
 	}
 	if !known {
-		return nil, unknownPool(pool)
+		return nil, unknownPool(s.reads.replica, pool)
 	}
 	return &admitv1.LaneHistoryResponse{Samples: s.history.Pool(pool, time.Now())}, nil
 }
@@ -139,19 +141,10 @@ func (s *statusService) DebugPool(ctx context.Context, in *admitv1.DebugPoolRequ
 		known = st.HasPool(pool)
 	})
 	if !known {
-		return nil, unknownPool(pool)
+		return nil, unknownPool(s.reads.replica, pool)
 	}
 	if err := s.debug.Watch(ctx, pool, span, identityOf(ctx).Name); err != nil {
 		return nil, err
 	}
 	return &admitv1.DebugPoolResponse{NodeId: s.nodeID, Duration: durationpb.New(span)}, nil
-}
-
-func unknownPool(pool string) error {
-	return &admission.Error{
-		Reason:  admission.PoolNotFound,
-		Field:   "pool",
-		Message: "pool " + pool + " not found",
-		Meta:    []string{"pool", pool},
-	}
 }

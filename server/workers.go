@@ -71,7 +71,7 @@ func (s *dueWorkService) ListWorkers(ctx context.Context, in *admitv1.ListWorker
 	defer done()
 	p := s.workers.of(pool)
 	if p.lanes == nil {
-		return nil, unknownPool(pool)
+		return nil, unknownPool(s.store, pool)
 	}
 	all := p.Workers(p.running())
 	out := &admitv1.ListWorkersResponse{Total: int64(len(all))}

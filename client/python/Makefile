@@ -1,6 +1,6 @@
 PYTHON ?= python3
 BIN := .venv/bin
-PROTOS := adaptive admission_service decision due_work_service entry event_service explanation finished lane_history log_position paused_key permit \
+PROTOS := adaptive admission_service decision due_work_service entry event_service explanation finished lane_history log_position move paused_key permit \
 	policy policy_service records session_service shedding status_service traffic usage_service
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1

@@ -45,7 +45,7 @@ var kinds = func() map[string]reflect.Type {
 		&admission.Renew{}, &admission.Release{}, &admission.Schedule{}, admission.Unschedule{},
 		&admission.Redrive{}, &admission.PurgeDead{}, &admission.UpdateTenant{}, admission.Upgrade{},
 		&admission.Publish{}, &admission.CommitOffset{}, &admission.DeleteConsumer{}, &admission.CreditBucket{}, &admission.Revoke{},
-		&admission.CorrectUsage{}, &admission.CancelEntries{},
+		&admission.CorrectUsage{}, &admission.CancelEntries{}, &admission.MovePool{},
 	} {
 		t := reflect.TypeOf(op)
 		m[nameOf(t)] = t

@@ -52,6 +52,7 @@ const (
 	ManyBuckets     // more POOL buckets than one word of a mask has bits
 	EarlierLevels   // a history that begins below the latest feature level, and is upgraded
 	ClockJumps      // the wall clock jumps far and returns, and windows change their time zone
+	Moves           // MovePool, at level 5
 
 	// All is every feature.
 	All Features = 1<<iota - 1

@@ -37,6 +37,9 @@ func (g *Generator) op() admission.Op {
 	if kind == "event" && !g.Uses(Events) || kind == "UpdateTenant" && !g.Uses(Updates) {
 		kind = "Acquire"
 	}
+	if kind == "Pause" && g.s.FeatureLevel() >= admission.Level5 && g.sometimes(Moves, 2, "moves") {
+		return g.movePool()
+	}
 	if kind == "PurgeDead" && g.s.FeatureLevel() >= admission.Level5 && g.sometimes(EntryKeys, 2, "cancels") {
 		return g.cancelEntries()
 	}

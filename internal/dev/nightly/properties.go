@@ -56,6 +56,7 @@ var properties = []property{
 	{"TestAgree", byNaive, 140, "accounting, by a second implementation"},
 	{"TestEntryKeysInAnyHistory", byTest, 20, "I4 I13, with the locks, keys and order of due entries"},
 	{"TestCorrectionInAnyHistory", byTest, 10, "due times return after a wrong clock"},
+	{"TestMovesInAnyHistory", byLaws, 5, "a pool that moves arrives whole, and its old cluster grants nothing more"},
 	{"TestCancelEntriesRemovesExactlyWhatMatches", byLaws, 5, "a bulk cancel removes what matches, and nothing else"},
 	{"TestRunnableIsWhatAPollWouldClaim", byTest, 10, "the autoscaling gauge is true"},
 	{"TestRefusalsLeaveNoTrace", byLaws, 30, "I6"},

@@ -25,6 +25,7 @@ const (
 	PermissionsChanged = "PERMISSIONS_CHANGED"
 	UnknownTenant      = "UNKNOWN_TENANT"
 	InvalidField       = "INVALID_FIELD"
+	PoolMoved          = "POOL_MOVED"
 )
 
 // New returns a status with a reason and, unless retryIn is 0, a retry delay.

@@ -111,6 +111,15 @@ const (
 	ErrorReason_ERROR_REASON_OFFSET_AHEAD ErrorReason = 32
 	// FAILED_PRECONDITION. The pool's policy has no `usage`. Metadata: `pool`.
 	ErrorReason_ERROR_REASON_USAGE_DISABLED ErrorReason = 33
+	// FAILED_PRECONDITION. The reader's offset belongs to another event stream, as
+	// after a restore or a move. Metadata: `pool`, `stream_id`.
+	ErrorReason_ERROR_REASON_STREAM_CHANGED ErrorReason = 34
+	// FAILED_PRECONDITION. The pool has moved to another cluster. Metadata: `pool`,
+	// `moved_to` (its addresses).
+	ErrorReason_ERROR_REASON_POOL_MOVED ErrorReason = 35
+	// FAILED_PRECONDITION. A step of a move is out of order, or a policy changes a
+	// pool that moves; see the message. Metadata: `pool`, `moved_to`.
+	ErrorReason_ERROR_REASON_MOVE_CONFLICT ErrorReason = 36
 )
 
 // Enum value maps for ErrorReason.
@@ -147,6 +156,9 @@ var (
 		31: "ERROR_REASON_EVENTS_EXPIRED",
 		32: "ERROR_REASON_OFFSET_AHEAD",
 		33: "ERROR_REASON_USAGE_DISABLED",
+		34: "ERROR_REASON_STREAM_CHANGED",
+		35: "ERROR_REASON_POOL_MOVED",
+		36: "ERROR_REASON_MOVE_CONFLICT",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED":         0,
@@ -180,6 +192,9 @@ var (
 		"ERROR_REASON_EVENTS_EXPIRED":      31,
 		"ERROR_REASON_OFFSET_AHEAD":        32,
 		"ERROR_REASON_USAGE_DISABLED":      33,
+		"ERROR_REASON_STREAM_CHANGED":      34,
+		"ERROR_REASON_POOL_MOVED":          35,
+		"ERROR_REASON_MOVE_CONFLICT":       36,
 	}
 )
 
@@ -214,7 +229,7 @@ var File_admit_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xfd\a\n" +
+	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xdb\b\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aERROR_REASON_INVALID_FIELD\x10\x01\x12!\n" +
@@ -247,7 +262,10 @@ const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\x1cERROR_REASON_EVENTS_DISABLED\x10\x1e\x12\x1f\n" +
 	"\x1bERROR_REASON_EVENTS_EXPIRED\x10\x1f\x12\x1d\n" +
 	"\x19ERROR_REASON_OFFSET_AHEAD\x10 \x12\x1f\n" +
-	"\x1bERROR_REASON_USAGE_DISABLED\x10!B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x1bERROR_REASON_USAGE_DISABLED\x10!\x12\x1f\n" +
+	"\x1bERROR_REASON_STREAM_CHANGED\x10\"\x12\x1b\n" +
+	"\x17ERROR_REASON_POOL_MOVED\x10#\x12\x1e\n" +
+	"\x1aERROR_REASON_MOVE_CONFLICT\x10$B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_error_reason_proto_rawDescOnce sync.Once

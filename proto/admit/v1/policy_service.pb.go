@@ -2048,7 +2048,7 @@ var File_admit_v1_policy_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/v1/policy_service.proto\x12\badmit.v1\x1a\x1badmit/v1/log_position.proto\x1a\x19admit/v1/paused_key.proto\x1a\x15admit/v1/policy.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcb\x01\n" +
+	"\x1dadmit/v1/policy_service.proto\x12\badmit.v1\x1a\x1badmit/v1/log_position.proto\x1a\x13admit/v1/move.proto\x1a\x19admit/v1/paused_key.proto\x1a\x15admit/v1/policy.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcb\x01\n" +
 	"\x12ApplyPolicyRequest\x12(\n" +
 	"\x06policy\x18\x01 \x01(\v2\x10.admit.v1.PolicyR\x06policy\x120\n" +
 	"\x11expected_revision\x18\x02 \x01(\x03H\x00R\x10expectedRevision\x88\x01\x01\x12\x17\n" +
@@ -2178,12 +2178,13 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x15RevokePermitsResponse\x12\x18\n" +
 	"\arevoked\x18\x01 \x01(\x05R\arevoked\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\x84\a\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xc7\a\n" +
 	"\rPolicyService\x12J\n" +
 	"\vApplyPolicy\x12\x1c.admit.v1.ApplyPolicyRequest\x1a\x1d.admit.v1.ApplyPolicyResponse\x12D\n" +
 	"\tGetPolicy\x12\x1a.admit.v1.GetPolicyRequest\x1a\x1b.admit.v1.GetPolicyResponse\x12>\n" +
 	"\aGetPool\x12\x18.admit.v1.GetPoolRequest\x1a\x19.admit.v1.GetPoolResponse\x12P\n" +
-	"\rListRevisions\x12\x1e.admit.v1.ListRevisionsRequest\x1a\x1f.admit.v1.ListRevisionsResponse\x12G\n" +
+	"\rListRevisions\x12\x1e.admit.v1.ListRevisionsRequest\x1a\x1f.admit.v1.ListRevisionsResponse\x12A\n" +
+	"\bMovePool\x12\x19.admit.v1.MovePoolRequest\x1a\x1a.admit.v1.MovePoolResponse\x12G\n" +
 	"\n" +
 	"PutTenants\x12\x1b.admit.v1.PutTenantsRequest\x1a\x1c.admit.v1.PutTenantsResponse\x12M\n" +
 	"\fUpdateTenant\x12\x1d.admit.v1.UpdateTenantRequest\x1a\x1e.admit.v1.UpdateTenantResponse\x12J\n" +
@@ -2243,8 +2244,10 @@ var file_admit_v1_policy_service_proto_goTypes = []any{
 	(*durationpb.Duration)(nil),    // 32: google.protobuf.Duration
 	(*Pool)(nil),                   // 33: admit.v1.Pool
 	(*KeyTarget)(nil),              // 34: admit.v1.KeyTarget
-	(*ListPausedKeysRequest)(nil),  // 35: admit.v1.ListPausedKeysRequest
-	(*ListPausedKeysResponse)(nil), // 36: admit.v1.ListPausedKeysResponse
+	(*MovePoolRequest)(nil),        // 35: admit.v1.MovePoolRequest
+	(*ListPausedKeysRequest)(nil),  // 36: admit.v1.ListPausedKeysRequest
+	(*MovePoolResponse)(nil),       // 37: admit.v1.MovePoolResponse
+	(*ListPausedKeysResponse)(nil), // 38: admit.v1.ListPausedKeysResponse
 }
 var file_admit_v1_policy_service_proto_depIdxs = []int32{
 	27, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
@@ -2278,28 +2281,30 @@ var file_admit_v1_policy_service_proto_depIdxs = []int32{
 	9,  // 28: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
 	11, // 29: admit.v1.PolicyService.GetPool:input_type -> admit.v1.GetPoolRequest
 	13, // 30: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
-	4,  // 31: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
-	7,  // 32: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
-	16, // 33: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
-	18, // 34: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
-	20, // 35: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
-	23, // 36: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
-	35, // 37: admit.v1.PolicyService.ListPausedKeys:input_type -> admit.v1.ListPausedKeysRequest
-	25, // 38: admit.v1.PolicyService.RevokePermits:input_type -> admit.v1.RevokePermitsRequest
-	1,  // 39: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
-	10, // 40: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
-	12, // 41: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
-	14, // 42: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
-	6,  // 43: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
-	8,  // 44: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
-	17, // 45: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
-	19, // 46: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
-	22, // 47: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
-	24, // 48: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
-	36, // 49: admit.v1.PolicyService.ListPausedKeys:output_type -> admit.v1.ListPausedKeysResponse
-	26, // 50: admit.v1.PolicyService.RevokePermits:output_type -> admit.v1.RevokePermitsResponse
-	39, // [39:51] is the sub-list for method output_type
-	27, // [27:39] is the sub-list for method input_type
+	35, // 31: admit.v1.PolicyService.MovePool:input_type -> admit.v1.MovePoolRequest
+	4,  // 32: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
+	7,  // 33: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
+	16, // 34: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
+	18, // 35: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
+	20, // 36: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
+	23, // 37: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
+	36, // 38: admit.v1.PolicyService.ListPausedKeys:input_type -> admit.v1.ListPausedKeysRequest
+	25, // 39: admit.v1.PolicyService.RevokePermits:input_type -> admit.v1.RevokePermitsRequest
+	1,  // 40: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
+	10, // 41: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
+	12, // 42: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
+	14, // 43: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
+	37, // 44: admit.v1.PolicyService.MovePool:output_type -> admit.v1.MovePoolResponse
+	6,  // 45: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
+	8,  // 46: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
+	17, // 47: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
+	19, // 48: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
+	22, // 49: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
+	24, // 50: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
+	38, // 51: admit.v1.PolicyService.ListPausedKeys:output_type -> admit.v1.ListPausedKeysResponse
+	26, // 52: admit.v1.PolicyService.RevokePermits:output_type -> admit.v1.RevokePermitsResponse
+	40, // [40:53] is the sub-list for method output_type
+	27, // [27:40] is the sub-list for method input_type
 	27, // [27:27] is the sub-list for extension type_name
 	27, // [27:27] is the sub-list for extension extendee
 	0,  // [0:27] is the sub-list for field type_name
@@ -2311,6 +2316,7 @@ func file_admit_v1_policy_service_proto_init() {
 		return
 	}
 	file_admit_v1_log_position_proto_init()
+	file_admit_v1_move_proto_init()
 	file_admit_v1_paused_key_proto_init()
 	file_admit_v1_policy_proto_init()
 	file_admit_v1_policy_service_proto_msgTypes[0].OneofWrappers = []any{}

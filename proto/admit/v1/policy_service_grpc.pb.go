@@ -23,6 +23,7 @@ const (
 	PolicyService_GetPolicy_FullMethodName      = "/admit.v1.PolicyService/GetPolicy"
 	PolicyService_GetPool_FullMethodName        = "/admit.v1.PolicyService/GetPool"
 	PolicyService_ListRevisions_FullMethodName  = "/admit.v1.PolicyService/ListRevisions"
+	PolicyService_MovePool_FullMethodName       = "/admit.v1.PolicyService/MovePool"
 	PolicyService_PutTenants_FullMethodName     = "/admit.v1.PolicyService/PutTenants"
 	PolicyService_UpdateTenant_FullMethodName   = "/admit.v1.PolicyService/UpdateTenant"
 	PolicyService_ResetBucket_FullMethodName    = "/admit.v1.PolicyService/ResetBucket"
@@ -79,6 +80,12 @@ type PolicyServiceClient interface {
 	// ListRevisions lists the current policy revision and up to 20 earlier ones.
 	// To roll back, get a revision and apply it, which creates a new revision.
 	ListRevisions(ctx context.Context, in *ListRevisionsRequest, opts ...grpc.CallOption) (*ListRevisionsResponse, error)
+	// MovePool takes one step in moving a pool to another cluster. Each step may be
+	// repeated. It needs feature level 5. A cluster remembers up to 1000 moves.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (MOVE_CONFLICT, UPGRADE_REQUIRED).
+	MovePool(ctx context.Context, in *MovePoolRequest, opts ...grpc.CallOption) (*MovePoolResponse, error)
 	// PutTenants sets runtime overrides. Each replaces the tenant's policy
 	// override immediately, and omitted fields take the defaults. The call is
 	// atomic and idempotent.
@@ -185,6 +192,16 @@ func (c *policyServiceClient) ListRevisions(ctx context.Context, in *ListRevisio
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListRevisionsResponse)
 	err := c.cc.Invoke(ctx, PolicyService_ListRevisions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *policyServiceClient) MovePool(ctx context.Context, in *MovePoolRequest, opts ...grpc.CallOption) (*MovePoolResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MovePoolResponse)
+	err := c.cc.Invoke(ctx, PolicyService_MovePool_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -317,6 +334,12 @@ type PolicyServiceServer interface {
 	// ListRevisions lists the current policy revision and up to 20 earlier ones.
 	// To roll back, get a revision and apply it, which creates a new revision.
 	ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error)
+	// MovePool takes one step in moving a pool to another cluster. Each step may be
+	// repeated. It needs feature level 5. A cluster remembers up to 1000 moves.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (MOVE_CONFLICT, UPGRADE_REQUIRED).
+	MovePool(context.Context, *MovePoolRequest) (*MovePoolResponse, error)
 	// PutTenants sets runtime overrides. Each replaces the tenant's policy
 	// override immediately, and omitted fields take the defaults. The call is
 	// atomic and idempotent.
@@ -400,6 +423,9 @@ func (UnimplementedPolicyServiceServer) GetPool(context.Context, *GetPoolRequest
 }
 func (UnimplementedPolicyServiceServer) ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRevisions not implemented")
+}
+func (UnimplementedPolicyServiceServer) MovePool(context.Context, *MovePoolRequest) (*MovePoolResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method MovePool not implemented")
 }
 func (UnimplementedPolicyServiceServer) PutTenants(context.Context, *PutTenantsRequest) (*PutTenantsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutTenants not implemented")
@@ -514,6 +540,24 @@ func _PolicyService_ListRevisions_Handler(srv interface{}, ctx context.Context, 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(PolicyServiceServer).ListRevisions(ctx, req.(*ListRevisionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _PolicyService_MovePool_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MovePoolRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PolicyServiceServer).MovePool(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PolicyService_MovePool_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PolicyServiceServer).MovePool(ctx, req.(*MovePoolRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -684,6 +728,10 @@ var PolicyService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListRevisions",
 			Handler:    _PolicyService_ListRevisions_Handler,
+		},
+		{
+			MethodName: "MovePool",
+			Handler:    _PolicyService_MovePool_Handler,
 		},
 		{
 			MethodName: "PutTenants",

@@ -1664,7 +1664,9 @@ type QueueHealthResponse struct {
 	// The policy's revision.
 	PolicyRevision int64 `protobuf:"varint,4,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
 	// Only with `stale`: time since the node last got the leader's log index (0 on the leader, unset if never).
-	Age           *durationpb.Duration `protobuf:"bytes,5,opt,name=age,proto3" json:"age,omitempty"`
+	Age *durationpb.Duration `protobuf:"bytes,5,opt,name=age,proto3" json:"age,omitempty"`
+	// The pools that are moving or have moved. Once sealed, a pool is not in `pools`.
+	Moves         []*PoolMove `protobuf:"bytes,6,rep,name=moves,proto3" json:"moves,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1730,6 +1732,13 @@ func (x *QueueHealthResponse) GetPolicyRevision() int64 {
 func (x *QueueHealthResponse) GetAge() *durationpb.Duration {
 	if x != nil {
 		return x.Age
+	}
+	return nil
+}
+
+func (x *QueueHealthResponse) GetMoves() []*PoolMove {
+	if x != nil {
+		return x.Moves
 	}
 	return nil
 }
@@ -2393,7 +2402,7 @@ var File_admit_v1_status_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x14admit/v1/entry.proto\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"]\n" +
+	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x14admit/v1/entry.proto\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x13admit/v1/move.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"]\n" +
 	"\x10DebugPoolRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"c\n" +
@@ -2520,13 +2529,14 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\">\n" +
 	"\x12QueueHealthRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xf2\x01\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\x9c\x02\n" +
 	"\x13QueueHealthResponse\x12*\n" +
 	"\x05pools\x18\x01 \x03(\v2\x14.admit.v1.PoolHealthR\x05pools\x12<\n" +
 	"\fcluster_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12'\n" +
 	"\x0fpolicy_revision\x18\x04 \x01(\x03R\x0epolicyRevision\x12+\n" +
-	"\x03age\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03age\"(\n" +
+	"\x03age\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12(\n" +
+	"\x05moves\x18\x06 \x03(\v2\x12.admit.v1.PoolMoveR\x05moves\"(\n" +
 	"\x12LaneHistoryRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"E\n" +
 	"\x13LaneHistoryResponse\x12.\n" +
@@ -2658,12 +2668,13 @@ var file_admit_v1_status_service_proto_goTypes = []any{
 	(*PoolTraffic)(nil),           // 34: admit.v1.PoolTraffic
 	(*HeldTenant)(nil),            // 35: admit.v1.HeldTenant
 	(*Explanation)(nil),           // 36: admit.v1.Explanation
-	(*PoolSample)(nil),            // 37: admit.v1.PoolSample
-	(*HeldTotal)(nil),             // 38: admit.v1.HeldTotal
-	(*AdaptiveLimit)(nil),         // 39: admit.v1.AdaptiveLimit
-	(*timestamppb.Timestamp)(nil), // 40: google.protobuf.Timestamp
-	(Bucket_Window)(0),            // 41: admit.v1.Bucket.Window
-	(*ExplainRequest)(nil),        // 42: admit.v1.ExplainRequest
+	(*PoolMove)(nil),              // 37: admit.v1.PoolMove
+	(*PoolSample)(nil),            // 38: admit.v1.PoolSample
+	(*HeldTotal)(nil),             // 39: admit.v1.HeldTotal
+	(*AdaptiveLimit)(nil),         // 40: admit.v1.AdaptiveLimit
+	(*timestamppb.Timestamp)(nil), // 41: google.protobuf.Timestamp
+	(Bucket_Window)(0),            // 42: admit.v1.Bucket.Window
+	(*ExplainRequest)(nil),        // 43: admit.v1.ExplainRequest
 }
 var file_admit_v1_status_service_proto_depIdxs = []int32{
 	28, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
@@ -2701,42 +2712,43 @@ var file_admit_v1_status_service_proto_depIdxs = []int32{
 	24, // 32: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
 	28, // 33: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
 	28, // 34: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
-	37, // 35: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
-	26, // 36: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
-	27, // 37: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
-	38, // 38: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
-	25, // 39: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
-	28, // 40: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
-	28, // 41: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
-	28, // 42: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
-	39, // 43: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
-	40, // 44: admit.v1.BucketHealth.resets_at:type_name -> google.protobuf.Timestamp
-	41, // 45: admit.v1.BucketHealth.window:type_name -> admit.v1.Bucket.Window
-	20, // 46: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
-	22, // 47: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
-	3,  // 48: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
-	5,  // 49: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
-	8,  // 50: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
-	12, // 51: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
-	14, // 52: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
-	16, // 53: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
-	42, // 54: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
-	1,  // 55: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
-	21, // 56: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
-	23, // 57: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
-	4,  // 58: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
-	6,  // 59: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
-	9,  // 60: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
-	13, // 61: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
-	15, // 62: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
-	17, // 63: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
-	19, // 64: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
-	2,  // 65: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
-	56, // [56:66] is the sub-list for method output_type
-	46, // [46:56] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	37, // 35: admit.v1.QueueHealthResponse.moves:type_name -> admit.v1.PoolMove
+	38, // 36: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
+	26, // 37: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
+	27, // 38: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
+	39, // 39: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
+	25, // 40: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
+	28, // 41: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
+	28, // 42: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
+	28, // 43: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
+	40, // 44: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
+	41, // 45: admit.v1.BucketHealth.resets_at:type_name -> google.protobuf.Timestamp
+	42, // 46: admit.v1.BucketHealth.window:type_name -> admit.v1.Bucket.Window
+	20, // 47: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
+	22, // 48: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
+	3,  // 49: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
+	5,  // 50: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
+	8,  // 51: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
+	12, // 52: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
+	14, // 53: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
+	16, // 54: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
+	43, // 55: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
+	1,  // 56: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
+	21, // 57: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
+	23, // 58: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
+	4,  // 59: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
+	6,  // 60: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
+	9,  // 61: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
+	13, // 62: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
+	15, // 63: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
+	17, // 64: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
+	19, // 65: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
+	2,  // 66: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
+	57, // [57:67] is the sub-list for method output_type
+	47, // [47:57] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_status_service_proto_init() }
@@ -2748,6 +2760,7 @@ func file_admit_v1_status_service_proto_init() {
 	file_admit_v1_entry_proto_init()
 	file_admit_v1_explanation_proto_init()
 	file_admit_v1_lane_history_proto_init()
+	file_admit_v1_move_proto_init()
 	file_admit_v1_permit_proto_init()
 	file_admit_v1_policy_proto_init()
 	file_admit_v1_shedding_proto_init()

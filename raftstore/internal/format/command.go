@@ -144,6 +144,8 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_Revoke{Revoke: mapper.RevokeToStorage(op)}}, nil
 	case *admission.CreditBucket:
 		return &storagev1.Op{Kind: &storagev1.Op_CreditBucket{CreditBucket: mapper.CreditBucketToStorage(op)}}, nil
+	case *admission.MovePool:
+		return &storagev1.Op{Kind: &storagev1.Op_MovePool{MovePool: mapper.MovePoolToStorage(op)}}, nil
 	case *admission.CorrectUsage:
 		return &storagev1.Op{Kind: &storagev1.Op_CorrectUsage{CorrectUsage: mapper.CorrectUsageToStorage(op)}}, nil
 	case admission.Pause:
@@ -200,6 +202,8 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		return mapper.RevokeFromStorage(k.Revoke), nil
 	case *storagev1.Op_CreditBucket:
 		return mapper.CreditBucketFromStorage(k.CreditBucket), nil
+	case *storagev1.Op_MovePool:
+		return mapper.MovePoolFromStorage(k.MovePool), nil
 	case *storagev1.Op_CorrectUsage:
 		return mapper.CorrectUsageFromStorage(k.CorrectUsage), nil
 	case *storagev1.Op_Pause:

@@ -55,6 +55,7 @@ func everyOp() []admission.Op {
 		&admission.CommitOffset{Pool: "mail", Consumer: admission.Consumer{Tenant: "acme", Name: "audit", Offset: 1 << 63}},
 		&admission.DeleteConsumer{Pool: "mail", Tenant: "acme", Name: "audit"},
 		&admission.Revoke{Pool: "mail", Fence: 1 << 50, WorkerID: "w"},
+		&admission.MovePool{Pool: "email", Phase: admission.MovePaused, To: "new:7420", Force: true},
 		&admission.CancelEntries{
 			Pool: "mail", Tenant: "t", Category: "c", Group: "g", KeyPrefix: "k", From: admission.CancelCursor{Heads: true, Tenant: 1, Key: "k1", Occurrence: 2},
 		},

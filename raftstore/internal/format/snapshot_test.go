@@ -174,7 +174,9 @@ func everyRow() []admission.Row {
 	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4, Spare: true, Polled: 5, LackedBeyond: "40,"}
 	parking := admission.ParkingRow{Bucket: "b", Shared: true, Need: 1, Seq: 2, Reason: 3, Value: "v", ReviewAt: 4}
 	return []admission.Row{
-		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob"},
+		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob", Moves: []admission.PoolMove{
+			{Pool: "email", To: "new:7420", Phase: admission.MoveSealed, EnvoyDomain: "edge"},
+		}},
 		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy(), AppliedBy: "alice"},
 		admission.PoolRow{
 			Name: "p", Num: 1, BucketIDs: 2, Skipped: 9, Swept: 10, Expired: 11, Fair: []admission.ChargeRow{charge}, NewTenants: bucket,

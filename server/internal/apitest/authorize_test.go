@@ -43,7 +43,7 @@ func TestEveryRPCAgainstEveryRole(t *testing.T) {
 		poolRead   = " QueueHealth LaneHistory ListTenants ListWorkers GetPool"
 		policyRead = " GetPolicy ListRevisions"
 		members    = " ListMembers ServerReflectionInfo"
-		administer = " Redrive PurgeDead CancelEntries DebugPool ApplyPolicy PutTenants UpdateTenant ResetBucket CreditBucket CorrectUsage RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
+		administer = " Redrive PurgeDead CancelEntries DebugPool ApplyPolicy MovePool PutTenants UpdateTenant ResetBucket CreditBucket CorrectUsage RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
 		envoy      = " ShouldRateLimit GetRules LeaseRuleShare CheckRuleShares"
 		everything = work + tenantRead + poolRead + policyRead + members + administer + envoy + " Session"
 	)
@@ -205,6 +205,10 @@ func TestOnlyPoolFeedbackPausesThePool(t *testing.T) {
 
 func TestPoolScopeHidesOtherPools(t *testing.T) {
 	g := startGuarded(t)
+	move := &admitv1.MovePoolRequest{Pool: "email", Step: admitv1.MovePoolRequest_STEP_START, To: "new:7420"}
+	if _, err := g.leader.Policy.MovePool(g.as("admin"), move); err != nil {
+		t.Fatal(err)
+	}
 	health, _ := g.leader.Status.QueueHealth(g.as("sms-reader"), &admitv1.QueueHealthRequest{})
 	policy, _ := g.leader.Policy.GetPolicy(g.as("sms-reader"), &admitv1.GetPolicyRequest{})
 	revisions, _ := g.leader.Policy.ListRevisions(g.as("sms-reader"), &admitv1.ListRevisionsRequest{})

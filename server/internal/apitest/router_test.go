@@ -92,6 +92,9 @@ func TestWhatOnlyTheLeaderDecidesGoesThere(t *testing.T) {
 		"PurgeDead": func(ctx context.Context) (proto.Message, error) {
 			return p.Due.PurgeDead(ctx, &admitv1.PurgeDeadRequest{Pool: "email"})
 		},
+		"MovePool": func(ctx context.Context) (proto.Message, error) {
+			return p.Policy.MovePool(ctx, &admitv1.MovePoolRequest{Pool: "email", Step: admitv1.MovePoolRequest_STEP_ABORT})
+		},
 		"CancelEntries": func(ctx context.Context) (proto.Message, error) {
 			return p.Due.CancelEntries(ctx, &admitv1.CancelEntriesRequest{Pool: "email", Tenant: "nobody"})
 		},

@@ -19,6 +19,7 @@ func Redact(p *access.Permissions, resp any) {
 	}
 	switch r := resp.(type) {
 	case *admitv1.QueueHealthResponse:
+		r.Moves = slices.DeleteFunc(r.Moves, func(m *admitv1.PoolMove) bool { return !p.Pools.Allows(m.GetPool()) })
 		r.Pools = slices.DeleteFunc(r.Pools, func(h *admitv1.PoolHealth) bool { return !p.Pools.Allows(h.GetPool()) })
 	case *admitv1.GetPolicyResponse:
 		if r.Policy != nil {

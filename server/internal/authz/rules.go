@@ -95,6 +95,7 @@ var rules = map[string]Rule{
 	admitv1.DueWorkService_PurgeDead_FullMethodName:     administer,
 	admitv1.StatusService_DebugPool_FullMethodName:      administer,
 	admitv1.PolicyService_ApplyPolicy_FullMethodName:    administer,
+	admitv1.PolicyService_MovePool_FullMethodName:       administer,
 	admitv1.PolicyService_PutTenants_FullMethodName:     administer,
 	admitv1.PolicyService_UpdateTenant_FullMethodName:   administer,
 	admitv1.PolicyService_ResetBucket_FullMethodName:    administer,

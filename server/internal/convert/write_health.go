@@ -16,6 +16,7 @@ type Picture struct {
 	Age      Age
 	Revision int64
 	Pools    []admission.PoolHealth
+	Moves    []admission.PoolMove
 	// Limits and Jobs are those of each pool.
 	Limits map[string][]admission.LimitUse
 	Jobs   map[string][]admission.LaneJobs
@@ -27,6 +28,9 @@ func WriteQueueHealth(p Picture) *admitv1.QueueHealthResponse {
 		LogIndex:       p.Index,
 		PolicyRevision: p.Revision,
 		Age:            p.Age,
+	}
+	for _, m := range p.Moves {
+		out.Moves = append(out.Moves, WriteMove(m))
 	}
 	for _, h := range p.Pools {
 		pool := writePoolHealth(h, p.Limits[h.Pool])

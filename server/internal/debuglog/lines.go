@@ -52,6 +52,8 @@ func describe(op admission.Op, result admission.Result) described {
 		d.pool, d.tenant = op.Pool, op.Tenant
 	case *admission.CorrectUsage:
 		d.pool, d.tenant = op.Pool, op.Row.Tenant
+	case *admission.MovePool:
+		d.pool = op.Pool
 	case *admission.Revoke:
 		d.pool = op.Pool
 	case admission.Pause:

@@ -208,6 +208,7 @@ type Op struct {
 	//	*Op_Revoke
 	//	*Op_CorrectUsage
 	//	*Op_CancelEntries
+	//	*Op_MovePool
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -475,6 +476,15 @@ func (x *Op) GetCancelEntries() *CancelEntries {
 	return nil
 }
 
+func (x *Op) GetMovePool() *MovePool {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_MovePool); ok {
+			return x.MovePool
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -604,6 +614,11 @@ type Op_CancelEntries struct {
 	CancelEntries *CancelEntries `protobuf:"bytes,32,opt,name=cancel_entries,json=cancelEntries,proto3,oneof"`
 }
 
+type Op_MovePool struct {
+	// Level 5.
+	MovePool *MovePool `protobuf:"bytes,33,opt,name=move_pool,json=movePool,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -653,6 +668,8 @@ func (*Op_Revoke) isOp_Kind() {}
 func (*Op_CorrectUsage) isOp_Kind() {}
 
 func (*Op_CancelEntries) isOp_Kind() {}
+
+func (*Op_MovePool) isOp_Kind() {}
 
 // Revoke makes permits expire for an operator.
 type Revoke struct {
@@ -2469,6 +2486,79 @@ func (x *Boundary) GetEnd() int64 {
 	return 0
 }
 
+// MovePool is a step in moving a pool to another cluster. Level 5.
+type MovePool struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The phase to reach: 0 not moving, 1 paused, 2 sealed, 3 deleting.
+	Phase uint32 `protobuf:"varint,2,opt,name=phase,proto3" json:"phase,omitempty"`
+	// The addresses of the new cluster.
+	To string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	// Whether to abort although the pool is sealed.
+	Force         bool `protobuf:"varint,4,opt,name=force,proto3" json:"force,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MovePool) Reset() {
+	*x = MovePool{}
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MovePool) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MovePool) ProtoMessage() {}
+
+func (x *MovePool) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MovePool.ProtoReflect.Descriptor instead.
+func (*MovePool) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *MovePool) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *MovePool) GetPhase() uint32 {
+	if x != nil {
+		return x.Phase
+	}
+	return 0
+}
+
+func (x *MovePool) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *MovePool) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 var File_admit_storage_v1_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_command_proto_rawDesc = "" +
@@ -2485,7 +2575,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\x85\f\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xc0\f\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2518,7 +2608,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\rcredit_bucket\x18\x1d \x01(\v2\x1e.admit.storage.v1.CreditBucketH\x00R\fcreditBucket\x122\n" +
 	"\x06revoke\x18\x1e \x01(\v2\x18.admit.storage.v1.RevokeH\x00R\x06revoke\x12E\n" +
 	"\rcorrect_usage\x18\x1f \x01(\v2\x1e.admit.storage.v1.CorrectUsageH\x00R\fcorrectUsage\x12H\n" +
-	"\x0ecancel_entries\x18  \x01(\v2\x1f.admit.storage.v1.CancelEntriesH\x00R\rcancelEntriesB\x06\n" +
+	"\x0ecancel_entries\x18  \x01(\v2\x1f.admit.storage.v1.CancelEntriesH\x00R\rcancelEntries\x129\n" +
+	"\tmove_pool\x18! \x01(\v2\x1a.admit.storage.v1.MovePoolH\x00R\bmovePoolB\x06\n" +
 	"\x04kind\"O\n" +
 	"\x06Revoke\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
@@ -2670,7 +2761,12 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\abuckets\x18\a \x01(\tR\abuckets\"T\n" +
 	"\bBoundary\x126\n" +
 	"\bcalendar\x18\x01 \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\x12\x10\n" +
-	"\x03end\x18\x02 \x01(\x03R\x03endB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x03end\x18\x02 \x01(\x03R\x03end\"Z\n" +
+	"\bMovePool\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
+	"\x05phase\x18\x02 \x01(\rR\x05phase\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\x12\x14\n" +
+	"\x05force\x18\x04 \x01(\bR\x05forceB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_command_proto_rawDescOnce sync.Once
@@ -2684,7 +2780,7 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Command)(nil),        // 0: admit.storage.v1.Command
 	(*Check)(nil),          // 1: admit.storage.v1.Check
@@ -2711,19 +2807,20 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*TakePart)(nil),       // 22: admit.storage.v1.TakePart
 	(*LeaseShare)(nil),     // 23: admit.storage.v1.LeaseShare
 	(*Boundary)(nil),       // 24: admit.storage.v1.Boundary
-	nil,                    // 25: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Schedule)(nil),       // 26: admit.storage.v1.Schedule
-	(*Unschedule)(nil),     // 27: admit.storage.v1.Unschedule
-	(*Redrive)(nil),        // 28: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),      // 29: admit.storage.v1.PurgeDead
-	(*Publish)(nil),        // 30: admit.storage.v1.Publish
-	(*CommitOffset)(nil),   // 31: admit.storage.v1.CommitOffset
-	(*DeleteConsumer)(nil), // 32: admit.storage.v1.DeleteConsumer
-	(*CorrectUsage)(nil),   // 33: admit.storage.v1.CorrectUsage
-	(*CancelEntries)(nil),  // 34: admit.storage.v1.CancelEntries
-	(*Policy)(nil),         // 35: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 37: admit.storage.v1.Calendar
+	(*MovePool)(nil),       // 25: admit.storage.v1.MovePool
+	nil,                    // 26: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Schedule)(nil),       // 27: admit.storage.v1.Schedule
+	(*Unschedule)(nil),     // 28: admit.storage.v1.Unschedule
+	(*Redrive)(nil),        // 29: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),      // 30: admit.storage.v1.PurgeDead
+	(*Publish)(nil),        // 31: admit.storage.v1.Publish
+	(*CommitOffset)(nil),   // 32: admit.storage.v1.CommitOffset
+	(*DeleteConsumer)(nil), // 33: admit.storage.v1.DeleteConsumer
+	(*CorrectUsage)(nil),   // 34: admit.storage.v1.CorrectUsage
+	(*CancelEntries)(nil),  // 35: admit.storage.v1.CancelEntries
+	(*Policy)(nil),         // 36: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 37: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 38: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
@@ -2736,41 +2833,42 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	16, // 7: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
 	18, // 8: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
 	19, // 9: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
-	26, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
-	27, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
+	27, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
+	28, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
 	14, // 12: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
 	15, // 13: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
-	28, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
-	29, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
+	29, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
+	30, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
 	21, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
 	23, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
 	8,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
 	9,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
 	5,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
-	30, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
-	31, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
-	32, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
+	31, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
+	32, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
+	33, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
 	4,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
 	3,  // 25: admit.storage.v1.Op.revoke:type_name -> admit.storage.v1.Revoke
-	33, // 26: admit.storage.v1.Op.correct_usage:type_name -> admit.storage.v1.CorrectUsage
-	34, // 27: admit.storage.v1.Op.cancel_entries:type_name -> admit.storage.v1.CancelEntries
-	35, // 28: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	10, // 29: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	36, // 30: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	36, // 31: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	13, // 32: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	25, // 33: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	17, // 34: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	20, // 35: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	20, // 36: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	22, // 37: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	17, // 38: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	37, // 39: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	40, // [40:40] is the sub-list for method output_type
-	40, // [40:40] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	34, // 26: admit.storage.v1.Op.correct_usage:type_name -> admit.storage.v1.CorrectUsage
+	35, // 27: admit.storage.v1.Op.cancel_entries:type_name -> admit.storage.v1.CancelEntries
+	25, // 28: admit.storage.v1.Op.move_pool:type_name -> admit.storage.v1.MovePool
+	36, // 29: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	10, // 30: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	37, // 31: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	37, // 32: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	13, // 33: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	26, // 34: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	17, // 35: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	20, // 36: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	20, // 37: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	22, // 38: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	17, // 39: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	38, // 40: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -2808,6 +2906,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_Revoke)(nil),
 		(*Op_CorrectUsage)(nil),
 		(*Op_CancelEntries)(nil),
+		(*Op_MovePool)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2815,7 +2914,7 @@ func file_admit_storage_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_command_proto_rawDesc), len(file_admit_storage_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -737,7 +737,9 @@ type PolicyRow struct {
 	// of others the lanes.
 	Draining *Policy `protobuf:"bytes,2,opt,name=draining,proto3" json:"draining,omitempty"`
 	// Who applied the policy. From feature level 2 on.
-	AppliedBy     string `protobuf:"bytes,3,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
+	AppliedBy string `protobuf:"bytes,3,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
+	// The pools that are moving or have moved. Level 5.
+	Moves         []*PoolMove `protobuf:"bytes,4,rep,name=moves,proto3" json:"moves,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -793,6 +795,86 @@ func (x *PolicyRow) GetAppliedBy() string {
 	return ""
 }
 
+func (x *PolicyRow) GetMoves() []*PoolMove {
+	if x != nil {
+		return x.Moves
+	}
+	return nil
+}
+
+// PoolMove is a pool that is moving to another cluster, or has moved.
+type PoolMove struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The addresses of the new cluster.
+	To string `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	// 1 paused, 2 sealed, 3 deleting, 4 finished.
+	Phase uint32 `protobuf:"varint,3,opt,name=phase,proto3" json:"phase,omitempty"`
+	// The Envoy domain whose limits the pool enforces.
+	EnvoyDomain   string `protobuf:"bytes,4,opt,name=envoy_domain,json=envoyDomain,proto3" json:"envoy_domain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PoolMove) Reset() {
+	*x = PoolMove{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PoolMove) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PoolMove) ProtoMessage() {}
+
+func (x *PoolMove) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PoolMove.ProtoReflect.Descriptor instead.
+func (*PoolMove) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PoolMove) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *PoolMove) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *PoolMove) GetPhase() uint32 {
+	if x != nil {
+		return x.Phase
+	}
+	return 0
+}
+
+func (x *PoolMove) GetEnvoyDomain() string {
+	if x != nil {
+		return x.EnvoyDomain
+	}
+	return ""
+}
+
 // RevisionRow is a policy that was in force.
 type RevisionRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -810,7 +892,7 @@ type RevisionRow struct {
 
 func (x *RevisionRow) Reset() {
 	*x = RevisionRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -822,7 +904,7 @@ func (x *RevisionRow) String() string {
 func (*RevisionRow) ProtoMessage() {}
 
 func (x *RevisionRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -835,7 +917,7 @@ func (x *RevisionRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionRow.ProtoReflect.Descriptor instead.
 func (*RevisionRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RevisionRow) GetRevision() int64 {
@@ -879,7 +961,7 @@ type PutRow struct {
 
 func (x *PutRow) Reset() {
 	*x = PutRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +973,7 @@ func (x *PutRow) String() string {
 func (*PutRow) ProtoMessage() {}
 
 func (x *PutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +986,7 @@ func (x *PutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRow.ProtoReflect.Descriptor instead.
 func (*PutRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutRow) GetPool() string {
@@ -942,7 +1024,7 @@ type ChargeRow struct {
 
 func (x *ChargeRow) Reset() {
 	*x = ChargeRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -954,7 +1036,7 @@ func (x *ChargeRow) String() string {
 func (*ChargeRow) ProtoMessage() {}
 
 func (x *ChargeRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -967,7 +1049,7 @@ func (x *ChargeRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChargeRow.ProtoReflect.Descriptor instead.
 func (*ChargeRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ChargeRow) GetId() uint32 {
@@ -1027,7 +1109,7 @@ type EditRow struct {
 
 func (x *EditRow) Reset() {
 	*x = EditRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1121,7 @@ func (x *EditRow) String() string {
 func (*EditRow) ProtoMessage() {}
 
 func (x *EditRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1134,7 @@ func (x *EditRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditRow.ProtoReflect.Descriptor instead.
 func (*EditRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *EditRow) GetBefore() uint32 {
@@ -1121,7 +1203,7 @@ type PoolRow struct {
 
 func (x *PoolRow) Reset() {
 	*x = PoolRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1133,7 +1215,7 @@ func (x *PoolRow) String() string {
 func (*PoolRow) ProtoMessage() {}
 
 func (x *PoolRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1146,7 +1228,7 @@ func (x *PoolRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolRow.ProtoReflect.Descriptor instead.
 func (*PoolRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PoolRow) GetName() string {
@@ -1293,7 +1375,7 @@ type PollLeaseRow struct {
 
 func (x *PollLeaseRow) Reset() {
 	*x = PollLeaseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1305,7 +1387,7 @@ func (x *PollLeaseRow) String() string {
 func (*PollLeaseRow) ProtoMessage() {}
 
 func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1318,7 +1400,7 @@ func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
 func (*PollLeaseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PollLeaseRow) GetRenewed() int64 {
@@ -1406,7 +1488,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1500,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1513,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1542,7 +1624,7 @@ type BucketRow struct {
 
 func (x *BucketRow) Reset() {
 	*x = BucketRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1636,7 @@ func (x *BucketRow) String() string {
 func (*BucketRow) ProtoMessage() {}
 
 func (x *BucketRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1649,7 @@ func (x *BucketRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketRow.ProtoReflect.Descriptor instead.
 func (*BucketRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BucketRow) GetCharge() *ChargeRow {
@@ -1691,7 +1773,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1785,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1798,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1826,7 +1908,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1920,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1933,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2026,7 +2108,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2038,7 +2120,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2051,7 +2133,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2130,7 +2212,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2224,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2237,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2304,7 +2386,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2316,7 +2398,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2329,7 +2411,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2367,7 +2449,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2379,7 +2461,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2392,7 +2474,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2460,7 +2542,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2554,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2567,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2552,7 +2634,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2646,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2659,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2655,12 +2737,18 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\bfinished\x18\x1b \x01(\v2\x1d.admit.storage.v1.FinishedRowH\x00R\bfinished\x12B\n" +
 	"\vusage_reset\x18\x1c \x01(\v2\x1f.admit.storage.v1.UsageResetRowH\x00R\n" +
 	"usageResetB\x06\n" +
-	"\x04kind\"\x92\x01\n" +
+	"\x04kind\"\xc4\x01\n" +
 	"\tPolicyRow\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x124\n" +
 	"\bdraining\x18\x02 \x01(\v2\x18.admit.storage.v1.PolicyR\bdraining\x12\x1d\n" +
 	"\n" +
-	"applied_by\x18\x03 \x01(\tR\tappliedBy\"\x99\x01\n" +
+	"applied_by\x18\x03 \x01(\tR\tappliedBy\x120\n" +
+	"\x05moves\x18\x04 \x03(\v2\x1a.admit.storage.v1.PoolMoveR\x05moves\"g\n" +
+	"\bPoolMove\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +
+	"\x05phase\x18\x03 \x01(\rR\x05phase\x12!\n" +
+	"\fenvoy_domain\x18\x04 \x01(\tR\venvoyDomain\"\x99\x01\n" +
 	"\vRevisionRow\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x1d\n" +
 	"\n" +
@@ -2845,111 +2933,113 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
 	(*Row)(nil),            // 2: admit.storage.v1.Row
 	(*PolicyRow)(nil),      // 3: admit.storage.v1.PolicyRow
-	(*RevisionRow)(nil),    // 4: admit.storage.v1.RevisionRow
-	(*PutRow)(nil),         // 5: admit.storage.v1.PutRow
-	(*ChargeRow)(nil),      // 6: admit.storage.v1.ChargeRow
-	(*EditRow)(nil),        // 7: admit.storage.v1.EditRow
-	(*PoolRow)(nil),        // 8: admit.storage.v1.PoolRow
-	(*PollLeaseRow)(nil),   // 9: admit.storage.v1.PollLeaseRow
-	(*LaneRow)(nil),        // 10: admit.storage.v1.LaneRow
-	(*BucketRow)(nil),      // 11: admit.storage.v1.BucketRow
-	(*TenantRow)(nil),      // 12: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 13: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 14: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 15: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 16: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 17: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 18: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 19: admit.storage.v1.FrontRow
-	(*ClockRow)(nil),       // 20: admit.storage.v1.ClockRow
-	(*KeyRow)(nil),         // 21: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 22: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 23: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 24: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 25: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 26: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 27: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 28: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 29: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 30: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 31: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 33: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 34: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 35: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 36: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 37: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 38: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 39: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 40: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 41: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 42: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 43: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 44: admit.storage.v1.ParkingRow
+	(*PoolMove)(nil),       // 4: admit.storage.v1.PoolMove
+	(*RevisionRow)(nil),    // 5: admit.storage.v1.RevisionRow
+	(*PutRow)(nil),         // 6: admit.storage.v1.PutRow
+	(*ChargeRow)(nil),      // 7: admit.storage.v1.ChargeRow
+	(*EditRow)(nil),        // 8: admit.storage.v1.EditRow
+	(*PoolRow)(nil),        // 9: admit.storage.v1.PoolRow
+	(*PollLeaseRow)(nil),   // 10: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 11: admit.storage.v1.LaneRow
+	(*BucketRow)(nil),      // 12: admit.storage.v1.BucketRow
+	(*TenantRow)(nil),      // 13: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 14: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 15: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 16: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 17: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 18: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 19: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 20: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 21: admit.storage.v1.ClockRow
+	(*KeyRow)(nil),         // 22: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 30: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 31: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 32: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 33: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 34: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 35: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 36: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 37: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 38: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 39: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 40: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 41: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 42: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 43: admit.storage.v1.SweepRow
+	(*AdaptiveRow)(nil),    // 44: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 45: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	20, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	21, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
-	4,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
-	8,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
-	5,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	12, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	21, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	13, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	15, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	22, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	23, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	24, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	25, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	26, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	27, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	28, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	16, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	29, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	30, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	31, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	32, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	33, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	34, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	35, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	36, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	37, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	38, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	39, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	39, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	39, // 29: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	40, // 30: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	7,  // 31: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	41, // 32: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	10, // 33: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	11, // 34: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 35: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	11, // 36: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 37: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	17, // 38: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	18, // 39: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	19, // 40: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	42, // 41: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	19, // 42: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	9,  // 43: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	6,  // 44: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	43, // 45: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	11, // 46: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	14, // 47: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	9,  // 48: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	44, // 49: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	41, // 50: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	51, // [51:51] is the sub-list for method output_type
-	51, // [51:51] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	5,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
+	9,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
+	6,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
+	13, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	22, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	14, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	16, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	23, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	24, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	25, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	26, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	27, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	28, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	29, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	17, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	30, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	31, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	32, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	33, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	34, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	35, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	36, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	37, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	38, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	39, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	40, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	40, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	4,  // 29: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
+	40, // 30: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	41, // 31: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	8,  // 32: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
+	42, // 33: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	11, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	12, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	7,  // 36: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	12, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	7,  // 38: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	18, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	19, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	20, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	43, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	20, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	10, // 44: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	7,  // 45: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	44, // 46: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	12, // 47: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	15, // 48: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	10, // 49: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	45, // 50: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	42, // 51: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	52, // [52:52] is the sub-list for method output_type
+	52, // [52:52] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -2997,7 +3087,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

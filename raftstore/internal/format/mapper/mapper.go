@@ -67,6 +67,8 @@ type Mappers interface {
 	CreditBucketFromStorage(*storagev1.CreditBucket) *admission.CreditBucket
 	CorrectUsageToStorage(*admission.CorrectUsage) *storagev1.CorrectUsage
 	CorrectUsageFromStorage(*storagev1.CorrectUsage) *admission.CorrectUsage
+	MovePoolToStorage(*admission.MovePool) *storagev1.MovePool
+	MovePoolFromStorage(*storagev1.MovePool) *admission.MovePool
 	RevokeToStorage(*admission.Revoke) *storagev1.Revoke
 	RevokeFromStorage(*storagev1.Revoke) *admission.Revoke
 	PauseToStorage(admission.Pause) *storagev1.Pause

@@ -781,6 +781,30 @@ func LeaseShareToStorage(source *admission.LeaseShare) *v1.LeaseShare {
 	}
 	return pStoragev1LeaseShare
 }
+func MovePoolFromStorage(source *v1.MovePool) *admission.MovePool {
+	var pAdmissionMovePool *admission.MovePool
+	if source != nil {
+		var admissionMovePool admission.MovePool
+		admissionMovePool.Pool = (*source).Pool
+		admissionMovePool.Phase = admission.MovePhase(narrowUint8((*source).Phase))
+		admissionMovePool.To = (*source).To
+		admissionMovePool.Force = (*source).Force
+		pAdmissionMovePool = &admissionMovePool
+	}
+	return pAdmissionMovePool
+}
+func MovePoolToStorage(source *admission.MovePool) *v1.MovePool {
+	var pStoragev1MovePool *v1.MovePool
+	if source != nil {
+		var storagev1MovePool v1.MovePool
+		storagev1MovePool.Pool = (*source).Pool
+		storagev1MovePool.Phase = widenUint8(uint8((*source).Phase))
+		storagev1MovePool.To = (*source).To
+		storagev1MovePool.Force = (*source).Force
+		pStoragev1MovePool = &storagev1MovePool
+	}
+	return pStoragev1MovePool
+}
 func NextDueFromStorage(source *v1.NextDue) *admission.NextDue {
 	var pAdmissionNextDue *admission.NextDue
 	if source != nil {
@@ -969,6 +993,12 @@ func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
 		admissionPolicyRow.Policy = pStoragev1PolicyToPolicyPolicy((*source).Policy)
 		admissionPolicyRow.Draining = pStoragev1PolicyToPolicyPolicy((*source).Draining)
 		admissionPolicyRow.AppliedBy = (*source).AppliedBy
+		if (*source).Moves != nil {
+			admissionPolicyRow.Moves = make([]admission.PoolMove, len((*source).Moves))
+			for i := 0; i < len((*source).Moves); i++ {
+				admissionPolicyRow.Moves[i] = pStoragev1PoolMoveToAdmissionPoolMove((*source).Moves[i])
+			}
+		}
 	}
 	return admissionPolicyRow
 }
@@ -977,6 +1007,12 @@ func PolicyRowToStorage(source admission.PolicyRow) *v1.PolicyRow {
 	storagev1PolicyRow.Policy = policyPolicyToPStoragev1Policy(source.Policy)
 	storagev1PolicyRow.Draining = policyPolicyToPStoragev1Policy(source.Draining)
 	storagev1PolicyRow.AppliedBy = source.AppliedBy
+	if source.Moves != nil {
+		storagev1PolicyRow.Moves = make([]*v1.PoolMove, len(source.Moves))
+		for i := 0; i < len(source.Moves); i++ {
+			storagev1PolicyRow.Moves[i] = admissionPoolMoveToPStoragev1PoolMove(source.Moves[i])
+		}
+	}
 	return &storagev1PolicyRow
 }
 func PoolPolicyFromStorage(source *v1.PoolPolicy) admission.PoolPolicy {
@@ -1932,6 +1968,14 @@ func admissionNodeToPStoragev1Node(source admission.Node) *v1.Node {
 	storagev1Node.Total = source.Total
 	return &storagev1Node
 }
+func admissionPoolMoveToPStoragev1PoolMove(source admission.PoolMove) *v1.PoolMove {
+	var storagev1PoolMove v1.PoolMove
+	storagev1PoolMove.Pool = source.Pool
+	storagev1PoolMove.To = source.To
+	storagev1PoolMove.Phase = widenUint8(uint8(source.Phase))
+	storagev1PoolMove.EnvoyDomain = source.EnvoyDomain
+	return &storagev1PoolMove
+}
 func admissionTakePartToPStoragev1TakePart(source admission.TakePart) *v1.TakePart {
 	var storagev1TakePart v1.TakePart
 	storagev1TakePart.Tenant = source.Tenant
@@ -2478,6 +2522,16 @@ func pStoragev1PolicyToPolicyPolicy(source *v1.Policy) admission.Policy {
 		}
 	}
 	return policyPolicy
+}
+func pStoragev1PoolMoveToAdmissionPoolMove(source *v1.PoolMove) admission.PoolMove {
+	var admissionPoolMove admission.PoolMove
+	if source != nil {
+		admissionPoolMove.Pool = (*source).Pool
+		admissionPoolMove.To = (*source).To
+		admissionPoolMove.Phase = admission.MovePhase(narrowUint8((*source).Phase))
+		admissionPoolMove.EnvoyDomain = (*source).EnvoyDomain
+	}
+	return admissionPoolMove
 }
 func pStoragev1RetryPolicyToPolicyRetry(source *v1.RetryPolicy) admission.RetryPolicy {
 	var policyRetry admission.RetryPolicy

@@ -14,13 +14,14 @@ _sym_db = _symbol_database.Default()
 
 
 from admit.v1 import log_position_pb2 as admit_dot_v1_dot_log__position__pb2
+from admit.v1 import move_pb2 as admit_dot_v1_dot_move__pb2
 from admit.v1 import paused_key_pb2 as admit_dot_v1_dot_paused__key__pb2
 from admit.v1 import policy_pb2 as admit_dot_v1_dot_policy__pb2
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x61\x64mit/v1/policy_service.proto\x12\x08\x61\x64mit.v1\x1a\x1b\x61\x64mit/v1/log_position.proto\x1a\x19\x61\x64mit/v1/paused_key.proto\x1a\x15\x61\x64mit/v1/policy.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9b\x01\n\x12\x41pplyPolicyRequest\x12 \n\x06policy\x18\x01 \x01(\x0b\x32\x10.admit.v1.Policy\x12\x1e\n\x11\x65xpected_revision\x18\x02 \x01(\x03H\x00\x88\x01\x01\x12\x0f\n\x07\x64ry_run\x18\x03 \x01(\x08\x12\r\n\x05\x64rain\x18\x04 \x01(\x08\x12\r\n\x05\x66orce\x18\x05 \x01(\x08\x42\x14\n\x12_expected_revision\"\xad\x01\n\x13\x41pplyPolicyResponse\x12\x10\n\x08revision\x18\x01 \x01(\x03\x12\x0f\n\x07\x63hanged\x18\x02 \x01(\x08\x12$\n\x08\x64raining\x18\x03 \x03(\x0b\x32\x12.admit.v1.Draining\x12&\n\x07\x64\x65\x63ided\x18\x04 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12%\n\x06\x65rased\x18\x05 \x03(\x0b\x32\x15.admit.v1.ErasedUsage\"\xbd\x01\n\x0b\x45rasedUsage\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x62ucket\x18\x02 \x01(\t\x12%\n\x05scope\x18\x03 \x01(\x0e\x32\x16.admit.v1.Bucket.Scope\x12\x0c\n\x04used\x18\x04 \x01(\x03\x12\x0f\n\x07holders\x18\x05 \x01(\x03\x12)\n\x05until\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x10\n\x08\x64raining\x18\x07 \x01(\x08\x12\r\n\x05money\x18\x08 \x01(\x08\"Y\n\x08\x44raining\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0c\n\x04lane\x18\x02 \x01(\t\x12\x0f\n\x07permits\x18\x03 \x01(\x03\x12\x0f\n\x07\x65ntries\x18\x04 \x01(\x03\x12\x0f\n\x07waiting\x18\x05 \x01(\x03\"D\n\x11PutTenantsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12!\n\x04rows\x18\x02 \x03(\x0b\x32\x13.admit.v1.TenantPut\"=\n\tTenantPut\x12 \n\x06tenant\x18\x01 \x01(\x0b\x32\x10.admit.v1.Tenant\x12\x0e\n\x06remove\x18\x02 \x01(\x08\"M\n\x12PutTenantsResponse\x12\x0f\n\x07\x63hanged\x18\x01 \x01(\x03\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition\"T\n\x13UpdateTenantRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12 \n\x06tenant\x18\x02 \x01(\x0b\x32\x10.admit.v1.Tenant\x12\r\n\x05\x63lear\x18\x03 \x03(\t\"O\n\x14UpdateTenantResponse\x12\x0f\n\x07\x63hanged\x18\x01 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition\"3\n\x10GetPolicyRequest\x12\x10\n\x08revision\x18\x02 \x01(\x03\x12\r\n\x05stale\x18\x01 \x01(\x08\"\xb2\x01\n\x11GetPolicyResponse\x12 \n\x06policy\x18\x01 \x01(\x0b\x32\x10.admit.v1.Policy\x12\x10\n\x08revision\x18\x02 \x01(\x03\x12.\n\napplied_at\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x05 \x01(\x04\"-\n\x0eGetPoolRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05stale\x18\x02 \x01(\x08\"\x93\x01\n\x0fGetPoolResponse\x12\x1c\n\x04pool\x18\x01 \x01(\x0b\x32\x0e.admit.v1.Pool\x12\x10\n\x08revision\x18\x02 \x01(\x03\x12&\n\x03\x61ge\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x04 \x01(\x04\x12\x15\n\rfeature_level\x18\x05 \x01(\r\"%\n\x14ListRevisionsRequest\x12\r\n\x05stale\x18\x01 \x01(\x08\"\x7f\n\x15ListRevisionsResponse\x12+\n\trevisions\x18\x01 \x03(\x0b\x32\x18.admit.v1.PolicyRevision\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x03 \x01(\x04\"}\n\x0ePolicyRevision\x12\x10\n\x08revision\x18\x01 \x01(\x03\x12.\n\napplied_at\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x15\n\rchanged_pools\x18\x03 \x03(\t\x12\x12\n\napplied_by\x18\x04 \x01(\t\"O\n\x12ResetBucketRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x62ucket\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0b\n\x03key\x18\x04 \x01(\t\"\x83\x01\n\x13ResetBucketResponse\x12\x10\n\x08returned\x18\x01 \x01(\x03\x12\x11\n\tavailable\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12&\n\x07\x64\x65\x63ided\x18\x04 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12\r\n\x05money\x18\x05 \x01(\x08\"`\n\x13\x43reditBucketRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x62ucket\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0b\n\x03key\x18\x04 \x01(\t\x12\x0e\n\x06tokens\x18\x05 \x01(\x03\"\x84\x01\n\x14\x43reditBucketResponse\x12\x10\n\x08returned\x18\x01 \x01(\x03\x12\x11\n\tavailable\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12&\n\x07\x64\x65\x63ided\x18\x04 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12\r\n\x05money\x18\x05 \x01(\x08\"\x82\x01\n\x0cPauseRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x06tenant\x18\x02 \x01(\tH\x00\x12\x0e\n\x04lane\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x62ucket\x18\x04 \x01(\tH\x00\x12&\n\x05group\x18\x05 \x01(\x0b\x32\x15.admit.v1.GroupTargetH\x00\x42\x08\n\x06target\",\n\x0bGroupTarget\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\r\n\x05group\x18\x02 \x01(\t\"7\n\rPauseResponse\x12&\n\x07\x64\x65\x63ided\x18\x01 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\xa7\x01\n\rResumeRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x06tenant\x18\x02 \x01(\tH\x00\x12\x0e\n\x04lane\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x62ucket\x18\x04 \x01(\tH\x00\x12&\n\x05group\x18\x05 \x01(\x0b\x32\x15.admit.v1.GroupTargetH\x00\x12\"\n\x03key\x18\x06 \x01(\x0b\x32\x13.admit.v1.KeyTargetH\x00\x42\x08\n\x06target\"8\n\x0eResumeResponse\x12&\n\x07\x64\x65\x63ided\x18\x01 \x01(\x0b\x32\x15.admit.v1.LogPosition\"T\n\x14RevokePermitsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0f\n\x05\x66\x65nce\x18\x02 \x01(\x03H\x00\x12\x13\n\tworker_id\x18\x03 \x01(\tH\x00\x42\x08\n\x06target\"^\n\x15RevokePermitsResponse\x12\x0f\n\x07revoked\x18\x01 \x01(\x05\x12\x0c\n\x04more\x18\x02 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition2\x84\x07\n\rPolicyService\x12J\n\x0b\x41pplyPolicy\x12\x1c.admit.v1.ApplyPolicyRequest\x1a\x1d.admit.v1.ApplyPolicyResponse\x12\x44\n\tGetPolicy\x12\x1a.admit.v1.GetPolicyRequest\x1a\x1b.admit.v1.GetPolicyResponse\x12>\n\x07GetPool\x12\x18.admit.v1.GetPoolRequest\x1a\x19.admit.v1.GetPoolResponse\x12P\n\rListRevisions\x12\x1e.admit.v1.ListRevisionsRequest\x1a\x1f.admit.v1.ListRevisionsResponse\x12G\n\nPutTenants\x12\x1b.admit.v1.PutTenantsRequest\x1a\x1c.admit.v1.PutTenantsResponse\x12M\n\x0cUpdateTenant\x12\x1d.admit.v1.UpdateTenantRequest\x1a\x1e.admit.v1.UpdateTenantResponse\x12J\n\x0bResetBucket\x12\x1c.admit.v1.ResetBucketRequest\x1a\x1d.admit.v1.ResetBucketResponse\x12M\n\x0c\x43reditBucket\x12\x1d.admit.v1.CreditBucketRequest\x1a\x1e.admit.v1.CreditBucketResponse\x12\x38\n\x05Pause\x12\x16.admit.v1.PauseRequest\x1a\x17.admit.v1.PauseResponse\x12;\n\x06Resume\x12\x17.admit.v1.ResumeRequest\x1a\x18.admit.v1.ResumeResponse\x12S\n\x0eListPausedKeys\x12\x1f.admit.v1.ListPausedKeysRequest\x1a .admit.v1.ListPausedKeysResponse\x12P\n\rRevokePermits\x12\x1e.admit.v1.RevokePermitsRequest\x1a\x1f.admit.v1.RevokePermitsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x61\x64mit/v1/policy_service.proto\x12\x08\x61\x64mit.v1\x1a\x1b\x61\x64mit/v1/log_position.proto\x1a\x13\x61\x64mit/v1/move.proto\x1a\x19\x61\x64mit/v1/paused_key.proto\x1a\x15\x61\x64mit/v1/policy.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9b\x01\n\x12\x41pplyPolicyRequest\x12 \n\x06policy\x18\x01 \x01(\x0b\x32\x10.admit.v1.Policy\x12\x1e\n\x11\x65xpected_revision\x18\x02 \x01(\x03H\x00\x88\x01\x01\x12\x0f\n\x07\x64ry_run\x18\x03 \x01(\x08\x12\r\n\x05\x64rain\x18\x04 \x01(\x08\x12\r\n\x05\x66orce\x18\x05 \x01(\x08\x42\x14\n\x12_expected_revision\"\xad\x01\n\x13\x41pplyPolicyResponse\x12\x10\n\x08revision\x18\x01 \x01(\x03\x12\x0f\n\x07\x63hanged\x18\x02 \x01(\x08\x12$\n\x08\x64raining\x18\x03 \x03(\x0b\x32\x12.admit.v1.Draining\x12&\n\x07\x64\x65\x63ided\x18\x04 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12%\n\x06\x65rased\x18\x05 \x03(\x0b\x32\x15.admit.v1.ErasedUsage\"\xbd\x01\n\x0b\x45rasedUsage\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x62ucket\x18\x02 \x01(\t\x12%\n\x05scope\x18\x03 \x01(\x0e\x32\x16.admit.v1.Bucket.Scope\x12\x0c\n\x04used\x18\x04 \x01(\x03\x12\x0f\n\x07holders\x18\x05 \x01(\x03\x12)\n\x05until\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x10\n\x08\x64raining\x18\x07 \x01(\x08\x12\r\n\x05money\x18\x08 \x01(\x08\"Y\n\x08\x44raining\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0c\n\x04lane\x18\x02 \x01(\t\x12\x0f\n\x07permits\x18\x03 \x01(\x03\x12\x0f\n\x07\x65ntries\x18\x04 \x01(\x03\x12\x0f\n\x07waiting\x18\x05 \x01(\x03\"D\n\x11PutTenantsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12!\n\x04rows\x18\x02 \x03(\x0b\x32\x13.admit.v1.TenantPut\"=\n\tTenantPut\x12 \n\x06tenant\x18\x01 \x01(\x0b\x32\x10.admit.v1.Tenant\x12\x0e\n\x06remove\x18\x02 \x01(\x08\"M\n\x12PutTenantsResponse\x12\x0f\n\x07\x63hanged\x18\x01 \x01(\x03\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition\"T\n\x13UpdateTenantRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12 \n\x06tenant\x18\x02 \x01(\x0b\x32\x10.admit.v1.Tenant\x12\r\n\x05\x63lear\x18\x03 \x03(\t\"O\n\x14UpdateTenantResponse\x12\x0f\n\x07\x63hanged\x18\x01 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x02 \x01(\x0b\x32\x15.admit.v1.LogPosition\"3\n\x10GetPolicyRequest\x12\x10\n\x08revision\x18\x02 \x01(\x03\x12\r\n\x05stale\x18\x01 \x01(\x08\"\xb2\x01\n\x11GetPolicyResponse\x12 \n\x06policy\x18\x01 \x01(\x0b\x32\x10.admit.v1.Policy\x12\x10\n\x08revision\x18\x02 \x01(\x03\x12.\n\napplied_at\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x05 \x01(\x04\"-\n\x0eGetPoolRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05stale\x18\x02 \x01(\x08\"\x93\x01\n\x0fGetPoolResponse\x12\x1c\n\x04pool\x18\x01 \x01(\x0b\x32\x0e.admit.v1.Pool\x12\x10\n\x08revision\x18\x02 \x01(\x03\x12&\n\x03\x61ge\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x04 \x01(\x04\x12\x15\n\rfeature_level\x18\x05 \x01(\r\"%\n\x14ListRevisionsRequest\x12\r\n\x05stale\x18\x01 \x01(\x08\"\x7f\n\x15ListRevisionsResponse\x12+\n\trevisions\x18\x01 \x03(\x0b\x32\x18.admit.v1.PolicyRevision\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x03 \x01(\x04\"}\n\x0ePolicyRevision\x12\x10\n\x08revision\x18\x01 \x01(\x03\x12.\n\napplied_at\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x15\n\rchanged_pools\x18\x03 \x03(\t\x12\x12\n\napplied_by\x18\x04 \x01(\t\"O\n\x12ResetBucketRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x62ucket\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0b\n\x03key\x18\x04 \x01(\t\"\x83\x01\n\x13ResetBucketResponse\x12\x10\n\x08returned\x18\x01 \x01(\x03\x12\x11\n\tavailable\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12&\n\x07\x64\x65\x63ided\x18\x04 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12\r\n\x05money\x18\x05 \x01(\x08\"`\n\x13\x43reditBucketRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x62ucket\x18\x02 \x01(\t\x12\x0e\n\x06tenant\x18\x03 \x01(\t\x12\x0b\n\x03key\x18\x04 \x01(\t\x12\x0e\n\x06tokens\x18\x05 \x01(\x03\"\x84\x01\n\x14\x43reditBucketResponse\x12\x10\n\x08returned\x18\x01 \x01(\x03\x12\x11\n\tavailable\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12&\n\x07\x64\x65\x63ided\x18\x04 \x01(\x0b\x32\x15.admit.v1.LogPosition\x12\r\n\x05money\x18\x05 \x01(\x08\"\x82\x01\n\x0cPauseRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x06tenant\x18\x02 \x01(\tH\x00\x12\x0e\n\x04lane\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x62ucket\x18\x04 \x01(\tH\x00\x12&\n\x05group\x18\x05 \x01(\x0b\x32\x15.admit.v1.GroupTargetH\x00\x42\x08\n\x06target\",\n\x0bGroupTarget\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\r\n\x05group\x18\x02 \x01(\t\"7\n\rPauseResponse\x12&\n\x07\x64\x65\x63ided\x18\x01 \x01(\x0b\x32\x15.admit.v1.LogPosition\"\xa7\x01\n\rResumeRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x10\n\x06tenant\x18\x02 \x01(\tH\x00\x12\x0e\n\x04lane\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x62ucket\x18\x04 \x01(\tH\x00\x12&\n\x05group\x18\x05 \x01(\x0b\x32\x15.admit.v1.GroupTargetH\x00\x12\"\n\x03key\x18\x06 \x01(\x0b\x32\x13.admit.v1.KeyTargetH\x00\x42\x08\n\x06target\"8\n\x0eResumeResponse\x12&\n\x07\x64\x65\x63ided\x18\x01 \x01(\x0b\x32\x15.admit.v1.LogPosition\"T\n\x14RevokePermitsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0f\n\x05\x66\x65nce\x18\x02 \x01(\x03H\x00\x12\x13\n\tworker_id\x18\x03 \x01(\tH\x00\x42\x08\n\x06target\"^\n\x15RevokePermitsResponse\x12\x0f\n\x07revoked\x18\x01 \x01(\x05\x12\x0c\n\x04more\x18\x02 \x01(\x08\x12&\n\x07\x64\x65\x63ided\x18\x03 \x01(\x0b\x32\x15.admit.v1.LogPosition2\xc7\x07\n\rPolicyService\x12J\n\x0b\x41pplyPolicy\x12\x1c.admit.v1.ApplyPolicyRequest\x1a\x1d.admit.v1.ApplyPolicyResponse\x12\x44\n\tGetPolicy\x12\x1a.admit.v1.GetPolicyRequest\x1a\x1b.admit.v1.GetPolicyResponse\x12>\n\x07GetPool\x12\x18.admit.v1.GetPoolRequest\x1a\x19.admit.v1.GetPoolResponse\x12P\n\rListRevisions\x12\x1e.admit.v1.ListRevisionsRequest\x1a\x1f.admit.v1.ListRevisionsResponse\x12\x41\n\x08MovePool\x12\x19.admit.v1.MovePoolRequest\x1a\x1a.admit.v1.MovePoolResponse\x12G\n\nPutTenants\x12\x1b.admit.v1.PutTenantsRequest\x1a\x1c.admit.v1.PutTenantsResponse\x12M\n\x0cUpdateTenant\x12\x1d.admit.v1.UpdateTenantRequest\x1a\x1e.admit.v1.UpdateTenantResponse\x12J\n\x0bResetBucket\x12\x1c.admit.v1.ResetBucketRequest\x1a\x1d.admit.v1.ResetBucketResponse\x12M\n\x0c\x43reditBucket\x12\x1d.admit.v1.CreditBucketRequest\x1a\x1e.admit.v1.CreditBucketResponse\x12\x38\n\x05Pause\x12\x16.admit.v1.PauseRequest\x1a\x17.admit.v1.PauseResponse\x12;\n\x06Resume\x12\x17.admit.v1.ResumeRequest\x1a\x18.admit.v1.ResumeResponse\x12S\n\x0eListPausedKeys\x12\x1f.admit.v1.ListPausedKeysRequest\x1a .admit.v1.ListPausedKeysResponse\x12P\n\rRevokePermits\x12\x1e.admit.v1.RevokePermitsRequest\x1a\x1f.admit.v1.RevokePermitsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -28,60 +29,60 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.policy_service_pb2
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_APPLYPOLICYREQUEST']._serialized_start=188
-  _globals['_APPLYPOLICYREQUEST']._serialized_end=343
-  _globals['_APPLYPOLICYRESPONSE']._serialized_start=346
-  _globals['_APPLYPOLICYRESPONSE']._serialized_end=519
-  _globals['_ERASEDUSAGE']._serialized_start=522
-  _globals['_ERASEDUSAGE']._serialized_end=711
-  _globals['_DRAINING']._serialized_start=713
-  _globals['_DRAINING']._serialized_end=802
-  _globals['_PUTTENANTSREQUEST']._serialized_start=804
-  _globals['_PUTTENANTSREQUEST']._serialized_end=872
-  _globals['_TENANTPUT']._serialized_start=874
-  _globals['_TENANTPUT']._serialized_end=935
-  _globals['_PUTTENANTSRESPONSE']._serialized_start=937
-  _globals['_PUTTENANTSRESPONSE']._serialized_end=1014
-  _globals['_UPDATETENANTREQUEST']._serialized_start=1016
-  _globals['_UPDATETENANTREQUEST']._serialized_end=1100
-  _globals['_UPDATETENANTRESPONSE']._serialized_start=1102
-  _globals['_UPDATETENANTRESPONSE']._serialized_end=1181
-  _globals['_GETPOLICYREQUEST']._serialized_start=1183
-  _globals['_GETPOLICYREQUEST']._serialized_end=1234
-  _globals['_GETPOLICYRESPONSE']._serialized_start=1237
-  _globals['_GETPOLICYRESPONSE']._serialized_end=1415
-  _globals['_GETPOOLREQUEST']._serialized_start=1417
-  _globals['_GETPOOLREQUEST']._serialized_end=1462
-  _globals['_GETPOOLRESPONSE']._serialized_start=1465
-  _globals['_GETPOOLRESPONSE']._serialized_end=1612
-  _globals['_LISTREVISIONSREQUEST']._serialized_start=1614
-  _globals['_LISTREVISIONSREQUEST']._serialized_end=1651
-  _globals['_LISTREVISIONSRESPONSE']._serialized_start=1653
-  _globals['_LISTREVISIONSRESPONSE']._serialized_end=1780
-  _globals['_POLICYREVISION']._serialized_start=1782
-  _globals['_POLICYREVISION']._serialized_end=1907
-  _globals['_RESETBUCKETREQUEST']._serialized_start=1909
-  _globals['_RESETBUCKETREQUEST']._serialized_end=1988
-  _globals['_RESETBUCKETRESPONSE']._serialized_start=1991
-  _globals['_RESETBUCKETRESPONSE']._serialized_end=2122
-  _globals['_CREDITBUCKETREQUEST']._serialized_start=2124
-  _globals['_CREDITBUCKETREQUEST']._serialized_end=2220
-  _globals['_CREDITBUCKETRESPONSE']._serialized_start=2223
-  _globals['_CREDITBUCKETRESPONSE']._serialized_end=2355
-  _globals['_PAUSEREQUEST']._serialized_start=2358
-  _globals['_PAUSEREQUEST']._serialized_end=2488
-  _globals['_GROUPTARGET']._serialized_start=2490
-  _globals['_GROUPTARGET']._serialized_end=2534
-  _globals['_PAUSERESPONSE']._serialized_start=2536
-  _globals['_PAUSERESPONSE']._serialized_end=2591
-  _globals['_RESUMEREQUEST']._serialized_start=2594
-  _globals['_RESUMEREQUEST']._serialized_end=2761
-  _globals['_RESUMERESPONSE']._serialized_start=2763
-  _globals['_RESUMERESPONSE']._serialized_end=2819
-  _globals['_REVOKEPERMITSREQUEST']._serialized_start=2821
-  _globals['_REVOKEPERMITSREQUEST']._serialized_end=2905
-  _globals['_REVOKEPERMITSRESPONSE']._serialized_start=2907
-  _globals['_REVOKEPERMITSRESPONSE']._serialized_end=3001
-  _globals['_POLICYSERVICE']._serialized_start=3004
-  _globals['_POLICYSERVICE']._serialized_end=3904
+  _globals['_APPLYPOLICYREQUEST']._serialized_start=209
+  _globals['_APPLYPOLICYREQUEST']._serialized_end=364
+  _globals['_APPLYPOLICYRESPONSE']._serialized_start=367
+  _globals['_APPLYPOLICYRESPONSE']._serialized_end=540
+  _globals['_ERASEDUSAGE']._serialized_start=543
+  _globals['_ERASEDUSAGE']._serialized_end=732
+  _globals['_DRAINING']._serialized_start=734
+  _globals['_DRAINING']._serialized_end=823
+  _globals['_PUTTENANTSREQUEST']._serialized_start=825
+  _globals['_PUTTENANTSREQUEST']._serialized_end=893
+  _globals['_TENANTPUT']._serialized_start=895
+  _globals['_TENANTPUT']._serialized_end=956
+  _globals['_PUTTENANTSRESPONSE']._serialized_start=958
+  _globals['_PUTTENANTSRESPONSE']._serialized_end=1035
+  _globals['_UPDATETENANTREQUEST']._serialized_start=1037
+  _globals['_UPDATETENANTREQUEST']._serialized_end=1121
+  _globals['_UPDATETENANTRESPONSE']._serialized_start=1123
+  _globals['_UPDATETENANTRESPONSE']._serialized_end=1202
+  _globals['_GETPOLICYREQUEST']._serialized_start=1204
+  _globals['_GETPOLICYREQUEST']._serialized_end=1255
+  _globals['_GETPOLICYRESPONSE']._serialized_start=1258
+  _globals['_GETPOLICYRESPONSE']._serialized_end=1436
+  _globals['_GETPOOLREQUEST']._serialized_start=1438
+  _globals['_GETPOOLREQUEST']._serialized_end=1483
+  _globals['_GETPOOLRESPONSE']._serialized_start=1486
+  _globals['_GETPOOLRESPONSE']._serialized_end=1633
+  _globals['_LISTREVISIONSREQUEST']._serialized_start=1635
+  _globals['_LISTREVISIONSREQUEST']._serialized_end=1672
+  _globals['_LISTREVISIONSRESPONSE']._serialized_start=1674
+  _globals['_LISTREVISIONSRESPONSE']._serialized_end=1801
+  _globals['_POLICYREVISION']._serialized_start=1803
+  _globals['_POLICYREVISION']._serialized_end=1928
+  _globals['_RESETBUCKETREQUEST']._serialized_start=1930
+  _globals['_RESETBUCKETREQUEST']._serialized_end=2009
+  _globals['_RESETBUCKETRESPONSE']._serialized_start=2012
+  _globals['_RESETBUCKETRESPONSE']._serialized_end=2143
+  _globals['_CREDITBUCKETREQUEST']._serialized_start=2145
+  _globals['_CREDITBUCKETREQUEST']._serialized_end=2241
+  _globals['_CREDITBUCKETRESPONSE']._serialized_start=2244
+  _globals['_CREDITBUCKETRESPONSE']._serialized_end=2376
+  _globals['_PAUSEREQUEST']._serialized_start=2379
+  _globals['_PAUSEREQUEST']._serialized_end=2509
+  _globals['_GROUPTARGET']._serialized_start=2511
+  _globals['_GROUPTARGET']._serialized_end=2555
+  _globals['_PAUSERESPONSE']._serialized_start=2557
+  _globals['_PAUSERESPONSE']._serialized_end=2612
+  _globals['_RESUMEREQUEST']._serialized_start=2615
+  _globals['_RESUMEREQUEST']._serialized_end=2782
+  _globals['_RESUMERESPONSE']._serialized_start=2784
+  _globals['_RESUMERESPONSE']._serialized_end=2840
+  _globals['_REVOKEPERMITSREQUEST']._serialized_start=2842
+  _globals['_REVOKEPERMITSREQUEST']._serialized_end=2926
+  _globals['_REVOKEPERMITSRESPONSE']._serialized_start=2928
+  _globals['_REVOKEPERMITSRESPONSE']._serialized_end=3022
+  _globals['_POLICYSERVICE']._serialized_start=3025
+  _globals['_POLICYSERVICE']._serialized_end=3992
 # @@protoc_insertion_point(module_scope)

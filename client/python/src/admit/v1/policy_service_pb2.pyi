@@ -1,6 +1,7 @@
 import datetime
 
 from admit.v1 import log_position_pb2 as _log_position_pb2
+from admit.v1 import move_pb2 as _move_pb2
 from admit.v1 import paused_key_pb2 as _paused_key_pb2
 from admit.v1 import policy_pb2 as _policy_pb2
 from google.protobuf import duration_pb2 as _duration_pb2

@@ -17,6 +17,7 @@ from admit.v1 import adaptive_pb2 as admit_dot_v1_dot_adaptive__pb2
 from admit.v1 import entry_pb2 as admit_dot_v1_dot_entry__pb2
 from admit.v1 import explanation_pb2 as admit_dot_v1_dot_explanation__pb2
 from admit.v1 import lane_history_pb2 as admit_dot_v1_dot_lane__history__pb2
+from admit.v1 import move_pb2 as admit_dot_v1_dot_move__pb2
 from admit.v1 import permit_pb2 as admit_dot_v1_dot_permit__pb2
 from admit.v1 import policy_pb2 as admit_dot_v1_dot_policy__pb2
 from admit.v1 import shedding_pb2 as admit_dot_v1_dot_shedding__pb2
@@ -25,7 +26,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x61\x64mit/v1/status_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/adaptive.proto\x1a\x14\x61\x64mit/v1/entry.proto\x1a\x1a\x61\x64mit/v1/explanation.proto\x1a\x1b\x61\x64mit/v1/lane_history.proto\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x15\x61\x64mit/v1/policy.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x16\x61\x64mit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"M\n\x10\x44\x65\x62ugPoolRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12+\n\x08\x64uration\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"Q\n\x11\x44\x65\x62ugPoolResponse\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12+\n\x08\x64uration\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"?\n\x10GetTenantRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\r\n\x05stale\x18\x03 \x01(\x08\"v\n\x11GetTenantResponse\x12&\n\x06tenant\x18\x01 \x01(\x0b\x32\x16.admit.v1.TenantStatus\x12\x11\n\tlog_index\x18\x02 \x01(\x04\x12&\n\x03\x61ge\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"v\n\x12ListTenantsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x11\n\tpage_size\x18\x02 \x01(\x05\x12\x12\n\npage_token\x18\x03 \x01(\t\x12\r\n\x05stale\x18\x04 \x01(\x08\x12\x0e\n\x06search\x18\x05 \x01(\t\x12\x0c\n\x04plan\x18\x06 \x01(\t\"\x92\x01\n\x13ListTenantsResponse\x12\'\n\x07tenants\x18\x01 \x03(\x0b\x32\x16.admit.v1.TenantStatus\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xaa\x03\n\x0cTenantStatus\x12\x1f\n\x05share\x18\x01 \x01(\x0b\x32\x10.admit.v1.Tenant\x12-\n\x06source\x18\x02 \x01(\x0e\x32\x1d.admit.v1.TenantStatus.Source\x12\x0e\n\x06paused\x18\x03 \x01(\x08\x12\x0e\n\x06\x61\x63tive\x18\x04 \x01(\x03\x12\x0c\n\x04\x64\x65\x62t\x18\x05 \x01(\x03\x12\x0f\n\x07\x65ntries\x18\x06 \x01(\x03\x12\'\n\x07\x62uckets\x18\x07 \x03(\x0b\x32\x16.admit.v1.BucketHealth\x12\x0f\n\x07unknown\x18\x08 \x01(\x08\x12,\n\rpaused_groups\x18\t \x03(\x0b\x32\x15.admit.v1.PausedGroup\x12\x1a\n\x12more_paused_groups\x18\n \x01(\x03\x12\x1d\n\x03own\x18\x0b \x01(\x0b\x32\x10.admit.v1.Tenant\x12\x0f\n\x07waiting\x18\x0c \x01(\x03\"W\n\x06Source\x12\x16\n\x12SOURCE_UNSPECIFIED\x10\x00\x12\x12\n\x0eSOURCE_DEFAULT\x10\x01\x12\x11\n\rSOURCE_POLICY\x10\x02\x12\x0e\n\nSOURCE_PUT\x10\x03\"h\n\x12ListPermitsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x11\n\tpage_size\x18\x03 \x01(\x05\x12\x12\n\npage_token\x18\x04 \x01(\t\x12\r\n\x05stale\x18\x05 \x01(\x08\"\xb6\x01\n\x13ListPermitsResponse\x12\'\n\x07permits\x18\x01 \x03(\x0b\x32\x16.admit.v1.ListedPermit\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\"\n\x04\x61ges\x18\x03 \x03(\x0b\x32\x14.admit.v1.PermitAges\x12\x11\n\tlog_index\x18\x04 \x01(\x04\x12&\n\x03\x61ge\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xc2\x02\n\x0cListedPermit\x12\r\n\x05\x66\x65nce\x18\x01 \x01(\x03\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12+\n\x08held_for\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12-\n\nexpires_in\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0c\n\x04\x63ost\x18\x06 \x01(\x03\x12\x11\n\tworker_id\x18\x07 \x01(\t\x12\r\n\x05\x65ntry\x18\x08 \x01(\t\x12\x10\n\x08lock_key\x18\t \x01(\t\x12$\n\x05state\x18\n \x01(\x0e\x32\x15.admit.v1.PermitState\x12\x10\n\x08\x62orrowed\x18\x0b \x01(\x08\x12\x11\n\tuncounted\x18\x0c \x01(\x08\x12\r\n\x05\x62\x61tch\x18\r \x01(\x08\x12\r\n\x05share\x18\x0e \x01(\x08\"G\n\nPermitAges\x12(\n\x05under\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0f\n\x07permits\x18\x02 \x01(\x03\"q\n\x12GetSheddingRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12 \n\x06reason\x18\x04 \x01(\x0e\x32\x10.admit.v1.Reason\x12\r\n\x05stale\x18\x05 \x01(\x08\"c\n\x13GetSheddingResponse\x12$\n\x08shedding\x18\x01 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x96\x01\n\x14WatchSheddingRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12+\n\x08interval\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\theld_rows\x18\x03 \x01(\x05H\x00\x88\x01\x01\x12\r\n\x05stale\x18\x04 \x01(\x08\x12\x0e\n\x06tenant\x18\x05 \x01(\tB\x0c\n\n_held_rows\"e\n\x15WatchSheddingResponse\x12$\n\x08shedding\x18\x01 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x9e\x01\n\x0eTopShedRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\t\n\x01n\x18\x02 \x01(\x05\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12 \n\x06reason\x18\x04 \x01(\x0e\x32\x10.admit.v1.Reason\x12\r\n\x05stale\x18\x05 \x01(\x08\x12\x0e\n\x06tenant\x18\x06 \x01(\t\x12\x0f\n\x07samples\x18\x07 \x01(\x08\x12\x13\n\x0blong_window\x18\x08 \x01(\x08\"\xcb\x01\n\x0fTopShedResponse\x12$\n\x07tenants\x18\x01 \x03(\x0b\x32\x13.admit.v1.TopTenant\x12/\n\x0c\x63luster_time\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12&\n\x07traffic\x18\x05 \x01(\x0b\x32\x15.admit.v1.PoolTraffic\"N\n\tTopTenant\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\r\n\x05total\x18\x02 \x01(\x03\x12\"\n\x04held\x18\x03 \x03(\x0b\x32\x14.admit.v1.HeldTenant\"e\n\x0f\x45xplainResponse\x12*\n\x0b\x65xplanation\x18\x01 \x01(\x0b\x32\x15.admit.v1.Explanation\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"1\n\x12QueueHealthRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05stale\x18\x02 \x01(\x08\"\xbf\x01\n\x13QueueHealthResponse\x12#\n\x05pools\x18\x01 \x03(\x0b\x32\x14.admit.v1.PoolHealth\x12/\n\x0c\x63luster_time\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12\x17\n\x0fpolicy_revision\x18\x04 \x01(\x03\x12&\n\x03\x61ge\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\"\"\n\x12LaneHistoryRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\"<\n\x13LaneHistoryResponse\x12%\n\x07samples\x18\x01 \x03(\x0b\x32\x14.admit.v1.PoolSample\"\xa8\x03\n\nPoolHealth\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x61\x63tive\x18\x02 \x01(\x03\x12\x17\n\nmax_active\x18\x03 \x01(\x03H\x00\x88\x01\x01\x12#\n\x05lanes\x18\x04 \x03(\x0b\x32\x14.admit.v1.LaneHealth\x12\'\n\x07\x62uckets\x18\x05 \x03(\x0b\x32\x16.admit.v1.BucketHealth\x12\x0f\n\x07tenants\x18\x06 \x01(\x03\x12\x0f\n\x07\x65ntries\x18\x07 \x01(\x03\x12\x0c\n\x04\x64\x65\x61\x64\x18\x08 \x01(\x03\x12!\n\x04held\x18\t \x03(\x0b\x32\x13.admit.v1.HeldTotal\x12\x0f\n\x07skipped\x18\n \x01(\x03\x12\x0f\n\x07waiting\x18\x0b \x01(\x03\x12\r\n\x05swept\x18\x0c \x01(\x03\x12\x0f\n\x07\x65xpired\x18\r \x01(\x03\x12\x0c\n\x04\x64\x65\x62t\x18\x0e \x01(\x03\x12\x13\n\x0btenant_debt\x18\x0f \x01(\x03\x12\x10\n\x08\x64raining\x18\x14 \x01(\x08\x12%\n\x06limits\x18\x15 \x03(\x0b\x32\x15.admit.v1.LimitHealth\x12\x15\n\rstopping_dead\x18\x16 \x01(\x03\x42\r\n\x0b_max_active\"<\n\x0bLimitHealth\x12\r\n\x05limit\x18\x01 \x01(\t\x12\x0c\n\x04used\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\"\xb3\x02\n\nLaneHealth\x12\x0c\n\x04lane\x18\x01 \x01(\t\x12\r\n\x05\x64\x65pth\x18\x02 \x01(\x03\x12-\n\noldest_age\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06\x61\x63tive\x18\x04 \x01(\x03\x12\x0e\n\x06paused\x18\x05 \x01(\x08\x12\x10\n\x08yielding\x18\x06 \x01(\x08\x12\x0f\n\x07waiting\x18\x07 \x01(\x03\x12\x10\n\x08\x62orrowed\x18\x08 \x01(\x03\x12\x14\n\x0creclaim_wait\x18\t \x01(\x03\x12.\n\x0breclaim_age\x18\n \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08\x64raining\x18\x14 \x01(\x08\x12\x14\n\x0crunning_jobs\x18\x15 \x01(\x03\x12\x16\n\x0estartable_jobs\x18\x16 \x01(\x03\"\xc3\x02\n\x0c\x42ucketHealth\x12\x0e\n\x06\x62ucket\x18\x01 \x01(\t\x12\r\n\x05level\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\x0e\n\x06paused\x18\x04 \x01(\x08\x12-\n\npaused_for\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0c\n\x04lent\x18\x06 \x01(\x03\x12\x0f\n\x07\x62locked\x18\x07 \x01(\x08\x12\x12\n\nconcurrent\x18\x08 \x01(\x08\x12)\n\x08\x61\x64\x61ptive\x18\t \x01(\x0b\x32\x17.admit.v1.AdaptiveLimit\x12\r\n\x05money\x18\n \x01(\x08\x12-\n\tresets_at\x18\x0b \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\'\n\x06window\x18\x0c \x01(\x0e\x32\x17.admit.v1.Bucket.Window2\xed\x05\n\rStatusService\x12J\n\x0bQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n\x0bLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12\x44\n\tGetTenant\x12\x1a.admit.v1.GetTenantRequest\x1a\x1b.admit.v1.GetTenantResponse\x12J\n\x0bListTenants\x12\x1c.admit.v1.ListTenantsRequest\x1a\x1d.admit.v1.ListTenantsResponse\x12J\n\x0bListPermits\x12\x1c.admit.v1.ListPermitsRequest\x1a\x1d.admit.v1.ListPermitsResponse\x12L\n\x0bGetShedding\x12\x1c.admit.v1.GetSheddingRequest\x1a\x1d.admit.v1.GetSheddingResponse0\x01\x12R\n\rWatchShedding\x12\x1e.admit.v1.WatchSheddingRequest\x1a\x1f.admit.v1.WatchSheddingResponse0\x01\x12>\n\x07TopShed\x12\x18.admit.v1.TopShedRequest\x1a\x19.admit.v1.TopShedResponse\x12>\n\x07\x45xplain\x12\x18.admit.v1.ExplainRequest\x1a\x19.admit.v1.ExplainResponse\x12\x44\n\tDebugPool\x12\x1a.admit.v1.DebugPoolRequest\x1a\x1b.admit.v1.DebugPoolResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x61\x64mit/v1/status_service.proto\x12\x08\x61\x64mit.v1\x1a\x17\x61\x64mit/v1/adaptive.proto\x1a\x14\x61\x64mit/v1/entry.proto\x1a\x1a\x61\x64mit/v1/explanation.proto\x1a\x1b\x61\x64mit/v1/lane_history.proto\x1a\x13\x61\x64mit/v1/move.proto\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x15\x61\x64mit/v1/policy.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x16\x61\x64mit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"M\n\x10\x44\x65\x62ugPoolRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12+\n\x08\x64uration\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"Q\n\x11\x44\x65\x62ugPoolResponse\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12+\n\x08\x64uration\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"?\n\x10GetTenantRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\r\n\x05stale\x18\x03 \x01(\x08\"v\n\x11GetTenantResponse\x12&\n\x06tenant\x18\x01 \x01(\x0b\x32\x16.admit.v1.TenantStatus\x12\x11\n\tlog_index\x18\x02 \x01(\x04\x12&\n\x03\x61ge\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"v\n\x12ListTenantsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x11\n\tpage_size\x18\x02 \x01(\x05\x12\x12\n\npage_token\x18\x03 \x01(\t\x12\r\n\x05stale\x18\x04 \x01(\x08\x12\x0e\n\x06search\x18\x05 \x01(\t\x12\x0c\n\x04plan\x18\x06 \x01(\t\"\x92\x01\n\x13ListTenantsResponse\x12\'\n\x07tenants\x18\x01 \x03(\x0b\x32\x16.admit.v1.TenantStatus\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xaa\x03\n\x0cTenantStatus\x12\x1f\n\x05share\x18\x01 \x01(\x0b\x32\x10.admit.v1.Tenant\x12-\n\x06source\x18\x02 \x01(\x0e\x32\x1d.admit.v1.TenantStatus.Source\x12\x0e\n\x06paused\x18\x03 \x01(\x08\x12\x0e\n\x06\x61\x63tive\x18\x04 \x01(\x03\x12\x0c\n\x04\x64\x65\x62t\x18\x05 \x01(\x03\x12\x0f\n\x07\x65ntries\x18\x06 \x01(\x03\x12\'\n\x07\x62uckets\x18\x07 \x03(\x0b\x32\x16.admit.v1.BucketHealth\x12\x0f\n\x07unknown\x18\x08 \x01(\x08\x12,\n\rpaused_groups\x18\t \x03(\x0b\x32\x15.admit.v1.PausedGroup\x12\x1a\n\x12more_paused_groups\x18\n \x01(\x03\x12\x1d\n\x03own\x18\x0b \x01(\x0b\x32\x10.admit.v1.Tenant\x12\x0f\n\x07waiting\x18\x0c \x01(\x03\"W\n\x06Source\x12\x16\n\x12SOURCE_UNSPECIFIED\x10\x00\x12\x12\n\x0eSOURCE_DEFAULT\x10\x01\x12\x11\n\rSOURCE_POLICY\x10\x02\x12\x0e\n\nSOURCE_PUT\x10\x03\"h\n\x12ListPermitsRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x11\n\tpage_size\x18\x03 \x01(\x05\x12\x12\n\npage_token\x18\x04 \x01(\t\x12\r\n\x05stale\x18\x05 \x01(\x08\"\xb6\x01\n\x13ListPermitsResponse\x12\'\n\x07permits\x18\x01 \x03(\x0b\x32\x16.admit.v1.ListedPermit\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\"\n\x04\x61ges\x18\x03 \x03(\x0b\x32\x14.admit.v1.PermitAges\x12\x11\n\tlog_index\x18\x04 \x01(\x04\x12&\n\x03\x61ge\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xc2\x02\n\x0cListedPermit\x12\r\n\x05\x66\x65nce\x18\x01 \x01(\x03\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12+\n\x08held_for\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12-\n\nexpires_in\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0c\n\x04\x63ost\x18\x06 \x01(\x03\x12\x11\n\tworker_id\x18\x07 \x01(\t\x12\r\n\x05\x65ntry\x18\x08 \x01(\t\x12\x10\n\x08lock_key\x18\t \x01(\t\x12$\n\x05state\x18\n \x01(\x0e\x32\x15.admit.v1.PermitState\x12\x10\n\x08\x62orrowed\x18\x0b \x01(\x08\x12\x11\n\tuncounted\x18\x0c \x01(\x08\x12\r\n\x05\x62\x61tch\x18\r \x01(\x08\x12\r\n\x05share\x18\x0e \x01(\x08\"G\n\nPermitAges\x12(\n\x05under\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0f\n\x07permits\x18\x02 \x01(\x03\"q\n\x12GetSheddingRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12 \n\x06reason\x18\x04 \x01(\x0e\x32\x10.admit.v1.Reason\x12\r\n\x05stale\x18\x05 \x01(\x08\"c\n\x13GetSheddingResponse\x12$\n\x08shedding\x18\x01 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x96\x01\n\x14WatchSheddingRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12+\n\x08interval\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\theld_rows\x18\x03 \x01(\x05H\x00\x88\x01\x01\x12\r\n\x05stale\x18\x04 \x01(\x08\x12\x0e\n\x06tenant\x18\x05 \x01(\tB\x0c\n\n_held_rows\"e\n\x15WatchSheddingResponse\x12$\n\x08shedding\x18\x01 \x01(\x0b\x32\x12.admit.v1.Shedding\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x9e\x01\n\x0eTopShedRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\t\n\x01n\x18\x02 \x01(\x05\x12\x0c\n\x04lane\x18\x03 \x01(\t\x12 \n\x06reason\x18\x04 \x01(\x0e\x32\x10.admit.v1.Reason\x12\r\n\x05stale\x18\x05 \x01(\x08\x12\x0e\n\x06tenant\x18\x06 \x01(\t\x12\x0f\n\x07samples\x18\x07 \x01(\x08\x12\x13\n\x0blong_window\x18\x08 \x01(\x08\"\xcb\x01\n\x0fTopShedResponse\x12$\n\x07tenants\x18\x01 \x03(\x0b\x32\x13.admit.v1.TopTenant\x12/\n\x0c\x63luster_time\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12&\n\x03\x61ge\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12&\n\x07traffic\x18\x05 \x01(\x0b\x32\x15.admit.v1.PoolTraffic\"N\n\tTopTenant\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\r\n\x05total\x18\x02 \x01(\x03\x12\"\n\x04held\x18\x03 \x03(\x0b\x32\x14.admit.v1.HeldTenant\"e\n\x0f\x45xplainResponse\x12*\n\x0b\x65xplanation\x18\x01 \x01(\x0b\x32\x15.admit.v1.Explanation\x12&\n\x03\x61ge\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"1\n\x12QueueHealthRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\r\n\x05stale\x18\x02 \x01(\x08\"\xe2\x01\n\x13QueueHealthResponse\x12#\n\x05pools\x18\x01 \x03(\x0b\x32\x14.admit.v1.PoolHealth\x12/\n\x0c\x63luster_time\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x03 \x01(\x04\x12\x17\n\x0fpolicy_revision\x18\x04 \x01(\x03\x12&\n\x03\x61ge\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12!\n\x05moves\x18\x06 \x03(\x0b\x32\x12.admit.v1.PoolMove\"\"\n\x12LaneHistoryRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\"<\n\x13LaneHistoryResponse\x12%\n\x07samples\x18\x01 \x03(\x0b\x32\x14.admit.v1.PoolSample\"\xa8\x03\n\nPoolHealth\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06\x61\x63tive\x18\x02 \x01(\x03\x12\x17\n\nmax_active\x18\x03 \x01(\x03H\x00\x88\x01\x01\x12#\n\x05lanes\x18\x04 \x03(\x0b\x32\x14.admit.v1.LaneHealth\x12\'\n\x07\x62uckets\x18\x05 \x03(\x0b\x32\x16.admit.v1.BucketHealth\x12\x0f\n\x07tenants\x18\x06 \x01(\x03\x12\x0f\n\x07\x65ntries\x18\x07 \x01(\x03\x12\x0c\n\x04\x64\x65\x61\x64\x18\x08 \x01(\x03\x12!\n\x04held\x18\t \x03(\x0b\x32\x13.admit.v1.HeldTotal\x12\x0f\n\x07skipped\x18\n \x01(\x03\x12\x0f\n\x07waiting\x18\x0b \x01(\x03\x12\r\n\x05swept\x18\x0c \x01(\x03\x12\x0f\n\x07\x65xpired\x18\r \x01(\x03\x12\x0c\n\x04\x64\x65\x62t\x18\x0e \x01(\x03\x12\x13\n\x0btenant_debt\x18\x0f \x01(\x03\x12\x10\n\x08\x64raining\x18\x14 \x01(\x08\x12%\n\x06limits\x18\x15 \x03(\x0b\x32\x15.admit.v1.LimitHealth\x12\x15\n\rstopping_dead\x18\x16 \x01(\x03\x42\r\n\x0b_max_active\"<\n\x0bLimitHealth\x12\r\n\x05limit\x18\x01 \x01(\t\x12\x0c\n\x04used\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\"\xb3\x02\n\nLaneHealth\x12\x0c\n\x04lane\x18\x01 \x01(\t\x12\r\n\x05\x64\x65pth\x18\x02 \x01(\x03\x12-\n\noldest_age\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06\x61\x63tive\x18\x04 \x01(\x03\x12\x0e\n\x06paused\x18\x05 \x01(\x08\x12\x10\n\x08yielding\x18\x06 \x01(\x08\x12\x0f\n\x07waiting\x18\x07 \x01(\x03\x12\x10\n\x08\x62orrowed\x18\x08 \x01(\x03\x12\x14\n\x0creclaim_wait\x18\t \x01(\x03\x12.\n\x0breclaim_age\x18\n \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08\x64raining\x18\x14 \x01(\x08\x12\x14\n\x0crunning_jobs\x18\x15 \x01(\x03\x12\x16\n\x0estartable_jobs\x18\x16 \x01(\x03\"\xc3\x02\n\x0c\x42ucketHealth\x12\x0e\n\x06\x62ucket\x18\x01 \x01(\t\x12\r\n\x05level\x18\x02 \x01(\x03\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\x0e\n\x06paused\x18\x04 \x01(\x08\x12-\n\npaused_for\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0c\n\x04lent\x18\x06 \x01(\x03\x12\x0f\n\x07\x62locked\x18\x07 \x01(\x08\x12\x12\n\nconcurrent\x18\x08 \x01(\x08\x12)\n\x08\x61\x64\x61ptive\x18\t \x01(\x0b\x32\x17.admit.v1.AdaptiveLimit\x12\r\n\x05money\x18\n \x01(\x08\x12-\n\tresets_at\x18\x0b \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\'\n\x06window\x18\x0c \x01(\x0e\x32\x17.admit.v1.Bucket.Window2\xed\x05\n\rStatusService\x12J\n\x0bQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n\x0bLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12\x44\n\tGetTenant\x12\x1a.admit.v1.GetTenantRequest\x1a\x1b.admit.v1.GetTenantResponse\x12J\n\x0bListTenants\x12\x1c.admit.v1.ListTenantsRequest\x1a\x1d.admit.v1.ListTenantsResponse\x12J\n\x0bListPermits\x12\x1c.admit.v1.ListPermitsRequest\x1a\x1d.admit.v1.ListPermitsResponse\x12L\n\x0bGetShedding\x12\x1c.admit.v1.GetSheddingRequest\x1a\x1d.admit.v1.GetSheddingResponse0\x01\x12R\n\rWatchShedding\x12\x1e.admit.v1.WatchSheddingRequest\x1a\x1f.admit.v1.WatchSheddingResponse0\x01\x12>\n\x07TopShed\x12\x18.admit.v1.TopShedRequest\x1a\x19.admit.v1.TopShedResponse\x12>\n\x07\x45xplain\x12\x18.admit.v1.ExplainRequest\x1a\x19.admit.v1.ExplainResponse\x12\x44\n\tDebugPool\x12\x1a.admit.v1.DebugPoolRequest\x1a\x1b.admit.v1.DebugPoolResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -33,62 +34,62 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.status_service_pb2
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_DEBUGPOOLREQUEST']._serialized_start=307
-  _globals['_DEBUGPOOLREQUEST']._serialized_end=384
-  _globals['_DEBUGPOOLRESPONSE']._serialized_start=386
-  _globals['_DEBUGPOOLRESPONSE']._serialized_end=467
-  _globals['_GETTENANTREQUEST']._serialized_start=469
-  _globals['_GETTENANTREQUEST']._serialized_end=532
-  _globals['_GETTENANTRESPONSE']._serialized_start=534
-  _globals['_GETTENANTRESPONSE']._serialized_end=652
-  _globals['_LISTTENANTSREQUEST']._serialized_start=654
-  _globals['_LISTTENANTSREQUEST']._serialized_end=772
-  _globals['_LISTTENANTSRESPONSE']._serialized_start=775
-  _globals['_LISTTENANTSRESPONSE']._serialized_end=921
-  _globals['_TENANTSTATUS']._serialized_start=924
-  _globals['_TENANTSTATUS']._serialized_end=1350
-  _globals['_TENANTSTATUS_SOURCE']._serialized_start=1263
-  _globals['_TENANTSTATUS_SOURCE']._serialized_end=1350
-  _globals['_LISTPERMITSREQUEST']._serialized_start=1352
-  _globals['_LISTPERMITSREQUEST']._serialized_end=1456
-  _globals['_LISTPERMITSRESPONSE']._serialized_start=1459
-  _globals['_LISTPERMITSRESPONSE']._serialized_end=1641
-  _globals['_LISTEDPERMIT']._serialized_start=1644
-  _globals['_LISTEDPERMIT']._serialized_end=1966
-  _globals['_PERMITAGES']._serialized_start=1968
-  _globals['_PERMITAGES']._serialized_end=2039
-  _globals['_GETSHEDDINGREQUEST']._serialized_start=2041
-  _globals['_GETSHEDDINGREQUEST']._serialized_end=2154
-  _globals['_GETSHEDDINGRESPONSE']._serialized_start=2156
-  _globals['_GETSHEDDINGRESPONSE']._serialized_end=2255
-  _globals['_WATCHSHEDDINGREQUEST']._serialized_start=2258
-  _globals['_WATCHSHEDDINGREQUEST']._serialized_end=2408
-  _globals['_WATCHSHEDDINGRESPONSE']._serialized_start=2410
-  _globals['_WATCHSHEDDINGRESPONSE']._serialized_end=2511
-  _globals['_TOPSHEDREQUEST']._serialized_start=2514
-  _globals['_TOPSHEDREQUEST']._serialized_end=2672
-  _globals['_TOPSHEDRESPONSE']._serialized_start=2675
-  _globals['_TOPSHEDRESPONSE']._serialized_end=2878
-  _globals['_TOPTENANT']._serialized_start=2880
-  _globals['_TOPTENANT']._serialized_end=2958
-  _globals['_EXPLAINRESPONSE']._serialized_start=2960
-  _globals['_EXPLAINRESPONSE']._serialized_end=3061
-  _globals['_QUEUEHEALTHREQUEST']._serialized_start=3063
-  _globals['_QUEUEHEALTHREQUEST']._serialized_end=3112
-  _globals['_QUEUEHEALTHRESPONSE']._serialized_start=3115
-  _globals['_QUEUEHEALTHRESPONSE']._serialized_end=3306
-  _globals['_LANEHISTORYREQUEST']._serialized_start=3308
-  _globals['_LANEHISTORYREQUEST']._serialized_end=3342
-  _globals['_LANEHISTORYRESPONSE']._serialized_start=3344
-  _globals['_LANEHISTORYRESPONSE']._serialized_end=3404
-  _globals['_POOLHEALTH']._serialized_start=3407
-  _globals['_POOLHEALTH']._serialized_end=3831
-  _globals['_LIMITHEALTH']._serialized_start=3833
-  _globals['_LIMITHEALTH']._serialized_end=3893
-  _globals['_LANEHEALTH']._serialized_start=3896
-  _globals['_LANEHEALTH']._serialized_end=4203
-  _globals['_BUCKETHEALTH']._serialized_start=4206
-  _globals['_BUCKETHEALTH']._serialized_end=4529
-  _globals['_STATUSSERVICE']._serialized_start=4532
-  _globals['_STATUSSERVICE']._serialized_end=5281
+  _globals['_DEBUGPOOLREQUEST']._serialized_start=328
+  _globals['_DEBUGPOOLREQUEST']._serialized_end=405
+  _globals['_DEBUGPOOLRESPONSE']._serialized_start=407
+  _globals['_DEBUGPOOLRESPONSE']._serialized_end=488
+  _globals['_GETTENANTREQUEST']._serialized_start=490
+  _globals['_GETTENANTREQUEST']._serialized_end=553
+  _globals['_GETTENANTRESPONSE']._serialized_start=555
+  _globals['_GETTENANTRESPONSE']._serialized_end=673
+  _globals['_LISTTENANTSREQUEST']._serialized_start=675
+  _globals['_LISTTENANTSREQUEST']._serialized_end=793
+  _globals['_LISTTENANTSRESPONSE']._serialized_start=796
+  _globals['_LISTTENANTSRESPONSE']._serialized_end=942
+  _globals['_TENANTSTATUS']._serialized_start=945
+  _globals['_TENANTSTATUS']._serialized_end=1371
+  _globals['_TENANTSTATUS_SOURCE']._serialized_start=1284
+  _globals['_TENANTSTATUS_SOURCE']._serialized_end=1371
+  _globals['_LISTPERMITSREQUEST']._serialized_start=1373
+  _globals['_LISTPERMITSREQUEST']._serialized_end=1477
+  _globals['_LISTPERMITSRESPONSE']._serialized_start=1480
+  _globals['_LISTPERMITSRESPONSE']._serialized_end=1662
+  _globals['_LISTEDPERMIT']._serialized_start=1665
+  _globals['_LISTEDPERMIT']._serialized_end=1987
+  _globals['_PERMITAGES']._serialized_start=1989
+  _globals['_PERMITAGES']._serialized_end=2060
+  _globals['_GETSHEDDINGREQUEST']._serialized_start=2062
+  _globals['_GETSHEDDINGREQUEST']._serialized_end=2175
+  _globals['_GETSHEDDINGRESPONSE']._serialized_start=2177
+  _globals['_GETSHEDDINGRESPONSE']._serialized_end=2276
+  _globals['_WATCHSHEDDINGREQUEST']._serialized_start=2279
+  _globals['_WATCHSHEDDINGREQUEST']._serialized_end=2429
+  _globals['_WATCHSHEDDINGRESPONSE']._serialized_start=2431
+  _globals['_WATCHSHEDDINGRESPONSE']._serialized_end=2532
+  _globals['_TOPSHEDREQUEST']._serialized_start=2535
+  _globals['_TOPSHEDREQUEST']._serialized_end=2693
+  _globals['_TOPSHEDRESPONSE']._serialized_start=2696
+  _globals['_TOPSHEDRESPONSE']._serialized_end=2899
+  _globals['_TOPTENANT']._serialized_start=2901
+  _globals['_TOPTENANT']._serialized_end=2979
+  _globals['_EXPLAINRESPONSE']._serialized_start=2981
+  _globals['_EXPLAINRESPONSE']._serialized_end=3082
+  _globals['_QUEUEHEALTHREQUEST']._serialized_start=3084
+  _globals['_QUEUEHEALTHREQUEST']._serialized_end=3133
+  _globals['_QUEUEHEALTHRESPONSE']._serialized_start=3136
+  _globals['_QUEUEHEALTHRESPONSE']._serialized_end=3362
+  _globals['_LANEHISTORYREQUEST']._serialized_start=3364
+  _globals['_LANEHISTORYREQUEST']._serialized_end=3398
+  _globals['_LANEHISTORYRESPONSE']._serialized_start=3400
+  _globals['_LANEHISTORYRESPONSE']._serialized_end=3460
+  _globals['_POOLHEALTH']._serialized_start=3463
+  _globals['_POOLHEALTH']._serialized_end=3887
+  _globals['_LIMITHEALTH']._serialized_start=3889
+  _globals['_LIMITHEALTH']._serialized_end=3949
+  _globals['_LANEHEALTH']._serialized_start=3952
+  _globals['_LANEHEALTH']._serialized_end=4259
+  _globals['_BUCKETHEALTH']._serialized_start=4262
+  _globals['_BUCKETHEALTH']._serialized_end=4585
+  _globals['_STATUSSERVICE']._serialized_start=4588
+  _globals['_STATUSSERVICE']._serialized_end=5337
 # @@protoc_insertion_point(module_scope)

@@ -4,6 +4,7 @@ from admit.v1 import adaptive_pb2 as _adaptive_pb2
 from admit.v1 import entry_pb2 as _entry_pb2
 from admit.v1 import explanation_pb2 as _explanation_pb2
 from admit.v1 import lane_history_pb2 as _lane_history_pb2
+from admit.v1 import move_pb2 as _move_pb2
 from admit.v1 import permit_pb2 as _permit_pb2
 from admit.v1 import policy_pb2 as _policy_pb2
 from admit.v1 import shedding_pb2 as _shedding_pb2
@@ -294,18 +295,20 @@ class QueueHealthRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
 
 class QueueHealthResponse(_message.Message):
-    __slots__ = ("pools", "cluster_time", "log_index", "policy_revision", "age")
+    __slots__ = ("pools", "cluster_time", "log_index", "policy_revision", "age", "moves")
     POOLS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_TIME_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     POLICY_REVISION_FIELD_NUMBER: _ClassVar[int]
     AGE_FIELD_NUMBER: _ClassVar[int]
+    MOVES_FIELD_NUMBER: _ClassVar[int]
     pools: _containers.RepeatedCompositeFieldContainer[PoolHealth]
     cluster_time: _duration_pb2.Duration
     log_index: int
     policy_revision: int
     age: _duration_pb2.Duration
-    def __init__(self, pools: _Optional[_Iterable[_Union[PoolHealth, _Mapping]]] = ..., cluster_time: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., log_index: _Optional[int] = ..., policy_revision: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    moves: _containers.RepeatedCompositeFieldContainer[_move_pb2.PoolMove]
+    def __init__(self, pools: _Optional[_Iterable[_Union[PoolHealth, _Mapping]]] = ..., cluster_time: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., log_index: _Optional[int] = ..., policy_revision: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., moves: _Optional[_Iterable[_Union[_move_pb2.PoolMove, _Mapping]]] = ...) -> None: ...
 
 class LaneHistoryRequest(_message.Message):
     __slots__ = ("pool",)

@@ -1,0 +1,12 @@
+package history
+
+import "github.com/admitd/admit/admission"
+
+// movePool draws any step of a move, in order or not.
+func (g *Generator) movePool() admission.Op {
+	return &admission.MovePool{
+		Pool:  pick(g, "pool", Pools...),
+		Phase: pick(g, "phase", admission.NotMoving, admission.NotMoving, admission.MovePaused, admission.MoveSealed, admission.MoveDeleting),
+		To:    "new:7420", Force: g.oneIn(2, "force"),
+	}
+}

@@ -1,0 +1,201 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// A pool moves to another cluster in phases. It is sealed only when it has no permits, and only a sealed pool can be
+// taken from a snapshot (move_extract.go). So the two clusters never serve it at once, and no work is in flight between them.
+
+// MovePhase is how far a pool has moved.
+type MovePhase uint8
+
+// The phases, in their order.
+const (
+	// NotMoving is the phase of an ordinary pool.
+	NotMoving MovePhase = iota
+	// MovePaused pauses every lane, so that the permits come to an end.
+	MovePaused
+	// MoveSealed fails every operation and read that names the pool. Only time still changes it, as it does any copy.
+	MoveSealed
+	// MoveDeleting deletes its data over several log entries.
+	MoveDeleting
+	// MoveFinished leaves only the PoolMove.
+	MoveFinished
+)
+
+// MaxMoves bounds the moves that a cluster remembers.
+const MaxMoves = 1000
+
+// PoolMove is a pool that is leaving this cluster, or has left.
+type PoolMove struct {
+	Pool string
+	// To is the addresses of the new cluster.
+	To    string
+	Phase MovePhase
+	// EnvoyDomain is the domain whose limits the pool enforces, or empty in shadow mode.
+	EnvoyDomain string
+}
+
+// MovePool takes a pool to the next phase, or with NotMoving aborts its move. Repeating an earlier step leaves the
+// phase as it is. It needs Level5. Its result is a *MoveResult.
+type MovePool struct {
+	Pool  string
+	Phase MovePhase
+	// To is read with MovePaused, and replaces an earlier destination.
+	To string
+	// Force aborts the move of a pool that another cluster may have.
+	Force bool
+}
+
+func (*MovePool) isOp() {}
+
+func (*MovePool) requiredLevel() (FeatureLevel, string) { return Level5, "MovePool" }
+
+// MoveResult is the result of MovePool.
+type MoveResult struct {
+	Move PoolMove
+	// Permits are the live permits, which keep a paused pool from being sealed.
+	Permits int64
+	Err     *Error
+}
+
+// moveTable is the moves by their last step, oldest first. Snapshots share it, so it is never changed in place.
+type moveTable []PoolMove
+
+func (t moveTable) of(pool string) PoolMove {
+	for _, m := range t {
+		if m.Pool == pool {
+			return m
+		}
+	}
+	return PoolMove{Pool: pool}
+}
+
+func (t moveTable) with(m PoolMove) (next moveTable) {
+	for _, other := range t {
+		if other.Pool != m.Pool {
+			next = append(next, other)
+		}
+	}
+	if m.Phase != NotMoving {
+		next = append(next, m)
+	}
+	return next
+}
+
+// notServed returns the error for a pool that the cluster does not serve.
+func (t moveTable) notServed(pool string) *Error {
+	if m := t.of(pool); m.Phase >= MoveSealed {
+		return m.refusal(PoolMoved, "has moved to "+m.To+"; send its calls there")
+	}
+	return poolNotFound(pool)
+}
+
+func (m PoolMove) refusal(reason ErrorReason, text string) *Error {
+	return &Error{Reason: reason, Field: "pool", Message: fmt.Sprintf("pool %q %s", m.Pool, text), Meta: []string{"pool", m.Pool, "moved_to", m.To}}
+}
+
+// Moves returns the pools that are moving or have moved. The caller must not modify the list.
+func (s *State) Moves() []PoolMove { return s.moves }
+
+// Moved returns the PoolMoved error of a pool that has been sealed, or nil.
+func (s *State) Moved(pool string) *Error {
+	if s.moves.of(pool).Phase < MoveSealed {
+		return nil
+	}
+	return s.moves.notServed(pool)
+}
+
+func (s *State) movePool(op *MovePool) *MoveResult {
+	m, p := s.moves.of(op.Pool), s.pools.names[op.Pool]
+	if err := s.checkMove(op, m); err != nil {
+		return &MoveResult{Err: err}
+	}
+	res := &MoveResult{}
+	if p != nil {
+		res.Permits = p.use().permits
+	}
+	switch {
+	case op.Phase == NotMoving:
+		m = PoolMove{Pool: m.Pool}
+	case op.Phase == MovePaused:
+		m.To, m.Phase = op.To, max(m.Phase, MovePaused)
+		if p != nil && !p.shadow {
+			m.EnvoyDomain = s.effectivePolicy(p).EnvoyDomain()
+		}
+	case res.Permits == 0:
+		m.Phase = max(m.Phase, op.Phase)
+	}
+	s.setMove(m)
+	res.Move = m
+	return res
+}
+
+// checkMove refuses a step that is out of order.
+func (s *State) checkMove(op *MovePool, m PoolMove) *Error {
+	switch aborts := op.Phase == NotMoving; {
+	case m.Phase == NotMoving && s.pools.open(op.Pool) == nil:
+		return poolNotFound(op.Pool)
+	case m.Phase == NotMoving && op.Phase > MovePaused:
+		return m.refusal(MoveConflict, "is not moving; run `admitctl move start` first")
+	case m.Phase == NotMoving && !aborts && len(s.moves) >= MaxMoves:
+		return m.refusal(MoveConflict, fmt.Sprintf("cannot move: the cluster remembers %d moves; forget a finished one with `admitctl move abort --force`", MaxMoves))
+	case op.Phase > MoveDeleting:
+		return &Error{Reason: InvalidField, Field: "phase", Message: "a move finishes by itself once the pool's data is deleted"}
+	case m.Phase == MovePaused && op.Phase == MoveDeleting:
+		return m.refusal(MoveConflict, "is not sealed, so no other cluster has its data; run `admitctl move seal` first")
+	case aborts && (m.Phase == MoveDeleting || m.Phase == MoveFinished && policy.FindPool(&s.policy, m.Pool) != nil):
+		return m.refusal(MoveConflict, "no longer has its data here; to reuse its name, first remove it from the policy")
+	case aborts && m.Phase >= MoveSealed && !op.Force:
+		return m.refusal(MoveConflict, "is sealed, so "+m.To+" may be serving it; make sure that no other cluster does, then repeat with --force")
+	}
+	return nil
+}
+
+// setMove records a move, and brings its pool into that phase.
+func (s *State) setMove(m PoolMove) {
+	s.moves = s.moves.with(m)
+	p := s.pools.names[m.Pool]
+	if p == nil || p.move == m.Phase {
+		return
+	}
+	wasPaused := p.move != NotMoving
+	if p.move = m.Phase; m.Phase == MoveSealed {
+		s.failWaiters(p, s.moves.notServed(p.name))
+	}
+	if wasPaused != (m.Phase != NotMoving) {
+		s.fair.markPoolDirty(p)
+	}
+}
+
+func (s *State) failWaiters(p *pool, err *Error) {
+	var all []*waiter
+	for _, d := range p.deadlines.Items() {
+		s.finishWait(d.waiter, Decision{})
+		d.waiter.end.Err, all = err, append(all, d.waiter)
+	}
+	s.waiters.wakeNextOnKeys(all...)
+}
+
+// checkMovedPools refuses a policy that edits, removes or revives a pool that moves. A finished one may be removed.
+func (s *State) checkMovedPools(next *Policy) *Error {
+	i := slices.IndexFunc(s.moves, func(m PoolMove) bool {
+		was, is := policy.FindPool(&s.policy, m.Pool), policy.FindPool(next, m.Pool)
+		if is == nil {
+			return m.Phase != MoveFinished
+		}
+		return was == nil || !policy.PoolsEqual(*was, *is)
+	})
+	if i < 0 {
+		return nil
+	}
+	m := s.moves[i]
+	if m.Phase == MoveFinished {
+		return m.refusal(MoveConflict, "has moved to "+m.To+"; remove it from this cluster's policy")
+	}
+	return m.refusal(MoveConflict, "is moving to "+m.To+"; leave its policy as it is until the move is finished or aborted")
+}

@@ -1,0 +1,78 @@
+package admission
+
+import "github.com/admitd/admit/admission/internal/collection"
+
+// This file deletes the data of a pool that has moved.
+
+// deleteBatch bounds the rows of moved pools that one log entry deletes.
+const deleteBatch = 250
+
+// deleteMoved deletes the next rows that a moved pool has in the trees of all pools. The rest goes with the pool itself.
+func (s *State) deleteMoved() {
+	for _, p := range s.pools.list {
+		if p.move != MoveDeleting {
+			continue
+		}
+		if !s.deleteTenants(p) && !s.deleteRecords(p) {
+			m := s.moves.of(p.name)
+			m.Phase = MoveFinished
+			s.setMove(m)
+			s.configure(nil)
+		}
+		return
+	}
+}
+
+// deleteTenants reports whether the pool still had tenants. A tenant goes one log entry after its work, when its flows
+// have left the fair queues.
+func (s *State) deleteTenants(p *pool) bool {
+	var next []*tenant
+	collection.Scan(p.named, func(t *tenant) bool {
+		next = append(next, t)
+		return len(next) < deleteBatch
+	})
+	budget := deleteBatch
+	for _, t := range next {
+		if budget--; budget < 0 {
+			break
+		}
+		if t.entries == 0 && t.reports == 0 {
+			s.removeTenant(t)
+			continue
+		}
+		for _, f := range t.flows {
+			if f.row.reportedUntil != 0 {
+				s.setReport(f, 0, 0)
+			}
+		}
+		for ; t.entries > 0 && budget > 0; budget-- {
+			s.withdraw(firstFrom(s.due.entries, entryItem{tenant: t.num}).row)
+		}
+	}
+	return len(next) > 0
+}
+
+// deleteRecords reports whether overrides, ended permits or dedupe keys may be left.
+func (s *State) deleteRecords(p *pool) bool {
+	for range deleteBatch {
+		switch {
+		case len(p.runtimeOverrides) > 0:
+			s.removeOverride(firstFrom(s.overrides, &overrideRow{pool: p}))
+		case p.ended.Len() > 0:
+			s.permits.forgetEnded(p)
+		case p.dones.Len() > 0:
+			s.dropDone(p.dones.Pop())
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+func firstFrom[T any](tree collection.Tree[T], from T) (first T) {
+	collection.Ascend(tree, from, func(item T) bool {
+		first = item
+		return false
+	})
+	return first
+}
