@@ -50,10 +50,10 @@ func fromCluster(response any) bool {
 	return !ok || r.GetSource() != admitv1.DecisionSource_DECISION_SOURCE_SHARE && r.GetSource() != admitv1.DecisionSource_DECISION_SOURCE_FALLBACK
 }
 
-// callersFault is true for the errors of bad tenants and keys. In a flood of those, they may be all that arrives for a while.
+// callersFault is true for the errors of bad tenants and keys, and of a moved pool. In a flood of those, they may be all that arrives for a while.
 func callersFault(err error) bool {
 	reason := errinfo.Reason(err)
-	return reason == errinfo.UnknownTenant || reason == errinfo.InvalidField
+	return reason == errinfo.UnknownTenant || reason == errinfo.InvalidField || reason == errinfo.PoolMoved
 }
 
 // Overloaded reports whether err says that admit is up, but too busy for the call.

@@ -47,6 +47,7 @@ func TestASidecarsOwnGrantsAreNoLife(t *testing.T) {
 
 func TestWhichErrorsAreSignsOfLife(t *testing.T) {
 	for err, want := range map[error]bool{
+		errinfo.New(codes.FailedPrecondition, errinfo.PoolMoved, "", 0):   true,
 		errinfo.New(codes.PermissionDenied, errinfo.UnknownTenant, "", 0): true,
 		errinfo.New(codes.InvalidArgument, errinfo.InvalidField, "", 0):   true,
 		errinfo.New(codes.ResourceExhausted, errinfo.Overloaded, "", 0):   true,

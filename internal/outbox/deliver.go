@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -110,6 +111,8 @@ func (r *relay) schedule(ctx context.Context, s *session, pool string, ids []int
 		return r.settleSchedule(ctx, s, b, resp)
 	}
 	switch f := failureOf(err); {
+	case f.reason == errinfo.PoolMoved:
+		return r.settle(ctx, s, outcome{shed: ids, moved: f.Message()}, b)
 	case f.rejected():
 		o := blame(f, ids, entries)
 		if err := r.settle(ctx, s, o, b); err != nil || len(o.failed) > 0 {
@@ -176,6 +179,8 @@ func (r *relay) settleSchedule(ctx context.Context, s *session, b *batch, resp *
 	var o outcome
 	for i, result := range resp.GetResults() {
 		switch id := b.rows[i]; {
+		case result.GetError().GetReason() == errinfo.PoolMoved: // between two parts of the call
+			o.shed = append(o.shed, id)
 		case result.GetStatus() == admitv1.ScheduleResult_STATUS_ERROR:
 			o.fail(id, itemText(result.GetError()))
 		case result.GetDead():
@@ -199,7 +204,10 @@ func (r *relay) publish(ctx context.Context, s *session, p *poolRows) error {
 	defer cancel()
 	resp, err := r.Admit.Events().Publish(call, &admitv1.PublishRequest{Pool: p.pool, Events: p.events})
 	if err != nil {
-		if f := failureOf(err); f.rejected() {
+		switch f := failureOf(err); {
+		case f.reason == errinfo.PoolMoved:
+			return r.settle(ctx, s, outcome{shed: p.eventIDs, moved: f.Message()}, nil)
+		case f.rejected():
 			return r.settle(ctx, s, blame(f, p.eventIDs, p.events), nil)
 		}
 		return fmt.Errorf("publish in pool %q: %w", p.pool, err)
@@ -234,6 +242,9 @@ func (r *relay) settle(ctx context.Context, s *session, o outcome, b *batch) err
 	if len(o.shed) > 0 && time.Since(r.loggedShed) > time.Minute {
 		r.loggedShed = time.Now()
 		r.Log.Warn("rows shed, retrying later", "rows", len(o.shed), "first_id", o.shed[0])
+		if o.moved != "" {
+			r.Log.Warn("rows wait for a relay to the new cluster", "error", o.moved)
+		}
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (f failure) rejected() bool {
 // undecided reports whether admit said that this call changed nothing.
 func (f failure) undecided() bool {
 	switch f.reason {
-	case "NOT_LEADER", "NO_QUORUM", "OVERLOADED", "SHUTTING_DOWN", "UNAUTHENTICATED":
+	case "NOT_LEADER", "NO_QUORUM", "OVERLOADED", "SHUTTING_DOWN", "UNAUTHENTICATED", "POOL_MOVED":
 		return true
 	case "UPGRADE_REQUIRED":
 		return !f.newFeature // one such row must not hold up the others

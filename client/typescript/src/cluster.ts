@@ -234,5 +234,5 @@ export class Cluster {
 
 /** Anyone can flood an application with bad tenants, whose errors may be all that arrives for a while. */
 function provesLife({ reason }: RpcError, stub: Parameters<typeof isSessionMethod>[0]): boolean {
-  return reason === 'OVERLOADED' || (isSessionMethod(stub) && (reason === 'UNKNOWN_TENANT' || reason === 'INVALID_FIELD'));
+  return reason === 'OVERLOADED' || (isSessionMethod(stub) && ['UNKNOWN_TENANT', 'INVALID_FIELD', 'POOL_MOVED'].includes(reason));
 }

@@ -164,7 +164,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./internal/outbox", why: "the relay is a client that reads a table",
-		may: []string{"./client", "./proto/admit/v1"}},
+		may: []string{"./client", "./internal/rpc/errinfo", "./proto/admit/v1"}},
 
 	{pkg: "./internal/config", why: "the composition root's settings", may: []string{"./..."}},
 	{pkg: "./internal/node", why: "the composition root", may: []string{"./..."}},

@@ -11,7 +11,7 @@ _DECIDED = frozenset(
     for name in ("Acquire", "BatchAcquire", "NextDue", "Renew", "Release", "BatchRelease")
 )
 # Anyone can flood an application with such requests, and their errors may be all that arrives for a while.
-_CALLERS_FAULT = ("UNKNOWN_TENANT", "INVALID_FIELD")
+_CALLERS_FAULT = ("UNKNOWN_TENANT", "INVALID_FIELD", "POOL_MOVED")
 
 
 class Pulse:
