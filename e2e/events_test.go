@@ -192,7 +192,7 @@ func TestWatcherStopsAfterARestore(t *testing.T) {
 	node.RunOffline("restore", file)
 	node.Restart()
 	offsets := u.publish("new", 4)
-	if e, err, _ := next(); err == nil || !strings.Contains(err.Error(), "restored") {
+	if e, err, _ := next(); errorReason(err) != "STREAM_CHANGED" || !strings.Contains(err.Error(), "restored") {
 		t.Fatalf("the old watcher got %v, %v; want STREAM_CHANGED", e, err)
 	}
 	stop()

@@ -19,7 +19,7 @@ import (
 func TestDocsCluster(t *testing.T) {
 	t.Parallel()
 	for _, pages := range [][]string{
-		{"start/local-cluster.md", "operate/operations.md", "operate/recovery.md"},
+		{"start/local-cluster.md", "operate/operations.md", "operate/recovery.md", "operate/moving-pools.md"},
 		{"operate/deployment.md", "operate/security.md"},
 	} {
 		t.Run(filepath.Base(pages[0]), func(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 const timeNote = "That is the time of the last change in the backup, which may have been taken later.\n"
 
 // Restore seeds an empty data directory from a backup file and writes a report to w.
-// minFence is a lower bound for new fences, or 0.
-func Restore(ctx context.Context, w io.Writer, dir, file string, minFence int64) error {
-	res, err := raftstore.Restore(ctx, raftstore.SeedConfig{Dir: dir, Now: time.Now(), MinFence: minFence}, file)
+// minFence is a lower bound for new fences, or 0. With pools, it restores only those.
+func Restore(ctx context.Context, w io.Writer, dir, file string, minFence int64, pools ...string) error {
+	res, err := raftstore.RestorePools(ctx, raftstore.SeedConfig{Dir: dir, Now: time.Now(), MinFence: minFence}, file, pools)
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
@@ -24,7 +24,7 @@ func Restore(ctx context.Context, w io.Writer, dir, file string, minFence int64)
 }
 
 func seedSummary(res raftstore.SeedResult) string {
-	return fmt.Sprintf(`feature level:    %d
+	summary := fmt.Sprintf(`feature level:    %d
 policy revision:  %d
 entries:          %d
 claims requeued:  %d
@@ -32,4 +32,8 @@ dead letters:     %d
 permits dropped:  %d
 first fence:      %d
 `, res.FeatureLevel, res.PolicyRevision, res.Entries, res.Requeued, res.DeadLetters, res.Permits, res.FirstFence)
+	if res.Moves > 0 {
+		summary += fmt.Sprintf("pools not served: %d (moving or moved; see admitctl health)\n", res.Moves)
+	}
+	return summary
 }

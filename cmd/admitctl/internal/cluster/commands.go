@@ -13,6 +13,7 @@ func Commands(shared *cli.App) []*cobra.Command {
 	a := &app{shared}
 	return []*cobra.Command{
 		a.clusterCommand(),
+		a.moveCommand(),
 		a.certsCommand(),
 		a.tokenCommand(),
 	}

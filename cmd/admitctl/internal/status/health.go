@@ -47,6 +47,9 @@ func (a *app) healthCommand() *cobra.Command {
 func healthText(w io.Writer, h *admitv1.QueueHealthResponse) {
 	fmt.Fprintf(w, "policy revision %d, log index %d, cluster time %s\n",
 		h.GetPolicyRevision(), h.GetLogIndex(), h.GetClusterTime().AsDuration().Round(time.Second))
+	for _, m := range h.GetMoves() {
+		fmt.Fprintln(w, cli.MoveText(m))
+	}
 	for _, p := range h.GetPools() {
 		draining := ""
 		if p.GetDraining() {
