@@ -125,6 +125,15 @@ func TestHelmManifests(t *testing.T) {
 	}
 }
 
+func TestHelmKeepsBackupsForAnEmptyValue(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]bool{"null": true, "false": false} {
+		if got := strings.Contains(output(t, helmTemplate(t, "--set=backup.enabled="+value)), "ADMIT_BACKUP_DIR"); got != want {
+			t.Errorf("backup.enabled=%s: backups are on: %t", value, got)
+		}
+	}
+}
+
 func TestHelmRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{

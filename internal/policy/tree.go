@@ -125,6 +125,9 @@ func (t *tree) single(p path, node *yaml.Node, field protoreflect.FieldDescripto
 		t.wrongValue(node, err)
 		return empty
 	}
+	if name := field.Name(); node.Value == "" && (name == "plan" || name == "default_plan") { // it would lift the plan's limits
+		t.report(p, node, "is empty; name a plan, or leave the key out")
+	}
 	return value
 }
 

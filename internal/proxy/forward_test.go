@@ -42,10 +42,10 @@ func TestUrgentWorkAndOtherTenantsPassABacklog(t *testing.T) {
 	t.Parallel()
 	target, gate, order := gated()
 	r := newRig(t, "max_active: 1, lanes: [{name: high}, {name: low}], categories: {otp: high, reset: high}", target).
-		start("category_header: X-Category\ncategories: [{path: /reset*, category: reset}]")
+		start("category_header: X-Category\ncategories: [{path: /reset*, category: reset}, {header: X-Urgent, category: otp}]")
 	all := []<-chan response{r.later("bulk", "/slow")}
 	r.await(1, 0)
-	for i, request := range [][]string{{"bulk", "/bulk"}, {"bulk", "/bulk"}, {"bulk", "/bulk"}, {"shop", "/shop"}, {"bulk", "/otp", "X-Category: otp"}, {"bank", "/reset/1"}} {
+	for i, request := range [][]string{{"bulk", "/bulk"}, {"bulk", "/bulk"}, {"bulk", "/bulk", "X-Urgent: "}, {"shop", "/shop"}, {"bulk", "/otp", "X-Category: otp"}, {"bank", "/reset/1"}} {
 		all = append(all, r.later(request[0], request[1], request[2:]...))
 		r.await(1, int64(i+1))
 	}

@@ -106,7 +106,7 @@ func (r *route) category(h http.Header, path string, call *provider.Call, p *poo
 // categoryFor takes the first rule that matches, else the category header, else the model's category.
 func (r *route) categoryFor(h http.Header, path, model string, p *pool) (category string, byModelRule bool) {
 	for _, rule := range r.Categories {
-		hasValue := func(value string) bool { return wildcard.Match(rule.Value, value) }
+		hasValue := func(value string) bool { return value != "" && wildcard.Match(rule.Value, value) }
 		if wildcard.Match(rule.Path, path) && wildcard.Match(rule.Model, model) && (rule.Header == "" || slices.ContainsFunc(h.Values(rule.Header), hasValue)) {
 			return rule.Category, rule.Model != ""
 		}

@@ -13,7 +13,7 @@ spec:
 {{- $name := include "admit.name" . }}
 {{- $scheme := ternary "HTTP" "HTTPS" .Values.insecurePlaintext }}
 {{- /* --reuse-values from an older chart has no backup section. */}}
-{{- $backup := default (dict "enabled" true) .Values.backup }}
+{{- $backup := default dict .Values.backup }}
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
   # No pod is ready without a quorum, so they must start together. Updates still go one at a time.
@@ -51,7 +51,7 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            {{- if $backup.enabled }}
+            {{- if dig "enabled" true $backup }}
             # Not in admitd.yaml, where an image without scheduled backups would refuse it.
             - name: ADMIT_BACKUP_DIR
               value: {{ include "admit.backupDir" . }}
