@@ -37,6 +37,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends what does not heed the first
 	a := &cli.App{Stdin: stdin, Stdout: stdout, Stderr: stderr}
+	defer a.FlushLog()
 	root := root(a)
 	root.SetArgs(args)
 	root.SetIn(stdin)

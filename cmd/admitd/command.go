@@ -3,15 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/input"
-	"github.com/admitd/admit/internal/logging"
 	"github.com/admitd/admit/internal/node"
 )
 
@@ -41,7 +38,7 @@ file (drain_delay for --drain-delay), default.
 Exit codes: 0 clean shutdown, 1 failure, 2 invalid usage or configuration.`
 
 // newCommand returns the command. lookup reads the environment.
-func newCommand(lookup func(string) (string, bool)) *cobra.Command {
+func newCommand(lookup func(string) (string, bool), out console) *cobra.Command {
 	var file string
 	var check bool
 	cmd := &cobra.Command{
@@ -59,18 +56,21 @@ func newCommand(lookup func(string) (string, bool)) *cobra.Command {
 			return usageError{err}
 		}
 		if check {
-			return checkConfig(cmd.OutOrStdout(), cmd.ErrOrStderr(), cfg)
+			if err := node.Check(cfg); err != nil {
+				return usageError{err}
+			}
+			return out.reportValid(cfg.Warnings())
 		}
 		if err := cfg.Validate(); err != nil {
 			return usageError{err}
 		}
-		return run(cmd.Context(), cfg, lookup, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return run(cmd.Context(), cfg, lookup, out)
 	}
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	cmd.Flags().StringVar(&file, "config", "", "YAML configuration file")
 	cmd.Flags().BoolVar(&check, "check-config", false, "check the configuration and the policy file, and exit")
 	config.AddFlags(cmd.Flags())
-	cmd.AddCommand(newLogCommand(), newRecoverCommand(), newRestoreCommand(), newSidecarCommand(lookup), newProxyCommand(lookup))
+	cmd.AddCommand(newLogCommand(), newRecoverCommand(), newRestoreCommand(), newSidecarCommand(lookup, out), newProxyCommand(lookup, out))
 	for _, c := range append([]*cobra.Command{cmd}, cmd.Commands()...) {
 		input.Flags(c.Flags())
 		if data := c.Flags().Lookup("data"); data != nil {
@@ -80,26 +80,12 @@ func newCommand(lookup func(string) (string, bool)) *cobra.Command {
 	return cmd
 }
 
-func checkConfig(stdout, stderr io.Writer, cfg config.Config) error {
-	if err := node.Check(cfg); err != nil {
-		return usageError{err}
-	}
-	if warning := cfg.Warning(); warning != "" {
-		_, _ = fmt.Fprintln(stderr, "warning:", warning)
-	}
-	_, err := fmt.Fprintln(stdout, "the configuration is valid")
-	return err
-}
-
 // run logs to stderr; stdout has what to try next.
-func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bool), stdout, stderr io.Writer) error {
+func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bool), out console) error {
 	onSIGHUP := catchSIGHUP(ctx)
-	log, err := logging.New(stderr, cfg.LogLevel, cfg.LogFormat)
+	log, err := out.openLog(cfg.LogLevel, cfg.LogFormat, cfg.Warnings())
 	if err != nil {
-		return usageError{err}
-	}
-	if warning := cfg.Warning(); warning != "" {
-		log.Warn("check the configuration", "problem", warning)
+		return err
 	}
 	manageProcessors(lookup)
 	started := make(chan struct{})
@@ -112,7 +98,7 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 		close(started)
 		go onSIGHUP(n.Reload)
 		n.WarnOfEditedPolicy()
-		_, _ = io.WriteString(stdout, welcome(ctx, n, cfg)) // a closed stdout is no reason to stop
+		out.announce(welcome(ctx, n, cfg))
 	})
 }
 

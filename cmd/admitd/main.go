@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/logging"
 	"github.com/admitd/admit/internal/node"
 )
 
@@ -20,13 +21,15 @@ func mainCode() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	cmd := newCommand(os.LookupEnv)
+	out := console{os.Stdout, logging.NewQueue(os.Stderr)}
+	defer out.stderr.Flush()
+	cmd := newCommand(os.LookupEnv, out)
 	cmd.SetArgs(config.NormalizeArgs(cmd.Flags(), os.Args[1:]))
 	if err := cmd.ExecuteContext(ctx); err != nil {
 		if remedy := node.Remedy(err); remedy != "" {
 			err = fmt.Errorf("%w; %s", err, remedy)
 		}
-		fmt.Fprintln(os.Stderr, "admitd:", err)
+		fmt.Fprintln(out.stderr, "admitd:", err)
 		return exitCode(err)
 	}
 	return 0

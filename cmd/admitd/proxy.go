@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/logging"
 	"github.com/admitd/admit/internal/node"
 	"github.com/admitd/admit/internal/proxy"
 )
@@ -25,7 +23,7 @@ adds several routes, category rules, keys and prices. See docs/guides/proxy.md.
 Settings take precedence in this order: flag, environment variable, configuration
 file (max_wait for --max-wait), default.`
 
-func newProxyCommand(lookup func(string) (string, bool)) *cobra.Command {
+func newProxyCommand(lookup func(string) (string, bool), out console) *cobra.Command {
 	var file string
 	var check, force bool
 	cmd := &cobra.Command{
@@ -56,19 +54,18 @@ func newProxyCommand(lookup func(string) (string, bool)) *cobra.Command {
 		case wrong != nil:
 			return usageError{wrong}
 		case check:
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
-			return err
+			return out.reportValid(cfg.Warnings())
 		}
-		return runProxy(cmd.Context(), cfg, load, force, lookup, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return runProxy(cmd.Context(), cfg, load, force, lookup, out)
 	}
 	return cmd
 }
 
-func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, error), force bool, lookup func(string) (string, bool), stdout, stderr io.Writer) error {
+func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, error), force bool, lookup func(string) (string, bool), out console) error {
 	onSIGHUP := catchSIGHUP(ctx)
-	log, err := logging.New(stderr, cfg.LogLevel, cfg.LogFormat)
+	log, err := out.openLog(cfg.LogLevel, cfg.LogFormat, cfg.Warnings())
 	if err != nil {
-		return usageError{err}
+		return err
 	}
 	manageProcessors(lookup)
 	if _, err := manageMemory(ctx, proxyTarget, nil, lookup); err != nil {
@@ -90,7 +87,7 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 				p.Reload()
 				reloadRoutes(ctx, p, cfg, load, log)
 			})
-			_, _ = io.WriteString(stdout, proxyWelcome(cfg, p, n)) // a closed stdout is no reason to stop
+			out.announce(proxyWelcome(cfg, p, n))
 		})
 	}
 	if len(cfg.Cluster) > 0 {
@@ -117,6 +114,7 @@ func reloadRoutes(ctx context.Context, p *proxy.Proxy, running config.Proxy, loa
 		log.Error("reloading the configuration failed; keeping the previous routes and prices", "error", err)
 		return
 	}
+	logWarnings(log, next.Warnings())
 	log.Info("reloaded the routes and prices")
 	if needsRestart {
 		log.Warn("the configuration has other changes, which need a restart")

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/logging"
 	"github.com/admitd/admit/internal/sidecar"
 )
 
@@ -22,7 +20,7 @@ tokens leased from the cluster. See docs/guides/sidecar.md.
 Settings take precedence in this order: flag, environment variable, configuration
 file (max_lifetime for --max-lifetime), default.`
 
-func newSidecarCommand(lookup func(string) (string, bool)) *cobra.Command {
+func newSidecarCommand(lookup func(string) (string, bool), out console) *cobra.Command {
 	var file string
 	var check bool
 	cmd := &cobra.Command{
@@ -48,19 +46,18 @@ func newSidecarCommand(lookup func(string) (string, bool)) *cobra.Command {
 		case wrong != nil:
 			return usageError{wrong}
 		case check:
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
-			return err
+			return out.reportValid(cfg.Warnings())
 		}
-		return runSidecar(cmd.Context(), cfg, lookup, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return runSidecar(cmd.Context(), cfg, lookup, out)
 	}
 	return cmd
 }
 
-func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (string, bool), stdout, stderr io.Writer) error {
+func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (string, bool), out console) error {
 	onSIGHUP := catchSIGHUP(ctx)
-	log, err := logging.New(stderr, cfg.LogLevel, cfg.LogFormat)
+	log, err := out.openLog(cfg.LogLevel, cfg.LogFormat, cfg.Warnings())
 	if err != nil {
-		return usageError{err}
+		return err
 	}
 	manageProcessors(lookup)
 	if _, err := manageMemory(ctx, baseTarget, nil, lookup); err != nil {
@@ -68,7 +65,7 @@ func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (st
 	}
 	return sidecar.Run(ctx, sidecarConfig(cfg), log, func(p *sidecar.Process) {
 		go onSIGHUP(p.Reload)
-		_, _ = fmt.Fprintf(stdout, "\nthe sidecar takes calls on %s\n", p.Addr()) // a closed stdout is no reason to stop
+		out.announce(fmt.Sprintf("\nthe sidecar takes calls on %s\n", p.Addr()))
 	})
 }
 

@@ -13,6 +13,8 @@ import (
 
 // Config is how one node runs.
 type Config struct {
+	emptied
+
 	// Data is the directory that holds the log and the snapshots. It belongs to
 	// one process at a time.
 	Data string `yaml:"data"`
@@ -36,8 +38,6 @@ type Config struct {
 	BackupDir      string        `yaml:"backup_dir"`
 	BackupInterval time.Duration `yaml:"backup_interval"`
 	BackupKeep     int           `yaml:"backup_keep"`
-	// backupDirCleared is set if BackupDir was given, but empty.
-	backupDirCleared bool
 
 	// TLSCert and TLSKey encrypt the API and the HTTP side. Empty means plain text,
 	// on loopback only unless InsecurePlaintext is set.

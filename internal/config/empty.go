@@ -2,14 +2,15 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 )
 
 // An empty value usually comes from an unset template variable or a list that was commented out. Where
-// it would turn a protection off, it is an error: only leaving the setting out does that. backup_dir only
-// warns, because the shipped service files set it and an empty override is how users turn it off.
+// it would turn a protection off, it is an error: only leaving the setting out does that. Where a release
+// has accepted it, as an override that turns a feature off, it is a warning.
 
 const emptyEffect = "empty-effect"
 
@@ -28,24 +29,31 @@ func checkEmpty(flag *pflag.Flag, text string) error {
 	return nil
 }
 
-// clearable is a string setting that may be empty, and records when it was given so.
-type clearable struct {
-	value   *string
-	cleared *bool
+// emptied has a warning for each setting that was given an empty value and may have one.
+type emptied struct{ warnings []string }
+
+// Warnings returns what an operator should know of settings that are valid.
+func (e emptied) Warnings() []string { return e.warnings }
+
+// warnIfEmpty watches string settings, each with the result of an empty value. prefix is their place in the file.
+func (e *emptied) warnIfEmpty(flags *pflag.FlagSet, prefix string, results map[string]string) {
+	for name, result := range results {
+		flag := flags.Lookup(name)
+		flag.Value = clearable{flag.Value, e, prefix + strings.ReplaceAll(name, "-", "_") + " is empty, so " + result}
+	}
 }
 
-func (c clearable) Type() string   { return "string" }
-func (c clearable) String() string { return *c.value }
+// clearable keeps its warning for as long as the last value that it was given is empty.
+type clearable struct {
+	pflag.Value
+	into    *emptied
+	warning string
+}
 
 func (c clearable) Set(text string) error {
-	*c.value, *c.cleared = text, text == ""
-	return nil
-}
-
-// Warning returns what an operator should know of settings that are valid, or "".
-func (c Config) Warning() string {
-	if c.backupDirCleared {
-		return "backup_dir is empty, so no scheduled backups are taken"
+	c.into.warnings = slices.DeleteFunc(c.into.warnings, func(w string) bool { return w == c.warning })
+	if text == "" {
+		c.into.warnings = append(c.into.warnings, c.warning)
 	}
-	return ""
+	return c.Value.Set(text)
 }

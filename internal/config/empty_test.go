@@ -75,8 +75,30 @@ func TestAnEmptyBackupDirWarns(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg, err := Load(file, func(string) (string, bool) { return "", false }, pflag.NewFlagSet("", pflag.ContinueOnError))
-		if err != nil || (cfg.Warning() != "") != warns {
-			t.Errorf("%s: error %v, warning %q", text, err, cfg.Warning())
+		if err != nil || (len(cfg.Warnings()) > 0) != warns {
+			t.Errorf("%s: error %v, warning %q", text, err, cfg.Warnings())
 		}
 	}
+}
+
+func TestEmptySettingsThatReleasesAcceptedWarn(t *testing.T) {
+	file, flags := filepath.Join(t.TempDir(), "config.yaml"), pflag.NewFlagSet("", pflag.ContinueOnError)
+	if err := os.WriteFile(file, []byte("metrics_addr:\nroutes: [{pool: a}, {category_header: ''}]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	lookup := func(name string) (string, bool) {
+		value, ok := map[string]string{"ADMIT_POLICY_FILE": "", "ADMIT_SIDECAR_TOKEN_FILE": "", "ADMIT_PROXY_METRICS_ADDR": "127.0.0.1:0"}[name]
+		return value, ok
+	}
+	want := func(key string, warnings []string, err error) {
+		if err != nil || len(warnings) != 1 || !strings.HasPrefix(warnings[0], key+" is empty, so ") {
+			t.Errorf("want one warning about %s, got %q, %v", key, warnings, err)
+		}
+	}
+	node, err := Load("", lookup, flags)
+	want("policy_file", node.Warnings(), err)
+	sidecar, err := LoadSidecar("", lookup, flags)
+	want("token_file", sidecar.Warnings(), err)
+	proxy, err := LoadProxy(file, lookup, flags)
+	want("routes[1].category_header", proxy.Warnings(), err)
 }

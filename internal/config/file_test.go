@@ -9,13 +9,13 @@ import (
 func TestFileSpellings(t *testing.T) {
 	t.Setenv("HOME", "/home/ann")
 	for text, set := range map[string]func(*Config){
-		"data: ~/admit":                                func(c *Config) { c.Data = "/home/ann/admit" },
-		"join: a:1, b:2":                               func(c *Config) { c.Join = []string{"a:1", "b:2"} },
-		"join: [&a a, b]\npeer_addr: *a":               func(c *Config) { c.Join, c.PeerAddr = []string{"a", "b"}, "a" },
-		"\ufeffdisk_timeout: 1d\n---\n":                func(c *Config) { c.DiskTimeout = 24 * time.Hour },
-		"profiles: tRue\nlog_format: JSON":             func(c *Config) { c.Profiles, c.LogFormat = true, "json" },
-		`{"$schema": "s", "data": "\/d"}`:              func(c *Config) { c.Data = "/d" },
-		"policy_file:\nlog_level: ~\ntraces_ratio: .5": func(c *Config) { c.TracesRatio = 0.5 },
+		"data: ~/admit":                            func(c *Config) { c.Data = "/home/ann/admit" },
+		"join: a:1, b:2":                           func(c *Config) { c.Join = []string{"a:1", "b:2"} },
+		"join: [&a a, b]\npeer_addr: *a":           func(c *Config) { c.Join, c.PeerAddr = []string{"a", "b"}, "a" },
+		"\ufeffdisk_timeout: 1d\n---\n":            func(c *Config) { c.DiskTimeout = 24 * time.Hour },
+		"profiles: tRue\nlog_format: JSON":         func(c *Config) { c.Profiles, c.LogFormat = true, "json" },
+		`{"$schema": "s", "data": "\/d"}`:          func(c *Config) { c.Data = "/d" },
+		"peer_ca:\nlog_level: ~\ntraces_ratio: .5": func(c *Config) { c.TracesRatio = 0.5 },
 	} {
 		got, want := DefaultConfig(), DefaultConfig()
 		set(&want)

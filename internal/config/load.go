@@ -24,7 +24,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.BoolVar(&c.Profiles, "profiles", c.Profiles, "serve pprof profiles at /debug/pprof on --http-addr")
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy file to apply on the first start (default: a sample policy)")
 
-	f.Var(clearable{&c.BackupDir, &c.backupDirCleared}, "backup-dir", "directory for scheduled backups (default: none are taken)")
+	f.StringVar(&c.BackupDir, "backup-dir", c.BackupDir, "directory for scheduled backups (default: none are taken)")
 	f.DurationVar(&c.BackupInterval, "backup-interval", c.BackupInterval, "time between scheduled backups")
 	f.IntVar(&c.BackupKeep, "backup-keep", c.BackupKeep, "number of scheduled backups to keep")
 
@@ -51,6 +51,12 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unhealthy and rejecting calls")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for in-flight calls to finish")
 
+	c.warnIfEmpty(f, "", map[string]string{
+		"backup-dir":      "no scheduled backups are taken",
+		"policy-file":     "a new cluster gets the sample policy",
+		"peer-addr":       "this node runs as a single node",
+		"traces-endpoint": "no traces are sent",
+	})
 	refuseEmpty(f, map[string]string{
 		"tls-cert":       "turn TLS off",
 		"tls-client-ca":  "turn the check of client certificates off",

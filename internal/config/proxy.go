@@ -13,6 +13,7 @@ import (
 // Proxy is how one proxy runs.
 type Proxy struct {
 	proxy.Config
+	emptied
 	// route is the one that the top-level settings describe. LoadProxy makes it Routes if the file has none.
 	route proxy.Route
 
@@ -46,7 +47,7 @@ var proxyForm = form[Proxy]{bindProxy, "ADMIT_PROXY_", DefaultProxy}
 // bindProxy is like bindNode, for a proxy.
 func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	bindRoute(f, &c.route)
-	bindSection(f, "routes", &routeList{&c.Routes})
+	bindSection(f, "routes", &routeList{&c.Routes, &c.emptied})
 
 	f.StringVar(&c.Listen, "listen", c.Listen, "listen address for callers")
 	f.StringVar(&c.MetricsAddr, "metrics-addr", c.MetricsAddr, "listen address of /metrics, /healthz and /readyz, which need no authentication (default: none)")
@@ -82,6 +83,12 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unready and refusing requests")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for responses to finish")
 
+	c.warnIfEmpty(f, "", emptyInRoute)
+	c.warnIfEmpty(f, "", map[string]string{
+		"token-file":      "no bearer token limits the proxy's role",
+		"metrics-addr":    "no metrics or health checks are served",
+		"traces-endpoint": "no traces are sent",
+	})
 	refuseEmpty(f, map[string]string{
 		"tls-cert":      "turn TLS off",
 		"ca-cert":       "turn TLS off",
@@ -106,7 +113,7 @@ func LoadProxy(file string, lookup func(string) (string, bool), flags *pflag.Fla
 
 // WithRoutesOf returns the configuration that a running proxy has after a reload, and whether next has other changes too.
 func (c Proxy) WithRoutesOf(next Proxy) (_ Proxy, needsRestart bool) {
-	c.Routes, c.route = next.Routes, next.route
+	c.Routes, c.route, c.emptied = next.Routes, next.route, next.emptied
 	return c, !reflect.DeepEqual(c, next)
 }
 

@@ -80,11 +80,23 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	})
 }
 
-type routeList struct{ into *[]proxy.Route }
+// emptyInRoute has the results of a route's empty settings.
+var emptyInRoute = map[string]string{
+	"category-header":   "the category that a request names is ignored",
+	"target-model":      "callers choose the target's model",
+	"provider-key-file": "the route has no key of its own for the target",
+}
+
+type routeList struct {
+	into    *[]proxy.Route
+	emptied *emptied
+}
 
 func (l *routeList) decode(node *yaml.Node) error {
 	return decodeList(node, l.into, func(r *proxy.Route) *pflag.FlagSet {
-		return form[proxy.Route]{bind: bindRoute}.flags(r)
+		f := form[proxy.Route]{bind: bindRoute}.flags(r)
+		l.emptied.warnIfEmpty(f, fmt.Sprintf("routes[%d].", len(*l.into)), emptyInRoute)
+		return f
 	}, defaultRoute())
 }
 

@@ -14,6 +14,8 @@ import (
 
 // Sidecar is how one sidecar runs.
 type Sidecar struct {
+	emptied
+
 	// Listen is where workers call: unix:PATH, or host:port on loopback.
 	Listen string `yaml:"listen"`
 	// SocketMode is who may use a Unix socket, in octal.
@@ -117,6 +119,7 @@ func bindSidecar(f *pflag.FlagSet, c *Sidecar) {
 	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "log format: text or json")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for in-flight calls to finish")
 
+	c.warnIfEmpty(f, "", map[string]string{"token-file": "no bearer token limits the sidecar's role"})
 	refuseEmpty(f, map[string]string{"ca-cert": "turn TLS off", "max-lifetime": "renew permits without a limit"})
 }
 

@@ -86,7 +86,7 @@ func TestSidecarSettings(t *testing.T) {
 	}
 	all := reflect.ValueOf(want)
 	for i := range all.NumField() {
-		if all.Field(i).IsZero() {
+		if all.Type().Field(i).IsExported() && all.Field(i).IsZero() {
 			t.Errorf("%s has not been tried", all.Type().Field(i).Name)
 		}
 	}

@@ -1,13 +1,14 @@
 // Package logging chooses in one place how a process logs: the level, the form
 // and how durations are written. Messages are lower case and have no full stop;
 // keys are snake_case. Whoever logs is given a logger; nobody uses slog's
-// default.
+// default. Lines pass through a Queue, so logging never blocks.
 package logging
 
 import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 )
@@ -15,21 +16,51 @@ import (
 // Formats are the forms that New knows.
 var Formats = []string{"text", "json"}
 
-// New returns a logger that writes lines to w from a level on (debug, info,
+// New returns a logger that writes lines to q from a level on (debug, info,
 // warn, error) in one of Formats.
-func New(w io.Writer, level, format string) (*slog.Logger, error) {
+func New(q *Queue, level, format string) (*slog.Logger, error) {
 	var threshold slog.Level
 	if err := threshold.UnmarshalText([]byte(level)); err != nil {
 		return nil, fmt.Errorf("invalid log level: %w", err)
 	}
 	opts := &slog.HandlerOptions{Level: threshold, ReplaceAttr: readable}
-	switch format {
-	case "text":
-		return slog.New(slog.NewTextHandler(w, opts)), nil
-	case "json":
-		return slog.New(slog.NewJSONHandler(w, opts)), nil
+	if !slices.Contains(Formats, format) {
+		return nil, fmt.Errorf("invalid log format: %q is not one of %s", format, strings.Join(Formats, ", "))
 	}
-	return nil, fmt.Errorf("invalid log format: %q is not one of %s", format, strings.Join(Formats, ", "))
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.format = func(w io.Writer) slog.Handler {
+		if format == "json" {
+			return slog.NewJSONHandler(w, opts)
+		}
+		return slog.NewTextHandler(w, opts)
+	}
+	return slog.New(handler{q.format(q), q}), nil
+}
+
+// handler lets Dropped find a logger's queue.
+type handler struct {
+	slog.Handler
+	queue *Queue
+}
+
+func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return handler{h.Handler.WithAttrs(attrs), h.queue}
+}
+
+func (h handler) WithGroup(name string) slog.Handler {
+	return handler{h.Handler.WithGroup(name), h.queue}
+}
+
+// Dropped returns how many lines a logger's queue has lost, or 0 for a logger that is not from New.
+func Dropped(log *slog.Logger) int {
+	h, ok := log.Handler().(handler)
+	if !ok {
+		return 0
+	}
+	h.queue.mu.Lock()
+	defer h.queue.mu.Unlock()
+	return h.queue.dropped
 }
 
 // readable writes durations as people do; in JSON they would be nanoseconds.

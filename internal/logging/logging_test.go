@@ -12,11 +12,13 @@ import (
 
 func TestJSONHasReadableDurations(t *testing.T) {
 	var out bytes.Buffer
-	log, err := logging.New(&out, "info", "json")
+	q := logging.NewQueue(&out)
+	log, err := logging.New(q, "info", "json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	log.Info("stopped", "took", 1500*time.Millisecond)
+	q.Flush()
 	var line map[string]any
 	if err := json.Unmarshal(out.Bytes(), &line); err != nil {
 		t.Fatalf("%v in %q", err, out.String())
@@ -28,12 +30,14 @@ func TestJSONHasReadableDurations(t *testing.T) {
 
 func TestLevelHoldsBackWhatIsBelow(t *testing.T) {
 	var out bytes.Buffer
-	log, err := logging.New(&out, "warn", "text")
+	q := logging.NewQueue(&out)
+	log, err := logging.New(q, "warn", "text")
 	if err != nil {
 		t.Fatal(err)
 	}
 	log.Info("quiet")
 	log.Warn("loud")
+	q.Flush()
 	if got := out.String(); strings.Contains(got, "quiet") || !strings.Contains(got, "msg=loud") {
 		t.Errorf("got %q", got)
 	}
@@ -44,7 +48,7 @@ func TestUnknownChoicesAreRefused(t *testing.T) {
 		{"chatty", "text", "level"},
 		{"info", "xml", "format"},
 	} {
-		if _, err := logging.New(&bytes.Buffer{}, c.level, c.format); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := logging.New(logging.NewQueue(&bytes.Buffer{}), c.level, c.format); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v: got error %v", c, err)
 		}
 	}

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/logging"
+	"github.com/admitd/admit/internal/logging/stderr"
 )
 
 const (
@@ -24,6 +27,9 @@ const (
 type App struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
+
+	// log is nil unless the command has called QueueLog.
+	log *logging.Queue
 
 	connection
 	Timeout time.Duration
@@ -55,6 +61,9 @@ func Group(cmd *cobra.Command) *cobra.Command {
 // Does wraps what a command does once its flags and arguments are right.
 func (a *App) Does(f func(ctx context.Context, cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
+		if err := a.checkEmptyFlags(cmd); err != nil {
+			return err
+		}
 		a.Started = true
 		return f(cmd.Context(), cmd, args)
 	}
@@ -76,5 +85,26 @@ func (a *App) Calls(f func(ctx context.Context, c *client.Client, cmd *cobra.Com
 
 // Say tells the user something that is not data.
 func (a *App) Say(format string, args ...any) {
-	fmt.Fprintf(TextWriter(a.Stderr), format+"\n", args...)
+	w := a.Stderr
+	if a.log != nil {
+		w = a.log
+	}
+	fmt.Fprintf(TextWriter(w), format+"\n", args...)
+}
+
+// QueueLog is for a command that holds work, which the reader of stderr must not block or
+// kill. It returns the writer for its log, which Say then uses too. Call it before Dial.
+func (a *App) QueueLog() io.Writer {
+	a.log = logging.NewQueue(a.Stderr)
+	if a.Stderr == os.Stderr {
+		stderr.Protect(a.log)
+	}
+	return a.log
+}
+
+// FlushLog gives the last queued lines a moment to be written.
+func (a *App) FlushLog() {
+	if a.log != nil {
+		a.log.Flush()
+	}
 }

@@ -63,6 +63,7 @@ and with 4 if the cluster has no leader for half of --timeout.`,
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if the host name in --addr does not exist, as before a first installation")
 	cmd.Flags().StringVar(&from, "from", "", "a `checksum` of the nodes' current configuration")
 	cmd.Flags().StringVar(&to, "to", "", "a `checksum` of the new configuration; succeed at once if it equals --from")
+	cli.AllowEmpty(cmd, "from") // before the first installation
 	return cmd
 }
 

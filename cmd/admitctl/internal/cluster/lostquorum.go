@@ -9,7 +9,8 @@ import (
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 )
 
-const noLeaderHint = `a leader needs a majority of the voters: start the stopped nodes or, if a majority is lost for good, see "admitd recover --help"`
+const noLeaderHint = `a leader needs a majority of the voters: start the stopped nodes or, if a majority is lost for good, see "admitd recover --help"
+if the nodes are running, check the network, and their logs for expired peer certificates`
 
 func isNoQuorum(err error) bool {
 	for _, detail := range cli.StatusOf(err).Details() {

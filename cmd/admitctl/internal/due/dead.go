@@ -52,18 +52,14 @@ func (f *deadFlags) register(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("key", "key-prefix")
 	flags.StringVar(&f.reason, "reason", "", "filter by final outcome: FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE")
 	flags.StringVar(&f.filter.FailureCode, "failure-code", "", "filter by the last attempt's failure code, such as admit.max_hold")
+	cli.RefuseEmpty(cmd, "match every job", "key", "failure-code")
 	reasons := slices.Sorted(maps.Keys(deadReasons))
 	_ = cmd.RegisterFlagCompletionFunc("reason", cobra.FixedCompletions(reasons, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
 
 func (f *deadFlags) check(cmd *cobra.Command) error {
-	if cmd.Flags().Changed("failure-code") && f.filter.FailureCode == "" { // it would select everything
-		return &cli.UsageError{Problem: "--failure-code: is empty; give a code or omit the flag"}
-	}
 	if f.filter.ExactKey = cmd.Flags().Changed("key"); f.filter.ExactKey {
-		if f.filter.KeyPrefix = f.key; f.key == "" {
-			return &cli.UsageError{Problem: "--key: is empty; give a key or omit the flag"}
-		}
+		f.filter.KeyPrefix = f.key
 	}
 	f.need = cli.FlagNeed(cmd, 3, "failure-code", "key")
 	if f.reason == "" {

@@ -38,6 +38,7 @@ lane or group. Running it again is safe. Needs feature level 5.`,
 	flags.StringVar(&req.Group, "group", "", "with --all: only this group")
 	flags.StringVar(&req.KeyPrefix, "key-prefix", "", "with --all: only keys that start with this")
 	flags.BoolVar(&req.DryRun, "dry-run", false, "with --all: count the entries and show some, without cancelling them")
+	cli.RefuseEmpty(cmd, "match every job", "tenant", "category", "group", "key-prefix")
 	cancelOne := a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
 		return a.cancelOne(ctx, c, &admitv1.UnscheduleRequest{Pool: req.GetPool(), Tenant: req.GetTenant(), Key: key})
 	})
@@ -65,11 +66,6 @@ func checkCancelFlags(cmd *cobra.Command, all bool) error {
 		return &cli.UsageError{Problem: "--key: names one entry; remove --all, or use --key-prefix"}
 	case !filtered && !given("tenant"):
 		return &cli.UsageError{Problem: "--all: expected at least one of --tenant, --category, --group and --key-prefix"}
-	}
-	for _, name := range []string{"tenant", "category", "group", "key-prefix"} {
-		if given(name) && cmd.Flags().Lookup(name).Value.String() == "" { // it would select everything
-			return &cli.UsageError{Problem: "--" + name + ": is empty; give a value or omit the flag"}
-		}
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ just recovered. Entries dead-lettered while the command runs are skipped.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	which.register(cmd)
+	cli.RefuseEmpty(cmd, "match every job", "tenant", "lane", "key-prefix", "reason")
 	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to redrive; 0 for all")
 	cmd.Flags().Int32Var(&perSecond, "per-second", 0, "entries to make due per second; 0 for all at once")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
@@ -61,6 +62,7 @@ while the command runs are kept.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	which.register(cmd)
+	cli.RefuseEmpty(cmd, "match every job", "tenant", "lane", "key-prefix", "reason")
 	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to delete; 0 for all")
 	cmd.Flags().BoolVar(&everything, "all", false, "delete all dead-lettered entries in the pool")
 	cmd.MarkFlagsOneRequired("tenant", "lane", "key", "key-prefix", "reason", "failure-code", "all")

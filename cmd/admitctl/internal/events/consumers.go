@@ -80,5 +80,6 @@ retained event. Stop the consumer first, or its next commit creates it again.`,
 		}),
 	}
 	cmd.Flags().StringVar(&req.Tenant, "tenant", "", "the consumer's tenant; default: a consumer of the whole pool")
+	cli.RefuseEmpty(cmd, "delete a consumer of the whole pool", "tenant")
 	return cmd
 }

@@ -76,11 +76,11 @@ func (f *relayFlags) parse() (err error) {
 }
 
 func relay(ctx context.Context, a *cli.App, config outbox.Config) (err error) {
+	config.Log, config.DrainTimeout = slog.New(slog.NewTextHandler(a.QueueLog(), nil)), a.Timeout
 	if config.Admit, err = a.Dial(); err != nil {
 		return err
 	}
 	defer config.Admit.Close()
-	config.Log, config.DrainTimeout = slog.New(slog.NewTextHandler(a.Stderr, nil)), a.Timeout
 	totals, err := outbox.Run(ctx, config)
 	if err != nil && ctx.Err() == nil {
 		return err

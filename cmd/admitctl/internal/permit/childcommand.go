@@ -57,7 +57,8 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 		life = context.WithoutCancel(ctx)
 	}
 	cmd := exec.CommandContext(life, c.argv[0], c.argv[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Stdin, c.Stdout, c.Stderr
+	cmd.Stdin = c.Stdin
+	cmd.Stdout, cmd.Stderr = childOutput(c.Stdout, c.Stderr)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Cancel = func() error { return killTree(cmd.Process) }
 	// What the command started may hold its output open for longer than it lives.

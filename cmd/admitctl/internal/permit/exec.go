@@ -75,6 +75,7 @@ the permit's fencing token. If no node responds, admitctl gives up after
 		if cmd.Flags().Changed("wait") {
 			e.wait = &wait
 		}
+		a.QueueLog()
 		return e.admit(ctx, work)
 	})
 	return cmd

@@ -60,6 +60,7 @@ other workers can claim its entries when their permits expire.`,
 		if err := cmp.Or(checkMaxHold(cmd, w.MaxHold), c.feedback.check()); err != nil {
 			return err
 		}
+		w.Log = slog.New(slog.NewTextHandler(a.QueueLog(), &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 		conn, err := a.Dial(client.WithRetryFor(a.Timeout))
 		if err != nil {
 			return err
@@ -74,7 +75,6 @@ other workers can claim its entries when their permits expire.`,
 			_, err := one.run(ctx, claim.Permit, claimEnv(claim)...)
 			return err
 		}
-		w.Log = slog.New(slog.NewTextHandler(a.Stderr, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 		return w.Run(ctx)
 	})
 	return cmd

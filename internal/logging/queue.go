@@ -1,0 +1,118 @@
+package logging
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	// maxQueuedBytes bounds the lines that wait for the reader.
+	maxQueuedBytes = 4 << 20
+	// chunkBytes is what a pipe takes in one piece, so that other writers cannot split a line.
+	chunkBytes = 4096
+	// flushTimeout bounds how long a reader can delay an exit.
+	flushTimeout = 2 * time.Second
+)
+
+// Queue is a writer that never blocks or fails. It passes lines on in order, and counts
+// those that it has no room for or cannot write.
+type Queue struct {
+	out io.Writer
+	// torn is set after a write that ended inside a line. Only drain uses it.
+	torn bool
+
+	mu     sync.Mutex
+	chunks [][]byte
+	// size includes the chunks that are being written.
+	size int
+	// dropped counts lines, and reported those of them that the log has mentioned.
+	dropped, reported int
+	// drained is closed when drain ends, and nil while it does not run.
+	drained chan struct{}
+	// format is that of the line about dropped lines.
+	format func(io.Writer) slog.Handler
+}
+
+// NewQueue returns a queue in front of out. Call Flush before the process exits.
+func NewQueue(out io.Writer) *Queue {
+	return &Queue{out: out, format: func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) }}
+}
+
+// Write takes whole lines.
+func (q *Queue) Write(p []byte) (int, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch last := len(q.chunks) - 1; {
+	case q.size+len(p) > maxQueuedBytes:
+		q.dropped += countLines(p)
+	case last >= 0 && len(q.chunks[last])+len(p) <= chunkBytes:
+		q.chunks[last], q.size = append(q.chunks[last], p...), q.size+len(p)
+	default:
+		q.chunks, q.size = append(q.chunks, bytes.Clone(p)), q.size+len(p)
+	}
+	if q.drained == nil {
+		q.drained = make(chan struct{})
+		go q.drain()
+	}
+	return len(p), nil
+}
+
+// Flush waits until the queue is empty, for at most flushTimeout.
+func (q *Queue) Flush() {
+	q.mu.Lock()
+	drained := q.drained
+	q.mu.Unlock()
+	if drained == nil {
+		return
+	}
+	select {
+	case <-drained:
+	case <-time.After(flushTimeout):
+	}
+}
+
+// drain reports dropped lines after those that were queued before them. If that fails too,
+// it tries again after the next line.
+func (q *Queue) drain() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for tried := q.reported; len(q.chunks) > 0 || q.dropped > tried; {
+		chunks := q.chunks
+		q.chunks, tried = nil, q.dropped
+		for i, chunk := range chunks {
+			lost := q.send(chunk)
+			chunks[i], q.size, q.dropped = nil, q.size-len(chunk), q.dropped+lost
+		}
+		if tried > q.reported && q.send(q.notice(tried-q.reported)) == 0 {
+			q.reported = tried
+		}
+	}
+	close(q.drained)
+	q.drained = nil
+}
+
+// send releases q.mu while it writes, and returns the number of lines lost.
+func (q *Queue) send(p []byte) (lost int) {
+	q.mu.Unlock()
+	defer q.mu.Lock()
+	if q.torn {
+		if _, err := io.WriteString(q.out, "\n"); err != nil {
+			return countLines(p)
+		}
+	}
+	n, err := q.out.Write(p)
+	q.torn = err != nil && n > 0 && p[n-1] != '\n'
+	return countLines(p[n:])
+}
+
+// notice is an error, so that no log level hides it.
+func (q *Queue) notice(lines int) []byte {
+	var line bytes.Buffer
+	slog.New(q.format(&line)).Error("dropped log lines that could not be written", "lines", lines)
+	return line.Bytes()
+}
+
+func countLines(p []byte) int { return bytes.Count(p, []byte{'\n'}) }
