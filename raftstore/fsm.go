@@ -59,6 +59,8 @@ type fsm struct {
 	// seen is the index of the last entry that raft showed, one of raft's own or not.
 	seen  atomic.Uint64
 	steps steps
+	// applying is set during ApplyBatch.
+	applying atomic.Bool
 
 	// broken is why no entry may be applied any more; refused are the snapshots
 	// that could not be restored, and why.
@@ -73,6 +75,8 @@ type fsm struct {
 
 // ApplyBatch applies committed entries. A response is nil or an error.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
+	f.applying.Store(true)
+	defer f.applying.Store(false)
 	responses := make([]any, len(logs))
 	for i, l := range logs {
 		if l.Type != raft.LogCommand {

@@ -22,7 +22,7 @@ func (s *Store) lead(leading <-chan bool) {
 			end()
 			end = func() {}
 		case <-s.stall.changed:
-			// Raft is blocked on the disk and cannot step down. After a short stall it may still lead.
+			// Raft may be blocked and unable to step down. After a short stall it may still lead.
 			end()
 			end = func() {}
 			if leads && !s.stall.active() {
@@ -86,7 +86,7 @@ func (s *Store) setTerm(t *term) {
 func (s *Store) setTermLocked(t *term) {
 	s.term.Store(t)
 	s.metrics.leader.Set(0)
-	if t != nil {
+	if t != nil && !s.stall.stuck.Load() {
 		s.metrics.leader.Set(1)
 	}
 	s.noteChangeLocked()

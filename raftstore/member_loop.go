@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/peer"
 )
@@ -58,6 +59,7 @@ func newMembership(s *Store) (*membership, error) {
 	m.port, err = peer.Open(peer.Config{
 		Listener: m.cfg.Listener, Advertise: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr, TLS: m.cfg.TLS,
 		Node: m, Log: s.log, OnOtherCluster: m.reportSplit,
+		OnFull: func() { s.limits.Reached(saturation.PeerConnections) },
 	})
 	return m, err
 }

@@ -21,6 +21,12 @@ func (s *Store) featureLevel() (level admission.FeatureLevel) {
 	return level
 }
 
+// FeatureLevel returns the highest level that this node has seen its cluster at. After a
+// restart the applied state can be at a lower one, until a leader commits the log again.
+func (s *Store) FeatureLevel() admission.FeatureLevel {
+	return max(s.featureLevel(), admission.FeatureLevel(s.ident.Get().Version))
+}
+
 // supportedLevel returns the highest level that a member's binary supports.
 func supportedLevel(in peer.Info) admission.FeatureLevel {
 	return max(admission.FeatureLevel(in.MaxLevel), admission.Level1)

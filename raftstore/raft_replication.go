@@ -11,8 +11,8 @@ import (
 
 // replicationTransport changes when a leader sends to its followers.
 //
-// While the leader's disk is stalled it sends nothing, so that they elect another.
-// Raft's heartbeats do not touch the disk and would keep it in office.
+// While the leader is stalled it sends nothing, so that they elect another.
+// Raft's heartbeats need no commit and would keep it in office.
 //
 // It reports a failed request only when the follower responds again. Raft sleeps for up
 // to 10 s after repeated failures and cannot be woken, so a follower that had just
@@ -47,7 +47,7 @@ func (t replicationTransport) send(
 	id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	if t.s.stall.active() {
-		return errDiskStalled
+		return errStalled
 	}
 	return t.Transport.AppendEntries(id, addr, req, resp)
 }

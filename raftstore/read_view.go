@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // View runs fn on the applied state, which stays as it is meanwhile, with the
@@ -43,7 +44,11 @@ func (s *Store) Image() *admission.Image { return s.fsm.image() }
 
 // Ready says whether this node can say something: it leads, has opened its term and
 // applied all that was committed before; or it knows who leads, and has caught up.
+// A node that cannot commit is not ready.
 func (s *Store) Ready() bool {
+	if s.stall.stuck.Load() {
+		return false
+	}
 	if s.term.Load() != nil {
 		return true
 	}
@@ -82,7 +87,7 @@ func (s *Store) unavailable() error {
 		return &NotLeaderError{LeaderAddr: l.GRPCAddr, LeaderID: l.NodeID}
 	}
 	if s.stall.active() {
-		return fmt.Errorf("%w: %w", ErrNoQuorum, errDiskStalled)
+		return fmt.Errorf("%w: %w", ErrNoQuorum, errStalled)
 	}
 	return ErrNoQuorum
 }
@@ -91,6 +96,11 @@ func (s *Store) unavailable() error {
 func (s *Store) countRefusal(err error) error {
 	if full := (*OverloadedError)(nil); errors.As(err, &full) {
 		s.metrics.refused.WithLabelValues(full.Queue).Inc()
+		if full.Queue == pollsQueue {
+			s.limits.Reached(saturation.Polls)
+		} else {
+			s.limits.Reached(saturation.WriteQueue)
+		}
 	}
 	return err
 }

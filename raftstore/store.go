@@ -14,6 +14,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
@@ -24,14 +25,17 @@ type Store struct {
 	log     *slog.Logger
 	clk     clock.Clock
 	metrics *metrics
+	limits  *saturation.Monitor
 	nodeID  string
 	ident   *disk.Ident
 
-	lock      *os.File
-	wal       *disk.WALLog
+	lock *os.File
+	wal  *disk.WALLog
+	// walDir is the directory that wal was opened in.
+	walDir    os.FileInfo
 	end       *disk.LogEnd
 	disk      *disk.Overlap
-	stall     *diskStall
+	stall     *stall
 	snapshots *disk.Snapshots
 	// held is the index of the last entry that the log held when it was opened.
 	held uint64
@@ -115,8 +119,12 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 	if err != nil {
 		return nil, err
 	}
+	limits, err := saturation.Watch(log, reg, saturation.WriteQueue, saturation.Polls, saturation.PeerConnections)
+	if err != nil {
+		return nil, err
+	}
 	s := &Store{
-		cfg: cfg.withDefaults(), log: log, clk: clk, metrics: m, stall: newDiskStall(),
+		cfg: cfg.withDefaults(), log: log, clk: clk, metrics: m, limits: limits, stall: newStall(),
 		grown: make(chan struct{}, 1), closing: make(chan struct{}), failed: make(chan struct{}), ended: make(chan struct{}),
 		changed: make(chan struct{}), changing: make(chan struct{}, 1),
 	}
@@ -137,7 +145,10 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 func (s *Store) run(leads <-chan bool) {
 	s.loops.Go(func() { s.lead(leads) })
 	s.loops.Go(s.snapshotLoop)
-	s.loops.Go(s.watchDisk)
+	s.loops.Go(s.watchStalls)
+	// Not among the loops: a store that has failed must close even if these hang.
+	s.waiters.Go(s.probeProgress)
+	s.waiters.Go(s.watchDataDir)
 	if s.cluster != nil {
 		s.loops.Go(s.cluster.follow)
 		s.loops.Go(s.cluster.watchJoin)

@@ -34,6 +34,8 @@ type Config struct {
 	maxLevel admission.FeatureLevel
 	// minGrowth is the fewest new due entries that justify an early snapshot. Tests lower it.
 	minGrowth int
+	// stuckTicks replaces defaultStuckTicks in tests.
+	stuckTicks int64
 	// resolver resolves Cluster.Join. It is nil, the default resolver, except in tests.
 	resolver *net.Resolver
 }
@@ -47,6 +49,7 @@ func (c Config) withDefaults() Config {
 	c.WriteLimit = cmp.Or(c.WriteLimit, max(time.Minute, 3*c.electionTimeout()))
 	c.maxLevel = cmp.Or(c.maxLevel, admission.LatestLevel())
 	c.minGrowth = cmp.Or(c.minGrowth, 100_000)
+	c.stuckTicks = cmp.Or(c.stuckTicks, defaultStuckTicks)
 	if c.SnapshotEntries == 0 {
 		c.SnapshotEntries = 16384
 	}

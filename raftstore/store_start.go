@@ -3,6 +3,7 @@ package raftstore
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -32,6 +33,9 @@ func (s *Store) open() error {
 		return err
 	}
 	if err := s.adoptName(); err != nil {
+		return err
+	}
+	if s.walDir, err = os.Stat(filepath.Join(dir, disk.WALDir)); err != nil {
 		return err
 	}
 	if s.held, err = s.wal.LastIndex(); err != nil {

@@ -206,7 +206,7 @@ func (t *term) drain(free bool) (why error, settled bool) {
 			t.abandon(t.s.Err())
 			return why, false
 		case <-t.s.stall.began():
-			t.abandon(errDiskStalled)
+			t.abandon(errStalled)
 			return why, false
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -24,6 +25,7 @@ const (
 func (s *clusterService) Backup(in *admitv1.BackupRequest, stream admitv1.ClusterService_BackupServer) error {
 	defer s.backups.Add(-1)
 	if s.backups.Add(1) > maxBackups {
+		s.reads.router.limits.Reached(saturation.Backups)
 		return &raftstore.OverloadedError{Queue: "backup", RetryAfter: retryLater}
 	}
 	ctx := stream.Context()

@@ -32,9 +32,21 @@ type clusterService struct {
 	admitv1.UnsafeClusterServiceServer
 	members Store
 	reads   reads
+	level   func() admission.FeatureLevel
 	log     *slog.Logger
 	// backups counts those in flight.
 	backups atomic.Int32
+}
+
+// featureLevelOf returns the store's FeatureLevel method. It is optional, so that Store stays compatible.
+func featureLevelOf(store Store) func() admission.FeatureLevel {
+	if s, ok := store.(interface{ FeatureLevel() admission.FeatureLevel }); ok {
+		return s.FeatureLevel
+	}
+	return func() (level admission.FeatureLevel) {
+		store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { level = st.FeatureLevel() })
+		return level
+	}
 }
 
 func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembersRequest) (*admitv1.ListMembersResponse, error) {
@@ -42,9 +54,7 @@ func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembers
 	if err != nil {
 		return nil, err
 	}
-	var level admission.FeatureLevel
-	s.members.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { level = st.FeatureLevel() })
-	return convert.WriteMembers(s.members.NodeID(), level, members), nil
+	return convert.WriteMembers(s.members.NodeID(), s.level(), members), nil
 }
 
 func (s *clusterService) Upgrade(ctx context.Context, _ *admitv1.UpgradeRequest) (*admitv1.UpgradeResponse, error) {

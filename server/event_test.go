@@ -61,6 +61,7 @@ func TestWatchersAreLimited(t *testing.T) {
 	wantFull("")
 	fill("small", eventhub.MaxWatchers/10)
 	wantFull("rival")
+	n.WantReached(t, "watchers")
 	n.server.events.Leave("email", "acme")
 	if err := open("acme"); err != nil {
 		t.Fatal(err)

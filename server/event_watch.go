@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
@@ -33,6 +34,7 @@ func (s *eventService) WatchEvents(in *admitv1.WatchEventsRequest, stream grpc.S
 		return err
 	}
 	if err := s.hub.Join(f.Pool, f.Tenant); err != nil {
+		s.reads.router.limits.Reached(saturation.Watchers)
 		return err
 	}
 	defer s.hub.Leave(f.Pool, f.Tenant)

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/server/internal/limiter"
 )
 
@@ -26,6 +27,7 @@ const (
 type holder struct {
 	limit    time.Duration
 	stopping <-chan struct{}
+	limits   *saturation.Monitor
 
 	mu     sync.Mutex
 	leader string
@@ -36,8 +38,8 @@ type holder struct {
 	calls, bytes        int
 }
 
-func newHolder(limit time.Duration, stopping <-chan struct{}) *holder {
-	return &holder{limit: limit, stopping: stopping, changed: make(chan struct{}), outage: time.Now()}
+func newHolder(limit time.Duration, stopping <-chan struct{}, limits *saturation.Monitor) *holder {
+	return &holder{limit: limit, stopping: stopping, limits: limits, changed: make(chan struct{}), outage: time.Now()}
 }
 
 // setLeader records the leader's node ID, or "" if there is none.
@@ -104,7 +106,11 @@ func (h *holder) reserve(req proto.Message, arrived, deadline time.Time) (wait f
 	h.lastFailure = now
 	age := now.Sub(h.outage)
 	left := min(limit-now.Sub(arrived), h.limit-age)
-	if left <= 0 || h.calls >= maxHeldCalls || h.bytes+size > maxHeldBytes {
+	if left <= 0 {
+		return nil
+	}
+	if h.calls >= maxHeldCalls || h.bytes+size > maxHeldBytes {
+		h.limits.Reached(saturation.HeldCalls)
 		return nil
 	}
 	h.calls++

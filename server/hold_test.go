@@ -90,7 +90,7 @@ func TestHeldCallsEndWhenAbandonedOrOnShutdown(t *testing.T) {
 
 func TestHoldingIsBoundedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHolder(2*time.Second, nil)
+		h := newHolder(2*time.Second, nil, nil)
 		check := func(name string, err error, timeout, want time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
@@ -116,7 +116,7 @@ func TestHoldingIsBoundedInTime(t *testing.T) {
 
 func TestHoldingIsBoundedInSize(t *testing.T) {
 	for tenantBytes, want := range map[int]int{1: 4096, 1 << 20: 63} {
-		h, req, held := newHolder(time.Hour, nil), apitest.OTP(strings.Repeat("t", tenantBytes)), 0
+		h, req, held := newHolder(time.Hour, nil, nil), apitest.OTP(strings.Repeat("t", tenantBytes)), 0
 		for held <= want && h.reserve(req, time.Now(), time.Time{}) != nil {
 			held++
 		}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/admitd/admit/internal/saturation"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/limiter"
@@ -183,6 +184,7 @@ func (h *httpAPI) invoke(ctx context.Context, method string, body []byte) (any, 
 		case h.waiting <- struct{}{}:
 			defer func() { <-h.waiting }()
 		default:
+			h.server.router.limits.Reached(saturation.Waits)
 			return nil, errTooManyCalls
 		}
 	}

@@ -73,6 +73,7 @@ func TestHTTPOverloadSparesReleases(t *testing.T) {
 	}
 	w := apitest.Post(api, apitest.AcquirePath, apitest.AcquireJSON)
 	apitest.WantHTTP(t, w, 429, "OVERLOADED")
+	h.WantReached(t, "calls")
 	if got := w.Header().Get("Retry-After"); got != "1" {
 		t.Errorf("Retry-After is %q, want 1", got)
 	}

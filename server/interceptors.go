@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/internal/rpc/repeat"
+	"github.com/admitd/admit/server/internal/limiter"
 	"github.com/admitd/admit/server/internal/tracing"
 )
 
@@ -46,8 +47,9 @@ func (m *middleware) unary(gate checkpoint) grpc.UnaryServerInterceptor {
 	)
 }
 
-func (m *middleware) options(gate checkpoint) []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.UnaryInterceptor(m.unary(gate)), grpc.ChainStreamInterceptor(
+func (m *middleware) options(gate checkpoint, overload *limiter.Limiter) []grpc.ServerOption {
+	return []grpc.ServerOption{grpc.UnaryInterceptor(overload.CountUnary(m.unary(gate))), grpc.ChainStreamInterceptor(
+		overload.CountStream,
 		m.calls.StreamServerInterceptor(),
 		logging.StreamServerInterceptor(callLogger{m.log}, logOptions...),
 		selector.StreamServerInterceptor(auth.StreamServerInterceptor(gate.authenticate), gate),

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/internal/rpc/longwait"
+	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
@@ -36,6 +37,7 @@ type router struct {
 	traces  *tracing.Tracer
 	debug   *debuglog.Logger
 	holder  *holder
+	limits  *saturation.Monitor
 	evictor evictor
 	traffic *trafficCounter
 	workers *workers.Registry
@@ -168,6 +170,9 @@ func outgoing(ctx context.Context, method string, req proto.Message) (forward.Ca
 
 // explain tells why the leader did not answer a call, which the drain ends if it waits.
 func (r *router) explain(ctx context.Context, leader *raftstore.NotLeaderError, err error, waits bool) error {
+	if errors.Is(err, forward.ErrBusy) {
+		r.limits.Reached(saturation.ForwardedCalls)
+	}
 	switch {
 	case errors.Is(err, forward.ErrNotSent):
 		return fmt.Errorf("%w: %w", leader, err)

@@ -24,6 +24,7 @@ import (
 	"github.com/admitd/admit/internal/rpc/hangup"
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/rpc/sockopt"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -106,8 +107,13 @@ type Options struct {
 // New returns a server over a store. Its metrics go to reg; it is an error if
 // reg has them already.
 func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
+	limits, err := saturation.Watch(log, reg, saturation.Streams, saturation.Calls, saturation.Waits, saturation.SessionCalls,
+		saturation.ForwardedCalls, saturation.HeldCalls, saturation.Watchers, saturation.Reports, saturation.Backups)
+	if err != nil {
+		return nil, err
+	}
 	audit := &auditLog{handler: log.Handler()}
-	drain, gate, overload := newDrain(), checkpoint{opts.Guard, audit}, limiter.New(errTooManyCalls)
+	drain, gate, overload := newDrain(), checkpoint{opts.Guard, audit}, limiter.New(errTooManyCalls, limits)
 	calls := grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
 	traffic, workers := newTrafficCounter(store), newWorkerWatch(store)
 	decisions, sessions := newMetrics(traffic), newSessionMetrics()
@@ -118,7 +124,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}
-	clusterID := clusterIDOf(store) // before the store is wrapped
+	clusterID, level := clusterIDOf(store), featureLevelOf(store) // before the store is wrapped
 	debug := debuglog.New(log)
 	store = debuggedStore{store, debug}
 	traces := tracing.New(opts.Traces, tracing.Codes{Call: spanStatus, Hop: hopCode})
@@ -127,11 +133,11 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	}
 	router := &router{
 		store: store, drain: drain, traces: traces, debug: debug, traffic: traffic, workers: workers.registry,
-		holder: newHolder(opts.LeaderWait, drain.ctx.Done()),
+		holder: newHolder(opts.LeaderWait, drain.ctx.Done(), limits), limits: limits,
 	}
 	reads := reads{store, router}
 	chains := &middleware{log: log, calls: calls, drain: drain, router: router, traces: traces, authorizer: newAuthorizer(reads, audit)}
-	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate),
+	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate, overload),
 		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)
 	api := newDispatcher(g, overload, log, traces)
 	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP, httpInFlight: newInFlight()}
@@ -148,7 +154,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
 	admitv1.RegisterUsageServiceServer(api, &usageService{longReads: newLongReads(reads), store: store, log: log})
-	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
+	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, level: level, reads: reads, log: log})
 	s.shares = share.New(loopback{api, chains.own()}, share.Options{
 		MaxKeys: share.DefaultMaxKeys, Node: &admitv1.NodeShare{Id: share.NewNodeID(), Owned: 1, Total: 1}, Log: log,
 	})

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
@@ -188,6 +189,7 @@ func (s *session) awaitRoom() bool {
 		if fits {
 			return true
 		}
+		s.router.limits.Reached(saturation.SessionCalls)
 		select {
 		case <-s.room:
 		case <-s.ctx.Done():

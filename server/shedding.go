@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
@@ -24,6 +25,7 @@ func (s *statusService) begin() (done func(), err error) {
 	case s.pictures <- struct{}{}:
 		return func() { <-s.pictures }, nil
 	default:
+		s.reads.router.limits.Reached(saturation.Reports)
 		return nil, &raftstore.OverloadedError{Queue: "pictures", RetryAfter: retryLater}
 	}
 }

@@ -221,3 +221,16 @@ tests:
   - {expr: &budgets 'count(ALERTS{alertname=~"AdmitBudget.*", alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
   - {expr: *budgets, eval_time: 15m, exp_samples: [{value: 2}]}
   - {expr: *budgets, eval_time: 25m}
+- name: one limit is reached for ten minutes, another in a burst, and log lines are dropped once
+  interval: 1m
+  input_series:
+  - {series: 'admit_process_limit_reached_total{job="admit", instance="a", limit="connections"}', values: '0+60x10 600x20'}
+  - {series: 'admit_process_limit_reached_total{job="admit", instance="a", limit="calls"}', values: '0x6 900x24'}
+  - {series: 'admit_log_lines_dropped_total{job="admit", instance="a"}', values: '0x2 1x28'}
+  promql_expr_test:
+  - expr: &process 'count by (alertname, limit) (ALERTS{alertstate="firing"})'
+    eval_time: 8m
+    exp_samples:
+    - {labels: '{alertname="AdmitProcessLimit", limit="connections"}', value: 1}
+    - {labels: '{alertname="AdmitLogLinesDropped"}', value: 1}
+  - {expr: *process, eval_time: 25m}

@@ -148,6 +148,21 @@ groups:
       summary: "The data disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free. The node exits if a write fails."
       cure: "Free or add disk space. Do not delete the log or snapshots in the data directory."
       runbook: docs/operate/runbook.md#admitdiskfull
+  - alert: AdmitProcessLimit
+    expr: rate(admit_process_limit_reached_total[2m]) > 0
+    for: 5m
+    labels: {severity: ticket}
+    annotations:
+      summary: "{{ $labels.instance }} keeps reaching its {{ $labels.limit }} limit."
+      cure: "Its log has the effect, and the runbook the fix for each limit."
+      runbook: docs/operate/runbook.md#admitprocesslimit
+  - alert: AdmitLogLinesDropped
+    expr: increase(admit_log_lines_dropped_total[15m]) > 0
+    labels: {severity: ticket}
+    annotations:
+      summary: "{{ $labels.instance }} has dropped log lines, which may include audit lines and call records."
+      cure: "Check the log collector, or the disk that the log is written to."
+      runbook: docs/operate/runbook.md#admitloglinesdropped
   - alert: AdmitClockOffset
     expr: abs(admit_clock_offset_seconds) > 1
     for: 5m

@@ -87,6 +87,8 @@ func (n *Node) readyz(w http.ResponseWriter, r *http.Request) {
 		say(w, http.StatusServiceUnavailable, "draining")
 	case !n.started.Load():
 		say(w, http.StatusServiceUnavailable, "starting")
+	case n.store.Stalled():
+		say(w, http.StatusServiceUnavailable, "this node cannot commit; see its log")
 	case n.store.Leader().NodeID == "":
 		say(w, http.StatusServiceUnavailable, "this node knows of no leader")
 	case !n.store.Ready():

@@ -7,10 +7,9 @@ import (
 	"net"
 	"syscall"
 
-	"golang.org/x/net/netutil"
-
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/rpc/sockopt"
+	"github.com/admitd/admit/internal/saturation"
 )
 
 const (
@@ -52,17 +51,17 @@ func (n *Node) listen(context.Context) (err error) {
 	if n.cfg.Clustered() {
 		elsewhere += peerConnections
 	}
-	if n.grpcListener, err = n.listenOn("grpc_addr", n.cfg.GRPCAddr, grpcConnections(files.Cur, elsewhere)); err != nil {
+	if n.grpcListener, err = n.listenOn("grpc_addr", n.cfg.GRPCAddr, saturation.Connections, grpcConnections(files.Cur, elsewhere)); err != nil {
 		return err
 	}
-	if n.httpListener, err = n.listenOn("http_addr", n.cfg.HTTPAddr, n.httpLimit); err != nil || !n.cfg.Clustered() {
+	if n.httpListener, err = n.listenOn("http_addr", n.cfg.HTTPAddr, saturation.HTTPConnections, n.httpLimit); err != nil || !n.cfg.Clustered() {
 		return err
 	}
-	n.peerListener, err = n.listenOn("peer_addr", config.WithPeerPort(n.cfg.PeerAddr), peerConnections)
+	n.peerListener, err = n.listenOn("peer_addr", config.WithPeerPort(n.cfg.PeerAddr), saturation.PeerConnections, peerConnections)
 	return err
 }
 
-func (n *Node) listenOn(key, addr string, connections int) (net.Listener, error) {
+func (n *Node) listenOn(key, addr string, limit saturation.Limit, connections int) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
@@ -71,7 +70,7 @@ func (n *Node) listenOn(key, addr string, connections int) (net.Listener, error)
 	if key == "peer_addr" {
 		options = sockopt.Peer()
 	}
-	l = netutil.LimitListener(options.Listener(l), connections)
+	l = n.limits.Listener(options.Listener(l), limit, connections)
 	n.onStop(func(context.Context) { _ = l.Close() }) // it is closed already if it was served
 	if key == "peer_addr" || n.cfg.Open() {
 		return l, nil

@@ -51,8 +51,8 @@ func (c *machineCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	now := c.security.now.Load()
 	for side, cfg := range map[string]*tls.Config{"callers": now.callers, "members": now.peers} {
-		if cfg != nil && len(cfg.Certificates) > 0 && cfg.Certificates[0].Leaf != nil {
-			gauge(c.expiry, float64(cfg.Certificates[0].Leaf.NotAfter.Unix()), side)
+		if expiry, ok := certificateExpiry(cfg); ok {
+			gauge(c.expiry, float64(expiry.Unix()), side)
 		}
 	}
 	for side, expires := range now.caExpiry {

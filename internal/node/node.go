@@ -24,6 +24,7 @@ import (
 	"github.com/admitd/admit/internal/clock"
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/node/tracing"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server"
 )
@@ -33,6 +34,7 @@ type Node struct {
 	cfg      config.Config
 	log      *slog.Logger
 	reg      *prometheus.Registry
+	limits   *saturation.Monitor
 	security *security
 	store    *raftstore.Store
 	server   *server.Server
@@ -107,6 +109,9 @@ func Start(ctx context.Context, cfg config.Config, log *slog.Logger) (*Node, err
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		newMachineCollector(cfg.Data, secured))
+	if n.limits, err = saturation.Watch(log, n.reg, saturation.Connections, saturation.HTTPConnections, saturation.Spans); err != nil {
+		return nil, err
+	}
 	for _, step := range []func(context.Context) error{
 		n.listen, n.followFiles, n.serveHTTP, n.openStore, n.sendTraces, n.serveGRPC, n.awaitReady, n.applyFirstPolicy,
 		n.scheduleBackups,

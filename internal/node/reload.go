@@ -23,8 +23,10 @@ func (n *Node) followFiles(context.Context) error {
 	n.watch("certificates", func() error {
 		ticker := time.NewTicker(reloadInterval)
 		defer ticker.Stop()
-		for {
+		for expiry := time.Tick(expiryInterval); ; {
 			select {
+			case now := <-expiry:
+				n.reportExpired(now)
 			case <-ticker.C:
 				n.followOnce()
 			case <-n.stopping:

@@ -10,7 +10,7 @@ import (
 // sendTraces makes what traces calls, where that is wanted. It ends after the server, so
 // that what calls did last is sent, too.
 func (n *Node) sendTraces(context.Context) (err error) {
-	metrics := tracing.NewMetrics()
+	metrics := tracing.NewMetrics(n.limits)
 	n.reg.MustRegister(metrics.Collector())
 	if n.cfg.TracesEndpoint == "" {
 		return nil

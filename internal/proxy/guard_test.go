@@ -150,6 +150,8 @@ func TestOneTenantCannotFillTheProxy(t *testing.T) {
 			for i, tenant := range []string{"bulk", "bulk", "bulk", "shop"} {
 				if tenant == "shop" {
 					r.want(r.post("bulk", "/", body), http.StatusTooManyRequests, "QUEUE_FULL")
+					name, _, _ := strings.Cut(limit[strings.LastIndex(limit, "max_"):], ":")
+					r.want(r.monitoring("/metrics"), http.StatusOK, `limit_reached_total{limit="`+name+`"} 1`)
 				}
 				go func() { done <- r.post(tenant, "/slow", body) }()
 				r.await(1, int64(i))

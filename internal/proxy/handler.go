@@ -15,6 +15,7 @@ import (
 	"github.com/admitd/admit/internal/auth/oidc"
 	"github.com/admitd/admit/internal/proxy/fairlimit"
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // callerTimeout is how long a caller may take to send its body, or to accept a piece of the response.
@@ -31,6 +32,7 @@ type handler struct {
 	unrouted routeMetrics
 	recorder recorder
 	followed followed
+	limits   *saturation.Monitor
 
 	requests, waiting, buffered, budgetReads *fairlimit.Limit
 	// draining ends when the proxy begins to stop, and cutOff when its responses have had their time.
@@ -96,7 +98,7 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 	var x *exchange
 	defer func() { releaseAfter(x, &running) }()
 	defer stopWaiting()
-	if !running.Grow(1) || !waiting.Grow(1) {
+	if !h.grow(&running, 1, saturation.Requests) || !h.grow(&waiting, 1, saturation.Waiting) {
 		return tooManyRequests()
 	}
 	body, refused := h.readBody(c.in, &buffered)
@@ -137,6 +139,15 @@ func (h *handler) serve(w http.ResponseWriter, c *call) (refused *refusal) {
 		}
 	}
 	return nil
+}
+
+// grow reports whether a claim on a limit got n more.
+func (h *handler) grow(claim *fairlimit.Claim, n int, limit saturation.Limit) bool {
+	ok := claim.Grow(n)
+	if !ok {
+		h.limits.Reached(limit)
+	}
+	return ok
 }
 
 // releaseAfter counts a call against max_requests for as long as it goes on without its caller. x may be nil.
@@ -213,7 +224,7 @@ func (h *handler) readBody(in *http.Request, buffered *fairlimit.Claim) ([]byte,
 		if size = min(size, limit) + 1; length > 0 {
 			size = int(length) + 1 // the last byte makes room to see the end
 		}
-		if !buffered.Grow(size - cap(body)) {
+		if !h.grow(buffered, size-cap(body), saturation.BufferBytes) {
 			return nil, refuse(http.StatusTooManyRequests, "QUEUE_FULL", "the waiting requests of the tenant or the caller fill its part of max_buffer_bytes").shortly()
 		}
 		body = append(make([]byte, 0, size), body...)

@@ -25,7 +25,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
-	served, documented := names(`# TYPE (admit_\w+)`, r.monitoring("/metrics").body), names("\\| `(admit_proxy_\\w+)`", string(page))
+	served, documented := names(`# TYPE (admit_\w+)`, r.monitoring("/metrics").body), names("\\| `(admit_(?:proxy|process|log)_\\w+)`", string(page))
 	if len(served) == 0 || !slices.Equal(served, documented) {
 		t.Errorf("the proxy serves\n%v, and the page has\n%v", served, documented)
 	}

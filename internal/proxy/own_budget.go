@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/internal/proxy/spend"
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // This file serves a caller its own budgets and spend.
@@ -41,7 +42,7 @@ func (h *handler) serveBudget(w http.ResponseWriter, c *call) *refusal {
 	running, reading := c.claim(h.requests), h.budgetReads.Claim(c.caller.tenant, c.caller.id())
 	defer running.Release()
 	defer reading.Release()
-	if !running.Grow(1) || !reading.Grow(1) {
+	if !h.grow(&running, 1, saturation.Requests) || !h.grow(&reading, 1, saturation.Reports) {
 		return tooManyRequests()
 	}
 	ctx, cancel := context.WithTimeout(c.in.Context(), h.cfg.DecisionTimeout)

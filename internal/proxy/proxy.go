@@ -18,12 +18,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/net/netutil"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/node/tracing"
 	"github.com/admitd/admit/internal/proxy/fairlimit"
+	"github.com/admitd/admit/internal/saturation"
 )
 
 const (
@@ -42,6 +42,7 @@ type Proxy struct {
 	client  *client.Client
 	handler *handler
 	metrics *metrics
+	limits  *saturation.Monitor
 
 	listener, metricsListener net.Listener
 	server, metricsServer     *http.Server
@@ -95,6 +96,11 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) 
 	defer p.client.Close()
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	p.limits, err = saturation.Watch(log, reg, saturation.Connections, saturation.HTTPConnections,
+		saturation.Requests, saturation.Waiting, saturation.BufferBytes, saturation.Reports, saturation.Spans)
+	if err != nil {
+		return err
+	}
 	p.buildHandler(reg)
 	defer p.background.Wait()
 	defer p.drain()
@@ -152,7 +158,7 @@ func (p *Proxy) MetricsAddr() string {
 func (p *Proxy) buildHandler(reg prometheus.Registerer) {
 	cfg := &p.cfg
 	h := &handler{cfg: cfg, requests: fairlimit.New(cfg.MaxRequests), waiting: fairlimit.New(cfg.MaxWaiting), buffered: fairlimit.New(cfg.MaxBufferBytes)}
-	h.budgetReads = fairlimit.New(maxBudgetReads)
+	h.budgetReads, h.limits = fairlimit.New(maxBudgetReads), p.limits
 	h.routing.Store(new(routing))
 	p.metrics = newMetrics(reg, &h.routing)
 	h.unrouted = p.metrics.of("")
@@ -169,7 +175,7 @@ func (p *Proxy) startTracing(reg prometheus.Registerer) (stop func(), err error)
 	if p.cfg.TracesEndpoint == "" {
 		return func() {}, nil
 	}
-	metrics := tracing.NewMetrics()
+	metrics := tracing.NewMetrics(p.limits)
 	reg.MustRegister(metrics.Collector())
 	host, _ := os.Hostname() // it only tells proxies apart
 	spans, err := tracing.New(tracing.Options{
@@ -196,11 +202,11 @@ func (p *Proxy) serve(reg *prometheus.Registry) (err error) {
 		}
 		p.metricsServer = p.newServer(p.monitoring(reg))
 		p.start(func() error {
-			return p.metricsServer.Serve(netutil.LimitListener(p.metricsListener, metricsConnections))
+			return p.metricsServer.Serve(p.limits.Listener(p.metricsListener, saturation.HTTPConnections, metricsConnections))
 		})
 	}
 	p.server = p.newServer(p.handler)
-	callers := netutil.LimitListener(p.listener, 2*p.cfg.MaxRequests+metricsConnections) // the rest are idle, or being refused
+	callers := p.limits.Listener(p.listener, saturation.Connections, 2*p.cfg.MaxRequests+metricsConnections) // the rest are idle, or being refused
 	if p.cfg.TLSCert == "" {
 		p.start(func() error { return p.server.Serve(callers) })
 		return nil

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"google.golang.org/grpc/stats"
+
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // maxConnections is how many connections of workers are served at a time; more wait.
@@ -48,4 +50,13 @@ func (c *connections) HandleConn(ctx context.Context, s stats.ConnStats) {
 func (c *connections) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
 
 // HandleRPC implements stats.Handler.
-func (c *connections) HandleRPC(context.Context, stats.RPCStats) {}
+func (c *connections) HandleRPC(ctx context.Context, s stats.RPCStats) {
+	switch s.(type) {
+	case *stats.Begin:
+		if workerOf(ctx).streams.Add(1) >= maxStreams {
+			c.table.metrics.limits.Reached(saturation.Streams)
+		}
+	case *stats.End:
+		workerOf(ctx).streams.Add(-1)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/internal/envoy/ratelimit"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -35,6 +36,7 @@ type envoyService struct {
 	shares  *share.Cache
 	leasing bool
 	log     *slog.Logger
+	limits  *saturation.Monitor
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -53,10 +55,10 @@ type domainRules struct {
 	reading  bool
 }
 
-func newEnvoyService(conn grpc.ClientConnInterface, shares *share.Cache, leasing bool, log *slog.Logger) *envoyService {
+func newEnvoyService(conn grpc.ClientConnInterface, shares *share.Cache, leasing bool, log *slog.Logger, limits *saturation.Monitor) *envoyService {
 	s := &envoyService{
 		cluster: ratelimitv3.NewRateLimitServiceClient(conn), rules: admitv1alpha1.NewShareServiceClient(conn),
-		shares: shares, leasing: leasing, log: log, domains: map[string]*domainRules{},
+		shares: shares, leasing: leasing, log: log, limits: limits, domains: map[string]*domainRules{},
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
@@ -90,6 +92,7 @@ func (s *envoyService) rulesOf(name string) (domain *ratelimit.Domain, revision 
 	d := s.domains[name]
 	if d == nil {
 		if !s.makeRoom() {
+			s.limits.Reached(saturation.EnvoyDomains)
 			return nil, 0
 		}
 		d = &domainRules{}

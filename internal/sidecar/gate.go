@@ -14,6 +14,7 @@ import (
 	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -100,7 +101,7 @@ func (g *gate) enterUnary(method string, req any) (leave func(), err error) {
 	ticket := g.waits.Enter(key)
 	if ticket.Status() != waitlimit.Placed {
 		ticket.Leave()
-		g.metrics.refused.WithLabelValues("calls").Inc()
+		g.metrics.refuse("calls", saturation.Waits)
 		return nil, errManyCalls
 	}
 	return ticket.Leave, nil
@@ -123,7 +124,7 @@ func (g *gate) enter(method string) (leave func(), err error) {
 	}
 	if g.open.Add(1) > most {
 		g.open.Add(-1)
-		g.metrics.refused.WithLabelValues("calls").Inc()
+		g.metrics.refuse("calls", saturation.Calls)
 		return nil, errManyCalls
 	}
 	return func() { g.open.Add(-1) }, nil

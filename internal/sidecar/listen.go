@@ -10,8 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/net/netutil"
-
 	"github.com/admitd/admit/internal/rpc/sockopt"
 )
 
@@ -34,13 +32,13 @@ func listen(addr string, mode fs.FileMode) (net.Listener, error) {
 	if path, ok := socketPath(addr); ok {
 		return listenUnix(path, mode)
 	}
-	return listenLoopback(addr, maxConnections)
+	return listenLoopback(addr)
 }
 
 // listenLoopback takes a port that only this machine reaches. A name may stand for any
 // address.
-func listenLoopback(addr string, connections int) (net.Listener, error) {
-	l, err := listenTCP(addr, connections)
+func listenLoopback(addr string) (net.Listener, error) {
+	l, err := listenTCP(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -50,12 +48,12 @@ func listenLoopback(addr string, connections int) (net.Listener, error) {
 	return l, nil
 }
 
-func listenTCP(addr string, connections int) (net.Listener, error) {
+func listenTCP(addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	return netutil.LimitListener(sockopt.API().Listener(l), connections), nil
+	return sockopt.API().Listener(l), nil
 }
 
 func listenUnix(path string, mode fs.FileMode) (net.Listener, error) {
@@ -72,7 +70,7 @@ func listenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 	if err := os.Chmod(path, mode); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return netutil.LimitListener(peerListener{l}, maxConnections), nil
+	return peerListener{l}, nil
 }
 
 // removeStale removes a socket on which nobody listens any more: that of a sidecar that

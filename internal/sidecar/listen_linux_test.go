@@ -7,7 +7,7 @@ import (
 )
 
 func TestTCPListenersSetSocketOptions(t *testing.T) {
-	l, err := listenLoopback("127.0.0.1:0", 1)
+	l, err := listenLoopback("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

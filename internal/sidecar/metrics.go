@@ -8,12 +8,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
 
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // metrics are what a sidecar counts. No label is chosen by a worker.
 type metrics struct {
+	limits   *saturation.Monitor
 	calls    *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
 	refused  *prometheus.CounterVec
@@ -34,8 +36,9 @@ type metrics struct {
 	leases, shareReturns *prometheus.CounterVec
 }
 
-func newMetrics() *metrics {
+func newMetrics(limits *saturation.Monitor) *metrics {
 	m := &metrics{
+		limits: limits,
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_calls_total", Help: "Completed worker calls.",
 		}, []string{"call", "grpc_code"}),
@@ -110,6 +113,12 @@ func (m *metrics) register(reg prometheus.Registerer, l *limits) error {
 	return nil
 }
 
+// refuse counts a refusal, under its label in admit_sidecar_refused_total.
+func (m *metrics) refuse(label string, limit saturation.Limit) {
+	m.refused.WithLabelValues(label).Inc()
+	m.limits.Reached(limit)
+}
+
 // granted counts Acquires that were granted at once.
 func (m *metrics) granted(n int, began time.Time) {
 	m.acquired.Add(float64(n))
@@ -127,7 +136,7 @@ func (m shareObserver) Leased(result string)                  { m.leases.WithLab
 func (m shareObserver) Returned(cause, result string) {
 	m.shareReturns.WithLabelValues(cause, result).Inc()
 }
-func (m shareObserver) Full() { m.refused.WithLabelValues("shares").Inc() }
+func (m shareObserver) Full() { m.refuse("shares", saturation.Shares) }
 func (m shareObserver) Unavailable(onLoss admitv1.TokenShare_OnLoss) {
 	m.fallbacks.WithLabelValues(onLoss.String()).Inc()
 }

@@ -18,6 +18,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // Config is how the process of a sidecar runs.
@@ -118,7 +119,7 @@ func (p *Process) start() (err error) {
 	}
 	opened = append(opened, p.api.Close)
 	if p.cfg.HTTPAddr != "" {
-		if p.http, err = listenTCP(p.cfg.HTTPAddr, httpConnections); err != nil {
+		if p.http, err = listenTCP(p.cfg.HTTPAddr); err != nil {
 			return fmt.Errorf("http_addr: %w", err)
 		}
 		opened = append(opened, p.http.Close)
@@ -141,6 +142,7 @@ func (p *Process) start() (err error) {
 	}
 	p.running.Go(func() { p.fail(p.server.Serve(p.api)) })
 	if p.http != nil {
+		p.http = p.server.limits.Listener(p.http, saturation.HTTPConnections, httpConnections)
 		p.serveHTTP(reg)
 	}
 	return nil

@@ -81,7 +81,7 @@ func compare(t *testing.T, name, got string) {
 
 var (
 	described  = regexp.MustCompile(`fqName: "([^"]+)"`)
-	documented = regexp.MustCompile("`(admit_sidecar_[a-z_]+)`")
+	documented = regexp.MustCompile("`(admit_(?:sidecar|process|log)_[a-z_]+)`")
 )
 
 // docs/reference/metrics.md names the metrics that a sidecar has, and no other.

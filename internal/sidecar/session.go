@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -194,6 +195,7 @@ func (s *session) enter(n int) error {
 		if free {
 			return nil
 		}
+		s.gate.metrics.limits.Reached(saturation.SessionCalls)
 		select {
 		case <-s.room:
 		case <-s.ctx.Done():

@@ -21,6 +21,7 @@ import (
 	"github.com/admitd/admit/internal/rpc/codec"
 	"github.com/admitd/admit/internal/rpc/hangup"
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -75,14 +76,20 @@ type Server struct {
 	shares *share.Cache
 	envoy  *envoyService
 	health *healthReporter
+	limits *saturation.Monitor
 	open   hangup.Connections
 }
 
 // New returns a sidecar that asks the cluster through up, which is to be a client with a
 // session and to be closed after Stop. Its metrics go to reg.
 func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
-	m := newMetrics()
-	s := &Server{gate: newGate(m), table: newTable(opts, m)}
+	monitor, err := saturation.Watch(log, reg, saturation.Connections, saturation.HTTPConnections, saturation.Streams, saturation.Calls,
+		saturation.Waits, saturation.SessionCalls, saturation.Permits, saturation.Shares, saturation.EnvoyDomains)
+	if err != nil {
+		return nil, err
+	}
+	m := newMetrics(monitor)
+	s := &Server{gate: newGate(m), table: newTable(opts, m), limits: monitor}
 	s.keeper = newKeeper(up, s.table, m, log)
 	workers := &connections{table: s.table}
 	s.grpc = grpc.NewServer(
@@ -107,7 +114,7 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 		Stopping: s.gate.closing, Observer: shareObserver{m}, Log: log,
 	})
 	answers := &admission{up: calls, table: s.table, shares: s.shares}
-	s.envoy = newEnvoyService(up.Conn(), s.shares, opts.MaxShares > 0, log)
+	s.envoy = newEnvoyService(up.Conn(), s.shares, opts.MaxShares > 0, log, monitor)
 	ratelimitv3.RegisterRateLimitServiceServer(s.grpc, s.envoy)
 	admitv1.RegisterAdmissionServiceServer(s.grpc, answers)
 	sessionrpc.Register(s.grpc, &sessions{gate: s.gate, admission: answers})
@@ -134,6 +141,7 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 
 // Serve answers calls on l until Stop, and then returns nil. It closes l.
 func (s *Server) Serve(l net.Listener) error {
+	l = s.limits.Listener(l, saturation.Connections, maxConnections)
 	if err := s.grpc.Serve(s.open.Of(l)); err != nil && !errors.Is(err, grpc.ErrServerStopped) { // before it had begun
 		return fmt.Errorf("serve gRPC on %s: %w", l.Addr(), err)
 	}

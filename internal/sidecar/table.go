@@ -4,11 +4,13 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/internal/agenda"
+	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -39,6 +41,8 @@ type worker struct {
 	gone  bool
 	// pid is its process ID, or 0 if unknown.
 	pid int
+	// streams counts the calls that are open on its connection.
+	streams atomic.Int32
 }
 
 // hold is a permit that a worker holds.
@@ -85,7 +89,7 @@ func (t *table) reserve(n int) (*places, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.holds)+t.reserved+n > t.opts.MaxPermits {
-		t.metrics.refused.WithLabelValues("permits").Inc()
+		t.metrics.refuse("permits", saturation.Permits)
 		return nil, errManyPermits
 	}
 	t.reserved += n
@@ -150,7 +154,7 @@ func (t *table) renewed(ctx context.Context, tokens []string, results []*admitv1
 		switch r.GetResult() {
 		case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
 			if known == nil && len(t.holds)+t.reserved >= t.opts.MaxPermits {
-				t.metrics.refused.WithLabelValues("permits").Inc()
+				t.metrics.refuse("permits", saturation.Permits)
 				continue
 			}
 			h := t.hold(tokens[i], w)

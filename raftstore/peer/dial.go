@@ -63,6 +63,10 @@ func (p *Port) dial(ctx context.Context, want byte, to, addr string) (_ *tlsConn
 	}
 	w, err := p.introduce(ctx, c, want, to)
 	if err != nil {
+		// Raft's own lines about failed calls are at debug level, since a member may simply be down.
+		if isTLSRejection(err) && p.due(&p.warned) {
+			p.cfg.Log.Warn("the TLS handshake with a member failed; check peer_cert and peer_ca on both nodes", "peer_addr", addr, "error", err)
+		}
 		return nil, w, errors.Join(fmt.Errorf("connect to the node at %s: %w", addr, err), c.Close())
 	}
 	p.book.note(w.Hello)

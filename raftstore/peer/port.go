@@ -36,7 +36,7 @@ type Node interface {
 	Answer(ctx context.Context, from Hello, r Request) Reply
 }
 
-// Config is what a port needs. All fields but OnOtherCluster are required.
+// Config is what a port needs. All fields but OnOtherCluster and OnFull are required.
 type Config struct {
 	Listener net.Listener
 	// Advertise is where others dial this port, GRPCAddr where the node's API is.
@@ -48,6 +48,8 @@ type Config struct {
 	// OnOtherCluster is called for each handshake, in either direction, with an authenticated
 	// node of another cluster. Several goroutines may call it at once.
 	OnOtherCluster func(other Hello)
+	// OnFull is called for each connection that is closed because too many are in their handshake.
+	OnFull func()
 }
 
 // Port is a node's port for other members. Its methods may be called by several
@@ -70,7 +72,9 @@ type Port struct {
 	closed bool
 	// told is when the log last told of a connection that was turned away.
 	told time.Time
-	open map[*tlsConn]struct{}
+	// warned is when it last reported the certificate of a node that was dialed.
+	warned time.Time
+	open   map[*tlsConn]struct{}
 }
 
 // Open begins to listen. The caller closes the port, and so the listener.
@@ -145,6 +149,9 @@ func (p *Port) take(conn net.Conn) {
 	case p.room <- struct{}{}:
 	default:
 		_ = conn.Close() // a flood: members try again
+		if p.cfg.OnFull != nil {
+			p.cfg.OnFull()
+		}
 		return
 	}
 	p.loops.Go(func() {
@@ -158,13 +165,22 @@ func (p *Port) take(conn net.Conn) {
 // tell logs why a connection was turned away, once in a while: who is turned away
 // tries again.
 func (p *Port) tell(conn net.Conn, why error) {
-	p.mu.Lock()
 	level := slog.LevelDebug
-	if now := time.Now(); now.Sub(p.told) >= tellEvery {
-		level, p.told = slog.LevelInfo, now
+	if p.due(&p.told) {
+		level = slog.LevelInfo
 	}
-	p.mu.Unlock()
 	p.cfg.Log.Log(p.ctx, level, "rejected a peer connection", "remote_addr", conn.RemoteAddr().String(), "error", why)
+}
+
+// due reports whether a line that was last logged at *last may be logged again, and notes that it is.
+func (p *Port) due(last *time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(*last) < tellEvery {
+		return false
+	}
+	*last = time.Now()
+	return true
 }
 
 // greet hears who dialed and what for, and serves it. Raft's connections it hands

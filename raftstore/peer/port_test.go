@@ -2,7 +2,9 @@ package peer
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
@@ -282,5 +284,30 @@ func TestMembersDialFromWhereTheyListen(t *testing.T) {
 	defer l.Close()
 	if from := (&Port{cfg: Config{Listener: l}}).dialer("127.0.0.1:7421").LocalAddr; from.String() != "127.0.0.2:0" {
 		t.Errorf("a member dials from %v", from)
+	}
+}
+
+func TestADialerWarnsOfAnExpiredCertificate(t *testing.T) {
+	a := newAuthority(t, "n1", "n2")
+	valid, expired := a.node("n1"), a.node("n2")
+	ca, err := tls.LoadX509KeyPair(filepath.Join(a.dir, "ca.crt"), filepath.Join(a.dir, "ca.key"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf := expired.Certificates[0].Leaf
+	leaf.NotAfter = time.Now().Add(-time.Second)
+	if expired.Certificates[0].Certificate[0], err = x509.CreateCertificate(rand.Reader, leaf, ca.Leaf, leaf.PublicKey, ca.PrivateKey); err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	from := open(t, valid, &fake{id: "n1-a"}, func(p *Port) { p.cfg.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+	to := open(t, expired, &fake{id: "n2-a"})
+	for range 3 {
+		if _, err := from.Call(t.Context(), "", to.cfg.Advertise, Request{}); err == nil {
+			t.Fatal("an expired certificate was accepted")
+		}
+	}
+	if got := log.String(); strings.Count(got, "level=WARN") != 1 || !strings.Contains(got, `\"n2\": x509: certificate has expired`) {
+		t.Errorf("want one warning that names the certificate, got %q", got)
 	}
 }

@@ -4,12 +4,21 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 
 	"github.com/admitd/admit/internal/auth/certs"
 )
 
 // alpn keeps what is meant for another port from being taken for a member.
 const alpn = "admit-peer"
+
+var errCertificate = errors.New("verify the node's certificate")
+
+// isTLSRejection reports whether either end refused the handshake. crypto/tls exports no type for an alert that it received.
+func isTLSRejection(err error) bool {
+	alert, ok := errors.AsType[*net.OpError](err)
+	return ok && alert.Op == "remote error" || errors.Is(err, errCertificate)
+}
 
 // checkTLS says what a member's TLS configuration lacks.
 func checkTLS(c *tls.Config) error {
@@ -46,7 +55,7 @@ func bothTLS(base *tls.Config) *tls.Config {
 	c.NextProtos = []string{alpn}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		if err := certs.CheckNode(base.ClientCAs, s.PeerCertificates); err != nil {
-			return fmt.Errorf("verify the node's certificate: %w", err)
+			return fmt.Errorf("%w: %w", errCertificate, err)
 		}
 		return nil
 	}

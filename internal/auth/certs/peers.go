@@ -68,6 +68,9 @@ func CheckNode(roots *x509.CertPool, chain []*x509.Certificate) error {
 		if _, err := leaf.Verify(x509.VerifyOptions{
 			Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{side},
 		}); err != nil {
+			if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+				return fmt.Errorf("the certificate of %q: %w", invalid.Cert.Subject.CommonName, err)
+			}
 			return fmt.Errorf("the certificate of %q must be valid for both server and client authentication: %w", leaf.Subject.CommonName, err)
 		}
 	}

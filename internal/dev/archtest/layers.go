@@ -54,7 +54,8 @@ var layers = []layer{
 
 	{pkg: "./internal/clock", why: leafWhy},
 	{pkg: "./internal/input", why: leafWhy},
-	{pkg: "./internal/logging", why: leafWhy},
+	{pkg: "./internal/logging/...", why: leafWhy},
+	{pkg: "./internal/saturation", why: "it counts and logs, and knows nothing of what is limited", may: []string{"./internal/logging"}},
 	{pkg: "./internal/buildinfo", why: leafWhy},
 	{pkg: "./internal/auth/certs", why: "it reads and writes certificates, and no more", may: []string{"./internal/input"}},
 	{pkg: "./internal/auth/access", why: leafWhy},
@@ -88,7 +89,7 @@ var layers = []layer{
 	{pkg: "./internal/simleader", why: "it drives the core in virtual time, without a server",
 		may: []string{"./admission", "./internal/calendar"}},
 	{pkg: "./internal/node/backup", why: leafWhy},
-	{pkg: "./internal/node/tracing", why: leafWhy},
+	{pkg: "./internal/node/tracing", why: "it sends spans, and no more", may: []string{"./internal/saturation"}},
 	{pkg: "./internal/dev/affected", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
@@ -104,7 +105,7 @@ var layers = []layer{
 	{pkg: "./internal/envoy/envoyimport", why: "it turns another's configuration into a policy, without a server",
 		may: []string{"./admission", "./internal/input", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/envoy/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
-		may: []string{"./admission", "./proto/admit/storage/...", "./internal/calendar", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
+		may: []string{"./admission", "./proto/admit/storage/...", "./internal/calendar", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs", "./internal/saturation"},
 		never: []ban{
 			{pkg: "google.golang.org/grpc/...", why: "the server speaks gRPC; the store returns Go errors", deep: true},
 			{pkg: "./proto/admit/v1", why: storageWhy, deep: true},
@@ -132,14 +133,14 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may:   []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/ratelimit", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
+		may:   []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/ratelimit", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{"./internal/dev/sample"},
 		never: []ban{
 			{pkg: "./server/internal/apitest", why: "the fake store must not ship", tests: true},
 		}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it grants only what it was lent",
-		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
+		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run beside a real node
 		},
@@ -154,7 +155,7 @@ var layers = []layer{
 		may: []string{"./admission", "./client", "./internal/calendar", "./internal/proxy/billing", "./internal/proxy/provider", "./internal/rpc/errinfo", "./proto/admit/v1"}},
 	{pkg: "./internal/proxy/targets", why: "it sees only outcomes", may: []string{"./internal/proxy/fairlimit", "./internal/proxy/provider"}},
 	{pkg: "./internal/proxy/...", why: "a proxy is a client that forwards HTTP: it decides nothing",
-		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/...", "./internal/buildinfo", "./internal/node/tracing"},
+		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/...", "./internal/buildinfo", "./internal/node/tracing", "./internal/saturation"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/proxy", // to run beside a real node
 		},
@@ -170,13 +171,13 @@ var layers = []layer{
 	{pkg: "./internal/node", why: "the composition root", may: []string{"./..."}},
 
 	{pkg: "./cmd/admitd/...", why: "a main package turns flags into a config and runs a node, a sidecar or a proxy",
-		may:   []string{"./internal/node", "./internal/sidecar", "./internal/proxy", "./internal/config", "./internal/input", "./internal/logging", "./internal/buildinfo"},
+		may:   []string{"./internal/node", "./internal/sidecar", "./internal/proxy", "./internal/config", "./internal/input", "./internal/logging/...", "./internal/buildinfo"},
 		tests: []string{"./internal/auth/certs"},
 		never: []ban{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/input", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider"},
+		may: []string{"./client", "./internal/input", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider", "./internal/logging/..."},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 			"./admission", // for the feature levels

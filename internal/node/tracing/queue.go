@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // complainEvery is how often it is said that the collector takes nothing.
@@ -15,18 +17,19 @@ const complainEvery = time.Minute
 
 // Metrics count spans by what became of them.
 type Metrics struct {
+	limits                    *saturation.Monitor
 	spans                     *prometheus.CounterVec
 	exported, failed, dropped prometheus.Counter
 }
 
 // NewMetrics returns the metrics of a node; they stay 0 where it sends no traces.
-func NewMetrics() *Metrics {
+func NewMetrics(limits *saturation.Monitor) *Metrics {
 	spans := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "admit_trace_spans_total",
 		Help: "Finished spans, by result: exported, failed to export, or dropped because the export queue was full.",
 	}, []string{"outcome"})
 	return &Metrics{
-		spans: spans, exported: spans.WithLabelValues("exported"),
+		limits: limits, spans: spans, exported: spans.WithLabelValues("exported"),
 		failed: spans.WithLabelValues("failed"), dropped: spans.WithLabelValues("dropped"),
 	}
 }
@@ -54,6 +57,7 @@ func newQueue(exporter sdktrace.SpanExporter, log *slog.Logger, m *Metrics) *que
 func (q *queue) OnEnd(s sdktrace.ReadOnlySpan) {
 	if q.waiting.Add(1) > maxWaiting {
 		q.waiting.Add(-1)
+		q.metrics.limits.Reached(saturation.Spans)
 		q.metrics.dropped.Inc()
 		return
 	}

@@ -60,7 +60,7 @@ func counts(t *testing.T, m *Metrics, exported, failed, dropped float64) {
 // What a slow collector has not taken is bounded; nobody waits for it.
 func TestSpansBeyondTheQueueAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		goOn, m := make(chan struct{}), NewMetrics()
+		goOn, m := make(chan struct{}), NewMetrics(nil)
 		e := &exporter{export: func(context.Context) error { <-goOn; return nil }}
 		p := newProvider(Options{Ratio: 1, NodeID: "n1", Version: "v1"}, e, slog.New(slog.DiscardHandler), m)
 		spans(p, maxBatch)
@@ -79,7 +79,7 @@ func TestSpansBeyondTheQueueAreDropped(t *testing.T) {
 }
 
 func TestOnlySomeCallsAreTraced(t *testing.T) {
-	m := NewMetrics()
+	m := NewMetrics(nil)
 	p := newProvider(Options{}, &exporter{export: func(context.Context) error { return nil }}, slog.New(slog.DiscardHandler), m)
 	spans(p, 100)
 	if err := p.Close(t.Context()); err != nil {
@@ -92,7 +92,7 @@ func TestOnlySomeCallsAreTraced(t *testing.T) {
 func TestFailuresAreToldNowAndThen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		m := NewMetrics()
+		m := NewMetrics(nil)
 		p := newProvider(Options{Ratio: 1}, &exporter{export: func(context.Context) error { return errors.New("nobody there") }},
 			slog.New(slog.NewTextHandler(&log, nil)), m)
 		for range 70 {
@@ -114,7 +114,7 @@ func TestFailuresAreToldNowAndThen(t *testing.T) {
 func TestCloseWaitsOnlySoLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := &exporter{export: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}
-		p := newProvider(Options{Ratio: 1}, e, slog.New(slog.DiscardHandler), NewMetrics())
+		p := newProvider(Options{Ratio: 1}, e, slog.New(slog.DiscardHandler), NewMetrics(nil))
 		spans(p, 10*maxBatch)
 		began := time.Now()
 		if err := p.Close(t.Context()); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != flushWithin {

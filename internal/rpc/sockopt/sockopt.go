@@ -28,7 +28,7 @@ func API() Options {
 }
 
 // Listener applies the options to each connection that l accepts. It must be the innermost
-// wrapper: others, such as netutil.LimitListener, hide the socket from it and from gRPC.
+// wrapper: others, such as one that limits connections, hide the socket from it and from gRPC.
 func (o Options) Listener(l net.Listener) net.Listener { return listener{l, o} }
 
 type listener struct {

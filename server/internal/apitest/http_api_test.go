@@ -33,6 +33,7 @@ func TestHTTPPollsAreLimitedAndEndWithStop(t *testing.T) {
 	go func() { polled <- Post(api, nextDuePath, `{"pool": "p", "max_wait": "60s"}`) }()
 	<-store.Park
 	WantHTTP(t, Post(api, nextDuePath, `{"pool": "p"}`), 429, "OVERLOADED")
+	h.WantReached(t, "waits")
 	h.server.Stop(Soon(t))
 	WantHTTP(t, <-polled, 503, "SHUTTING_DOWN")
 	WantHTTP(t, Post(api, AcquirePath, AcquireJSON), 503, "SHUTTING_DOWN")

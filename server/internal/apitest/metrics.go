@@ -36,3 +36,11 @@ func (h *Client) Gauge(t *testing.T, name string) (sum float64) {
 	}
 	return sum
 }
+
+// WantReached checks that a process limit was counted, and logged once.
+func (h *Client) WantReached(t *testing.T, limit string) {
+	t.Helper()
+	if lines := h.Log.With("limit=" + limit + " "); len(lines) != 1 || h.Gauge(t, "admit_process_limit_reached_total") == 0 {
+		t.Errorf("the limit %s was not counted, or not logged once: %q", limit, lines)
+	}
+}

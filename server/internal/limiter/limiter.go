@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
 
+	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -39,6 +40,7 @@ type Limiter struct {
 	span       atomic.Pointer[span]
 	refused    prometheus.Counter
 	refusal    error
+	limits     *saturation.Monitor
 
 	mu sync.Mutex
 	// coming are the calls that were let in and not yet seen to have a handler.
@@ -76,13 +78,13 @@ type span struct {
 }
 
 // New returns a limiter that rejects calls with refusal.
-func New(refusal error) *Limiter {
+func New(refusal error, limits *saturation.Monitor) *Limiter {
 	l := &Limiter{
 		kinds: make(map[string]callKind),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "admit_calls_refused_total", Help: "Calls rejected because too many were in flight.",
 		}),
-		refusal: refusal,
+		refusal: refusal, limits: limits,
 	}
 	l.span.Store(&span{began: time.Now()})
 	return l
@@ -155,6 +157,7 @@ func (l *Limiter) Enter(ctx context.Context, call *tap.Info) (context.Context, e
 	}
 	l.sweep()
 	if kind == refusable && l.crowded(from) {
+		l.limits.Reached(saturation.Calls)
 		l.refused.Inc()
 		return nil, l.refusal
 	}
@@ -260,6 +263,8 @@ func (t *ticket) leave() {
 type origin struct {
 	net.Addr
 	open atomic.Int64
+	// streams counts all of its open calls, also those that wait.
+	streams atomic.Int32
 	// extra is, for each of batchMethods, as how many calls more than one its last call counted.
 	extra [len(batchMethods)]atomic.Int64
 }

@@ -25,7 +25,7 @@ type door struct {
 }
 
 func newDoor(t *testing.T) *door {
-	l := New(errOverloaded)
+	l := New(errOverloaded, nil)
 	for _, desc := range []*grpc.ServiceDesc{
 		&admitv1.AdmissionService_ServiceDesc, &admitv1.PolicyService_ServiceDesc, &admitv1alpha1.ShareService_ServiceDesc,
 	} {

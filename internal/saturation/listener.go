@@ -1,0 +1,62 @@
+package saturation
+
+import (
+	"net"
+	"sync"
+	"time"
+)
+
+// Listener accepts at most n connections of l at a time; others wait. Unlike
+// netutil.LimitListener it reports being full, and again each second while it is.
+func (m *Monitor) Listener(l net.Listener, limit Limit, n int) net.Listener {
+	return &listener{Listener: l, full: func() { m.Reached(limit) }, open: make(chan struct{}, n), closed: make(chan struct{})}
+}
+
+type listener struct {
+	net.Listener
+	full         func()
+	open, closed chan struct{}
+	closing      sync.Once
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	if !l.awaitRoom() {
+		return nil, net.ErrClosed
+	}
+	c, err := l.Listener.Accept()
+	if err != nil {
+		<-l.open
+		return nil, err
+	}
+	return &conn{c, sync.OnceFunc(func() { <-l.open })}, nil
+}
+
+func (l *listener) awaitRoom() bool {
+	for {
+		if len(l.open) == cap(l.open) {
+			l.full()
+		}
+		select {
+		case l.open <- struct{}{}:
+			return true
+		case <-l.closed:
+			return false
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+func (l *listener) Close() error {
+	l.closing.Do(func() { close(l.closed) })
+	return l.Listener.Close()
+}
+
+type conn struct {
+	net.Conn
+	release func()
+}
+
+func (c *conn) Close() error {
+	defer c.release()
+	return c.Conn.Close()
+}

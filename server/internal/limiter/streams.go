@@ -1,0 +1,39 @@
+package limiter
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+
+	"github.com/admitd/admit/internal/saturation"
+)
+
+// A client holds back the calls beyond MaxStreams, so a node sees that limit only by counting.
+
+// CountUnary counts the calls that pass through next as streams of their connection.
+func (l *Limiter) CountUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+		if from := l.openStream(ctx); from != nil {
+			defer from.streams.Add(-1)
+		}
+		return next(ctx, req, info, handler)
+	}
+}
+
+// CountStream is an interceptor that does the same for streaming calls.
+func (l *Limiter) CountStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	if from := l.openStream(stream.Context()); from != nil {
+		defer from.streams.Add(-1)
+	}
+	return handler(srv, stream)
+}
+
+func (l *Limiter) openStream(ctx context.Context) *origin {
+	p, _ := peer.FromContext(ctx)
+	from, ok := p.Addr.(*origin)
+	if ok && from.streams.Add(1) >= MaxStreams {
+		l.limits.Reached(saturation.Streams)
+	}
+	return from
+}
