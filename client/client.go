@@ -30,7 +30,8 @@ type Client struct {
 	policy    admitv1.PolicyServiceClient
 	status    admitv1.StatusServiceClient
 	cluster   admitv1.ClusterServiceClient
-	nodes     *cluster // nil unless the address lists nodes
+	nodes     *cluster      // nil unless the address lists nodes
+	addresses *addressCheck // nil unless it lists several
 	retryFor  time.Duration
 	// permits are the stub, or sessions where that is not nil.
 	permits  PermitCalls
@@ -90,7 +91,7 @@ const maxResponseBytes = 64 << 20
 // Dial returns a client for addr, which is host:port or a comma-separated list of nodes
 // in one cluster. The client finds the leader through any of them and fails over
 // automatically. Other gRPC targets, such as a sidecar's unix:PATH, are dialled
-// unchanged.
+// unchanged. Calls fail with FAILED_PRECONDITION while two nodes serve different clusters.
 //
 // Dial does not wait for a connection; calls do. Close the client when done.
 func Dial(addr string, opts ...Option) (*Client, error) {
@@ -110,7 +111,9 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	record := new(outage.Record)
 	dial := append(cfg.dialOptions(files), noteLife(&record.Life))
 	more := &overflow{dial: func() (*grpc.ClientConn, error) { return connect(addr, nodes, false, dial) }}
-	conn, err := connect(addr, nodes, true, slices.Concat(dial, more.dialOptions()))
+	life := newLifetime()
+	addresses := newAddressCheck(nodes, life)
+	conn, err := connect(addr, nodes, true, slices.Concat(dial, addresses.dialOptions(), more.dialOptions()))
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
@@ -129,8 +132,12 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		files:     files,
 		overflow:  more,
 		waits:     &waitLimits{unary: waitlimit.New(unaryWaits), polls: waitlimit.New(maxPolls)},
-		lifetime:  newLifetime(),
+		lifetime:  life,
+		addresses: addresses,
 		outage:    record,
+	}
+	if addresses != nil {
+		addresses.stub = healthv1.NewHealthClient(conn)
 	}
 	if nodes != nil && cfg.retryFor > 0 {
 		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: c.lifetime, probes: map[string]*probe{}}
@@ -139,7 +146,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	c.permits = c.admission
 	if cfg.session == allCalls || cfg.session == concurrentCalls && !cfg.custom {
 		c.sessions = newSessions(c.lifetime, conn, cfg.session, nodes, cfg.traces)
-		c.sessions.intercepted, c.sessions.life = cfg.custom, &record.Life
+		c.sessions.intercepted, c.sessions.life, c.sessions.addresses = cfg.custom, &record.Life, addresses
 		c.permits = c.sessions
 	}
 	if cfg.shares {
@@ -199,6 +206,7 @@ func (c *Client) Close() error {
 	if c.sessions != nil {
 		c.sessions.close()
 	}
+	c.addresses.close()
 	c.overflow.close()
 	if err := c.conn.Close(); err != nil {
 		return fmt.Errorf("close the connection: %w", err)

@@ -50,6 +50,8 @@ type fake struct {
 	source admitv1.DecisionSource
 	// leader is what Acquire says of where the leader is, if anything.
 	leader string
+	// cluster is the ID that health checks report, if any.
+	cluster string
 	// health is the status of health checks, by default SERVING. checks counts them.
 	health func() healthv1.HealthCheckResponse_ServingStatus
 	checks atomic.Int32

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/codes"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
@@ -22,6 +23,25 @@ const (
 )
 
 var errNodeDown = status.Error(codes.Unavailable, "the node does not respond or has no leader")
+
+// pinnedKey is the context key of a call's pin.
+type pinnedKey struct{}
+
+// pin is the only address that a call may go to. With await, the call waits for that node's connection.
+type pin struct {
+	addr  string
+	await bool
+}
+
+func (p pin) pick(ready map[string]balancer.SubConn) (balancer.PickResult, error) {
+	switch {
+	case ready[p.addr] != nil:
+		return balancer.PickResult{SubConn: ready[p.addr]}, nil
+	case p.await:
+		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
+	}
+	return balancer.PickResult{}, errNodeDown
+}
 
 // healthChecker tells a call that is queued from one whose node has failed. It checks a node only while a call to
 // it is slow, and all calls share one check.
@@ -124,7 +144,7 @@ func (h *healthChecker) check(addr string) *probe {
 }
 
 func checkHealth(ctx context.Context, stub healthv1.HealthClient, addr string) (serving bool, err error) {
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, pinnedKey{}, addr), probeTimeout)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, pinnedKey{}, pin{addr: addr}), probeTimeout)
 	defer cancel()
 	resp, err := stub.Check(ctx, &healthv1.HealthCheckRequest{})
 	return resp.GetStatus() == healthv1.HealthCheckResponse_SERVING, err

@@ -110,8 +110,6 @@ func (r *nodeResolver) Close() {}
 type (
 	resolverKey   struct{}
 	generationKey struct{}
-	// pinnedKey is the context key of the only address that a call may go to.
-	pinnedKey struct{}
 )
 
 func (r *nodeResolver) stateLocked() (state resolver.State) {
@@ -258,11 +256,8 @@ type picker struct {
 
 // Pick implements balancer.Picker.
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
-	if addr, ok := info.Ctx.Value(pinnedKey{}).(string); ok {
-		if p.ready[addr] == nil {
-			return balancer.PickResult{}, errNodeDown
-		}
-		return balancer.PickResult{SubConn: p.ready[addr]}, nil
+	if pinned, ok := info.Ctx.Value(pinnedKey{}).(pin); ok {
+		return pinned.pick(p.ready)
 	}
 	addr := p.cluster.choose(p.ready)
 	if addr == "" {

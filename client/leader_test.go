@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
@@ -246,6 +247,9 @@ type healthOf struct {
 
 func (h healthOf) Check(ctx context.Context, _ *healthv1.HealthCheckRequest) (*healthv1.HealthCheckResponse, error) {
 	h.f.checks.Add(1)
+	if h.f.cluster != "" {
+		_ = grpc.SetTrailer(ctx, metadata.Pairs("admit-cluster", h.f.cluster))
+	}
 	if h.f.health == nil {
 		return &healthv1.HealthCheckResponse{Status: healthv1.HealthCheckResponse_SERVING}, nil
 	}
@@ -286,8 +290,8 @@ func TestAQueuedCallLeavesAFailedLeader(t *testing.T) {
 			if took := time.Since(a.began) - failsAfter; took < 0 || took > 2*electionTimeout || asked(a, b, c) != [3]int{5, 5, 0} {
 				t.Errorf("%v: asked %v, and recovered after %v", failure, asked(a, b, c), took)
 			}
-			if n := a.checks.Load(); n > 13 {
-				t.Errorf("%d health checks in 12 s, want at most one a second and one on a new connection", n)
+			if n := a.checks.Load(); n > 15 {
+				t.Errorf("%d health checks in 12 s, want at most one a second, one on a new connection and two of the address list", n)
 			}
 		})
 	}

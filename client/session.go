@@ -46,9 +46,10 @@ type sessions struct {
 	// intercepted means that the caller's interceptors or codec may see the messages, and expect their real types.
 	intercepted bool
 	// nodes is nil where gRPC alone knows them.
-	nodes  *cluster
-	traces *traces
-	life   *outage.Monitor
+	nodes     *cluster
+	addresses *addressCheck
+	traces    *traces
+	life      *outage.Monitor
 	// waits has as many places as the transport that is known to work can carry.
 	waits *waitlimit.Limiter
 	// waitingUnary counts the waiting calls that no session carries.
@@ -105,6 +106,9 @@ func (ss *sessions) Acquire(ctx context.Context, in *admitv1.AcquireRequest, opt
 func (ss *sessions) acquire(rpc *call, in *admitv1.AcquireRequest, d detail, opts ...grpc.CallOption) (*admitv1.AcquireResponse, error) {
 	defer ss.inFlight.Add(-1)
 	if ss.begin(rpc.caller) {
+		if err := ss.addresses.verify(rpc); err != nil {
+			return nil, err
+		}
 		p := new(sessionCall)
 		p.acquire.Acquire, p.frame.Request = in, &p.acquire
 		if err := ss.do(rpc, p); err == nil {

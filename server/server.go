@@ -158,7 +158,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 		forwardv1.RegisterForwardServiceServer(api, newForwardService(store, traffic, api, gate, drain, forwards))
 	}
 	s.health = newHealthReporter(store, slices.AppendSeq([]string{envoyHealthName}, maps.Keys(g.GetServiceInfo())), opts.Starting)
-	grpc_health_v1.RegisterHealthServer(g, s.health.server)
+	grpc_health_v1.RegisterHealthServer(g, identifiedHealth{s.health.server, clusterID})
 	reflection.Register(g)
 	calls.InitializeMetrics(g)
 	s.health.start()

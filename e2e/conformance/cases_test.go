@@ -33,6 +33,8 @@ var cases = []testCase{
 	{"killed leader", leaderFault((*harness.Node).Kill), longLeases + "events: {}", failover},
 	{"cut-off node behind a load balancer", loadBalancer, longLeases + "events: {}", survivesFault},
 	{"frozen node behind a load balancer", frozenBehindBalancer, oneSlot, leavesFrozenNode},
+	{"restore with an old member left", restoredCluster, manyTokens, survivesRestore},
+	{"two clusters in one list", splitCluster, longLeases + manyTokens + "events: {}", refusesTwoClusters},
 	{"rotated credentials", rotatingNode, longLeases + "events: {}", survivesFault},
 	{"middleware fails open", singleNode, twoTokens, middlewareOutage(true)},
 	{"middleware fails closed", singleNode, twoTokens, middlewareOutage(false)},

@@ -60,6 +60,17 @@ func (d *driver) do(c command, events ...string) {
 	d.expect(events...)
 }
 
+// ask sends a command and returns the next event.
+func (d *driver) ask(c command) string {
+	d.t.Helper()
+	d.do(c)
+	defer d.killIfHung().Stop()
+	if !d.events.Scan() {
+		d.t.Fatalf("the driver exited or hung in %s", c.Op)
+	}
+	return d.events.Text()
+}
+
 // finish ends a job with an outcome and expects events.
 func (d *driver) finish(job, outcome string, events ...string) {
 	d.t.Helper()

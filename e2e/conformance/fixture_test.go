@@ -17,6 +17,7 @@ import (
 type fixture struct {
 	*driver
 	pool  string
+	addr  string
 	admin *client.Client
 	proxy *proxy
 	// injectFault applies the deployment's fault once every SDK has called it.

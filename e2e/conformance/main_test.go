@@ -64,7 +64,7 @@ func (tc testCase) runAll(t *testing.T) {
 }
 
 func (tc testCase) runOne(t *testing.T, d deployment, sdk string, injectFault func()) {
-	f := &fixture{pool: sdk, admin: d.admin, injectFault: injectFault}
+	f := &fixture{pool: sdk, addr: d.addr, admin: d.admin, injectFault: injectFault}
 	addr := d.addr
 	if d.proxied {
 		f.proxy = startProxy(t, addr)

@@ -84,6 +84,9 @@ func (n *Node) Thaw() { n.process.signal(syscall.SIGCONT) }
 // Running says whether the node's process has not ended.
 func (n *Node) Running() bool { return n.process.Running() }
 
+// Serves reports whether the node passes a health check.
+func (n *Node) Serves() bool { return serves(n.Addr()) }
+
 // Launch starts the node on its data directory and doesn't wait for it.
 func (n *Node) Launch() {
 	n.t.Helper()

@@ -1,5 +1,5 @@
 import type { EventEmitter } from 'node:events';
-import { type Client, status, type StatusObject } from '@grpc/grpc-js';
+import { type Client, connectivityState, status, type StatusObject } from '@grpc/grpc-js';
 import { offAbort, onAbort } from './abort';
 import type { Stub } from './codec';
 import type { Credentials } from './credentials';
@@ -57,17 +57,28 @@ export class Channel {
     });
   }
 
-  checkHealth(timeoutMs: number, signal?: AbortSignal): Promise<Health> {
+  get connected(): boolean {
+    return this.client.getChannel().getConnectivityState(false) === connectivityState.READY;
+  }
+
+  async checkHealth(timeoutMs: number, signal?: AbortSignal): Promise<Health> {
+    return (await this.probe(timeoutMs, signal)).health;
+  }
+
+  /** Runs a health check. `cluster` is set if the node responded, and is empty if it named none. */
+  probe(timeoutMs: number, signal?: AbortSignal): Promise<{ health: Health; cluster?: string }> {
     return new Promise((resolve) => {
-      if (this.closed || signal?.aborted) return resolve('unknown');
+      if (this.closed || signal?.aborted) return resolve({ health: 'unknown' });
       const options = { deadline: Date.now() + timeoutMs };
       const cancel = () => call.cancel();
       const call = this.client.makeUnaryRequest(health.path, health.encode, health.decode, {}, this.credentials.metadata, options, (error, response) => {
         this.probes.delete(call);
         offAbort(signal, cancel);
-        if (error) return resolve(error.code === status.DEADLINE_EXCEEDED ? 'silent' : error.code === status.UNAVAILABLE ? 'down' : 'unknown');
+        if (error) return resolve({ health: error.code === status.DEADLINE_EXCEEDED ? 'silent' : error.code === status.UNAVAILABLE ? 'down' : 'unknown' });
         this.responded();
-        resolve((response as { serving: boolean }).serving ? 'serving' : 'down');
+        const { serving } = response as { serving: boolean };
+        // The trailers follow this callback.
+        call.on('status', ({ metadata }) => resolve({ health: serving ? 'serving' : 'down', cluster: String(metadata.get('admit-cluster')[0] ?? '') }));
       });
       this.probes.add(call);
       onAbort(signal, cancel);

@@ -1,3 +1,5 @@
+import { AddressCheck } from './address-check';
+import { AddressProbe } from './address-probe';
 import { PROBE_TIMEOUT_MS } from './channel';
 import { stubs } from './codec';
 import { ATTEMPT_MS, Connection, MAX_UNARY_WAITS } from './connection';
@@ -15,6 +17,9 @@ const MAX_DISCOVERED = 8;
 const PLACES = { yes: 4096, no: MAX_UNARY_WAITS, unknown: 32 };
 /** Failures that are further apart belong to different outages. */
 const OUTAGE_GAP_MS = 2 * ATTEMPT_MS;
+
+/** Sent even if the addresses span two clusters, so that running work may finish. */
+const ALWAYS_SENT = new Set<keyof Methods>(['Renew', 'Release']);
 
 export type Input<T> = { [K in keyof T]?: T[K] extends (infer E)[] ? Partial<E>[] : T[K] };
 
@@ -56,6 +61,7 @@ export class Cluster {
   private readonly nodes: Connection[];
   private current: Connection;
   private readonly health: HealthChecker;
+  private readonly addressCheck?: AddressCheck;
   /** The Acquire, Renew and Release calls in flight. */
   private inFlight = 0;
   /** The failures of all calls since the last response. */
@@ -79,6 +85,7 @@ export class Cluster {
       if (this.current === from) this.use(to);
     };
     this.health = new HealthChecker(this.nodes, retryForMs > 0 ? move : undefined);
+    if (addresses.length > 1) this.addressCheck = new AddressCheck(addresses.map((address) => new AddressProbe(address, credentials)));
   }
 
   /** Returns a request ID that the cluster may forget when its permits or this client's retries have ended. */
@@ -98,9 +105,13 @@ export class Cluster {
     const waitUntil = now() + waitMs;
     let deadline = (wait?.until ?? waitUntil) + withinMs;
     let giveUp: number | undefined;
+    const addressCheck = ALWAYS_SENT.has(method) ? undefined : this.addressCheck;
     for (let attempt = 0, reloaded = false; ; attempt++) {
+      const checking = addressCheck?.prepare(deadline, signal);
+      if (checking) await checking;
       signal?.throwIfAborted();
       if (this.closed || (wait && this.waitsEnded)) throw closedError();
+      addressCheck?.throwIfConflict();
       if (heldSince !== undefined && !backOff) this.throwIfDownFor(Math.min(retryForMs, withinMs), heldSince);
       const node = this.current;
       const sent = now();
@@ -151,7 +162,10 @@ export class Cluster {
   ): AsyncGenerator<Methods[M]['response'], void, undefined> {
     let giveUp = now() + this.retryForMs;
     for (let attempt = 0, reloaded = false; !signal.aborted; attempt++) {
+      await this.addressCheck?.prepare(Infinity, signal);
+      if (signal.aborted) return;
       if (this.closed) throw closedError();
+      this.addressCheck?.throwIfConflict();
       const node = this.current;
       try {
         for await (const response of node.stream(stubs[method], request(), signal)) {
@@ -187,6 +201,7 @@ export class Cluster {
   close(): void {
     this.closed = true;
     this.health.close();
+    this.addressCheck?.close();
     this.nodes.forEach((node) => node.close());
   }
 

@@ -27,8 +27,8 @@ from ._watchdog import Watchdog
 
 class Connection:
     def __init__(self, config: Config) -> None:
-        nodes, pulse = Nodes(config.addresses), Pulse()
         self._blocking_transport, self._async_transport = BlockingTransport(config), AsyncTransport(config)
+        nodes, pulse = Nodes(config.addresses, self._blocking_transport), Pulse()
         self._blocking_sessions = BlockingMultiplexer(self._blocking_transport, config.credentials)
         self._async_sessions = AsyncMultiplexer(self._async_transport, config.credentials)
         blocking: Sender = self._blocking_sessions if config.session else self._blocking_transport

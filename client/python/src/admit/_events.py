@@ -149,6 +149,7 @@ class Watch:
         transport = self._rpc.transport
         try:
             if self._call is None:
+                await self._rpc.nodes.check.verify(self._request, transport.sleep, deadline)
                 self._address = self._rpc.nodes.current
                 self._call = transport.open_stream(self._address, self._request)
             response = await transport.read(self._call, lambda: self._stopped() or time.monotonic() > deadline)

@@ -4,6 +4,7 @@ import threading
 import time
 from collections.abc import Sequence
 
+from ._address_check import AddressCheck
 from ._reconnect import PROBE_INTERVAL, PROBE_TIMEOUT, Reconnector
 from ._transport import BlockingTransport, Sender
 
@@ -15,8 +16,9 @@ _TICK = 0.1
 class Nodes:
     """Chooses among the configured nodes. Any of them forwards calls to the leader."""
 
-    def __init__(self, addresses: list[str]) -> None:
+    def __init__(self, addresses: list[str], prober: BlockingTransport) -> None:
         self.addresses = addresses
+        self.check = AddressCheck(addresses, prober.cluster_of)
         self.current = addresses[0]
 
     def prefer(self, leader: str) -> None:

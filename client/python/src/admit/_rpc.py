@@ -69,6 +69,7 @@ class Rpc:
         give_up: float | None = None
         deadline, reloaded, unsent = wait_until + within, False, 0
         while True:
+            await self.nodes.check.verify(request, self.transport.sleep, deadline)
             address, sent = self.nodes.current, time.monotonic()
             limit = wait.prepare(request, sent) + timeout if wait else timeout
             if sent + limit > deadline:

@@ -345,27 +345,33 @@ class BlockingTransport(Transport):
             yield interrupt.fire
 
     async def probe(self, channel: Any, timeout: float) -> str:
-        return self._check(lambda: nullcontext(channel), timeout)
+        return self._check(lambda: nullcontext(channel), timeout)[0]
 
     async def probe_new(self, address: str, timeout: float) -> str:
-        return self._check(lambda: closing(self._connect(address)), timeout)
+        return self._check(lambda: closing(self._connect(address)), timeout)[0]
 
     def is_serving(self, address: str, timeout: float) -> bool | None:
         """Run a health check. None means that the node responded with an error, for example from overload."""
-        status = self._check(lambda: nullcontext(self._channel(address, 0)), timeout)
+        status, _ = self._check(lambda: nullcontext(self._channel(address, 0)), timeout)
         return {"SERVING": True, "NOT_SERVING": False, "UNAVAILABLE": False, "DEADLINE_EXCEEDED": False}.get(status)
 
-    def _check(self, connect: Callable[[], AbstractContextManager[Any]], timeout: float) -> str:
+    def cluster_of(self, address: str, timeout: float) -> str | None:
+        """Return the ID of a serving node's cluster, "" for any other response, and None if there is none."""
+        status, cluster = self._check(lambda: nullcontext(self._channel(address, 0)), timeout)
+        return {"SERVING": cluster, "NOT_SERVING": ""}.get(status)
+
+    def _check(self, connect: Callable[[], AbstractContextManager[Any]], timeout: float) -> tuple[str, str]:
         guard.begin_call(self)
         try:
             self._follow_certificates()
             with connect() as channel:
-                response = channel.unary_unary(HEALTH_CHECK)(b"", timeout, self._credentials.metadata)
-            return "SERVING" if response == SERVING else "NOT_SERVING"
+                response, call = channel.unary_unary(HEALTH_CHECK).with_call(b"", timeout, self._credentials.metadata)
+            cluster = dict(call.trailing_metadata() or ()).get("admit-cluster", "")
+            return "SERVING" if response == SERVING else "NOT_SERVING", cluster
         except grpc.RpcError as failure:
-            return failure.code().name
+            return failure.code().name, ""
         except (AdmitError, ValueError):  # the channel is closed, or cannot be opened
-            return "CANCELLED"
+            return "CANCELLED", ""
         finally:
             guard.end_call(self)
 
