@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -23,6 +24,17 @@ func builtSite(t *testing.T) string {
 func TestSiteInABrowser(t *testing.T) {
 	site := builtSite(t)
 	runBrowser(t, harness.FindPlaywright(t), "page_site.py", []string{harness.FindChromium(t), site}, nil)
+}
+
+// Generators make a wrapper class for each field that has several types.
+func TestSiteOpenAPIFieldsHaveOneType(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(builtSite(t), "openapi.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if unions := regexp.MustCompile(`"(type|oneOf|anyOf)":\s*\[`).FindAll(text, -1); len(unions) > 0 {
+		t.Errorf("%d fields have several types", len(unions))
+	}
 }
 
 func TestSiteOpenAPIPathsAreServed(t *testing.T) {

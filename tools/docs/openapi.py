@@ -13,7 +13,9 @@ _TYPES: dict[str, Json] = {
     "double": {"type": "number"},
     "int32": {"type": "integer", "format": "int32"},
     "uint32": {"type": "integer", "minimum": 0},
-    **{name: {"type": ["string", "integer"], "pattern": r"^-?\d+$"} for name in ("int64", "uint64", "fixed64")},
+    # Requests may also use a number, but generators would make a wrapper class for each field with two types.
+    "int64": {"type": "string", "format": "int64", "pattern": r"^-?\d+$"},
+    **{name: {"type": "string", "format": "uint64", "pattern": r"^\d+$"} for name in ("uint64", "fixed64")},
     "google.protobuf.Duration": {"type": "string", "pattern": r"^-?\d+(\.\d+)?s$", "examples": ["1.5s"]},
     "google.protobuf.Timestamp": {"type": "string", "format": "date-time"},
     "google.protobuf.FieldMask": {"type": "string"},
