@@ -348,9 +348,13 @@ docs-test: docs ## build the site, which fails on a broken link, and read it in 
 	ADMIT_SITE=$(CURDIR)/site go test -count=1 -run '^TestSite' ./e2e
 
 .PHONY: release-test
-release-test: ## build this machine's packages, and follow each example's page with only those (needs GoReleaser, Helm)
+release-test: e2e/packagers/node_modules/.package-lock.json ## build this machine's packages, and follow each example's page with only those (needs GoReleaser, Helm)
 	$(MAKE) --no-print-directory dist TARGETS=$(or $(TARGETS),host)
 	ADMIT_DIST=$(CURDIR)/dist go test -count=1 -timeout 20m -parallel 2 -run '^TestDist' ./e2e
+
+# The install scripts of pnpm and Bun put their programs in place.
+e2e/packagers/node_modules/.package-lock.json: e2e/packagers/package-lock.json
+	cd e2e/packagers && npm ci
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 

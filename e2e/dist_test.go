@@ -98,7 +98,8 @@ func TestDistInstallAndTestingGuides(t *testing.T) {
 		t.Run(section, func(t *testing.T) {
 			t.Parallel()
 			n := newNewcomer(t)
-			for _, b := range blocks(readPage(t, "docs/start/install.md") + readPage(t, "docs/guides/testing.md")) {
+			n.followSection(t, section, map[string]string{"Node.js": "npm"}[section])
+			for _, b := range blocks(readPage(t, "docs/guides/testing.md")) {
 				if name, text := b.file(); name != "" {
 					n.save(t, name, text)
 				} else if b.section == section {

@@ -12,9 +12,10 @@ from version import VERSION
 PROGRAMS = ("admitd", "admitctl")
 SUMMARY = "The admit server and its command-line client"
 # The programs are static, so they run with any libc. Go needs macOS 12.
+# pip needs the manylinux2014 alias for --platform, which matches tags literally.
 WHEEL_PLATFORMS = {
-    "linux_amd64": ["manylinux_2_17_x86_64", "musllinux_1_1_x86_64"],
-    "linux_arm64": ["manylinux_2_17_aarch64", "musllinux_1_1_aarch64"],
+    "linux_amd64": ["manylinux_2_17_x86_64", "manylinux2014_x86_64", "musllinux_1_1_x86_64"],
+    "linux_arm64": ["manylinux_2_17_aarch64", "manylinux2014_aarch64", "musllinux_1_1_aarch64"],
     "darwin_amd64": ["macosx_12_0_x86_64"],
     "darwin_arm64": ["macosx_12_0_arm64"],
 }
