@@ -108,7 +108,10 @@ export class Cluster {
     const addressCheck = ALWAYS_SENT.has(method) ? undefined : this.addressCheck;
     for (let attempt = 0, reloaded = false; ; attempt++) {
       const checking = addressCheck?.prepare(deadline, signal);
-      if (checking) await checking;
+      if (checking) {
+        this.current.ready(); // connects in the meantime
+        await checking;
+      }
       signal?.throwIfAborted();
       if (this.closed || (wait && this.waitsEnded)) throw closedError();
       addressCheck?.throwIfConflict();
