@@ -56,7 +56,7 @@ func (s *Store) noteLost() {
 // leads for certain, and admission.Absent where it never has.
 func (s *Store) Age() time.Duration {
 	r, leads := s.running(), s.term.Load() != nil
-	if leads && s.cluster == nil {
+	if leads && s.cluster == nil || s.stall.dataLost.Load() { // only a sole voter outlives its data
 		return 0
 	}
 	if r == nil {

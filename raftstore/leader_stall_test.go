@@ -123,3 +123,15 @@ func TestAMemberWithoutItsDataDirectoryFails(t *testing.T) {
 		t.Errorf("it ended for %v", n.Err())
 	}
 }
+
+func TestASingleNodeWithoutItsDataDirectoryIsStillCurrent(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
+	if err := os.RemoveAll(n.cfg.Dir); err != nil {
+		t.Fatal(err)
+	}
+	(&testCluster{t: t}).eventually("it is not ready", func() bool { return !n.Ready() })
+	if age := n.Age(); age != 0 {
+		t.Errorf("a backup would be reported as %v old", age)
+	}
+}
