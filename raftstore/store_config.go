@@ -98,12 +98,11 @@ const (
 	// that a member that was away for a while needs no snapshot.
 	trailingLogs       = 1024
 	memberTrailingLogs = 20_000
-	// logCacheEntries bounds the newest entries kept in memory. An entry has up
-	// to maxEntryBytes, so they take 32 MiB at most.
+	// logCacheEntries bounds the newest entries kept in memory. A full entry has
+	// maxEntryBytes, so they take about 32 MiB.
 	logCacheEntries = 128
 
-	// maxEntryRows and maxEntryBytes bound an entry. A single operation that is
-	// larger still gets an entry of its own.
+	// maxEntryRows and maxEntryBytes make an entry full. Only the part that each ring is sure of can exceed them.
 	maxEntryRows  = 1024
 	maxEntryBytes = 256 << 10
 	// tickInterval is the least time between two ticks.

@@ -21,8 +21,8 @@ const (
 var classNames = [classes]string{"control", "leases", "grants", "schedules"}
 
 // classLoads bounds the load of each class's queue. As each has its own, no
-// flood of Acquires makes a Release be refused. A full queue accepts as much again of light calls, so that a flood
-// keeps nobody else out.
+// flood of Acquires makes a Release be refused. A full queue accepts as much again from flows with little in it, so that
+// a flood keeps nobody else out.
 var classLoads = [classes]int{256, 64 << 10, 32 << 10, 32 << 10}
 
 // bytesPerLoad makes a large operation count as several, so that classLoads also bounds

@@ -15,27 +15,28 @@ func (q *queue) fill(now time.Time) []*item {
 // lightShare is how many times as many rows of a short entry light calls may have as others.
 const lightShare = 4
 
-// take gives each class some rows, so that none starves. Unless the entry is to be short, the rest goes by urgency.
+// partOfBytes is how many bytes each ring may put into an entry, whatever the others do.
+const partOfBytes = maxEntryBytes / (2 * int(classes))
+
+// take gives each ring a part of the entry, so that none starves. Unless the entry is to be short, the rest goes by urgency.
 func (q *queue) take(now time.Time) (e draft) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.leftOut != nil {
-		e.takeFirst(q.leftOut, now)
-	}
-	e.take(&q.detaches, maxEntryRows, now)
+	defer q.beginFlightLocked(&e)
 	rows, short := q.short.begin()
+	if e.fillUp(&q.detaches, now); q.detaches.peek() != nil {
+		return e
+	}
 	for k := range q.classes {
-		e.take(&q.classes[k].light, min(lightShare*rows, maxEntryRows/2), now)
-		e.take(&q.classes[k].heavy, rows, now)
+		e.takePart(&q.classes[k].light, lightShare*rows, now)
+		e.takePart(&q.classes[k].heavy, rows, now)
 	}
 	if !short {
 		for k := range q.classes {
-			e.take(&q.classes[k].light, maxEntryRows, now)
-			e.take(&q.classes[k].heavy, maxEntryRows, now)
+			e.fillUp(&q.classes[k].light, now)
+			e.fillUp(&q.classes[k].heavy, now)
 		}
 	}
-	q.leftOut = e.leftOut
-	q.beginFlightLocked(&e)
 	return e
 }
 
@@ -72,29 +73,29 @@ func (q *queue) endFlightLocked() (rows int) {
 type draft struct {
 	items       []*item
 	rows, bytes int
-	// leftOut is the ring whose first item found no room, or nil. None passes it.
-	leftOut *ring
 	// dropped are the items whose callers have gone.
 	dropped []*item
 }
 
-// take adds items of a ring until they come to so many rows.
-func (e *draft) take(from *ring, most int, now time.Time) {
-	most += e.rows
-	for from.peek() != nil && e.rows < most && e.leftOut == nil {
-		e.takeFirst(from, now)
+// takePart adds a ring's items until they reach so many rows, or partOfBytes. The last may be of any size.
+func (e *draft) takePart(from *ring, rows int, now time.Time) {
+	for rows, bytes := e.rows+rows, e.bytes+partOfBytes; from.peek() != nil && e.rows < rows && e.bytes < bytes; {
+		e.add(from.pop(), now)
 	}
 }
 
-// takeFirst adds the first item of a ring that has one, or drops it, or leaves it out.
-func (e *draft) takeFirst(from *ring, now time.Time) {
-	switch it := from.peek(); {
-	case len(e.items) > 0 && (e.rows+it.rows > maxEntryRows || e.bytes+len(it.op) > maxEntryBytes):
-		e.leftOut = from
-	case it.call.seal(now):
-		e.items = append(e.items, from.pop())
-		e.rows, e.bytes = e.rows+it.rows, e.bytes+len(it.op)
-	default:
-		e.dropped = append(e.dropped, from.pop())
+// fillUp adds a ring's items while they fit into a full entry.
+func (e *draft) fillUp(from *ring, now time.Time) {
+	for it := from.peek(); it != nil && e.rows+it.rows <= maxEntryRows && e.bytes+len(it.op) <= maxEntryBytes; it = from.peek() {
+		e.add(from.pop(), now)
 	}
+}
+
+func (e *draft) add(it *item, now time.Time) {
+	if !it.call.seal(now) {
+		e.dropped = append(e.dropped, it)
+		return
+	}
+	e.items = append(e.items, it)
+	e.rows, e.bytes = e.rows+it.rows, e.bytes+len(it.op)
 }

@@ -169,12 +169,12 @@ func TestALightCallPassesNeitherADetachNorItsOwnFlow(t *testing.T) {
 	var q queue
 	first := mustPush(t, &q, acquireOp("quiet"))
 	var detach *call
-	for range 500 {
+	for range maxEntryRows + 1 {
 		mustPush(t, &q, acquireOp("noisy"))
 		detach = mustPush(t, &q, admission.Detach{})
 	}
 	second, other := mustPush(t, &q, acquireOp("quiet")), mustPush(t, &q, acquireOp("other"))
-	items := q.fill(noon)
+	items := append(q.fill(noon), q.fill(noon)...)
 	var places []int
 	for _, c := range []*call{detach, other, first, second} {
 		places = append(places, slices.Index(items, &c.items[0]))

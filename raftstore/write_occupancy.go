@@ -19,9 +19,7 @@ type occupancy struct {
 }
 
 const (
-	// lightRatio is how many times less than its typical sibling a light occupant keeps queued.
-	lightRatio = 8
-	// negligibleRows is added to an occupant's rows in that comparison. So nobody is light beside siblings that have a
+	// negligibleRows is added to an occupant's rows when it is compared. So nobody is light beside siblings that have a
 	// call waiting less than half of the time.
 	negligibleRows = 0.5 / lightRatio
 	// occupancyWindow is the time constant of an occupant's average.
@@ -46,9 +44,9 @@ type occupantKey struct {
 	name   string
 }
 
-// arrive records that a flow offers rows, and returns its tenant. The flow is light if its pool, its lane or its tenant
-// would be so with extra rows more.
-func (o *occupancy) arrive(flow flowKey, rows, extra int) (tenant *occupant, light bool) {
+// arrive records that a flow offers rows, and returns its tenant. With extra rows more, its pool, its lane or its
+// tenant would be so many times smaller than its typical sibling.
+func (o *occupancy) arrive(flow flowKey, rows, extra int) (tenant *occupant, smaller float64) {
 	if o.occupants == nil {
 		o.occupants = make(map[occupantKey]*occupant)
 	}
@@ -61,11 +59,11 @@ func (o *occupancy) arrive(flow flowKey, rows, extra int) (tenant *occupant, lig
 			o.occupants[key] = n
 		}
 		size := max(n.meanAt(o.now), float64(n.rows+extra))
-		light = light || lightRatio*(size+negligibleRows) < parent.typical
+		smaller = max(smaller, parent.typical/(size+negligibleRows))
 		parent.typical += (size - parent.typical) * float64(rows) / float64(rows+typicalWindow)
 		parent = n
 	}
-	return parent, light
+	return parent, smaller
 }
 
 // add changes the rows of a tenant, its lane and its pool.

@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"math"
 	"sync"
 	"time"
 
@@ -22,9 +23,6 @@ type queue struct {
 	short    shortEntries
 	// pace is how long the last entry took, for estimates.
 	pace time.Duration
-	// leftOut is that of the last entry. Its first item leads the next: a large one might
-	// else never find room.
-	leftOut *ring
 }
 
 // classQueue is what waits of one class: the items of light calls, and those of all others.
@@ -76,10 +74,10 @@ func (q *queue) addLocked(c *call) error {
 	for i := range c.items {
 		load[c.items[i].class] += c.items[i].load
 	}
-	light := q.arriveLocked(c)
+	smaller := q.arriveLocked(c)
 	for k := range classes {
 		most := classLoads[k]
-		if light {
+		if smaller > roomRatio {
 			most *= 2
 		}
 		// An empty queue accepts anything, or a large call would never fit.
@@ -88,25 +86,27 @@ func (q *queue) addLocked(c *call) error {
 		}
 	}
 	for i := range c.items {
-		q.pushLocked(&c.items[i], light)
+		q.pushLocked(&c.items[i], smaller > lightRatio)
 	}
 	return nil
 }
 
-// arriveLocked gives the items of a call their occupants, and reports whether the call is light. A lane's large calls
-// count as one tenant, since each may have a row for each of many.
-func (q *queue) arriveLocked(c *call) bool {
-	light := true
+// A call that is so many times smaller than others (occupancy.arrive) has room in a full queue, or is light.
+const roomRatio, lightRatio = 2, 8
+
+// arriveLocked gives the items of a call their occupants, and returns the least of their ratios. A large call counts in
+// full for each, since it may have one row for each of many tenants.
+func (q *queue) arriveLocked(c *call) (smaller float64) {
+	smaller, extra := math.Inf(1), 0
+	if c.rows > fewRows {
+		extra = c.rows
+	}
 	for i := range c.items {
 		it := &c.items[i]
-		flow, extra := it.flow, 0
-		if c.rows > fewRows {
-			flow.tenant, extra = "", c.rows
-		}
-		tenant, isLight := q.occupancy.arrive(flow, it.rows, extra)
-		it.occupant, light = tenant, light && isLight
+		tenant, ratio := q.occupancy.arrive(it.flow, it.rows, extra)
+		it.occupant, smaller = tenant, min(smaller, ratio)
 	}
-	return light
+	return smaller
 }
 
 func (q *queue) pushLocked(it *item, light bool) {
@@ -142,7 +142,7 @@ func (q *queue) drainTime(load int) time.Duration {
 func (q *queue) close(why error) []*item {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.closed, q.leftOut = why, nil
+	q.closed = why
 	var items []*item
 	rings := []*ring{&q.detaches}
 	for k := range q.classes {

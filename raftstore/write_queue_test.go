@@ -95,18 +95,27 @@ func TestEntriesAreBounded(t *testing.T) {
 	}
 }
 
-func TestAnOperationLargerThanAnEntryGetsItsOwn(t *testing.T) {
-	var q queue
-	huge := admission.ApplyPolicy{Policy: admission.Policy{Pools: []admission.PoolPolicy{{
-		Name: strings.Repeat("x", maxEntryBytes+1),
-	}}}}
-	mustPush(t, &q, huge)
-	mustPush(t, &q, acquireOp("a"))
-	first := q.fill(noon)
-	second := q.fill(noon)
-	if order(first) != "control:" || order(second) != "grants:a" {
-		t.Errorf("entries %q and %q", order(first), order(second))
+func TestLargeOperationsKeepNoOtherClassOut(t *testing.T) {
+	for _, large := range []admission.Op{
+		admission.ApplyPolicy{Policy: admission.Policy{Pools: []admission.PoolPolicy{{Name: strings.Repeat("x", maxEntryBytes+1)}}}},
+		&admission.Renew{Tokens: make([]admission.Token, 1000)}, &admission.NextDue{MaxItems: 1000},
+	} {
+		var q queue
+		small := mustPush(t, &q, scheduleOf(100))
+		first := mustPush(t, &q, large)
+		mustPush(t, &q, large)
+		if items := q.fill(noon); !slices.Equal(items, []*item{&first.items[0], &small.items[0]}) {
+			t.Errorf("%T: an entry of %q", large, order(items))
+		}
 	}
+}
+
+func TestAFullQueueHasRoomForANeighboursBatch(t *testing.T) {
+	var q queue
+	for i := range classLoads[schedules] / partEntries {
+		pushIn(t, &q, flowKey{tenant: fmt.Sprint("importer-", i%8)}, scheduleOf(partEntries))
+	}
+	pushIn(t, &q, flowKey{tenant: "neighbour"}, scheduleOf(1000))
 }
 
 func TestFullQueuesRefuseWholeCallsOfTheirClassOnly(t *testing.T) {
@@ -250,19 +259,5 @@ func TestALargeOperationIsNotKeptOutByBulk(t *testing.T) {
 		if !slices.Contains(append(q.fill(noon), q.fill(noon)...), &c.items[0]) {
 			t.Errorf("%T is in neither of two entries", large)
 		}
-	}
-}
-
-// Else an Acquire that is sent again could pass the Detach of its first try.
-func TestNobodyInheritsTheLeadOfACallerThatHasGone(t *testing.T) {
-	var q queue
-	mustPush(t, &q, &admission.Renew{Tokens: make([]admission.Token, maxEntryRows)})
-	gone := mustPush(t, &q, acquireOp("gone"))
-	q.fill(noon)
-	gone.give()
-	mustPush(t, &q, admission.Detach{})
-	mustPush(t, &q, acquireOp("again"))
-	if got, want := order(q.fill(noon)), "leases: grants:again"; got != want {
-		t.Errorf("order %q, want %q", got, want)
 	}
 }

@@ -46,7 +46,7 @@ func (r *ring) push(it *item) {
 	b.tail = it
 }
 
-// peek returns the next item, or nil. A push never puts another before it.
+// peek returns the next item, or nil.
 func (r *ring) peek() *item { return r.current().head }
 
 // current returns the tenant whose turn it is, or the root of an empty ring.
