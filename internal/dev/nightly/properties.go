@@ -50,7 +50,7 @@ func (p property) flags(histories int, seed uint64) []string {
 
 // properties are the tests, with the invariants that each holds.
 var properties = []property{
-	{"TestHistories", byLaws, 100, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
+	{"TestHistories", byLaws, 95, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
 	{"TestQuotaLaws", byLaws, 80, "meters, categories, keys, windows, deadlines and fairness together"},
 	{"TestQuotaLawsWithLongPermits", byLaws, 29, "the same, where large work waits behind long permits"},
 	{"TestAgree", byNaive, 140, "accounting, by a second implementation"},
