@@ -25,7 +25,7 @@ const (
 	// occupancyWindow is the time constant of an occupant's average.
 	occupancyWindow = time.Second
 	// typicalWindow is the number of arriving rows over which the typical sibling is averaged.
-	typicalWindow = 256
+	typicalWindow = maxEntryRows
 )
 
 // occupant is a pool, a lane or a tenant.
@@ -44,9 +44,8 @@ type occupantKey struct {
 	name   string
 }
 
-// arrive records that a flow offers rows, and returns its tenant. With extra rows more, its pool, its lane or its
-// tenant would be so many times smaller than its typical sibling.
-func (o *occupancy) arrive(flow flowKey, rows, extra int) (tenant *occupant, smaller float64) {
+// of returns a flow's tenant.
+func (o *occupancy) of(flow flowKey) *occupant {
 	if o.occupants == nil {
 		o.occupants = make(map[occupantKey]*occupant)
 	}
@@ -58,12 +57,27 @@ func (o *occupancy) arrive(flow flowKey, rows, extra int) (tenant *occupant, sma
 			n = &occupant{parent: parent, at: o.now}
 			o.occupants[key] = n
 		}
-		size := max(n.meanAt(o.now), float64(n.rows+extra))
-		smaller = max(smaller, parent.typical/(size+negligibleRows))
-		parent.typical += (size - parent.typical) * float64(rows) / float64(rows+typicalWindow)
+		n.meanAt(o.now)
 		parent = n
 	}
-	return parent, smaller
+	return parent
+}
+
+func (n *occupant) size(extra int) float64 { return max(n.mean, float64(n.rows+extra)) }
+
+// timesSmaller returns how many times smaller than its typical sibling a tenant, its lane or its pool is, with extra rows.
+func (n *occupant) timesSmaller(extra int) (most float64) {
+	for ; n.parent != nil; n = n.parent {
+		most = max(most, n.parent.typical/(n.size(extra)+negligibleRows))
+	}
+	return most
+}
+
+// offer counts a tenant's arriving rows towards what is typical, whether or not they find room.
+func (n *occupant) offer(rows, extra int) {
+	for ; n.parent != nil; n = n.parent {
+		n.parent.typical += (n.size(extra) - n.parent.typical) * float64(rows) / float64(rows+typicalWindow)
+	}
 }
 
 // add changes the rows of a tenant, its lane and its pool.

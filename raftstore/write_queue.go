@@ -91,7 +91,7 @@ func (q *queue) addLocked(c *call) error {
 	return nil
 }
 
-// A call that is so many times smaller than others (occupancy.arrive) has room in a full queue, or is light.
+// A call that is so many times smaller than others (occupant.timesSmaller) has room in a full queue, or is light.
 const roomRatio, lightRatio = 2, 8
 
 // arriveLocked gives the items of a call their occupants, and returns the least of their ratios. A large call counts in
@@ -103,8 +103,11 @@ func (q *queue) arriveLocked(c *call) (smaller float64) {
 	}
 	for i := range c.items {
 		it := &c.items[i]
-		tenant, ratio := q.occupancy.arrive(it.flow, it.rows, extra)
-		it.occupant, smaller = tenant, min(smaller, ratio)
+		it.occupant = q.occupancy.of(it.flow)
+		smaller = min(smaller, it.occupant.timesSmaller(extra))
+	}
+	for i := range c.items {
+		c.items[i].occupant.offer(c.items[i].rows, extra)
 	}
 	return smaller
 }
