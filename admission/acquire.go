@@ -116,7 +116,7 @@ func (d *dispatch) retried(a *pendingAcquire) bool {
 // refuse queues or sheds a request that the check blocks, and reports whether the state changed.
 func (s *State) refuse(a *pendingAcquire, c *limitCheck) bool {
 	switch {
-	case c.pool.shadow && c.pool.move == NotMoving: // a move waits for the last permit
+	case c.pool.shadow && !c.pool.pausedByMove(): // a move waits for the last permit
 		s.grantShadowed(a, c.shed())
 	case a.op.MaxWait > 0 && !c.final:
 		s.addWaiter(a)

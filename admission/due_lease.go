@@ -34,7 +34,7 @@ func (f *flow) leased(now Instant) bool { return f.lane.lease.Live(now) || f.row
 
 // hasWorker reports whether a worker will come for the flow's due entries.
 func (f *flow) hasWorker(now Instant) bool {
-	return f.lane.lease.HasWorker(f.lane.claims, now) || f.row.lease.HasWorker(f.active, now)
+	return f.lane.pool.move == NotMoving && (f.lane.lease.HasWorker(f.lane.claims, now) || f.row.lease.HasWorker(f.active, now))
 }
 
 // limitSavedTurns keeps leased entries from lagging behind a tag that was served by more turns than can be set

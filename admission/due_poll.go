@@ -56,6 +56,9 @@ func (s *State) preparePoll(op *NextDue) (*poll, *NextDueResult) {
 		res.refused = Cardinality
 		return nil, res
 	}
+	if p.move != NotMoving {
+		q.lanes = make([]bool, len(p.lanes))
+	}
 	return q, res
 }
 

@@ -17,7 +17,7 @@ type MovePhase uint8
 const (
 	// NotMoving is the phase of an ordinary pool.
 	NotMoving MovePhase = iota
-	// MovePaused pauses every lane, so that the permits come to an end.
+	// MovePaused starts no job, and pauses every lane once none runs, so that the permits come to an end.
 	MovePaused
 	// MoveSealed fails every operation and read that names the pool. Only time still changes it, as it does any copy.
 	MoveSealed
@@ -154,6 +154,11 @@ func (s *State) checkMove(op *MovePool, m PoolMove) *Error {
 		return m.refusal(MoveConflict, "is sealed, so "+m.To+" may be serving it; make sure that no other cluster does, then repeat with --force")
 	}
 	return nil
+}
+
+// pausedByMove is false while jobs still run, because they may need grants to finish.
+func (p *pool) pausedByMove() bool {
+	return p.move != NotMoving && !slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.claims > 0 })
 }
 
 // setMove records a move, and brings its pool into that phase.

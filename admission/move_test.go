@@ -28,6 +28,24 @@ func TestAPoolIsSealedAfterItsLastPermit(t *testing.T) {
 	want(t, "a parked poll ends", ok && wait == 0, true)
 }
 
+func TestARunningJobGetsGrantsDuringAMove(t *testing.T) {
+	s := tell(t, PoolPolicy{PermitTTL: time.Hour, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}})
+	s.plan(in(0, "a", "running"), in(0, "a", "next"))
+	claim := s.claims("running")[0]
+	s.move(MovePaused)
+	take := func() Decision {
+		s.wait(time.Minute)
+		s.claims("")
+		_, polls := s.PollDelay(s.t, s.w, &NextDue{Pool: "p", MaxItems: 1})
+		want(t, "a parked poll is logged", polls, false)
+		return s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, RateOnly: true})
+	}
+	want(t, "granted while it runs", take().Shed == nil, true)
+	s.release(claim.Permit.Token)
+	want(t, "afterwards", take().Shed.Reason, Paused)
+	want(t, "phase", s.move(MoveSealed).Move.Phase, MoveSealed)
+}
+
 func TestAMovedPoolIsDeletedInSteps(t *testing.T) {
 	s := tell(t, PoolPolicy{Name: "p"})
 	var specs []EntrySpec

@@ -132,6 +132,9 @@ func (s *State) removePermit(p *permitRow, done bool) {
 	s.returnHeld(p, true)
 	s.freeDedupeKey(t, p.dedupeKey, done)
 	s.fair.markTenantDirty(t)
+	if (p.entry != "" || p.batch) && t.pool.pausedByMove() {
+		s.fair.markPoolDirty(t.pool)
+	}
 	s.noteIdle(t)
 }
 

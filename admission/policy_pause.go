@@ -100,4 +100,4 @@ func (s *State) pauseBucket(p *pool, name string, on bool) (found bool) {
 }
 
 // stopped reports whether an operator or a move has paused the lane.
-func (l *lane) stopped() bool { return l.paused || l.pool.move != NotMoving }
+func (l *lane) stopped() bool { return l.paused || l.pool.pausedByMove() }

@@ -63,7 +63,8 @@ func (r *moveRun) do(ops ...admission.Op) {
 	r.apply(admission.Entry{Index: r.s.Index() + 1, T: at, W: wall, Ops: ops})
 }
 
-// apply checks that a restored state does the same, that a paused pool gains no permit, and that a sealed one refuses everything.
+// apply checks that a restored state does the same, that a paused pool gains no permit unless a job may need it,
+// and that a sealed one refuses everything.
 func (r *moveRun) apply(e admission.Entry) {
 	replica := restore(r.T, r.s)
 	results := r.s.Apply(e)
@@ -76,7 +77,11 @@ func (r *moveRun) apply(e admission.Entry) {
 	for row := range r.s.Snapshot().Rows() {
 		if token, ok := field(row, "Token").(admission.Token); ok {
 			pool, _, lane := r.s.PermitOwner(token)
-			if phase := phaseOf(r.s, pool); lane != "" && (phase > admission.MovePaused || phase == admission.MovePaused && token.Index == e.Index) {
+			if lane == "" {
+				continue
+			}
+			forRunningJob := field(row, "Entry") == "" && len(r.s.Snapshot().RunningJobs(pool)) > 0
+			if phase := phaseOf(r.s, pool); phase > admission.MovePaused || phase == admission.MovePaused && token.Index == e.Index && !forRunningJob {
 				r.Fatalf("in phase %d, pool %s has %+v", phase, pool, row)
 			}
 		}

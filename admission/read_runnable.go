@@ -41,7 +41,7 @@ func (s *State) Runnable(at Instant, pool string) []LaneJobs {
 	jobs := make([]LaneJobs, len(p.lanes))
 	for _, l := range p.lanes {
 		jobs[l.rank] = LaneJobs{Lane: l.name, Running: l.claims, ByTenant: map[string]int64{}}
-		if l.entries == 0 || l.stopped() || l.yielding || p.caps.Room(&r.poolSlots, l.rank) <= 0 {
+		if l.entries == 0 || l.paused || p.move != NotMoving || l.yielding || p.caps.Room(&r.poolSlots, l.rank) <= 0 {
 			continue
 		}
 		flows, refilled := l.flowsWithDueWork(r.now)

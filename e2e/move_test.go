@@ -104,6 +104,11 @@ func TestAPoolMovesUnderLoad(t *testing.T) {
 	if err := l.clusters[0].Take(background, client.Work{Pool: "moves", Tenant: "a"}); !l.moved(err) {
 		t.Errorf("the moved pool, on the old cluster: %v", err)
 	}
+	// The policy file gives the new cluster a namesake of the pool that was not restored.
+	next.Nodes[next.Leader()].Admitctl("policy", "apply", policy)
+	ctl("move", "start", "stays", "--to", l.to)
+	ctl("move", "seal", "stays")
+	refusesFinish(t, old.Nodes[old.Leader()], "stays")
 	harness.Figure(t, "jobs run: %d + %d, of which %d moved; budget spent: %d + %d of %d",
 		sealed, l.jobs[1].Load(), carried, l.spent[0].Load(), l.spent[1].Load(), moveBudget)
 }
@@ -247,7 +252,12 @@ func TestAMoveIsNotFinishedForAnEmptyNamesake(t *testing.T) {
 	old, empty := harness.StartNode(t, filepath.Join(dir, "old")), harness.StartNode(t, filepath.Join(dir, "empty"))
 	old.Admitctl("move", "start", "email", "--to", empty.Addr())
 	old.Admitctl("move", "seal", "email")
-	out, err := exec.Command(harness.Binary(t, "admitctl"), "move", "finish", "email", "--addr", old.Addr()).CombinedOutput()
+	refusesFinish(t, old, "email")
+}
+
+func refusesFinish(t *testing.T, old *harness.Node, pool string) {
+	t.Helper()
+	out, err := exec.Command(harness.Binary(t, "admitctl"), "move", "finish", pool, "--addr", old.Addr()).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "a pool of that name") {
 		t.Errorf("finish: %v, %s", err, out)
 	}

@@ -27,7 +27,7 @@ type PoolMove_Phase int32
 const (
 	// The pool is not moving.
 	PoolMove_PHASE_UNSPECIFIED PoolMove_Phase = 0
-	// Every lane is paused. Permits are still renewed and released, and jobs are accepted.
+	// No job starts, and every lane is paused once none runs. Permits are still renewed and released, and jobs are accepted.
 	PoolMove_PHASE_PAUSED PoolMove_Phase = 1
 	// Calls fail with POOL_MOVED. `admitd restore --pool` takes the pool from a backup.
 	PoolMove_PHASE_SEALED PoolMove_Phase = 2

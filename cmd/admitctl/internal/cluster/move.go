@@ -37,7 +37,7 @@ func (a *app) moveStartCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "start POOL --to ADDRESSES",
 		Short: "Pause a pool, so that its running work can finish",
-		Long: `Pause every lane of a pool. Running work goes on, and jobs are still accepted.
+		Long: `Start no more jobs, and pause every lane once none runs. New jobs are accepted.
 Repeat the command at any later time to correct the addresses.`,
 		Example: "  admitctl move start email --to new-1:7420,new-2:7420,new-3:7420",
 		Args:    cobra.ExactArgs(1),

@@ -12,7 +12,7 @@ import (
 
 // checkArrived fails if a pool is sealed here and its destination does not serve a restored copy.
 func (a *app) checkArrived(ctx context.Context, pool string) error {
-	here, err := a.inspect(ctx, a.Addr, "")
+	here, err := a.inspect(ctx, a.Addr, "", nil)
 	if err != nil {
 		return err
 	}
@@ -20,9 +20,9 @@ func (a *app) checkArrived(ctx context.Context, pool string) error {
 		if m.GetPool() != pool || m.GetPhase() != admitv1.PoolMove_PHASE_SEALED {
 			continue
 		}
-		there, err := a.inspect(ctx, m.GetTo(), pool)
-		if err == nil && !here.sharesHistory(there) {
-			err = errors.New("it has a pool of that name, but none of this cluster's policy history")
+		there, err := a.inspect(ctx, m.GetTo(), pool, here.history)
+		if err == nil && !there.restored {
+			err = errors.New("it has a pool of that name, which was not restored from this cluster")
 		}
 		if err != nil { // not wrapped: a status would be reported as that of --addr
 			return fmt.Errorf("cannot confirm that pool %s has arrived at %s, so nothing was deleted: %v; "+
@@ -36,21 +36,24 @@ func (a *app) checkArrived(ctx context.Context, pool string) error {
 type inspection struct {
 	health  *admitv1.QueueHealthResponse
 	history *admitv1.ListRevisionsResponse
+	// restored is set if the newest revision that it shares with the old cluster has the pool. A restore keeps
+	// only its own pools in those, and a policy file adds others in a later one.
+	restored bool
 }
 
-// sharesHistory tells a restored cluster from an empty one that was started with the same policy file.
-func (i inspection) sharesHistory(other inspection) bool {
-	for _, ours := range i.history.GetRevisions() {
-		for _, theirs := range other.history.GetRevisions() {
+// newestShared returns a revision, or 0.
+func newestShared(a, b *admitv1.ListRevisionsResponse) (newest int64) {
+	for _, ours := range a.GetRevisions() {
+		for _, theirs := range b.GetRevisions() {
 			if proto.Equal(ours.GetAppliedAt(), theirs.GetAppliedAt()) {
-				return true
+				newest = max(newest, theirs.GetRevision())
 			}
 		}
 	}
-	return false
+	return newest
 }
 
-func (a *app) inspect(ctx context.Context, addr, pool string) (found inspection, err error) {
+func (a *app) inspect(ctx context.Context, addr, pool string, old *admitv1.ListRevisionsResponse) (found inspection, err error) {
 	there := *a.App
 	there.Addr = addr
 	c, err := there.Dial()
@@ -61,6 +64,14 @@ func (a *app) inspect(ctx context.Context, addr, pool string) (found inspection,
 	err = a.retry(ctx, c, func(ctx context.Context) (err error) {
 		if found.health, err = c.Status().QueueHealth(ctx, &admitv1.QueueHealthRequest{Pool: pool}); err == nil {
 			found.history, err = c.Policy().ListRevisions(ctx, &admitv1.ListRevisionsRequest{})
+		}
+		shared := newestShared(old, found.history)
+		if err != nil || shared == 0 {
+			return err
+		}
+		then, err := c.Policy().GetPolicy(ctx, &admitv1.GetPolicyRequest{Revision: shared})
+		for _, p := range then.GetPolicy().GetPools() {
+			found.restored = found.restored || p.GetName() == pool
 		}
 		return err
 	})
