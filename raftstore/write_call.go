@@ -182,7 +182,7 @@ type wholeSchedule struct {
 
 // Schedules are split so that none keeps an entry from others' operations.
 const (
-	partEntries = 128
+	partEntries = 64
 	partBytes   = 64 << 10
 )
 

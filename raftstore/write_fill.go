@@ -27,9 +27,10 @@ func (q *queue) take(now time.Time) (e draft) {
 	if e.fillUp(&q.detaches, now); q.detaches.peek() != nil {
 		return e
 	}
+	each := rows / q.heavyClassesLocked()
 	for k := range q.classes {
 		e.takePart(&q.classes[k].light, lightShare*rows, now)
-		e.takePart(&q.classes[k].heavy, rows, now)
+		e.takePart(&q.classes[k].heavy, each, now)
 	}
 	if !short {
 		for k := range q.classes {
@@ -38,6 +39,14 @@ func (q *queue) take(now time.Time) (e draft) {
 		}
 	}
 	return e
+}
+
+// heavyClassesLocked returns how many classes have heavy calls, or 1.
+func (q *queue) heavyClassesLocked() (n int) {
+	for k := range q.classes {
+		n += min(q.classes[k].heavy.rows, 1)
+	}
+	return max(n, 1)
 }
 
 // worthWaitingFor returns the rows beyond which the next entry gains little.

@@ -160,7 +160,7 @@ func TestNoClassStarves(t *testing.T) {
 		pushIn(t, &q, flowKey{}, slices.Repeat([]admission.Op{op}, 2*maxEntryRows)...)
 	}
 	got := order(q.fill(noon))
-	if l, g, s := strings.Count(got, "leases"), strings.Count(got, "grants"), strings.Count(got, "schedules"); g != leastShort || s != g || l != maxEntryRows-g-s {
+	if l, g, s := strings.Count(got, "leases"), strings.Count(got, "grants"), strings.Count(got, "schedules"); g != leastShort/3 || s != g || l != maxEntryRows-g-s {
 		t.Errorf("an entry of %d leases, %d grants and %d schedules", l, g, s)
 	}
 }

@@ -101,7 +101,7 @@ func TestLargeOperationsKeepNoOtherClassOut(t *testing.T) {
 		&admission.Renew{Tokens: make([]admission.Token, 1000)}, &admission.NextDue{MaxItems: 1000},
 	} {
 		var q queue
-		small := mustPush(t, &q, scheduleOf(100))
+		small := mustPush(t, &q, scheduleOf(partEntries))
 		first := mustPush(t, &q, large)
 		mustPush(t, &q, large)
 		if items := q.fill(noon); !slices.Equal(items, []*item{&first.items[0], &small.items[0]}) {

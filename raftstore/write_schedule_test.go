@@ -40,7 +40,7 @@ func TestSplitScheduleIsAppliedOnce(t *testing.T) {
 	}
 }
 
-// The low lane is full after 90 entries. The high lane has room for those of the later parts.
+// The low lane is full after 45 entries. The high lane has room for those of the later parts.
 func TestALaterPartDoesNotOvertakeAShedOrderedEntry(t *testing.T) {
 	t.Parallel()
 	op := &admission.Schedule{Pool: "mail", RequestID: "load"}
@@ -48,16 +48,16 @@ func TestALaterPartDoesNotOvertakeAShedOrderedEntry(t *testing.T) {
 		category := []string{"news", "otp"}[i/partEntries]
 		op.Entries = append(op.Entries, admission.EntrySpec{Tenant: "a", Key: strconv.Itoa(i), Category: category, LockKey: "l", Ordered: true})
 	}
-	op.Entries[200].LockKey, op.Entries[201].Ordered = "other", false
+	op.Entries[partEntries+8].LockKey, op.Entries[partEntries+9].Ordered = "other", false
 	policy := testPolicy()
-	policy.Pools[0].Limits.EntriesPerTenant = 100
+	policy.Pools[0].Limits.EntriesPerTenant = 50
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.NewManual(noon))
 	n.applyPolicy(policy)
 	for _, replayed := range []bool{false, true} {
 		res := n.do(op).Result.(*admission.ScheduleResult)
 		for i := range op.Entries {
 			want := admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: admission.QueueFull}
-			if i < 90 || i == 200 || i == 201 {
+			if i < 45 || i == partEntries+8 || i == partEntries+9 {
 				want = admission.ScheduledEntry{Status: admission.Scheduled, Replayed: replayed}
 			}
 			if res.Entries[i] != want {

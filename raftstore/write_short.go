@@ -4,7 +4,7 @@ import "time"
 
 // shortEntries decides when log entries are short, and how short. A call waits for the entry in flight and then for its
 // own, so they are short while light callers are expected. Their rows should cost about as much as a commit's flushes and
-// messages, which leaves a flood half of its throughput, also on a slow disk.
+// messages, which leaves a flood about half of its throughput. So a slower disk gets larger ones.
 type shortEntries struct {
 	// left is for how much commit time light callers are still expected.
 	left time.Duration
@@ -21,8 +21,8 @@ type shortEntries struct {
 const (
 	// lightCallersStay is for how long after a light call others are expected.
 	lightCallersStay = 100 * time.Millisecond
-	// A short entry has a row of each class for each timePerRow of overhead, within these bounds.
-	timePerRow            = 64 * time.Microsecond
+	// A short entry has a row of heavy calls for each timePerRow of overhead, within these bounds.
+	timePerRow            = 100 * time.Microsecond
 	leastShort, mostShort = 32, maxEntryRows / 4
 	// probeEvery is how often a short entry has the least size, to measure the overhead.
 	probeEvery = 16
@@ -32,7 +32,7 @@ func (s *shortEntries) wanted() bool { return s.lightCame || s.left > 0 }
 
 func (s *shortEntries) rows() int { return min(max(int(s.overhead/timePerRow), leastShort), mostShort) }
 
-// begin returns the rows that each class has in the next entry, and whether it ends there.
+// begin returns the rows that heavy calls have in the next entry, and whether it ends there.
 func (s *shortEntries) begin() (rows int, short bool) {
 	if s.lightCame {
 		s.lightCame, s.left = false, lightCallersStay
