@@ -22,7 +22,7 @@ func (o options) watchMemory(ctx context.Context, dir string) (err error) {
 	m := new(mock)
 	server := httptest.NewServer(m)
 	defer server.Close()
-	p := admitd.NewProxy(programs, server.URL, commit(ctx, o.root))
+	p := admitd.NewProxy(programs, server.URL, admitd.Commit(ctx, o.root))
 	defer func() { err = errors.Join(err, p.Stop()) }()
 	if err := start(ctx, p, dir, "admit"); err != nil {
 		return err
