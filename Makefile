@@ -159,7 +159,7 @@ conformance = $(GO_TEST) -run '^TestConformance$$//^($(SDKS))$$|^TestMiddleware$
 
 # QUICK_E2E are the end-to-end tests of `make test`, and MAIN_E2E the others of .ci/run. The rest run nightly.
 QUICK_E2E := DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9
-MAIN_E2E  := Conformance|Middleware|DocsCluster|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|Page|WorkersBehindASidecar
+MAIN_E2E  := Conformance|Middleware|DocsCluster|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|WorkersBehindASidecar
 MAIN_E2E  := $(MAIN_E2E)|EmbeddedProxy.*|ProxyMisbehavingProvider|ProxyStarts.*|TheLedgerEqualsTheProvidersBill
 MAIN_E2E  := $(MAIN_E2E)|AgentTrafficIsBilledAsTheProviderBills|ConversationsSurviveTheFaultsOfAnAccount|DocsWebhooks|WebhookSimulationStart
 
@@ -202,6 +202,7 @@ replay: ## replay the logs of every release, and test the storage formats
 .PHONY: test-main-e2e
 test-main-e2e: build ## run the SDK and middleware tables and the main end-to-end tests
 	$(GO_TEST) -run '^Test($(MAIN_E2E))$$' ./e2e ./e2e/conformance ./e2e/deploy ./e2e/middleware
+	$(GO_TEST) -run '^TestPage$$' ./e2e # alone: beside the others, Chromium gets too little CPU to load a page
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only those for its concurrent
 # commands run with the race detector. Replaying the releases' logs starts no goroutine: nightly-long does that
@@ -451,7 +452,11 @@ benchmarks: ## benchmark the core and update bench/README.md (needs an idle mach
 
 .PHONY: bench-peers
 bench-peers: ## compare admit with other systems and update bench/README.md (flags in ARGS)
-	cd bench && go run . $(ARGS)
+	cd bench && go run . $(ARGS) && go run ./internal/figures
+
+.PHONY: figures
+figures: ## copy the headline figures of bench/README.md to the README and the reference
+	cd bench && go run ./internal/figures
 
 .PHONY: bench-isolation
 bench-isolation: ## measure how much floods delay light callers, and update bench/README.md (flags in ARGS)
@@ -459,7 +464,7 @@ bench-isolation: ## measure how much floods delay light callers, and update benc
 
 .PHONY: bench-proxy
 bench-proxy: bench/proxy/.venv/installed ## compare admitd proxy with a bare proxy and LiteLLM, and update bench/README.md (flags in ARGS)
-	cd bench && go run ./proxy $(ARGS)
+	cd bench && go run ./proxy $(ARGS) && go run ./internal/figures
 
 bench/proxy/.venv/installed: bench/proxy/requirements.txt
 	python3 -m venv --clear $(@D)

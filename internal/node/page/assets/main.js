@@ -38,6 +38,7 @@ async function look() {
       history.replaceState(null, "", here({ pool: seen.health.pools[0].pool }));
       follow();
     }
+    if (!heard) show(); // the details take a dozen more calls, which a busy node answers slowly
     const closely = beats++ % slow === 0 || isStale();
     if (closely) await readPermissions();
     if (!loaded) load();
