@@ -23,6 +23,7 @@ archives:
     files:
       - README.md
       - CHANGELOG.md
+      - SECURITY.md
       - deploy/grafana
       - deploy/helm
       - deploy/systemd

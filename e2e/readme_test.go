@@ -63,7 +63,7 @@ func (r *reader) follow(t *testing.T, b block) {
 		r.start(t, text)
 	case b.lang == "sh" && text == "make test": // a dry run, since CI runs those tests itself
 		r.paste(t, text+" --dry-run")
-	case b.lines[0] == "# send.py": // the Python SDK's tests run it
+	case b.lines[0] == "# send.py", text == "pip install ./client/python": // the Python SDK's tests do both
 	case b.lang == "sh":
 		r.paste(t, text)
 	case b.lang == "console":

@@ -33,6 +33,7 @@ with sync_playwright() as playwright:
         "fastapi": "start/fastapi",
         "flask": "start/fastapi",
         "django": "start/fastapi",
+        "plan": "start/plans",
         "held_rows": "reference/api",
         "ADMIT_SIDECAR_GRACE": "reference/admitd",
         "redrive": "reference/admitctl",

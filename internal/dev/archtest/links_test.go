@@ -35,19 +35,17 @@ func TestMarkdownIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-// Regenerating the benchmark page must not leave old figures in the README.
-func TestMarkdownReadmeFiguresAreOnTheBenchmarkPage(t *testing.T) {
-	tree := os.DirFS("../../..")
-	page := readProse(t, tree, "bench/README.md")
-	rows := headlineRow.FindAllStringSubmatch(readProse(t, tree, "README.md"), -1)
-	if len(rows) == 0 {
-		t.Fatal("README.md has no table of figures")
-	}
-	for _, row := range rows {
-		measured := regexp.MustCompile(`\| ` + row[1] + ` \(.*` + regexp.QuoteMeta(row[2]))
-		if !measured.MatchString(page) {
-			t.Errorf("README.md has figures that bench/README.md does not: %s", row[0])
+// The README's blocks are run by tests, so the home page may only repeat them.
+func TestMarkdownHomePageHasTheReadmesCode(t *testing.T) {
+	blocks := func(name string) []string {
+		page, err := os.ReadFile("../../../" + name)
+		if err != nil {
+			t.Fatal(err)
 		}
+		return regexp.MustCompile("(?s)```.*?```").FindAllString(string(page), 3)
+	}
+	if home, readme := blocks("docs/README.md"), blocks("README.md"); !slices.Equal(home, readme) {
+		t.Errorf("the home page starts with %q, and the README with %q", home, readme)
 	}
 }
 
@@ -89,7 +87,6 @@ var (
 	heading      = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	punctuation  = regexp.MustCompile(`[^\pL\pN _-]`)
 	pagePath     = regexp.MustCompile(`docs/[\w/-]+\.md(#[\w-]+)?`)
-	headlineRow  = regexp.MustCompile(`(?m)\| ([\d,]+) (\| [\d.]+ ms \| [\d.]+ ms \|)$`) // requests/s, then p50 and p99
 )
 
 var (

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// page is the benchmark page. Templates call its methods.
+type page string
+
+func (p page) section(heading string) string {
+	_, rest, _ := strings.Cut(string(p), "\n### "+heading+"\n")
+	text, _, _ := strings.Cut(rest, "\n#")
+	return text
+}
+
+var measuredOn = regexp.MustCompile(`(?m)^Measured \S+ on (.+?) \((\d+ cores)`)
+
+// Machine describes where a section was measured.
+func (p page) Machine(heading string) (string, error) {
+	m := measuredOn.FindStringSubmatch(p.section(heading))
+	if m == nil {
+		return "", fmt.Errorf("section %q names no machine", heading)
+	}
+	return m[1] + ", " + m[2], nil
+}
+
+// Row returns the medians, by column, of a section's one table row that has all these cells.
+// A row includes the line after it if that starts with an empty cell, as the other system's does.
+func (p page) Row(heading string, cells ...string) (map[string]string, error) {
+	var found []map[string]string
+	for table := range strings.SplitSeq(strings.ReplaceAll(p.section(heading), "|\n| |", "|"), "\n\n") {
+		lines := strings.Split(strings.TrimSpace(table), "\n")
+		for _, line := range lines[1:] {
+			if !slices.ContainsFunc(cells, func(c string) bool { return !strings.Contains(line, "| "+c+" |") }) {
+				found = append(found, medians(lines[0], line))
+			}
+		}
+	}
+	if len(found) != 1 {
+		return nil, fmt.Errorf("section %q has %d rows with the cells %q; name exactly one", heading, len(found), cells)
+	}
+	return found[0], nil
+}
+
+func medians(header, line string) map[string]string {
+	row, columns, cells := map[string]string{}, strings.Split(header, "|"), strings.Split(line, "|")
+	for i := range min(len(columns), len(cells)) {
+		median, _, _ := strings.Cut(cells[i], " (")
+		row[fieldName.Replace(strings.TrimSpace(columns[i]))] = strings.Trim(median, "* ")
+	}
+	return row
+}
+
+// fieldName makes a column's title usable in a template, where a wrong field is an error.
+var fieldName = strings.NewReplacer(" ", "_", "/", "_")
