@@ -18,9 +18,8 @@ import (
 // fsm feeds the log to the core. All methods of raft.BatchingFSM run on one
 // goroutine of raft's, the only one that changes the state.
 //
-// It is a BatchingFSM less for the batches than because raft tells only such
-// ones of configuration entries. Another one's idea of the last index stays
-// behind after such an entry, and snapshots fail until the next command.
+// It is a BatchingFSM mainly because raft passes configuration entries only to those. A plain
+// FSM's last index lags after such an entry, and snapshots fail until the next command.
 type fsm struct {
 	clk     clock.Clock
 	metrics *metrics
@@ -30,7 +29,7 @@ type fsm struct {
 	applied func(e admission.Entry, proposal uint64, results []admission.Result)
 	// checked is told of each digest of the leader's, and this node's own.
 	checked func(theirs format.Check, own uint64)
-	// grown is called when the log holds so much that no snapshot does.
+	// grown is called with the size of the log since the last snapshot.
 	grown func(entries uint64, bytes int64)
 
 	mu sync.RWMutex // guards what follows; st.Snapshot needs the write lock too
@@ -142,8 +141,8 @@ func (f *fsm) stop(index uint64, err error) error {
 	return f.broken
 }
 
-// digest notes what an entry came to, and has the leader's digest compared if the entry
-// told one. Others read meanwhile: only this goroutine changes the state, the results
+// digest records the digest of an entry's results, and checks the leader's digest if the entry
+// carries one. Readers may run concurrently: only this goroutine changes the state, the results
 // and the digests.
 func (f *fsm) digest(index uint64, told format.Check, results []admission.Result) error {
 	own, known := f.digests.At(told.Index)
@@ -160,7 +159,7 @@ func (f *fsm) digest(index uint64, told format.Check, results []admission.Result
 	return f.replay.applied(after)
 }
 
-// Snapshot takes a picture of the state in no time; Persist does the work.
+// Snapshot takes a cheap point-in-time view of the state; Persist writes it.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.broken != nil {
 		return nil, f.broken
@@ -236,8 +235,8 @@ func (f *fsm) index() (index uint64) {
 	return index
 }
 
-// decided returns the index of the last entry applied, and what the results of all up
-// to it come to: nil where that is not known, as on a node that is alone.
+// decided returns the last applied index and the digest of all results up to it. The digest is nil
+// if it is unknown, and in single-node mode.
 func (f *fsm) decided() (index uint64, digest *uint64) {
 	f.read(func(st *admission.State) {
 		index = st.Index()

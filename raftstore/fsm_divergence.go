@@ -12,14 +12,13 @@ import (
 	"github.com/admitd/admit/raftstore/peer"
 )
 
-// checkEvery is how often, in cluster time, the leader tells what its results come
-// to, with whatever entry comes next.
+// checkEvery is how often, in cluster time, the leader adds its digest to the next log entry.
 const checkEvery = 10 * time.Second
 
 var errDiverged = errors.New("this node has diverged from the cluster majority: remove it and " +
 	"rejoin it with an empty data directory")
 
-// nextCheck returns what an entry at a time is to tell, or zero.
+// nextCheck returns the digest for an entry proposed at the given time, or zero if none is due.
 func (t *term) nextCheck(at admission.Instant) (c format.Check) {
 	if t.s.cluster == nil || at.Sub(t.checked) < checkEvery {
 		return format.Check{}
@@ -29,9 +28,9 @@ func (t *term) nextCheck(at admission.Instant) (c format.Check) {
 	return c
 }
 
-// compare is called by the fsm with a digest of the leader's and this node's own. A
-// node that follows has nothing to do where they are equal. One that leads has the
-// others' to look at: it may be the one that is wrong.
+// compare is called by the fsm with the leader's digest and this node's. A follower does nothing
+// if they match. A leader still checks the other voters' digests, because it may be the one that
+// diverged.
 func (s *Store) compare(theirs format.Check, own uint64) {
 	if s.cluster == nil || own == theirs.Digest && s.ending.Load() == nil {
 		return
@@ -39,7 +38,7 @@ func (s *Store) compare(theirs format.Check, own uint64) {
 	select {
 	case s.cluster.comparing <- struct{}{}:
 	default:
-		return // the last time takes long; there will be another
+		return // the previous comparison is still running; a later one will follow
 	}
 	s.waiters.Go(func() {
 		defer func() { <-s.cluster.comparing }()
@@ -49,10 +48,9 @@ func (s *Store) compare(theirs format.Check, own uint64) {
 	})
 }
 
-// sideWithMost asks the voters for their digests until most are known to agree, and
-// returns an error if it is not with this node. Where all have told theirs and nobody
-// has most behind him, the leader is right; where some have not in time, nobody is,
-// and the next check tells.
+// sideWithMost polls the voters' digests until a majority agrees, and returns an error if this
+// node's differs. If all respond and there is no majority, the leader's digest wins. On timeout it
+// returns nil and leaves the decision to the next check.
 func (m *membership) sideWithMost(own format.Check, leaders uint64) error {
 	ctx, cancel := context.WithTimeout(m.ctx, transportTimeouts*m.cfg.ElectionTimeout)
 	defer cancel()

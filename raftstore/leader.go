@@ -7,8 +7,8 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// lead follows raft's word on who leads: it opens a term when this node is
-// elected and ends it when it no longer leads, until the store closes.
+// lead handles raft's leadership notifications until the store closes. It opens a term when this
+// node is elected, and ends it when leadership is lost.
 func (s *Store) lead(leading <-chan bool) {
 	end := func() {}
 	defer func() { end() }()
@@ -32,7 +32,7 @@ func (s *Store) lead(leading <-chan bool) {
 			if !leads {
 				s.noteLost()
 			}
-			// Two times true in a row are a loss that went by unseen, and a gain.
+			// Two true values in a row mean that leadership was lost unnoticed and then regained.
 			end()
 			end = func() {}
 			if leads {
@@ -92,7 +92,7 @@ func (s *Store) setTermLocked(t *term) {
 	s.noteChangeLocked()
 }
 
-// noteChange tells who waits that this node, or another, leads now or no longer.
+// noteChange notifies waiters of a leadership change on any node.
 func (s *Store) noteChange() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

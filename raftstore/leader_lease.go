@@ -7,10 +7,9 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// leaseHolds says whether most voters took this node for the leader within an
-// election timeout before now, which bounds how stale its state can be. Raft
-// gives the lead up by itself when they did not; but a process that was stopped for
-// a while, and goes on, may answer from what it knows before raft has noticed.
+// leaseHolds reports whether a majority accepted this node as leader within the last election
+// timeout, which bounds how stale its state can be. Raft steps down otherwise, but a process that
+// resumes after a pause could serve stale state before raft notices.
 func (m *membership) leaseHolds(now time.Time) bool {
 	if until := m.lease.Load(); until != nil && now.Before(*until) {
 		return true
@@ -38,7 +37,7 @@ func (m *membership) confirmed(now time.Time) time.Time {
 	return by[len(by)/2] // the last of a quorum's
 }
 
-// lead is a lead that has ended.
+// lead records a past period of leadership.
 type lead struct {
 	// confirmed is when a quorum last took this node for the leader, ended when raft
 	// had given the lead up.
@@ -52,8 +51,8 @@ func (s *Store) noteLost() {
 	}
 }
 
-// Age returns how long ago this node last knew how far the cluster is: 0 while it
-// leads for certain, and admission.Absent where it never has.
+// Age returns how long ago this node last knew the cluster's log position: 0 while it is certainly
+// the leader, and admission.Absent if it never knew.
 func (s *Store) Age() time.Duration {
 	r, leads := s.running(), s.term.Load() != nil
 	if leads && s.cluster == nil || s.stall.dataLost.Load() { // only a sole voter outlives its data
@@ -71,7 +70,7 @@ func (s *Store) Age() time.Duration {
 	case leads:
 		last = s.cluster.confirmed(now)
 	default:
-		// That it has lost the lead raft takes for a contact.
+		// Raft counts stepping down as contact with a leader.
 		if led := s.cluster.led.Load(); led != nil && !last.After(led.ended) {
 			last = led.confirmed
 		}

@@ -23,8 +23,7 @@ type term struct {
 	t0    admission.Instant
 	start clock.Reading
 
-	// checked is when the log was last told what the results come to; of the
-	// proposer's.
+	// checked is when a digest was last added to a log entry. Only the proposer uses it.
 	checked admission.Instant
 
 	queue   queue
@@ -41,17 +40,17 @@ type term struct {
 	flight *proposal
 	// lastID is that of the last proposal.
 	lastID uint64
-	// unsettled says that an entry may yet be applied that raft gave up, after the
-	// term's end; of the proposer.
+	// unsettled means that an entry that raft gave up on may still be applied after the term ends.
+	// Only the proposer uses it.
 	unsettled bool
 
 	// sheds are those built for the entry being answered.
 	sheds map[admission.SheddingQuery]*admission.Shedding
 	// lastRefused is what showRefused may show again.
 	lastRefused atomic.Pointer[lastRefused]
-	// scarceUntil is the admission.Instant up to which entries are winnowed.
+	// scarceUntil is the admission.Instant until which winnow rechecks items before they are logged.
 	scarceUntil atomic.Int64
-	// aside are the items that were kept out of the entry in flight; of the proposer.
+	// aside are the items kept out of the entry in flight. Only the proposer uses it.
 	aside []*item
 }
 

@@ -18,8 +18,8 @@ type transfers struct {
 
 var errTransfer = errors.New("leadership transfer timed out")
 
-// stuck is told how each proposal went, and says whether a transfer hangs: one may
-// take an election timeout, and its last request as long as any.
+// stuck records a proposal's outcome and reports whether a transfer has hung. A transfer may take
+// one election timeout, plus the transport timeout for its last request.
 func (t *transfers) stuck(err error, electionTimeout time.Duration) bool {
 	switch {
 	case !errors.Is(err, raft.ErrLeadershipTransferInProgress):
@@ -52,10 +52,10 @@ func (s *Store) openTermSoon() (*term, error) {
 	}
 }
 
-// HandOver hands the lead to another member, if this node has it and there is one, so
-// that the others need not find out that it is gone. Close does so, too; whoever first
-// has something else to end calls it before. Within two election timeouts the others
-// have elected a leader by themselves.
+// HandOver transfers leadership, if this node has it and there is another voter, so that the
+// others need not detect its absence. Close does this too; call it earlier if other shutdown work
+// comes first. It gives up after two election timeouts, the time the others need to elect a leader
+// anyway.
 func (s *Store) HandOver(ctx context.Context) {
 	if s.cluster == nil || s.Err() != nil || s.term.Load() == nil || len(s.voters()) == 1 {
 		return

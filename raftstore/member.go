@@ -61,8 +61,7 @@ func (s *Store) Members(ctx context.Context) ([]Member, error) {
 	return members, nil
 }
 
-// describe tells of a member what the cluster's configuration says and what it said
-// itself.
+// describe builds a Member from the cluster configuration and the member's own report.
 func (s *Store) describe(server raft.Server, said map[string]peer.Info) Member {
 	m := Member{NodeID: string(server.ID), Voter: server.Suffrage == raft.Voter, LastContact: -1}
 	switch {
@@ -143,9 +142,9 @@ func (s *Store) Promote(ctx context.Context, nodeID string) error {
 	})
 }
 
-// Remove takes a member out of the cluster. The node does not ask to be taken in again;
-// with an empty data directory it would, as another. It is refused where those that would be left with a vote, as far as they have been heard of
-// lately, are no quorum.
+// Remove removes a member from the cluster. The node does not ask to rejoin, unless its data
+// directory is emptied, which gives it a new ID. Removing a voter fails unless a quorum of the
+// remaining voters has been in contact recently.
 func (s *Store) Remove(ctx context.Context, nodeID string) error {
 	err := s.change(ctx, func(within time.Duration) (raft.Future, error) {
 		server, err := s.member(nodeID)
@@ -200,10 +199,10 @@ func (s *Store) Transfer(ctx context.Context, nodeID string) error {
 	})
 }
 
-// change makes one change of the members or the leader, on the leader, and waits
-// for it as long as ctx allows. There is one at a time: what is decided by those who
-// are there must be done before that is no longer so. begin hands it to raft within
-// a time; there is none to make if it returns no future.
+// change runs one membership or leadership change on the leader, and waits until it or ctx ends.
+// Changes are serialized, so that the membership that one was checked against still holds when it
+// is applied. begin submits it to raft within a timeout, or returns a nil future if there is
+// nothing to do.
 func (s *Store) change(ctx context.Context, begin func(within time.Duration) (raft.Future, error)) error {
 	if _, err := s.leading(); err != nil {
 		return err
@@ -247,7 +246,7 @@ func (s *Store) change(ctx context.Context, begin func(within time.Duration) (ra
 	}
 }
 
-// awaited has Close wait for one waiter more, unless it has begun.
+// awaited adds a waiter that Close waits for. It returns false if Close has begun.
 func (s *Store) awaited() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,12 +18,11 @@ import (
 // seek looks for a cluster until this node is of one. It returns the voters to
 // found one with, or none where the node was taken into one.
 //
-// A cluster that exists is joined: this node asks its leader, and is in when the
-// leader first talks raft to it. Only where nobody has a cluster is one founded,
-// by the node with the lowest id of those that see each other. It makes up the
-// cluster's id and has each of them promise to be of that one and no other, on its
-// disk. Not before all have does it found the cluster: so none is founded twice, and
-// two are only by twice as many nodes as it takes for one.
+// If a cluster exists, this node asks its leader to add it, and has joined once the leader opens a
+// Raft connection. Only if no node has a cluster does one bootstrap it: the node with the lowest
+// ID among those that see each other. It generates the cluster ID, and waits until each of them
+// has committed on disk to that cluster only. So no cluster is bootstrapped twice, and two
+// clusters need twice as many nodes as one.
 func (m *membership) seek() ([]raft.Server, error) {
 	// Far more often than others can be expected to change anything.
 	every := m.cfg.ElectionTimeout / 5
@@ -76,9 +75,8 @@ func (m *membership) look(timeout time.Duration) ([]raft.Server, error) {
 	return m.found(set)
 }
 
-// founders returns who is to found a cluster, in the order of their ids: the first
-// of those without one that see each other, this node among them, as many as it
-// takes; or nil while there are too few.
+// founders returns the nodes that should bootstrap a cluster: the first Expect nodes without one,
+// by ID. It returns nil unless there are enough, they see each other and they include this node.
 func founders(self peer.Info, others []peer.Info) []peer.Info {
 	if self.Expect == 0 {
 		return nil
@@ -119,8 +117,7 @@ func seesAll(a peer.Info, set []peer.Info) bool {
 	return true
 }
 
-// found has the others promise to be of the cluster, and returns its voters when
-// all have.
+// found asks the other nodes to commit to the new cluster, and returns its voters once all have.
 func (m *membership) found(set []peer.Info) ([]raft.Server, error) {
 	if err := m.s.ident.Found(); err != nil {
 		if m.s.ident.Get().Standing == disk.Joining {
@@ -144,9 +141,8 @@ func (m *membership) found(set []peer.Info) ([]raft.Server, error) {
 	return voters, nil
 }
 
-// rejoin is for a node that has promised to be of a cluster and was founded or taken in
-// without: it asks to be. One that is a member already is told so by its leader's first
-// call.
+// rejoin asks the leader to add a node that committed to a cluster but was left out of its
+// configuration. A node that is already a member learns so from the leader's first call.
 func (m *membership) rejoin(others []peer.Info) {
 	id := m.s.ident.Get()
 	if id.Standing != disk.Joining {

@@ -20,19 +20,17 @@ type Cluster struct {
 	Advertise string
 	// GRPCAddr is the host:port of this node's API, told to the others.
 	GRPCAddr string
-	// TLS returns what holds for the next connection, since certificates are replaced. It
-	// has the node's certificate and, in ClientCAs, the authorities that issue
-	// those of all members, whoever dials. The certificate names its node by the URI
-	// spiffe://DOMAIN/admit/node/NAME, always the same; hosts in it don't matter.
-	// Required; several goroutines may call it at once.
+	// TLS returns the configuration for the next connection, so that certificates can rotate. It has
+	// the node's certificate and, in ClientCAs, the members' CAs, used in both directions. The
+	// certificate names its node by the URI spiffe://DOMAIN/admit/node/NAME, which must not change;
+	// host names are ignored. Required, and must be safe for concurrent use.
 	TLS func() *tls.Config
 	// Join are the peer addresses at which to look for a cluster. This node's own
 	// may be among them. A DNS name stands for all of its addresses.
 	Join []string
-	// Expect founds a cluster once so many nodes without one see each other. With
-	// 0 this node founds none and waits to be taken in; with 1 it founds one by
-	// itself. It matters only to a node that has no data yet, and to none where a
-	// cluster is found at Join.
+	// Expect is how many nodes without a cluster must see each other to bootstrap one. With 0 this
+	// node waits to be added; with 1 it bootstraps by itself. It is ignored if the node has data or
+	// finds a cluster at Join.
 	Expect int
 	// ElectionTimeout is how long a leader may be silent before the others elect
 	// another, and what all other times of the protocol follow from. Default 1 s;
@@ -62,8 +60,8 @@ type Member struct {
 	LastContact time.Duration
 	// Applied is the index of the last log entry that it had applied when last asked.
 	Applied uint64
-	// Digest is what all that it decided up to there comes to, or nil if it did not say.
-	// Members that have applied the same entries have the same, or have diverged.
+	// Digest is the hash of its results up to Applied, or nil if it reported none. Members with the
+	// same Applied and different digests have diverged.
 	Digest *uint64
 	// MaxLevel is the highest feature level that its binary supports, or 0 if it is unreachable.
 	MaxLevel admission.FeatureLevel

@@ -28,7 +28,7 @@ type membership struct {
 	// ctx ends when the store closes.
 	ctx    context.Context
 	cancel context.CancelFunc
-	// entered is closed when a node without a cluster has become one of one.
+	// entered is closed when a node without a cluster joins one.
 	entered chan struct{}
 	// caughtUp says that this node has applied what the leader had committed a moment ago.
 	caughtUp atomic.Bool
@@ -70,9 +70,8 @@ func (m *membership) Hello() peer.Hello {
 	return peer.Hello{NodeID: id.NodeID, ClusterID: id.ClusterID, Levels: peer.Levels{Min: id.Version, Max: int(m.s.cfg.maxLevel)}}
 }
 
-// Admit lets a member talk raft to this node. One that means this very node, which
-// has no cluster, has it for a member: this is how a node learns that it was taken
-// in.
+// Admit authorizes a member's Raft connection. If this node has no cluster, a connection addressed
+// to its ID is how it learns that it was added to the caller's.
 func (m *membership) Admit(from peer.Hello) error {
 	switch {
 	case from.ClusterID == "" || from.To != m.s.nodeID:
@@ -141,9 +140,9 @@ func (m *membership) info() peer.Info {
 	return in
 }
 
-// follow tells who waits whenever another leads, and looks for the others while
-// nobody does, until the store closes: they may not know where this node is now, or
-// that it is to be one of them.
+// follow notifies waiters of leader changes until the store closes. While there is no leader it
+// contacts the other members, which may not know this node's current address or that it wants to
+// join.
 func (m *membership) follow() {
 	seen := make(chan raft.Observation, 1)
 	led := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
@@ -175,7 +174,7 @@ func (m *membership) hurry(t raft.Transport) {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	addr := peer.Target(m.s.nodeID, m.cfg.Advertise)
 	if err := t.TimeoutNow(raft.ServerID(m.s.nodeID), addr, &raft.TimeoutNowRequest{RPCHeader: header}, &resp); err != nil {
-		m.s.log.Debug("failed to trigger an early election", "error", err) // it takes its time then
+		m.s.log.Debug("failed to trigger an early election", "error", err) // raft's election timer is the fallback
 	}
 }
 
@@ -190,7 +189,7 @@ func (m *membership) members() []place {
 	return others
 }
 
-// place is where a node is, or with no id where whoever is there is.
+// place is a node's ID and address. An empty ID matches any node at the address.
 type place struct{ nodeID, addr string }
 
 // ask asks nodes who they are, all at once, and returns what those say that answer

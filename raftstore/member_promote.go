@@ -35,8 +35,8 @@ func (m *membership) promote(ctx context.Context) {
 	}
 }
 
-// tend looks after all members once. Since when each of those without a vote has
-// been healthy is in healthy.
+// tend checks each member once for a new address or a promotion. healthy records when each
+// non-voter became healthy.
 func (m *membership) tend(ctx context.Context, healthy map[string]time.Time, now time.Time) {
 	others := m.ask(ctx, m.members())
 	for _, server := range m.s.servers() {

@@ -15,12 +15,10 @@ const pollsQueue = "polls"
 
 // polls are the NextDue calls that wait for work, in the leader's memory alone.
 //
-// Calls that want the same, the same lanes of the same pool within the same
-// limits, form a group and are served first come first served. Only those at the head are let go, and
-// only if the core says that they would be served: as many as the group's
-// window. It grows by one with each call that comes back full and leaves more to
-// be had, and is one again when there is no more. So a release wakes one call,
-// and a burst of due work twice as many with each entry.
+// Polls for the same pool, lanes and limits form a FIFO group. Those at the head are proposed, up
+// to the group's window, and only if the core predicts that they would be served. The window grows
+// by one for each poll that returns full while work remains, and resets to one otherwise. So a
+// release wakes one poll, and a burst of due work doubles the number with each log entry.
 type polls struct {
 	t     *term
 	limit int
@@ -44,16 +42,15 @@ type parkedPoll struct {
 	group *pollGroup
 	// park says whether it waits for work, and not only for its turn.
 	park bool
-	// turn is closed when the poll no longer waits: it is let go, and call is on
-	// its way through the log; or it is sent home, with err if not for lack of
-	// work.
+	// turn is closed when the poll stops waiting. Either it was proposed and call is in flight, or it
+	// was dismissed. err is then the reason, or nil for lack of work.
 	turn chan struct{}
 	call *call
 	err  error
 	// gone is set, under polls.mu, when turn was closed.
 	gone bool
-	// attached says that it was let go on a chance, empty how often it came back
-	// with nothing otherwise.
+	// attached means that it was added to a log entry speculatively. empty counts its other proposals
+	// that claimed nothing.
 	attached bool
 	empty    int
 }
@@ -61,7 +58,7 @@ type parkedPoll struct {
 const (
 	// maxWindow bounds how many polls of a group are in the log at once.
 	maxWindow = 64
-	// lookAtOnce bounds the groups that are looked at while no entry is applied.
+	// lookAtOnce limits the groups checked under one read lock, which blocks applying entries.
 	lookAtOnce = 256
 	// wallLook is how often to look at due times, which a step of the wall clock
 	// may have brought nearer.
@@ -75,8 +72,8 @@ func newPolls(t *term) *polls {
 	}
 }
 
-// enter takes a poll in. It is let go at once if it would be served and nobody
-// waits before it. If it would not be served and may not park, it is nil.
+// enter adds a poll, and proposes it at once if it can be served and no other is ahead of it. It
+// returns nil if the poll can neither be served nor park.
 func (ps *polls) enter(ctx context.Context, req Request, park bool) (*parkedPoll, error) {
 	op := req.Op.(*admission.NextDue)
 	key := groupKey(op)
@@ -131,8 +128,8 @@ func (ps *polls) leave(p *parkedPoll) bool {
 	return true
 }
 
-// back is for a poll that was let go and has its answer, or never will. With
-// again it takes its place at the head once more.
+// back records that a proposed poll has finished, with or without a response. If again is set, the
+// poll is requeued at the head.
 func (ps *polls) back(p *parkedPoll, full, again bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -167,7 +164,7 @@ func (ps *polls) watch(quit <-chan struct{}) {
 	}
 }
 
-// letAllGo lets go whoever would be served, and returns how long after now to look again.
+// letAllGo proposes the polls that can be served, and returns how long after now to check again.
 func (ps *polls) letAllGo() (now clock.Reading, next time.Duration) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -178,7 +175,7 @@ func (ps *polls) letAllGo() (now clock.Reading, next time.Duration) {
 		ps.t.s.fsm.read(func(st *admission.State) { // which holds up the entry that comes next
 			for g := range ps.all.next(min(left, lookAtOnce)) {
 				if len(g.waiting) == 0 || g.out >= g.window {
-					continue // one that is out looks again when it is back
+					continue // a poll in flight triggers another check when it returns
 				}
 				delay, ok := st.PollDelay(at, w, g.waiting[0].op)
 				if ok && delay == 0 {
@@ -230,7 +227,7 @@ func (p *parkedPoll) sendHome(why error) {
 	close(p.turn)
 }
 
-// sendHome ends the wait of those polls of a group.
+// sendHome dismisses a group's matching polls without proposing them.
 func (ps *polls) sendHome(g *pollGroup, which func(*parkedPoll) bool, why error) {
 	if why == nil && g.hasty == 0 {
 		return
@@ -246,7 +243,7 @@ func (ps *polls) sendHome(g *pollGroup, which func(*parkedPoll) bool, why error)
 	ps.dropIfEmpty(g)
 }
 
-// close sends everybody home.
+// close fails all waiting polls.
 func (ps *polls) close(why error) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

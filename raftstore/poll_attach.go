@@ -6,12 +6,11 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// Attached polls: what ends a permit, or plans work, may be what a parked poll
-// waits for. The poll then goes into the same entry, so that one dispatch serves
-// it and whoever waits in line in one order; in an entry of its own it would come
-// after them.
+// An operation that ends a permit or schedules work may unblock a parked poll. The poll is then
+// attached to the same log entry, so that one dispatch orders it together with the queued
+// Acquires. In a separate entry it would come after them.
 
-// news says for which parked polls an operation may be news.
+// news identifies the parked polls that an operation may unblock.
 type news uint8
 
 const (
@@ -37,7 +36,7 @@ func newsOf(op admission.Op) news {
 // attachLook bounds the groups of polls looked at for one entry, for each kind of news.
 const attachLook = 64
 
-// chance is what an entry may have for parked polls.
+// chance describes the capacity and work that a log entry may make available to parked polls.
 type chance struct {
 	// room is how many permits end, as far as is known before.
 	room int

@@ -8,7 +8,7 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// pollGroup are the polls that want the same.
+// pollGroup holds the polls with the same groupKey.
 type pollGroup struct {
 	key, pool string
 	waiting   []*parkedPoll
@@ -21,7 +21,7 @@ type pollGroup struct {
 	inAll, inPool *list.Element
 }
 
-// turns are groups that are looked at in turn, so that a look at a few comes to all.
+// turns is a round-robin list of groups, so that repeated partial scans reach them all.
 type turns struct{ list.List }
 
 // next yields up to n groups, each once. The caller may drop the one that it is shown.

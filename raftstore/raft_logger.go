@@ -13,17 +13,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftLogger returns a logger for the raft libraries that writes to log. They
-// tell at warn and info what is everyday life here, an election of one say, so
-// all but their errors go one level down.
+// raftLogger adapts log for the raft libraries. They log routine events, such as a single-node
+// election, at warn and info, so everything but errors is lowered by one level.
 func raftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard})
 	l.RegisterSink(slogSink{log})
 	return l
 }
 
-// everyday are errors that raft tells again and again while a member is away. That it
-// is, Members tells.
+// everyday are the errors that raft logs repeatedly while a member is unreachable. Members already
+// reports that condition.
 var everyday = map[string]bool{
 	"failed to heartbeat to":            true,
 	"failed to appendEntries to":        true,

@@ -9,8 +9,8 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// ReadPoint is a moment of the cluster. A state that has reached it shows all that
-// anybody was answered before the point was asked for.
+// ReadPoint is a position for linearizable reads. A state that has reached it reflects every
+// response sent before the point was requested.
 type ReadPoint struct {
 	// Index is that of the last operation which had been decided.
 	Index uint64
@@ -32,13 +32,13 @@ func (s *Store) ReadPoint(ctx context.Context) (ReadPoint, error) {
 	if err := s.confirms.ask(ctx, s); err != nil {
 		return ReadPoint{}, err
 	}
-	// A lead that was lost and won again meanwhile is another term, which may lack
-	// a look at what came between.
+	// If leadership was lost and regained meanwhile, this read could miss entries from the terms in
+	// between.
 	if s.term.Load() != t || s.raft.CurrentTerm() != t.number {
 		return ReadPoint{}, s.unavailable()
 	}
-	// Others may have applied what this node knows to be committed and has not got
-	// round to: who read it there is not to miss it here.
+	// Other nodes may already have applied committed entries that this node has not. A caller that
+	// read them there must see them here too.
 	if err := s.until(ctx, func() bool { return s.fsm.seen.Load() >= committed }); err != nil {
 		return ReadPoint{}, err
 	}
@@ -99,9 +99,8 @@ func (st *steps) done() {
 	}
 }
 
-// confirms asks the other voters whether this node still leads. Who asks while the
-// question is under way shares the next one, so there is one at a time however many
-// read.
+// confirms verifies this node's leadership with the other voters. Callers that arrive during a
+// check share the next one, so at most one is in flight.
 type confirms struct {
 	mu     sync.Mutex
 	closed bool

@@ -26,8 +26,8 @@ func (s *Store) ViewAt(p ReadPoint, fn func(st *admission.State, at admission.In
 	})
 }
 
-// present returns the time at which to look at the state: the leader's own, or that
-// of the point, or if that is older or none the last entry's.
+// present returns the time for a read: the current time on the leader, and elsewhere the later of
+// p's time and the last entry's.
 func (s *Store) present(st *admission.State, t *term, p ReadPoint) (admission.Instant, admission.Wall) {
 	if t != nil {
 		return t.now()
@@ -105,9 +105,8 @@ func (s *Store) countRefusal(err error) error {
 	return err
 }
 
-// Picture returns who is held back in a pool at this moment, or at a point that this
-// node has reached, to be read for as long as it takes: nothing changes it. It is
-// made in no time, however many are held.
+// Picture returns an immutable view of a pool's held work, now or at a point that this node has
+// reached. It is cheap to create however much is held, and safe for long reads.
 func (s *Store) Picture(point ReadPoint, pool string) (*admission.View, error) {
 	t := s.term.Load()
 	s.fsm.mu.Lock() // as for a snapshot

@@ -82,8 +82,8 @@ func (s *Store) takeSnapshot() (postponed bool) {
 	return false
 }
 
-// noteGrowth asks for a snapshot if the log has grown enough. While a start still applies
-// what the log held it does not: the next start would have to apply the rest again.
+// noteGrowth requests a snapshot if the log has grown enough. It waits for the startup replay to
+// finish, or the next start would have to replay the rest again.
 func (s *Store) noteGrowth(entries uint64, bytes int64) {
 	enough := entries >= s.cfg.SnapshotEntries || bytes >= s.cfg.SnapshotBytes || s.fsm.wantsSnapshot()
 	if enough && s.fsm.seen.Load() >= s.held {

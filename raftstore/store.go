@@ -49,9 +49,9 @@ type Store struct {
 	// stays until what the term proposed has come back.
 	term, ending atomic.Pointer[term]
 	heard        heard
-	// transfers are of whoever proposes: the leadership goroutine, or the term's.
+	// transfers is owned by the goroutine that proposes: the leadership goroutine or the term's.
 	transfers transfers
-	// changing is taken by who changes the members.
+	// changing is a semaphore held during a membership change.
 	changing chan struct{}
 	confirms confirms
 	// grown asks for a snapshot.
@@ -238,7 +238,7 @@ func (s *Store) close() error {
 	}
 	close(s.ended)
 	if s.Err() == nil {
-		// Of entries that it had not begun, a raft that ended early says nothing.
+		// If raft shuts down early, it never reports on entries that it had not started.
 		s.waiters.Wait()
 	}
 	return errors.Join(err, s.closePort(), s.closeFiles())

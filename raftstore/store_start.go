@@ -41,8 +41,8 @@ func (s *Store) open() error {
 	if s.held, err = s.wal.LastIndex(); err != nil {
 		return fmt.Errorf("read the end of the log: %w", err)
 	}
-	// A disk is slow in real time, whatever s.clk shows: a build for tests may make
-	// both wrong, which is no more than a limit that is a little off.
+	// Disk latency is measured on the system clock, not s.clk. A test build may skew both, which only
+	// makes the limit slightly inaccurate.
 	log := disk.NewFailStop(s.wal, clock.System(), s.cfg.WriteLimit, disk.Hooks{
 		Fatal:    s.fail,
 		Wrote:    func(d time.Duration) { s.metrics.writeSeconds.Observe(d.Seconds()) },
@@ -65,8 +65,7 @@ func (s *Store) open() error {
 	return s.startRaft(nil)
 }
 
-// identify finds out whose data the directory holds, and makes up a node where it
-// holds none.
+// identify loads the directory's identity, or generates one if it has none.
 func (s *Store) identify() (err error) {
 	var known bool
 	if s.ident, known, err = disk.ReadIdent(s.cfg.Dir); err != nil {
@@ -107,7 +106,7 @@ func (s *Store) identify() (err error) {
 	return err
 }
 
-// alone returns the only voter, where a lone node is to be founded.
+// alone returns the voters for a single-node bootstrap, or nil if the node is already a member.
 func (s *Store) alone(standing string) []raft.Server {
 	if standing == disk.Member {
 		return nil
@@ -115,7 +114,7 @@ func (s *Store) alone(standing string) []raft.Server {
 	return []raft.Server{{ID: raft.ServerID(s.nodeID), Address: raft.ServerAddress(s.nodeID)}}
 }
 
-// startRaft starts raft, with voters given after it has founded a cluster of them.
+// startRaft starts raft. If voters are given, it first bootstraps a cluster with them.
 func (s *Store) startRaft(voters []raft.Server) error {
 	transport := s.transport()
 	r, err := s.newRaft(transport, voters)
@@ -241,7 +240,7 @@ func (s *Store) raftConfig() *raft.Config {
 	cfg.LocalID = raft.ServerID(s.nodeID)
 	cfg.HeartbeatTimeout = s.cfg.electionTimeout()
 	cfg.ElectionTimeout = cfg.HeartbeatTimeout
-	// Not less than the heartbeats': they wait for the disk, as all else does.
+	// No shorter than the heartbeat timeout, because heartbeats also wait for the disk.
 	cfg.LeaderLeaseTimeout = cfg.HeartbeatTimeout
 	cfg.CommitTimeout = commitTimeout
 	cfg.BatchApplyCh = true

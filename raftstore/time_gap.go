@@ -8,21 +8,18 @@ import (
 	"github.com/admitd/admit/internal/clock"
 )
 
-// heard is when a node last got an entry with a time in it, from another or from
-// itself: that time was the present a moment before. The zero value is of one that
-// has got none since it started.
+// heard records when this node last received a timestamped entry, from itself or another node. The
+// timestamp was current just before then. The zero value means none since startup.
 type heard struct{ at atomic.Pointer[clock.Reading] }
 
 func (h *heard) note(now clock.Reading) { h.at.Store(&now) }
 
-// gap is how long nobody led, as far as this node can tell without ever being too
-// long: its own time since it last got an entry. That may be one that never was
-// committed, and then is later than the last one that was.
+// gap returns a lower bound for the time without a leader: the local time since this node last
+// received an entry. That entry may be uncommitted, and so later than the last committed one.
 //
-// A node that has got none since it started has only the wall clock to tell how
-// long that was, and wall clocks may be wrong. So a quorum is asked, and the slowest
-// of them believed; a lone voter is its own quorum. Where no quorum answers, no time
-// has passed.
+// A node that has received none since startup must rely on wall clocks, which may be wrong. So it
+// uses the slowest clock of a quorum; a sole voter is its own quorum. Without a quorum the gap is
+// 0.
 func (s *Store) gap(clocks voterClocks) time.Duration {
 	if at := s.heard.at.Load(); at != nil {
 		return s.clk.Now().Since(*at)

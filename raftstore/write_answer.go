@@ -47,8 +47,8 @@ func inLine(r admission.Result) admission.WaiterKey {
 	return admission.WaiterKey{}
 }
 
-// nothingHeld stands for the held rows of a tenant that has nothing to be held: the
-// same to all of a pool.
+// nothingHeld replaces the held row count for a tenant with no held work. All such tenants of a
+// pool get the same shedding.
 const nothingHeld = -1
 
 // buildShedding builds each of the sheddings that an entry's answers show once.

@@ -30,8 +30,8 @@ type Request struct {
 	// CallWait, if set, ends the call of a queued Acquire before its MaxWait does; see Answer.Queued.
 	// The Acquire must have a request ID.
 	CallWait time.Duration
-	// Span is that of the call which this is a part of, if it is traced: what becomes of
-	// it in the log, and in line, is told below. Else it is nil.
+	// Span is the span of the enclosing call, or nil if that is not traced. The request's time in the
+	// log and in the queue is recorded in child spans.
 	Span trace.Span
 }
 
@@ -93,8 +93,8 @@ func (a *Answer) setLimits(st *admission.State, at admission.Instant, op *admiss
 type Place struct {
 	// Index is the log index of the decision, or of the state that refused.
 	Index uint64
-	// Position is the operation's place in that entry, or OffLog where it is in none.
-	// Where a wait ended it is the end's place among those of the entry.
+	// Position is the operation's index in that entry, or OffLog if it was not logged. If WaitEnd is
+	// set, it is the index among the waits that the entry ended.
 	Position int
 	// WaitEnd says that a wait ended there.
 	WaitEnd bool
@@ -113,8 +113,7 @@ type call struct {
 	items   []item
 	// rows is the sum over its items.
 	rows int
-	// until is when nobody waits for it any more, if that is known before: who waits
-	// in Do has a context for it.
+	// until is the caller's deadline, if known in advance. Callers of Do use their context instead.
 	until time.Time
 	// done is closed when all items have their outcome; then is called instead where
 	// it is set. No lock of the term is held, but the state may be.
@@ -150,7 +149,7 @@ type item struct {
 	occupant *occupant
 	// rows are what it may touch, load is what it counts for in the queue.
 	rows, load int
-	// brings says for which parked polls it may be news.
+	// brings identifies the parked polls that it may unblock.
 	brings news
 	// op is the operation as the log holds it.
 	op []byte
@@ -303,8 +302,7 @@ func (c *call) wait() ([]Answer, error) {
 	return c.outcome(nil)
 }
 
-// outcome returns what the call came to, or if it has come to nothing yet why it is
-// left at that.
+// outcome returns the call's result, or the error left if any item is still pending.
 func (c *call) outcome(left error) ([]Answer, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -332,8 +330,7 @@ func (c *call) leave(why error) error {
 	return fmt.Errorf("%w: %v", ErrOutcomeUnknown, why)
 }
 
-// give gives the call up as leave does, where nobody is to be told now: what is not in
-// the log yet will not be.
+// give abandons the call like leave, but returns no outcome. Items not yet in the log are dropped.
 func (c *call) give() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -398,8 +395,8 @@ func (c *call) fail(err error, unseal bool) {
 	c.finish()
 }
 
-// noteLocked notes why an item has no answer. That it isn't known what happened
-// outweighs all that is.
+// noteLocked records why an item failed. The first error is kept, but ErrOutcomeUnknown overrides
+// any other.
 func (c *call) noteLocked(err error) {
 	if c.err == nil || errors.Is(err, ErrOutcomeUnknown) {
 		c.err = err

@@ -32,7 +32,7 @@ const bytesPerLoad = 1 << 10
 // flowKey says whose turn it is within a class.
 type flowKey struct{ pool, lane, tenant string }
 
-// waitRows is what an Acquire costs to apply that gets in line, by one that does not.
+// waitRows is the cost of applying an Acquire that queues, relative to one that does not.
 const waitRows = 4
 
 // classify returns an operation's class, its flow, and how many rows it may

@@ -14,14 +14,13 @@ import (
 // in the requests' order, or an error if any outcome is not known. It blocks
 // until all are decided and durable, or ctx ends.
 //
-// An Acquire, Take or LeaseShare that the state refuses already is answered at once,
-// without a log entry: a refusal changes nothing, and what is refused now may as well
-// have come a moment earlier. One with MaxWait that can't be granted waits in line; it
-// ends 200 ms before ctx does, to tell the caller. If ctx ends it all the same,
-// the line is told.
+// An Acquire, Take or LeaseShare that the current state refuses returns at once, without a log
+// entry: a refusal changes nothing, and the request could have arrived a moment earlier. One with
+// MaxWait that cannot be granted is queued. Its wait ends 200 ms before ctx's deadline, to leave
+// time to respond. If ctx ends first, the wait is cancelled.
 //
-// A ReportDemand comes alone; what is reported of one tenant and lane is logged
-// once in a second, and says meanwhile nothing or waits for its turn.
+// A ReportDemand must be the only request. One report per second is logged for each tenant and
+// lane; others wait for their turn, or are skipped if they add nothing.
 //
 // An Upgrade fails with ErrMembership unless every member supports its level. A request
 // above the cluster's level fails the call with an *admission.Error.
@@ -100,9 +99,9 @@ func granted(a Answer) bool {
 	return ok && r.Err == nil && r.Decision.Granted()
 }
 
-// emptyPolls is how often a poll is proposed that comes back with nothing,
-// though the core thought it would be served. Its answer then stands. One that was
-// attached to an entry on a chance, or logged to renew its lease, is not counted.
+// emptyPolls limits how often a poll is proposed and claims nothing although the core predicted
+// work. The empty response is then returned. Speculative attachments and lease renewals do not
+// count.
 const emptyPolls = 3
 
 // NextDue is Do for one *admission.NextDue, and holds on for up to maxWait while
@@ -150,8 +149,8 @@ func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration)
 	}
 }
 
-// goHome answers a poll that waited in vain. If it is a retry that came while the
-// first try was under way, it is given the claims of that.
+// goHome responds to a poll whose wait found no work. A retry that arrived while the first attempt
+// was in flight gets that attempt's claims.
 func (s *Store) goHome(ctx context.Context, t *term, req Request) (Answer, error) {
 	op := req.Op.(*admission.NextDue)
 	if !t.polls.remembered(op) {
@@ -164,8 +163,7 @@ func (s *Store) goHome(ctx context.Context, t *term, req Request) (Answer, error
 	return answers[0], nil
 }
 
-// patience returns how long a call may wait that is to be answered by a deadline, if
-// there is one.
+// patience caps maxWait to leave time to respond before the deadline, if there is one.
 func (s *Store) patience(deadline time.Time, maxWait time.Duration) time.Duration {
 	if deadline.IsZero() {
 		return maxWait
@@ -173,7 +171,7 @@ func (s *Store) patience(deadline time.Time, maxWait time.Duration) time.Duratio
 	return min(maxWait, deadline.Sub(s.clk.Now().Wall)-answerTime)
 }
 
-// shorten has an Acquire wait no longer than leaves time to tell its caller.
+// shorten lowers an Acquire's MaxWait to leave time to respond before the deadline.
 func (s *Store) shorten(r Request, deadline time.Time) {
 	a, ok := r.Op.(*admission.Acquire)
 	switch {

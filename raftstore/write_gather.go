@@ -16,12 +16,12 @@ const (
 	ampleRows = maxEntryRows / 4
 )
 
-// gather holds the next entry back for the callers of the last one, which took so long to commit.
-// Most who are answered ask again at once. An entry that left without them would be small,
-// and cost every member a flush all the same, and they would wait for it and then for
-// their own. So it waits for nine tenths of what was under way, but no longer than a
-// commit takes, and never after one of few callers: an idle cluster adds no wait.
-// Evenly arriving calls gain nothing from skipping it on busy cores: the extra entries cost as much.
+// gather delays the next entry so that the callers of the last one can join it; took is that one's
+// commit time. Most callers send again at once. An entry without them would be small but still
+// cost every member a flush, and they would wait for two commits. So it waits for 90% of the rows
+// that were pending, for at most one commit time, and never after an entry with few callers: an
+// idle cluster adds no delay. On busy cores, skipping it would not help evenly arriving calls: the
+// extra entries cost as much.
 func (t *term) gather(last []*item, took time.Duration) {
 	calls, rows := make([]*call, 0, crowd), t.queue.rows()
 	for _, it := range last {

@@ -24,7 +24,7 @@ type proposal struct {
 	spans []trace.Span
 }
 
-// randomID begins the numbering of a term's proposals where no other has.
+// randomID returns a random start for a term's proposal IDs, to avoid those of other terms.
 func randomID() uint64 {
 	var b [8]byte
 	rand.Read(b[:])

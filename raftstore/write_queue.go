@@ -91,7 +91,7 @@ func (q *queue) addLocked(c *call) error {
 	return nil
 }
 
-// A call that is so many times smaller than others (occupant.timesSmaller) has room in a full queue, or is light.
+// The occupant.timesSmaller ratios at which a call may enter a full queue, and counts as light.
 const roomRatio, lightRatio = 2, 8
 
 // arriveLocked gives the items of a call their occupants, and returns the least of their ratios. A large call counts in

@@ -13,8 +13,8 @@ const looksInTurn = 64
 // moment tells a time by both clocks.
 type moment func() (admission.Instant, admission.Wall)
 
-// refuse shows the state n requests, and tells the answers to those that it would refuse
-// then, or that only ask. It returns how many that are. told runs while the state is locked.
+// refuse checks n requests against the state at the given time, and calls told for each refusal or
+// dry run. It returns the number of those calls. told runs while the state is locked.
 func (t *term) refuse(when moment, n int, request func(i int) Request, told func(i int, a Answer)) (refused int) {
 	for i := 0; i < n; {
 		if !mayBeRefused(request(i)) {
@@ -67,11 +67,11 @@ func (t *term) refusal(
 	return a, stands
 }
 
-// shownAgain is how long a pool's picture is shown to all who are refused there, if no
-// log entry comes between: most of what a refusal costs is to draw it.
+// shownAgain is how long refusals reuse a pool's Shedding, unless a log entry is applied first.
+// Building it is most of the cost of a refusal.
 const shownAgain = 10 * time.Millisecond
 
-// lastRefused is the picture that was shown last to one of whom nothing is held.
+// lastRefused caches the last Shedding returned to a tenant with no held work.
 type lastRefused struct {
 	pool  string
 	shows *admission.Shedding
@@ -94,8 +94,8 @@ func (t *term) showRefused(
 	return shows
 }
 
-// mustLog says whether an Acquire of which the state says res is to be logged. A
-// refusal is not, but for the backlog that it tells.
+// mustLog reports whether an Acquire with the predicted result res needs a log entry. A refusal
+// needs one only to record the backlog that it reports.
 func (t *term) mustLog(st *admission.State, at admission.Instant, a *admission.Acquire, res *admission.AcquireResult) bool {
 	if a.Backlog > 0 && res.Err == nil {
 		lane, _ := st.LaneOf(a.Pool, a.Tenant, a.Category)

@@ -11,8 +11,8 @@ import (
 // would all be logged, and all but one only to be shed. So where there is too little, the
 // proposer looks again at what it is about to log.
 
-// scarceFor is for how long after a refusal it does. Where all is granted that would be work
-// for nothing.
+// scarceFor is how long after a refusal the proposer rechecks items. While everything is granted,
+// rechecking is wasted work.
 const scarceFor = time.Second
 
 // winnow returns the items of an entry that are worth logging.
@@ -67,8 +67,8 @@ func (t *term) setAside(items []*item) []*item {
 	return kept
 }
 
-// answerAside refuses what was kept out of an entry, as of the entry's own moment: when and
-// as it would have been in it. Where room is left after all it is queued again, and logged.
+// answerAside refuses the items kept out of an entry, using the entry's timestamp, as if they had
+// been in it. Items for which capacity remains are requeued and logged.
 func (t *term) answerAside(p *proposal) {
 	for _, it := range t.refuseLate(t.aside, func() (admission.Instant, admission.Wall) { return t.at(p.sealed) }) {
 		it.refusable = nil

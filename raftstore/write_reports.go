@@ -12,8 +12,8 @@ import (
 // reportEvery is how often reported demand of one tenant and lane is logged.
 const reportEvery = time.Second
 
-// reports space out what is logged of reported demand, in the leader's memory
-// alone. What is left out says nothing new, or is said by the next.
+// reports rate-limits the logging of demand reports. It exists only in the leader's memory. A
+// skipped report is a duplicate, or is superseded by the next.
 type reports struct {
 	mu    sync.Mutex
 	rows  map[reportKey]*report
@@ -33,9 +33,9 @@ type report struct {
 
 func newReports() *reports { return &reports{rows: make(map[reportKey]*report)} }
 
-// turn says how long a report is to wait until it is logged. With 0 it counts as
-// logged; with Absent it need not be, it says what was said. One that waits is
-// overtaken when the channel is closed.
+// turn returns how long a report must wait before it is logged. 0 means that it counts as logged
+// now, and Absent that it is a duplicate to skip. The channel is closed if a newer report
+// supersedes it.
 func (rs *reports) turn(key reportKey, op *admission.ReportDemand, at admission.Instant) (time.Duration, chan struct{}) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -43,7 +43,7 @@ func (rs *reports) turn(key reportKey, op *admission.ReportDemand, at admission.
 	if r == nil {
 		return 0, nil
 	}
-	// A report that ends sooner than the next but one is due is said again.
+	// A report that expires in less than two intervals is logged even if it is unchanged.
 	lasting := op.TTL == 0 || op.TTL >= 2*reportEvery
 	if r.next == nil && r.backlog == op.Backlog && lasting {
 		return admission.Absent, nil
@@ -76,7 +76,7 @@ func (rs *reports) drop(key reportKey, turn chan struct{}) {
 	}
 }
 
-// beside says whether a backlog told with an Acquire is to be logged.
+// beside reports whether the backlog sent with an Acquire should be logged.
 func (rs *reports) beside(key reportKey, backlog int64, at admission.Instant) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -133,7 +133,7 @@ func (t *term) report(ctx context.Context, req Request) (Answer, error) {
 	return answers[0], nil
 }
 
-// look answers a report from the state, and says whose it is.
+// look returns a report's key, and its response from the current state.
 func (t *term) look(op *admission.ReportDemand) (a Answer, key reportKey) {
 	at, w := t.now()
 	t.s.fsm.read(func(st *admission.State) {

@@ -27,9 +27,9 @@ type Submission struct {
 	own     [1]Answer
 }
 
-// Submit is Do for each of many requests, each a call of its own, without waiting:
-// what becomes of each its Done is told. A context that ends has those dropped that
-// are not in the log yet; who listens for one in line calls Withdraw.
+// Submit is an asynchronous Do that treats each request as a separate call and passes its outcome
+// to Done. When ctx ends, requests not yet in the log are dropped. Use Withdraw to cancel a queued
+// Acquire.
 func (s *Store) Submit(ctx context.Context, subs ...*Submission) {
 	t, err := s.leading()
 	if err != nil {
@@ -109,10 +109,9 @@ func (sub *Submission) ended() {
 	sub.Done(answers[0], nil)
 }
 
-// Withdraw ends submissions whose callers have gone, or are to be told soon. One that
-// is not in the log yet comes to context.Canceled: nothing was done. One in line leaves
-// it, and is told so, or that it was granted at the last moment. All others are about
-// to be told anyhow. What has come to an end stays as it is.
+// Withdraw cancels submissions whose callers have left or need a response soon. One not yet in the
+// log fails with context.Canceled and has no effect. A queued one leaves the queue, and Done
+// reports that or a last-moment grant. The rest have finished or are about to, and are unaffected.
 func (s *Store) Withdraw(subs ...*Submission) {
 	for _, sub := range subs {
 		if sub.term == nil || len(sub.call.items) == 0 {

@@ -11,13 +11,13 @@ import (
 // traced is a call's part in a trace.
 type traced struct {
 	span trace.Span
-	// proposal is the last that has a span of the call's; of the proposer.
+	// proposal is the last proposal with a span for this call. Only the proposer uses it.
 	proposal uint64
 	// wait is the span of its time in line, once it is; call.mu guards it.
 	wait trace.Span
 }
 
-// below begins a span below another, by whoever made that one.
+// below starts a child span with the parent's tracer provider.
 func below(parent trace.Span, name string, attrs ...attribute.KeyValue) trace.Span {
 	_, span := parent.TracerProvider().Tracer("github.com/admitd/admit/raftstore").
 		Start(trace.ContextWithSpan(context.Background(), parent), name, trace.WithAttributes(attrs...))
@@ -70,7 +70,7 @@ func (c *call) beginWait() {
 	}
 }
 
-// endWaitLocked ends it with the call. That twice is as good as once.
+// endWaitLocked ends the wait span when the call ends. It is idempotent.
 func (c *call) endWaitLocked() {
 	if c.traced != nil {
 		endSpan(c.traced.wait, nil)

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// Book is where nodes are, as they themselves said last, when each was last heard,
-// and when it last followed this node. Its methods may be called by several
-// goroutines at once.
+// Book records each node's last advertised address, its last contact, and when it last accepted
+// this node as leader. It is safe for concurrent use.
 type Book struct {
 	mu    sync.Mutex
 	pages map[string]page
@@ -21,7 +20,7 @@ type page struct {
 	maxLevel int
 }
 
-// maxPages bounds what ids that were made up can fill.
+// maxPages bounds the book's size, so that bogus node IDs cannot exhaust memory.
 const maxPages = 1024
 
 // Find returns where a node is, and how long ago it was heard; false if it never
@@ -60,9 +59,9 @@ func (b *Book) heard(nodeID string) {
 	}
 }
 
-// Confirmed returns the last moment after which a member is known to have still taken
-// this node for the leader; zero if it never has. That it was heard says nothing of
-// the kind: it may have been in the name of another leader.
+// Confirmed returns the latest time at which a member is known to have accepted this node as
+// leader, or zero. Contact alone does not prove that: the member may have been following another
+// leader.
 func (b *Book) Confirmed(nodeID string) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()

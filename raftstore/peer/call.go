@@ -8,8 +8,8 @@ type Info struct {
 	GRPCAddr  string `json:"grpc_addr"`
 	// Founded says that its cluster exists, as far as it knows: it holds entries.
 	Founded bool `json:"founded"`
-	// Expect and Sees are of a node without a cluster: how many it takes to found
-	// one, and the ids of those without one that it has heard of lately.
+	// Expect and Sees are set by a node without a cluster: the number of nodes needed to bootstrap
+	// one, and the IDs of recently seen nodes that also have none.
 	Expect int      `json:"expect,omitempty"`
 	Sees   []string `json:"sees,omitempty"`
 	// Leader is who leads, or zero.
@@ -21,7 +21,7 @@ type Info struct {
 	Last      uint64 `json:"last"`
 	Committed uint64 `json:"committed"`
 	Applied   uint64 `json:"applied"`
-	// Digest is what the results of all entries up to Applied come to, if it is known.
+	// Digest is the hash of all results up to Applied, if it is known.
 	Digest *uint64 `json:"digest,omitempty"`
 	// MaxLevel is the highest feature level that its binary supports. Level 1 binaries omit it.
 	MaxLevel int `json:"max_level,omitempty"`
@@ -41,7 +41,7 @@ type Address struct {
 // Request is a call of one node at another. One with nothing in it asks for the
 // Info, which comes with every reply.
 type Request struct {
-	// Found asks a node without a cluster to be of this one, which is about to be.
+	// Found asks a node without a cluster to commit to the one being bootstrapped.
 	Found *Found `json:"found,omitempty"`
 	// Join asks to be taken into the cluster.
 	Join bool `json:"join,omitempty"`

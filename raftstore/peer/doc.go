@@ -3,12 +3,11 @@
 //
 // # A connection
 //
-// Who dials says first who it is, to which cluster it belongs, whom it means and
-// what it wants ([Hello]); who listens says the same of itself, or why not
-// ([Welcome]). Both check that the other's id is its certificate's, so that no
-// node takes the place of another, least of all one that came back with an empty
-// disk at an old address. Then the connection is raft's, or carries one [Request]
-// and its [Reply].
+// The dialer first sends its identity, its cluster, the target node and the connection's purpose
+// ([Hello]). The listener responds with its own details or a reason for refusing ([Welcome]). Each
+// checks the other's ID against its certificate, so that no node can replace another, in
+// particular one that returns to an old address with an empty disk. The connection then carries
+// Raft traffic, or one [Request] and its [Reply].
 //
 // # What it guards against
 //

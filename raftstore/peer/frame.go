@@ -23,7 +23,7 @@ func writeFrame(w io.Writer, v any) error {
 	return err
 }
 
-// readFrame is the reverse of writeFrame, and allocates no more than what may be.
+// readFrame is the reverse of writeFrame. It rejects a length above maxFrame before allocating.
 func readFrame(r io.Reader, v any) error {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {

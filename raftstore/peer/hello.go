@@ -48,7 +48,7 @@ type Hello struct {
 // Welcome is the answer to a Hello.
 type Welcome struct {
 	Hello
-	// Refused says why the connection is not to be.
+	// Refused is the reason for rejecting the connection.
 	Refused string `json:"refused,omitempty"`
 }
 
@@ -79,8 +79,7 @@ func readHello(r io.Reader) (want byte, h Hello, err error) {
 	return b[5], h, readFrame(r, &h)
 }
 
-// fits says whether a node may talk to another at all, both as they say of
-// themselves.
+// fits returns an error if two nodes' handshakes are incompatible.
 func fits(self, other Hello) error {
 	switch {
 	case other.To != "" && other.To != self.NodeID:

@@ -12,15 +12,14 @@ import (
 )
 
 const (
-	// greeting is how long a connection may take until it is raft's or its call is
-	// answered, and bounds what strangers hold. With an election timeout above 2 s a
-	// call to be taken in may take longer; whoever wants to be asks again.
+	// greeting is the timeout for handing a connection to raft or responding to its call. It limits
+	// how long unknown peers hold resources. With an election timeout above 2 s a join request may
+	// exceed it; the joining node then retries.
 	greeting = 10 * time.Second
 	// tellEvery is how often the log tells of those turned away.
 	tellEvery = 10 * time.Second
-	// strangers bounds the connections that are not raft's yet. It must stay well below
-	// what the listener takes in all: connections that say nothing would leave none for
-	// members.
+	// strangers limits the connections not yet handed to raft. It must stay well below the listener's
+	// total limit, or silent connections could lock members out.
 	strangers = 64
 )
 
@@ -29,8 +28,8 @@ const (
 type Node interface {
 	// Hello says who the node is at this moment; the port fills in the rest.
 	Hello() Hello
-	// Admit is asked before a connection for raft is taken from a node that is of
-	// the same cluster or takes this one, as yet without any, for a member.
+	// Admit is called before accepting a Raft connection. The dialer is in the same cluster or, if
+	// this node has none yet, considers it a member.
 	Admit(from Hello) error
 	// Answer answers a call, before ctx ends.
 	Answer(ctx context.Context, from Hello, r Request) Reply
@@ -41,7 +40,7 @@ type Config struct {
 	Listener net.Listener
 	// Advertise is where others dial this port, GRPCAddr where the node's API is.
 	Advertise, GRPCAddr string
-	// TLS returns what holds for the next connection.
+	// TLS returns the configuration for the next connection.
 	TLS  func() *tls.Config
 	Node Node
 	Log  *slog.Logger
@@ -162,8 +161,7 @@ func (p *Port) take(conn net.Conn) {
 	})
 }
 
-// tell logs why a connection was turned away, once in a while: who is turned away
-// tries again.
+// tell logs why a connection was rejected. Rejected peers retry, so most lines are at debug level.
 func (p *Port) tell(conn net.Conn, why error) {
 	level := slog.LevelDebug
 	if p.due(&p.told) {
@@ -194,7 +192,7 @@ func (p *Port) greet(conn net.Conn) error {
 	handed := false
 	defer func() {
 		if !handed {
-			_ = c.Close() // what was to be said has been
+			_ = c.Close() // any response has already been sent
 		}
 	}()
 	ctx, cancel := context.WithTimeout(p.ctx, p.greeting)

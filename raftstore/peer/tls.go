@@ -33,7 +33,7 @@ func checkTLS(c *tls.Config) error {
 	return nil
 }
 
-// serverTLS takes only who shows a node's certificate of the members' authorities.
+// serverTLS accepts only clients that present a node certificate from the members' CAs.
 func serverTLS(base *tls.Config) *tls.Config {
 	c := bothTLS(base)
 	c.ClientAuth = tls.RequireAnyClientCert

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Transport is raft's own transport over a Port, without two of its ways:
+// Transport is raft's network transport over a Port, with two changes:
 //
 //   - Heartbeats pass through raft's main loop as all else does. Handled beside
 //     it, one of a new leader changes the term in the middle of what the loop does
@@ -58,8 +58,8 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // EncodePeer returns the address as the configuration has it.
 func (t *Transport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { return []byte(addr) }
 
-// AppendEntries sends entries, or a heartbeat. Who takes them follows this node, at
-// the moment when they were sent at least: the answer may have waited for long.
+// AppendEntries sends entries or a heartbeat. Success confirms this node's leadership only as of
+// the send time, because the response may have been delayed.
 func (t *Transport) AppendEntries(
 	id raft.ServerID, addr raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -131,7 +131,7 @@ func (t *Transport) heard(id raft.ServerID, addr raft.ServerAddress, err error) 
 	return nil
 }
 
-// stream is what raft's transport takes a network for.
+// stream adapts a Port to raft.StreamLayer.
 type stream struct {
 	port   *Port
 	closed chan struct{}

@@ -74,21 +74,21 @@ type Identity struct {
 	Standing  string `json:"standing"`
 }
 
-// How a node stands to its cluster.
+// The membership states of a node.
 const (
-	// Seeking has none.
+	// Seeking means that the node has no cluster.
 	Seeking = "seeking"
-	// Founding is about to found one; it may have asked others to be of it.
+	// Founding means that it is about to bootstrap a cluster, and may have asked others to join.
 	Founding = "founding"
-	// Joining is of one, but nothing in its log yet.
+	// Joining means that it belongs to a cluster, but its log is still empty.
 	Joining = "joining"
-	// Member has a log, without which it is nobody.
+	// Member means that it has a log. Its identity is invalid without that log.
 	Member = "member"
 )
 
-// NewNodeID makes up a node. An id is never used for two sets of data: a node
-// that came back with its old id and an empty log could vote away what it once
-// confirmed. In a cluster it begins with the name in the node's certificate.
+// NewNodeID generates a node ID. An ID is never reused for other data: a node that returned with
+// its old ID and an empty log could elect a leader that lacks entries it had acknowledged. In a
+// cluster, the ID starts with the name in the node's certificate.
 func NewNodeID(name string) string {
 	if name == "" {
 		return RandomHex(8)
@@ -210,8 +210,8 @@ func sweepSnapshots(dir string) error {
 	return nil
 }
 
-// SweepUnfounded removes what is left of a founding that did not come to its
-// end, which raft can neither use nor repeat. More than that is somebody's data.
+// SweepUnfounded removes the remains of an interrupted bootstrap, which raft can neither use nor
+// repeat. It fails if there are later log entries or snapshots: those are real data.
 func SweepUnfounded(dir string, end *LogEnd) error {
 	snaps, err := filepath.Glob(filepath.Join(dir, SnapshotsDir, "*", "*"))
 	if err != nil {

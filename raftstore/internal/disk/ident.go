@@ -16,7 +16,7 @@ type Ident struct {
 	id Identity
 }
 
-// ReadIdent returns whom dir belongs to; known is false if to nobody yet.
+// ReadIdent returns the identity stored in dir. known is false if there is none yet.
 func ReadIdent(dir string) (i *Ident, known bool, err error) {
 	i = &Ident{dir: dir}
 	i.id, err = ReadIdentity(dir)
@@ -53,8 +53,7 @@ func (i *Ident) changeLocked(by func(*Identity)) error {
 	return nil
 }
 
-// Enter makes a node that seeks a cluster one of a certain one. Entering that same
-// one again changes nothing.
+// Enter assigns a Seeking node to a cluster. Entering the same cluster again is a no-op.
 func (i *Ident) Enter(clusterID string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -67,8 +66,8 @@ func (i *Ident) Enter(clusterID string) error {
 	return i.changeLocked(func(id *Identity) { id.ClusterID, id.Standing = clusterID, Joining })
 }
 
-// Found makes up a cluster for a node that is about to found one, and has not
-// begun to yet. It fails if the node is of another by now.
+// Found generates a cluster ID and marks the node as Founding, unless it already is. It fails if
+// the node has joined a cluster in the meantime.
 func (i *Ident) Found() error {
 	i.mu.Lock()
 	defer i.mu.Unlock()

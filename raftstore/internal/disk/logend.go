@@ -14,10 +14,9 @@ import (
 	"github.com/admitd/admit/raftstore/internal/format"
 )
 
-// LogEnd is a file that says how far the log reaches at least. raft-wal takes
-// whatever it can't read at the end of the newest segment for a write that a
-// crash cut short, and a newest segment that is missing for one not yet made;
-// it would so drop what callers were told is durable if the disk lost it.
+// LogEnd is a file that holds a lower bound for the log's last index. raft-wal treats an
+// unreadable tail of the newest segment as a torn write, and a missing newest segment as not yet
+// created. Without this file, the disk could lose acknowledged entries unnoticed.
 //
 //	byte 0-7    index of the last entry that was appended for good, little endian
 //	byte 8-11   CRC32C of bytes 0-7
@@ -32,8 +31,8 @@ type LogEnd struct {
 
 const logEndSize = 12
 
-// OpenLogEnd makes the file where there is none, for an empty log: one that is
-// longer says so with its next append.
+// OpenLogEnd opens the file, or creates it with index 0. If the log is not empty, its next append
+// corrects the index.
 func OpenLogEnd(dir string) (*LogEnd, error) {
 	path := filepath.Join(dir, LogEndFile)
 	b, err := os.ReadFile(path)

@@ -147,9 +147,8 @@ func (s *failStop) write(what string, do func() error) error {
 // watchSteps are the steps in which a write's time is counted.
 const watchSteps = 10
 
-// watch fails the store if over isn't called in time. Time in which the process itself
-// stood still, stopped or with its machine, counts as one step at most: the disk may have
-// answered meanwhile, and nobody could hear it.
+// watch fails the store unless over is called in time. A pause of the process or its machine
+// counts as at most one step, because the write may have completed during the pause.
 func (s *failStop) watch(what string) (over func()) {
 	var (
 		mu    sync.Mutex

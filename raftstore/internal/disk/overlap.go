@@ -11,14 +11,14 @@ import (
 // waits for one flush and not for two in a row (Ongaro, "Consensus: Bridging Theory and
 // Practice", 10.2.1).
 //
-// Raft sends an entry once StoreLogs has returned, and counts the leader as having it from
-// then on. So StoreLogs returns early, and overlapTransport keeps every follower's answer
-// from raft until that is true: nothing is committed without such an answer. Whatever
-// else may depend on the write waits for it, a new term or a vote above all.
+// Raft sends an entry once StoreLogs has returned, and then assumes that the leader has stored it.
+// So StoreLogs returns early, and overlapTransport holds back followers' responses until the write
+// is durable: nothing commits without one. Anything else that may depend on the write also waits
+// for it, especially a new term or a vote.
 type Overlap struct {
 	*failStop
-	// needsOthers says whether this node leads and is no quorum by itself. Raft's main loop
-	// asks, which alone changes either.
+	// needsOthers reports whether this node is the leader and needs other voters for a quorum. It is
+	// called from Raft's main loop, the only goroutine that changes either fact.
 	needsOthers func() bool
 	last        atomic.Pointer[earlyWrite]
 }
@@ -75,7 +75,7 @@ func (o *Overlap) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// GetLog is asked only for what the cache before it lacks.
+// GetLog is called only on a log cache miss.
 func (o *Overlap) GetLog(index uint64, to *raft.Log) error {
 	return o.then(index, func() error { return o.failStop.GetLog(index, to) })
 }

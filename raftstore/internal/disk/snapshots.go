@@ -20,9 +20,9 @@ import (
 // KeptSnapshots are how many snapshots are kept, the newest ones.
 const KeptSnapshots = 2
 
-// Snapshots is the library's store, which falls back to an older snapshot where
-// the newest is unreadable, but for those that the log does not reach back to:
-// raft would panic at the gap.
+// Snapshots wraps the library's store, which falls back to an older snapshot if the newest is
+// unreadable. It excludes snapshots that the log does not reach back to: raft would panic at the
+// gap.
 type Snapshots struct {
 	*raft.FileSnapshotStore
 	dir string
@@ -186,10 +186,9 @@ func (s *Snapshots) logStart() (uint64, error) {
 	return first, err
 }
 
-// Whole returns the snapshots whose description agrees with its name and says
-// where the configuration is from, newest first. The library does not check it:
-// by a wrong index entries of the log would be left out, and without that of the
-// configuration the node would not elect itself.
+// Whole returns the snapshots whose metadata matches their name and has a configuration index,
+// newest first. The library checks neither. A wrong index would skip log entries, and without a
+// configuration index the node would not elect itself.
 func (s *Snapshots) Whole() ([]*raft.SnapshotMeta, error) {
 	all, err := s.FileSnapshotStore.List()
 	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool {

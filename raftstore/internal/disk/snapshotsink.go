@@ -12,8 +12,8 @@ import (
 // StateFile is the library's name of the file that a snapshot is written to.
 const StateFile = "state.bin"
 
-// A snapshot is flushed after so many bytes or so much time: a flush holds up those of the log
-// for as long as it takes. One that a leader sends comes fast, and has no log beside it.
+// A snapshot is flushed after this many bytes or this much time, because a long flush blocks the
+// log's flushes. A snapshot from a leader arrives quickly, with no concurrent log writes.
 const (
 	flushBytes = 1 << 20
 	flushEvery = 50 * time.Millisecond

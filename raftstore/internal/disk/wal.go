@@ -145,8 +145,8 @@ type walSegments struct {
 	freeing sync.WaitGroup
 }
 
-// Delete keeps the file open until its name is gone, and closes it aside: that is what
-// frees its blocks, which takes long, and raft-wal appends nothing while it deletes.
+// Delete unlinks the file while it is open, and closes it in the background. Closing frees its
+// blocks, which is slow, and raft-wal blocks appends during a delete.
 func (f *walSegments) Delete(baseIndex, id uint64) error {
 	name := segment.FileName(types.SegmentInfo{BaseIndex: baseIndex, ID: id})
 	if file, err := os.Open(filepath.Join(f.dir, name)); err == nil {

@@ -12,8 +12,8 @@ import (
 
 func segmentFiles() types.VFS { return walFiles{walfs.New()} }
 
-// walFiles are the library's, but flushed without the time of their last change, which
-// would be a second write to the disk for each entry.
+// walFiles wraps the library's files to flush only their data. Flushing the modification time
+// would cost a second disk write per entry.
 type walFiles struct{ types.VFS }
 
 func (v walFiles) Create(dir, name string, size uint64) (types.WritableFile, error) {
@@ -27,7 +27,7 @@ func (v walFiles) OpenWriter(dir, name string) (types.WritableFile, error) {
 type walFile struct {
 	types.WritableFile
 	conn syscall.Conn
-	// named says that the library has flushed it once, and with a new one its directory.
+	// named is set after the library's first flush, which also flushes a new file's directory.
 	named atomic.Bool
 }
 

@@ -19,7 +19,7 @@ type Stamp struct {
 	Proposal uint64
 	T        admission.Instant
 	W        admission.Wall
-	// Check is zero but now and then.
+	// Check is the leader's periodic digest. It is zero in most entries.
 	Check Check
 	// Boundaries are those of admission.Entry.
 	Boundaries []admission.Boundary

@@ -10,7 +10,7 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// Check is what the results of all entries up to index come to.
+// Check is the digest of the results of all entries up to Index.
 type Check struct {
 	Index, Digest uint64
 }
@@ -27,8 +27,8 @@ type Digests struct {
 // tells its digest.
 const recentDigests = 1024
 
-// After returns the digest after an entry, of what it came to and what came of those
-// who waited. level is the feature level after the entry.
+// After returns the digest after an entry, covering its results and the waits that it ended. level
+// is the feature level after the entry.
 func (d *Digests) After(level admission.FeatureLevel, index uint64, results []admission.Result, ended []admission.WaitEnd) Check {
 	h := hash(d.Last.Digest)
 	h.uint(index)
@@ -53,8 +53,8 @@ func (d *Digests) At(index uint64) (uint64, bool) {
 	return c.Digest, index > 0 && c.Index == index
 }
 
-// hash is FNV-1a by words of eight bytes, whose upper half is mixed into the lower:
-// with words, what differs in the last byte would stay there.
+// hash is FNV-1a over 8-byte words, with the upper half mixed into the lower. Otherwise a
+// difference in a word's last byte would never reach the other bytes.
 type hash uint64
 
 func (h *hash) uint(v uint64) {
@@ -77,11 +77,10 @@ func word(s string) (w uint64) {
 	return w
 }
 
-// value adds all that callers can see of a value, and says whether that is anything:
-// what is zero, or empty, is not. What is not exported is the core's own affair. Of a
-// struct it adds the names of fields and what is in them, unless that is nothing: so
-// versions of this program that differ in their fields agree as long as they decide
-// alike. Unless messages is set, the wording of errors is left out too.
+// value hashes the exported parts of v, and reports whether any is neither zero nor empty.
+// Unexported fields are internal to the core. For a struct it hashes field names and values, but
+// skips zero and empty fields, so versions with different fields agree if their decisions do.
+// Error messages are hashed only if messages is set.
 func (h *hash) value(v reflect.Value, messages bool) (shows bool) {
 	if !v.IsValid() { // no result
 		h.uint(0)

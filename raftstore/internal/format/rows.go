@@ -10,8 +10,8 @@ import (
 	"github.com/admitd/admit/raftstore/internal/format/mapper"
 )
 
-// rowMessage makes the messages of rows. Those of entries and keys are used again: most
-// rows are of these kinds, and would leave as much garbage as the state has bytes.
+// rowMessage builds the storage messages for rows. It reuses the entry and key messages: most rows
+// are of these kinds, and would otherwise create garbage the size of the state.
 type rowMessage struct {
 	row   storagev1.Row
 	kind  storagev1.Row_Entry

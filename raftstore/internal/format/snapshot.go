@@ -17,9 +17,8 @@ import (
 // snapshotFormat is the version of the frames and rows.
 const snapshotFormat = 1
 
-// The writer rests after each turn of so many rows. To give way would not do: a processor
-// of Go's that has anything to run does not listen to the network, and callers are then
-// heard every 10 ms.
+// The writer sleeps after each batch of this many rows. Yielding is not enough: a Go processor
+// with runnable work does not poll the network, so requests would be read only every 10 ms.
 const (
 	rowsInTurn       = 512
 	rowsInUrgentTurn = 4096

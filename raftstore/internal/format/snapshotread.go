@@ -90,8 +90,8 @@ func readRows(f *frameReader) iter.Seq2[admission.Row, error] {
 	}
 }
 
-// decodeAhead decodes the frames up to the footer or the first that is damaged, and
-// hands them on in their order. Who takes them calls stop in the end.
+// decodeAhead decodes frames up to the footer or the first damaged one, and delivers them in
+// order. The caller must call stop when done.
 func decodeAhead(f *frameReader, spare *sync.Pool) (blocks <-chan chan *block, stop func()) {
 	ahead, stopped := make(chan chan *block, 2*runtime.GOMAXPROCS(0)), make(chan struct{})
 	var all sync.WaitGroup
