@@ -19,14 +19,13 @@ import (
 
 // Guard says who calls. Its methods may be called concurrently.
 type Guard interface {
-	// Identify returns whose call came over a connection, or false if nobody known
-	// is behind it. conn is nil where the connection is in plain text; token is what
-	// the caller sent as `authorization: Bearer`, or nothing. An identity that comes
-	// with false, such as that of an expired token, is used only for the audit log.
+	// Identify authenticates a call, and returns false if the caller is unknown. conn is nil for
+	// plaintext. token is the `authorization: Bearer` value, or empty. An identity returned with
+	// false, such as that of an expired token, is used only for the audit log.
 	Identify(conn *tls.ConnectionState, token string) (Identity, bool)
 }
 
-// Identity is who calls. Where there is no guard nobody asks: it is zero.
+// Identity is the authenticated caller. It is zero without a Guard.
 type Identity struct {
 	// Name is the caller's name.
 	Name string
@@ -85,8 +84,8 @@ func connection(ctx context.Context) *tls.ConnectionState {
 	return &info.State
 }
 
-// bearer is the token of a call. Two are none: one of them might have been added
-// on the way.
+// bearer returns a call's bearer token. Several count as none, because one may have been added in
+// transit.
 func bearer(ctx context.Context) string {
 	values := metadata.ValueFromIncomingContext(ctx, "authorization")
 	if len(values) != 1 {

@@ -40,8 +40,7 @@ func (c markingCodec) Marshal(v any) (mem.BufferSlice, error) {
 
 func newMarkingCodec() encoding.CodecV2 { return markingCodec{codec.ForServer()} }
 
-// answered begins the names of the messages that are marked: our own, and those that
-// Envoy asks with.
+// answered are the name prefixes of the messages that can be marked: admit's and Envoy's.
 var answered = []string{"admit.", "envoy.service.ratelimit."}
 
 // Unmarshal marks messages instead of failing.

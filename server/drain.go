@@ -38,7 +38,7 @@ func (d *drain) wait(ctx context.Context, waits bool) (waiting context.Context, 
 	return waiting, func() { stop(); cancel() }
 }
 
-// explain tells the caller of a poll that the drain ended, not its own context.
+// explain returns ErrShuttingDown if the drain cancelled a call, and not the caller's own context.
 func (d *drain) explain(ctx context.Context, err error) error {
 	if errors.Is(err, context.Canceled) && ctx.Err() == nil && d.ctx.Err() != nil {
 		return raftstore.ErrShuttingDown

@@ -46,8 +46,8 @@ const forwardQueue = "forwarded calls"
 // errNoNode says that what is for the nodes of the cluster came from elsewhere.
 var errNoNode = errors.New("only cluster nodes may call this method")
 
-// admitNode lets the nodes of the cluster in. Without a guard nobody is asked who he
-// is: a call by way of this stream can do no more than one that came by itself.
+// admitNode accepts only cluster nodes. Without a guard it accepts everyone: a forwarded call can
+// do no more than a direct one.
 func (c checkpoint) admitNode(ctx context.Context) error {
 	if c.guard != nil && !identityOf(ctx).Node {
 		return errNoNode
@@ -68,8 +68,8 @@ func (s *forwardService) ReadPoint(ctx context.Context, _ *forwardv1.ReadPointRe
 	}, nil
 }
 
-// readPoint asks the leader for the present. A question without an answer has done
-// nothing: no leader was found.
+// readPoint asks the leader for a read point. A lost request has no effect, so it is reported as a
+// failure to find the leader.
 func (r *router) readPoint(ctx context.Context, leader *raftstore.NotLeaderError) (p raftstore.ReadPoint, err error) {
 	answer, err := r.forward(ctx, leader, forwardv1.ForwardService_ReadPoint_FullMethodName, &forwardv1.ReadPointRequest{}, nil)
 	switch {
@@ -90,8 +90,8 @@ func (r *router) readPoint(ctx context.Context, leader *raftstore.NotLeaderError
 	return p, nil
 }
 
-// dispatcher finds the handlers of forwarded calls. It is registered with what they
-// are, as a server of gRPC is, and passes that on to one.
+// dispatcher finds the handlers of forwarded calls. Services register with it as with a gRPC
+// server, and it registers them with the real server too.
 type dispatcher struct {
 	server  *grpc.Server
 	limiter *limiter.Limiter
@@ -133,7 +133,7 @@ func (d *dispatcher) answer(ctx context.Context, c forward.Call) ([]byte, error)
 		return nil, statusError(errNoMethod, true)
 	}
 	ctx = context.WithValue(ctx, forwardedKey{}, true)
-	// Who forwards is a node, who calls is not: it has no more rights here than there.
+	// Use the original caller's identity, so that it does not gain the forwarding node's rights.
 	ctx = context.WithValue(ctx, identityKey{}, Identity{Name: c.Principal})
 	ctx = d.traces.WithParent(ctx, c.Traceparent)
 	decode := func(v any) error { return d.codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(c.Request)}, v) }
@@ -148,5 +148,5 @@ func (d *dispatcher) answer(ctx context.Context, c forward.Call) ([]byte, error)
 	return data, nil
 }
 
-// errNoMethod says that a newer node forwarded what this one has not.
+// errNoMethod means that a newer node forwarded a method that this node lacks.
 var errNoMethod = errors.New("the leader does not support this method; upgrade the leader")

@@ -208,8 +208,8 @@ func httpMethod(ctx context.Context) string {
 	return method
 }
 
-// incoming is the context of a call as gRPC would have made it: who is behind it, and
-// what he shows.
+// incoming builds a gRPC-style context for an HTTP request, with its peer, credentials and trace
+// header.
 func incoming(r *http.Request) context.Context {
 	from := &peer.Peer{Addr: remote(r.RemoteAddr)}
 	if r.TLS != nil {

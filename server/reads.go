@@ -10,10 +10,8 @@ import (
 	"github.com/admitd/admit/server/internal/convert"
 )
 
-// reads show the state: all that was decided before the call began, or where the
-// caller is content with it what this node has. They are answered here, and only
-// the question how far the log is goes to the leader: long reads do not keep it from
-// deciding.
+// reads serves linearizable reads, or stale ones if the caller allows. They run on this node and
+// ask the leader only for its log position, so long reads do not delay its decisions.
 type reads struct {
 	replica Replica
 	router  *router

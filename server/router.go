@@ -27,10 +27,9 @@ import (
 // there by way of another node. Who asks the leader itself saves the detour.
 const leaderTrailer = "admit-leader"
 
-// router has the leader decide what this node can't. A call is tried here first: what
-// is not well formed goes no further, and a node that does not lead says so without
-// having done anything. Then the call goes to the leader, once: a node that was sent
-// it, and does not lead either, refuses it.
+// router forwards calls to the leader. Each call is tried locally first: an invalid one fails
+// there, and a follower refuses it without effect. It is then forwarded at most one hop: if the
+// receiver is not the leader either, it refuses the call.
 type router struct {
 	store   Store
 	drain   *drain
@@ -138,7 +137,7 @@ func (r *router) forwardUnary(ctx context.Context, leader *raftstore.NotLeaderEr
 	if err != nil {
 		return nil, err
 	}
-	// It fails only where nothing can be sent any more, answers neither.
+	// SetTrailer fails only if the response cannot be sent either.
 	_ = grpc.SetTrailer(ctx, metadata.Pairs(leaderTrailer, leader.LeaderAddr))
 	return trimForwarded(m, answer)
 }

@@ -43,13 +43,12 @@ import (
 const (
 	maxReceiveBytes = 4 << 20
 	maxHeaderBytes  = 16 << 10
-	// streamWorkers are goroutines that take calls one after the other: each call would
-	// else begin with a stack that is too small for it. Calls beyond them, as of polls that
-	// are held open, get a goroutine each.
+	// streamWorkers is the number of reused handler goroutines, which saves growing a new stack for
+	// each call. Further calls, such as long polls, get a goroutine each.
 	streamWorkers = 256
-	// The windows of HTTP/2 stand still: gRPC would else ping with each message that comes
-	// to find out how large they should be. A connection's is as large as the largest
-	// request, which a caller that is far away sends without waiting for it.
+	// The HTTP/2 flow-control windows are fixed, or gRPC would ping on each incoming message to size
+	// them. The connection window fits the largest request, so a distant caller need not wait for
+	// window updates.
 	streamWindow      = 1 << 20
 	connectionWindow  = maxReceiveBytes
 	connectTimeout    = 10 * time.Second

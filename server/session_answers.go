@@ -8,9 +8,8 @@ import (
 	"github.com/admitd/admit/server/internal/convert"
 )
 
-// write answers calls until all are answered that there will be, or nobody is there
-// any more. While one message is sent further calls are decided, so messages grow with
-// the load alone.
+// write sends responses until no more can follow or the client disconnects. Responses accumulate
+// during each send, so batch size depends only on load.
 func (s *session) write() error {
 	draining := s.drain.ctx.Done()
 	for {
@@ -59,7 +58,7 @@ func (s *session) outcome() error {
 	return s.why
 }
 
-// send answers calls, those aside that the leader is to answer.
+// send responds to calls, except those that it forwards to the leader or holds for one.
 func (s *session) send(calls []*sessionCall) error {
 	defer clear(calls) // so that what was answered can be freed
 	resp, size := &admitv1.SessionResponse{}, 0

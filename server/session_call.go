@@ -16,9 +16,8 @@ import (
 	"github.com/admitd/admit/server/internal/tracing"
 )
 
-// sessionCall is one call of a session. What the interceptors see to for calls that
-// come by themselves it does itself: a line in the log, a status, and that a panic is
-// its own failure alone.
+// sessionCall is one call of a session. Interceptors do not see it, so it does its own logging,
+// status conversion and panic recovery.
 type sessionCall struct {
 	raftstore.Submission
 	session *session
@@ -128,7 +127,7 @@ func (c *sessionCall) traced() context.Context {
 	return trace.ContextWithSpan(c.session.ctx, c.span)
 }
 
-// request is the call as one that comes by itself.
+// request returns the method and request of the equivalent unary call.
 func (c *sessionCall) request() (method string, req proto.Message) {
 	switch in := c.in.GetRequest().(type) {
 	case *admitv1.SessionCall_Acquire:

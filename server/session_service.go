@@ -72,8 +72,7 @@ type session struct {
 	// pinged is set while a ping has no response.
 	pinged atomic.Bool
 
-	// beginning is held while the calls of a message are begun, and while it is said
-	// that none are any more.
+	// beginning is held while starting a message's calls, and while disabling new calls.
 	beginning sync.Mutex
 	// holding has a goroutine for each call that waits for a leader.
 	holding sync.WaitGroup
@@ -85,7 +84,7 @@ type session struct {
 	decided []*sessionCall
 	// refusing is why no call is begun any more, or nil.
 	refusing error
-	// closed says that no message is read any more, why what is wrong with the last.
+	// closed means that no more messages are read. why is the last message's error.
 	closed bool
 	why    error
 }
@@ -291,8 +290,7 @@ func (s *session) withdraw(calls []*sessionCall) {
 	s.store.Withdraw(subs...)
 }
 
-// end gives up what is open, when nobody is told any more. What is read meanwhile is
-// refused.
+// end cancels the open calls once no response can be sent. Calls read meanwhile are refused.
 func (s *session) end() {
 	s.stop(context.Canceled, true)
 	s.mu.Lock()

@@ -18,8 +18,7 @@ import (
 // sheddingChunk is how many rows go into one answer of GetShedding.
 const sheddingChunk = 1000
 
-// begin takes a place among the pictures that are read at a time, or refuses. The
-// caller calls done.
+// begin reserves one of the maxPictures read slots, or fails. The caller must call done.
 func (s *statusService) begin() (done func(), err error) {
 	select {
 	case s.pictures <- struct{}{}:

@@ -134,8 +134,8 @@ func foundNoLeader(err error) bool {
 	return errors.Is(err, raftstore.ErrNoQuorum) || errors.As(err, new(*raftstore.NotLeaderError))
 }
 
-// endedThere says whether the leader ended a call since its caller was said to have
-// gone. It did nothing then.
+// endedThere reports whether the leader cancelled a call because it was abandoned. Such a call had
+// no effect.
 func endedThere(err error) bool { return status.Code(err) == codes.Canceled }
 
 func overloadedStatus(after time.Duration) *status.Status {
@@ -277,8 +277,8 @@ func spanStatus(err error) (code int, fault bool) {
 // hopCode is the status code on the span of a call that could not be forwarded.
 func hopCode(err error) int { return int(status.Code(statusError(err, true))) }
 
-// logLevel is how loudly a call's end is told. A change of leader is a line of the
-// node's, and metrics count the calls that were refused over it: not one line each.
+// logLevel returns the log level for a call's status. Calls refused during a leader change are at
+// debug level: the node logs the change once, and metrics count them.
 func logLevel(code codes.Code) logging.Level {
 	switch code {
 	case codes.OK, codes.Canceled, codes.Unavailable:

@@ -25,8 +25,7 @@ type statusService struct {
 	pictures chan struct{}
 }
 
-// maxPictures bounds the pictures that are read at the same time: each holds rows
-// that the state has left behind.
+// maxPictures limits concurrent point-in-time views: each keeps superseded rows in memory.
 const maxPictures = 8
 
 func newStatusService(reads reads, past *lanehistory.History, debug *debuglog.Logger, nodeID string) *statusService {

@@ -37,8 +37,8 @@ const (
 	maxQueuedBytes = 64 << 20
 	// maxWaiting is a separate limit for calls that may wait, which must not crowd out the releases that they wait for.
 	maxWaiting = 65536
-	// MaxRequest bounds a request, in bytes. The rest of a message of 4 MiB, the
-	// most that a node takes from anybody, is for what stands beside it.
+	// MaxRequest limits a request's size in bytes. It leaves room for the other fields in a 4 MiB
+	// message, the largest that a node accepts.
 	MaxRequest = 4<<20 - 4<<10
 	// maxResponse bounds a message of answers. Nodes trust each other that far: a
 	// thousand claims with all that is held take a small part of it.
@@ -47,8 +47,7 @@ const (
 	// openWithin bounds the time until a leader takes a stream; calls that wait for
 	// that are then refused.
 	openWithin = 2 * time.Second
-	// cutAfter is how long the calls that a node which leads no longer was sent may
-	// take to be answered by it.
+	// cutAfter is how long a former leader has to respond to the calls already sent to it.
 	cutAfter = time.Second
 	// cutSilentAfter applies instead if that node has not responded for cutAfter already:
 	// it is probably frozen or unreachable, and callers should retry with the new leader.
@@ -114,10 +113,9 @@ func (f *Forwarder) Do(ctx context.Context, addr string, c Call, stop <-chan str
 	return response, err
 }
 
-// Start is Do for who does not wait: done is told the outcome, once. It must not block,
-// nor call the forwarder. A deadline that is not zero is passed on; the call goes on
-// behind it. abandon, which is called once, ends the call as stop does, and done is told
-// what the leader says to that.
+// Start is an asynchronous Do. It calls done once with the outcome; done must not block or call
+// the forwarder. A non-zero deadline is sent to the leader but not enforced locally. abandon may
+// be called once: it cancels the call like Do's stop, and done receives the leader's response.
 func (f *Forwarder) Start(addr string, c Call, deadline time.Time, done func(response []byte, err error)) (abandon func()) {
 	p := newPending(c)
 	p.deadline = deadline

@@ -127,13 +127,13 @@ func (l *link) enter(p *pending) error {
 	return nil
 }
 
-// part has a call end, and gives it up where no answer comes to that.
+// part cancels a call, and fails it if no response arrives within partingTime.
 func (l *link) part(p *pending) {
 	l.abandon(p)
 	time.AfterFunc(partingTime, func() { _, _ = l.leave(p, context.Canceled) })
 }
 
-// abandon has a call end, and its answer come.
+// abandon fails a queued call, or asks the leader to cancel a sent one and respond.
 func (l *link) abandon(p *pending) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -240,7 +240,7 @@ func (l *link) session() error {
 		// The node has answered all that it began.
 		l.settle(fmt.Errorf("%w: %s is stopping", ErrNotSent, l.addr))
 	} else {
-		// Not wrapped, like the reasons above: what the transport says is no answer.
+		// Not wrapped, as above: a transport status must not be mistaken for the leader's response.
 		l.settle(fmt.Errorf("%w: %v", ErrLost, why))
 	}
 	return nil
@@ -279,8 +279,8 @@ func (l *link) transmit(stream forwardv1.ForwardService_ForwardClient, broken <-
 	}
 }
 
-// take returns the next message, or nil if there is nothing to send. What is to end
-// has messages of its own: a request may leave no room for it.
+// take returns the next message, or nil if there is nothing to send. Cancellations go in separate
+// messages, because one request can fill a message.
 func (l *link) take(now time.Time) *forwardv1.ForwardRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,7 +18,7 @@ type Receiver struct {
 	// Answer answers a call, with an error that becomes a status. It must return
 	// soon after ctx has ended.
 	Answer func(ctx context.Context, c Call) ([]byte, error)
-	// Overloaded is what calls are told beyond as many as a node may have open.
+	// Overloaded is the error for calls beyond a node's limit of open calls.
 	Overloaded error
 	// Stopping is closed when no further call is to be begun. Those under way are
 	// still answered; Answer sees to it that they end.
@@ -146,8 +146,7 @@ func (in *incoming) close() {
 	in.notify()
 }
 
-// write sends answers until all is answered that there will be, or the stream
-// breaks.
+// write sends responses until no more can follow or the stream breaks.
 func (in *incoming) write(stream forwardv1.ForwardService_ForwardServer) error {
 	stopping := in.r.Stopping
 	for {

@@ -39,7 +39,7 @@ type Store struct {
 	// park makes calls wait for their context, as an idle poll does; it is closed
 	// when one waits, and parted, if set, when it waits no more.
 	Park, parted chan struct{}
-	// hold keeps the submissions it says in line, longest is how long that ever was.
+	// hold selects the submissions to queue in line. longest is the queue's peak length.
 	hold    func(admission.Op) bool
 	line    []*raftstore.Submission
 	longest int

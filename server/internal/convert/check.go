@@ -29,8 +29,8 @@ func (e *FieldError) Error() string {
 // that they checked, converted; after a violation the value is of no use and
 // must not be acted upon.
 type Checker struct {
-	// path leads from the request to the message at hand, unless that is an element of a
-	// list: then to the message with the list.
+	// path is the field path from the request to the current message or, for a list element, to the
+	// message that contains the list.
 	path, list string
 	element    int
 	found      *[]admission.Violation

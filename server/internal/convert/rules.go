@@ -128,7 +128,7 @@ func (c Checker) Count(field string, n, high int) bool {
 	return true
 }
 
-// cost is what an Acquire asks for: nothing only to see how things stand.
+// cost checks an Acquire's cost, which defaults to 1. Only a dry run may ask for 0.
 func (c Checker) cost(field string, v *int64, dryRun bool) int64 {
 	least := int64(1)
 	if dryRun {

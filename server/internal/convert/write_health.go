@@ -97,6 +97,6 @@ func writeBucketHealth(b admission.BucketHealth) *admitv1.BucketHealth {
 	}
 }
 
-// Age is how old a stale answer may be; nil for one that misses nothing, and where
-// it is not known.
+// Age is a response's maximum staleness. It is nil if the response is current or its age is
+// unknown.
 type Age = *durationpb.Duration

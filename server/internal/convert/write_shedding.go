@@ -37,14 +37,14 @@ var Reasons = map[admission.Reason]admitv1.Reason{
 	admission.KeyPaused:      admitv1.Reason_REASON_KEY_PAUSED,
 }
 
-// written is a shedding, and what was written of it.
+// written pairs a shedding with its API message.
 type written struct {
 	of *admission.Shedding
 	as *admitv1.Shedding
 }
 
-// lastShown is what was shown last. The answers of a log entry show the same shedding,
-// most of them, and are written one after the other.
+// lastShown caches the last converted shedding. A log entry's responses are converted in sequence,
+// and most share one.
 var lastShown atomic.Pointer[written]
 
 // ShowShedding writes what an answer shows. Others may show it too: it must not be

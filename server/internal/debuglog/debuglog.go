@@ -33,8 +33,8 @@ type Logger struct {
 
 	mu     sync.Mutex
 	closed bool
-	// second is when the last second of lines began, lines how many it has, and left how
-	// many were left out since that was last told.
+	// second is the start of the current one-second window, and lines its line count. left counts the
+	// lines dropped since drops were last reported.
 	second      time.Time
 	lines, left int
 }

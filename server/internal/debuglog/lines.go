@@ -13,7 +13,7 @@ import (
 // described is an operation as a line of the log names it.
 type described struct{ op, pool, tenant string }
 
-// describe says what an operation is about. A lease's says only with its result.
+// describe returns an operation's name and target. For an operation on a lease, the target comes from the result.
 func describe(op admission.Op, result admission.Result) described {
 	name := fmt.Sprintf("%T", op)
 	d := described{op: name[strings.LastIndex(name, ".")+1:]}
@@ -68,8 +68,8 @@ func describe(op admission.Op, result admission.Result) described {
 	return d
 }
 
-// line is what is told of a decision: nothing that gives a right, as tokens do, nor the
-// keys that callers choose.
+// line returns a decision's log attributes, without secrets such as permit tokens, or callers'
+// keys.
 func (d described) line(req raftstore.Request, a raftstore.Answer, err error) []slog.Attr {
 	out := []slog.Attr{slog.String("op", d.op), slog.String("pool", d.pool)}
 	if d.tenant != "" {

@@ -120,8 +120,7 @@ func (h *History) Sample(now time.Time) {
 	s := &h.ring[h.next]
 	h.next = (h.next + 1) % historySamples
 	s.at, s.limits = now, sampleLimits(pools)
-	// Another array, as long as what is in it: a policy that was large once does not
-	// stay in memory.
+	// Allocate an exact-size array, so that memory is freed when a large policy shrinks.
 	s.lanes = make([]laneSample, 0, min(countLanes(pools), historyLanes))
 	for _, p := range pools {
 		for _, l := range p.Lanes[:min(len(p.Lanes), historyLanes-len(s.lanes))] {

@@ -20,12 +20,10 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
-// Limiter refuses calls while more are under way than are answered in crowdedTime, and
-// more than alwaysOpen. It does so when a call's headers are there, before anything else
-// of it is looked at: who is asked for too much must spend next to nothing on what it
-// can't do, or it does nothing else. What frees room is never refused. Nor is the call of
-// a connection that has less than its equal part under way: who sends little does not pay
-// for who floods.
+// Limiter rejects calls while the number in flight exceeds both alwaysOpen and the number
+// completed in CrowdedTime. It decides on the headers alone, because an overloaded node must
+// reject cheaply or it does nothing else. It never rejects calls that free capacity, or calls on a
+// connection with less than an equal share in flight, so light callers do not pay for a flood.
 //
 // A batch counts as several calls. How long calls take does not count: a disk that halts
 // for a moment makes all of them late, and is no reason to refuse any.
@@ -33,7 +31,7 @@ import (
 // A call that waits, for work or in line, is not under way: it costs nothing meanwhile,
 // and there are other limits to those.
 type Limiter struct {
-	// kinds are the methods that are counted, by full name; of Serve on read only.
+	// kinds are the counted methods, by full name. It is read-only once Serve starts.
 	kinds map[string]callKind
 	// open are the calls under way, busy the connections that have any.
 	open, busy atomic.Int64
@@ -64,12 +62,12 @@ const (
 	CrowdedTime = 100 * time.Millisecond
 	// alwaysOpen is how many single calls may always be under way: as many as a connection can have.
 	alwaysOpen = MaxStreams
-	// A batch counts as one call more for each itemsPerCall items, and as heaviest at most:
-	// of larger ones the queue for the log takes fewer than that lets in.
+	// A batch counts as one extra call per itemsPerCall items, up to a weight of heaviest. For larger
+	// batches the log's queue is the tighter limit.
 	itemsPerCall, heaviest = 6, 16
 )
 
-// span is a time of at least crowdedTime.
+// span is a throughput measurement window of at least CrowdedTime.
 type span struct {
 	began    time.Time
 	answered atomic.Int64
@@ -176,8 +174,8 @@ func (l *Limiter) Enter(ctx context.Context, call *tap.Info) (context.Context, e
 	return t, nil
 }
 
-// sweep has the calls leave that gRPC ended without a handler. It tells nobody of those, and
-// to have each call's context watched costs more than all else here.
+// sweep releases the calls that gRPC ended without running a handler. gRPC does not report those,
+// and watching each call's context would cost more than the rest of the limiter.
 func (l *Limiter) sweep() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -265,7 +263,7 @@ type origin struct {
 	open atomic.Int64
 	// streams counts all of its open calls, also those that wait.
 	streams atomic.Int32
-	// extra is, for each of batchMethods, as how many calls more than one its last call counted.
+	// extra is the last call's weight minus one, for each of batchMethods.
 	extra [len(batchMethods)]atomic.Int64
 }
 

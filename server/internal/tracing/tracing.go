@@ -58,8 +58,7 @@ func (t *Tracer) StartCall(ctx context.Context, method string, req any) (context
 	return t.serve(ctx, method, req)
 }
 
-// below is a context whose spans are below that which a caller tells. What is no
-// traceparent is passed over.
+// below returns a context whose spans are children of traceparent. An invalid one is ignored.
 func below(ctx context.Context, traceparent string) context.Context {
 	return propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{Header: traceparent})
 }
@@ -108,7 +107,7 @@ func (t *Tracer) StartHop(ctx context.Context, method, leader string) trace.Span
 	return span
 }
 
-// Traceparent is a span as those below it are told of it.
+// Traceparent returns a span's W3C traceparent value, or "" for nil.
 func Traceparent(span trace.Span) string {
 	if span == nil {
 		return ""
@@ -118,8 +117,7 @@ func Traceparent(span trace.Span) string {
 	return out[Header]
 }
 
-// EndCall ends the span of a call that was answered so. It is an error where the fault is
-// not the caller's.
+// EndCall ends a call's span, and marks it as an error if the server caused the failure.
 func (t *Tracer) EndCall(span trace.Span, resp any, err error) {
 	if span == nil {
 		return
@@ -155,8 +153,8 @@ func ofMethod(method string) []attribute.KeyValue {
 		attribute.String("rpc.service", service), attribute.String("rpc.method", name))
 }
 
-// ofRequest is what a span tells of a request: nothing that gives a right, as tokens do,
-// nor the keys that callers choose.
+// ofRequest returns a request's span attributes, without secrets such as permit tokens, or
+// callers' keys.
 func ofRequest(req any) (out []attribute.KeyValue) {
 	tell := func(key, value string) {
 		if value != "" {
@@ -175,8 +173,8 @@ func ofRequest(req any) (out []attribute.KeyValue) {
 	return out
 }
 
-// ofAnswer is what a span tells of an answer. One that comes encoded from the leader is
-// told by its span there.
+// ofAnswer returns a response's span attributes. An encoded response from the leader has none: the
+// leader's span records them.
 func ofAnswer(resp any) (out []attribute.KeyValue) {
 	switch r := resp.(type) {
 	case *admitv1.AcquireResponse:
