@@ -107,8 +107,8 @@ func (w *Work) fill(r *admitv1.AcquireRequest) {
 	}
 }
 
-// spends says that all there is to the work is its tokens, now: it has no id unless it is
-// given one, so that a sidecar may grant it by itself.
+// spends reports whether the work only takes bucket tokens, without waiting. Such work gets no
+// generated request ID, so that a sidecar can grant it locally.
 func (w *Work) spends() bool { return w.RateOnly && !w.Settle && w.MaxWait == 0 }
 
 // Decision is the result of Acquire or DryRun. Exactly one of Permit, Shed and

@@ -72,8 +72,8 @@ func (l *lifetime) bind(ctx context.Context) (_ context.Context, free func()) {
 	return ctx, func() { stop(); cancel() }
 }
 
-// The windows of HTTP/2 stand still: gRPC would else send a ping for nearly every answer,
-// to find out how large they should be.
+// The HTTP/2 flow-control windows are fixed, or gRPC would ping on nearly every response to size
+// them.
 const (
 	streamWindow     = 1 << 20
 	connectionWindow = 4 << 20

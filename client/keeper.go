@@ -146,8 +146,8 @@ func (k *keeper) run(ctx context.Context) {
 	}
 }
 
-// due takes the leases to renew at now, or returns how long there is none. Those
-// that would follow within a tenth of their time are taken along.
+// due takes the leases to renew now, or returns the time until the next is due. A batch also
+// includes leases that are due within a tenth of their TTL.
 func (k *keeper) due(now time.Time) (batch []*lease, wait time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -18,13 +18,12 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A client has a connection to each node that it was told of, and to those that
-// answers named as the leader. A call goes to the node that was last said to lead;
-// any other would do, and has the leader decide, so where that one can't be reached
-// the call goes to the next.
+// A client connects to each configured node, and to any that a response named as leader. Calls go
+// to the last known leader. If it is unreachable they go to the next node, since any node forwards
+// to the leader.
 
 const (
-	// leaderTrailer is what a node that had the leader answer says of where it is.
+	// leaderTrailer carries the leader's address in the response to a forwarded call.
 	leaderTrailer = "admit-leader"
 	// maxHinted is how many addresses may be known from answers alone.
 	maxHinted = 8
@@ -45,7 +44,7 @@ type cluster struct {
 	ready atomic.Pointer[map[string]balancer.SubConn]
 
 	mu sync.Mutex
-	// hinted are those that answers named beside, the latest last.
+	// hinted are the extra addresses learned from responses, newest last.
 	hinted []string
 	// leader is the address to prefer, or "".
 	leader string

@@ -15,22 +15,20 @@ import (
 const (
 	firstBackoff = 50 * time.Millisecond
 	maxBackoff   = time.Second
-	// tryFor is what one try may take beyond the time that the call may wait: a node
-	// that is silent for longer has lost its place, and another knows who has it.
+	// tryFor is an attempt's timeout beyond the call's wait. A node that is silent for longer has been
+	// replaced, and another node knows the new leader.
 	tryFor = 3 * time.Second
 	// shortestTry is the least time in which a node on a busy machine can be expected to answer.
 	shortestTry = 50 * time.Millisecond
 )
 
-// retry sends a call until it is answered, fails for good, ctx ends or the
-// client's retry time is over; then it returns the call's last error. The call
-// must be one whose repetition has the effect of one.
+// retry repeats a call until it succeeds, fails permanently, ctx ends or the retry period is over,
+// and returns the last error. The call must be idempotent.
 func (c *Client) retry(ctx context.Context, call func(ctx context.Context) error) error {
 	return c.retryFrom(ctx, time.Now(), call)
 }
 
-// retryFrom is retry for a call that may take until then without anything being
-// wrong.
+// retryFrom is retry for a call that may legitimately wait until the given time.
 func (c *Client) retryFrom(ctx context.Context, then time.Time, call func(ctx context.Context) error) error {
 	return c.retryAs(ctx, retryPlan{waitsUntil: then}, call)
 }
@@ -137,7 +135,7 @@ func retriable(err error) (atLeast time.Duration, again bool) {
 	return atLeast, again
 }
 
-// lossBearable has a call be sent again of which it is not known whether it had effect.
+// lossBearable makes an unknown outcome retryable, by turning ABORTED into UNAVAILABLE.
 func lossBearable(err error) error {
 	if status.Code(err) != codes.Aborted {
 		return err

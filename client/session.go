@@ -45,7 +45,7 @@ type sessions struct {
 	optional bool
 	// intercepted means that the caller's interceptors or codec may see the messages, and expect their real types.
 	intercepted bool
-	// nodes is nil where gRPC alone knows them.
+	// nodes is nil if gRPC resolves the target itself.
 	nodes     *cluster
 	addresses *addressCheck
 	traces    *traces
@@ -237,6 +237,6 @@ var (
 	errEnded      = status.Error(codes.Unavailable, "the session ended before the call started")
 	// errManyWaits holds back the calls of a broken session, which would flood the server's proxy.
 	errManyWaits = errors.New("too many calls are waiting without a session")
-	// errNoOutcome is for an answer that a later version knows of.
+	// errNoOutcome is the error for a response type from a newer version.
 	errNoOutcome = status.Error(codes.Internal, "unknown response type")
 )

@@ -59,8 +59,8 @@ func (s *session) notify() {
 	}
 }
 
-// leave gives a call up whose context has ended. Where the node had it and has been
-// silent since, others may know more.
+// leave abandons a call whose context has ended. If it timed out and the node has been silent
+// since it was sent, the session is retired so that another node can be tried.
 func (s *session) leave(p *sessionCall, why error) {
 	told := status.FromContextError(why).Err()
 	if silent := s.drop(p, told); silent && errors.Is(why, context.DeadlineExceeded) {
@@ -99,8 +99,7 @@ func (s *session) trouble(err error) {
 	s.follow()
 }
 
-// follow has further calls go on a session of their own, if that would be with another
-// node.
+// follow retires the session if new calls should go to another node.
 func (s *session) follow() {
 	addr := s.node.load()
 	if next := s.owner.nodes.next(); addr != nil && next != "" && next != *addr {
@@ -205,8 +204,8 @@ func streamError(why error) error {
 	}
 }
 
-// transmit sends what is queued until the stream breaks. While one message is sent the
-// next fills, and with what those ask for who are about to run: there is no other wait.
+// transmit sends queued calls until the stream breaks. Calls accumulate during each send, and it
+// yields so that runnable callers can add theirs. There is no other batching delay.
 func (s *session) transmit(stream admitv1.SessionService_SessionClient, broken <-chan struct{}) {
 	for {
 		runtime.Gosched()

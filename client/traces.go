@@ -23,13 +23,13 @@ func WithTracing(p trace.TracerProvider) Option {
 	return func(c *config) { c.traces = &traces{p.Tracer("github.com/admitd/admit/client")} }
 }
 
-// traceHeader is where a place in a trace is told, as W3C writes it.
+// traceHeader is the W3C Trace Context header.
 const traceHeader = "traceparent"
 
 // traces makes the spans of calls; nil makes none.
 type traces struct{ tracer trace.Tracer }
 
-// unary goes round calls that go by themselves.
+// unary is the tracing interceptor for unary calls.
 func (t *traces) unary(
 	ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
 ) error {
@@ -45,9 +45,8 @@ func (t *traces) unary(
 	return err
 }
 
-// carry begins the span of a call on a session, and has the call tell where that is if
-// it is sampled, be it here or by who calls: a provider that makes no spans passes the
-// caller's place on.
+// carry starts the span of a session call, and sets the call's traceparent if it is sampled, here
+// or by the caller. A no-op provider propagates the caller's trace context.
 func (t *traces) carry(ctx context.Context, call *admitv1.SessionCall) trace.Span {
 	if t == nil {
 		return nil
@@ -59,7 +58,7 @@ func (t *traces) carry(ctx context.Context, call *admitv1.SessionCall) trace.Spa
 	return span
 }
 
-// begin begins the span of a call, and returns its place as others are told of it.
+// begin starts a call's span, and returns it with its traceparent value.
 func (t *traces) begin(ctx context.Context, method string) (trace.Span, string) {
 	service, name, _ := strings.Cut(method[1:], "/")
 	ctx, span := t.tracer.Start(ctx, method[1:], trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(
@@ -81,7 +80,7 @@ func endSpan(span trace.Span, err error) {
 	span.End()
 }
 
-// methodOf is what a call on a session is elsewhere.
+// methodOf returns the unary method that corresponds to a session call.
 func methodOf(call *admitv1.SessionCall) string {
 	switch call.GetRequest().(type) {
 	case *admitv1.SessionCall_Renew:

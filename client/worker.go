@@ -283,7 +283,7 @@ func (r *run) handle(c *Claim) error {
 	return r.Handler(held, c)
 }
 
-// passing says whether asking again later may help where a call failed for good.
+// passing reports whether an error is transient, so that a later call may succeed although retries failed.
 func passing(err error) bool {
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Aborted, codes.Canceled, codes.Internal, codes.Unknown:
