@@ -45,7 +45,7 @@ func welcome(ctx context.Context, n *node.Node, cfg config.Config) string {
 	return b.String()
 }
 
-// standing says what the node is in its cluster.
+// standing describes the node's membership: its ID, the cluster's size and the leader.
 func standing(ctx context.Context, n *node.Node) string {
 	members, err := n.Members(ctx)
 	if err != nil {
@@ -60,7 +60,7 @@ func standing(ctx context.Context, n *node.Node) string {
 	return fmt.Sprintf("member %s of a cluster of %d, led by %s\n", n.NodeID(), len(members), leader)
 }
 
-// credentials says what the commands need beside what is shown.
+// credentials names the TLS and authentication flags to add to the example commands.
 func credentials(cfg config.Config) string {
 	switch {
 	case cfg.TLSCert == "":

@@ -78,8 +78,7 @@ func (f *benchFlags) check(cmd *cobra.Command) error {
 	return nil
 }
 
-// bench asks once what would be decided, so that what can't work ends here, and then
-// puts the load on.
+// bench sends one dry run, so that an invalid request fails early, and then runs the load.
 func (a *app) bench(ctx context.Context, f *benchFlags) error {
 	c, err := a.Dial(client.WithRetryFor(0))
 	if err != nil {

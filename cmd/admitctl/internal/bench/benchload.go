@@ -24,9 +24,8 @@ type load struct {
 	next atomic.Int64
 }
 
-// run puts the load on until its time is over or ctx is, and tells now and then how much
-// of it has passed. What is out then is waited for, so that nothing that was granted is
-// kept.
+// run generates load until the duration is over or ctx ends, and reports the elapsed time
+// periodically. It then waits for requests in flight, so that no permit stays held.
 func (l *load) run(ctx context.Context, tell func(passed time.Duration)) {
 	ctx, cancel := context.WithTimeout(ctx, l.flags.span)
 	defer cancel()

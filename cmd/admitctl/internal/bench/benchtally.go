@@ -20,7 +20,7 @@ import (
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 )
 
-// tally counts answers. It is as large however many there are.
+// tally counts responses in constant memory.
 type tally struct {
 	asked, granted, unreleased atomic.Int64
 

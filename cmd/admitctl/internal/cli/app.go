@@ -18,8 +18,7 @@ const (
 	defaultAddr     = "127.0.0.1:7420"
 	DefaultPeerPort = "7421"
 	DefaultTimeout  = 10 * time.Second
-	// RetryFor outlasts the restart of a node, and still says soon that there is
-	// none.
+	// RetryFor is long enough for a node to restart, and short enough to fail quickly if no node is running.
 	RetryFor = 3 * time.Second
 )
 
@@ -40,8 +39,8 @@ type App struct {
 	Started bool
 }
 
-// Group makes a command that only has commands below say so when it is called
-// without one, or with one that there is not.
+// Group sets up a command that only has subcommands. It prints help if none is given, and
+// returns a usage error for an unknown one.
 func Group(cmd *cobra.Command) *cobra.Command {
 	cmd.SuggestionsMinimumDistance = 2
 	cmd.Args = cobra.ArbitraryArgs

@@ -15,7 +15,7 @@ import (
 // completionTimeout keeps a shell from hanging on a node that is not there.
 const completionTimeout = time.Second
 
-// offer lists what may be meant, in a pool where there is one.
+// offer lists completion candidates, within pool if that applies.
 type offer func(ctx context.Context, c *client.Client, pool string) ([]string, error)
 
 // offered are the arguments that the node knows values for, by their names in a
@@ -83,7 +83,7 @@ func (a *App) completesWords(words []string) cobra.CompletionFunc {
 	}
 }
 
-// ask has the node list what may be meant.
+// ask fetches completion candidates from the node.
 func (a *App) ask(cmd *cobra.Command, args []string, list offer) ([]string, cobra.ShellCompDirective) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
@@ -111,7 +111,7 @@ func pools(ctx context.Context, c *client.Client, _ string) (names []string, err
 	return names, err
 }
 
-// tenants are the first of a pool: shells that are offered more show none of it.
+// tenants returns only the first page of a pool's tenants: shells do not display longer lists.
 func tenants(ctx context.Context, c *client.Client, pool string) (ids []string, err error) {
 	resp, err := c.Status().ListTenants(ctx, &admitv1.ListTenantsRequest{Pool: pool, PageSize: pageSize})
 	for _, t := range resp.GetTenants() {

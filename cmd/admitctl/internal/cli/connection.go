@@ -81,8 +81,7 @@ func (c *connection) security() (opts []client.Option, err error) {
 	return opts, nil
 }
 
-// token is the one to show, or nothing. A file that is named wins over the
-// environment.
+// token returns the bearer token, or "". A token file overrides the environment.
 func (c *connection) token() (string, error) {
 	if c.tokenAt == "" {
 		return os.Getenv("ADMIT_TOKEN"), nil

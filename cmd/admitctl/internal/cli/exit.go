@@ -50,7 +50,7 @@ type UsageError struct{ Problem string }
 
 func (e *UsageError) Error() string { return e.Problem }
 
-// CodeError ends the program with a code; err may be nil where all was said.
+// CodeError ends the program with an exit code. Err may be nil if there is nothing more to print.
 type CodeError struct {
 	Code int
 	Err  error
@@ -65,8 +65,7 @@ func (e *CodeError) Error() string {
 
 func (e *CodeError) Unwrap() error { return e.Err }
 
-// ExplainUsage turns what kept a command from being run into a usageError that
-// says where to read on.
+// ExplainUsage turns a command-line error into a UsageError that points to --help.
 func (a *App) ExplainUsage(cmd *cobra.Command, err error) error {
 	var usage *UsageError
 	if a.Started && !errors.As(err, &usage) {
@@ -185,8 +184,8 @@ func innermost(message string) string {
 	return message
 }
 
-// StatusOf returns the status that came from the node or the way there, or nil.
-// What wraps it would repeat what the status says.
+// StatusOf returns the gRPC status from the node or the transport, or nil. It drops wrapping
+// errors, which would repeat the status message.
 func StatusOf(err error) *status.Status {
 	var sent interface{ GRPCStatus() *status.Status }
 	if !errors.As(err, &sent) {

@@ -93,8 +93,7 @@ func toJSON(m proto.Message) ([]byte, error) {
 	return escapeHidden(out.Bytes(), OutputJSON), nil
 }
 
-// ToYAML writes a message as toJSON does, but for whole numbers of 64 bits,
-// which JSON needs quotes for.
+// ToYAML is like toJSON, but writes YAML and does not quote 64-bit integers.
 func ToYAML(m proto.Message) ([]byte, error) {
 	data, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
 	if err != nil {
@@ -200,8 +199,8 @@ func Short(d *durationpb.Duration) string {
 	return s
 }
 
-// Rough writes a duration that was measured, with three digits and rounded up, so that
-// who waits for as long has waited enough; absent is empty.
+// Rough formats a measured duration to three significant digits, or whole seconds from a
+// minute up. It rounds up, so that waiting that long is enough. It returns "" for nil.
 func Rough(d *durationpb.Duration) string {
 	if d == nil {
 		return ""

@@ -38,8 +38,7 @@ func IsTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// At tells that a part of the work, 0 to 1, is done, in words; below 0 means that
-// nobody knows which.
+// At reports progress with a text. part is the fraction done, 0 to 1, or negative if unknown.
 func (p *Progress) At(part float64, text string) {
 	every := lineEvery
 	if p.terminal {

@@ -21,7 +21,7 @@ var expected = map[string]string{
 	"stringToString": "NAME=VALUE",
 }
 
-// FlagError says what a flag takes in place of how its reading failed.
+// FlagError replaces a flag's parse error with a description of the expected value.
 func FlagError(_ *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
@@ -81,7 +81,7 @@ func NameArguments(cmd *cobra.Command) {
 	}
 }
 
-// inRequest leads to the one thing that a command asks for, where requests have lists.
+// inRequest matches the field path prefix of the single item that a command sends.
 var inRequest = regexp.MustCompile(`^(rows\[0\]\.tenant|tenant|entries\[0\]|events\[0\])\.`)
 
 // typedAs are the flags whose names are not those of the API's fields.
@@ -90,8 +90,8 @@ var typedAs = map[string]string{
 	"types": "type", "from_date": "from", "to_date": "to", "date": "day",
 }
 
-// typed is a field of a request as a user of the command typed it: the name of a flag,
-// if there is one. Without a command nothing was typed.
+// typed returns the flag that sets a request field, or the field's name if there is no such
+// flag or cmd is nil.
 func typed(cmd *cobra.Command, field string) string {
 	field = inRequest.ReplaceAllString(field, "")
 	end := strings.IndexAny(field, ".[")

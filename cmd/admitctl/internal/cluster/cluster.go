@@ -101,8 +101,8 @@ func clockSkewText(m *admitv1.Member) string {
 		m.GetNodeId(), skew.Abs(), side)
 }
 
-// decided shows what a member's decisions come to: those that have applied the same
-// show the same.
+// decided formats a member's decisions digest. Members that have applied the same log entries
+// have the same digest.
 func decided(m *admitv1.Member) string {
 	if m.DecisionsDigest == nil {
 		return "-"

@@ -86,9 +86,8 @@ while the command runs are kept.`,
 	return cmd
 }
 
-// inPages makes a call until it is through or has done as many as were wanted. The
-// call returns how many were done so far, and where to go on. Each has the timeout
-// for itself.
+// inPages repeats call until the last page or the limit. call returns the count so far and the
+// next page token. The timeout applies to each call separately.
 func (a *app) inPages(
 	ctx context.Context, need cli.Need, f *cli.ListFlags, done string,
 	call func(ctx context.Context, c *client.Client, limit int32) (int32, string, error),

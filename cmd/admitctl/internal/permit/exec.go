@@ -113,7 +113,7 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 	case e.wait == nil:
 		err = c.Do(ctx, work, e.work)
 	case *e.wait <= 0:
-		// Asking first under the ID that Do will use makes it find the permit, or not begin.
+		// Acquire first with the request ID that Do will use: Do then finds the permit, or is not called.
 		work.RequestID = c.NewRetryID(time.Minute) // covers the retries of both calls
 		if err = e.askOnce(ctx, c, work); err == nil {
 			err = c.Do(ctx, work, e.work)
@@ -161,8 +161,8 @@ func (e *execution) askOnce(ctx context.Context, c *client.Client, work client.W
 	return err
 }
 
-// passSignals sends signals on to the command while it runs, and ends the waiting
-// before. The function that it returns stops that.
+// passSignals forwards signals to the running command until stop is called. Before the command
+// starts, a signal cancels the wait for a permit.
 func (e *execution) passSignals(cancel context.CancelCauseFunc) (stop func()) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -196,7 +196,7 @@ func (e *execution) work(ctx context.Context, p *client.Permit) (err error) {
 	return err
 }
 
-// ended turns the end of it all into the program's.
+// ended converts the result of the execution to admitctl's error and exit code.
 func (e *execution) ended(ctx context.Context, err error) error {
 	var shed *client.ShedError
 	switch cause := context.Cause(ctx); {

@@ -80,7 +80,7 @@ other workers can claim its entries when their permits expire.`,
 	return cmd
 }
 
-// withoutTime leaves out when a line was written: whoever keeps them knows.
+// withoutTime drops the timestamp from log lines, because the log collector adds its own.
 func withoutTime(_ []string, attr slog.Attr) slog.Attr {
 	if attr.Key == slog.TimeKey {
 		return slog.Attr{}

@@ -184,7 +184,7 @@ func (d *policyDiff) addDraining(ctx context.Context, c *client.Client, draining
 	return nil
 }
 
-// livePools asks how the pools stand that both policies have.
+// livePools fetches the status of the pools that are in both policies.
 func livePools(ctx context.Context, c *client.Client, was, is *admitv1.Policy) (map[string]policy.Live, error) {
 	live := map[string]policy.Live{}
 	for _, p := range was.GetPools() {
@@ -310,7 +310,7 @@ To use it with yaml-language-server, add this comment to the policy file:
 	}
 }
 
-// printValue is print for what is no message of the API.
+// printValue is like Print, for a value that is not an API message.
 func (a *app) printValue(v any, text func(w io.Writer)) error {
 	switch a.Output {
 	case cli.OutputJSON:

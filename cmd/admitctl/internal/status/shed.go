@@ -136,7 +136,7 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 	})
 }
 
-// allShed puts the chunks of a picture together.
+// allShed merges the chunks of a GetShedding stream into one message.
 func allShed(ctx context.Context, c *client.Client, req *admitv1.GetSheddingRequest) (*admitv1.Shedding, error) {
 	stream, err := c.Status().GetShedding(ctx, req)
 	if err != nil {

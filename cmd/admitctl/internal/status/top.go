@@ -20,7 +20,7 @@ const (
 	frameHeight = 24
 )
 
-// What a terminal does before a frame and when there are no more.
+// Terminal escape sequences for drawing a frame and for cleaning up on exit.
 const (
 	clearScreen = "\x1b[H\x1b[2J"
 	hideCursor  = "\x1b[?25l"
@@ -206,7 +206,7 @@ func (v topView) heldLines(room int) []string {
 	return lines[:min(room, len(lines))]
 }
 
-// slots are the permits of a pool, of as many as there may be.
+// slots formats a pool's active permits, with max_active if it is set.
 func slots(p *admitv1.PoolHealth) string {
 	if p.MaxActive == nil {
 		return fmt.Sprint(p.GetActive())

@@ -22,7 +22,7 @@ type rowPart struct {
 	name, value string
 }
 
-// rowParts are what a row says; what it leaves open is not among them.
+// rowParts returns the settings that a tenant's override sets.
 func rowParts(t *admitv1.Tenant) (parts []rowPart) {
 	number := func(flag string, n *int64) {
 		if n != nil {
@@ -80,8 +80,7 @@ func rowText(t *admitv1.Tenant) string {
 	return b.String()
 }
 
-// resetText says what is not as it was though the row that was asked for does not name
-// it.
+// resetText describes the settings that changed although the requested override omits them.
 func resetText(before, now, asked *admitv1.Tenant) string {
 	index := func(t *admitv1.Tenant) map[string]string {
 		values := map[string]string{}

@@ -106,7 +106,7 @@ up to 64 MiB.`,
 	return cmd
 }
 
-// setTenant puts a row, and tells what is in force with it and was not before.
+// setTenant stores a runtime override, and prints the effective settings and those that were reset.
 func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row *admitv1.Tenant) error {
 	which := &admitv1.GetTenantRequest{Pool: pool, Tenant: row.GetId()}
 	before, err := c.Status().GetTenant(ctx, which)
