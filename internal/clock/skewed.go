@@ -51,7 +51,8 @@ func (c *Skewed) change(by func()) {
 	by()
 }
 
-// NewTimer returns a timer of base: waiting is not what a bad clock gets wrong first.
+// NewTimer returns a timer on the base clock. Timers are not skewed, because they are not the
+// main effect of a bad clock.
 func (c *Skewed) NewTimer(from Reading, d time.Duration) Timer {
 	return skewedTimer{c.base.NewTimer(c.onBase(from), d), c}
 }

@@ -16,7 +16,7 @@ import (
 // is empty, the clock is right.
 const WrongEnv = "ADMIT_WRONG_CLOCK"
 
-// rereadAfter is how old may be what was read.
+// rereadAfter is how long the file's contents are cached.
 const rereadAfter = 10 * time.Millisecond
 
 // System returns the machine's clock, made wrong as the file says. Only builds for

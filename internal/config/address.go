@@ -33,8 +33,7 @@ func WithPeerPort(addr string) string {
 	return addr
 }
 
-// isLoopback says whether a host is this machine alone. A name but localhost may
-// stand for any.
+// isLoopback reports whether host is localhost or a loopback IP. Other names could resolve to any address.
 func isLoopback(host string) bool {
 	if host == "localhost" {
 		return true

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// mostMembers bounds bootstrap_expect: a quorum of more takes long to hear.
+	// mostMembers bounds bootstrap_expect: a larger quorum is slow to respond.
 	mostMembers = 9
 	// mostJoins bounds join; a few members are enough to find the rest.
 	mostJoins = 32
@@ -15,8 +15,7 @@ const (
 	maxElectionTimeout = time.Minute
 )
 
-// checkCluster wants what a member needs, and nothing of it where a node is
-// alone.
+// checkCluster validates the cluster settings, and rejects them in single-node mode.
 func (c Config) checkCluster(wrong *problems) {
 	if !c.Clustered() {
 		c.checkAlone(wrong)
@@ -62,8 +61,7 @@ func (c Config) checkAdvertised(wrong *problems) {
 	}
 }
 
-// checkCallable returns the host that others are told, or nothing if there is
-// none that they can call.
+// checkCallable returns the advertised host, or "" if other nodes cannot dial it.
 func (c Config) checkCallable(wrong *problems, boundKey, bound, toldKey, told string) (host string) {
 	host, _, err := splitAddr(bound)
 	if err != nil {

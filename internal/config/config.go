@@ -79,20 +79,19 @@ type Config struct {
 	// TracesEndpoint is a collector that traces of calls are sent to, by OTLP over gRPC:
 	// http://host:port, or https:// for TLS. Empty means that nothing is traced.
 	TracesEndpoint string `yaml:"traces_endpoint"`
-	// TracesRatio is how many of the calls are traced whose callers did not decide, from
-	// 0 to 1.
+	// TracesRatio is the fraction of calls to trace, from 0 to 1, when the caller made no sampling decision.
 	TracesRatio float64 `yaml:"traces_ratio"`
 	// DrainDelay is the time between turning unhealthy and refusing calls, in
 	// which load balancers notice.
 	DrainDelay time.Duration `yaml:"drain_delay"`
-	// ShutdownTimeout is what calls under way get to end after that.
+	// ShutdownTimeout is how long calls in flight have to finish after DrainDelay.
 	ShutdownTimeout time.Duration `yaml:"shutdown_timeout"`
 }
 
 // DefaultPeerPort is the port of a peer address that names none.
 const DefaultPeerPort = "7421"
 
-// DefaultConfig returns what holds where nothing is said.
+// DefaultConfig returns a node's default settings.
 func DefaultConfig() Config {
 	return Config{
 		Data:            defaultData(os.Getenv, os.UserHomeDir),

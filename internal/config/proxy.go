@@ -27,7 +27,7 @@ type Proxy struct {
 // maxMaxWaiting is how many calls the client lets one category of a pool have queued.
 const maxMaxWaiting = 3072
 
-// DefaultProxy returns what holds where nothing is said.
+// DefaultProxy returns a proxy's default settings.
 func DefaultProxy() Proxy {
 	node := DefaultConfig()
 	return Proxy{

@@ -42,16 +42,13 @@ type Sidecar struct {
 	// RecoveryTimeout is how long permits from before a restart are renewed without a
 	// call from their worker. 0 disables recovery.
 	RecoveryTimeout time.Duration `yaml:"recovery_timeout"`
-	// MaxPermits is how many permits are kept, with those that calls under way may be
-	// granted.
+	// MaxPermits limits the tracked permits, including those that calls in flight may be granted.
 	MaxPermits int `yaml:"max_permits"`
-	// MaxShares is for how many pools, tenants and categories tokens are held to grant
-	// from. 0 means that none are.
+	// MaxShares limits the combinations of pool, tenant and category with leased tokens. 0 disables leasing.
 	MaxShares int `yaml:"max_shares"`
-	// Node names the sidecar among those that share tokens. Empty means its host's name
-	// and chance.
+	// Node identifies the sidecar among those that lease tokens. Empty means the host name plus a random part.
 	Node string `yaml:"node"`
-	// NodeOwned is for how many of the NodeTotal parts of the fleet it stands.
+	// NodeOwned/NodeTotal is the fraction of the fleet that this sidecar represents.
 	NodeOwned int `yaml:"node_owned"`
 	NodeTotal int `yaml:"node_total"`
 
@@ -59,7 +56,7 @@ type Sidecar struct {
 	LogLevel string `yaml:"log_level"`
 	// LogFormat is text or json.
 	LogFormat string `yaml:"log_format"`
-	// ShutdownTimeout is what calls under way get to end.
+	// ShutdownTimeout is how long calls in flight have to finish.
 	ShutdownTimeout time.Duration `yaml:"shutdown_timeout"`
 }
 
@@ -75,7 +72,7 @@ const (
 	maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 )
 
-// DefaultSidecar returns what holds where nothing is said.
+// DefaultSidecar returns a sidecar's default settings.
 func DefaultSidecar() Sidecar {
 	return Sidecar{
 		Listen:          "127.0.0.1:7423",
@@ -161,7 +158,7 @@ func (c Sidecar) Validate() error {
 	return errors.Join(wrong...)
 }
 
-// checkShares wants what nodes take.
+// checkShares checks that the token leasing settings are in the ranges that nodes accept.
 func (c Sidecar) checkShares(wrong *problems) {
 	if c.MaxShares < 0 || c.MaxShares > maxMaxShares {
 		wrong.add("max_shares", "is %d, must be from 0 to %d", c.MaxShares, maxMaxShares)
@@ -212,7 +209,7 @@ func checkLoopback(wrong *problems, key, addr string) {
 	}
 }
 
-// checkUpstream wants nodes, and what belongs together together.
+// checkUpstream requires valid node addresses and a consistent set of credential files.
 func (c Sidecar) checkUpstream(wrong *problems) {
 	if len(c.Upstream) == 0 {
 		wrong.add("upstream", "is required")

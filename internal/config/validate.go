@@ -73,7 +73,7 @@ func (c Config) checkBackups(wrong *problems) {
 	}
 }
 
-// checkLog wants a level and a format that there are.
+// checkLog rejects an unknown log level or format.
 func checkLog(wrong *problems, level, format string) {
 	if err := new(slog.Level).UnmarshalText([]byte(level)); err != nil {
 		wrong.add("log_level", "%q is not one of debug, info, warn, error", level)
@@ -107,7 +107,7 @@ func checkTraces(wrong *problems, endpoint string, ratio float64) {
 	}
 }
 
-// checkTLS wants what belongs together together.
+// checkTLS rejects incomplete or conflicting TLS settings.
 func (c Config) checkTLS(wrong *problems) {
 	if (c.TLSCert == "") != (c.TLSKey == "") {
 		wrong.add("tls_cert", "must be set together with tls_key")

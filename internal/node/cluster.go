@@ -30,8 +30,8 @@ func (n *Node) cluster() *raftstore.Cluster {
 	}
 }
 
-// advertised is what other members are told: the address as it is configured, a
-// name included, with the port that was taken where any would do.
+// advertised returns the address to give other members: told if set, or else bound, with its
+// host name kept and port 0 replaced by the listener's port.
 func advertised(told, bound string, l net.Listener) string {
 	if told != "" {
 		return told

@@ -69,8 +69,8 @@ func (n *Node) serveHTTP(context.Context) error {
 	return nil
 }
 
-// profiles serves what the Go runtime knows of where processor time and memory go.
-// A profile takes less than an answer may, so at most 25 seconds.
+// profiles serves the pprof endpoints. Keep a profile to at most 25 seconds, so that it ends
+// within the server's write timeout.
 func profiles() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)

@@ -16,8 +16,8 @@ import (
 // reloadInterval is how often a node looks for other certificates and tokens.
 const reloadInterval = 5 * time.Second
 
-// followFiles reads the files of certificates and tokens anew whenever they are others,
-// until the node stops. New connections and calls go by what they say then.
+// followFiles reloads the certificate and token files whenever they change, until the node
+// stops. New connections and calls use the new contents.
 func (n *Node) followFiles(context.Context) error {
 	n.warnAboutCredentials()
 	n.watch("certificates", func() error {
@@ -37,8 +37,8 @@ func (n *Node) followFiles(context.Context) error {
 	return nil
 }
 
-// followOnce reads the files if they are others. Files that are bad change nothing: the
-// node goes on with what it has, and says so once.
+// followOnce reloads the files if they have changed. If a file is invalid, the node keeps the
+// previous contents and logs the error once.
 func (n *Node) followOnce() {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
@@ -74,8 +74,8 @@ func (n *Node) reloadLocked() {
 // reload takes the certificates and the tokens, each if they are good.
 func (s *security) reload() error { return errors.Join(s.reloadCertificates(), s.loadTokens()) }
 
-// reloadCertificates takes what the files say from now on, if all of it is good. A member
-// stays who it is: its id has the name in its certificate.
+// reloadCertificates switches to the current certificate files if all are valid. The name in
+// the peer certificate must not change, because it is part of the node's ID.
 func (s *security) reloadCertificates() error {
 	next, err := loadProtection(s.cfg)
 	if err != nil {
@@ -92,8 +92,8 @@ func (s *security) reloadCertificates() error {
 	return nil
 }
 
-// securityFiles looks at the files that protect a node, through links, as those are by
-// which mounted secrets change. nil stands for one that is not there.
+// securityFiles stats the certificate, key and token files, with nil for a missing one. It
+// follows symlinks, because mounted secrets are updated by swapping a link.
 func securityFiles(cfg config.Config) []os.FileInfo {
 	var all []os.FileInfo
 	for _, name := range []string{cfg.PeerCA, cfg.PeerCert, cfg.PeerKey, cfg.TLSCert, cfg.TLSKey, cfg.TLSClientCA, cfg.TokensFile} {

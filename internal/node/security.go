@@ -28,8 +28,8 @@ type security struct {
 	tokens atomic.Pointer[tokens.Set]
 	// seen are the files as they were before they were read last.
 	seen []os.FileInfo
-	// guard says who calls the API, and watchers who calls the HTTP side, which
-	// members don't; nil where everybody may.
+	// guard authenticates API callers. watchers authenticates HTTP callers, which are never
+	// cluster members. They are nil if authentication is off.
 	guard, watchers server.Guard
 }
 
@@ -121,8 +121,8 @@ func (s *security) httpTLS() *tls.Config {
 	return s.served(func(hello *tls.ClientHelloInfo, now *protection) *tls.Config { return offerHTTP2(hello, now.callers) })
 }
 
-// grpcTLS is how the API is served: to callers as callers, to members that ask for
-// a node as members. What the one side trusts means nothing on the other.
+// grpcTLS returns the API's TLS configuration. Members that request NodeServerName get the
+// peer configuration, and all others the caller configuration. The two share no trust.
 func (s *security) grpcTLS() *tls.Config {
 	return s.served(func(hello *tls.ClientHelloInfo, now *protection) *tls.Config {
 		cfg := now.callers
@@ -135,8 +135,8 @@ func (s *security) grpcTLS() *tls.Config {
 	})
 }
 
-// served chooses the configuration of each connection among what holds when it comes;
-// nil for plain text.
+// served returns a TLS configuration that calls choose with the current certificates for each
+// new connection, or nil for plaintext.
 func (s *security) served(choose func(*tls.ClientHelloInfo, *protection) *tls.Config) *tls.Config {
 	if s.now.Load().callers == nil {
 		return nil

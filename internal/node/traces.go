@@ -7,8 +7,8 @@ import (
 	"github.com/admitd/admit/internal/node/tracing"
 )
 
-// sendTraces makes what traces calls, where that is wanted. It ends after the server, so
-// that what calls did last is sent, too.
+// sendTraces starts the trace provider, if configured. It stops after the server, so that the
+// last calls' spans are exported too.
 func (n *Node) sendTraces(context.Context) (err error) {
 	metrics := tracing.NewMetrics(n.limits)
 	n.reg.MustRegister(metrics.Collector())

@@ -13,7 +13,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// Change is one field that two policies have otherwise. What is absent is empty.
+// Change is a field that differs between two policies. An absent value is empty.
 type Change struct {
 	// Field is its path, with names in place of numbers: `pools[email].max_active`.
 	Field string `json:"field" yaml:"field"`

@@ -39,9 +39,8 @@ type LiveTenant struct {
 	Plan string
 }
 
-// Effects returns what comes of a policy in place of another: whose cap falls below
-// what they hold, which buckets slow down, whose part of what is shared shrinks. live
-// are the pools as they stand, by name.
+// Effects returns the consequences of replacing a policy: caps that fall below current use,
+// buckets that slow down, and fair shares that shrink. live has each pool's status, by name.
 func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 	var all []Effect
 	for i := range is.Pools {
@@ -112,7 +111,7 @@ var divided = map[admission.FairnessUnit]string{
 	admission.UnitGrant: "grants", admission.UnitCost: "cost", admission.UnitTime: "slot time",
 }
 
-// cap tells of a cap that comes under what is held; 0 is none.
+// cap reports a changed cap that is at or below the permits held. 0 means no cap.
 func (e *effects) cap(tenant, name string, was, is, held int64) {
 	if is == was || is == 0 || held < is {
 		return

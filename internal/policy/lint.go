@@ -98,7 +98,7 @@ func (l *linter) limits() {
 	}
 }
 
-// lent says what of the pool's buckets sidecars may keep from all others.
+// lent warns of share settings that prevent leasing, or let sidecars lease over half of a bucket.
 func (l *linter) lent() {
 	some := slices.ContainsFunc(l.pool.Buckets, func(b admission.BucketPolicy) bool { return b.Share.Max > 0 })
 	for i := range l.pool.Buckets {
@@ -135,7 +135,7 @@ func (l *linter) lanes() {
 	}
 }
 
-// leaves says what a lower lane can take from those above down to the last.
+// leaves warns if a lane can take all slots or tokens, leaving none for higher lanes.
 func (l *linter) leaves(at string, rank int, slots int64, tokens map[string]int64) {
 	lane := l.pool.Lanes[rank].Name
 	var all []string

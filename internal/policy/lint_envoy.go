@@ -8,8 +8,8 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// envoy says which rules nothing comes to, since those before take it all, and which
-// only watch.
+// envoy warns of rules that an earlier rule makes unreachable, that are in shadow mode, or
+// that map many values to one tenant.
 func (l *linter) envoy() {
 	for i := range l.pool.Envoy {
 		r := &l.pool.Envoy[i]

@@ -92,7 +92,8 @@ func count(get func(o *outcome) int64) func(*reader, *step, *yaml.Node) check {
 	}
 }
 
-// readWaiting reads how many began to wait, of a state how many do.
+// readWaiting reads the expected number of requests that the step queued or, for a state step,
+// that are queued now.
 func readWaiting(r *reader, s *step, node *yaml.Node) check {
 	if s.verb.name == "state" {
 		return count(func(o *outcome) int64 { return o.run.health(o.pool).Waiting })(r, s, node)

@@ -13,9 +13,9 @@ const (
 	maxShareTokens = 1 << 53
 	// maxHeld is how many shares of a key are held at most.
 	maxHeld = 4
-	// shareLasts is for how long a share should last: with less there are many leases,
-	// with more the tokens are missing elsewhere. Where the cluster had as many as were
-	// asked for nobody misses them, and it is plentyLasts.
+	// shareLasts is how long leased tokens should last. A shorter time needs more leases, and a
+	// longer one keeps tokens from other callers. plentyLasts applies instead if the last lease
+	// was granted in full, since tokens are not scarce then.
 	shareLasts  = 500 * time.Millisecond
 	plentyLasts = 2 * time.Second
 	// firstIdle is after how long a key that never had a share counts as idle.
@@ -41,8 +41,8 @@ type share struct {
 	// grants counts the requests that took their first token from it.
 	grants   int64
 	revision int64
-	// end is when nothing is granted from it any more, lost when the cluster takes it
-	// as spent, so that there is nothing to give back.
+	// end is when local grants from the share stop. lost is when the cluster counts it as spent,
+	// so that nothing can be released.
 	end, lost time.Time
 	// cause is why it is given back.
 	cause string
@@ -55,7 +55,7 @@ type account struct {
 	held []*share
 	// left is what is unspent of them.
 	left int64
-	// low and again are how few tokens are left, and when, that more are leased.
+	// A grant triggers a new lease if at most low tokens are left, or the time `again` has come.
 	low   int64
 	again time.Time
 	// leasing is there while a lease is under way or about to be, and closed when that is
@@ -68,16 +68,16 @@ type account struct {
 	atMax      bool
 	returnedAt time.Time
 
-	// lastAsked is when there last was a request, since when demand is counted: asked
-	// tokens, largest in one request. want is what was to be leased last, given that there
-	// was a share, plenty that it was as large as that.
+	// lastAsked is the time of the latest request. Demand is counted from since: asked is the
+	// total of tokens, and largest the most in one request. want is the size of the latest lease
+	// request; given means that it was granted, and plenty that it was granted in full.
 	lastAsked, since time.Time
 	asked, largest   int64
 	want             int64
 	given, plenty    bool
 
-	// idle, grant and onLoss are of the last share, kept when it has ended. grant is what
-	// all are answered that are granted from one; it is only read.
+	// idle, grant and onLoss come from the latest share, and outlive it. grant is the read-only
+	// response used for all local grants.
 	idle       time.Duration
 	grant      *admitv1.AcquireResponse
 	onLoss     admitv1.TokenShare_OnLoss
@@ -174,9 +174,9 @@ func (a *account) drop(stays func(*share) bool) (out []*share) {
 	return out
 }
 
-// next is how many tokens to lease now: twice as many as before where these ran out
-// early, else what is asked for in the time that a share should last, and not less than
-// half of what it was.
+// next returns how many tokens to lease. If the last lease ran out early, the amount at least
+// doubles. Otherwise it is the demand over the time that a share should last, but at least
+// half of the previous amount.
 func (a *account) next(now time.Time) int64 {
 	elapsed, lasts := now.Sub(a.since), shareLasts
 	if a.plenty {

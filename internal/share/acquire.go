@@ -91,8 +91,8 @@ func arrives(ctx context.Context, coming <-chan struct{}) bool {
 	}
 }
 
-// await grants a request from what is being leased, if that is known to be lent: many that
-// find nothing left would ask the cluster for one and the same thing.
+// await grants a request from the lease in flight, if that is expected to succeed. Otherwise
+// every request that finds no tokens would make its own call to the cluster.
 func (c *Cache) await(ctx context.Context, r *admitv1.AcquireRequest, coming <-chan struct{}) *admitv1.AcquireResponse {
 	for range mostAwaited {
 		if coming == nil || !arrives(ctx, coming) {
@@ -148,9 +148,9 @@ func (c *Cache) Forward(
 	return resp, err
 }
 
-// reach makes a call to the cluster. One whose failure may be made good for ends as soon
-// as it is known that no node decides, or the cluster has been silent for too long before the
-// worker's own deadline. While other calls get responses, it is only slow.
+// reach calls the cluster. An impatient call, which has a fallback, ends as soon as the
+// cluster is known to have no leader or has been silent for too long, ahead of the worker's
+// deadline. While other calls get responses, the cluster counts as slow, not silent.
 func (c *Cache) reach(ctx context.Context, impatient bool, wait time.Duration, ask func(context.Context) error) error {
 	if !impatient {
 		return ask(ctx)

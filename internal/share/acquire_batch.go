@@ -14,7 +14,7 @@ type BatchSender func(ctx context.Context, in *admitv1.BatchAcquireRequest, once
 type tokenBatch struct {
 	results []*admitv1.BatchAcquireResult
 	missed  []missed
-	// survives says that all that is missed may be let through, wait is its longest.
+	// survives means that every missed request has a fallback. wait is their longest max_wait.
 	survives bool
 	wait     time.Duration
 }
@@ -99,8 +99,8 @@ func (c *Cache) askAll(ctx context.Context, b *tokenBatch, up BatchSender) error
 	return nil
 }
 
-// fallBackAll lets all through that is left of a batch and that no node decides, or returns
-// the error.
+// fallBackAll grants a batch's remaining requests by fallback during an outage. It returns the
+// error if one cannot be granted.
 func (c *Cache) fallBackAll(b *tokenBatch, err error) error {
 	for _, m := range b.missed {
 		let, err := c.fallBack(m.in, m.onLoss, err)

@@ -28,8 +28,8 @@ const (
 	expiryMargin = 50
 )
 
-// book has the shares that are held, and what is known of those who ask. Whoever
-// takes of it holds its lock for a moment, and waits for nothing else.
+// book tracks the leased tokens and the demand of each key. Taking tokens holds its lock
+// briefly, and blocks on nothing else.
 type book struct {
 	most     int
 	now      func() time.Time
@@ -42,7 +42,7 @@ type book struct {
 	mu       sync.Mutex
 	accounts map[Key]*list.Element
 	recent   *list.List // of accounts, those asked for last first
-	// agenda wakes who waits for it for what is to be given back, too.
+	// agenda also wakes its waiter when there are shares to release.
 	agenda agenda.Agenda[*account]
 	ended  []*share // to be given back
 	// revision is the policy's, which all held shares have. It has been known since learned.
@@ -135,8 +135,9 @@ func (b *book) pass(key Key, cost int64) *admitv1.AcquireResponse {
 	return a.response(admitv1.DecisionSource_DECISION_SOURCE_FALLBACK, now)
 }
 
-// account returns that of a key, a new one where there is room: the one asked for least
-// lately goes for it, if nothing is being leased for it. nil is none.
+// account returns a key's account, creating it if needed, or nil if there is no room. A full
+// book evicts the least recently used account, unless that has a lease in flight, or holds
+// tokens and is not idle.
 func (b *book) account(key Key) *account {
 	if at := b.accounts[key]; at != nil {
 		b.recent.MoveToFront(at)
@@ -161,7 +162,8 @@ func (b *book) account(key Key) *account {
 	return a
 }
 
-// lease has tokens leased for an account, if that is not under way, nor in vain.
+// lease queues a lease request for an account, unless one is in flight, the account is backing
+// off, the book is closed, or too many shares are held or await release.
 func (b *book) lease(a *account, now time.Time) {
 	if a.leasing != nil || b.closed || now.Before(a.notBefore) || len(a.held) >= maxHeld || len(b.ended) >= b.most {
 		return
@@ -178,7 +180,7 @@ func (b *book) wanted(a *account) int64 {
 	return a.next(b.now())
 }
 
-// leased takes in what a lease came to that was asked for at a time, and says it in a word.
+// leased records the result of a lease request sent at asked, and returns an outcome label.
 func (b *book) leased(a *account, asked time.Time, resp *admitv1alpha1.LeaseShareResponse, err error) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -2,8 +2,8 @@ package share
 
 import "time"
 
-// due gives back what is held in vain: by accounts that are idle, and what ends. wait is
-// the time until it is to be called again.
+// due releases expired shares and those of idle accounts. It returns the time until it should
+// be called again.
 func (b *book) due() (wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -22,8 +22,8 @@ func (b *book) due() (wait time.Duration) {
 	return time.Hour
 }
 
-// schedule has an account looked at when its first share ends, or it would be idle. A
-// request in between moves nothing: it is found when that time has come.
+// schedule sets an account's next check for when its first share ends or it would become idle.
+// Requests in between do not move the check, which takes them into account when it runs.
 func (b *book) schedule(a *account) {
 	if len(a.held) == 0 {
 		b.agenda.Set(a, time.Time{})
@@ -96,7 +96,7 @@ func (b *book) returned(key Key) {
 	}
 }
 
-// notReturned takes shares back that could not be given back, to try again.
+// notReturned queues shares for a retry after their release failed.
 func (b *book) notReturned(batch []*share) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -25,8 +25,8 @@ const (
 	maxItems = 1000
 )
 
-// lender leases what the book wants, and gives back what it has ended with: each of so
-// many goroutines one share at a time, another the returns, many with one call.
+// lender leases and releases shares for the book. Several goroutines each lease one share at a
+// time, and another releases shares in batches.
 type lender struct {
 	admission admitv1.AdmissionServiceClient
 	shares    admitv1alpha1.ShareServiceClient

@@ -13,8 +13,8 @@ import (
 // maxItems is how many permits a call can be about at most.
 const maxItems = 1000
 
-// admission answers AdmissionService: with what the cluster says. What comes of permits it
-// tells the table.
+// admission serves AdmissionService by forwarding calls to the cluster, and records permit
+// changes in the table.
 type admission struct {
 	admitv1.UnsafeAdmissionServiceServer
 	up     *upstream

@@ -7,7 +7,7 @@ import (
 	"github.com/admitd/admit/internal/agenda"
 )
 
-// notify wakes who waits for it, or is about to.
+// notify wakes the channel's current or next receiver, without blocking.
 func notify(wake chan<- struct{}) {
 	select {
 	case wake <- struct{}{}:
@@ -17,9 +17,9 @@ func notify(wake chan<- struct{}) {
 
 func compareHolds(a, b *hold) int { return cmp.Compare(a.id, b.id) }
 
-// holdsDue takes out those holds whose time has come, most at a time, and those of them in the
-// order after that would follow within a tenth of their time to live, where ahead says so.
-// wait is the time until the next if there are none.
+// holdsDue removes and returns up to `most` holds that are due. With ahead, a non-empty batch
+// also takes the following holds that are due within a tenth of their TTL. If none is due,
+// wait is the time until the next.
 func holdsDue(a *agenda.Agenda[*hold], now time.Time, most int, ahead bool) (batch []*hold, wait time.Duration) {
 	wait = time.Hour
 	a.All(func(h *hold) bool {

@@ -5,9 +5,8 @@ import "context"
 // mostIdle is how many goroutines of a crew wait for something to do.
 const mostIdle = 256
 
-// crew does things beside one another, on goroutines that stay for the next: each call would
-// else begin with a stack that is too small for it.
-// Reusing them saves about 20% of the sidecar's CPU time per permit on a session.
+// crew is a goroutine pool. A new goroutine would have to grow its stack for each call. Reuse
+// saves about 20% of the sidecar's CPU time per permit on a session.
 type crew struct {
 	next chan func()
 	idle chan struct{} // has a token for each that waits
@@ -34,7 +33,7 @@ func (c *crew) work(f func()) {
 	}
 }
 
-// await returns what to do next, nil if there is nothing, or others wait for it.
+// await returns the next task, or nil if the crew has stopped or enough goroutines are idle.
 func (c *crew) await() func() {
 	select {
 	case c.idle <- struct{}{}:

@@ -29,14 +29,14 @@ const (
 	traceHeader = "traceparent"
 )
 
-// gate goes round each call: it counts it, refuses it where there are too many or the
-// sidecar stops, and tells failures as a worker may know them.
+// gate intercepts each call. It counts the call, refuses it on overload or shutdown, and
+// translates errors for the worker.
 type gate struct {
 	open    atomic.Int64
 	most    int64
 	waits   *waitlimit.Limiter
 	metrics *metrics
-	// closing ends when no call is begun any more, cutting when none is waited for.
+	// closing ends when new calls are refused, and cutting when calls in flight are aborted.
 	closing, cutting context.Context
 	close, cut       context.CancelFunc
 }
@@ -107,7 +107,7 @@ func (g *gate) enterUnary(method string, req any) (leave func(), err error) {
 	return ticket.Leave, nil
 }
 
-// enter lets a call in. Health is always told, and what is served.
+// enter admits a call. Health checks and reflection are always admitted.
 func (g *gate) enter(method string) (leave func(), err error) {
 	if strings.HasPrefix(method, "/grpc.") {
 		return func() {}, nil
@@ -150,7 +150,7 @@ func (g *gate) outlive(ctx context.Context) (asking context.Context, end func())
 	return asking, func() { stop(); cancel() }
 }
 
-// explain tells of a call that was held open that the sidecar ended it, if it did.
+// explain returns errStopping if shutdown cancelled a waiting call, and otherwise err.
 func (g *gate) explain(ctx context.Context, err error) error {
 	if err != nil && g.closing.Err() != nil && ctx.Err() == nil && isCancelled(err) {
 		return errStopping
@@ -158,8 +158,7 @@ func (g *gate) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// placed is the context of a call at its caller's place in a trace: what is asked of the
-// cluster for it is in the same trace.
+// placed adds the caller's trace context to ctx, so that calls to the cluster join that trace.
 func placed(ctx context.Context) context.Context {
 	if at := metadata.ValueFromIncomingContext(ctx, traceHeader); len(at) == 1 {
 		return propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{traceHeader: at[0]})

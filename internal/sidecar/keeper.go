@@ -19,8 +19,8 @@ const (
 	giveBackAgain  = time.Second
 )
 
-// keeper renews what workers hold, and gives back what they left. A goroutine does the
-// one, another the other, each for many permits with one call.
+// keeper renews workers' permits and releases abandoned ones. Each task has its own goroutine,
+// and batches its calls.
 type keeper struct {
 	client  *client.Client
 	table   *table
@@ -82,7 +82,7 @@ func (k *keeper) startRenew(batch []*hold) {
 	k.running.Go(func() { k.renew(batch) })
 }
 
-// renew extends permits, those aside that have lived for long enough.
+// renew extends permits, except those that have reached their maximum lifetime.
 func (k *keeper) renew(batch []*hold) {
 	tokens, shortest := k.table.toRenew(&batch)
 	if len(batch) == 0 {

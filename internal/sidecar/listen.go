@@ -26,8 +26,7 @@ func socketPath(addr string) (path string, ok bool) {
 	return path, ok
 }
 
-// listen takes an address for workers: a Unix socket that those can reach whom the mode
-// lets, or a port of the loopback interface.
+// listen opens the workers' listener: a Unix socket with the given mode, or a loopback port.
 func listen(addr string, mode fs.FileMode) (net.Listener, error) {
 	if path, ok := socketPath(addr); ok {
 		return listenUnix(path, mode)

@@ -26,11 +26,11 @@ type metrics struct {
 	returns  *prometheus.CounterVec
 	serving  prometheus.Gauge
 
-	// grants are of requests for tokens alone, the others are of grants.
+	// grants counts granted rate-only requests. grantsFrom caches its counters by source.
 	grants     *prometheus.CounterVec
 	grantsFrom map[admitv1.DecisionSource]prometheus.Counter
 	fallbacks  *prometheus.CounterVec
-	// acquired and acquireTook are of calls and of seconds.
+	// acquired and acquireTook cache the Acquire series of the calls and seconds metrics.
 	acquired             prometheus.Counter
 	acquireTook          prometheus.Observer
 	leases, shareReturns *prometheus.CounterVec

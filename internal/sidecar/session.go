@@ -41,15 +41,15 @@ type session struct {
 	ctx    context.Context
 	crew   *crew
 	calls  sync.WaitGroup
-	// wake tells that there is something to send, or that nothing follows; room that there
-	// is for another call.
+	// wake signals that there is something to send, or that the session is over. room signals that
+	// another call can start.
 	wake, room chan struct{}
 	// pinged is set while a ping has no response.
 	pinged atomic.Bool
 	// seen are the ids of the message that is read.
 	seen map[uint64]struct{}
-	// sending is held by who sends. The one who reads may no more once unheard is set:
-	// the stream has ended, or is about to.
+	// sending serializes sends. The reading goroutine must not send once unheard is set: the
+	// stream has ended, or is about to.
 	sending sync.Mutex
 	unheard bool
 
@@ -69,7 +69,7 @@ func (srv *sessions) Session(stream admitv1.SessionService_SessionServer) error 
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	s := &session{
-		// What is told in a header is not told of a call.
+		// Calls do not inherit the stream's headers, and cannot set any.
 		sessions: srv, stream: stream, ctx: grpc.NewContextWithServerTransportStream(metadata.NewIncomingContext(ctx, nil), nil),
 		wake: make(chan struct{}, 1), room: make(chan struct{}, 1),
 		seen: make(map[uint64]struct{}), open: make(map[uint64]context.CancelFunc),
@@ -102,8 +102,8 @@ func (srv *sessions) Session(stream admitv1.SessionService_SessionServer) error 
 	return why
 }
 
-// read begins and gives up calls as it is told, and returns why no more come; nil if the
-// worker has closed its side.
+// read starts and cancels calls as the worker requests. It returns the error that ended the
+// stream, or nil if the worker closed its side.
 func (s *session) read() error {
 	for {
 		req, err := s.stream.Recv()
@@ -204,7 +204,7 @@ func (s *session) enter(n int) error {
 	}
 }
 
-// grant answers a call from a share, if it can; else it returns what is to answer an Acquire.
+// grant serves a call from leased tokens if it can. Otherwise it returns the Acquire handler to use.
 func (s *session) grant(c *admitv1.SessionCall) (*admitv1.SessionAnswer, acquiring) {
 	in := c.GetAcquire()
 	if in == nil || !share.EligibleExactly(in) || s.gate.closing.Err() != nil {
@@ -285,7 +285,7 @@ func (s *session) answer(ctx context.Context, c *admitv1.SessionCall, acquire ac
 	return out
 }
 
-// through has a call answered as one that comes by itself.
+// through runs a session call through the gate, like a unary call.
 func through[Req, Resp any](
 	ctx context.Context, g *gate, method string, in Req, handler func(context.Context, Req) (Resp, error),
 ) (resp Resp, err error) {

@@ -56,8 +56,8 @@ type Options struct {
 	MaxPermits int
 	// MaxShares is for how many keys tokens are held, 0 that none are.
 	MaxShares int
-	// Node names the sidecar among those that share tokens, as NodeShare does with its
-	// parts of the fleet. An empty name is made up, parts that are 0 are 1.
+	// Node, NodeOwned and NodeTotal are the sidecar's NodeShare: its name and its fraction of the
+	// fleet, for leasing tokens. An empty name is generated, and 0 means 1.
 	Node                 string
 	NodeOwned, NodeTotal int64
 }
@@ -151,10 +151,10 @@ func (s *Server) Serve(l net.Listener) error {
 // Serving says whether the cluster decides, as far as is known here.
 func (s *Server) Serving() bool { return s.health.now() }
 
-// Stop takes no new calls, ends those that are held open, waits for the others, and gives
-// back what is left of shares, and what workers hold whose connections had gone before.
-// What the others hold is left to them. Calls that ctx outruns are cut off, and what is
-// not given back by then is left to expire. Nothing runs any more when it returns.
+// Stop refuses new calls, cancels waiting ones, and lets the others finish. It releases
+// unspent leased tokens and the permits of workers that had already disconnected; other
+// workers keep theirs. When ctx ends, remaining calls are aborted, and anything unreleased is
+// left to expire. No goroutine is running when Stop returns.
 func (s *Server) Stop(ctx context.Context) {
 	s.health.shutDown()
 	s.table.freeze()

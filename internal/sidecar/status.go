@@ -23,10 +23,10 @@ var (
 	errStopping = errinfo.New(codes.Unavailable, errinfo.ShuttingDown, "the sidecar is stopping", comeBack)
 )
 
-// told is what a worker is told of a failure: what the cluster says, with two exceptions.
-// Where the leader is, is left out: who went there would leave the sidecar. And where it is
-// not known whether a call had effect, it is ABORTED for a worker that can't send it again:
-// the cluster knew it by an id that the worker does not have.
+// told translates a cluster error for a worker. A rejected client certificate becomes
+// UNAUTHENTICATED. The leader's address is removed, so that the worker does not bypass the
+// sidecar. An unknown outcome becomes ABORTED if the worker cannot retry safely, because it
+// lacks the request ID that the cluster saw.
 func told(ctx context.Context, err error, repeatable bool) error {
 	st, reason := status.Convert(err), errinfo.Reason(err)
 	switch {
@@ -63,8 +63,8 @@ func mayHaveEffect(err error) bool {
 	return false
 }
 
-// hasTime says whether a call's worker would have waited for longer, so that it was a node
-// that was silent.
+// hasTime reports whether the worker's deadline is still over a second away, or unset. A
+// timeout then means that a node did not respond.
 func hasTime(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
 	return ctx.Err() == nil && (!ok || time.Until(deadline) > time.Second)

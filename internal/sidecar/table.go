@@ -143,8 +143,7 @@ func zeroed(costs map[string]int64) map[string]int64 {
 	return zeros
 }
 
-// renewed takes in what a worker's Renew came to. A permit that was not known is from
-// then on, if there is room.
+// renewed records the results of a worker's Renew. It starts tracking an unknown permit if there is room.
 func (t *table) renewed(ctx context.Context, tokens []string, results []*admitv1.RenewResult, asked time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -194,7 +193,7 @@ func (t *table) hold(token string, w *worker) *hold {
 	return h
 }
 
-// bind makes a hold that of a worker, who is there.
+// bind assigns a hold to a connected worker.
 func (t *table) bind(h *hold, w *worker) {
 	delete(h.worker.holds, h)
 	h.worker, w.holds[h] = w, struct{}{}

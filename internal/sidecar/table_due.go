@@ -28,8 +28,8 @@ func (t *table) toRenew(batch *[]*hold) (tokens []string, shortest time.Duration
 	return tokens, shortest
 }
 
-// settle takes in what became of one permit that was to be renewed, nil where that is
-// not known, and says so in a word.
+// settle records the result of one renewal, and returns its metric label. r is nil if the
+// result is unknown.
 func (t *table) settle(h *hold, r *admitv1.RenewResult, asked time.Time) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -72,8 +72,8 @@ func (t *table) toGiveBack(batch []*hold) (left []*hold) {
 	return left
 }
 
-// orphans takes some of what workers hold that have gone. What a worker may still ask for
-// again by its request_id is left to it.
+// orphans dequeues up to `most` holds of disconnected workers. It skips those that a worker
+// may still recover by retrying with its request_id.
 func (t *table) orphans(most int) (left []*hold) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -105,7 +105,7 @@ func (t *table) releases(left []*hold) *admitv1.BatchReleaseRequest {
 	return req
 }
 
-// returned takes in that a hold was given back, or not.
+// returned drops a hold if its release succeeded, and otherwise schedules a retry.
 func (t *table) returned(h *hold, done bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

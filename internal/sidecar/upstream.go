@@ -192,9 +192,9 @@ func (u *upstream) during(ctx context.Context, wait time.Duration) (asking conte
 	return u.gate.outlive(ctx)
 }
 
-// send makes a call, which may be held open for a wait: once, or again as the client does
-// where its repetition has the effect of one. It is told what is left of the wait. Where
-// no try was answered, the first counts that may have had effect.
+// send makes a call that may block for up to wait. If again is set, the call is idempotent and
+// is retried by the client's rules. Each attempt gets the remaining wait. If the retries end
+// in UNAVAILABLE, send prefers the first error whose attempt may have taken effect.
 func (u *upstream) send(ctx context.Context, wait time.Duration, again bool, call func(ctx context.Context, left time.Duration) error) error {
 	if !again {
 		return u.once(ctx, func(ctx context.Context) error { return call(ctx, wait) })
@@ -217,7 +217,7 @@ func (u *upstream) send(ctx context.Context, wait time.Duration, again bool, cal
 // once makes a call whose repetition may have the effect of two. It is sent again only
 // where the cluster says that it was too busy to look at it, or rejects the token.
 func (u *upstream) once(ctx context.Context, call func(context.Context) error) (err error) {
-	// A try of the client's has little time, which is for what can be tried again.
+	// Ignore the client's short per-attempt timeout, which is meant for retryable calls.
 	_ = u.retry(ctx, 0, func(context.Context) error {
 		if err = reauthenticate(ctx, call); errinfo.Reason(err) == errinfo.Overloaded {
 			return err
@@ -239,9 +239,9 @@ func (u *upstream) retry(ctx context.Context, wait time.Duration, call func(cont
 	})
 }
 
-// unnamed says whether an Acquire is given a request_id here, so that it can be sent
-// again. One that takes tokens alone is not: what would be lost by it is a few tokens, and
-// the cluster would have to remember each id.
+// unnamed reports whether the sidecar gives an Acquire a request_id, so that it can be
+// retried. A rate-only request without settle gets none: only a few tokens are at stake, and
+// the cluster would have to remember each ID.
 func unnamed(r *admitv1.AcquireRequest) bool {
 	return r.GetRequestId() == "" && !r.GetDryRun() && (!r.GetRateOnly() || r.GetSettle())
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// call is an operation with whom its answer is for.
+// call is an operation and the recipient of its result.
 type call struct {
 	op     admission.Op
 	job    *job    // of an Acquire
@@ -18,7 +18,7 @@ type call struct {
 	woken bool
 	// claims counts what a NextDue claimed, in lanes with a cycle limit.
 	claims map[*want]int64
-	// then is told the result, of what is no worker's.
+	// then receives the result of an operation that no worker sent.
 	then func(admission.Result)
 }
 
@@ -247,7 +247,7 @@ func (h *hold) compare(o *hold) int {
 // durations are times, unsorted until they are asked for.
 type durations []time.Duration
 
-// quantile returns the time within which that part of all were.
+// quantile returns the q-quantile, or 0 if d is empty.
 func (d durations) quantile(q float64) time.Duration {
 	if len(d) == 0 {
 		return 0

@@ -102,16 +102,16 @@ func grantsApart(r *run, of selector) float64 {
 	return float64(most - least)
 }
 
-// fewest is the least that must have been due to a tenant by weight for Jain's
-// index to count it: below, whole grants are too coarse to divide. Of all that was
-// granted while some contended it must have contended for the part throughout.
+// Jain's index counts a tenant only if its fair share was at least `fewest` grants, since
+// fewer are too coarse to divide, and if it competed for at least the fraction `throughout` of
+// all contested grants.
 const (
 	fewest     = 10
 	throughout = 0.9
 )
 
-// jain is Jain's index of what those who contended throughout got over what was
-// due to them by weight: 1 where everybody got the same part.
+// jain returns Jain's index of the ratio of service received to fair share, over the tenants
+// that contended throughout. It is 1 if all ratios are equal.
 func jain(r *run, of selector) float64 {
 	n, sum, squares := 0.0, 0.0, 0.0
 	for _, l := range r.ledgers {
@@ -133,7 +133,7 @@ func jain(r *run, of selector) float64 {
 	return sum * sum / (n * squares) // NaN without any
 }
 
-// duePart is what was due to the want by weight so far, of how many grants.
+// duePart returns the want's fair share so far, and the number of grants that it competed for.
 func (w *want) duePart() (due float64, grants int64) {
 	due, grants = w.service.due, w.service.grants
 	if w.in != nil {
@@ -194,8 +194,8 @@ func bucketUse(r *run, of selector) float64 {
 	return taken / could // NaN without any
 }
 
-// hindrance is how many grants more any tenant of the other streams gets where
-// those named are not there.
+// hindrance reruns the workload without the selected streams, and returns the largest gain in
+// grants of any tenant in the others.
 func hindrance(r *run, of selector) float64 {
 	without := r.w.without(of.streams)
 	free := newRun(without)

@@ -58,11 +58,11 @@ func (e expectation) prepare(r *run) {
 	}
 }
 
-// verdict is how it went with a law.
+// verdict is the result of checking a law (an invariant).
 type verdict struct {
 	// breach is the first, or empty; held says how near it came.
 	breach, held string
-	// cases is how often the law had something to say.
+	// cases counts how often the law applied.
 	cases int64
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// fleet is workers alike, on their way.
+// fleet is the runtime state of a group of identical workers.
 type fleet struct {
 	run     *run
 	workers *Workers

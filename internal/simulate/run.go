@@ -96,10 +96,10 @@ func newRun(w *Workload) *run {
 	return r
 }
 
-// watchEvery is after how many turns somebody who watches is told.
+// watchEvery is the number of turns between calls to Workload.Watch.
 const watchEvery = 1000
 
-// begin enters what happens by itself.
+// begin schedules the first arrivals and the start of the workers.
 func (r *run) begin() {
 	for _, s := range r.w.Streams {
 		r.arrivals(s)

@@ -147,7 +147,7 @@ var workerKinds = map[string]workerKind{
 // due says whether they claim due work, and don't ask for a permit for each job.
 func (k workerKind) due() bool { return k == workPoll || k == workLongPoll }
 
-// Workers are workers alike.
+// Workers describes a group of identical workers.
 type Workers struct {
 	Name string
 	Pool string
@@ -165,11 +165,10 @@ type Workers struct {
 	TTL  time.Duration
 	// Start is when they begin.
 	Start time.Duration
-	// CrashRate is the part of 1 of all jobs with which their worker vanishes,
-	// CrashAt when all of them do (0: never).
+	// CrashRate is the fraction of jobs whose worker crashes. CrashAt is when all workers crash (0: never).
 	CrashRate float64
 	CrashAt   time.Duration
-	// Tokens is how many a sidecar asks for at a time beside what it holds, 0 never any.
+	// Tokens is how many bucket tokens a sidecar leases at a time. 0 disables leasing.
 	Tokens int64
 	// Restart is how long until somebody takes the place of one who vanished.
 	Restart time.Duration

@@ -16,12 +16,11 @@ import (
 // the configuration of Peers on a port that serves clients too.
 const NodeServerName = "node.admit.internal"
 
-// Peers returns how a node speaks with the others, in both directions: TLS 1.3,
-// and each side shows that the authority of caFile issued its certificate to a
-// node. Whose certificate the other has is in ConnectionState.PeerCertificates,
-// see NodeName.
+// Peers returns the mutual TLS 1.3 configuration for connections to and from other nodes. Each
+// side must present a node certificate issued by the CA in caFile. To identify the peer, use
+// NodeName on its certificate in ConnectionState.PeerCertificates.
 //
-// It is an error if the node's own certificate would not pass.
+// It returns an error if the node's own certificate would be rejected.
 func Peers(caFile, certFile, keyFile string) (*tls.Config, error) {
 	roots, err := Pool(caFile)
 	if err != nil {
@@ -49,9 +48,9 @@ func Peers(caFile, certFile, keyFile string) (*tls.Config, error) {
 	}, nil
 }
 
-// CheckNode wants a chain from one of the roots to a node's certificate, which comes
-// first and is for servers and clients: members are both. Of what a TLS handshake
-// checks beside, that the other end has the key, it knows nothing.
+// CheckNode verifies that chain[0] is a node certificate that chains to one of the roots. It
+// must be valid for server and client authentication, because members act as both. Unlike a
+// TLS handshake, CheckNode does not verify that the peer has the private key.
 func CheckNode(roots *x509.CertPool, chain []*x509.Certificate) error {
 	if len(chain) == 0 {
 		return errors.New("no certificate was presented")

@@ -18,8 +18,8 @@ var logged = map[string]int{"Debug": 1, "Info": 1, "Warn": 1, "Error": 1, "With"
 
 var snakeCase = regexp.MustCompile(`^[a-z][a-z0-9]*(_[a-z0-9]+)*$`)
 
-// checkLogKeys wants the keys of log lines to be words of the program in snake_case:
-// who searches a log must know them.
+// checkLogKeys requires log keys to be snake_case string literals, so that operators know what
+// to search for.
 func checkLogKeys(files sources) []string {
 	var wrong []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -44,7 +44,7 @@ func checkLogKeys(files sources) []string {
 	return wrong
 }
 
-// badKeys are the keys of a call of a logger that are none.
+// badKeys returns a logger call's invalid keys, by position if they are not string literals.
 func badKeys(call *ast.CallExpr) (bad []string) {
 	method, ok := call.Fun.(*ast.SelectorExpr)
 	if !ok || call.Ellipsis.IsValid() || !isLogger(method.X) {

@@ -49,8 +49,8 @@ func isMap(t types.Type) bool {
 	return ok
 }
 
-// mayBe says whether the type, or one that it may stand for where it is a type
-// parameter, is such a type.
+// mayBe reports whether t satisfies the predicate such. For a type parameter, one matching
+// type in its constraint is enough.
 func mayBe(t types.Type, such func(types.Type) bool) bool {
 	switch u := t.Underlying().(type) {
 	case *types.Interface:
@@ -85,8 +85,7 @@ type excuse struct {
 	used    bool
 }
 
-// excuses returns the excuses by the lines that they are for: the one after the
-// comments that they stand in.
+// excuses returns the unordered comments, keyed by the line after their comment group.
 func (p *pass) excuses() map[fileLine]*excuse {
 	found := make(map[fileLine]*excuse)
 	for _, f := range p.files {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// pureImports are the packages that compute and do nothing else. Whoever adds
-// one has looked: no clock, no chance, no world, no order of a map.
+// pureImports are the packages that only compute. Before adding one, check that it does not
+// depend on a clock, randomness, the environment or map order.
 var pureImports = map[string]bool{
 	"bytes": true, "cmp": true, "container/heap": true, "encoding/base64": true, "encoding/binary": true, "encoding/hex": true,
 	"errors": true, "fmt": true, "hash": true, "hash/crc32": true, "hash/fnv": true, "io": true,
@@ -138,8 +138,7 @@ func isFloat(t types.Type) bool {
 	return ok && b.Info()&(types.IsFloat|types.IsComplex) != 0 && b.Info()&types.IsUntyped == 0
 }
 
-// holds says whether the type, or one of its parts where it is what a call
-// returns, is such a type.
+// holds reports whether t, or any element if t is a result tuple, satisfies the predicate such.
 func holds(t types.Type, such func(types.Type) bool) bool {
 	if tuple, ok := t.(*types.Tuple); ok {
 		for v := range tuple.Variables() {

@@ -145,7 +145,7 @@ func first(groups map[string]*group, d []Entry) *Rule {
 	return found
 }
 
-// Part returns what the rule has a descriptor take that it matches, for so many hits.
+// Part returns the charge for a matching descriptor with the given number of hits.
 func (r *Rule) Part(d []Entry, hits int64) admission.TakePart {
 	part := admission.TakePart{Category: r.Category, Buckets: r.Buckets, Tokens: hits, Shadow: r.Shadow}
 	if r.owned || r.Tenant != "" {

@@ -9,8 +9,8 @@ import (
 const (
 	// maxID is the longest id of a tenant.
 	maxID = 128
-	// hashed begins what stands for a value that an id can't hold. A value that begins
-	// so itself is hashed as well, so that nobody can choose another's.
+	// hashed prefixes the hash that replaces a value not allowed in an ID. A value that already
+	// has this prefix is hashed too, so that no caller can forge another's ID.
 	hashed = "sha256:"
 )
 
@@ -71,7 +71,7 @@ func valueOf(d []Entry, key string) string {
 	return ""
 }
 
-// inID returns what stands for a value in an id, of which others may be a part.
+// inID returns v, or its hash if v is unsafe in an ID. several means that the ID joins several values.
 func inID(v string, several bool) string {
 	if v == "" || strings.HasPrefix(v, hashed) || several && strings.Contains(v, "/") || strings.ContainsFunc(v, foreign) {
 		return digest(v)

@@ -114,8 +114,9 @@ func limitsOf(path []*configured) (all [][]*configured) {
 	return all
 }
 
-// shield lets pass, below path, what a later descriptor limits and the last of path does
-// not. It returns own, the paths with a rule from that one down, with those it adds.
+// shield adds unlimited rules below path, for what a later descriptor limits and path's last
+// descriptor does not. own lists the paths from that descriptor down that have a rule; shield
+// returns it with the new paths appended.
 func (m *importer) shield(path []*configured, own, later [][]*configured) [][]*configured {
 	for _, other := range later {
 		open := slices.Concat(path, other[len(path):])
@@ -161,7 +162,7 @@ func (m *importer) resolveReplaces() {
 	}
 }
 
-// unequal tells what of a descriptor has no equal.
+// unequal reports the descriptor's options that have no equivalent in admit.
 func (m *importer) unequal(d *configured) {
 	if d.quota {
 		m.lose(d.at, "quota_mode is not supported: the limit will be enforced like any other")

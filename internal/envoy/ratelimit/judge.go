@@ -13,13 +13,13 @@ import (
 type JudgedDescriptor struct {
 	// Rule is nil where none matches.
 	Rule *descriptor.Rule
-	// shadow says that it only watches: held is then why it would be refused.
+	// shadow means that the limit is not enforced. Held is then why it would be refused.
 	shadow bool
 	Held   *admission.Shed
 	// NoRoom reports that a full KEY bucket does not track its value.
 	NoRoom bool
-	// level is how the bucket stands that decides: the one that holds it, else the one
-	// with the least left. It is nil where nothing limits.
+	// level is the state of the deciding bucket: the one that refuses the descriptor, or else the
+	// one with the fewest tokens left. It is nil if no limit applies.
 	level *admission.TakeLevel
 	// left are the hits that may follow.
 	left int64
@@ -31,7 +31,7 @@ type JudgedDescriptor struct {
 // Over says whether the descriptor is refused.
 func (d *JudgedDescriptor) Over() bool { return d.Held != nil && !d.shadow }
 
-// Judged puts what was decided beside the descriptors.
+// Judged returns the decision for each descriptor.
 func (q *RateLimitQuery) Judged(res *admission.TakeResult, levels [][]admission.TakeLevel) []JudgedDescriptor {
 	rows := make([]JudgedDescriptor, len(q.rules))
 	for i, rule := range q.rules {

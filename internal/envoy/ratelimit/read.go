@@ -82,7 +82,7 @@ func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (r *rateLimitRequest, probl
 	return r, problems
 }
 
-// readDescriptor reads one; addend is what the request says for those that say nothing.
+// readDescriptor parses a descriptor. addend is the request's hit count, used if the descriptor has none.
 func readDescriptor(d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) askedDescriptor {
 	a := askedDescriptor{hits: max(int64(addend), 1), Overridden: d.GetLimit() != nil, stated: addend > 1}
 	if own := d.GetHitsAddend(); own != nil {
@@ -112,14 +112,14 @@ type RateLimitQuery struct {
 	shared      map[string]string
 	// rules are by descriptor; nil is none.
 	rules []*descriptor.Rule
-	// Op is what they take together. A request that takes nothing has an empty one: a
-	// node that does not lead does not know that.
+	// Op is the combined charge of all descriptors. A request that takes nothing still has an
+	// empty Op, because only the leader can be sure that it takes nothing.
 	Op *admission.Take
 	// parts are the places in op by descriptor, -1 for none.
 	parts []int
 }
 
-// By returns the request as the rules of its domain have it.
+// By matches the request against its domain's rules, and returns the resulting query.
 func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
 	n := len(r.Descriptors)
 	q := &RateLimitQuery{rateLimitRequest: r, rules: make([]*descriptor.Rule, n), parts: make([]int, n), Op: &admission.Take{Pool: r.Domain}}

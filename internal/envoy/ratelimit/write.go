@@ -30,8 +30,8 @@ func WriteRateLimit(rows []JudgedDescriptor, omitHeaders bool) *ratelimitv3.Rate
 	return out
 }
 
-// writeDescriptorStatus tells of no limit where a rule only watches: the headers that
-// Envoy makes of the statuses would show it in place of one that holds.
+// writeDescriptorStatus omits the limit of a shadow rule. Envoy builds headers from the
+// statuses, and would show that limit instead of an enforced one.
 func writeDescriptorStatus(d *JudgedDescriptor) *ratelimitv3.RateLimitResponse_DescriptorStatus {
 	out := &ratelimitv3.RateLimitResponse_DescriptorStatus{Code: ratelimitv3.RateLimitResponse_OK}
 	switch {
@@ -181,8 +181,8 @@ func retryAfterAll(rows []JudgedDescriptor) (after time.Duration, ok bool) {
 	return after, ok
 }
 
-// rateLimitMetadata tells Envoy's logs why descriptors are refused, and which would be
-// if their rules did more than watch.
+// rateLimitMetadata returns metadata for Envoy's logs: why descriptors are refused, and which
+// ones shadow rules would have refused.
 func rateLimitMetadata(rows []JudgedDescriptor) *structpb.Struct {
 	fields := map[string]*structpb.Value{}
 	for _, watched := range []bool{false, true} {

@@ -28,7 +28,7 @@ func Handler() http.Handler {
 		head.Set("Content-Security-Policy", policy)
 		head.Set("X-Content-Type-Options", "nosniff")
 		head.Set("Referrer-Policy", "no-referrer")
-		// After an update of the node the page must not be of both.
+		// No caching, so that the web UI never mixes old and new files after an upgrade.
 		head.Set("Cache-Control", "no-store")
 		files.ServeHTTP(w, r)
 	})

@@ -12,7 +12,7 @@ import (
 	"github.com/admitd/admit/internal/saturation"
 )
 
-// complainEvery is how often it is said that the collector takes nothing.
+// complainEvery is the minimum interval between log lines about failed exports.
 const complainEvery = time.Minute
 
 // Metrics count spans by what became of them.

@@ -28,7 +28,7 @@ const (
 	// A message has at most so many spans, and leaves at the latest after batchEvery.
 	maxBatch   = 512
 	batchEvery = time.Second
-	// sendWithin bounds how long one is tried to be sent, tries after the first included.
+	// sendWithin is the timeout for sending one batch, including retries.
 	sendWithin = 5 * time.Second
 	// flushWithin bounds how long a node that stops waits for a collector.
 	flushWithin = 3 * time.Second
@@ -40,9 +40,9 @@ const (
 type Options struct {
 	// Endpoint is the collector: http://host:port, or https:// for TLS.
 	Endpoint string
-	// Ratio is how many of the calls are traced whose callers did not decide, 0 to 1.
+	// Ratio is the fraction of calls to trace, 0 to 1, when the caller made no sampling decision.
 	Ratio float64
-	// NodeID and Version tell the node.
+	// NodeID and Version identify the node.
 	NodeID, Version string
 }
 

@@ -27,7 +27,7 @@ func ForServer() encoding.CodecV2 { return server{encoding.GetCodecV2(proto.Name
 
 type client struct{ server }
 
-// ForClient returns the codec of who asks nodes, which answer with nothing but UTF-8.
+// ForClient returns the codec for clients. It trusts nodes to send only valid UTF-8.
 func ForClient() encoding.CodecV2 { return client{server{encoding.GetCodecV2(proto.Name)}} }
 
 func (c server) Marshal(v any) (mem.BufferSlice, error) {

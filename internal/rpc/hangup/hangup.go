@@ -20,10 +20,10 @@ type Connections struct {
 	closing bool
 }
 
-// Of returns the listener with its connections among these.
+// Of wraps l so that c tracks the connections that it accepts.
 func (c *Connections) Of(l net.Listener) net.Listener { return listener{l, c} }
 
-// Silent closes those that have not said a word, and from now on each that comes.
+// Silent closes the connections that have sent no data, and all that are accepted later.
 func (c *Connections) Silent() {
 	c.mu.Lock()
 	c.closing = true

@@ -3,10 +3,9 @@ package localaddr
 
 import "net"
 
-// For returns the address to dial addr from, for who listens at listener: the same,
-// where it is a certain one, so that firewalls see members and not only machines. It
-// is nil where any will do, and where addr is of the other kind of IP, to which no way
-// leads from there. From the loopback interface nobody but those on it can be reached.
+// For returns the local address to dial addr from: the listener's IP, so that firewalls can
+// tell apart members on one machine. It returns nil if the listener has a wildcard address, or
+// if its IP cannot reach addr: the IP families differ, or only the listener is on loopback.
 func For(listener net.Addr, addr string) net.Addr {
 	tcp, ok := listener.(*net.TCPAddr)
 	if !ok || tcp.IP.IsUnspecified() {

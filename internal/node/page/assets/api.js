@@ -14,7 +14,7 @@ export function setToken(text) {
   sessionStorage.setItem(key, token);
 }
 
-// Failure is an answer that is none.
+// Failure is the error of a failed API call.
 export class Failure extends Error {
   constructor(status, message, reason, fromAPI) {
     super(message);
@@ -43,7 +43,7 @@ async function send(path, request) {
   throw new Failure(response.status, answer.message ?? response.statusText, reason, answer.code !== undefined);
 }
 
-// read asks for what is true now, or while no node leads for what this one has.
+// read fetches the current state or, while there is no leader, this node's stale copy.
 export async function read(method, request = {}) {
   if (stale) return post(method, { ...request, stale: true });
   return post(method, request);
@@ -80,8 +80,8 @@ export const may = (method, category) => Boolean(permissions.methods?.includes("
 
 export const isStale = () => stale;
 
-// laneHistory asks for what the node remembers, without anybody else.
+// laneHistory fetches the node's local history, which needs no other node.
 export const laneHistory = (pool) => post("StatusService/LaneHistory", { pool });
 
-// members asks the node, who has no older answer to that.
+// members lists the cluster's members. The call has no stale variant.
 export const members = () => post("ClusterService/ListMembers", {});

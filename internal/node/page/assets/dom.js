@@ -1,4 +1,4 @@
-// Elements, and how those on the page become like new ones without losing the focus.
+// Creates DOM elements, and updates the page in place without losing the focus.
 
 const svgTags = new Set(["svg", "line", "rect"]);
 
@@ -17,7 +17,7 @@ export function h(tag, attributes = {}, ...children) {
 const keyOf = (node) => node.nodeType === 1 ? node.getAttribute("data-key") : null;
 const alike = (a, b) => a.nodeType === b.nodeType && a.nodeName === b.nodeName && keyOf(a) === keyOf(b);
 
-// become makes what is below a node like what is below another.
+// become updates the children of `at` to match those of `like`.
 export function become(at, like) {
   const keyed = new Map([...at.childNodes].filter(keyOf).map((n) => [keyOf(n), n]));
   let here = at.firstChild;

@@ -1,6 +1,6 @@
 // Numbers, times and reasons as people read them.
 
-// number reads what JSON has of a whole number of 64 bits.
+// number parses a 64-bit integer from the API's JSON. A missing one is 0.
 export const number = (v) => Number(v ?? 0);
 
 const grouped = new Intl.NumberFormat("en");
@@ -57,7 +57,7 @@ export function span(v) {
 // period is a span without a trailing zero, as in "every 1 min".
 export const period = (v) => span(v).replace(/ 0 \w+$/, "");
 
-// short is a name of an enum without what all of them begin with.
+// short strips the common prefix from an enum value's name.
 export const short = (name, prefix) => (name ?? "").replace(prefix, "");
 export const reason = (name) => short(name, "REASON_");
 
