@@ -113,7 +113,7 @@ groups:
     expr: max by (job, pool) (delta(admit_entries_dead[1h])) > 0
     labels: {severity: ticket}
     annotations:
-      summary: "{{ $value }} entries in pool {{ $labels.pool }} were dead-lettered in the last hour."
+      summary: "{{ $value }} jobs in pool {{ $labels.pool }} were dead-lettered in the last hour."
       cure: "Inspect them with admitctl dead list {{ $labels.pool }} and retry them with admitctl dead redrive {{ $labels.pool }}."
       runbook: docs/operate/runbook.md#admitdeadletters
   - alert: AdmitOrderStopped
