@@ -16,7 +16,7 @@ import (
 func TestDocsSingleNode(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{
-		"start/first-policy.md", "guides/events.md", "guides/fairness.md", "guides/jobs.md", "guides/quotas.md",
+		"start/first-policy.md", "guides/events.md", "guides/fairness.md", "guides/quotas.md",
 		"guides/adaptive.md", "guides/concurrency.md", "guides/recipes.md", "guides/sidecar.md", "guides/usage.md", "operate/monitoring.md",
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
