@@ -45,7 +45,7 @@ lint: docs-deps
 	for example in ../../examples/*/*.py; do $(BIN)/mypy --no-error-summary $$example || exit 1; done
 
 # These start Celery or Gunicorn workers, or install the package.
-LONG := $(wildcard tests/test_celery*.py) tests/test_docs.py tests/test_job_control.py tests/test_gunicorn.py
+LONG := $(wildcard tests/test_celery*.py) tests/test_docs.py tests/test_job_control.py tests/test_jobs_guide.py tests/test_gunicorn.py
 
 test: deps
 	$(BIN)/pytest -q $(LONG:%=--ignore=%)

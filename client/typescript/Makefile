@@ -29,7 +29,7 @@ lint: build
 	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets
 
 # These start BullMQ workers or install the package.
-LONG := $(wildcard test/bullmq*.test.mjs) test/job-control.test.mjs test/package.test.mjs
+LONG := $(wildcard test/bullmq*.test.mjs) test/job-control.test.mjs test/jobs-guide.test.mjs test/package.test.mjs
 
 test: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test $(filter-out $(LONG),$(wildcard test/*.test.mjs))

@@ -39,7 +39,7 @@ var rules = []rule{
 	{paths: []string{"e2e/python/"}, targets: []string{"lint-python", "test-main-e2e"}, e2e: []string{"Page"}},
 	{paths: []string{"e2e/"}, targets: []string{"test-main-e2e"}},
 	{paths: []string{"deploy/", "docs/alerts/", ".dockerignore"}, e2e: []string{"Helm", "Compose", "Docker", "Systemd", "Monitoring", "Alert"}},
-	{paths: []string{"docs/", "README.md"}, targets: []string{"test-python", "test-typescript", "test-long-python", "test-long-typescript"},
+	{paths: []string{"docs/", "README.md"}, targets: []string{"test-python", "test-long-python", "test-long-typescript"},
 		e2e: []string{"Docs", "GoQuickStart", "TheEnvoyPage", "AlertsHaveRunbookEntries"}},
 	{paths: []string{"examples/webhooks/"}, targets: []string{"lint-python", "test-python"}, e2e: []string{"DocsWebhooks", "WebhookSimulationStart"}},
 	{paths: []string{"examples/", "tools/"}, targets: []string{"lint-python", "lint-typescript", "tidy-check"}},
