@@ -17,8 +17,8 @@ import (
 // ended. A slot that can't be given back by then is free when it expires.
 const releaseWithin = 20 * time.Second
 
-// settleWithin bounds the further tries of a release that reports usage. A permit outlasts an outage of the cluster, and
-// one that then expires is charged all that it has reserved.
+// settleWithin bounds the further tries of a release. A permit outlasts an outage of the cluster. One that then
+// expires is charged all that it has reserved, and its job runs again.
 const settleWithin = time.Hour
 
 // maxExpiredRetries limits how often Do replaces a permit that expired in transit.
@@ -169,7 +169,7 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	r.Unbilled, r.Overloaded, r.Estimated = p.unbilled.Load(), p.overloaded.Load(), p.estimated.Load()
 	ctx = context.WithoutCancel(ctx)
 	err = c.settle(ctx, p.Token, r)
-	if unanswered(err) && (r.ActualCost != nil || r.ActualCosts != nil || r.Unbilled) {
+	if unanswered(err) {
 		go c.keepSettling(ctx, p.Token, r)
 	}
 	return err
@@ -187,7 +187,7 @@ func (c *Client) keepSettling(ctx context.Context, token string, r Release) {
 			return
 		}
 	}
-	slog.Warn("admit did not get a permit's usage, so it charges what the permit reserved")
+	slog.Warn("admit did not get a permit's release, so it charges what the permit reserved and repeats its job")
 }
 
 // settle sends a release, without the parts that the cluster rejects.

@@ -281,7 +281,7 @@ func TestDoSendsALostReleaseAgain(t *testing.T) {
 	})
 }
 
-func TestDoReportsUsageAfterAnOutage(t *testing.T) {
+func TestDoReleasesAfterAnOutage(t *testing.T) {
 	for name, away := range map[string]func() error{
 		"down":   func() error { return refusal(codes.Unavailable, "NOT_LEADER", 0) },
 		"silent": func() error { return refusal(codes.DeadlineExceeded, "", 0) },
@@ -305,8 +305,8 @@ func TestDoReportsUsageAfterAnOutage(t *testing.T) {
 			if without := c.Do(t.Context(), work, nothing); withUsage == nil || without == nil || time.Until(back) < 4*time.Minute {
 				t.Errorf("%s: got %v and %v, %v before the outage ends", name, withUsage, without, time.Until(back))
 			}
-			if time.Sleep(10 * time.Minute); settled.Load() != 7 {
-				t.Errorf("%s: got %d, want only the release with a cost of 6", name, settled.Load())
+			if time.Sleep(10 * time.Minute); settled.Load() != 8 {
+				t.Errorf("%s: got %d, want both releases, one with a cost of 6", name, settled.Load())
 			}
 		})
 	}
