@@ -120,12 +120,15 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 	t.Parallel()
 	harness.FindEnvoy(t)
 	dir := harness.Folder(t)
-	policy := filepath.Join(dir, "policy.yaml")
-	if err := os.WriteFile(policy, []byte(envoyGuideBlock(t, "pools")), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	cluster := harness.StartCluster(t, dir, members)
-	cluster.Nodes[cluster.Leader()].Admitctl("policy", "apply", policy)
+	apply := func(edits ...string) {
+		policy := filepath.Join(dir, "policy.yaml")
+		if err := os.WriteFile(policy, []byte(strings.NewReplacer(edits...).Replace(envoyGuideBlock(t, "pools"))), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		cluster.Nodes[cluster.Leader()].Admitctl("policy", "apply", policy)
+	}
+	apply()
 	envoy := startGuideEnvoy(t, dir, cluster)
 
 	t.Run("every rule is reached", func(t *testing.T) {
@@ -168,6 +171,15 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 		}
 	})
 
+	apply("period: 1s", "period: 24h") // so that the test's speed does not matter
+	for range 500 {
+		envoy.get(t, "/", nil)
+	}
+	if status, _ := envoy.get(t, "/api/orders", http.Header{"X-User": {"bob"}}); status != http.StatusOK {
+		t.Errorf("a user after one address's flood: status %d, want 200", status)
+	}
+
+	apply("[site, address]", "[site]") // the callers below share an address
 	for _, c := range []struct {
 		name    string
 		node    func() int
