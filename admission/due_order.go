@@ -56,23 +56,32 @@ func (t *tenant) queueKeys(of terms, category string, seq uint64) queueKeys {
 	return k
 }
 
-// shedOrders has, by tenant and lock key, why a Schedule has shed an ordered entry for lack of room.
-type shedOrders map[[2]string]Reason
+// refusedOrders has, by tenant and lock key, the result of the ordered entries that follow one that a Schedule has refused.
+type refusedOrders map[[2]string]ScheduledEntry
 
-// scheduleInOrder sheds the ordered entries that follow such an entry too, or its retry would come after them.
-func (s *State) scheduleInOrder(p *pool, spec *EntrySpec, shed shedOrders) ScheduledEntry {
+// scheduleInOrder refuses the ordered entries that follow a refused one too, or its retry would come after them.
+func (s *State) scheduleInOrder(p *pool, spec *EntrySpec, refused refusedOrders) ScheduledEntry {
 	if !spec.Ordered {
 		return s.scheduleOne(p, spec)
 	}
 	order := [2]string{spec.Tenant, spec.LockKey}
-	if why := shed[order]; why != ReasonNone && !s.hasPlace(p, spec) {
-		return ScheduledEntry{Status: ScheduleShed, Reason: why}
+	if res, ok := refused[order]; ok && !s.hasPlace(p, spec) {
+		return res
 	}
 	res := s.scheduleOne(p, spec)
-	if res.Status == ScheduleShed && res.Reason != NeverGrantable {
-		shed[order] = res.Reason
+	res.stopsOrder = res.Status == ScheduleError && p.stopAtDeadLetter
+	if next, ok := res.ForSuccessors(); ok {
+		refused[order] = next
 	}
 	return res
+}
+
+// ForSuccessors returns the result of the later entries in an ordered entry's order and call, if they must be refused too.
+func (e ScheduledEntry) ForSuccessors() (_ ScheduledEntry, refused bool) {
+	if e.stopsOrder {
+		e.Err = &Error{Reason: InvalidField, Field: "ordered", Message: "an earlier job with this lock key was rejected; correct it, and send both again"}
+	}
+	return e, e.stopsOrder || e.Status == ScheduleShed && e.Reason != NeverGrantable
 }
 
 // hasPlace reports whether an ordered spec only repeats an entry, and so takes no new place in the order.

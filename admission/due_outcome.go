@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"hash/fnv"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/finished"
@@ -65,7 +64,7 @@ func (s *State) retry(e *dueEntry, by *permitRow, outcome Outcome, at Wall, how 
 		s.deadLetter(e, at)
 		return
 	}
-	if e.due = at.Add(backoff(e.retry, e.key, e.attempts)); how.keyOverloaded && s.featureLevel.has(sendThrottledBack) {
+	if e.due = at.Add(max(backoff(e.retry, e.key, e.attempts), s.crashDelay(e, by))); how.keyOverloaded && s.featureLevel.has(sendThrottledBack) {
 		e.losePlace()
 	}
 	s.due.queueAgain(e, e.due)
@@ -77,20 +76,6 @@ const freeReturns = 3
 func (x *dueIndex) queueAgain(e *dueEntry, due Wall) {
 	e.state, e.due = entryQueued, due
 	x.enqueue(e)
-}
-
-// backoff returns the delay after an entry's n-th failed attempt: base·2^(n-1), capped at max. Half is
-// fixed and half comes from a hash ("equal jitter"), so entries that fail together do not retry together.
-func backoff(r *RetryPolicy, key string, n int32) time.Duration {
-	d := r.Max
-	if shift := n - 1; shift < 40 && r.Base<<shift>>shift == r.Base {
-		d = min(r.Base<<shift, r.Max)
-	}
-	h := fnv.New64a()
-	h.Write([]byte(key))
-	h.Write([]byte{byte(n), byte(n >> 8), byte(n >> 16), byte(n >> 24)})
-	spread := uint64(d - d/2)
-	return d/2 + time.Duration(h.Sum64()%(spread+1))
 }
 
 // recur queues the next occurrence of a recurring entry whose claim ended at that

@@ -14,9 +14,9 @@ func (s *State) schedule(op *Schedule) *ScheduleResult {
 		return s.scheduleOnce(p, op)
 	}
 	res := &ScheduleResult{Entries: make([]ScheduledEntry, len(op.Entries))}
-	shed := shedOrders{}
+	refused := refusedOrders{}
 	for i := range op.Entries {
-		res.Entries[i] = s.scheduleInOrder(p, &op.Entries[i], shed)
+		res.Entries[i] = s.scheduleInOrder(p, &op.Entries[i], refused)
 	}
 	return res
 }
@@ -271,14 +271,14 @@ func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 	}
 	statuses := make([]byte, max(len(before), int(op.Offset)+len(op.Entries)))
 	copy(statuses, before)
-	part, accepted, shed := statuses[op.Offset:], false, shedOrders{}
+	part, accepted, refused := statuses[op.Offset:], false, refusedOrders{}
 	res := &ScheduleResult{Entries: make([]ScheduledEntry, len(op.Entries))}
 	for i := range op.Entries {
 		if part[i] != 0 {
 			res.Entries[i] = ScheduledEntry{Status: ScheduleStatus(part[i]), Replayed: true}
 			continue
 		}
-		res.Entries[i] = s.scheduleInOrder(p, &op.Entries[i], shed)
+		res.Entries[i] = s.scheduleInOrder(p, &op.Entries[i], refused)
 		if r := res.Entries[i]; r.Status != ScheduleShed && r.Status != ScheduleError && !r.dead { // a receipt cannot hold dead
 			part[i], accepted = byte(r.Status), true
 		}

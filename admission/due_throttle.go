@@ -25,6 +25,16 @@ func (x *dueIndex) delayThrottled(ref permitRef, retryAfter time.Duration) {
 	e.due = max(e.due, x.w.Add(delay))
 }
 
+// delayIfRepeated is for an entry whose 429 has paused a bucket. From the second in a row the fault may be its own, so it waits
+// beyond the pause. Otherwise it would be first when each pause ends, and start the next.
+func (x *dueIndex) delayIfRepeated(ref permitRef, retryAfter time.Duration) {
+	e := x.writeEntry(x.claimed(ref))
+	if e.throttles = min(e.throttles+1, maxThrottleDoublings); e.throttles > 1 {
+		longest := e.flow().tenant.pool.maxPause
+		e.due = max(e.due, x.w.Add(min(max(retryAfter, 0), longest)+min(limit.FirstBackoff<<e.throttles, longest)))
+	}
+}
+
 // sendBack delays an entry that its adaptive key has throttled beyond the key's own pause, and puts it behind the key's
 // other jobs.
 func (x *dueIndex) sendBack(ref permitRef, retryAfter time.Duration) {

@@ -45,7 +45,7 @@ func (f *flow) oldestInTheWay(u *limit.Usage, scopes limit.Scopes, ahead *setAsi
 		if ahead != nil {
 			leave = max(leave, ahead.headsKeep(&b))
 		}
-		granted = min(granted, b.InTheWay(leave))
+		granted = min(granted, f.inTheWay(&b, leave))
 	}
 	return granted
 }

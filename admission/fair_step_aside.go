@@ -140,7 +140,7 @@ func (f *flow) stepsAsideAt(src source, now Instant) (at Instant, bucket int64) 
 			continue
 		}
 		large = large || b.Charge() > 1
-		past, i := boundFor(since, b.InTheWay(f.lane.leave(&b))).all, int64(b.Index())
+		past, i := boundFor(since, f.inTheWay(&b, f.lane.leave(&b))).all, int64(b.Index())
 		if past < at && at > now || past <= now && own.state == steppedAside && own.key == i {
 			at, bucket = past, i
 		}

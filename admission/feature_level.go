@@ -170,6 +170,12 @@ const (
 	editOnlyChanges
 	// tenantPlans: a pool has plans, and an edit that changes only those reaches its tenants over several log entries.
 	tenantPlans
+	// successEndsBackoff: a DONE starts the backoff of its POOL buckets over.
+	successEndsBackoff
+	// delayRepeatedThrottles: a job that is throttled again waits longer than the pause that it causes.
+	delayRepeatedThrottles
+	// spreadCrashRetries: a job whose claims expire twice in a row is retried apart from the others of its worker.
+	spreadCrashRetries
 
 	ruleCount
 )
@@ -236,14 +242,17 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	queuesByKeysRead: Level5,
 	pacedExpiry:      Level5,
 
-	ledgerKeepsTenants:  Level5,
-	trackForCorrections: Level5,
-	judgeSignalShare:    Level5,
-	pauseDeadKeys:       Level5,
-	sendThrottledBack:   Level5,
-	pauseNarrowest:      Level5,
-	editOnlyChanges:     Level5,
-	tenantPlans:         Level5,
+	ledgerKeepsTenants:     Level5,
+	trackForCorrections:    Level5,
+	judgeSignalShare:       Level5,
+	pauseDeadKeys:          Level5,
+	sendThrottledBack:      Level5,
+	pauseNarrowest:         Level5,
+	editOnlyChanges:        Level5,
+	successEndsBackoff:     Level5,
+	delayRepeatedThrottles: Level5,
+	spreadCrashRetries:     Level5,
+	tenantPlans:            Level5,
 }
 
 // has reports whether a rule applies at this level.

@@ -30,7 +30,7 @@ func (pt *permitTable) indexHolder(p *permitRow, add bool) {
 }
 
 func (p *permitRow) holding(b *limit.Bucket) limit.Holding {
-	return limit.Holding{Fence: p.fence, Tokens: b.Charge(), Granted: p.granted, Expires: p.expires}
+	return limit.Holding{Fence: p.fence, Tokens: b.Charge(), Granted: p.granted, Expires: p.expires, Turn: p.turn()}
 }
 
 // returnHeld returns the tokens of a permit, or of one part of a batch. Only the last part has the PERMIT tokens.
@@ -62,6 +62,7 @@ func (s *State) returnTokens(p *permitRow, amount func(limit.Bucket) int64) {
 	for b := range s.writeBuckets(t).Held(&p.Usage) {
 		if n := amount(b); n > 0 {
 			b.Return(n)
+			t.pool.busyPeriods.noteReturn(&b, p.turn(), s.t)
 			keyed = keyed || b.Scope() == ScopeKey
 		}
 	}
@@ -85,6 +86,7 @@ func (s *State) resetHeldKeys(p *pool) {
 
 // recountHeld charges the live permits to the concurrent buckets of a new policy, even above their capacity.
 func (s *State) recountHeld(p *pool) {
+	p.busyPeriods.dropRemoved(p.buckets)
 	if !p.buckets.HasConcurrent() {
 		return
 	}

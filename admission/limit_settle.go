@@ -177,8 +177,17 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 		s.due.sendBack(ref, op.RetryAfter)
 	case !paused:
 		s.due.delayThrottled(ref, op.RetryAfter)
+	case s.featureLevel.has(delayRepeatedThrottles):
+		s.due.delayIfRepeated(ref, op.RetryAfter)
 	}
 	return op.Bucket != "" && !found, nil
+}
+
+// endBackoff follows a success. Without it, a provider that refuses one call in each burst would double the pause each time.
+func (s *State) endBackoff(p *permitRow) {
+	for b := range p.flow.tenant.pool.buckets.View(s.t).Charged(limit.PoolScope, &p.Usage, p.generation) {
+		b.EndBackoff()
+	}
 }
 
 // pauseCharged pauses the named bucket, or every POOL bucket but concurrent ones if name is empty, among those that

@@ -60,6 +60,9 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 		s.noteIdle(f.tenant)
 		return p
 	}
+	if !p.Slotless && f.lane.pool.boundsKeeping() {
+		f.lane.pool.busyPeriods.noteGrant(p)
+	}
 	s.insertPermit(p)
 	if !p.Slotless {
 		s.featureLevel.reservation().slotGranted(&s.fair, f)

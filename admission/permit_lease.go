@@ -64,6 +64,9 @@ func (s *State) release(op *Release) *ReleaseResult {
 			return res
 		}
 	}
+	if op.Outcome == OutcomeDone && p.shareAsked == 0 && s.featureLevel.has(successEndsBackoff) {
+		s.endBackoff(p)
+	}
 	keyOverloaded := p.flow.tenant.pool.buckets.HasAdaptive() && s.adapt(ref, op)
 	s.recordRelease(ref, op)
 	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))

@@ -34,7 +34,8 @@ type pool struct {
 	// ledgerFollowsTenants means that the policy leaves usage.rows_per_day unset.
 	ledgerFollowsTenants bool
 	// narrow is buckets.Narrow.
-	narrow limit.Mask
+	narrow      limit.Mask
+	busyPeriods busyPeriods
 	protection
 	legacy legacyPool
 

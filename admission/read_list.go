@@ -186,6 +186,11 @@ func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*dueEntr
 	return nil
 }
 
+// StopsAtDeadLetter reports whether a pool has stop_at_dead_letter.
+func (im *Image) StopsAtDeadLetter(pool string) bool {
+	return slices.ContainsFunc(im.policy.Policy.Pools, func(p PoolPolicy) bool { return p.Name == pool && p.StopAtDeadLetter })
+}
+
 func (im *Image) hasPool(name string) bool {
 	return im.moves().of(name).Phase < MoveSealed && slices.ContainsFunc(im.pools, func(p PoolRow) bool { return p.Name == name })
 }

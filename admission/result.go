@@ -261,9 +261,13 @@ type ScheduledEntry struct {
 	// Err is set with ScheduleError.
 	Err *Error
 	// Replayed means that Status comes from an earlier call with the same request ID.
-	Replayed bool
-	dead     bool
+	Replayed   bool
+	dead       bool
+	stopsOrder bool
 }
+
+// StopsOrder reports that the entry was rejected, and that its successors must not run without it.
+func (e ScheduledEntry) StopsOrder() bool { return e.stopsOrder }
 
 // Dead reports that the entry will not run: it is a dead letter, or becomes one before it can be claimed.
 func (e ScheduledEntry) Dead() bool { return e.dead }

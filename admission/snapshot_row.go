@@ -46,6 +46,7 @@ type PoolRow struct {
 	Sweep       SweepRow
 	// RolloutFrom is the first tenant that still has the plans of the previous revision, or empty.
 	RolloutFrom string
+	BusyPeriods []BusyPeriodRow
 }
 
 // SweepRow is the next due entry to check against a changed policy, if Running.

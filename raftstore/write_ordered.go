@@ -8,8 +8,8 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// Within one part of a Schedule, the engine sheds the ordered entries that follow a shed one. A later part may find room
-// again. So if an order spans parts, each is proposed once the one before it is decided, without those entries.
+// Within one part of a Schedule, the engine refuses the ordered entries that follow a refused one. A later part knows
+// nothing of that. So if an order spans parts, each is proposed once the one before it is decided, without those entries.
 
 // lockOrder names the ordered entries of one tenant and lock key.
 type lockOrder struct{ tenant, lockKey string }
@@ -36,13 +36,14 @@ func orderSpansParts(entries []admission.EntrySpec) bool {
 func (t *term) scheduleInOrder(ctx context.Context, req Request, op *admission.Schedule) (last Answer, err error) {
 	op = op.Split(func(all []admission.EntrySpec, _ int) int { return len(all) })[0] // for its digest
 	whole := wholeSchedule{result: admission.ScheduleResult{Entries: make([]admission.ScheduledEntry, len(op.Entries))}}
-	shed := map[lockOrder]admission.Reason{}
+	refused := map[lockOrder]admission.ScheduledEntry{}
 	follows := func(i int) bool {
-		return op.Entries[i].Ordered && shed[orderOf(&op.Entries[i])] != admission.ReasonNone
+		_, ok := refused[orderOf(&op.Entries[i])]
+		return ok && op.Entries[i].Ordered
 	}
 	for from, to := 0, 0; from < len(op.Entries) && whole.result.Err == nil; from = to {
 		if to = from + 1; follows(from) {
-			whole.result.Entries[from] = admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: shed[orderOf(&op.Entries[from])]}
+			whole.result.Entries[from] = refused[orderOf(&op.Entries[from])]
 			continue
 		}
 		for end := partEnd(op.Entries, from); to < end && !follows(to); {
@@ -64,8 +65,8 @@ func (t *term) scheduleInOrder(ctx context.Context, req Request, op *admission.S
 		whole.places, whole.result.Err = append(whole.places, last.Place), part.Err
 		for i, r := range part.Entries {
 			whole.result.Entries[from+i] = r
-			if e := &op.Entries[from+i]; e.Ordered && r.Status == admission.ScheduleShed && r.Reason != admission.NeverGrantable {
-				shed[orderOf(e)] = r.Reason
+			if next, ok := r.ForSuccessors(); ok && op.Entries[from+i].Ordered {
+				refused[orderOf(&op.Entries[from+i])] = next
 			}
 		}
 	}

@@ -66,3 +66,27 @@ func TestALaterPartDoesNotOvertakeAShedOrderedEntry(t *testing.T) {
 		}
 	}
 }
+
+func TestARejectedJobStopsItsOrderInEveryPart(t *testing.T) {
+	t.Parallel()
+	for stop, want := range map[bool]int{true: 2, false: 2*partEntries - 1} {
+		op := &admission.Schedule{Pool: "mail"}
+		for i := range 2 * partEntries {
+			op.Entries = append(op.Entries, admission.EntrySpec{Tenant: "a", Key: strconv.Itoa(i), LockKey: "l", Ordered: true})
+		}
+		op.Entries[1].Category, op.Entries[partEntries+8].LockKey = "typo", "other"
+		policy := testPolicy()
+		policy.Pools[0].StopAtDeadLetter = stop
+		n := startNode(t, Config{Dir: t.TempDir()}, clock.NewManual(noon))
+		n.applyPolicy(policy)
+		accepted := 0
+		for _, r := range n.do(op).Result.(*admission.ScheduleResult).Entries {
+			if r.Status == admission.Scheduled {
+				accepted++
+			}
+		}
+		if accepted != want {
+			t.Errorf("stop_at_dead_letter %t: %d jobs accepted, want %d", stop, accepted, want)
+		}
+	}
+}

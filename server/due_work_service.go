@@ -87,7 +87,7 @@ func (s *dueWorkService) ListDead(ctx context.Context, in *admitv1.ListDeadReque
 		return nil, failed
 	}
 	out := convert.WriteDead(image.Header().Index, l, rows)
-	out.Age = old
+	out.Age, out.StopAtDeadLetter = old, image.StopsAtDeadLetter(l.Pool)
 	return out, nil
 }
 

@@ -72,6 +72,26 @@ expect: [{wait_max: {stream: small, at_most: 90s}}]`},
 		"a lower lane is behind an urgent large job": {twoLanes, threeHours + `
 - {name: large, tenant: a, category: urgent, cost: 8, arrivals: {burst: {count: 1, at: 1m}}, work: 1m}` + smallJobs + polled + `
 expect: [{wait_max: {stream: small, between: [179m, 180m]}}]`},
+		"small jobs pass a large one that a higher lane never lets in": {twoLanes, `
+duration: 4h
+streams:
+- {name: urgent, tenant: u, category: urgent, arrivals: {constant: {rate: 0.0167}}, work: 70s}` + largeJob + smallJobs + polled + `
+expect: [{grants: {stream: small, at_least: 250}}, {wait_max: {stream: small, at_most: 2m}}]`},
+		"the same if the higher lane runs one job at a time": {twoLanes, `
+duration: 4h
+streams:
+- {name: urgent, tenant: u, category: urgent, lock_key: x, arrivals: {burst: {count: 500}}, work: 30s}` + largeJob + smallJobs + polled + `
+expect: [{grants: {stream: small, at_least: 250}}, {wait_max: {stream: small, at_most: 2m}}]`},
+		"short urgent jobs do not starve a large one": {twoLanes, amongTenMinuteJobs + `
+- {name: urgent, tenant: u, category: urgent, arrivals: {constant: {rate: 0.0167}}, work: 30s}` + polled + `
+expect: [{grants: {stream: large, at_least: 5}}, {wait_max: {stream: large, at_most: 30m}}]`},
+		"a large job ages behind its tenant's own lock": {eightGPUs, `
+duration: 7h
+streams:
+- {name: first, tenant: a, lock_key: x, arrivals: {burst: {count: 1}}, work: 3h}
+- {name: large, tenant: a, lock_key: x, cost: 8, arrivals: {burst: {count: 1, at: 1m}}, work: 1m}
+- {name: long, tenant: d, arrivals: {burst: {count: 1, at: 2h}}, work: 3h}` + smallJobs + polled + `
+expect: [{wait_max: {stream: small, between: [59m, 61m]}}]`},
 		"one long job holds up only its host and its account": {`
 pools:
 - name: p

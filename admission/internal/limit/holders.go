@@ -3,18 +3,23 @@ package limit
 import (
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // Holding is what one permit holds of a concurrent bucket.
 type Holding struct {
 	Fence, Tokens    int64
 	Granted, Expires logtime.Instant
+	// Turn is the rank of its lane and class.
+	Turn int
 }
 
 // holderIndex has the permits that hold tokens of one concurrent bucket of the policy. It is not stored: the
 // caller adds the live permits after Configure or Restore.
 type holderIndex struct {
 	byOwner collection.Map[owner, *holder]
+	// byTurn sums the tokens of a POOL bucket.
+	byTurn []int64
 	// spare is the last node that was removed. A release is usually followed by a grant.
 	spare *holder
 }
@@ -35,6 +40,8 @@ func (b *Bucket) SetHolder(h Holding) {
 		node = &holder{}
 	}
 	*node = holder{Holding: h}
+	b.countTurn(b.holders().find(h.Fence), -1)
+	b.countTurn(node, 1)
 	x.byOwner.Set(b.owner(), b.holders().with(node))
 }
 
@@ -49,11 +56,29 @@ func (b *Bucket) ReduceHolder(fence, n int64) {
 func (b *Bucket) RemoveHolder(fence int64) {
 	x := b.spec.holders
 	root, removed := b.holders().without(fence)
+	b.countTurn(removed, -1)
 	if x.spare = removed; root == nil {
 		x.byOwner.Delete(b.owner())
 	} else {
 		x.byOwner.Set(b.owner(), root)
 	}
+}
+
+func (b *Bucket) countTurn(h *holder, sign int64) {
+	if x := b.spec.holders; h != nil && b.Scope() == policy.ScopePool {
+		for len(x.byTurn) <= h.Turn {
+			x.byTurn = append(x.byTurn, 0)
+		}
+		x.byTurn[h.Turn] += sign * min(h.Tokens, maxCounted)
+	}
+}
+
+// HeldIn returns the tokens that the permits of one turn hold of a concurrent bucket. It is 0 unless that is a POOL bucket.
+func (b *Bucket) HeldIn(turn int) int64 {
+	if x := b.spec.holders; x != nil && turn < len(x.byTurn) {
+		return x.byTurn[turn]
+	}
+	return 0
 }
 
 func (b *Bucket) holders() *holder {
@@ -122,7 +147,7 @@ func (h *holder) priority() uint64 {
 }
 
 func (h *holder) find(fence int64) *holder {
-	for h.Fence != fence {
+	for h != nil && h.Fence != fence {
 		if fence < h.Fence {
 			h = h.older
 		} else {

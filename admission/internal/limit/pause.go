@@ -32,6 +32,14 @@ func (b *Bucket) Throttle(retryAfter, longest time.Duration) {
 	b.store()
 }
 
+// EndBackoff makes a POOL bucket's next pause the first again. A current one goes on.
+func (b *Bucket) EndBackoff() {
+	if b.state.throttles > 0 {
+		b.state.throttles = 0
+		b.store()
+	}
+}
+
 // quietTime is how long after a pause the backoff starts over: one period, or a minute if there is none.
 func (s *spec) quietTime() time.Duration {
 	if s.period == 0 && s.rules.BackOffWithoutPeriod {

@@ -29,8 +29,12 @@ func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, fro
 		n.bury(p, e, from)
 		return
 	}
-	e.claim = nil
 	e.due = from.Add(naiveBackoff(e.retry, e.spec.Key, e.attempts))
+	otherEnd := func(a admission.Attempt) bool { return a.Outcome != admission.OutcomeExpired || a.FailureCode != "" }
+	if len(e.history) >= 2 && !slices.ContainsFunc(e.history[len(e.history)-2:], otherEnd) {
+		e.due = max(e.due, from.Add(naiveJitter(e.tenant+" "+e.spec.Key, e.attempts, 8*min(n.t.Sub(e.claim.granted), e.retry.Max/8))))
+	}
+	e.claim = nil
 	e.waits = e.due > e.first
 }
 

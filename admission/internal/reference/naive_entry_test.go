@@ -261,10 +261,14 @@ func naiveBackoff(retry admission.RetryPolicy, key string, attempt int32) time.D
 		}
 	}
 	d = min(d, retry.Max)
+	return d/2 + naiveJitter(key, attempt, d-d/2)
+}
+
+func naiveJitter(key string, attempt int32, most time.Duration) time.Duration {
 	h := fnv.New64a()
 	h.Write([]byte(key))
 	h.Write([]byte{byte(attempt), byte(attempt >> 8), byte(attempt >> 16), byte(attempt >> 24)})
-	return d/2 + time.Duration(h.Sum64()%uint64(d-d/2+1))
+	return time.Duration(h.Sum64() % uint64(most+1))
 }
 
 // comes is when a queued entry comes due. For one that came back due that is its

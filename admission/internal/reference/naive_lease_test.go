@@ -206,6 +206,11 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
+	for i, b := range p.pool.policy.Buckets {
+		if op.Outcome == admission.OutcomeDone && p.asked == 0 && b.Scope == admission.ScopePool && len(p.throttled(b.Name)) > 0 {
+			p.bucket(i).throttles = 0
+		}
+	}
 	n.adapt(p, op)
 	n.countKeys(p.pool)
 	n.endLoan(p)
@@ -227,6 +232,8 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 			p.entry.throttleDelay = 0
 		} else if len(throttled) == 0 {
 			n.delay(p.entry, op.RetryAfter, p.pool.policy.MaxPause)
+		} else {
+			n.delayBeyondPause(p.entry, op.RetryAfter, p.pool.policy.MaxPause)
 		}
 		p.failure = op.FailureCode
 		n.report(p.pool, p.entry, op)
@@ -259,6 +266,13 @@ func (n *naive) delay(e *naiveEntry, retryAfter, maxPause time.Duration) {
 		retryAfter = e.throttleDelay
 	}
 	e.due = max(e.due, n.w.Add(time.Second), n.w.Add(min(retryAfter, maxPause)))
+}
+
+// delayBeyondPause makes an entry wait that has paused a bucket, unless this is its first 429 in a row.
+func (n *naive) delayBeyondPause(e *naiveEntry, retryAfter, maxPause time.Duration) {
+	if e.throttleDelay = min(orElse(2*e.throttleDelay, time.Second), 24*time.Hour); e.throttleDelay > time.Second {
+		e.due = max(e.due, n.w.Add(min(max(retryAfter, 0), maxPause)).Add(min(2*e.throttleDelay, maxPause)))
+	}
 }
 
 // The most permits that one entry expires.

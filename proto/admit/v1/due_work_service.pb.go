@@ -245,7 +245,10 @@ type ScheduleResult struct {
 	// The entry will not run: an equal one failed and is a dead letter, or its
 	// deadline comes before it can be claimed. Redrive it, or schedule it with
 	// `rerun` or other fields. Set from feature level 3.
-	Dead          bool `protobuf:"varint,5,opt,name=dead,proto3" json:"dead,omitempty"`
+	Dead bool `protobuf:"varint,5,opt,name=dead,proto3" json:"dead,omitempty"`
+	// With ERROR: the job is ordered and the pool has stop_at_dead_letter, so this
+	// call rejects its successors too. Send no more of them before it is accepted.
+	StopsOrder    bool `protobuf:"varint,6,opt,name=stops_order,json=stopsOrder,proto3" json:"stops_order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -311,6 +314,13 @@ func (x *ScheduleResult) GetReplayed() bool {
 func (x *ScheduleResult) GetDead() bool {
 	if x != nil {
 		return x.Dead
+	}
+	return false
+}
+
+func (x *ScheduleResult) GetStopsOrder() bool {
+	if x != nil {
+		return x.StopsOrder
 	}
 	return false
 }
@@ -1147,9 +1157,11 @@ type ListDeadResponse struct {
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// With `stale`: time since the node last got the leader's log index (0 on the
 	// leader, unset if never). Unset for linearizable reads.
-	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	// The pool has stop_at_dead_letter: ordered jobs wait behind its dead letters.
+	StopAtDeadLetter bool `protobuf:"varint,5,opt,name=stop_at_dead_letter,json=stopAtDeadLetter,proto3" json:"stop_at_dead_letter,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ListDeadResponse) Reset() {
@@ -1208,6 +1220,13 @@ func (x *ListDeadResponse) GetAge() *durationpb.Duration {
 		return x.Age
 	}
 	return nil
+}
+
+func (x *ListDeadResponse) GetStopAtDeadLetter() bool {
+	if x != nil {
+		return x.StopAtDeadLetter
+	}
+	return false
 }
 
 // RedriveRequest selects dead entries to requeue.
@@ -1941,13 +1960,15 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x10ScheduleResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.admit.v1.ScheduleResultR\aresults\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
-	"\adecided\x18\x03 \x03(\v2\x15.admit.v1.LogPositionR\adecided\"\xfd\x02\n" +
+	"\adecided\x18\x03 \x03(\v2\x15.admit.v1.LogPositionR\adecided\"\x9e\x03\n" +
 	"\x0eScheduleResult\x127\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x1f.admit.v1.ScheduleResult.StatusR\x06status\x12(\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12)\n" +
 	"\x05error\x18\x03 \x01(\v2\x13.admit.v1.ItemErrorR\x05error\x12\x1a\n" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x12\x12\n" +
-	"\x04dead\x18\x05 \x01(\bR\x04dead\"\xac\x01\n" +
+	"\x04dead\x18\x05 \x01(\bR\x04dead\x12\x1f\n" +
+	"\vstops_order\x18\x06 \x01(\bR\n" +
+	"stopsOrder\"\xac\x01\n" +
 	"\x06Status\x12\x16\n" +
 	"\x12STATUS_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10STATUS_SCHEDULED\x10\x01\x12\x14\n" +
@@ -2025,12 +2046,13 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\tpage_size\x18\x03 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\x05 \x01(\bR\x05stale\"\xaf\x01\n" +
+	"\x05stale\x18\x05 \x01(\bR\x05stale\"\xde\x01\n" +
 	"\x10ListDeadResponse\x12)\n" +
 	"\aentries\x18\x01 \x03(\v2\x0f.admit.v1.EntryR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xa6\x01\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12-\n" +
+	"\x13stop_at_dead_letter\x18\x05 \x01(\bR\x10stopAtDeadLetter\"\xa6\x01\n" +
 	"\x0eRedriveRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12,\n" +
 	"\x06filter\x18\x02 \x01(\v2\x14.admit.v1.DeadFilterR\x06filter\x12\x14\n" +

@@ -178,6 +178,16 @@ func (m *ScheduleResult) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.StopsOrder {
+		i--
+		if m.StopsOrder {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
+	}
 	if m.Dead {
 		i--
 		if m.Dead {
@@ -960,6 +970,16 @@ func (m *ListDeadResponse) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.StopAtDeadLetter {
+		i--
+		if m.StopAtDeadLetter {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x28
+	}
 	if m.Age != nil {
 		size, err := (*durationpb.Duration)(m.Age).MarshalToSizedBufferVT(dAtA[:i])
 		if err != nil {
@@ -1689,6 +1709,9 @@ func (m *ScheduleResult) SizeVT() (n int) {
 	if m.Dead {
 		n += 2
 	}
+	if m.StopsOrder {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2000,6 +2023,9 @@ func (m *ListDeadResponse) SizeVT() (n int) {
 	if m.Age != nil {
 		l = (*durationpb.Duration)(m.Age).SizeVT()
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.StopAtDeadLetter {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2701,6 +2727,26 @@ func (m *ScheduleResult) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Dead = bool(v != 0)
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StopsOrder", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.StopsOrder = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -4795,6 +4841,26 @@ func (m *ListDeadResponse) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StopAtDeadLetter", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.StopAtDeadLetter = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -46,7 +46,7 @@ func finishInstall(log raft.LogStore, end *LogEnd, snaps *Snapshots) error {
 	}
 	for _, m := range list {
 		// Earlier versions left log-end set after an install had emptied the log. In
-		// any other case a short log has lost entries, which LogEnd.check reports.
+		// any other case a short log has lost entries, which LogEnd.Check reports.
 		if last < end.Index && (last > 0 || m.Index < end.Index) {
 			return nil
 		}

@@ -190,6 +190,7 @@ func everyRow() []admission.Row {
 			}},
 			Keyed: []admission.ChargeRow{charge}, Fronts: fronts, ClassFronts: fronts,
 			RolloutFrom: "t",
+			BusyPeriods: []admission.BusyPeriodRow{{Bucket: "b", Turn: 1, Since: 2, Returned: 3}},
 			Sweep:       admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
 			Calendars:   []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3, Bucket: "b", OriginalEnd: 4}},
 		},

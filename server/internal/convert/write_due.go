@@ -19,7 +19,7 @@ func WriteSchedule(a raftstore.Answer, r *admission.ScheduleResult) *admitv1.Sch
 		out.Decided = append(out.Decided, WritePlace(p))
 	}
 	for i, e := range r.Entries {
-		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: Reasons[e.Reason], Replayed: e.Replayed, Dead: e.Dead()}
+		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: Reasons[e.Reason], Replayed: e.Replayed, Dead: e.Dead(), StopsOrder: e.StopsOrder()}
 		if e.Err != nil {
 			row.Error = ItemError(e.Err, "entries", i)
 		}
@@ -129,7 +129,7 @@ var failures = map[admission.Outcome]admitv1.Outcome{
 	admission.OutcomeNeverGrantable:   admitv1.Outcome_OUTCOME_NEVER_GRANTABLE,
 }
 
-// WriteDead makes a page as writeEntries does.
+// WriteDead makes a page as WriteEntries does.
 func WriteDead(index uint64, l DeadListing, rows []admission.ListedEntry) *admitv1.ListDeadResponse {
 	out := &admitv1.ListDeadResponse{LogIndex: index}
 	if len(rows) > l.Size {

@@ -1196,7 +1196,9 @@ type PoolRow struct {
 	// Level 3.
 	ClassFronts []*FrontRow `protobuf:"bytes,31,rep,name=class_fronts,json=classFronts,proto3" json:"class_fronts,omitempty"`
 	// The first tenant that still has the previous revision's plans; empty if none has. Level 5.
-	RolloutFrom   string `protobuf:"bytes,32,opt,name=rollout_from,json=rolloutFrom,proto3" json:"rollout_from,omitempty"`
+	RolloutFrom string `protobuf:"bytes,32,opt,name=rollout_from,json=rolloutFrom,proto3" json:"rollout_from,omitempty"`
+	// Sorted by bucket and turn. Level 5.
+	BusyPeriods   []*BusyPeriodRow `protobuf:"bytes,33,rep,name=busy_periods,json=busyPeriods,proto3" json:"busy_periods,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1350,6 +1352,86 @@ func (x *PoolRow) GetRolloutFrom() string {
 	return ""
 }
 
+func (x *PoolRow) GetBusyPeriods() []*BusyPeriodRow {
+	if x != nil {
+		return x.BusyPeriods
+	}
+	return nil
+}
+
+// BusyPeriodRow is the latest period in which a lane's class held tokens of a concurrent POOL bucket without a break.
+type BusyPeriodRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bucket's name.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// Twice the lane's rank, plus one for borrowers.
+	Turn int64 `protobuf:"varint,2,opt,name=turn,proto3" json:"turn,omitempty"`
+	// Its first grant, in cluster time.
+	Since int64 `protobuf:"varint,3,opt,name=since,proto3" json:"since,omitempty"`
+	// When a permit last returned tokens, in cluster time.
+	Returned      int64 `protobuf:"varint,4,opt,name=returned,proto3" json:"returned,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BusyPeriodRow) Reset() {
+	*x = BusyPeriodRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BusyPeriodRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BusyPeriodRow) ProtoMessage() {}
+
+func (x *BusyPeriodRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BusyPeriodRow.ProtoReflect.Descriptor instead.
+func (*BusyPeriodRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *BusyPeriodRow) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *BusyPeriodRow) GetTurn() int64 {
+	if x != nil {
+		return x.Turn
+	}
+	return 0
+}
+
+func (x *BusyPeriodRow) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *BusyPeriodRow) GetReturned() int64 {
+	if x != nil {
+		return x.Returned
+	}
+	return 0
+}
+
 // PollLeaseRow says that a poll waits for the due entries of a lane or tenant.
 type PollLeaseRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1375,7 +1457,7 @@ type PollLeaseRow struct {
 
 func (x *PollLeaseRow) Reset() {
 	*x = PollLeaseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1387,7 +1469,7 @@ func (x *PollLeaseRow) String() string {
 func (*PollLeaseRow) ProtoMessage() {}
 
 func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1400,7 +1482,7 @@ func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
 func (*PollLeaseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PollLeaseRow) GetRenewed() int64 {
@@ -1488,7 +1570,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1582,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1595,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1624,7 +1706,7 @@ type BucketRow struct {
 
 func (x *BucketRow) Reset() {
 	*x = BucketRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1718,7 @@ func (x *BucketRow) String() string {
 func (*BucketRow) ProtoMessage() {}
 
 func (x *BucketRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1731,7 @@ func (x *BucketRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketRow.ProtoReflect.Descriptor instead.
 func (*BucketRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BucketRow) GetCharge() *ChargeRow {
@@ -1773,7 +1855,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1785,7 +1867,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1798,7 +1880,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1908,7 +1990,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1920,7 +2002,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1933,7 +2015,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2108,7 +2190,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2120,7 +2202,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2133,7 +2215,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2212,7 +2294,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2224,7 +2306,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2237,7 +2319,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2386,7 +2468,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2480,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2493,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2449,7 +2531,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2461,7 +2543,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2474,7 +2556,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2542,7 +2624,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2554,7 +2636,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2567,7 +2649,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2634,7 +2716,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2646,7 +2728,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2659,7 +2741,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2772,7 +2854,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
 	"\n" +
 	"categories\x18\x03 \x01(\tR\n" +
-	"categories\"\xdb\x05\n" +
+	"categories\"\x9f\x06\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -2792,7 +2874,13 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06fronts\x18\x18 \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\x120\n" +
 	"\x05sweep\x18\x1e \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12=\n" +
 	"\fclass_fronts\x18\x1f \x03(\v2\x1a.admit.storage.v1.FrontRowR\vclassFronts\x12!\n" +
-	"\frollout_from\x18  \x01(\tR\vrolloutFrom\"\xd9\x01\n" +
+	"\frollout_from\x18  \x01(\tR\vrolloutFrom\x12B\n" +
+	"\fbusy_periods\x18! \x03(\v2\x1f.admit.storage.v1.BusyPeriodRowR\vbusyPeriods\"m\n" +
+	"\rBusyPeriodRow\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x12\n" +
+	"\x04turn\x18\x02 \x01(\x03R\x04turn\x12\x14\n" +
+	"\x05since\x18\x03 \x01(\x03R\x05since\x12\x1a\n" +
+	"\breturned\x18\x04 \x01(\x03R\breturned\"\xd9\x01\n" +
 	"\fPollLeaseRow\x12\x18\n" +
 	"\arenewed\x18\x01 \x01(\x03R\arenewed\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x18\n" +
@@ -2933,7 +3021,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -2945,101 +3033,103 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*ChargeRow)(nil),      // 7: admit.storage.v1.ChargeRow
 	(*EditRow)(nil),        // 8: admit.storage.v1.EditRow
 	(*PoolRow)(nil),        // 9: admit.storage.v1.PoolRow
-	(*PollLeaseRow)(nil),   // 10: admit.storage.v1.PollLeaseRow
-	(*LaneRow)(nil),        // 11: admit.storage.v1.LaneRow
-	(*BucketRow)(nil),      // 12: admit.storage.v1.BucketRow
-	(*TenantRow)(nil),      // 13: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 14: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 15: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 16: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 17: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 18: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 19: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 20: admit.storage.v1.FrontRow
-	(*ClockRow)(nil),       // 21: admit.storage.v1.ClockRow
-	(*KeyRow)(nil),         // 22: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 30: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 31: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 32: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 33: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 34: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 35: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 36: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 37: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 38: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 39: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 40: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 41: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 42: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 43: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 44: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 45: admit.storage.v1.ParkingRow
+	(*BusyPeriodRow)(nil),  // 10: admit.storage.v1.BusyPeriodRow
+	(*PollLeaseRow)(nil),   // 11: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 12: admit.storage.v1.LaneRow
+	(*BucketRow)(nil),      // 13: admit.storage.v1.BucketRow
+	(*TenantRow)(nil),      // 14: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 15: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 16: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 17: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 18: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 19: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 20: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 21: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 22: admit.storage.v1.ClockRow
+	(*KeyRow)(nil),         // 23: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 24: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 25: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 26: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 27: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 28: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 29: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 30: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 31: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 32: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 33: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 34: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 35: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 36: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 37: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 38: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 39: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 40: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 41: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 42: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 43: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 44: admit.storage.v1.SweepRow
+	(*AdaptiveRow)(nil),    // 45: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 46: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	21, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	5,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	9,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	6,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	13, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	22, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	14, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	16, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	23, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	24, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	25, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	26, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	27, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	28, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	29, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	17, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	30, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	31, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	32, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	33, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	34, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	35, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	36, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	37, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	38, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	39, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	40, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	40, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	14, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	23, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	15, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	17, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	24, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	25, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	26, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	27, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	28, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	29, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	30, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	18, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	31, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	32, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	33, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	34, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	35, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	36, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	37, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	38, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	39, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	40, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	41, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	41, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
 	4,  // 29: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
-	40, // 30: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	41, // 31: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	41, // 30: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	42, // 31: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
 	8,  // 32: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	42, // 33: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	11, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	12, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	43, // 33: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	12, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	13, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
 	7,  // 36: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	12, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	13, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
 	7,  // 38: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	18, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	19, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	20, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	43, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	20, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	10, // 44: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	7,  // 45: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	44, // 46: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	12, // 47: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	15, // 48: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	10, // 49: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	45, // 50: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	42, // 51: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	19, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	20, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	21, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	44, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	21, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	10, // 44: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
+	11, // 45: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	7,  // 46: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	45, // 47: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	13, // 48: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	16, // 49: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	11, // 50: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	46, // 51: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	43, // 52: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	53, // [53:53] is the sub-list for method output_type
+	53, // [53:53] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3087,7 +3177,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

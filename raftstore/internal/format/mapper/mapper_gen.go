@@ -1194,6 +1194,12 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 		}
 		admissionPoolRow.Sweep = pStoragev1SweepRowToAdmissionSweepRow((*source).Sweep)
 		admissionPoolRow.RolloutFrom = (*source).RolloutFrom
+		if (*source).BusyPeriods != nil {
+			admissionPoolRow.BusyPeriods = make([]admission.BusyPeriodRow, len((*source).BusyPeriods))
+			for o := 0; o < len((*source).BusyPeriods); o++ {
+				admissionPoolRow.BusyPeriods[o] = pStoragev1BusyPeriodRowToAdmissionBusyPeriodRow((*source).BusyPeriods[o])
+			}
+		}
 	}
 	return admissionPoolRow
 }
@@ -1244,6 +1250,12 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 		}
 	}
 	storagev1PoolRow.RolloutFrom = source.RolloutFrom
+	if source.BusyPeriods != nil {
+		storagev1PoolRow.BusyPeriods = make([]*v1.BusyPeriodRow, len(source.BusyPeriods))
+		for o := 0; o < len(source.BusyPeriods); o++ {
+			storagev1PoolRow.BusyPeriods[o] = admissionBusyPeriodRowToPStoragev1BusyPeriodRow(source.BusyPeriods[o])
+		}
+	}
 	return &storagev1PoolRow
 }
 func PublishFromStorage(source *v1.Publish) *admission.Publish {
@@ -1929,6 +1941,14 @@ func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.Sign
 	storagev1SignalRunRow.Since = source.Since
 	return &storagev1SignalRunRow
 }
+func admissionBusyPeriodRowToPStoragev1BusyPeriodRow(source admission.BusyPeriodRow) *v1.BusyPeriodRow {
+	var storagev1BusyPeriodRow v1.BusyPeriodRow
+	storagev1BusyPeriodRow.Bucket = source.Bucket
+	storagev1BusyPeriodRow.Turn = source.Turn
+	storagev1BusyPeriodRow.Since = logtimeInstantToInt64(source.Since)
+	storagev1BusyPeriodRow.Returned = logtimeInstantToInt64(source.Returned)
+	return &storagev1BusyPeriodRow
+}
 func admissionCancelCursorToPStoragev1CancelCursor(source admission.CancelCursor) *v1.CancelCursor {
 	var storagev1CancelCursor v1.CancelCursor
 	storagev1CancelCursor.Heads = source.Heads
@@ -2242,6 +2262,16 @@ func pStoragev1BucketRowToLimitBucketRow(source *v1.BucketRow) admission.BucketR
 		limitBucketRow.Excess = (*source).Excess
 	}
 	return limitBucketRow
+}
+func pStoragev1BusyPeriodRowToAdmissionBusyPeriodRow(source *v1.BusyPeriodRow) admission.BusyPeriodRow {
+	var admissionBusyPeriodRow admission.BusyPeriodRow
+	if source != nil {
+		admissionBusyPeriodRow.Bucket = (*source).Bucket
+		admissionBusyPeriodRow.Turn = (*source).Turn
+		admissionBusyPeriodRow.Since = admission.Instant((*source).Since)
+		admissionBusyPeriodRow.Returned = admission.Instant((*source).Returned)
+	}
+	return admissionBusyPeriodRow
 }
 func pStoragev1CadencePolicyToPolicyCadence(source *v1.CadencePolicy) admission.CadencePolicy {
 	var policyCadence admission.CadencePolicy

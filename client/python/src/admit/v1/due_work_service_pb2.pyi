@@ -38,7 +38,7 @@ class ScheduleResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[ScheduleResult, _Mapping]]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Iterable[_Union[_log_position_pb2.LogPosition, _Mapping]]] = ...) -> None: ...
 
 class ScheduleResult(_message.Message):
-    __slots__ = ("status", "reason", "error", "replayed", "dead")
+    __slots__ = ("status", "reason", "error", "replayed", "dead", "stops_order")
     class Status(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         STATUS_UNSPECIFIED: _ClassVar[ScheduleResult.Status]
@@ -62,12 +62,14 @@ class ScheduleResult(_message.Message):
     ERROR_FIELD_NUMBER: _ClassVar[int]
     REPLAYED_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
+    STOPS_ORDER_FIELD_NUMBER: _ClassVar[int]
     status: ScheduleResult.Status
     reason: _shedding_pb2.Reason
     error: _decision_pb2.ItemError
     replayed: bool
     dead: bool
-    def __init__(self, status: _Optional[_Union[ScheduleResult.Status, str]] = ..., reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ..., replayed: _Optional[bool] = ..., dead: _Optional[bool] = ...) -> None: ...
+    stops_order: bool
+    def __init__(self, status: _Optional[_Union[ScheduleResult.Status, str]] = ..., reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ..., replayed: _Optional[bool] = ..., dead: _Optional[bool] = ..., stops_order: _Optional[bool] = ...) -> None: ...
 
 class UnscheduleRequest(_message.Message):
     __slots__ = ("pool", "tenant", "key")
@@ -208,16 +210,18 @@ class ListDeadRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ..., filter: _Optional[_Union[DeadFilter, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
 
 class ListDeadResponse(_message.Message):
-    __slots__ = ("entries", "next_page_token", "log_index", "age")
+    __slots__ = ("entries", "next_page_token", "log_index", "age", "stop_at_dead_letter")
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     AGE_FIELD_NUMBER: _ClassVar[int]
+    STOP_AT_DEAD_LETTER_FIELD_NUMBER: _ClassVar[int]
     entries: _containers.RepeatedCompositeFieldContainer[_entry_pb2.Entry]
     next_page_token: str
     log_index: int
     age: _duration_pb2.Duration
-    def __init__(self, entries: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    stop_at_dead_letter: bool
+    def __init__(self, entries: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., stop_at_dead_letter: _Optional[bool] = ...) -> None: ...
 
 class RedriveRequest(_message.Message):
     __slots__ = ("pool", "filter", "limit", "per_second", "page_token")

@@ -1,0 +1,38 @@
+package admission
+
+import (
+	"hash/fnv"
+	"time"
+)
+
+// backoff returns the delay after an entry's n-th failed attempt: base·2^(n-1), capped at max. Half is
+// fixed and half comes from a hash ("equal jitter"), so entries that fail together do not retry together.
+func backoff(r *RetryPolicy, key string, n int32) time.Duration {
+	d := r.Max
+	if shift := n - 1; shift < 40 && r.Base<<shift>>shift == r.Base {
+		d = min(r.Base<<shift, r.Max)
+	}
+	return d/2 + jitter(key, n, d-d/2)
+}
+
+// jitter returns a duration from 0 to most that depends only on a key and an attempt.
+func jitter(key string, n int32, most time.Duration) time.Duration {
+	h := fnv.New64a()
+	h.Write([]byte(key))
+	h.Write([]byte{byte(n), byte(n >> 8), byte(n >> 16), byte(n >> 24)})
+	return time.Duration(h.Sum64() % uint64(most+1))
+}
+
+// crashSpread is over how many lengths of their last claim the jobs of a worker that keeps crashing are retried.
+const crashSpread = 8
+
+// crashDelay is 0 unless an entry's last two attempts have lost their worker. A job that kills its worker takes the others
+// there with it. After a backoff of seconds they would meet again on the next, until all were dead letters.
+func (s *State) crashDelay(e *dueEntry, by *permitRow) time.Duration {
+	lostWorker := func(a Attempt) bool { return a.Outcome == OutcomeExpired && a.FailureCode == "" }
+	past := e.history()
+	if n := len(past); n < 2 || !lostWorker(past[n-1]) || !lostWorker(past[n-2]) || !s.featureLevel.has(spreadCrashRetries) {
+		return 0
+	}
+	return jitter(e.flow().tenant.id+" "+e.key, e.attempts, crashSpread*min(s.t.Sub(by.granted), e.retry.Max/crashSpread))
+}

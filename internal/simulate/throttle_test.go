@@ -1,0 +1,30 @@
+package simulate
+
+import "testing"
+
+// These are the figures under "Pauses" in docs/reference/policy.md.
+func TestLoginCodesBesideAThrottledCampaign(t *testing.T) {
+	const policy = `
+pools:
+- name: p
+  buckets: [{name: provider, scope: POOL, capacity: 10, period: 1s, sliding: true, charge: PERMIT}]
+  lanes: [{name: high}, {name: default, leave_tokens: {provider: 2}}]
+  categories: {otp: high}`
+	const codes = `
+duration: 1h
+streams:
+- {name: codes, tenant: bank, category: otp, arrivals: {constant: {rate: 0.01}}, work: 200ms}`
+	for name, rest := range map[string]string{
+		"one call in five is refused": `
+- {name: news, tenant: shop, arrivals: {burst: {count: 3000}}, work: 200ms, throttle: {rate: 0.2}}
+expect: [{grants: {stream: news, at_least: 3000}}, {wait_max: {stream: codes, at_most: 2s}}]`,
+		"one job is always refused": `
+- {name: news, tenant: shop, arrivals: {burst: {count: 1}}, work: 200ms, throttle: {rate: 1}}
+expect: [{wait_max: {stream: codes, at_most: 2s}}]`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			replay(t, policy, codes+rest+polled).expectAll(t)
+		})
+	}
+}
