@@ -67,10 +67,15 @@ func newOutboxFor(t testing.TB, api *client.Client, env []string, postgresArgs .
 	o.env = append(env, "ADMIT_OUTBOX_DATABASE="+o.postgres.URL)
 	o.db = o.connect()
 	o.exec(o.admitctl("outbox", "schema"))
-	file := filepath.Join(harness.Folder(t), "policy.yaml")
-	o.check(os.WriteFile(file, []byte(outboxPolicy), 0o600))
-	o.admitctl("policy", "apply", file, "--drain", "--timeout", outboxLimit.String()) // a restored node has other pools
+	o.applyPolicy(outboxPolicy)
 	return o
+}
+
+func (o *outboxRig) applyPolicy(policy string) {
+	o.t.Helper()
+	file := filepath.Join(harness.Folder(o.t), "policy.yaml")
+	o.check(os.WriteFile(file, []byte(policy), 0o600))
+	o.admitctl("policy", "apply", file, "--drain", "--timeout", outboxLimit.String()) // a restored node has other pools
 }
 
 func (o *outboxRig) check(err error) {

@@ -153,6 +153,32 @@ func TestOutboxRetriesShedRows(t *testing.T) {
 	}
 }
 
+func TestOutboxHoldsTheSuccessorsOfARejectedRow(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.applyPolicy(outboxPolicy + "- {name: orders, max_active: 4, stop_at_dead_letter: true}\n")
+	for _, pool := range []string{"orders", "jobs"} {
+		// The relay, the server's validation and the engine each reject one charge.
+		o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered, due_in, max_attempts, category) VALUES
+			($1, 'a', 'charge', 'o', true, '1 month', NULL, NULL), ($1, 'b', 'charge', 'o', true, NULL, -1, NULL),
+			($1, 'c', 'charge', 'o', true, NULL, NULL, 'typo')`, pool)
+		o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered)
+			SELECT $1, tenant, 'ship', 'o', true FROM unnest(ARRAY['a', 'b', 'c', 'd']) tenant`, pool)
+	}
+	o.drain(1)
+	o.requireEntries("orders", "d/ship")
+	o.requireEntries("jobs", "a/ship", "b/ship", "c/ship", "d/ship")
+
+	o.exec(`DELETE FROM admit_outbox WHERE pool = 'jobs' OR tenant = 'b' AND key = 'charge';
+		UPDATE admit_outbox SET due_in = NULL, error = NULL WHERE tenant = 'a';
+		UPDATE admit_outbox SET retry_at = now() WHERE key = 'ship'`)
+	o.drain(3)
+	o.requireEntries("orders", "a/charge", "a/ship", "b/ship", "d/ship")
+	if got := o.admitctl("explain", "orders", "--tenant", "a", "--key", "ship"); !strings.Contains(got, "ordered entry charge") {
+		t.Errorf("the corrected row lost its place:\n%s", got)
+	}
+}
+
 func TestOutboxScope(t *testing.T) {
 	t.Parallel()
 	dir, setup := harness.Folder(t), &outboxRig{t: t}

@@ -52,6 +52,8 @@ CREATE INDEX IF NOT EXISTS {retry_key} ON {table} (key, tenant, pool, id)
     WHERE error IS NULL AND retry_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS {retry_lock} ON {table} (lock_key, tenant, pool, id)
     WHERE error IS NULL AND retry_at IS NOT NULL AND ordered;
+CREATE INDEX IF NOT EXISTS {error_lock} ON {table} (lock_key)
+    WHERE error IS NOT NULL AND ordered;
 CREATE INDEX IF NOT EXISTS {batch} ON {table} (id)
     WHERE batch_rows IS NOT NULL;
 

@@ -68,6 +68,6 @@ func (t Table) Schema() string {
 	return strings.NewReplacer(
 		"{table}", t.String(), "{notify}", function.Sanitize(), "{channel}", channel,
 		"{new}", index("_new"), "{retry}", index("_retry"), "{retry_key}", index("_retry_key"),
-		"{retry_lock}", index("_retry_lock"), "{batch}", index("_batch"),
+		"{retry_lock}", index("_retry_lock"), "{error_lock}", index("_error_lock"), "{batch}", index("_batch"),
 	).Replace(schema)
 }

@@ -35,7 +35,7 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		return err
 	}
 
-	s := &fileSender{app: a, client: c, pool: pool, requestID: f.requestID, journal: &journal{}, shed: shedOrders{}}
+	s := &fileSender{app: a, client: c, pool: pool, requestID: f.requestID, journal: &journal{}, refused: refusedOrders{}}
 	if f.requestID == "" { // the user's IDs need the same batches in every run
 		source, err := journalSource(f.file, file)
 		if err != nil {
@@ -45,7 +45,7 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 	}
 	err = s.send(ctx, file)
 	if s.heldBack > 0 {
-		a.Say("%d entries were not sent, so that none overtakes an ordered entry that was shed", s.heldBack)
+		a.Say("%d entries were not sent, so that none overtakes an ordered entry that was shed or rejected", s.heldBack)
 	}
 	complete := s.accepted == file.Len()
 	if closeErr := s.journal.close(complete); closeErr != nil && s.accepted > 0 {
@@ -74,23 +74,23 @@ type fileSender struct {
 
 	all                         admitv1.ScheduleResponse
 	accepted, skipped, heldBack int
-	shed                        shedOrders
+	refused                     refusedOrders
 	// stopped is the result of all further entries, or nil; see stopsAt.
 	stopped *admitv1.ScheduleResult
 }
 
-// shedOrders has, by tenant and lock key, the result of an ordered entry that was shed for lack of room. Later ones are not
-// sent, or they could run before it.
-type shedOrders map[[2]string]*admitv1.ScheduleResult
+// refusedOrders has, by tenant and lock key, the result of an ordered entry that was shed for lack of room, or whose
+// rejection stops its order. Later ones are not sent, or they could run before it.
+type refusedOrders map[[2]string]*admitv1.ScheduleResult
 
-func (s shedOrders) note(e *admitv1.EntrySpec, r *admitv1.ScheduleResult) {
-	if e.GetOrdered() && r.GetStatus() == admitv1.ScheduleResult_STATUS_SHED && r.GetReason() != admitv1.Reason_REASON_NEVER_GRANTABLE {
+func (s refusedOrders) note(e *admitv1.EntrySpec, r *admitv1.ScheduleResult) {
+	if r.GetStopsOrder() || e.GetOrdered() && r.GetStatus() == admitv1.ScheduleResult_STATUS_SHED && r.GetReason() != admitv1.Reason_REASON_NEVER_GRANTABLE {
 		s[[2]string{e.GetTenant(), e.GetLockKey()}] = r
 	}
 }
 
-// before returns the result of a shed entry that e must follow, or nil.
-func (s shedOrders) before(e *admitv1.EntrySpec) *admitv1.ScheduleResult {
+// before returns the result of a refused entry that e must follow, or nil.
+func (s refusedOrders) before(e *admitv1.EntrySpec) *admitv1.ScheduleResult {
 	if !e.GetOrdered() {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 			s.skipped++
 			continue
 		}
-		if results[i] = cmp.Or(rest, s.shed.before(e.spec)); results[i] != nil {
+		if results[i] = cmp.Or(rest, s.refused.before(e.spec)); results[i] != nil {
 			s.heldBack++
 			continue
 		}
@@ -153,7 +153,7 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 		s.all.Shedding = shedding
 		for i, r := range sent {
 			results[places[i]] = r
-			s.shed.note(fresh[i].spec, r)
+			s.refused.note(fresh[i].spec, r)
 		}
 	}
 	for _, r := range results {
@@ -171,7 +171,7 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 func (s *fileSender) stopsAt(batch []namedEntry) *admitv1.ScheduleResult {
 	if s.requestID != "" {
 		for _, e := range batch {
-			s.stopped = cmp.Or(s.stopped, s.shed.before(e.spec))
+			s.stopped = cmp.Or(s.stopped, s.refused.before(e.spec))
 		}
 	}
 	return s.stopped

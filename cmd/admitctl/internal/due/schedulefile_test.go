@@ -122,14 +122,15 @@ func TestJournalExpiresAndSurvivesATornRecord(t *testing.T) {
 	}
 }
 
-// brieflyFullNode sheds the entries of its first call, and accepts all others.
-type brieflyFullNode struct {
+// refusingNode refuses the entries of its first call, and accepts all others.
+type refusingNode struct {
 	admitv1.UnimplementedDueWorkServiceServer
+	refusal         *admitv1.ScheduleResult
 	calls, accepted atomic.Int64
 }
 
-func (n *brieflyFullNode) Schedule(_ context.Context, req *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
-	r := &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SHED, Reason: admitv1.Reason_REASON_QUEUE_FULL}
+func (n *refusingNode) Schedule(_ context.Context, req *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
+	r := n.refusal
 	if n.calls.Add(1) > 1 {
 		r = &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SCHEDULED}
 		n.accepted.Add(int64(len(req.GetEntries())))
@@ -138,6 +139,14 @@ func (n *brieflyFullNode) Schedule(_ context.Context, req *admitv1.ScheduleReque
 }
 
 func TestNoOrderedLineIsSentAfterAShedOne(t *testing.T) {
+	checkNoOrderedLineFollows(t, &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SHED, Reason: admitv1.Reason_REASON_QUEUE_FULL})
+}
+
+func TestNoOrderedLineIsSentAfterARejectedOne(t *testing.T) {
+	checkNoOrderedLineFollows(t, &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_ERROR, Error: &admitv1.ItemError{}, StopsOrder: true})
+}
+
+func checkNoOrderedLineFollows(t *testing.T, refusal *admitv1.ScheduleResult) {
 	useTempCache(t)
 	file := "key,lock_key\n"
 	for i := range 1500 {
@@ -149,7 +158,7 @@ func TestNoOrderedLineIsSentAfterAShedOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		node, server := &brieflyFullNode{}, grpc.NewServer()
+		node, server := &refusingNode{refusal: refusal}, grpc.NewServer()
 		admitv1.RegisterDueWorkServiceServer(server, node)
 		go func() { _ = server.Serve(l) }()
 		t.Cleanup(server.Stop)
