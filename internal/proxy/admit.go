@@ -38,6 +38,9 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 		return refused
 	}
 	x.turn.awaitLines(ctx, first)
+	if x.pricedOut && !x.search.AwaitPlace(ctx, x.waitLeft(), x.affords) {
+		return targetsFull()
+	}
 	err := x.queue(ctx, use)
 	if shed, ok := errors.AsType[*client.ShedError](err); ok && ctx.Err() == nil {
 		return x.unlessFree(x.turn.overBudget(ctx, shed))
@@ -45,6 +48,11 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 		return x.replan(err)
 	}
 	return nil
+}
+
+func (r *route) addWaiting(calls int64) {
+	r.metrics.waiting.Add(float64(calls))
+	r.pool.waiting.Add(calls)
 }
 
 // queue asks the cluster. A caller that has its part of the tenant's queue there gets only a permit that needs no wait.
@@ -71,6 +79,7 @@ func (x *exchange) unlessFree(refused *refusal) *refusal {
 			x.search.RuleOut(x.turn.target, x.route.MaxWait)
 			x.turn.end()
 			x.reserveFor(target)
+			x.pricedOut = true
 			return nil
 		}
 	}

@@ -27,6 +27,8 @@ type attempt struct {
 	// judged means that the target's health knows whether it has answered.
 	judged atomic.Bool
 	left   bool
+	// stalled means that the proxy has cancelled it because its target sent nothing.
+	stalled atomic.Bool
 
 	outcome outcome
 	// callerHadLeft is set with err, before the reply ends the request.
@@ -55,6 +57,9 @@ func (a *attempt) send(ctx context.Context, cancel func(), out outbound) {
 	a.sent, a.running = out.req, ctx
 	resp, err := a.delivery.send(ctx, a.to.transport, out.req, out.body)
 	if err != nil {
+		if a.stalled.Load() {
+			err = context.DeadlineExceeded
+		}
 		a.err, a.callerHadLeft = err, out.req.Context().Err() != nil
 		a.outcome = outcomeOfError(err, a.delivery.written.Load(), a.callerHadLeft)
 		return
@@ -88,7 +93,8 @@ func (a *attempt) open(resp *http.Response, cancel func()) {
 	if usage.HideUsage = a.edited; a.to.ProviderKeyFile != "" {
 		usage.OnError = hideAccount(resp.Header)
 	}
-	a.resp, a.body = resp, newResponseBody(usage, source, a.call.route.TargetTimeout, cancel)
+	a.resp, a.body = resp, newResponseBody(usage, source, a.call.route.TargetTimeout, &a.stalled, cancel)
+	a.body.received = func() { a.call.route.targets.Received(a.to.index) }
 	switch {
 	case resp.StatusCode == http.StatusGatewayTimeout: // that is the gateway's answer
 	case usage.Stream(), a.call.api.Kind == provider.Counted && !usage.Failed(): // a server whose engine hangs still sends a 200
@@ -121,14 +127,21 @@ func (a *attempt) outcomeOfResponse() outcome {
 		return missing
 	case untouched && (usage.Verdict() == provider.Unusable || rejects(status, kind)), repeatable && provider.IsBusy(status):
 		return rejected
+	case untouched && usage.Verdict() == provider.NoModel && a.call.api.Generates():
+		return rejected
 	case a.edited && a.to.streamOptions.mayExplain(status, a.body.start):
 		return editRejected
 	case status == http.StatusGatewayTimeout:
 		return gatewayTimeout
-	case status >= http.StatusInternalServerError:
+	case status >= http.StatusInternalServerError, a.failedInBody():
 		return failed
 	}
 	return served
+}
+
+// failedInBody reports whether a server's error has followed a status of success.
+func (a *attempt) failedInBody() bool {
+	return a.resp.StatusCode < http.StatusBadRequest && a.body.usage.Verdict() == provider.ServerError
 }
 
 func (a *attempt) readRefusal() (refused bool) {
@@ -157,7 +170,9 @@ func (a *attempt) finish() (changed bool) {
 		return false
 	case a.readRefusal():
 		a.outcome = busy
-	case a.body.stalled.Load():
+	case a.failedInBody():
+		a.outcome = failed
+	case a.stalled.Load():
 		a.outcome = stalled
 	case a.body.broken():
 		a.outcome = interrupted

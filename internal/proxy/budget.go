@@ -10,6 +10,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/billing"
+	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -119,6 +120,9 @@ func setBudgetHeaders(h http.Header, name, left string) {
 func (t *budgetTurn) awaitLines(ctx context.Context, isNew bool) {
 	l := t.plan.limits
 	for _, budget := range l.meters.Budgets {
+		if billing.Quantity(budget.GetMeter()) == provider.MeterMoney && t.plan.bill.Free(t.target) && t.plan.bill.Reservation(t.target)[budget.GetMeter()] == 0 {
+			continue // it takes nothing from them
+		}
 		for lane := l.lane; lane >= 0; lane-- {
 			if lane < l.lane || isNew {
 				t.joinLine(ctx, budget, lane, false)()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -20,6 +21,8 @@ func (x *exchange) charge(p *client.Permit, a *attempt) {
 		x.chargeResponse(p, a)
 	case unbilled:
 		x.waive(p)
+	case requestOnly:
+		x.refundTokens(p)
 	case unknown:
 		x.chargeUnknown(p, a)
 	case notStarted:
@@ -77,20 +80,49 @@ func (x *exchange) waive(p *client.Permit) {
 	}
 }
 
+// refundTokens is for a refusal, which must not cost a tenant its turn. Rate limits get their tokens back too, or
+// a tenant could drain them unseen by fairness.
+func (x *exchange) refundTokens(p *client.Permit) {
+	if x.waive(p); x.api.Kind != provider.Counted {
+		return
+	}
+	_, meters := x.turn.asked.Split()
+	for meter := range meters {
+		meters[meter] = 0
+	}
+	p.SetActualCost(0)
+	p.SetActualCosts(meters)
+}
+
 // lowering returns what lowers the permit's reservation once a stream has reported its input, or nil. Any goroutine may call it.
 func (x *exchange) lowering(ctx context.Context, p *client.Permit, target int) func(provider.Usage) {
 	if !x.api.Streams || p.State != admitv1.PermitState_PERMIT_STATE_LIVE {
 		return nil
 	}
-	bill, reserved, route, running := x.plan.bill, x.turn.asked, x.route, &x.handler.exchanges
-	return func(input provider.Usage) {
-		lower := bill.Lowered(target, input)
-		if maps.DeleteFunc(lower, func(meter string, n int64) bool { return n >= reserved[meter] }); len(lower) == 0 {
-			return
-		}
-		running.Go(func() {
-			cost, meters := lower.Split()
-			_ = route.pool.client.LowerCosts(ctx, p.Token, cost, meters) // the release settles in any case
-		})
+	bill, reserved := x.plan.bill, x.turn.asked
+	return func(input provider.Usage) { x.lower(ctx, p, reserved, bill.Lowered(target, input)) }
+}
+
+// reserveOnlyFor returns to the budgets what a permit has reserved for a dearer target than it got.
+func (x *exchange) reserveOnlyFor(ctx context.Context, p *client.Permit, target int) {
+	if p.State != admitv1.PermitState_PERMIT_STATE_LIVE || !x.plan.bill.Dearer(x.turn.target, target) {
+		return
 	}
+	reserved := x.turn.asked
+	x.reserveFor(target)
+	x.turn.asked = x.lower(ctx, p, reserved, x.plan.bill.Reservation(target))
+}
+
+// lower reduces a reservation in the background, and returns what is left of it.
+func (x *exchange) lower(ctx context.Context, p *client.Permit, reserved, to billing.Costs) billing.Costs {
+	if maps.DeleteFunc(to, func(meter string, n int64) bool { return n >= reserved[meter] }); len(to) == 0 {
+		return reserved
+	}
+	cluster, left := x.route.pool.client, maps.Clone(reserved)
+	x.handler.exchanges.Go(func() {
+		cost, meters := to.Split()
+		_ = cluster.LowerCosts(ctx, p.Token, cost, meters) // the release settles in any case
+	})
+	maps.Copy(left, to)
+	return left
 }

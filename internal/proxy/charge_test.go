@@ -136,3 +136,24 @@ func TestABackgroundCallCanBeCancelledAndDeleted(t *testing.T) {
 		t.Errorf("the ledger has %v", row)
 	}
 }
+
+func TestARefusedAttemptCostsNoTokens(t *testing.T) {
+	t.Parallel()
+	const rate = "scope: TENANT, capacity: 9000, refill: 1, period: 59m"
+	r := newRig(t, "buckets: [{name: cost, "+rate+"}, {name: tokens, meter: tokens, "+rate+"}, {name: calls, charge: PERMIT, "+rate+"}]",
+		reply(429, "", "", "Retry-After: 600")).start("provider: openai")
+	r.want(r.post("a", completions, chat), http.StatusTooManyRequests, "")
+	r.wantUsed("a", "", map[string]int64{"cost": 0, "tokens": 0, "calls": 1})
+}
+
+func TestAStreamThatBreaksPaysForItsTime(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "usage: {}", streams(func(w http.ResponseWriter, req *http.Request) {
+		time.Sleep(1100 * time.Millisecond) // it reasons
+		breaks(w, req)
+	})).start("provider: anthropic")
+	r.post("a", "/v1/messages", `{"model": "big", "stream": true, "max_tokens": 20}`)
+	if row := r.ledger(); row.GetEstimatedMeters()["output"] != 20 {
+		t.Errorf("the ledger has %v", row)
+	}
+}

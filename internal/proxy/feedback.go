@@ -122,18 +122,24 @@ func (x *exchange) observe(p *client.Permit, h http.Header) {
 // only sign of a server that queues instead of refusing.
 //
 // A response that is not streamed shows no first token, so the time to write its output is deducted.
-func (c *call) checkFirstByte(p *client.Permit, a *attempt, firstByte time.Time, r provider.Report) {
-	if c.route.FirstByteTarget == 0 || c.api.Background {
+func (x *exchange) checkFirstByte(p *client.Permit, a *attempt, firstByte time.Time, r provider.Report) {
+	if x.route.FirstByteTarget == 0 || x.api.Background {
 		return
 	}
 	waited := cmp.Or(firstByte, time.Now()).Sub(a.sentAt).Seconds()
-	if c.api.Kind == provider.Counted && !c.api.Streams {
-		waited -= cmp.Or(r.WritingSeconds, float64(r.Total().AllOutput())*c.route.TokenTime.Seconds())
+	if x.api.Kind == provider.Counted && !x.api.Streams {
+		waited -= cmp.Or(r.WritingSeconds, float64(r.Total().AllOutput())*x.route.TokenTime.Seconds())
 	}
-	c.route.metrics.firstByte.Observe(max(waited, 0))
-	if waited > c.route.FirstByteTarget.Seconds() {
+	x.route.metrics.firstByte.Observe(max(waited, 0))
+	if waited > x.route.FirstByteTarget.Seconds() && !x.paidFallback(a.to) {
 		p.SetOverloaded()
 	}
+}
+
+// paidFallback reports whether a target is somebody else's, for which first_byte_target was not chosen.
+func (x *exchange) paidFallback(u *upstream) bool {
+	freeAndPreferred := func(o *upstream) bool { return o.Priority < u.Priority && x.plan.bill.Free(o.index) }
+	return !x.plan.bill.Free(u.index) && slices.ContainsFunc(x.route.upstreams, freeAndPreferred)
 }
 
 // bucketUsers tracks whether several models, or several scopes, use a bucket.

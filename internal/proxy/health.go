@@ -36,6 +36,18 @@ func (a *attempt) giveUp() {
 	}
 }
 
+// yieldIfLost times an attempt out if its target is lost while other calls wait, since it may have the slot that they need.
+func (a *attempt) yieldIfLost(running context.Context, cancel func()) {
+	r := a.call.route
+	every(running, healthInterval, func() {
+		stored := a.call.api.Background && a.responded.Load() // see backgroundPatience
+		if !stored && r.pool.waiting.Load() > 0 && r.targets.Lost(a.to.index) {
+			a.stalled.Store(true)
+			cancel()
+		}
+	})
+}
+
 func (r *route) warnOfSilence(target int, unanswered string) {
 	r.log.Warn("the target does not answer, so calls go to the others", "target", target, "unanswered", unanswered)
 }

@@ -79,7 +79,7 @@ func TestSettlement(t *testing.T) {
 			reply(200, events, started), used{"input": 120}},
 		"an error within a stream": {"provider: anthropic", "/v1/messages", stream,
 			reply(200, events, started+"event: error\n"+`data: {"type":"error","error":{"type":"api_error"}}`+"\n\n"), used{"budget": 121, "dollars": 1310}},
-		"a stream that breaks off": {"provider: anthropic", "/v1/messages", stream, func(w http.ResponseWriter, _ *http.Request) {
+		"a stream that breaks off": {"token_time: 0s\nprovider: anthropic", "/v1/messages", stream, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", events)
 			send(w, started)
 			panic(http.ErrAbortHandler)
@@ -202,7 +202,7 @@ func TestAStalledStreamEndsAndCostsWhatItReported(t *testing.T) {
 		case <-req.Context().Done():
 		case <-time.After(patience):
 		}
-	}).start("provider: anthropic\ntarget_timeout: 3s" + prices)
+	}).start("provider: anthropic\ntoken_time: 0s\ntarget_timeout: 3s" + prices)
 	if got := r.post("a", "/v1/messages", stream); got.err == nil {
 		t.Errorf("the stream ended as if it were whole: %q", got.body)
 	}

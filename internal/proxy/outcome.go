@@ -7,7 +7,7 @@ const (
 	// The target has responded, and may have processed the request.
 
 	served outcome = iota
-	// failed is a 5xx that none of the others describes.
+	// failed is a 5xx that none of the others describes, or a server's error inside a 200.
 	failed
 	gatewayTimeout
 	// busy is a refusal after which the request may not be repeated: a 503 to an upload, or an error after the first output.
@@ -83,6 +83,8 @@ const (
 	asReported charge = iota
 	// unbilled counts against rate limits, but not against budgets.
 	unbilled
+	// requestOnly counts as a request, but its tokens count nowhere.
+	requestOnly
 	// notStarted counts against nothing.
 	notStarted
 	// unknown is for a call that the provider may bill.
@@ -97,7 +99,7 @@ var rules = [outcomes]rule{
 	interrupted:    {"interrupted", answer, avoid, asReported},
 	stalled:        {"stalled", answer, avoid | overload, asReported},
 
-	limited:      {"limited", move | wait, backOff | overload, unbilled},
+	limited:      {"limited", move | wait, backOff | overload, requestOnly},
 	rejected:     {"rejected", move | wait, avoid | ruleOut, unbilled},
 	missing:      {"missing", move | wait, ruleOut, unbilled},
 	editRejected: {"edit_rejected", wait, nobody, asReported},

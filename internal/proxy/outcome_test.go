@@ -113,7 +113,7 @@ func TestEveryOutcome(t *testing.T) {
 				}
 				c.first(w, req)
 			})
-			r.startTargets("provider: openai\non_disconnect: cancel\ntarget_timeout: 3s"+prices, "[{url: %s}, {url: %s, priority: 1}]", r.target.URL, r.serve(serves).URL)
+			r.startTargets("provider: openai\non_disconnect: cancel\ntoken_time: 0s\ntarget_timeout: 3s"+prices, "[{url: %s}, {url: %s, priority: 1}]", r.target.URL, r.serve(serves).URL)
 			if c.first == nil {
 				r.target.Close()
 			}
@@ -137,6 +137,25 @@ func TestEveryOutcome(t *testing.T) {
 	for _, name := range proxy.OutcomeNames() {
 		if !regexp.MustCompile(`\b` + name + `\b`).MatchString(tested) {
 			t.Errorf("no case has the outcome %s", name)
+		}
+	}
+}
+
+func TestAnErrorsBodyDecidesItsOutcome(t *testing.T) {
+	t.Parallel()
+	event := func(data string) http.HandlerFunc { return reply(200, events, "data: "+data+"\n\n") }
+	for _, c := range []struct {
+		respond http.HandlerFunc
+		want    string
+	}{
+		{event(`{"response": {"error": {"code": "server_error"}}}`), "failed:200"},
+		{event(`{"delta": "` + strings.Repeat("word", 100_000) + `"}` + "\n\n" + `data: {"error": {"code": 500}}`), "failed:200"},
+		{event(`{"response": {"error": {"code": "context_length_exceeded"}}}`), "served:200"},
+		{reply(400, "application/json", `{"error": {"code": "model_not_found"}}`), "rejected:400"},
+	} {
+		r := newRig(t, "", c.respond).start("provider: openai")
+		if r.post("a", "/v1/responses", stream); !strings.Contains(r.callLines(1)[0], c.want) {
+			t.Errorf("got %s, want %s", r.callLines(1), c.want)
 		}
 	}
 }

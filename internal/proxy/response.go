@@ -20,6 +20,8 @@ type responseBody struct {
 	usage  *provider.UsageReader
 	source *patientBody
 	caller *http.ResponseController
+	// received is called for each piece.
+	received func()
 	// heard is called at the first output or error, or else at the end.
 	heard func()
 	// accepted is called once the provider has begun the work, at acceptedAt.
@@ -30,7 +32,7 @@ type responseBody struct {
 	// silence cancels the call, and sets stalled, if a read takes longer than timeout.
 	silence *time.Timer
 	timeout time.Duration
-	stalled atomic.Bool
+	stalled *atomic.Bool
 	// start has been read from the target, and err is why reading ended.
 	start  []byte
 	err    error
@@ -38,8 +40,8 @@ type responseBody struct {
 	once   sync.Once
 }
 
-func newResponseBody(usage *provider.UsageReader, source *patientBody, timeout time.Duration, cancel func()) *responseBody {
-	b := &responseBody{usage: usage, source: source, closed: make(chan struct{})}
+func newResponseBody(usage *provider.UsageReader, source *patientBody, timeout time.Duration, stalled *atomic.Bool, cancel func()) *responseBody {
+	b := &responseBody{usage: usage, source: source, stalled: stalled, closed: make(chan struct{})}
 	b.timeout, b.silence = timeout, time.AfterFunc(timeout, func() {
 		b.stalled.Store(true)
 		cancel()
@@ -58,7 +60,9 @@ func (b *responseBody) readTarget(p []byte) (n int, err error) {
 	}
 	b.silence.Reset(b.timeout)
 	n, b.err = b.usage.Read(p)
-	b.silence.Stop()
+	if b.silence.Stop(); n > 0 {
+		b.received()
+	}
 	b.notify()
 	return n, b.err
 }

@@ -229,24 +229,6 @@ func TestABrokenRouteHidesNoOthersObjects(t *testing.T) {
 	}
 }
 
-func TestASpentTenantWaitsForAFreeTargetThatIsFull(t *testing.T) {
-	t.Parallel()
-	slow, gate, _ := gated()
-	r := newRig(t, oneDollar, slow)
-	r.startTargets("provider: openai\nprices: {own: {input: 0, output: 0}, paid: {input: 0, output: 10}}",
-		"[{url: %s, target_model: own, max_calls: 1}, {url: %s, target_model: paid, priority: 1}]", r.target.URL, r.serve(generating(150000)).URL)
-	held := r.later("b", "/slow")
-	r.awaitCall()
-	r.want(r.post("a", completions, chat), 200, "usage")
-	r.await(1, 0)
-	waiting := make(chan response, 1)
-	go func() { waiting <- r.post("a", completions, chat) }()
-	r.await(2, 0)
-	close(gate)
-	r.want(<-waiting, 200, "done")
-	r.want(<-held, 200, "done")
-}
-
 func TestCallsOfAReplacedRoutePauseNothing(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, wideRate, ok)

@@ -2,12 +2,9 @@ package proxy
 
 import (
 	"context"
-	"errors"
 	"net/http"
-	"time"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/targets"
 )
 
@@ -28,6 +25,9 @@ type exchange struct {
 	record     record
 	// metUnusable means that an account could not say whether it has what the call names.
 	metUnusable bool
+	// pricedOut means that a spent budget keeps it from a target. It then waits for a place without a permit, which
+	// another tenant could use at that target.
+	pricedOut bool
 	// passedOn means that the next route gets the call, and this one does not answer it.
 	passedOn bool
 
@@ -118,11 +118,11 @@ func (x *exchange) takeTurn(first bool) (then step) {
 	ctx, cancel := context.WithCancel(x.out.req.Context())
 	defer cancel()
 	stillServing := context.AfterFunc(x.handler.draining, cancel)
-	x.route.metrics.waiting.Inc()
+	x.route.addWaiting(1)
 	granted := false
 	refused := x.admit(ctx, first, func(ctx context.Context, p *client.Permit) (release error) {
 		granted = true
-		x.route.metrics.waiting.Dec()
+		x.route.addWaiting(-1)
 		if x.turn.end(); !stillServing() {
 			then = x.fail(shuttingDown())
 			return client.NotStarted{}
@@ -133,7 +133,7 @@ func (x *exchange) takeTurn(first bool) (then step) {
 	if granted {
 		return then
 	}
-	x.route.metrics.waiting.Dec()
+	x.route.addWaiting(-1)
 	switch {
 	case !stillServing():
 		return x.fail(shuttingDown())
@@ -156,7 +156,9 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 	}
 	x.search.Restart()
 	next := x.nextTarget(ctx, nil)
-	if next.Full {
+	if next.Full && x.pricedOut && x.waitLeft() > 0 {
+		return askAgain, client.NotStarted{}
+	} else if next.Full {
 		return x.fail(targetsFull()), client.NotStarted{}
 	}
 	x.route.metrics.running.Inc()
@@ -171,6 +173,7 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 		defer sent()
 	}
 	for release = (client.NotStarted{}); next.Taken; {
+		x.reserveOnlyFor(ctx, p, next.Target)
 		a, end := x.attempt(ctx, next.Target)
 		if rules[a.outcome].charge != notStarted {
 			sent()
@@ -202,6 +205,9 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 		a.linger(ctx, x.handler.cutOff, bill.Free(target))
 		cancel()
 	})
+	if len(x.route.upstreams) > 1 {
+		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, cancel) })
+	}
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
 	if rules[a.outcome].next&move != 0 { // it must not keep its place here while it waits for one elsewhere
 		a.leaveTarget()
@@ -221,87 +227,8 @@ func (x *exchange) nextTarget(ctx context.Context, last *attempt) targets.Choice
 	if last != nil && (rules[last.outcome].next&move == 0 || x.out.req.Context().Err() != nil) {
 		return targets.Choice{Target: targets.None}
 	}
+	if x.pricedOut {
+		return x.search.Next(ctx, 0, x.affords)
+	}
 	return x.search.Next(ctx, x.waitLeft(), x.affords)
-}
-
-// conclude ends a permit after its last attempt: it answers the caller unless the call can wait, and settles.
-func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (then step, release error) {
-	switch {
-	case rules[a.outcome].next&wait != 0 && x.canWait(a):
-		then = askAgain
-	case a.outcome == unreachable && (x.probesTargets() || x.routesLeft):
-		then = x.fail(targetsDown(x.route.targets.DownFor()))
-	case a.outcome == missing && (!x.search.Exhausted() || x.skippedRoute || x.metUnusable):
-		then = x.fail(holderDown())
-	case a.outcome == missing && x.routesLeft:
-		then = x.fail(notOnThisRoute)
-	case a.outcome != served && x.seeksFurther():
-		then = x.fail(holderDown())
-	case a.err != nil:
-		then = x.fail(a.err)
-	default:
-		if then = x.relay(p, a); a.finish() {
-			pause = x.blame(p, a)
-		}
-	}
-	if rules[a.outcome].blame&overload != 0 {
-		p.SetOverloaded()
-	}
-	x.charge(p, a)
-	return then, x.release(a, pause)
-}
-
-// canWait reports whether another attempt can follow in time.
-func (x *exchange) canWait(a *attempt) bool {
-	switch a.outcome {
-	case limited:
-		return (a.resp.StatusCode == http.StatusTooManyRequests || x.api.Kind == provider.Counted) && x.search.HeldFor() < x.waitLeft() && !x.seeksFurther()
-	case rejected, missing: // another target may only be busy
-		return x.search.FreeWithin(x.waitLeft())
-	case unreachable:
-		return x.probesTargets() && x.waitLeft() > 0 && !x.routesLeft
-	}
-	return true
-}
-
-// relay passes a response to the caller, and returns when the caller has closed it.
-func (x *exchange) relay(p *client.Permit, a *attempt) step {
-	x.record.answered(x.call, a)
-	if x.route.metrics.forwarded(a.resp.StatusCode, x.record.waited); x.callerLeft() {
-		x.route.metrics.abandoned.Inc()
-	}
-	a.body.caller = http.NewResponseController(x.writer)
-	a.body.accepted = func() { x.search.Accepted(a.to.index) }
-	if a.inputKnown != nil { // only now, since a call that moves needs all of its reservation
-		lower := x.lowering(a.running, p, a.to.index)
-		a.body.onInput = func(input provider.Usage) {
-			if close(a.inputKnown); lower != nil {
-				lower(input)
-			}
-		}
-	}
-	a.body.notify()
-	a.resp.Body, a.resp.Header = a.body, a.resp.Header.Clone()
-	x.describe(a.resp.Header, x.record.waited)
-	describeBudget(a.resp.Header, p, x.plan.limits.meters)
-	then := x.reply(reply{resp: a.resp})
-	<-a.body.closed
-	return then
-}
-
-var errTargetFailed = errors.New("the provider failed")
-
-// release returns the error that gives a permit its outcome.
-func (x *exchange) release(a *attempt, pause time.Duration) error {
-	switch {
-	case pause > 0:
-		return client.Throttled{RetryAfter: pause, Bucket: x.plan.limits.toPause(), Err: a.err}
-	case rules[a.outcome].charge == notStarted:
-		return client.NotStarted{Err: a.err}
-	case a.err != nil:
-		return a.err
-	case a.outcome != served || a.body.usage.Failed():
-		return errTargetFailed
-	}
-	return nil
 }

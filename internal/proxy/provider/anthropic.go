@@ -27,7 +27,9 @@ var anthropicAPI = api{
 	},
 	text:   []string{".delta*"},
 	begins: []string{"content_block.type"},
-	errors: map[string]Verdict{"rate_limit_error": Busy, "overloaded_error": Busy, "enforced_spend_limit_reached": Unusable, "billing_error": Unusable},
+	errors: map[string]Verdict{
+		"api_error": ServerError, "rate_limit_error": Busy, "overloaded_error": Busy, "enforced_spend_limit_reached": Unusable, "billing_error": Unusable,
+	},
 	messages: map[string]Verdict{
 		"Your credit balance is too low": Unusable, "You have reached your specified ": Unusable, "This organization has been disabled": Unusable,
 		"File not found": Missing,

@@ -42,12 +42,16 @@ type counted struct {
 type Verdict uint8
 
 const (
+	// ServerError is what a 500 stands for.
+	ServerError Verdict = iota + 1
 	// Busy is a rate limit or overload, which waiting ends.
-	Busy Verdict = iota + 1
+	Busy
 	// TooLarge is a request that no wait brings below a limit.
 	TooLarge
 	// Missing means that the request names a stored object which this account lacks.
 	Missing
+	// NoModel means that this account lacks the model, or may not use it.
+	NoModel
 	// Unusable is an account without money, or a key that is not valid.
 	Unusable
 )

@@ -20,7 +20,7 @@ var bedrockAPI = api{
 		"usage.cacheDetails=1h": fieldLongInWritten,
 	},
 	text:   []string{".delta*"},
-	errors: map[string]Verdict{"throttlingException": Busy, "serviceUnavailableException": Busy},
+	errors: map[string]Verdict{"throttlingException": Busy, "serviceUnavailableException": Busy, "internalServerException": ServerError},
 }
 
 // An AWS event stream is binary frames: the lengths of the frame and of its headers, a checksum, the headers, a payload

@@ -58,13 +58,15 @@ var openAIAPI = api{
 
 		"insufficient_quota": Unusable, "billing_not_active": Unusable, "billing_hard_limit_reached": Unusable, "invalid_api_key": Unusable,
 
+		"server_error": ServerError, "500": ServerError, "model_not_found": NoModel,
+
 		"previous_response_not_found": Missing, "invalid_encrypted_content": Missing,
 	},
 	messages: map[string]Verdict{
 		"The request queue is full": Busy, // SGLang
 		"Model is overloaded":       Busy, // TGI
 
-		"Request too large": TooLarge,
+		"Request too large": TooLarge, "Your organization must be verified": NoModel,
 
 		"No such File object": Missing, "Item with id ": Missing, "Conversation with id ": Missing,
 		"Response with id ": Missing, // vLLM

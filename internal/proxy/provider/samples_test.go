@@ -99,7 +99,7 @@ func (s *sample) check(cut func(body string) io.Reader) error {
 	if _, refused := r.Refusal(time.Now()); refused {
 		failure = "busy"
 	} else if r.Failed() {
-		failure = [...]string{"final", "final", "too large", "missing", "unusable"}[r.Verdict()]
+		failure = [...]string{"final", "server", "final", "too large", "missing", "no model", "unusable"}[r.Verdict()]
 	}
 	if r.response.textBytes == 0 && r.Stream() && r.Failed() && r.Begun() != s.Begun {
 		return fmt.Errorf("begun is %t", r.Begun())

@@ -25,6 +25,9 @@ type Search struct {
 	set    *Set
 	tenant string
 	visits []visit
+	// keeping is set during AwaitPlace, and kept by it.
+	keeping bool
+	kept    place
 }
 
 // visit is what a call has learned of one target.
@@ -63,7 +66,11 @@ type Choice struct {
 // Next returns the best target that is left to try. While all of those have their MaxCalls, it waits for up to a time.
 func (s *Search) Next(ctx context.Context, wait time.Duration, fits func(target int) bool) Choice {
 	s.set.mu.Lock()
+	vacated := s.kept.vacate()
 	c := s.choose(time.Now(), fits)
+	if vacated { // it may have chosen another target
+		s.set.wake(1)
+	}
 	if c.Full && wait > 0 {
 		return s.await(ctx, wait, fits)
 	}
@@ -80,6 +87,9 @@ func (s *Search) choose(now time.Time, fits func(int) bool) Choice {
 		return Choice{Target: best.index}
 	case best.full():
 		return Choice{Target: None, Full: true}
+	case s.keeping:
+		s.kept = s.set.keep(best)
+		return Choice{Target: best.index, Taken: true}
 	default:
 		s.set.take(best, now)
 		s.visits[best.index].tried = true

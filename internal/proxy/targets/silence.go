@@ -1,6 +1,9 @@
 package targets
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A target that takes requests and answers none is silent. It gets no calls while another target could take them.
 // To come back, it must answer a probe, which risks no call, and then one call.
@@ -14,6 +17,10 @@ const (
 	shortestGiveUp    = time.Second
 	// longestSilentPause bounds the pause between two trials, each of which may fail a call.
 	longestSilentPause = 64 * time.Second
+	// A target is lost after probesForLoss probes in a row have each hung for shortestHang. One that fails sooner was
+	// refused, as by a server that finishes its calls before it stops.
+	probesForLoss = 3
+	shortestHang  = 2 * time.Second
 )
 
 type silence struct {
@@ -34,6 +41,9 @@ type silence struct {
 	responsive bool
 	// frozen means that the last probe was not answered, and no call since.
 	frozen bool
+	// receivedAt is about when a part of a response last came, and hungProbes counts those in a row since.
+	receivedAt time.Time
+	hungProbes int
 }
 
 func (s *silence) silent() bool { return s.pause > 0 }
@@ -55,11 +65,18 @@ func (s *silence) fail(now time.Time, longest time.Duration) {
 	s.until, s.trialSince, s.responsive = now.Add(s.pause), time.Time{}, false
 }
 
-func (s *silence) probeDue(now time.Time) bool {
+func (s *silence) probeDue(now time.Time, suspect bool) bool {
 	if s.silent() {
 		return !s.probing && !s.responsive && !now.Before(s.until)
 	}
-	return !s.probing && !s.waitingSince.IsZero() && now.Sub(latest(s.waitingSince, s.probedAt)) >= probeAfter
+	since := s.waitingSince
+	if since.IsZero() {
+		if !suspect {
+			return false
+		}
+		since = latest(s.heard, s.receivedAt)
+	}
+	return !s.probing && now.Sub(latest(since, s.probedAt)) >= probeAfter
 }
 
 // change applies f to a target's silence, and reports whether that began or ended it. A lone target is never silent.
@@ -107,7 +124,12 @@ func (s *Set) Tick() (probe []int) {
 	defer s.mu.Unlock()
 	s.wake(len(s.waiters)) // a target may have come back
 	for _, t := range s.all {
-		if len(s.all) > 1 && t.silence.probeDue(time.Now()) {
+		if t.received.Swap(false) {
+			t.silence.receivedAt, t.silence.hungProbes = time.Now(), 0
+		}
+		// It can freeze in the middle of its streams, and replicas often freeze together.
+		suspect := t.running > 0 || slices.ContainsFunc(s.all, func(o *target) bool { return o.Priority == t.Priority && o.silence.hungProbes > 0 })
+		if len(s.all) > 1 && t.silence.probeDue(time.Now(), suspect) {
 			t.silence.probing, probe = true, append(probe, t.index)
 		}
 	}
@@ -121,5 +143,19 @@ func (s *Set) Probed(target int, sentAt time.Time, answered bool) (fell bool) {
 		if s.frozen = !answered && s.heard.Before(sentAt); s.frozen {
 			s.fail(now, longestBackoff)
 		}
+		if s.hungProbes++; !s.frozen || now.Sub(sentAt) < shortestHang {
+			s.hungProbes = 0
+		}
 	})
+}
+
+// Received is for any part of a response.
+func (s *Set) Received(target int) { s.all[target].received.Store(true) }
+
+// Lost reports whether a target sends nothing at all, to calls or to probes, while another one is healthy.
+func (s *Set) Lost(index int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	healthy := func(t *target) bool { return !t.silence.excludes() && t.down.step == 0 }
+	return s.all[index].silence.hungProbes >= probesForLoss && slices.ContainsFunc(s.all, healthy)
 }

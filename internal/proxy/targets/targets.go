@@ -6,6 +6,7 @@ package targets
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -49,6 +50,8 @@ type load struct{ running int }
 type state struct {
 	// refusals hold calls back. failures only make them prefer another target.
 	refusals, failures *backoffs
+	// received means that a part of some response has come since the last Tick.
+	received atomic.Bool
 
 	// shared.mu guards the rest.
 	// turn orders targets by when they were last picked.
@@ -95,11 +98,14 @@ func (s *Set) take(t *target, now time.Time) {
 func (s *Set) Done(target int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := s.all[target]
+	s.all[target].leave()
+	s.wake(1)
+}
+
+func (t *target) leave() {
 	if t.running--; t.running == 0 {
 		t.silence.waitingSince = time.Time{}
 	}
-	s.wake(1)
 }
 
 // SetDown records whether a connection could not be made, and reports whether that is news.

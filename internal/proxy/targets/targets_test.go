@@ -197,3 +197,59 @@ func TestAServerKeepsItsCallsUnderAnotherModelOrKey(t *testing.T) {
 		t.Errorf("while it was full, a call got %d", full)
 	}
 }
+
+func TestAPlaceIsKeptOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSet([]Spec{{ID: "a", MaxCalls: 1}}, nil)
+		search := s.Search("t", Scope{})
+		if !search.AwaitPlace(t.Context(), 0, anyTarget) || next(t, s, Affinity{}) != None || !search.Next(t.Context(), 0, anyTarget).Taken {
+			t.Fatal("the place was not kept")
+		}
+		s.Done(0)
+		search.AwaitPlace(t.Context(), 0, anyTarget)
+		time.Sleep(2 * placeKeptFor)
+		if next(t, s, Affinity{}) != 0 || !search.Next(t.Context(), 0, anyTarget).Full {
+			t.Error("the place did not pass to another call")
+		}
+	})
+}
+
+// A stream has begun, and a later call may wait for its answer.
+func TestOnlyATargetThatSendsNothingIsLost(t *testing.T) {
+	for name, c := range map[string]struct{ answers, refuses, streams, alone, lost bool }{
+		"frozen": {lost: true}, "slow": {answers: true}, "stopping": {refuses: true}, "busy with a stream": {streams: true}, "the last one": {alone: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := NewSet([]Spec{{ID: "a"}, {ID: "b", Priority: 1}}, nil)
+			s.SetDown(1, c.alone)
+			if s.Heard(next(t, s, Affinity{}), time.Now()); c.streams {
+				next(t, s, Affinity{})
+			}
+			for range 60 {
+				if time.Sleep(time.Second); c.streams {
+					s.Received(0)
+				}
+				for _, target := range s.Tick() {
+					sentAt := time.Now()
+					if !c.refuses {
+						time.Sleep(shortestHang)
+					}
+					s.Probed(target, sentAt, c.answers)
+				}
+			}
+			if s.Lost(0) != c.lost {
+				t.Errorf("%s: lost is %t", name, !c.lost)
+			}
+		})
+	}
+}
+
+func TestAFrozenTargetsPeersAreProbed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSet(append(peers("a", "b"), Spec{ID: "c", Priority: 1}), nil)
+		s.Probed(0, time.Now().Add(-shortestHang), false)
+		if got := s.Tick(); !slices.Equal(got, []int{1}) {
+			t.Errorf("%v are probed", got)
+		}
+	})
+}

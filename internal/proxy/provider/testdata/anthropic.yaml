@@ -37,3 +37,4 @@
 - {name: no file, status: 404, body: '{"error":{"message":"File not found: file_1"}}', error: missing}
 - {name: thinking has begun, events: ['{"content_block":{"type":"thinking"}}', '{"error":{}}'], begun: true, error: final}
 - {name: an unknown field, status: 400, body: '{"error":{"message":"Model is overloaded: Extra inputs are not permitted"}}', error: final}
+- {name: a server error, events: ['{"type":"error","error":{"type":"api_error"}}'], error: server}

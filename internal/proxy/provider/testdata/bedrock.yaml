@@ -23,3 +23,4 @@
 - {name: throttled, frames: [[throttlingException, '{"message":"Slow down"}']], error: busy}
 - {name: unavailable, frames: [[serviceUnavailableException, '{"message":"Later"}']], error: busy}
 - {name: invalid, frames: [[validationException, '{"message":"No"}']], error: final}
+- {name: a server error, frames: [[internalServerException, '{"message":"Retry"}']], error: server}

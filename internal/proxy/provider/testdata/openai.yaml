@@ -119,3 +119,7 @@
 - {name: audio has begun, events: ['{"choices":[{"delta":{"audio":{"data":"QUJD"}}}]}', '{"error":{}}'], begun: true, error: final}
 - {name: a tool has run, events: ['{"response":{"output":[{"type":"mcp_call"}],"error":{}}}'], begun: true, error: final}
 - {name: a refusal with usage, events: ['{"response":{"usage":{"output_tokens":5},"error":{"code":429}}}'], begun: true, usage: {output: 5}, error: busy}
+- {name: a server error, events: ['{"type":"response.failed","response":{"error":{"code":"server_error"}}}'], error: server}
+- {name: vLLM's engine fails, events: ['{"error":{"type":"InternalServerError","code":500}}'], error: server}
+- {name: an unknown model, status: 400, body: '{"error":{"code":"model_not_found"}}', error: no model}
+- {name: not verified, status: 400, body: '{"error":{"message":"Your organization must be verified to stream this model."}}', error: no model}

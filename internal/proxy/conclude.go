@@ -1,0 +1,92 @@
+package proxy
+
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+// conclude ends a permit after its last attempt: it answers the caller unless the call can wait, and settles.
+func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (then step, release error) {
+	switch {
+	case rules[a.outcome].next&wait != 0 && x.canWait(a):
+		then = askAgain
+	case a.outcome == unreachable && (x.probesTargets() || x.routesLeft):
+		then = x.fail(targetsDown(x.route.targets.DownFor()))
+	case a.outcome == missing && (!x.search.Exhausted() || x.skippedRoute || x.metUnusable):
+		then = x.fail(holderDown())
+	case a.outcome == missing && x.routesLeft:
+		then = x.fail(notOnThisRoute)
+	case a.outcome != served && x.seeksFurther():
+		then = x.fail(holderDown())
+	case a.err != nil:
+		then = x.fail(a.err)
+	default:
+		if then = x.relay(p, a); a.finish() {
+			pause = x.blame(p, a)
+		}
+	}
+	if rules[a.outcome].blame&overload != 0 {
+		p.SetOverloaded()
+	}
+	x.charge(p, a)
+	return then, x.release(a, pause)
+}
+
+// canWait reports whether another attempt can follow in time.
+func (x *exchange) canWait(a *attempt) bool {
+	switch a.outcome {
+	case limited:
+		return (a.resp.StatusCode == http.StatusTooManyRequests || x.api.Kind == provider.Counted) && x.search.HeldFor() < x.waitLeft() && !x.seeksFurther()
+	case rejected, missing: // another target may only be busy
+		return x.search.FreeWithin(x.waitLeft())
+	case unreachable:
+		return x.probesTargets() && x.waitLeft() > 0 && !x.routesLeft
+	}
+	return true
+}
+
+// relay passes a response to the caller, and returns when the caller has closed it.
+func (x *exchange) relay(p *client.Permit, a *attempt) step {
+	x.record.answered(x.call, a)
+	if x.route.metrics.forwarded(a.resp.StatusCode, x.record.waited); x.callerLeft() {
+		x.route.metrics.abandoned.Inc()
+	}
+	a.body.caller = http.NewResponseController(x.writer)
+	a.body.accepted = func() { x.search.Accepted(a.to.index) }
+	if a.inputKnown != nil { // only now, since a call that moves needs all of its reservation
+		lower := x.lowering(a.running, p, a.to.index)
+		a.body.onInput = func(input provider.Usage) {
+			if close(a.inputKnown); lower != nil {
+				lower(input)
+			}
+		}
+	}
+	a.body.notify()
+	a.resp.Body, a.resp.Header = a.body, a.resp.Header.Clone()
+	x.describe(a.resp.Header, x.record.waited)
+	describeBudget(a.resp.Header, p, x.plan.limits.meters)
+	then := x.reply(reply{resp: a.resp})
+	<-a.body.closed
+	return then
+}
+
+var errTargetFailed = errors.New("the provider failed")
+
+// release returns the error that gives a permit its outcome.
+func (x *exchange) release(a *attempt, pause time.Duration) error {
+	switch {
+	case pause > 0:
+		return client.Throttled{RetryAfter: pause, Bucket: x.plan.limits.toPause(), Err: a.err}
+	case rules[a.outcome].charge == notStarted:
+		return client.NotStarted{Err: a.err}
+	case a.err != nil:
+		return a.err
+	case a.outcome != served || a.body.usage.Failed():
+		return errTargetFailed
+	}
+	return nil
+}
