@@ -10,9 +10,10 @@ import (
 )
 
 // Waiting work cannot keep tokens from higher lanes. If their permits overlap, one in its way is always young, and it would
-// keep the rest of the bucket idle for ever. So for its bound, a lane's permits are as old as that lane's busy period.
+// keep the rest of the bucket idle for ever. So for its bound, their permits count as one that is as old as their busy period.
 
-// BusyPeriodRow is the latest period in which one turn, a lane's class, held tokens of a concurrent POOL bucket without a break.
+// BusyPeriodRow is the latest period in which the turns before one, a lane's class, held tokens of a concurrent POOL
+// bucket without a break.
 type BusyPeriodRow struct {
 	Bucket string
 	Turn   int64
@@ -35,16 +36,18 @@ func (all *busyPeriods) noteGrant(p *permitRow) {
 		if !b.Concurrent() || b.Charge() == 0 {
 			continue
 		}
-		if i, found := all.search(&b, p.turn()); !found {
-			*all = slices.Insert(*all, i, BusyPeriodRow{Bucket: b.Name(), Turn: int64(p.turn()), Since: p.granted})
-		} else if at := &(*all)[i]; b.HeldIn(p.turn()) == 0 && p.granted > at.Returned.Add(reserve.ShortestLease) {
-			at.Since = p.granted
+		for turn := p.turn() + 1; turn < len(p.flow.lane.pool.lanes)*int(classCount); turn++ {
+			if i, found := all.search(&b, turn); !found {
+				*all = slices.Insert(*all, i, BusyPeriodRow{Bucket: b.Name(), Turn: int64(turn), Since: p.granted})
+			} else if at := &(*all)[i]; b.HeldBefore(turn) == 0 && p.granted > at.Returned.Add(reserve.ShortestLease) {
+				at.Since = p.granted
+			}
 		}
 	}
 }
 
 func (all busyPeriods) noteReturn(b *limit.Bucket, turn int, now Instant) {
-	if i, found := all.search(b, turn); found {
+	for i, _ := all.search(b, turn+1); i < len(all) && all[i].Bucket == b.Name(); i++ {
 		all[i].Returned = now
 	}
 }
@@ -54,27 +57,25 @@ func (all *busyPeriods) dropRemoved(buckets *limit.Set) {
 	*all = slices.DeleteFunc(*all, func(r BusyPeriodRow) bool { return !buckets.Has(ScopePool, r.Bucket) })
 }
 
-// inTheWay returns when the oldest busy period before a turn began, if those turns alone leave a bucket less than its charge
-// above leave. Otherwise it returns Never.
+// inTheWay is Bucket.InTheWay for the work of a turn, with the permits of earlier turns as one.
 func (all busyPeriods) inTheWay(b *limit.Bucket, turn int, leave int64) Instant {
-	since, room := logtime.Never, b.Capacity()-leave
-	for earlier := range turn {
-		if held := b.HeldIn(earlier); held > 0 {
-			room -= held
-			if i, found := all.search(b, earlier); found {
-				since = min(since, all[i].Since)
-			}
-		}
+	granted, held := b.InTheWay(leave), b.HeldBefore(turn)
+	if granted == logtime.Never || held == 0 {
+		return granted
 	}
-	if room >= b.Charge() {
-		return logtime.Never
+	i, found := all.search(b, turn)
+	if !found {
+		return granted
 	}
-	return since
+	if b.Charge() > b.Capacity()-leave-held {
+		return min(granted, all[i].Since)
+	}
+	// Either the period ends, or enough other permits for the work to fit beside it.
+	return min(granted, max(b.InTheWay(leave+held), all[i].Since))
 }
 
-// inTheWay returns when the oldest permit or busy period began that must end before the flow's work fits a bucket, or Never.
 func (f *flow) inTheWay(b *limit.Bucket, leave int64) Instant {
-	return min(b.InTheWay(leave), f.lane.pool.busyPeriods.inTheWay(b, f.lane.turn(f.kind()), leave))
+	return f.lane.pool.busyPeriods.inTheWay(b, f.lane.turn(f.kind()), leave)
 }
 
 func (p *permitRow) turn() int {

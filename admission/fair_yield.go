@@ -41,6 +41,9 @@ func (p *pool) yieldStale(now Instant, w Wall) bool {
 // shouldYield reports whether the lane yields to the backlog of the lanes above it, plus fresh new requests
 // for those lanes.
 func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
+	if l.pool.move != NotMoving { // its jobs cannot start, and those that run may need grants to finish
+		return false
+	}
 	above := l.pool.lanes[:l.rank]
 	depth, age := fresh, time.Duration(0)
 	for _, up := range above {

@@ -170,8 +170,8 @@ const (
 	editOnlyChanges
 	// tenantPlans: a pool has plans, and an edit that changes only those reaches its tenants over several log entries.
 	tenantPlans
-	// successEndsBackoff: a DONE starts the backoff of its POOL buckets over.
-	successEndsBackoff
+	// shortSharedBackoff: a POOL bucket's backoff stops doubling early, and a DONE starts it over.
+	shortSharedBackoff
 	// delayRepeatedThrottles: a job that is throttled again waits longer than the pause that it causes.
 	delayRepeatedThrottles
 	// spreadCrashRetries: a job whose claims expire twice in a row is retried apart from the others of its worker.
@@ -249,7 +249,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	sendThrottledBack:      Level5,
 	pauseNarrowest:         Level5,
 	editOnlyChanges:        Level5,
-	successEndsBackoff:     Level5,
+	shortSharedBackoff:     Level5,
 	delayRepeatedThrottles: Level5,
 	spreadCrashRetries:     Level5,
 	tenantPlans:            Level5,

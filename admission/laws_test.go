@@ -48,6 +48,9 @@ func withRows(p *PoolPolicy, rows []TenantPolicy) *PoolPolicy {
 		return slices.ContainsFunc(rows, func(r TenantPolicy) bool { return r.ID == o.ID })
 	})
 	for _, r := range rows {
+		if i := slices.IndexFunc(p.Overrides, func(o TenantPolicy) bool { return o.ID == r.ID }); i >= 0 {
+			r = *effectiveOverride(&r, &p.Overrides[i])
+		}
 		r.Buckets = maps.Clone(r.Buckets)
 		for _, b := range p.Buckets {
 			o, own := r.Buckets[b.Name]

@@ -209,8 +209,15 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 	return found, paused
 }
 
+// longestSharedBackoff bounds a pause of all tenants that the provider has not asked for. One tenant's bad calls may be its only cause.
+const longestSharedBackoff = 8 * time.Second
+
 func (s *State) throttleBucket(t *tenant, b *limit.Bucket, retryAfter time.Duration) {
-	b.Throttle(retryAfter, t.pool.maxPause)
+	longest := t.pool.maxPause
+	if retryAfter == Absent && b.Scope() == ScopePool && s.featureLevel.has(shortSharedBackoff) {
+		longest = min(longest, longestSharedBackoff)
+	}
+	b.Throttle(retryAfter, longest)
 	if b.Scope() != ScopeKey { // a pause event cannot name a key
 		s.notePause(t.pool, t.id, b)
 	}

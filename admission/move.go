@@ -38,6 +38,8 @@ type PoolMove struct {
 	Phase MovePhase
 	// EnvoyDomain is the domain whose limits the pool enforces, or empty in shadow mode.
 	EnvoyDomain string
+	// SealedAt tells this seal from that of an aborted move, or is 0.
+	SealedAt Wall
 }
 
 // MovePool takes a pool to the next phase, or with NotMoving aborts its move. Repeating an earlier step leaves the
@@ -128,6 +130,10 @@ func (s *State) movePool(op *MovePool) *MoveResult {
 			m.EnvoyDomain = s.effectivePolicy(p).EnvoyDomain()
 		}
 	case res.Permits == 0:
+		if m.Phase == MovePaused {
+			p.sealedAt = max(s.w, p.sealedAt+1)
+			m.SealedAt = p.sealedAt
+		}
 		m.Phase = max(m.Phase, op.Phase)
 	}
 	s.setMove(m)

@@ -28,6 +28,32 @@ func TestAPoolIsSealedAfterItsLastPermit(t *testing.T) {
 	want(t, "a parked poll ends", ok && wait == 0, true)
 }
 
+func TestACopyShowsWhichSealItIsFrom(t *testing.T) {
+	s, seals := tell(t, PoolPolicy{}), map[Wall]bool{}
+	for range 2 {
+		s.move(MovePaused)
+		sealedAt := s.move(MoveSealed).Move.SealedAt
+		want(t, "a repeated seal", s.move(MoveSealed).Move.SealedAt, sealedAt)
+		copied, err := s.Snapshot().Extract([]string{"p"})
+		want(t, "error", err, nil)
+		want(t, "the copy's seal", copied.Health(s.t, s.w, "p")[0].SealedAt, sealedAt)
+		seals[sealedAt] = true
+		s.do(&MovePool{Pool: "p", Force: true})
+	}
+	want(t, "different seals", len(seals), 2)
+}
+
+func TestNoLaneYieldsToTheJobsOfAMovingPool(t *testing.T) {
+	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "high"}, {Name: "low", Yield: &YieldPolicy{Above: 1}}}, Categories: map[string]string{"urgent": "high"}})
+	for _, key := range []string{"running", "b", "c"} {
+		s.plan(EntrySpec{Tenant: "a", Key: key, Category: "urgent", Relative: true})
+	}
+	s.poll(1)
+	s.shed("b", LaneYield)
+	s.move(MovePaused)
+	s.granted("b")
+}
+
 func TestARunningJobGetsGrantsDuringAMove(t *testing.T) {
 	s := tell(t, PoolPolicy{PermitTTL: time.Hour, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}})
 	s.plan(in(0, "a", "running"), in(0, "a", "next"))

@@ -64,7 +64,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 			return res
 		}
 	}
-	if op.Outcome == OutcomeDone && p.shareAsked == 0 && s.featureLevel.has(successEndsBackoff) {
+	if op.Outcome == OutcomeDone && p.shareAsked == 0 && s.featureLevel.has(shortSharedBackoff) {
 		s.endBackoff(p)
 	}
 	keyOverloaded := p.flow.tenant.pool.buckets.HasAdaptive() && s.adapt(ref, op)

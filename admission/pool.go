@@ -20,6 +20,8 @@ type pool struct {
 	featureLevel FeatureLevel
 	// move mirrors its phase in State.moves.
 	move MovePhase
+	// sealedAt is that of its last move, or 0. It goes with the pool, and so shows which backup a copy is from.
+	sealedAt Wall
 	poolConfig
 	lanes []*lane // by rank, highest first
 	// tracks are those of all lanes.

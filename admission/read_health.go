@@ -34,6 +34,8 @@ type PoolHealth struct {
 	Draining bool
 	// StoppingDead counts the dead letters that keep their place in an order.
 	StoppingDead int64
+	// SealedAt is the PoolMove.SealedAt of its last move, here or on the cluster that it came from.
+	SealedAt Wall
 }
 
 // LaneHealth is the status of one lane.
@@ -99,6 +101,7 @@ func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 		Pool: p.name, MaxActive: p.caps.Max(), Active: p.active.Total(), Waiting: p.waiting, Tenants: int64(p.tenants.Len()),
 		Entries: p.entries - int64(p.deadLetters.Len()), Dead: int64(p.deadLetters.Len()), Swept: p.swept, Skipped: p.skipped, Held: v.totals(),
 		Expired: p.expired, TenantDebt: p.debt, Draining: p.draining, StoppingDead: int64(p.deadLetters.Len() - p.expiringDead.Len()),
+		SealedAt: p.sealedAt,
 	}
 	h.Debt = p.caps.Debt(&p.active)
 	for _, l := range p.lanes {

@@ -259,7 +259,7 @@ func (im *Image) Digest() uint64 {
 			}
 			fmt.Fprintln(h, text)
 		case PoolRow:
-			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " RolloutFrom: BusyPeriods:[]}", "}", 1))
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " RolloutFrom: BusyPeriods:[] SealedAt:0}", "}", 1))
 		case EventRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " LimitChange:<nil>}", "}", 1))
 		case KeyRow:

@@ -17,7 +17,7 @@ func (p *pool) row() PoolRow {
 	r := PoolRow{
 		Name: p.name, Num: p.num, Skipped: p.skipped, Swept: p.swept, Expired: p.expired, NewTenants: p.newTenants.Row(),
 		BucketIDs: b.Generation, Buckets: b.Pool, Fair: b.Tenant, Keyed: b.Keyed, Calendars: b.Calendars, Sweep: p.sweep,
-		RolloutFrom: p.rollout.from, BusyPeriods: slices.Concat(p.busyPeriods),
+		RolloutFrom: p.rollout.from, BusyPeriods: slices.Concat(p.busyPeriods), SealedAt: p.sealedAt,
 	}
 	for _, l := range p.lanes {
 		own := l.track.row()

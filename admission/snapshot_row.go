@@ -47,6 +47,7 @@ type PoolRow struct {
 	// RolloutFrom is the first tenant that still has the plans of the previous revision, or empty.
 	RolloutFrom string
 	BusyPeriods []BusyPeriodRow
+	SealedAt    Wall
 }
 
 // SweepRow is the next due entry to check against a changed policy, if Running.

@@ -8,8 +8,8 @@ const (
 pools:
 - name: p
   permit_ttl: 1h
-  lanes: [{name: high}, {name: default}]
-  categories: {urgent: high}
+  lanes: [{name: top}, {name: high}, {name: default}]
+  categories: {top: top, urgent: high}
   buckets: [{name: gpus, scope: POOL, capacity: 8, concurrent: true}]`
 	polled     = "\nworkers: [{name: w, kind: long_poll, count: 1, max_items: 100}]"
 	threeHours = `
@@ -82,6 +82,16 @@ duration: 4h
 streams:
 - {name: urgent, tenant: u, category: urgent, lock_key: x, arrivals: {burst: {count: 500}}, work: 30s}` + largeJob + smallJobs + polled + `
 expect: [{grants: {stream: small, at_least: 250}}, {wait_max: {stream: small, at_most: 2m}}]`},
+		"or two higher lanes take turns": {twoLanes, `
+duration: 4h
+streams:
+- {name: top, tenant: u, category: top, arrivals: {constant: {rate: 0.0167}}, work: 40s}
+- {name: urgent, tenant: u, category: urgent, arrivals: {constant: {rate: 0.0167, from: 30s}}, work: 40s}` + largeJob + smallJobs + polled + `
+expect: [{grants: {stream: small, at_least: 250}}, {wait_max: {stream: small, at_most: 2m}}]`},
+		"or a higher lane is in its way only together with a long job": {twoLanes, threeHours + `
+- {name: urgent, tenant: u, category: urgent, arrivals: {constant: {rate: 0.0167}}, work: 70s}
+- {name: large, tenant: d, cost: 7, arrivals: {burst: {count: 1, at: 1m}}, work: 1m}` + smallJobs + polled + `
+expect: [{grants: {stream: small, at_least: 250}}, {wait_max: {stream: small, at_most: 4m}}]`},
 		"short urgent jobs do not starve a large one": {twoLanes, amongTenMinuteJobs + `
 - {name: urgent, tenant: u, category: urgent, arrivals: {constant: {rate: 0.0167}}, work: 30s}` + polled + `
 expect: [{grants: {stream: large, at_least: 5}}, {wait_max: {stream: large, at_most: 30m}}]`},

@@ -18,6 +18,9 @@ streams:
 		"one call in five is refused": `
 - {name: news, tenant: shop, arrivals: {burst: {count: 3000}}, work: 200ms, throttle: {rate: 0.2}}
 expect: [{grants: {stream: news, at_least: 3000}}, {wait_max: {stream: codes, at_most: 2s}}]`,
+		"a whole campaign is refused": `
+- {name: news, tenant: shop, arrivals: {burst: {count: 3000}}, work: 200ms, throttle: {rate: 1}}
+expect: [{grants: {stream: codes, at_least: 35}}, {wait_max: {stream: codes, at_most: 8s}}]`,
 		"one job is always refused": `
 - {name: news, tenant: shop, arrivals: {burst: {count: 1}}, work: 200ms, throttle: {rate: 1}}
 expect: [{wait_max: {stream: codes, at_most: 2s}}]`,

@@ -73,12 +73,14 @@ func (b *Bucket) countTurn(h *holder, sign int64) {
 	}
 }
 
-// HeldIn returns the tokens that the permits of one turn hold of a concurrent bucket. It is 0 unless that is a POOL bucket.
-func (b *Bucket) HeldIn(turn int) int64 {
-	if x := b.spec.holders; x != nil && turn < len(x.byTurn) {
-		return x.byTurn[turn]
+// HeldBefore returns the tokens that the permits of the turns before one hold of a concurrent POOL bucket, and 0 for any other.
+func (b *Bucket) HeldBefore(turn int) (held int64) {
+	if x := b.spec.holders; x != nil {
+		for _, n := range x.byTurn[:min(turn, len(x.byTurn))] {
+			held = min(held+min(n, maxCounted), maxCounted)
+		}
 	}
-	return 0
+	return held
 }
 
 func (b *Bucket) holders() *holder {

@@ -271,6 +271,9 @@ func (b *naiveBucket) throttle(terms naiveTerms, at admission.Instant, retryAfte
 		if retryAfter = maxPause; b.throttles <= 20 {
 			retryAfter = time.Second << b.throttles
 		}
+		if terms.shared {
+			retryAfter = min(retryAfter, 8*time.Second)
+		}
 		b.throttles++
 	}
 	b.pausedUntil = max(b.pausedUntil, at.Add(min(retryAfter, maxPause)))

@@ -840,7 +840,8 @@ type ReleaseRequest struct {
 	// THROTTLED every window and one_shot bucket, also one that charges PERMIT.
 	ActualCost *int64 `protobuf:"varint,3,opt,name=actual_cost,json=actualCost,proto3,oneof" json:"actual_cost,omitempty"`
 	// With THROTTLED: the delay the provider requested, 0 to 366 d, capped at the
-	// pool's max_pause. Defaults to 1 s, doubling while throttling continues.
+	// pool's max_pause. Defaults to 1 s, doubling while throttling continues, up to
+	// 8 s in a POOL bucket from feature level 5.
 	// INVALID_ARGUMENT with any other outcome.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// With THROTTLED: the bucket to pause, one that the permit charged. Empty

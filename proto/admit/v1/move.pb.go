@@ -9,6 +9,7 @@ package admitv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -151,7 +152,9 @@ type PoolMove struct {
 	// The addresses of the new cluster.
 	To string `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
 	// The phase.
-	Phase         PoolMove_Phase `protobuf:"varint,3,opt,name=phase,proto3,enum=admit.v1.PoolMove_Phase" json:"phase,omitempty"`
+	Phase PoolMove_Phase `protobuf:"varint,3,opt,name=phase,proto3,enum=admit.v1.PoolMove_Phase" json:"phase,omitempty"`
+	// When the pool was sealed. A copy that was restored from this seal has the same time in its health.
+	SealedAt      *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=sealed_at,json=sealedAt,proto3" json:"sealed_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -205,6 +208,13 @@ func (x *PoolMove) GetPhase() PoolMove_Phase {
 		return x.Phase
 	}
 	return PoolMove_PHASE_UNSPECIFIED
+}
+
+func (x *PoolMove) GetSealedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.SealedAt
+	}
+	return nil
 }
 
 // MovePoolRequest is one step of a move.
@@ -339,11 +349,12 @@ var File_admit_v1_move_proto protoreflect.FileDescriptor
 
 const file_admit_v1_move_proto_rawDesc = "" +
 	"\n" +
-	"\x13admit/v1/move.proto\x12\badmit.v1\"\xca\x01\n" +
+	"\x13admit/v1/move.proto\x12\badmit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x83\x02\n" +
 	"\bPoolMove\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12.\n" +
-	"\x05phase\x18\x03 \x01(\x0e2\x18.admit.v1.PoolMove.PhaseR\x05phase\"j\n" +
+	"\x05phase\x18\x03 \x01(\x0e2\x18.admit.v1.PoolMove.PhaseR\x05phase\x127\n" +
+	"\tsealed_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\bsealedAt\"j\n" +
 	"\x05Phase\x12\x15\n" +
 	"\x11PHASE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fPHASE_PAUSED\x10\x01\x12\x10\n" +
@@ -382,21 +393,23 @@ func file_admit_v1_move_proto_rawDescGZIP() []byte {
 var file_admit_v1_move_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_admit_v1_move_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_admit_v1_move_proto_goTypes = []any{
-	(PoolMove_Phase)(0),       // 0: admit.v1.PoolMove.Phase
-	(MovePoolRequest_Step)(0), // 1: admit.v1.MovePoolRequest.Step
-	(*PoolMove)(nil),          // 2: admit.v1.PoolMove
-	(*MovePoolRequest)(nil),   // 3: admit.v1.MovePoolRequest
-	(*MovePoolResponse)(nil),  // 4: admit.v1.MovePoolResponse
+	(PoolMove_Phase)(0),           // 0: admit.v1.PoolMove.Phase
+	(MovePoolRequest_Step)(0),     // 1: admit.v1.MovePoolRequest.Step
+	(*PoolMove)(nil),              // 2: admit.v1.PoolMove
+	(*MovePoolRequest)(nil),       // 3: admit.v1.MovePoolRequest
+	(*MovePoolResponse)(nil),      // 4: admit.v1.MovePoolResponse
+	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
 }
 var file_admit_v1_move_proto_depIdxs = []int32{
 	0, // 0: admit.v1.PoolMove.phase:type_name -> admit.v1.PoolMove.Phase
-	1, // 1: admit.v1.MovePoolRequest.step:type_name -> admit.v1.MovePoolRequest.Step
-	2, // 2: admit.v1.MovePoolResponse.move:type_name -> admit.v1.PoolMove
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	5, // 1: admit.v1.PoolMove.sealed_at:type_name -> google.protobuf.Timestamp
+	1, // 2: admit.v1.MovePoolRequest.step:type_name -> admit.v1.MovePoolRequest.Step
+	2, // 3: admit.v1.MovePoolResponse.move:type_name -> admit.v1.PoolMove
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_move_proto_init() }

@@ -175,7 +175,7 @@ func everyRow() []admission.Row {
 	parking := admission.ParkingRow{Bucket: "b", Shared: true, Need: 1, Seq: 2, Reason: 3, Value: "v", ReviewAt: 4}
 	return []admission.Row{
 		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob", Moves: []admission.PoolMove{
-			{Pool: "email", To: "new:7420", Phase: admission.MoveSealed, EnvoyDomain: "edge"},
+			{Pool: "email", To: "new:7420", Phase: admission.MoveSealed, EnvoyDomain: "edge", SealedAt: 1},
 		}},
 		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy(), AppliedBy: "alice"},
 		admission.PoolRow{
@@ -189,7 +189,7 @@ func everyRow() []admission.Row {
 				Lane: "l", Category: "c", Floors: pair, Tops: [2]int64{3, 4}, Shifts: [2]int64{5, 6}, Offsets: [2]int64{7, 8}, Steps: [2]int64{9, 10},
 			}},
 			Keyed: []admission.ChargeRow{charge}, Fronts: fronts, ClassFronts: fronts,
-			RolloutFrom: "t",
+			RolloutFrom: "t", SealedAt: 1,
 			BusyPeriods: []admission.BusyPeriodRow{{Bucket: "b", Turn: 1, Since: 2, Returned: 3}},
 			Sweep:       admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
 			Calendars:   []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3, Bucket: "b", OriginalEnd: 4}},

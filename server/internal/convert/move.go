@@ -40,5 +40,5 @@ func ReadMovePool(in *admitv1.MovePoolRequest) (*admission.MovePool, error) {
 
 // WriteMove converts a move. The phases have the same numbers in the engine and the API.
 func WriteMove(m admission.PoolMove) *admitv1.PoolMove {
-	return &admitv1.PoolMove{Pool: m.Pool, To: m.To, Phase: admitv1.PoolMove_Phase(m.Phase)}
+	return &admitv1.PoolMove{Pool: m.Pool, To: m.To, Phase: admitv1.PoolMove_Phase(m.Phase), SealedAt: optionalWall(m.SealedAt)}
 }

@@ -62,7 +62,7 @@ func writePoolHealth(h admission.PoolHealth, limits []admission.LimitUse) *admit
 		Draining: h.Draining,
 
 		TenantDebt:   h.TenantDebt,
-		StoppingDead: h.StoppingDead,
+		StoppingDead: h.StoppingDead, SealedAt: optionalWall(h.SealedAt),
 	}
 	if h.MaxActive > 0 {
 		out.MaxActive = &h.MaxActive

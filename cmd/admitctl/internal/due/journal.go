@@ -129,6 +129,22 @@ func removeExpired(dir string) {
 	}
 }
 
+// bind ties the journal to a cluster's ID, if that is known. It reports false if the journal has another's.
+// An ID is a record without a status.
+func (j *journal) bind(cluster string) bool {
+	sum := sha256.Sum256([]byte(cluster))
+	if cluster == "" || j.earlier[digest(sum[:])].count > 0 {
+		return true
+	}
+	for _, a := range j.earlier {
+		if a.status == admitv1.ScheduleResult_STATUS_UNSPECIFIED {
+			return false
+		}
+	}
+	j.record([]digest{digest(sum[:])}, []*admitv1.ScheduleResult{{}})
+	return true
+}
+
 // take uses up one acceptance of the entry by an earlier run.
 func (j *journal) take(d digest) (admitv1.ScheduleResult_Status, bool) {
 	a := j.earlier[d]

@@ -3,8 +3,13 @@ package due
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
+	"google.golang.org/grpc"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/client"
@@ -42,6 +47,11 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 			return err
 		}
 		s.journal = openJournal(f.restart, a.Addr, pool, source)
+		if !s.journal.bind(a.clusterID(ctx, c)) {
+			_ = s.journal.close(false) // nothing was written
+			return errors.New("an earlier run sent part of this file, and the cluster has been restored or replaced since, so it may lack those jobs; " +
+				"--restart sends the whole file, and jobs that have finished then run again")
+		}
 	}
 	err = s.send(ctx, file)
 	if s.heldBack > 0 {
@@ -63,6 +73,15 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		return err
 	}
 	return a.printScheduled(&s.all)
+}
+
+// clusterID changes with a restore. It is empty for a sidecar, an older node, or one that does not respond.
+func (a *app) clusterID(ctx context.Context, c *client.Client) string {
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+	var trailer metadata.MD
+	_, _ = healthv1.NewHealthClient(c.Conn()).Check(ctx, &healthv1.HealthCheckRequest{}, grpc.Trailer(&trailer)) // sending reports the error
+	return strings.Join(trailer.Get("admit-cluster"), "")
 }
 
 // fileSender sends the entries of a file that its journal does not have.

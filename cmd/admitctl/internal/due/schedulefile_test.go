@@ -94,6 +94,19 @@ func TestResendAfterALostResponse(t *testing.T) {
 	}
 }
 
+func TestAJournalBelongsToOneCluster(t *testing.T) {
+	useTempCache(t)
+	for i, run := range []struct {
+		cluster       string
+		restart, want bool
+	}{{"", false, true}, {"a", false, true}, {"a", false, true}, {"restored", false, false}, {"restored", true, true}} {
+		j := openJournal(run.restart, "name")
+		if got, err := j.bind(run.cluster), j.close(false); got != run.want || err != nil {
+			t.Errorf("run %d: continued %t, %v", i, got, err)
+		}
+	}
+}
+
 func TestJournalExpiresAndSurvivesATornRecord(t *testing.T) {
 	useTempCache(t)
 	for age, want := range map[time.Duration]bool{journalLife - time.Hour: true, journalLife + time.Hour: false} {

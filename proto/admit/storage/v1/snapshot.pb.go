@@ -812,7 +812,9 @@ type PoolMove struct {
 	// 1 paused, 2 sealed, 3 deleting, 4 finished.
 	Phase uint32 `protobuf:"varint,3,opt,name=phase,proto3" json:"phase,omitempty"`
 	// The Envoy domain whose limits the pool enforces.
-	EnvoyDomain   string `protobuf:"bytes,4,opt,name=envoy_domain,json=envoyDomain,proto3" json:"envoy_domain,omitempty"`
+	EnvoyDomain string `protobuf:"bytes,4,opt,name=envoy_domain,json=envoyDomain,proto3" json:"envoy_domain,omitempty"`
+	// When it was sealed, in wall time, or 0.
+	SealedAt      int64 `protobuf:"varint,5,opt,name=sealed_at,json=sealedAt,proto3" json:"sealed_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -873,6 +875,13 @@ func (x *PoolMove) GetEnvoyDomain() string {
 		return x.EnvoyDomain
 	}
 	return ""
+}
+
+func (x *PoolMove) GetSealedAt() int64 {
+	if x != nil {
+		return x.SealedAt
+	}
+	return 0
 }
 
 // RevisionRow is a policy that was in force.
@@ -1198,7 +1207,9 @@ type PoolRow struct {
 	// The first tenant that still has the previous revision's plans; empty if none has. Level 5.
 	RolloutFrom string `protobuf:"bytes,32,opt,name=rollout_from,json=rolloutFrom,proto3" json:"rollout_from,omitempty"`
 	// Sorted by bucket and turn. Level 5.
-	BusyPeriods   []*BusyPeriodRow `protobuf:"bytes,33,rep,name=busy_periods,json=busyPeriods,proto3" json:"busy_periods,omitempty"`
+	BusyPeriods []*BusyPeriodRow `protobuf:"bytes,33,rep,name=busy_periods,json=busyPeriods,proto3" json:"busy_periods,omitempty"`
+	// When it was last sealed for a move, in wall time, or 0. Level 5.
+	SealedAt      int64 `protobuf:"varint,34,opt,name=sealed_at,json=sealedAt,proto3" json:"sealed_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1359,7 +1370,14 @@ func (x *PoolRow) GetBusyPeriods() []*BusyPeriodRow {
 	return nil
 }
 
-// BusyPeriodRow is the latest period in which a lane's class held tokens of a concurrent POOL bucket without a break.
+func (x *PoolRow) GetSealedAt() int64 {
+	if x != nil {
+		return x.SealedAt
+	}
+	return 0
+}
+
+// BusyPeriodRow is the latest period in which the turns before one held tokens of a concurrent POOL bucket without a break.
 type BusyPeriodRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The bucket's name.
@@ -2825,12 +2843,13 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\bdraining\x18\x02 \x01(\v2\x18.admit.storage.v1.PolicyR\bdraining\x12\x1d\n" +
 	"\n" +
 	"applied_by\x18\x03 \x01(\tR\tappliedBy\x120\n" +
-	"\x05moves\x18\x04 \x03(\v2\x1a.admit.storage.v1.PoolMoveR\x05moves\"g\n" +
+	"\x05moves\x18\x04 \x03(\v2\x1a.admit.storage.v1.PoolMoveR\x05moves\"\x84\x01\n" +
 	"\bPoolMove\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +
 	"\x05phase\x18\x03 \x01(\rR\x05phase\x12!\n" +
-	"\fenvoy_domain\x18\x04 \x01(\tR\venvoyDomain\"\x99\x01\n" +
+	"\fenvoy_domain\x18\x04 \x01(\tR\venvoyDomain\x12\x1b\n" +
+	"\tsealed_at\x18\x05 \x01(\x03R\bsealedAt\"\x99\x01\n" +
 	"\vRevisionRow\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x1d\n" +
 	"\n" +
@@ -2854,7 +2873,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
 	"\n" +
 	"categories\x18\x03 \x01(\tR\n" +
-	"categories\"\x9f\x06\n" +
+	"categories\"\xbc\x06\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -2875,7 +2894,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05sweep\x18\x1e \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12=\n" +
 	"\fclass_fronts\x18\x1f \x03(\v2\x1a.admit.storage.v1.FrontRowR\vclassFronts\x12!\n" +
 	"\frollout_from\x18  \x01(\tR\vrolloutFrom\x12B\n" +
-	"\fbusy_periods\x18! \x03(\v2\x1f.admit.storage.v1.BusyPeriodRowR\vbusyPeriods\"m\n" +
+	"\fbusy_periods\x18! \x03(\v2\x1f.admit.storage.v1.BusyPeriodRowR\vbusyPeriods\x12\x1b\n" +
+	"\tsealed_at\x18\" \x01(\x03R\bsealedAt\"m\n" +
 	"\rBusyPeriodRow\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x12\n" +
 	"\x04turn\x18\x02 \x01(\x03R\x04turn\x12\x14\n" +

@@ -952,6 +952,11 @@ func (m *PoolMove) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.SealedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.SealedAt))
+		i--
+		dAtA[i] = 0x28
+	}
 	if len(m.EnvoyDomain) > 0 {
 		i -= len(m.EnvoyDomain)
 		copy(dAtA[i:], m.EnvoyDomain)
@@ -1267,6 +1272,13 @@ func (m *PoolRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.SealedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.SealedAt))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x90
 	}
 	if len(m.BusyPeriods) > 0 {
 		for iNdEx := len(m.BusyPeriods) - 1; iNdEx >= 0; iNdEx-- {
@@ -3251,6 +3263,9 @@ func (m *PoolMove) SizeVT() (n int) {
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.SealedAt != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.SealedAt))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3444,6 +3459,9 @@ func (m *PoolRow) SizeVT() (n int) {
 			l = e.SizeVT()
 			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
+	}
+	if m.SealedAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.SealedAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -5821,6 +5839,25 @@ func (m *PoolMove) UnmarshalVT(dAtA []byte) error {
 			}
 			m.EnvoyDomain = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SealedAt", wireType)
+			}
+			m.SealedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.SealedAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -7074,6 +7111,25 @@ func (m *PoolRow) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 34:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SealedAt", wireType)
+			}
+			m.SealedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.SealedAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

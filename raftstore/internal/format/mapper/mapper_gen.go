@@ -1200,6 +1200,7 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 				admissionPoolRow.BusyPeriods[o] = pStoragev1BusyPeriodRowToAdmissionBusyPeriodRow((*source).BusyPeriods[o])
 			}
 		}
+		admissionPoolRow.SealedAt = admission.Wall((*source).SealedAt)
 	}
 	return admissionPoolRow
 }
@@ -1256,6 +1257,7 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 			storagev1PoolRow.BusyPeriods[o] = admissionBusyPeriodRowToPStoragev1BusyPeriodRow(source.BusyPeriods[o])
 		}
 	}
+	storagev1PoolRow.SealedAt = logtimeWallToInt64(source.SealedAt)
 	return &storagev1PoolRow
 }
 func PublishFromStorage(source *v1.Publish) *admission.Publish {
@@ -1994,6 +1996,7 @@ func admissionPoolMoveToPStoragev1PoolMove(source admission.PoolMove) *v1.PoolMo
 	storagev1PoolMove.To = source.To
 	storagev1PoolMove.Phase = widenUint8(uint8(source.Phase))
 	storagev1PoolMove.EnvoyDomain = source.EnvoyDomain
+	storagev1PoolMove.SealedAt = logtimeWallToInt64(source.SealedAt)
 	return &storagev1PoolMove
 }
 func admissionTakePartToPStoragev1TakePart(source admission.TakePart) *v1.TakePart {
@@ -2560,6 +2563,7 @@ func pStoragev1PoolMoveToAdmissionPoolMove(source *v1.PoolMove) admission.PoolMo
 		admissionPoolMove.To = (*source).To
 		admissionPoolMove.Phase = admission.MovePhase(narrowUint8((*source).Phase))
 		admissionPoolMove.EnvoyDomain = (*source).EnvoyDomain
+		admissionPoolMove.SealedAt = admission.Wall((*source).SealedAt)
 	}
 	return admissionPoolMove
 }

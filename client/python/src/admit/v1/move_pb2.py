@@ -13,9 +13,10 @@ from google.protobuf.internal import builder as _builder
 _sym_db = _symbol_database.Default()
 
 
+from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x13\x61\x64mit/v1/move.proto\x12\x08\x61\x64mit.v1\"\xb9\x01\n\x08PoolMove\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\n\n\x02to\x18\x02 \x01(\t\x12\'\n\x05phase\x18\x03 \x01(\x0e\x32\x18.admit.v1.PoolMove.Phase\"j\n\x05Phase\x12\x15\n\x11PHASE_UNSPECIFIED\x10\x00\x12\x10\n\x0cPHASE_PAUSED\x10\x01\x12\x10\n\x0cPHASE_SEALED\x10\x02\x12\x12\n\x0ePHASE_DELETING\x10\x03\x12\x12\n\x0ePHASE_FINISHED\x10\x04\"\xc6\x01\n\x0fMovePoolRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12,\n\x04step\x18\x02 \x01(\x0e\x32\x1e.admit.v1.MovePoolRequest.Step\x12\n\n\x02to\x18\x03 \x01(\t\x12\r\n\x05\x66orce\x18\x04 \x01(\x08\"\\\n\x04Step\x12\x14\n\x10STEP_UNSPECIFIED\x10\x00\x12\x0e\n\nSTEP_START\x10\x01\x12\r\n\tSTEP_SEAL\x10\x02\x12\x0f\n\x0bSTEP_FINISH\x10\x03\x12\x0e\n\nSTEP_ABORT\x10\x04\"E\n\x10MovePoolResponse\x12 \n\x04move\x18\x01 \x01(\x0b\x32\x12.admit.v1.PoolMove\x12\x0f\n\x07permits\x18\x02 \x01(\x03\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x13\x61\x64mit/v1/move.proto\x12\x08\x61\x64mit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe8\x01\n\x08PoolMove\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\n\n\x02to\x18\x02 \x01(\t\x12\'\n\x05phase\x18\x03 \x01(\x0e\x32\x18.admit.v1.PoolMove.Phase\x12-\n\tsealed_at\x18\x04 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"j\n\x05Phase\x12\x15\n\x11PHASE_UNSPECIFIED\x10\x00\x12\x10\n\x0cPHASE_PAUSED\x10\x01\x12\x10\n\x0cPHASE_SEALED\x10\x02\x12\x12\n\x0ePHASE_DELETING\x10\x03\x12\x12\n\x0ePHASE_FINISHED\x10\x04\"\xc6\x01\n\x0fMovePoolRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12,\n\x04step\x18\x02 \x01(\x0e\x32\x1e.admit.v1.MovePoolRequest.Step\x12\n\n\x02to\x18\x03 \x01(\t\x12\r\n\x05\x66orce\x18\x04 \x01(\x08\"\\\n\x04Step\x12\x14\n\x10STEP_UNSPECIFIED\x10\x00\x12\x0e\n\nSTEP_START\x10\x01\x12\r\n\tSTEP_SEAL\x10\x02\x12\x0f\n\x0bSTEP_FINISH\x10\x03\x12\x0e\n\nSTEP_ABORT\x10\x04\"E\n\x10MovePoolResponse\x12 \n\x04move\x18\x01 \x01(\x0b\x32\x12.admit.v1.PoolMove\x12\x0f\n\x07permits\x18\x02 \x01(\x03\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -23,14 +24,14 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.move_pb2', _global
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_POOLMOVE']._serialized_start=34
-  _globals['_POOLMOVE']._serialized_end=219
-  _globals['_POOLMOVE_PHASE']._serialized_start=113
-  _globals['_POOLMOVE_PHASE']._serialized_end=219
-  _globals['_MOVEPOOLREQUEST']._serialized_start=222
-  _globals['_MOVEPOOLREQUEST']._serialized_end=420
-  _globals['_MOVEPOOLREQUEST_STEP']._serialized_start=328
-  _globals['_MOVEPOOLREQUEST_STEP']._serialized_end=420
-  _globals['_MOVEPOOLRESPONSE']._serialized_start=422
-  _globals['_MOVEPOOLRESPONSE']._serialized_end=491
+  _globals['_POOLMOVE']._serialized_start=67
+  _globals['_POOLMOVE']._serialized_end=299
+  _globals['_POOLMOVE_PHASE']._serialized_start=193
+  _globals['_POOLMOVE_PHASE']._serialized_end=299
+  _globals['_MOVEPOOLREQUEST']._serialized_start=302
+  _globals['_MOVEPOOLREQUEST']._serialized_end=500
+  _globals['_MOVEPOOLREQUEST_STEP']._serialized_start=408
+  _globals['_MOVEPOOLREQUEST_STEP']._serialized_end=500
+  _globals['_MOVEPOOLRESPONSE']._serialized_start=502
+  _globals['_MOVEPOOLRESPONSE']._serialized_end=571
 # @@protoc_insertion_point(module_scope)

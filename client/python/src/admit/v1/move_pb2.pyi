@@ -1,3 +1,6 @@
+import datetime
+
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
@@ -7,7 +10,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class PoolMove(_message.Message):
-    __slots__ = ("pool", "to", "phase")
+    __slots__ = ("pool", "to", "phase", "sealed_at")
     class Phase(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         PHASE_UNSPECIFIED: _ClassVar[PoolMove.Phase]
@@ -23,10 +26,12 @@ class PoolMove(_message.Message):
     POOL_FIELD_NUMBER: _ClassVar[int]
     TO_FIELD_NUMBER: _ClassVar[int]
     PHASE_FIELD_NUMBER: _ClassVar[int]
+    SEALED_AT_FIELD_NUMBER: _ClassVar[int]
     pool: str
     to: str
     phase: PoolMove.Phase
-    def __init__(self, pool: _Optional[str] = ..., to: _Optional[str] = ..., phase: _Optional[_Union[PoolMove.Phase, str]] = ...) -> None: ...
+    sealed_at: _timestamp_pb2.Timestamp
+    def __init__(self, pool: _Optional[str] = ..., to: _Optional[str] = ..., phase: _Optional[_Union[PoolMove.Phase, str]] = ..., sealed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class MovePoolRequest(_message.Message):
     __slots__ = ("pool", "step", "to", "force")
