@@ -120,10 +120,19 @@ func (n *naive) configure() {
 	before, left := n.pools, n.leftBy(n.policy)
 	n.pools = nil
 	var unchanged []*naivePool
+	checkAt := map[*naiveKey]admission.Instant{} // an edit of plans leaves the keys alone
 	for _, policy := range n.policy.Pools {
 		if i := slices.IndexFunc(before, func(p *naivePool) bool { return p.staysUnder(policy) }); i >= 0 {
 			n.pools, unchanged = append(n.pools, before[i]), append(unchanged, before[i])
 			continue
+		}
+		for _, p := range before {
+			oldPlans := policy
+			if oldPlans.Plans, oldPlans.DefaultPlan = p.written.Plans, p.written.DefaultPlan; p.staysUnder(oldPlans) {
+				for _, k := range p.keys {
+					checkAt[k] = k.checkAt
+				}
+			}
 		}
 		written := policy
 		policy = filled(policy)
@@ -152,6 +161,9 @@ func (n *naive) configure() {
 	n.forgetPools(before)
 	for _, p := range deleteIf(n.pools, func(p *naivePool) bool { return slices.Contains(unchanged, p) }) {
 		n.recount(p)
+		for _, k := range p.keys {
+			k.checkAt = orElse(checkAt[k], k.checkAt)
+		}
 		n.review(p, func(*naiveWaiter) bool { return true })
 	}
 }
