@@ -16,6 +16,9 @@ import (
 // busyRetryAfter is when a request may come back that admit was too busy to decide.
 const busyRetryAfter = time.Second
 
+// maxRememberedRetryAfter limits the delay that a remembered refusal asks for, since the limit may have been raised.
+const maxRememberedRetryAfter = time.Minute
+
 // busy reports whether a request has no decision although admit is up.
 func busy(w *client.Work, err error) bool {
 	return outage.Overloaded(err) || w.WaitWhileBusy && w.Timeout > 0 && !errors.Is(err, client.ErrSilent)
@@ -38,7 +41,9 @@ func (l *limiter) serveUndecided(ctx context.Context, w client.Work, err error, 
 	}
 	if shed := l.refusals.Recall(requestOf(&w)); shed != nil {
 		l.stats.failedClosed.Add(1)
-		return rejectionFor(&client.ShedError{Shed: shed})
+		r := rejectionFor(&client.ShedError{Shed: shed})
+		r.retryAfter = min(r.retryAfter, maxRememberedRetryAfter)
+		return r
 	}
 	l.stats.failedOpen.Add(1)
 	return l.serve(ctx, client.Work{}, handler)

@@ -72,10 +72,12 @@ func (p *proxy) handle(_ any, stream grpc.ServerStream) error {
 	if err := stream.RecvMsg(&req); err != nil {
 		return err
 	}
-	if acquire := new(admitv1.AcquireRequest); method == "Acquire" && proto.Unmarshal(req.ProtoReflect().GetUnknown(), acquire) == nil && acquire.GetDryRun() {
+	if isDryRun(path.Base(fullMethod), req.ProtoReflect().GetUnknown()) {
 		method = "DryRun"
 	}
-	p.seen.Store(method, true)
+	if method != "DryRun" || path.Base(fullMethod) == "Acquire" { // a batch looks for lost grants, and is no probe
+		p.seen.Store(method, true)
+	}
 	if _, blocked := p.blocked.Load(method); blocked {
 		<-ctx.Done()
 		return ctx.Err()
@@ -89,6 +91,14 @@ func (p *proxy) handle(_ any, stream grpc.ServerStream) error {
 		}
 	}
 	return stream.SendMsg(&resp)
+}
+
+func isDryRun(method string, request []byte) bool {
+	if batch := new(admitv1.BatchAcquireRequest); method == "BatchAcquire" {
+		return proto.Unmarshal(request, batch) == nil && len(batch.GetRequests()) > 0 && batch.GetRequests()[0].GetDryRun()
+	}
+	acquire := new(admitv1.AcquireRequest)
+	return method == "Acquire" && proto.Unmarshal(request, acquire) == nil && acquire.GetDryRun()
 }
 
 func (h *heldResponse) wait(ctx context.Context) error {

@@ -40,8 +40,8 @@ func refusesOverTheLimit(f *fixture) {
 	}
 }
 
-// useUpLimit returns the tenant's first refusal.
-func (f *fixture) useUpLimit() response {
+// useUpLimit makes requests until the tenant's first refusal.
+func (f *fixture) useUpLimit() {
 	f.t.Helper()
 	for left := limit - 1; left >= 0; left-- {
 		f.expect(f.fetch(request{path: "/ok", tenant: f.tenant, wait: "20"}), http.StatusOK, left) // for the last release
@@ -52,7 +52,6 @@ func (f *fixture) useUpLimit() response {
 	if retryAfter(refused) < time.Hour {
 		f.t.Errorf("got %v; want a Retry-After of almost two hours", refused)
 	}
-	return refused
 }
 
 func retryAfter(r response) time.Duration {

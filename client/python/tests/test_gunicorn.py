@@ -71,10 +71,17 @@ def test_callers_that_leave_give_up_their_places(api_node, gunicorn, free_port, 
     callers = []
     for waiting in range(1, 4 if flags else 2):  # the later ones wait in a session
         callers.append(socket.create_connection(("127.0.0.1", free_port)))
-        callers[-1].sendall(b"GET /search HTTP/1.1\r\nHost: x\r\nX-API-Key: key-1\r\n\r\n")
+        key = b"key-1" if waiting <= 2 else b"key-2"  # a tenant waits in only two threads
+        callers[-1].sendall(b"GET /search HTTP/1.1\r\nHost: x\r\nX-API-Key: %s\r\n\r\n" % key)
         until(lambda n=waiting: metric(api_node, "admit_acquires_open") == n)
     for caller in callers:
         caller.close()
     until(lambda: metric(api_node, "admit_acquires_open") == 0, timeout=20)
     run("admitctl", "release", token)
     assert [get("/search", "key-1") for _ in range(3)] == [200] * 3
+
+
+def test_task_page_leaves_threads_for_other_tenants():
+    page = (ROOT / "docs/start/fastapi.md").read_text()
+    policy = run(*re.search(r"(admitctl policy init .*) >", page)[1].split())
+    assert min(map(int, re.findall(r"--threads (\d+)", page))) >= 2 * int(re.search(r"max_active: (\d+)", policy)[1])

@@ -7,12 +7,13 @@ import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } f
 import { Gate } from './gate/gate';
 import type { MiddlewareOptions } from './gate/options';
 import { Refusals } from './gate/refusals';
+import { Stacked } from './gate/stacked';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { getJob, type Job, type JobId, redrive, waitForJob } from './job';
 import { Keeper } from './keeper';
 import type { Grant, Permit } from './lease';
 import { getQuota, type Quota, type QuotaOptions, setQuota } from './quota';
-import type { TenantId } from './tenant';
+import { type TenantId, type WithTenantId, withTenantName } from './tenant';
 import { type Entry, schedule } from './schedule';
 import { usage, type UsageOptions } from './usage';
 import { Acquirer } from './wait/acquirer';
@@ -33,6 +34,7 @@ export class Client {
   readonly keeper: Keeper;
   private readonly acquirer: Acquirer;
   private readonly refusals = new Refusals();
+  private readonly stacked = new Stacked();
   private readonly workers = new Set<Worker>();
   private readonly watches = new Set<Watch>();
 
@@ -67,7 +69,7 @@ export class Client {
    * @internal
    */
   gate(pool: string, settings: MiddlewareOptions): Gate {
-    return new Gate(this.keeper, this.acquirer, this.refusals, pool, settings);
+    return new Gate(this.keeper, this.acquirer, this.refusals, this.stacked, pool, settings);
   }
 
   /** Waits for bucket tokens. There is nothing to release. */
@@ -78,40 +80,41 @@ export class Client {
   }
 
   /** Adds or updates an entry. Throws ShedError if the index is full. */
-  schedule(pool: string, entry: Entry): Promise<ScheduleResult>;
+  schedule(pool: string, entry: WithTenantId<Entry>): Promise<ScheduleResult>;
   /** Adds or updates entries, 1,000 per call. Throws ScheduleError if any is rejected. */
-  schedule(pool: string, entries: Entry[]): Promise<ScheduleResult[]>;
-  async schedule(pool: string, entries: Entry | Entry[]): Promise<ScheduleResult | ScheduleResult[]> {
+  schedule(pool: string, entries: WithTenantId<Entry>[]): Promise<ScheduleResult[]>;
+  async schedule(pool: string, entries: WithTenantId<Entry> | WithTenantId<Entry>[]): Promise<ScheduleResult | ScheduleResult[]> {
     check('pool', pool, is.string);
     const many = Array.isArray(entries);
-    const { results, shedding } = await schedule(this.keeper.cluster, pool, many ? entries : [entries]);
+    const { results, shedding } = await schedule(this.keeper.cluster, pool, (many ? entries : [entries]).map(withTenantName<Entry>));
     if (!many && results[0].status === 'SHED') throw new ShedError(results[0], shedding);
     if (results.some(rejected)) throw new ScheduleError(results);
     return many ? results : results[0];
   }
 
   /** Cancels a job: removes its entry, if it exists, and cancels its claim. */
-  async unschedule(pool: string, entry: Pick<Entry, 'tenant' | 'key'>): Promise<void> {
+  async unschedule(pool: string, entry: WithTenantId<JobId>): Promise<void> {
     check('pool', pool, is.string);
-    checkOptions(entry, { tenant: required(is.string), key: required(is.string) });
-    await this.keeper.cluster.call('Unschedule', { pool, ...entry }).catch((error) => {
+    const id = withTenantName<JobId>(entry);
+    checkOptions(id, { tenant: required(is.string), key: required(is.string) });
+    await this.keeper.cluster.call('Unschedule', { pool, ...id }).catch((error) => {
       if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
     });
   }
 
   /** Returns the state of the latest job with this key. DONE and CANCELLED need the pool's `finished_jobs`. */
-  job(pool: string, id: JobId): Promise<Job> {
-    return getJob(this.keeper.cluster, pool, id);
+  job(pool: string, id: WithTenantId<JobId>): Promise<Job> {
+    return getJob(this.keeper.cluster, pool, withTenantName<JobId>(id));
   }
 
   /** Polls a job, at least once a second, until it is neither QUEUED nor RUNNING. Throws the reason of a `signal` that aborts. */
-  waitForJob(pool: string, id: JobId, options: { signal?: AbortSignal } = {}): Promise<Job> {
-    return waitForJob(this.keeper.cluster, pool, id, options);
+  waitForJob(pool: string, id: WithTenantId<JobId>, options: { signal?: AbortSignal } = {}): Promise<Job> {
+    return waitForJob(this.keeper.cluster, pool, withTenantName<JobId>(id), options);
   }
 
   /** Queues a dead letter again, and returns whether there was one. Needs the admin role. */
-  redrive(pool: string, id: JobId): Promise<boolean> {
-    return redrive(this.keeper.cluster, pool, id);
+  redrive(pool: string, id: WithTenantId<JobId>): Promise<boolean> {
+    return redrive(this.keeper.cluster, pool, withTenantName<JobId>(id));
   }
 
   /** Returns a tenant's plan and limits, and what is left of them. It takes no tokens. */

@@ -34,9 +34,10 @@ export function admission<Request extends IncomingMessage>(
 
   async function middleware(request: Request, response: ServerResponse & { locals: object }, next: (error?: unknown) => void): Promise<void> {
     const closed = whenClosed(request, response);
+    if (response.headersSent) gate.stacked.started(request);
     let verdict: Verdict;
     try {
-      verdict = await gate.decide(() => describe(request), closed);
+      verdict = await gate.decide(request, () => describe(request), closed);
     } catch (error) {
       return response.headersSent ? undefined : next(error);
     }

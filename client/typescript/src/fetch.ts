@@ -14,6 +14,8 @@ export type { Description, MiddlewareOptions, RequestOptions, Stats };
 const CALLER_LEFT = 499;
 
 const permits = new WeakMap<Request, Permit>();
+/** The handlers that `admission` has returned. Any other may do work before it reaches a further limit. */
+const limitedHandlers = new WeakSet<object>();
 /** The RateLimit headers of a request or a Hono context. With several limits the last decision's win, as in Express. */
 const limitHeaders = new WeakMap<object, HeaderChanges>();
 
@@ -92,12 +94,15 @@ export function admission<R extends Request = Request, Described extends unknown
     handler: (request: Req, ...rest: Rest) => Response | Promise<Response>,
   ): (request: Req, ...rest: Rest) => Promise<Response> {
     check('handler', handler, is.function);
-    return async (request, ...rest) => {
-      const verdict = await gate.decide(() => describe(request, ...(rest as unknown as Described)), request.signal);
+    const limited = async (request: Req, ...rest: Rest) => {
+      const verdict = await gate.decide(request, () => describe(request, ...(rest as unknown as Described)), request.signal);
       noteHeaders(request, verdict);
       if (verdict.action !== 'serve') return refusal(verdict);
+      if (!limitedHandlers.has(handler)) gate.stacked.started(request);
       return await (verdict.hold ? serve(request, verdict.hold, () => handler(request, ...rest)) : handler(request, ...rest));
     };
+    limitedHandlers.add(limited);
+    return limited;
   }
   return Object.assign(limit, { stats: gate.stats as Readonly<Stats> });
 }
@@ -135,7 +140,7 @@ export function honoAdmission<Context extends HonoContext>(
 
   async function middleware(c: HonoContext, next: () => Promise<void>): Promise<void> {
     const request = c.req.raw;
-    const verdict = await gate.decide(() => describe(c as Context), request.signal);
+    const verdict = await gate.decide(c, () => describe(c as Context), request.signal);
     noteHeaders(c, verdict);
     if (verdict.action !== 'serve') {
       void c.res; // Hono then keeps the headers that earlier middleware has set

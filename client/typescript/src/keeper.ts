@@ -5,6 +5,7 @@ import { typeName, validCode } from './failure';
 import type { LeaseResult, ReleaseRequest } from './generated';
 import type { Lease } from './lease';
 import { List } from './list';
+import { Retries } from './retries';
 
 export const MAX_BATCH = 1000;
 // A replayed permit can arrive with too little time left for background renewal.
@@ -29,8 +30,11 @@ export class Keeper {
   /** Not a Map, whose discarded tables would keep released leases in memory until a full garbage collection. */
   private readonly tracked = new List<Lease>();
   private readonly due: Lease[] = [];
+  readonly retries: Retries;
 
-  constructor(readonly cluster: Cluster, private readonly onError: (error: Error) => void) {}
+  constructor(readonly cluster: Cluster, private readonly onError: (error: Error) => void) {
+    this.retries = new Retries(cluster, (error) => this.report('releasing a permit after an outage failed', error));
+  }
 
   report(message: string, cause?: unknown): void {
     this.onError(new AdmitError(message, { cause }));
@@ -105,9 +109,14 @@ export class Keeper {
         else this.report('no bucket could be paused; releasing as FAILED', error); // feature level 1
         return this.release(lease, outcome.bucket ? { ...outcome, bucket: undefined } : { outcome: 'FAILED' });
       }
-      if (!this.cluster.closed) this.report('releasing a permit failed; it will expire', error);
+      const retried = error instanceof RpcError && error.transient && this.releaseLater(request);
+      if (!this.cluster.closed) this.report(`releasing a permit failed; it will ${retried ? 'be retried' : 'expire'}`, error);
       return lease.lost ? 'LEASE_LOST' : undefined;
     }
+  }
+
+  private releaseLater(request: Partial<ReleaseRequest>): boolean {
+    return this.retries.add(() => this.cluster.call('Release', request, { retryForMs: 0 }));
   }
 
   close(): void {

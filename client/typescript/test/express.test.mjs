@@ -82,7 +82,7 @@ test('a blocked event loop is not taken for an outage', async (t) => {
   const node = await TestNode.start({ pools: [{ name: 'api' }] });
   t.after(() => node.close());
   await node.client.take('api', { tenant: 'acme' });
-  const granted = node.client.gate('api', { timeoutMs: 2000 }).decide(() => ({ tenant: 'acme' }), new AbortController().signal);
+  const granted = node.client.gate('api', { timeoutMs: 2000 }).decide({}, () => ({ tenant: 'acme' }), new AbortController().signal);
   await null; // the gate has awaited the options
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2200);
   assert((await granted).hold);

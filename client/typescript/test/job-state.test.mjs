@@ -61,3 +61,13 @@ test('redrive refuses a release that matches prefixes', async () => {
   const oldRelease = { call: async () => [{ entries: [{ key: 'order-10' }] }] };
   await assert.rejects(redrive(oldRelease, 'jobs', { tenant: 'shop', key: 'order-1' }), { reason: 'UPGRADE_REQUIRED' });
 });
+
+test('a tenant can be an integer', async () => {
+  const id = { tenant: 42, key: 'a' };
+  await client.schedule('jobs', id);
+  for (const tenant of [42n, '42']) assert.equal((await client.job('jobs', { ...id, tenant })).state, 'QUEUED');
+  assert.equal(await client.redrive('jobs', id), false);
+  await client.unschedule('jobs', id);
+  assert.equal((await client.waitForJob('jobs', id)).state, 'CANCELLED');
+  await assert.rejects(client.job('jobs', { ...id, tenant: 4.2 }), TypeError);
+});

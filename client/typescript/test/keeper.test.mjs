@@ -5,6 +5,8 @@ import { RpcError } from '../dist/errors.js';
 import { Keeper } from '../dist/keeper.js';
 import { Lease } from '../dist/lease.js';
 import { now } from '../dist/time.js';
+import { Orphans } from '../dist/wait/orphans.js';
+import { fakeClock } from './clock.mjs';
 
 test('a permit out of scope does not stop other renewals', async () => {
   const call = async (method, { tokens = [] }) => {
@@ -21,4 +23,31 @@ test('a lease expires while its renewal hangs', async () => {
   const call = async (method) => (method === 'Renew' ? new Promise(() => {}) : [{ result: 'LEASE_LOST' }]);
   const lease = new Lease({ token: 'a', expiresInMs: 300 }, now());
   await assert.rejects(new Keeper({ call }, assert.ifError).hold([lease], () => once(lease.permit.signal, 'abort')), { reason: 'EXPIRED' });
+});
+
+/** A keeper whose cluster is down for the first minute. */
+function inOutage(t) {
+  const [clock, released] = [fakeClock(t), []];
+  const call = async (method, request) => {
+    if (clock.ms < 60_000) throw new RpcError('UNAVAILABLE', 'down');
+    if (method === 'Release') released.push([request.outcome, request.actualCost]);
+    return [{ decision: { replayed: true, permit: { token: 'a' } } }];
+  };
+  return { clock, released, keeper: new Keeper({ call }, () => {}) };
+}
+
+test('up to 10,000 releases outlast an outage', async (t) => {
+  const { clock, released, keeper } = inOutage(t);
+  const lease = new Lease({ token: 'a' }, now());
+  lease.permit.setActualCost(1);
+  for (let i = 0; i <= 10_000; i++) await keeper.release(lease, { outcome: 'DONE' });
+  await clock.runUntil(70_000);
+  assert.deepEqual([released.length, released[0]], [10_000, ['DONE', 1]]);
+});
+
+test('the search for the permit of a cancelled request outlasts an outage', async (t) => {
+  const { clock, released, keeper } = inOutage(t);
+  await new Orphans(keeper.cluster, keeper.retries, new AbortController().signal).search({});
+  await clock.runUntil(70_000);
+  assert.deepEqual(released, [['NOT_STARTED', 0]]);
 });

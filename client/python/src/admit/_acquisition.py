@@ -7,7 +7,7 @@ from collections.abc import Awaitable
 from functools import partial
 from typing import Any
 
-from ._errors import ShedError
+from ._errors import RpcError, ShedError
 from ._orphans import Orphans
 from ._places import Key, Places, Ticket
 from ._rpc import Rpc
@@ -36,7 +36,7 @@ class Acquisitions:
 
 
 class Acquisition:
-    """A context manager. If its block is interrupted, whatever the request is granted gets released."""
+    """A context manager. If its block is interrupted or gets no response, any grant of the request is released."""
 
     __slots__ = ("_caller", "_grantable", "_held_back_at", "_owner", "_request", "_within")
 
@@ -58,6 +58,8 @@ class Acquisition:
             self._abandon()
             if isinstance(error, KeyboardInterrupt):  # a multiprocessing child exits without running atexit
                 self._owner.orphans.flush()
+        elif isinstance(error, RpcError) and error.transient and error.reason != "OVERLOADED":
+            self._abandon()
 
     def interrupt(self) -> None:
         self._abandon()

@@ -14,6 +14,7 @@ from ._leases import Leases
 from ._limits import Headers
 from ._options import PermitOptions
 from ._permit import Permit
+from ._stacked import Stacked
 from ._transport import run_blocking
 
 T = TypeVar("T")
@@ -70,9 +71,12 @@ class Body(Generic[T]):
             self._hold.end()
 
 
-def admit(gate: Gate, environ: MutableMapping[str, Any], tenant: object, options: PermitOptions) -> Hold | None:
+def admit(
+    gate: Gate, environ: MutableMapping[str, Any], tenant: object, options: PermitOptions, before_view: bool = True
+) -> Hold | None:
     """Return the request's hold, or None to fail open. Raises Rejected."""
-    if (permit := run_blocking(gate.admit(tenant, options, _hang_up_check(environ)))) is None:
+    stacked = Stacked(environ if before_view else {})
+    if (permit := run_blocking(gate.admit(tenant, options, _hang_up_check(environ), stacked))) is None:
         return None
     environ["admit.permit"] = permit
     return Hold(gate, permit)

@@ -10,6 +10,7 @@ from ._acquisition import Acquisitions
 from ._async_transport import AsyncTransport
 from ._config import Config
 from ._events import Watch
+from ._late_releases import LateReleases
 from ._leases import Leases
 from ._nodes import HealthChecker, Nodes
 from ._options import ClientOptions
@@ -41,11 +42,12 @@ class Connection:
 
         def leases(calls: Rpc, places: Places) -> Leases:
             places = places if config.session else Places(UNARY_WAITS)
-            return Leases(Acquisitions(calls, places, self._orphans), self._renewer)
+            return Leases(Acquisitions(calls, places, self._orphans), self._renewer, self._late_releases)
 
         renew_now = self._blocking_transport.count_disconnect  # the renewer watches that count
         blocking_rpc, cleanup = rpc(self._blocking_transport, blocking), BlockingTransport(config)
         self._renewer = Renewer(blocking_rpc)
+        self._late_releases = LateReleases(blocking_rpc)
         self._orphans = Orphans(rpc(cleanup, cleanup), cleanup.leave_grpc)
         self.blocking = leases(blocking_rpc, self._blocking_sessions.places)
         self.aio = leases(rpc(self._async_transport, aio), self._async_sessions.places)
@@ -64,6 +66,7 @@ class Connection:
     def _close_blocking(self) -> None:
         self.blocking.acquisitions.close()
         self._renewer.close()
+        self._late_releases.close()
         self._blocking_sessions.close()
         self._blocking_transport.close()
 

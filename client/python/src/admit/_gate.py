@@ -21,6 +21,7 @@ from ._limits import Headers, denial_headers, grant_headers
 from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
 from ._outage import Breaker, LimitedLog, Stats
 from ._permit import Permit
+from ._stacked import Stacked
 from ._tenant import TenantId, tenant_name
 from ._waiting_threads import WaitingThreads
 from ._watchdog import TICK, Ended, Verdict, Waiter, Watchdog
@@ -29,6 +30,7 @@ Tenant = TenantId | None
 """What a tenant function returns. None exempts the request."""
 
 _FAIL_OPEN_TIMEOUT = 0.25
+_MAX_REMEMBERED_DELAY = 60.0  # the limit may have been raised since the refusal
 _MAX_TEXT = 1024  # more than admit accepts in any field
 # The rule and not the name, which may be an API key.
 _TENANT_RULE = ": the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | ="
@@ -93,12 +95,22 @@ class Gate:
         return self._watchdog(self._client._connection).leases
 
     async def admit(
-        self, tenant: object, options: PermitOptions, caller_left: Callable[[], bool] | None
+        self, tenant: object, options: PermitOptions, caller_left: Callable[[], bool] | None, stacked: Stacked
     ) -> Permit | None:
         """Return a permit, or None to fail open. Raises Rejected. `caller_left` is polled if the request may wait."""
         merged = {**self._options, **options, **({"report_limits": True} if self._headers else {})}
         name = tenant_name(tenant, "; return an ID, or None to exempt")
         fields = parse(self._schema, merged, pool=self._pool, tenant=name)
+        try:
+            permit = await self._admit_in_turn(fields, caller_left)
+        except Rejected:
+            stacked.refund(self._pool, name)
+            raise
+        if permit:
+            stacked.add(permit)
+        return permit
+
+    async def _admit_in_turn(self, fields: dict[str, Any], caller_left: Callable[[], bool] | None) -> Permit | None:
         if isinstance(self._client, AsyncClient) or not fields["wait"]:
             return await self._admit(fields, caller_left)
         with _waiting_threads.place(fields["tenant"]) as may_wait:
@@ -197,7 +209,9 @@ class Gate:
         """Count a request while admit is down, and raise Rejected unless it fails open."""
         if self.fail_open and refused_for:
             self.stats.failed_closed += 1
-            raise Rejected(HTTPStatus.TOO_MANY_REQUESTS, _retry_after(refused_for)) from None
+            raise Rejected(
+                HTTPStatus.TOO_MANY_REQUESTS, _retry_after(min(refused_for, _MAX_REMEMBERED_DELAY))
+            ) from None
         self._outage_log.add(cause, "served" if self.fail_open else "rejected")
         if not self.fail_open:
             self.stats.failed_closed += 1
@@ -230,7 +244,7 @@ def check_functions(of: str, tenant: object, request_options: object) -> None:
 async def release(leases: Leases, permit: Permit, error: BaseException | None) -> None:
     try:
         await leases.release([permit], error)
-    except AdmitError as failure:  # it must not fail finished work; the permit expires
+    except AdmitError as failure:  # it must not fail finished work
         if permit._lost_reason != "CLOSED":
             log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
 

@@ -10,10 +10,12 @@ from typing import Any
 from ._acquisition import Acquisition, Acquisitions
 from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled
 from ._failure import failure_code
+from ._late_releases import LateReleases
 from ._limits import BucketLimit
 from ._options import check_tokens, check_type, for_proto, named
 from ._permit import Permit
 from ._renewer import Renewer
+from ._transport import is_local
 from ._wait import MAX_WAIT
 from .v1 import permit_pb2 as pb
 from .v1.admission_service_pb2 import AcquireRequest, BatchReleaseRequest, ReleaseRequest, RenewRequest
@@ -25,8 +27,9 @@ log = logging.getLogger("admit")
 
 
 class Leases:
-    def __init__(self, acquisitions: Acquisitions, renewer: Renewer) -> None:
+    def __init__(self, acquisitions: Acquisitions, renewer: Renewer, late: LateReleases) -> None:
         self.rpc, self.acquisitions, self._renewer = acquisitions.rpc, acquisitions, renewer
+        self._late = late
         self._warned: set[str] = set()  # pools
 
     async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False, within: float = math.inf) -> Permit:
@@ -39,7 +42,8 @@ class Leases:
         for _ in range(1 + _MAX_EXPIRED):
             request = AcquireRequest(**fields)
             request.rate_only = rate_only
-            if wait or not rate_only:  # a sidecar grants tokens locally only without an ID
+            # Without an ID a retry is charged again, so omit it only where that lets a sidecar grant locally.
+            if wait or not rate_only or request.report_limits or not is_local(self.rpc.nodes.current):
                 request.request_id = self.rpc.ids.for_retries(wait if wait < MAX_WAIT else MAX_WAIT)
             with Acquisition(self.acquisitions, request, within) as acquisition:
                 response, sent = await acquisition.grant(fields, deadline)
@@ -101,6 +105,14 @@ class Leases:
         self._renewer.remove(permits)
         # A release at the end of a hold would race with the expiry, which is what records admit.max_hold.
         pending = [(p, _release_request(p, error)) for p in permits if p._owner == os.getpid() and not p._hold_ended()]
+        try:
+            await self._release_all(pending)
+        except RpcError as failure:
+            if failure.transient:
+                self._late.add(request for _, request in pending)
+            raise
+
+    async def _release_all(self, pending: list[tuple[Permit, ReleaseRequest]]) -> None:
         # Requests that name a bucket may need the correction in _release_one.
         if len(pending) > 1 and not any(request.bucket for _, request in pending):
             response, _ = await self.rpc.call(BatchReleaseRequest(requests=[request for _, request in pending]))

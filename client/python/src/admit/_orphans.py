@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from ._errors import AdmitError, RpcError
+from ._ids import LONGEST_RETRY
 from ._rpc import Rpc
 from ._transport import run_blocking
 from .v1.admission_service_pb2 import AcquireRequest, BatchAcquireRequest, BatchReleaseRequest, ReleaseRequest
@@ -33,6 +34,7 @@ class Orphans:
         self._looks: list[deque[tuple[float, AcquireRequest]]] = [deque() for _ in _PAUSES]
         self._running = False
         self._flush_by = math.inf
+        self._forgotten_at = 0.0  # when the cluster no longer knows any of the request IDs
 
     def add(self, request: AcquireRequest) -> None:
         copy = AcquireRequest()
@@ -40,6 +42,7 @@ class Orphans:
         copy.ClearField("max_wait")
         copy.ClearField("total_wait")
         with self._lock:
+            self._forgotten_at = time.monotonic() + LONGEST_RETRY
             if sum(map(len, self._looks)) < _MAX_REQUESTS:
                 self._looks[0].append((time.monotonic() + _PAUSES[0], copy))
             if not self._running:
@@ -78,10 +81,13 @@ class Orphans:
     def _look(self) -> None:
         for look in range(len(_PAUSES)):
             requests = self._take(look, time.monotonic())
-            self._release(requests)
-            if look + 1 < len(_PAUSES):
-                due = time.monotonic() + _PAUSES[look + 1]
-                self._looks[look + 1].extend([(due, request) for request in requests])
+            unanswered = self._release(requests) is None
+            following = min(look + 1, len(_PAUSES) - 1)  # the last look is repeated until it gets a response
+            if following > look or (unanswered and time.monotonic() < self._forgotten_at):
+                due = time.monotonic() + _PAUSES[following]
+                with self._lock:
+                    room = _MAX_REQUESTS - sum(map(len, self._looks))
+                    self._looks[following].extend([(due, request) for request in requests[:room]])
 
     def _sweep(self) -> None:
         """Look until nothing more is found, because a released slot can go to another cancelled request."""
@@ -98,10 +104,10 @@ class Orphans:
             due.append(queue.popleft()[1])
         return due
 
-    def _release(self, requests: list[AcquireRequest]) -> bool:
-        """Release and remove the requests that were granted. Return whether there were any."""
+    def _release(self, requests: list[AcquireRequest]) -> bool | None:
+        """Release and remove the requests that were granted. Return whether there were any, or None in an outage."""
         released: set[str] = set()
-        with suppress(AdmitError):  # the next look retries
+        try:
             for start in range(0, len(requests), _BATCH):
                 # A dry run first, because repeating a request that was not granted could take another caller's slot.
                 batch = requests[start : start + _BATCH]
@@ -110,7 +116,11 @@ class Orphans:
                 if releases := [ReleaseRequest(token=token, outcome=OUTCOME_NOT_STARTED) for token in tokens if token]:
                     self._call(BatchReleaseRequest(requests=releases))
                 released.update(request.request_id for request in granted)
-        requests[:] = [request for request in requests if request.request_id not in released]
+        except AdmitError as error:
+            if isinstance(error, RpcError) and error.transient:
+                return None
+        finally:
+            requests[:] = [request for request in requests if request.request_id not in released]
         return bool(released)
 
     def _repeat(self, requests: list[AcquireRequest], dry_run: bool) -> list[tuple[AcquireRequest, Any]]:

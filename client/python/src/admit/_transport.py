@@ -73,7 +73,8 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a blocking call was suspended")
 
 
-def _is_local(address: str) -> bool:
+@cache
+def is_local(address: str) -> bool:
     host = address.rpartition(":")[0].strip("[]").lower()
     with suppress(ValueError):
         return ipaddress.ip_address(host).is_loopback
@@ -234,7 +235,7 @@ class Transport(ABC):
         if (monkey := sys.modules.get("gevent.monkey")) and monkey.is_module_patched("socket"):
             _cooperate_with_gevent()
         guard.keep_runtime()
-        options = (*_CHANNEL_OPTIONS, ("grpc.enable_http_proxy", int(not _is_local(address))))
+        options = (*_CHANNEL_OPTIONS, ("grpc.enable_http_proxy", int(not is_local(address))))
         if not self._credentials.tls:
             return self._grpc.insecure_channel(address, options)
         return self._grpc.secure_channel(address, grpc.ssl_channel_credentials(*self._certificates), options)

@@ -11,6 +11,7 @@ from ._exchange import Exchange, encode, lost
 from ._gate import Gate, Rejected, Tenant, check_functions
 from ._options import Duration, PermitOptions
 from ._outage import Stats as Stats
+from ._stacked import Stacked
 from ._starlette import IN_APP, observe_applications
 
 Scope = MutableMapping[str, Any]
@@ -72,7 +73,8 @@ class AdmitMiddleware:
 
     async def _serve(self, tenant: Tenant, scope: Scope, exchange: Exchange) -> None:
         gate, options = self._gate, self._request_options(scope) if self._request_options else {}
-        if (permit := await gate.admit(tenant, options, exchange.caller_left)) is None:
+        inner = {**scope}
+        if (permit := await gate.admit(tenant, options, exchange.caller_left, Stacked(inner))) is None:
             await self._app(scope, exchange.receive, exchange.send)
             return
         exchange.headers = gate.headers(permit)
@@ -80,7 +82,7 @@ class AdmitMiddleware:
             scope[IN_APP].headers = exchange.headers
         try:
             with nullcontext() if gate.rate_only else exchange.hold(gate, permit).working():
-                await self._app({**scope, "admit.permit": permit}, exchange.receive, exchange.send)
+                await self._app({**inner, "admit.permit": permit}, exchange.receive, exchange.send)
         except LeaseLost as error:
             if exchange.responding or not permit.lost.is_set():
                 raise

@@ -14,6 +14,7 @@ from ._gate import Gate, Rejected, Tenant, check_functions
 from ._limits import has_own
 from ._options import Duration, PermitOptions
 from ._outage import Stats
+from ._stacked import decorates
 
 
 def limit(
@@ -50,8 +51,12 @@ def limit(
         def limited(request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
             hold, call = None, functools.partial(view, request, *args, **kwargs)
             if (name := tenant(request)) is not None:
+                route = request.resolver_match  # None in middleware
+                before_view = route is None or decorates(limited, route.func)
                 try:
-                    hold = admit(gate, request.META, name, request_options(request) if request_options else {})
+                    hold = admit(
+                        gate, request.META, name, request_options(request) if request_options else {}, before_view
+                    )
                 except Rejected as rejected:
                     headers, body = rejected.plain()
                     return HttpResponse(body, status=rejected.status.value, headers=dict(headers))

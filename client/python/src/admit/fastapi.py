@@ -15,6 +15,7 @@ from ._gate import Gate, Rejected
 from ._options import Duration, PermitOptions
 from ._outage import Stats
 from ._permit import Permit
+from ._stacked import Stacked
 from ._starlette import IN_APP, IN_ROUTE, observe, observe_applications
 
 
@@ -53,7 +54,7 @@ def limit(
         exchanges: list[Exchange] = [connection.scope[key] for key in (IN_ROUTE, IN_APP) if key in connection.scope]
         try:
             caller_left = exchanges[0].caller_left if exchanges else None
-            permit = None if name is None else await gate.admit(name, extra, caller_left)
+            permit = None if name is None else await gate.admit(name, extra, caller_left, Stacked(connection.scope))
         except Rejected as rejected:
             raise _exception(rejected) from None
         if permit is None:

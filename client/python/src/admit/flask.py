@@ -13,6 +13,7 @@ from ._gate import Gate, Rejected, Tenant, check_functions
 from ._limits import Headers, has_own
 from ._options import Duration, PermitOptions
 from ._outage import Stats
+from ._stacked import decorates
 
 
 def limit(
@@ -40,11 +41,13 @@ def limit(
     check_functions("without arguments", tenant, request_options)
     gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
 
-    def enter() -> Hold | None:
+    def enter(wrapper: object) -> Hold | None:
         if (name := tenant()) is None:
             return None
+        views = current_app.dispatch_request, current_app.view_functions.get(request.endpoint or "")
+        before_view = any(decorates(wrapper, view) for view in views)
         try:
-            return admit(gate, request.environ, name, request_options() if request_options else {})
+            return admit(gate, request.environ, name, request_options() if request_options else {}, before_view)
         except Rejected as rejected:
             _add_later(rejected.headers)
             headers, body = rejected.plain()
@@ -54,7 +57,7 @@ def limit(
         @functools.wraps(view)
         def limited(*args: Any, **kwargs: Any) -> Any:
             call = functools.partial(current_app.ensure_sync(view), *args, **kwargs)
-            return _serve(hold, call) if (hold := enter()) else call()
+            return _serve(hold, call) if (hold := enter(limited)) else call()
 
         return limited
 

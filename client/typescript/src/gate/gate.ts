@@ -14,6 +14,7 @@ import { checkSettings, type Description, type MiddlewareOptions, toPermitOption
 import { Breaker, OutageLog, type Stats } from './outage';
 import type { Refusal, Refusals } from './refusals';
 import { Silence, SilenceWatch } from './silence';
+import type { Stacked } from './stacked';
 
 const FAIL_OPEN_TIMEOUT_MS = 250;
 /** Shared, because an error is slow to create. */
@@ -59,6 +60,7 @@ export class Gate {
     private readonly keeper: Keeper,
     private readonly acquirer: Acquirer,
     private readonly refusals: Refusals,
+    readonly stacked: Stacked,
     private readonly pool: string,
     settings: MiddlewareOptions,
   ) {
@@ -78,12 +80,12 @@ export class Gate {
   }
 
   /** Throws what is the application's fault, such as an unknown pool. `left` aborts when the caller leaves. */
-  async decide(describe: () => Description, left: AbortSignal): Promise<Verdict> {
+  async decide(request: object, describe: () => Description, left: AbortSignal): Promise<Verdict> {
     try {
       const described = await describe();
       if (described === null) return { action: 'serve' };
       left.throwIfAborted();
-      return await this.admit(toPermitOptions(described), left);
+      return await this.admitStacked(request, toPermitOptions(described), left);
     } catch (error) {
       if (left.aborted) return { action: 'drop' };
       if (error instanceof ShedError) return this.deny(error);
@@ -94,6 +96,16 @@ export class Gate {
       const requests = this.logs.invalid.due();
       if (requests) this.keeper.report(`rejected ${requests} with an invalid tenant, key or cost for pool "${this.pool}"`, error);
       return badRequest(error);
+    }
+  }
+
+  private async admitStacked(request: object, options: PermitOptions, left: AbortSignal): Promise<Verdict> {
+    let verdict: Verdict | undefined;
+    try {
+      return (verdict = await this.admit(options, left));
+    } finally {
+      if (verdict?.action !== 'serve') this.stacked.refund(request, this.pool, options.tenant);
+      else if (verdict.hold) this.stacked.add(request, verdict.hold);
     }
   }
 

@@ -7,6 +7,8 @@ const MAX_REFUSALS = 10_000;
 const MAX_PER_TENANT = 16;
 /** How long a refusal without a retry time stands. */
 const DEFAULT_MS = 60_000;
+/** The longest delay to ask for, since the limit may have been raised after the refusal. */
+const MAX_RETRY_AFTER_MS = 60_000;
 
 export type Refusal = Pick<ShedError, 'reason' | 'retryAfterMs' | 'limits'>;
 
@@ -48,7 +50,7 @@ export class Refusals {
     const retryAfterMs = left(row.retryAfterMs ?? DEFAULT_MS);
     if (retryAfterMs === 0) return undefined;
     const limits = row.limits.map((limit) => ({ ...limit, retryAfterMs: limit.retryAfterMs && left(limit.retryAfterMs) }));
-    return { reason: row.reason, retryAfterMs, limits };
+    return { reason: row.reason, retryAfterMs: Math.min(retryAfterMs, MAX_RETRY_AFTER_MS), limits };
   }
 
   private drop(tenant: string, key: string): void {

@@ -18,7 +18,7 @@ export class Acquirer {
 
   constructor(keeper: Keeper) {
     const closing = this.closing.signal;
-    const orphans = new Orphans(keeper.cluster, closing);
+    const orphans = new Orphans(keeper.cluster, keeper.retries, closing);
     this.shared = { keeper, closing, orphans, polls: new Limiter(() => MAX_POLLS), warnings: new Set(), polling: 0, running: 0 };
   }
 

@@ -2,7 +2,7 @@ import { offAbort, onAbort } from '../abort';
 import type { TakeOptions } from '../acquire';
 import { closedError, type Cluster, type Patience } from '../cluster';
 import { NO_ROOM } from '../connection';
-import { LeaseLost, ShedError } from '../errors';
+import { LeaseLost, RpcError, ShedError } from '../errors';
 import type { AcquireRequest, AcquireResponse } from '../generated';
 import type { Keeper } from '../keeper';
 import { Lease } from '../lease';
@@ -77,7 +77,9 @@ export class Acquisition {
     try {
       return await this.decide();
     } catch (error) {
-      if (this.cancelled && this.undecided && !this.tokensOnly) search = this.shared.orphans.search(this.request);
+      if (!this.undecided || this.tokensOnly) throw error;
+      if (this.cancelled) search = this.shared.orphans.search(this.request);
+      else if (error instanceof RpcError && error.transient && error.reason !== 'OVERLOADED') this.shared.orphans.searchLater(this.request);
       throw error;
     } finally {
       this.endPoll();

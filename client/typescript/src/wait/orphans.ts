@@ -1,10 +1,14 @@
 import type { Cluster } from '../cluster';
 import { ATTEMPT_MS } from '../connection';
+import { RpcError } from '../errors';
 import type { AcquireRequest, Decision } from '../generated';
+import type { Retries } from '../retries';
 import { now, sleep } from '../time';
 
 /** Beyond this, an orphaned permit is left to expire. */
 const MAX_SEARCHES = 8192;
+/** Leaves room for releases among the retries. */
+const MAX_LATE_SEARCHES = 5000;
 const MAX_LOOKS = 64;
 /** A look that has waited this long for its turn is skipped, so that an outage does not keep the process alive. */
 const STALE_MS = 10_000;
@@ -12,7 +16,7 @@ const [SECOND_LOOK_MS, LAST_LOOK_MS] = [200, 2000];
 
 type Request = Partial<AcquireRequest>;
 
-/** Releases permits that were granted to cancelled requests. The request ID finds them. */
+/** Releases permits that were granted to cancelled or failed requests. The request ID finds them. */
 export class Orphans {
   searches = 0;
   /** When a look last got a response. */
@@ -21,29 +25,39 @@ export class Orphans {
   private readonly turns: (() => void)[] = [];
 
   /** @param closing Skips the last looks, or brings them forward. */
-  constructor(private readonly cluster: Cluster, private readonly closing: AbortSignal) {}
+  constructor(private readonly cluster: Cluster, private readonly retries: Retries, private readonly closing: AbortSignal) {}
 
   /** Resolves after the first look, or when that takes too long. */
   async search(request: Request): Promise<void> {
     if (this.searches >= MAX_SEARCHES) return;
     // Only the request itself is ordered after a grant that is still in the log. Thousands would take others' slots.
     const first = this.look(request, ++this.searches > MAX_LOOKS);
-    void first.then((found) => found || this.lookAgain(request)).then(() => this.searches--);
+    void first.then((found) => (found ? undefined : this.lookAgain(request))).then(() => this.searches--);
     await Promise.race([first, sleep(2 * ATTEMPT_MS, undefined, { ref: false })]);
   }
 
+  /** Looks when admit responds again, and once more for a grant that was still in the log. */
+  searchLater(request: Request, looks = 2): void {
+    this.retries.add(async () => {
+      try {
+        if (!(await this.release(request, true)) && looks > 1) this.searchLater(request, looks - 1);
+      } catch (error) {
+        if (error instanceof RpcError && error.transient) throw error; // an invalid request has no permit
+      }
+    }, MAX_LATE_SEARCHES);
+  }
+
   /** Returns whether the request has a permit, and leaves that with it. */
-  wasGranted(request: Request): Promise<boolean> {
-    return this.inTurn(async () => !!(await this.repeat(request, true))?.replayed);
+  async wasGranted(request: Request): Promise<boolean> {
+    return !!(await this.inTurn(async () => !!(await this.repeat(request, true))?.replayed));
   }
 
   /** A waiter can be granted until the cluster has applied its cancellation. */
-  private async lookAgain(request: Request): Promise<boolean> {
+  private async lookAgain(request: Request): Promise<void> {
     await sleep(SECOND_LOOK_MS);
-    if (await this.look(request, true)) return true;
-    if (this.closing.aborted) return false;
+    if ((await this.look(request, true)) || this.closing.aborted) return;
     await sleep(LAST_LOOK_MS, this.closing, { ref: false });
-    return await this.look(request, true);
+    if ((await this.look(request, true)) === undefined) this.searchLater(request);
   }
 
   private async repeat(request: Request, dryRun: boolean): Promise<Decision | undefined> {
@@ -52,24 +66,27 @@ export class Orphans {
     return decision;
   }
 
-  /** Returns whether the request had a permit, which is now released. */
-  private look(request: Request, dryRunFirst: boolean): Promise<boolean> {
-    return this.inTurn(async () => {
-      if (dryRunFirst && !(await this.repeat(request, true))?.replayed) return false;
-      const permit = (await this.repeat(request, false))?.permit;
-      const actualCosts = Object.fromEntries(Object.keys(request.costs ?? {}).map((meter) => [meter, 0]));
-      if (permit?.token) await this.cluster.call('Release', { token: permit.token, outcome: 'NOT_STARTED', actualCost: 0, actualCosts }, { retryForMs: 0 });
-      return permit !== undefined;
-    });
+  private look(request: Request, dryRunFirst: boolean): Promise<boolean | undefined> {
+    return this.inTurn(() => this.release(request, dryRunFirst));
   }
 
-  private async inTurn(look: () => Promise<boolean>): Promise<boolean> {
+  /** Returns whether the request had a permit, which is now released. */
+  private async release(request: Request, dryRunFirst: boolean): Promise<boolean> {
+    if (dryRunFirst && !(await this.repeat(request, true))?.replayed) return false;
+    const permit = (await this.repeat(request, false))?.permit;
+    const actualCosts = Object.fromEntries(Object.keys(request.costs ?? {}).map((meter) => [meter, 0]));
+    if (permit?.token) await this.cluster.call('Release', { token: permit.token, outcome: 'NOT_STARTED', actualCost: 0, actualCosts }, { retryForMs: 0 });
+    return permit !== undefined;
+  }
+
+  /** Returns undefined if the look failed or was skipped. */
+  private async inTurn(look: () => Promise<boolean>): Promise<boolean | undefined> {
     const stale = now() + STALE_MS;
     if (++this.looks > MAX_LOOKS) await new Promise<void>((resolve) => this.turns.push(resolve));
     try {
-      return now() <= stale && (await look());
+      return now() <= stale ? await look() : undefined;
     } catch {
-      return false; // any permit expires by itself
+      return undefined;
     } finally {
       this.looks--;
       this.turns.shift()?.();

@@ -1,0 +1,45 @@
+// What a request is charged when a second limit refuses it.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { after, test } from 'node:test';
+import { admission as expressAdmission } from '@admitd/client/express';
+import { admission, honoAdmission } from '@admitd/client/fetch';
+import { TestNode } from '@admitd/client/testing';
+import express from 'express';
+import { Hono } from 'hono';
+import { until } from './servers.mjs';
+
+const buckets = [{ name: 'credit', scope: 'TENANT', capacity: 10, one_shot: true }];
+const node = await TestNode.start({ pools: ['api', 'abuse'].map((name) => ({ name, permit_ttl: '600s', buckets })) });
+after(() => node.close());
+const { client } = node;
+const ok = () => new Response('ok');
+
+async function charged(pool, tenant) {
+  await until(async () => (await client.quota(pool, tenant)).active === 0);
+  return 10 - (await client.quota(pool, tenant)).buckets.credit.remaining;
+}
+
+async function viaExpress(limits, t) {
+  const server = express().use(...limits).listen(0, '127.0.0.1');
+  t.after(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return await fetch(`http://127.0.0.1:${server.address().port}`);
+}
+
+const viaWrappers = (wrap) => (limits) => limits.reduceRight(wrap, ok)(new Request('http://localhost'));
+
+for (const [tenant, adapter, get, want] of [
+  ['express', expressAdmission, viaExpress, 0],
+  ['hono', honoAdmission, (limits) => new Hono().get('/', ...limits, ok).request('/'), 0],
+  ['fetch', admission, viaWrappers((inner, limit) => limit(inner)), 0],
+  ['inside-a-handler', admission, viaWrappers((inner, limit) => limit((request) => inner(request))), 1],
+]) {
+  test(`a refusal refunds only its pool and tenant, and only before the handler: ${tenant}`, async (t) => {
+    const earlier = [['api', tenant], ['abuse', tenant], ['api', `${tenant}-address`]];
+    const limits = [...earlier, ['api', tenant, 10]].map(([pool, name, cost]) => adapter(client, pool, () => ({ tenant: name, cost })));
+    const response = await get(limits, t);
+    await response.text();
+    assert.deepEqual([response.status, ...(await Promise.all(earlier.map((limit) => charged(...limit))))], [429, want, 1, 1]);
+  });
+}
