@@ -164,13 +164,16 @@ func (p *naivePool) parks() bool {
 	return slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.OneShot || b.Calendar.Window != 0 })
 }
 
-// backlog is the work of a lane, and the age of the oldest. The engine leaves out what a tenant's own limits hold, so
-// these are upper bounds unless exact is set.
+// backlog is the work of a lane, and the age of the oldest. The engine leaves out what a tenant's own limits hold, and
+// large work that has stepped aside, so these are upper bounds unless exact is set.
 func (n *naive) backlog(p *naivePool, lane string) (depth int64, oldest time.Duration, exact bool) {
 	exact = !p.parks() && n.w == n.latest
 	add := func(tenant string, want naiveWant, since admission.Wall, plain bool) {
 		depth, oldest = depth+1, max(oldest, n.w.Sub(since))
-		exact = exact && plain && len(n.ownLimits(p, tenant, lane, want, n.t)) == 0
+		large := func(b admission.BucketPolicy) bool {
+			return b.Concurrent && b.Scope == admission.ScopePool && want.takes(b) && want.tokens(b) > 1
+		}
+		exact = exact && plain && !slices.ContainsFunc(p.policy.Buckets, large) && len(n.ownLimits(p, tenant, lane, want, n.t)) == 0
 	}
 	for _, e := range p.dueEntries(n.latest) {
 		if e.lane == lane && !p.groupPaused(e.tenant, e.spec.Group) {
