@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"maps"
+	"net/http"
 	"time"
 
 	"github.com/admitd/admit/client"
@@ -43,6 +44,10 @@ func (x *exchange) chargeUnknown(p *client.Permit, a *attempt) {
 }
 
 func (x *exchange) chargeResponse(p *client.Permit, a *attempt) {
+	if a.outcome == busy && x.api.Kind == provider.Counted && a.resp.StatusCode < http.StatusBadRequest && !a.body.usage.Begun() {
+		x.refundTokens(p) // as if the refusal had come during the hold
+		return
+	}
 	report, billed := x.report(a)
 	if !billed || a.body.broken() && !x.api.Generates() {
 		x.waive(p)

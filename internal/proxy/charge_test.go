@@ -157,3 +157,39 @@ func TestAStreamThatBreaksPaysForItsTime(t *testing.T) {
 		t.Errorf("the ledger has %v", row)
 	}
 }
+
+func TestAStreamThatEndsAfterTheHold(t *testing.T) {
+	t.Parallel()
+	const created = `data: {"response": {"status": "in_progress"}}` + "\n\n"
+	for name, c := range map[string]struct {
+		start, end, outcome string
+		output              int64
+	}{
+		"refused":               {started, `data: {"error": {"type": "overloaded_error"}}`, "busy", 0},
+		"failed":                {created, `data: {"response": {"status": "failed", "error": {"code": "server_error"}}}`, "failed", 0},
+		"while it reasons":      {created, "", "interrupted", 20},
+		"without a final event": {created, `data: {"delta": "word"}`, "served", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			relayed := make(chan struct{})
+			r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
+				io.Copy(io.Discard, req.Body)
+				w.Header().Set("Content-Type", events)
+				send(w, c.start)
+				<-relayed
+				send(w, c.end+"\n\n")
+			}).start("provider: openai" + prices)
+			resp, err := r.open(t.Context(), http.MethodPost, "/v1/responses", `{"model": "big", "stream": true, "max_output_tokens": 20}`, "X-Tenant: a")
+			if close(relayed); err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			io.Copy(io.Discard, resp.Body)
+			line, used := r.callLines(1)[0], r.ledger().GetMeters()
+			if !strings.Contains(line, c.outcome+":200") || used["output"] != c.output || (used["money"] > 0) != (c.output > 0) {
+				t.Errorf("got %s, and the ledger has %v", line, used)
+			}
+		})
+	}
+}

@@ -120,4 +120,9 @@ func (b *responseBody) abandoned() bool {
 }
 
 // broken reports whether the target broke the response off, or stalled.
-func (b *responseBody) broken() bool { return b.err != nil && b.err != io.EOF && !b.abandoned() }
+func (b *responseBody) broken() bool {
+	if b.err == io.EOF {
+		return b.usage.Thinking()
+	}
+	return b.err != nil && !b.abandoned()
+}

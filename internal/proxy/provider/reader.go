@@ -137,6 +137,13 @@ func (r *UsageReader) Accepted() bool {
 	return !r.Failed() && (!r.stream || r.response.textBytes > 0 || r.err == io.EOF)
 }
 
+// Thinking reports whether a stream says that it is in progress, and has no text yet. Even a server that sends no final
+// event does not end there.
+func (r *UsageReader) Thinking() bool {
+	seen := &r.response
+	return r.stream && r.call.Kind == Counted && !r.call.Background && seen.pending && seen.textBytes == 0 && !seen.final && !r.Failed()
+}
+
 // Input returns the input of a stream that has reported it and still runs.
 func (r *UsageReader) Input() (input Usage, known bool) {
 	if !r.stream || r.response.reports == 0 || r.response.final || !r.billable() {
