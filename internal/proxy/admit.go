@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -38,10 +39,18 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 		return refused
 	}
 	x.turn.awaitLines(ctx, first)
-	if x.pricedOut && !x.search.AwaitPlace(ctx, x.waitLeft(), x.affords) {
-		return targetsFull()
+	if x.pricedOut != nil {
+		// One call at a time, or those of a tenant that gets no permits would keep every place idle in turn.
+		id := lineID{tenant: x.caller.tenant, places: x.route, category: x.plan.category}
+		x.leavePlaceLine = sync.OnceFunc(x.route.pool.lines.join(ctx, id, true, x.waitLeft()))
+		if !x.search.AwaitPlace(ctx, x.waitLeft(), x.affords) {
+			x.leavePlaceLine()
+			return targetsFull()
+		}
+		defer x.search.ReturnPlace()
 	}
 	err := x.queue(ctx, use)
+	x.leavePlaceLine()
 	if shed, ok := errors.AsType[*client.ShedError](err); ok && ctx.Err() == nil {
 		return x.unlessFree(x.turn.overBudget(ctx, shed))
 	} else if err != nil {
@@ -50,36 +59,35 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 	return nil
 }
 
-func (r *route) addWaiting(calls int64) {
-	r.metrics.waiting.Add(float64(calls))
-	r.pool.waiting.Add(calls)
-}
-
 // queue asks the cluster. A caller that has its part of the tenant's queue there gets only a permit that needs no wait.
 func (x *exchange) queue(ctx context.Context, use func(context.Context, *client.Permit) error) error {
 	work := x.work()
-	if !x.personal {
-		return x.route.limiter.Do(ctx, work, use)
+	leaveQueue := func() {}
+	if x.personal {
+		place := x.claim(x.route.pool.queued)
+		if leaveQueue = place.Release; !place.Grow(1) {
+			work.MaxWait = 0
+		}
 	}
-	place := x.claim(x.route.pool.queued)
-	defer place.Release()
-	if !place.Grow(1) {
-		work.MaxWait = 0
-	}
+	defer leaveQueue()
+	x.asked = &work
+	stopWaiting := x.route.pool.waiters.add(x.asked)
+	defer stopWaiting()
 	return x.route.limiter.Do(ctx, work, func(ctx context.Context, p *client.Permit) error {
-		place.Release()
+		leaveQueue()
+		stopWaiting()
 		return use(ctx, p)
 	})
 }
 
-// unlessFree returns nil instead of the refusal for a spent budget, if the call can wait for a place at a free target.
+// unlessFree returns nil instead of the refusal for a spent budget, if the call can wait for a free target.
 func (x *exchange) unlessFree(refused *refusal) *refusal {
 	for target := range x.route.upstreams {
-		if refused != nil && refused.quota && x.plan.bill.Dearer(x.turn.target, target) && x.plan.bill.Free(target) && x.search.OnlyFull(target) {
-			x.search.RuleOut(x.turn.target, x.route.MaxWait)
+		if refused != nil && refused.quota && x.plan.bill.Dearer(x.turn.target, target) && x.plan.bill.Free(target) && !x.search.RuledOut(target) {
+			x.search.PriceOut(x.turn.target, x.route.MaxWait)
 			x.turn.end()
 			x.reserveFor(target)
-			x.pricedOut = true
+			x.pricedOut = refused
 			return nil
 		}
 	}

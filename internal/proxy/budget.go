@@ -133,7 +133,7 @@ func (t *budgetTurn) awaitLines(ctx context.Context, isNew bool) {
 
 // joinLine waits for the call's turn at a budget, or until its wait ends.
 func (t *budgetTurn) joinLine(ctx context.Context, b *admitv1.Bucket, lane int, open bool) (leave func()) {
-	id := lineID{t.call.caller.tenant, b.GetName(), t.call.keys.Map()[b.GetKey()], lane}
+	id := lineID{tenant: t.call.caller.tenant, bucket: b.GetName(), key: t.call.keys.Map()[b.GetKey()], lane: lane}
 	return t.call.route.pool.lines.join(ctx, id, open, t.call.waitLeft())
 }
 

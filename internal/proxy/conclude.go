@@ -22,6 +22,8 @@ func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (
 		then = x.fail(notOnThisRoute)
 	case a.outcome != served && x.seeksFurther():
 		then = x.fail(holderDown())
+	case a.outcome == rejected && x.pricedOut != nil: // as if it had tried the free target first
+		then = x.fail(x.pricedOut)
 	case a.err != nil:
 		then = x.fail(a.err)
 	default:

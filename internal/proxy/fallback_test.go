@@ -119,3 +119,38 @@ func TestALatePaidFallbackIsNoOverload(t *testing.T) {
 		return r.bucket().GetCapacity() == 2
 	})
 }
+
+func TestASpentTenantsCallsAskForPermitsOneAtATime(t *testing.T) {
+	t.Parallel()
+	own, posts, step := stepped()
+	r := newRig(t, "tenants: {overrides: [{id: a, max_active: 1}]}, "+oneDollar, own)
+	r.startTargets("provider: openai\nmax_wait: 5m\non_disconnect: cancel\nprices: {own: {input: 0, output: 0}, paid: {input: 0, output: 10}}",
+		"[{url: %s, target_model: paid}, {url: %s, target_model: own, max_calls: 50, priority: 1}]", r.serve(generating(150000)).URL, r.target.URL)
+	r.want(r.post("a", completions, chat), 200, "150000")
+	r.await(0, 0)
+	const calls = 8
+	for range calls {
+		r.chatLater("a")
+	}
+	for n := range int64(calls - 1) {
+		r.eventually("the next call runs", func() bool { return posts.Load() == n+1 })
+		r.await(1, 1)
+		step <- struct{}{}
+	}
+}
+
+func TestASpentTenantWaitsForAFreeTargetThatRefuses(t *testing.T) {
+	t.Parallel()
+	var posts atomic.Int64
+	r := newRig(t, oneDollar, func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.RawQuery == "" || posts.Add(1) == 1 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		ok(w, req)
+	})
+	r.startFallback("", generating(150000))
+	r.want(r.post("a", completions, chat), 200, "150000")
+	r.await(0, 0)
+	r.want(r.post("a", completions+"?spent", chat), 200, "done")
+}

@@ -6,8 +6,10 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"regexp"
+	"slices"
 	"time"
 
+	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -36,12 +38,13 @@ func (a *attempt) giveUp() {
 	}
 }
 
-// yieldIfLost times an attempt out if its target is lost while other calls wait, since it may have the slot that they need.
-func (a *attempt) yieldIfLost(running context.Context, cancel func()) {
+// yieldIfLost times an attempt out if its target is lost while other calls wait for what its permit holds.
+func (a *attempt) yieldIfLost(running context.Context, cancel func(), held *client.Work, policy *pool) {
 	r := a.call.route
+	eased := func(s shortage) bool { return s.easedBy(held, policy.buckets) }
 	every(running, healthInterval, func() {
 		stored := a.call.api.Background && a.responded.Load() // see backgroundPatience
-		if !stored && r.pool.waiting.Load() > 0 && r.targets.Lost(a.to.index) {
+		if !stored && r.targets.Lost(a.to.index) && slices.ContainsFunc(r.pool.waiters.survey(running, r.pool.client), eased) {
 			a.stalled.Store(true)
 			cancel()
 		}

@@ -16,6 +16,9 @@ type lines struct {
 type lineID struct {
 	tenant, bucket, key string
 	lane                int
+	// These are set instead of a bucket for the calls that wait for a free target.
+	places   *route
+	category string
 }
 
 type line struct {

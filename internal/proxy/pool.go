@@ -124,8 +124,7 @@ type poolWatcher struct {
 	// failure is why the last read failed, or nil.
 	failure atomic.Pointer[error]
 	reading sync.Mutex
-	// waiting counts this proxy's calls that have no permit yet.
-	waiting atomic.Int64
+	waiters waiters
 }
 
 func newPoolWatcher(c *client.Client, name string, timeout time.Duration, log *slog.Logger) *poolWatcher {

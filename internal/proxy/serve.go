@@ -25,9 +25,13 @@ type exchange struct {
 	record     record
 	// metUnusable means that an account could not say whether it has what the call names.
 	metUnusable bool
-	// pricedOut means that a spent budget keeps it from a target. It then waits for a place without a permit, which
+	// pricedOut is the refusal of a spent budget that keeps it from a target. It then waits for a place without a permit, which
 	// another tenant could use at that target.
-	pricedOut bool
+	pricedOut *refusal
+	// leavePlaceLine lets the tenant's next such call wait for a place. It may be called again.
+	leavePlaceLine func()
+	// asked is its last request for a permit, or nil.
+	asked *client.Work
 	// passedOn means that the next route gets the call, and this one does not answer it.
 	passedOn bool
 
@@ -53,7 +57,7 @@ const (
 
 func (h *handler) newExchange(w http.ResponseWriter, c *call, p *plan, body []byte) *exchange {
 	x := &exchange{call: c, handler: h, out: outbound{body: body}, search: c.route.targets.Search(c.caller.tenant, p.scope), writer: w, done: make(chan struct{})}
-	x.search.Affinity = c.affinity
+	x.search.Affinity, x.leavePlaceLine = c.affinity, func() {}
 	x.follow(p)
 	return x
 }
@@ -118,11 +122,11 @@ func (x *exchange) takeTurn(first bool) (then step) {
 	ctx, cancel := context.WithCancel(x.out.req.Context())
 	defer cancel()
 	stillServing := context.AfterFunc(x.handler.draining, cancel)
-	x.route.addWaiting(1)
+	x.route.metrics.waiting.Inc()
 	granted := false
 	refused := x.admit(ctx, first, func(ctx context.Context, p *client.Permit) (release error) {
 		granted = true
-		x.route.addWaiting(-1)
+		x.route.metrics.waiting.Dec()
 		if x.turn.end(); !stillServing() {
 			then = x.fail(shuttingDown())
 			return client.NotStarted{}
@@ -133,7 +137,7 @@ func (x *exchange) takeTurn(first bool) (then step) {
 	if granted {
 		return then
 	}
-	x.route.addWaiting(-1)
+	x.route.metrics.waiting.Dec()
 	switch {
 	case !stillServing():
 		return x.fail(shuttingDown())
@@ -156,7 +160,8 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 	}
 	x.search.Restart()
 	next := x.nextTarget(ctx, nil)
-	if next.Full && x.pricedOut && x.waitLeft() > 0 {
+	x.leavePlaceLine()
+	if next.Full && x.pricedOut != nil && x.waitLeft() > 0 {
 		return askAgain, client.NotStarted{}
 	} else if next.Full {
 		return x.fail(targetsFull()), client.NotStarted{}
@@ -205,8 +210,8 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 		a.linger(ctx, x.handler.cutOff, bill.Free(target))
 		cancel()
 	})
-	if len(x.route.upstreams) > 1 {
-		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, cancel) })
+	if held, policy := x.asked, x.plan.policy; len(x.route.upstreams) > 1 && held != nil && !held.RateOnly {
+		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, cancel, held, policy) })
 	}
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
 	if rules[a.outcome].next&move != 0 { // it must not keep its place here while it waits for one elsewhere
@@ -227,7 +232,7 @@ func (x *exchange) nextTarget(ctx context.Context, last *attempt) targets.Choice
 	if last != nil && (rules[last.outcome].next&move == 0 || x.out.req.Context().Err() != nil) {
 		return targets.Choice{Target: targets.None}
 	}
-	if x.pricedOut {
+	if x.pricedOut != nil {
 		return x.search.Next(ctx, 0, x.affords)
 	}
 	return x.search.Next(ctx, x.waitLeft(), x.affords)

@@ -22,6 +22,15 @@ func (s *Search) AwaitPlace(ctx context.Context, wait time.Duration, fits func(t
 	return !s.Next(ctx, wait, fits).Full
 }
 
+// ReturnPlace frees the place of AwaitPlace, if it is still kept.
+func (s *Search) ReturnPlace() {
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	if s.kept.vacate() {
+		s.set.wake(1)
+	}
+}
+
 // keep needs the lock.
 func (s *Set) keep(t *target) place {
 	t.running++

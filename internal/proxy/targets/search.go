@@ -38,6 +38,8 @@ type visit struct {
 	tried bool
 	// ruledOut means that the target cannot serve it, however long it waits.
 	ruledOut bool
+	// pricedOut means that the call cannot pay for it.
+	pricedOut bool
 }
 
 // Search begins the search for a tenant's call.
@@ -119,17 +121,12 @@ func (s *Search) FreeWithin(d time.Duration) bool {
 	return slices.ContainsFunc(s.set.all, func(t *target) bool { return t.down.step == 0 && max(s.heldAt(t, now).Sub(now), 0) < d })
 }
 
-// OnlyFull reports whether nothing but its MaxCalls keeps a target from the call.
-func (s *Search) OnlyFull(target int) bool {
-	now, t := time.Now(), s.set.all[target]
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
-	return t.MaxCalls > 0 && t.down.step == 0 && !now.Before(s.heldAt(t, now))
-}
+// RuledOut reports whether a target cannot serve the call, however long it waits.
+func (s *Search) RuledOut(target int) bool { return s.visits[target].ruledOut }
 
 // Exhausted reports whether every target has been ruled out.
 func (s *Search) Exhausted() bool {
-	return !slices.ContainsFunc(s.visits, func(v visit) bool { return !v.ruledOut })
+	return !slices.ContainsFunc(s.visits, func(v visit) bool { return !v.ruledOut && !v.pricedOut })
 }
 
 // heldAt returns the time before which the call must not go to a target. It needs the lock.
@@ -160,6 +157,11 @@ func (s *Search) Avoid(target int) {
 // RuleOut keeps the call from a target for as long as it may wait.
 func (s *Search) RuleOut(target int, maxWait time.Duration) {
 	s.visits[target].notBefore, s.visits[target].ruledOut = time.Now().Add(maxWait+longestBackoff), true
+}
+
+// PriceOut is like RuleOut, but does not send the call to a silent target instead, where it would keep a slot from others.
+func (s *Search) PriceOut(target int, maxWait time.Duration) {
+	s.visits[target].notBefore, s.visits[target].pricedOut = time.Now().Add(maxWait+longestBackoff), true
 }
 
 // Delay is for a refusal that an adaptive limit deals with. It holds back only this call.

@@ -207,6 +207,10 @@ func TestAPlaceIsKeptOnlyBriefly(t *testing.T) {
 		}
 		s.Done(0)
 		search.AwaitPlace(t.Context(), 0, anyTarget)
+		if search.ReturnPlace(); s.Status(0).Running != 0 {
+			t.Error("the place was not returned")
+		}
+		search.AwaitPlace(t.Context(), 0, anyTarget)
 		time.Sleep(2 * placeKeptFor)
 		if next(t, s, Affinity{}) != 0 || !search.Next(t.Context(), 0, anyTarget).Full {
 			t.Error("the place did not pass to another call")
@@ -250,6 +254,17 @@ func TestAFrozenTargetsPeersAreProbed(t *testing.T) {
 		s.Probed(0, time.Now().Add(-shortestHang), false)
 		if got := s.Tick(); !slices.Equal(got, []int{1}) {
 			t.Errorf("%v are probed", got)
+		}
+	})
+}
+
+func TestAPricedOutCallWaitsForASilentTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSet(peers("free", "paid"), nil)
+		s.Probed(0, time.Now(), false)
+		search := s.Search("t", Scope{})
+		if search.PriceOut(1, time.Minute); search.HeldFor() != silentRecheck {
+			t.Errorf("it is held for %v", search.HeldFor())
 		}
 	})
 }

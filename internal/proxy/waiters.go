@@ -1,0 +1,81 @@
+package proxy
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/admitd/admit/client"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// maxDryRuns bounds a survey. Each one picks its waiters at random.
+const maxDryRuns = 16
+
+// waiters knows what this proxy's calls in a pool's queue lack.
+type waiters struct {
+	// works has the *client.Work of each as a key.
+	works sync.Map
+
+	mu         sync.Mutex
+	surveyedAt time.Time
+	shortages  []shortage
+}
+
+// shortage is a limit that blocks a waiter.
+type shortage struct {
+	waiter *client.Work
+	limit  *admitv1.Limit
+}
+
+// add returns a function that may be called again.
+func (ws *waiters) add(w *client.Work) (remove func()) {
+	ws.works.Store(w, nil)
+	return func() { ws.works.Delete(w) }
+}
+
+// survey asks the cluster at most once in a healthInterval, since it gives no reason while a request is queued.
+func (ws *waiters) survey(ctx context.Context, cluster *client.Client) []shortage {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if time.Since(ws.surveyedAt) < healthInterval {
+		return ws.shortages
+	}
+	kinds := map[[2]string]*client.Work{} // so that one backlog does not hide the others
+	for key := range ws.works.Range {
+		w := key.(*client.Work)
+		kinds[[2]string{w.Tenant, w.Category}] = w
+	}
+	ws.shortages = nil
+	asked := 0
+	for _, w := range kinds {
+		work := *w
+		work.MaxWait, work.Timeout = 0, probeTimeout
+		d, _ := cluster.DryRun(ctx, work) // the next survey tries again
+		for _, l := range d.Shed.GetBlocking() {
+			ws.shortages = append(ws.shortages, shortage{w, l})
+		}
+		if asked++; asked == maxDryRuns {
+			break
+		}
+	}
+	ws.surveyedAt = time.Now()
+	return ws.shortages
+}
+
+// easedBy reports whether a running call holds the slot or the concurrent tokens that are short.
+func (s shortage) easedBy(holder *client.Work, buckets []*admitv1.Bucket) bool {
+	l := s.limit
+	shared := l.GetScope() == admitv1.Limit_SCOPE_POOL || holder.Tenant == s.waiter.Tenant
+	switch l.GetName() {
+	case "leave_slots", "preferred_active":
+		return true
+	case "max_active", "lane_max_active":
+		return shared
+	}
+	return shared && l.GetUsed()+l.GetAsked()+l.GetReserve() > l.GetCapacity() && slices.ContainsFunc(buckets, func(b *admitv1.Bucket) bool {
+		return b.GetName() == l.GetName() && b.GetConcurrent() && holder.Keys.Map()[b.GetKey()] == s.waiter.Keys.Map()[b.GetKey()] &&
+			(!hasCategories(b) || slices.Contains(b.GetCategories(), holder.Category))
+	})
+}
