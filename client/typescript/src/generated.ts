@@ -35,7 +35,7 @@ export interface UnscheduleResponse { wasClaimed: boolean; decided?: LogPosition
 export interface GetEntryRequest { pool: string; tenant: string; key: string; stale: boolean }
 export interface GetEntryResponse { entry?: Entry; logIndex: number; ageMs?: number }
 export interface ListDeadRequest { pool: string; filter?: DeadFilter; pageSize: number; pageToken: string; stale: boolean }
-export interface ListDeadResponse { entries: Entry[]; nextPageToken: string; logIndex: number; ageMs?: number; stopAtDeadLetter: boolean }
+export interface ListDeadResponse { entries: Entry[]; nextPageToken: string; logIndex: number; ageMs?: number; stopAtDeadLetter?: boolean }
 export interface ListFinishedRequest { pool: string; tenant: string; key: string; pageSize: number; pageToken: string; stale: boolean }
 export interface ListFinishedResponse { jobs: FinishedJob[]; nextPageToken: string; recorded: boolean; url: string; logIndex: number; ageMs?: number }
 export interface RedriveRequest { pool: string; filter?: DeadFilter; limit: number; perSecond: number; pageToken: string }
