@@ -45,3 +45,4 @@ with sync_playwright() as playwright:
         with page.expect_navigation():
             page.keyboard.press("Enter")
         expect(page.locator(f'ul.search a[href*="{found}.html"]').first).to_be_visible()
+    assert not [problem for problem in problems if "fetch" in problem], problems

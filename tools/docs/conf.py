@@ -18,6 +18,7 @@ html_theme = "furo"
 html_title = "admit"
 html_static_path = ["static"]
 html_css_files = ["site.css"]
+html_show_search_summary = False  # it fetches each page, which fails from file:// URLs
 html_show_copyright = False
 html_show_sourcelink = False
 html_copy_source = False
