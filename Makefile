@@ -201,7 +201,7 @@ replay: ## replay the logs of every release, and test the storage formats
 
 .PHONY: test-main-e2e
 test-main-e2e: build ## run the SDK and middleware tables and the main end-to-end tests
-	$(GO_TEST) -run '^Test($(MAIN_E2E))$$' ./e2e ./e2e/conformance ./e2e/deploy ./e2e/middleware
+	$(GO_TEST) -p 1 -run '^Test($(MAIN_E2E))$$' ./e2e ./e2e/conformance ./e2e/deploy ./e2e/middleware
 	$(GO_TEST) -run '^TestPage$$' ./e2e # alone: beside the others, Chromium gets too little CPU to load a page
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only those for its concurrent
