@@ -20,7 +20,7 @@ var pinnedDigests = map[reflect.Type]uint64{
 	reflect.TypeFor[admission.CreditResult]():     0x5b9e0c61058d391d,
 	reflect.TypeFor[admission.DeadResult]():       0x624b5ba9fb4cc43a,
 	reflect.TypeFor[admission.LeaseShareResult](): 0xaaaa902b50ef7ecc,
-	reflect.TypeFor[admission.MoveResult]():       0xd50d2d8400d01ddf,
+	reflect.TypeFor[admission.MoveResult]():       0xb0981796c31e9cea,
 	reflect.TypeFor[admission.NextDueResult]():    0xdac2f467aa933e7d,
 	reflect.TypeFor[admission.PauseResult]():      0x588ba801b27afe36,
 	reflect.TypeFor[admission.PolicyResult]():     0x9a69129f497cec0c,
