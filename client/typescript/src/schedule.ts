@@ -84,17 +84,17 @@ export async function schedule(cluster: Cluster, pool: string, entries: Entry[])
   entries.forEach(checkEntry);
   const results: ScheduleResult[] = [];
   let shedding: Shedding | undefined;
-  // The successors of an ordered entry that found no room are not sent, or they could run before it.
-  const shed = new Map<string, ScheduleResult>();
+  // The successors of an ordered entry that was refused are not sent, or they could run before it.
+  const refused = new Map<string, ScheduleResult>();
   for (let i = 0; i < entries.length; i += MAX_BATCH) {
     const batch = entries.slice(i, i + MAX_BATCH);
-    const held = batch.map((entry) => (entry.ordered ? shed.get(orderOf(entry)) : undefined));
+    const held = batch.map((entry) => (entry.ordered ? refused.get(orderOf(entry)) : undefined));
     const fresh = batch.filter((_, j) => !held[j]);
     const response = fresh.length > 0 ? await send(cluster, pool, fresh) : { results: [], shedding };
     let next = 0;
     for (const [j, entry] of batch.entries()) {
       const result = held[j] ?? response.results[next++];
-      if (entry.ordered && result.status === 'SHED' && result.reason !== 'NEVER_GRANTABLE') shed.set(orderOf(entry), result);
+      if (result.stopsOrder || (entry.ordered && result.status === 'SHED' && result.reason !== 'NEVER_GRANTABLE')) refused.set(orderOf(entry), result);
       results.push(result);
     }
     shedding = response.shedding;

@@ -71,3 +71,9 @@ test('a tenant can be an integer', async () => {
   assert.equal((await client.waitForJob('jobs', id)).state, 'CANCELLED');
   await assert.rejects(client.job('jobs', { ...id, tenant: 4.2 }), TypeError);
 });
+
+test('a later call does not pass a rejected ordered job', async () => {
+  const step = (key, category) => ({ tenant: 'rejected', key, category, lockKey: 'order', ordered: true });
+  await assert.rejects(client.schedule('jobs', [step('charge', 'typo'), ...Array.from({ length: 1000 }, (_, i) => step(`ship-${i}`))]));
+  assert.equal((await client.job('jobs', { tenant: 'rejected', key: 'ship-999' })).state, 'UNKNOWN');
+});
