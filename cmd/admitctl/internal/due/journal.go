@@ -129,20 +129,19 @@ func removeExpired(dir string) {
 	}
 }
 
-// bind ties the journal to a cluster's ID, if that is known. It reports false if the journal has another's.
-// An ID is a record without a status.
+// bind adds a cluster's ID, if that is known, as a record without a status. It reports false if the journal had only others.
 func (j *journal) bind(cluster string) bool {
 	sum := sha256.Sum256([]byte(cluster))
-	if cluster == "" || j.earlier[digest(sum[:])].count > 0 {
+	id, first := digest(sum[:]), true
+	if cluster == "" || j.earlier[id].count > 0 {
 		return true
 	}
 	for _, a := range j.earlier {
-		if a.status == admitv1.ScheduleResult_STATUS_UNSPECIFIED {
-			return false
-		}
+		first = first && a.status != admitv1.ScheduleResult_STATUS_UNSPECIFIED
 	}
-	j.record([]digest{digest(sum[:])}, []*admitv1.ScheduleResult{{}})
-	return true
+	j.earlier[id] = acceptance{count: 1}
+	j.record([]digest{id}, []*admitv1.ScheduleResult{{}})
+	return first
 }
 
 // take uses up one acceptance of the entry by an earlier run.

@@ -47,17 +47,17 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 			return err
 		}
 		s.journal = openJournal(f.restart, a.Addr, pool, source)
-		if !s.journal.bind(a.clusterID(ctx, c)) {
-			_ = s.journal.close(false) // nothing was written
-			return errors.New("an earlier run sent part of this file, and the cluster has been restored or replaced since, so it may lack those jobs; " +
-				"--restart sends the whole file, and jobs that have finished then run again")
-		}
 	}
-	err = s.send(ctx, file)
+	if err = s.checkCluster(ctx); err == nil {
+		err = s.send(ctx, file)
+	}
+	if err == nil {
+		err = s.checkCluster(ctx)
+	}
 	if s.heldBack > 0 {
 		a.Say("%d entries were not sent, so that none overtakes an ordered entry that was shed or rejected", s.heldBack)
 	}
-	complete := s.accepted == file.Len()
+	complete := s.accepted == file.Len() && err == nil
 	if closeErr := s.journal.close(complete); closeErr != nil && s.accepted > 0 {
 		a.Say("cannot keep track of the accepted entries, so the next run may repeat or skip them: %v", closeErr)
 	} else if !complete && s.accepted > 0 && f.requestID == "" {
@@ -73,15 +73,6 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		return err
 	}
 	return a.printScheduled(&s.all)
-}
-
-// clusterID changes with a restore. It is empty for a sidecar, an older node, or one that does not respond.
-func (a *app) clusterID(ctx context.Context, c *client.Client) string {
-	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
-	defer cancel()
-	var trailer metadata.MD
-	_, _ = healthv1.NewHealthClient(c.Conn()).Check(ctx, &healthv1.HealthCheckRequest{}, grpc.Trailer(&trailer)) // sending reports the error
-	return strings.Join(trailer.Get("admit-cluster"), "")
 }
 
 // fileSender sends the entries of a file that its journal does not have.
@@ -114,6 +105,22 @@ func (s refusedOrders) before(e *admitv1.EntrySpec) *admitv1.ScheduleResult {
 		return nil
 	}
 	return s[[2]string{e.GetTenant(), e.GetLockKey()}]
+}
+
+// checkCluster fails once after the cluster's ID has changed. A sidecar, an older node and one that is down name none.
+func (s *fileSender) checkCluster(ctx context.Context) error {
+	if s.requestID != "" { // there is no journal
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	var trailer metadata.MD
+	_, _ = healthv1.NewHealthClient(s.client.Conn()).Check(ctx, &healthv1.HealthCheckRequest{}, grpc.Trailer(&trailer))
+	if s.journal.bind(strings.Join(trailer.Get("admit-cluster"), "")) {
+		return nil
+	}
+	return errors.New("the cluster has been restored, recovered or replaced since part of this file was sent; " +
+		"if it has lost those jobs, send the whole file with --restart, and otherwise run the command again")
 }
 
 func (s *fileSender) send(ctx context.Context, file *entryFile) error {

@@ -99,7 +99,7 @@ func TestAJournalBelongsToOneCluster(t *testing.T) {
 	for i, run := range []struct {
 		cluster       string
 		restart, want bool
-	}{{"", false, true}, {"a", false, true}, {"a", false, true}, {"restored", false, false}, {"restored", true, true}} {
+	}{{"", false, true}, {"a", false, true}, {"a", false, true}, {"restored", false, false}, {"restored", false, true}, {"new", true, true}} {
 		j := openJournal(run.restart, "name")
 		if got, err := j.bind(run.cluster), j.close(false); got != run.want || err != nil {
 			t.Errorf("run %d: continued %t, %v", i, got, err)
