@@ -273,10 +273,12 @@ func TestOutboxKeepsTheRowsOfAMovedPool(t *testing.T) {
 	o.awaitOutput(o.relay(), "has moved to new.invalid:7420")
 	o.await(2, "admit_outbox WHERE error IS NULL AND retries > 0")
 	o.await(0, "admit_outbox WHERE pool = 'metered'")
+	o.exec(`UPDATE admit_outbox SET retry_at = now() + interval '3 seconds'`)
 	o.admitctl("move", "abort", "jobs", "--force")
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, event_type) VALUES ('jobs', 'acme', 'later', 'order.paid')`)
 	o.await(0, "admit_outbox")
 	o.requireEntries("jobs", "acme/job")
-	if got := o.events(); !slices.Contains(got, "event") {
+	if got := o.events(); !slices.Contains(got, "event") || slices.Index(got, "later") < slices.Index(got, "event") {
 		t.Errorf("events: %v", got)
 	}
 }

@@ -179,6 +179,18 @@ func TestOutboxHoldsTheSuccessorsOfARejectedRow(t *testing.T) {
 	}
 }
 
+func TestOutboxLetsOthersPassALongOrder(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered) SELECT 'jobs', 'long', n, 'o', true FROM generate_series(1, 3000) n`)
+	o.insert("jobs", "other", "a", 1)
+	o.relay()
+	o.await(0, "admit_outbox WHERE tenant = 'other'")
+	if left := o.count("admit_outbox"); left <= 1000 {
+		t.Errorf("the other tenant's row was sent with only %d rows left", left)
+	}
+}
+
 func TestOutboxScope(t *testing.T) {
 	t.Parallel()
 	dir, setup := harness.Folder(t), &outboxRig{t: t}

@@ -208,8 +208,8 @@ func (r *relay) publish(ctx context.Context, s *session, p *poolRows) error {
 	resp, err := r.Admit.Events().Publish(call, &admitv1.PublishRequest{Pool: p.pool, Events: p.events})
 	if err != nil {
 		switch f := failureOf(err); {
-		case f.reason == errinfo.PoolMoved:
-			return r.settle(ctx, s, outcome{shed: p.eventIDs, moved: f.Message()}, nil)
+		case f.reason == errinfo.PoolMoved: // the others wait behind the first, and so keep their order
+			return r.settle(ctx, s, outcome{shed: p.eventIDs[:1], moved: f.Message()}, nil)
 		case f.rejected():
 			return r.settle(ctx, s, blame(f, p.eventIDs, p.events), nil)
 		}

@@ -147,6 +147,13 @@ func (r *relay) round(ctx context.Context, s *session) (busy bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	hidden, err := s.newRowsBeyond(ctx, fresh)
+	if err == nil {
+		err = r.deliver(ctx, s, hidden)
+	}
+	if err != nil {
+		return false, err
+	}
 	var dueBy *time.Time
 	if r.Drain {
 		dueBy = &s.opened // one try each, or a full queue could keep a drain going for ever
