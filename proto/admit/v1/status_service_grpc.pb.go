@@ -70,8 +70,7 @@ type StatusServiceClient interface {
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
 	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(ctx context.Context, in *GetSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[GetSheddingResponse], error)
-	// WatchShedding streams a pool's shedding status until cancelled: immediately, then on each change (ignoring
-	// ages and times), at most once per interval.
+	// WatchShedding streams a pool's shedding now, then at most once per interval when more than its times change.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(ctx context.Context, in *WatchSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchSheddingResponse], error)
@@ -84,12 +83,10 @@ type StatusServiceClient interface {
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
-	// DebugPool makes the leader temporarily log every decision for a pool: one info line per operation, with the
-	// blocking limit. Lines beyond 100 per second are only counted. The setting is not replicated. Logging ends,
-	// with a final line, on timeout or loss of leadership. Calling again restarts the timer.
+	// DebugPool makes the current leader log a pool's decisions and blocking limits, up to 100 info lines a second; it
+	// counts the rest. A final line marks the timeout or loss of leadership. Calling again restarts the timer.
 	//
-	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION
-	// (LIMIT_REACHED) if 16 other pools are being logged.
+	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION (LIMIT_REACHED) if 16 other pools are being logged.
 	DebugPool(ctx context.Context, in *DebugPoolRequest, opts ...grpc.CallOption) (*DebugPoolResponse, error)
 }
 
@@ -258,8 +255,7 @@ type StatusServiceServer interface {
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
 	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(*GetSheddingRequest, grpc.ServerStreamingServer[GetSheddingResponse]) error
-	// WatchShedding streams a pool's shedding status until cancelled: immediately, then on each change (ignoring
-	// ages and times), at most once per interval.
+	// WatchShedding streams a pool's shedding now, then at most once per interval when more than its times change.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(*WatchSheddingRequest, grpc.ServerStreamingServer[WatchSheddingResponse]) error
@@ -272,12 +268,10 @@ type StatusServiceServer interface {
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
-	// DebugPool makes the leader temporarily log every decision for a pool: one info line per operation, with the
-	// blocking limit. Lines beyond 100 per second are only counted. The setting is not replicated. Logging ends,
-	// with a final line, on timeout or loss of leadership. Calling again restarts the timer.
+	// DebugPool makes the current leader log a pool's decisions and blocking limits, up to 100 info lines a second; it
+	// counts the rest. A final line marks the timeout or loss of leadership. Calling again restarts the timer.
 	//
-	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION
-	// (LIMIT_REACHED) if 16 other pools are being logged.
+	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION (LIMIT_REACHED) if 16 other pools are being logged.
 	DebugPool(context.Context, *DebugPoolRequest) (*DebugPoolResponse, error)
 	mustEmbedUnimplementedStatusServiceServer()
 }
