@@ -21,6 +21,8 @@ from ._overflow import Overflow
 from ._transport import GIVE_UP_INTERVAL, HEALTH_CHECK, SERVING, Sender, Transport
 from ._wait import may_wait
 
+_LAST_STATUS_WITHIN = 2.0
+
 
 class _StreamMark:
     """Lives as long as the tasks that gRPC runs for a stream, because they inherit the context that holds it."""
@@ -48,7 +50,14 @@ class AsyncTransport(Transport):
         if loop is not self._loop:  # a channel works only in the loop that opened it
             guard.add_poller(self)
             self._loop, self._channels, self._stubs, self._retired = loop, {}, {}, {}
-            self._overflow, self._loop_hook = Overflow(), at_loop_exit(self._leave_loop)
+            self._overflow, self._loop_hook = Overflow(), at_loop_exit(self._finish_loop)
+
+    async def _finish_loop(self) -> None:
+        """A cancelled stream's status can come after `flush_events`, and gRPC has no public way to wait for it."""
+        await self._leave_loop()
+        names = {task: getattr(task.get_coro(), "__qualname__", "") for task in asyncio.all_tasks()}
+        if pending := [task for task, name in names.items() if name.startswith("_AioCall.")]:
+            await asyncio.wait(pending, timeout=_LAST_STATUS_WITHIN)
 
     async def _leave_loop(self) -> None:
         """End the background tasks, which would be reported as destroyed."""
