@@ -22,7 +22,7 @@ func (s *Store) lead(leading <-chan bool) {
 			end()
 			end = func() {}
 		case <-s.stall.changed:
-			// Raft may be blocked and unable to step down. After a short stall it may still lead.
+			// Raft may be blocked and unable to step down. After a short stall or a freeze it may still lead.
 			end()
 			end = func() {}
 			if leads && !s.stall.active() {

@@ -22,6 +22,8 @@ type term struct {
 	// t0 is what cluster time was when the clock showed start.
 	t0    admission.Instant
 	start clock.Reading
+	// freezes counts those before the term. It proposes nothing after another.
+	freezes int
 
 	// checked is when a digest was last added to a log entry. Only the proposer uses it.
 	checked admission.Instant
@@ -64,6 +66,7 @@ func openTerm(s *Store) (*term, error) {
 	t := &term{
 		s:        s,
 		number:   number,
+		freezes:  s.countFreezes(),
 		wake:     make(chan struct{}, 1),
 		returned: make(chan *proposal, 1),
 		lastID:   randomID(),

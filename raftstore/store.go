@@ -36,6 +36,7 @@ type Store struct {
 	end       *disk.LogEnd
 	disk      *disk.Overlap
 	stall     *stall
+	freezes   freezeDetector
 	snapshots *disk.Snapshots
 	// held is the index of the last entry that the log held when it was opened.
 	held uint64
@@ -146,6 +147,7 @@ func (s *Store) run(leads <-chan bool) {
 	s.loops.Go(func() { s.lead(leads) })
 	s.loops.Go(s.snapshotLoop)
 	s.loops.Go(s.watchStalls)
+	s.loops.Go(s.watchFreezes)
 	// Not among the loops: a store that has failed must close even if these hang.
 	s.waiters.Go(s.probeProgress)
 	s.waiters.Go(s.watchDataDir)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/admitd/admit/admission"
@@ -140,6 +141,9 @@ func (t *term) send(items []*item, bytes int) {
 	t.s.warnOfJump(at, w)
 	stamp := format.Stamp{Proposal: p.id, T: at, W: w, Check: t.nextCheck(at), Boundaries: t.boundaries(w, items)}
 	data, err := format.EncodeCommand(stamp, ops, bytes)
+	if t.s.countFreezes() != t.freezes { // its timestamp would expire permits
+		err = raft.ErrNotLeader
+	}
 	if err != nil {
 		p.err = err
 		t.returned <- p
