@@ -119,22 +119,25 @@ func (r *paperGrants) startFlow(f *flow, refilled []*queue) (started int64) {
 	if r.tenantSlots[t] == nil {
 		r.tenantSlots[t] = new(t.active.Clone())
 	}
-	start := func(queues, except []*queue) {
+	start := func(queues, except []*queue, misses int) {
 		for _, q := range queues {
-			if r.steps--; r.steps < 0 || r.slotsFor(f) <= 0 {
+			if r.steps--; r.steps < 0 || misses <= 0 || r.slotsFor(f) <= 0 {
 				return
 			}
 			if !q.keys.follows && !slices.Contains(except, q) {
-				started += r.startQueue(q)
+				n := r.startQueue(q)
+				if started += n; n == 0 {
+					misses--
+				}
 			}
 		}
 	}
 	for i := 0; i < len(f.heads) && r.steps > 0 && r.slotsFor(f) > 0; i++ {
-		start(f.heads[i].ready, nil)
+		start(f.heads[i].ready, nil, max(r.steps/(len(f.heads)-i), 1)) // one route's blocked backlog must not hide the others
 	}
 	r.steps = max(r.steps, 0) + len(refilled)
-	start(refilled, nil)
-	start(f.parkedQueues, refilled) // their keys may have become free since the last poll
+	start(refilled, nil, r.steps)
+	start(f.parkedQueues, refilled, r.steps) // their keys may have become free since the last poll
 	return started
 }
 

@@ -81,6 +81,20 @@ func TestRunnableNeedsNoLogEntry(t *testing.T) {
 	}
 }
 
+func TestRunnableSeesPastABlockedRoute(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "endpoint", Scope: ScopeKey, Key: "endpoint", Capacity: 1, Concurrent: true}}})
+	s.quick = true
+	var specs []EntrySpec
+	for i := range runnableSteps + 50 {
+		spec := locked(fmt.Sprint(i), fmt.Sprint(i))
+		spec.Route = fmt.Sprint(max(i+1-runnableSteps, 0))
+		spec.Keys = NewKeys(map[string]string{"endpoint": spec.Route})
+		specs = append(specs, spec)
+	}
+	s.plan(specs...)
+	want(t, "startable", s.Runnable(s.t, "p")[0].Startable, 51)
+}
+
 func TestRunnableSeesPastASpentPoolBucket(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Categories: map[string]string{"metered": "default", "plain": "default"},
