@@ -2,6 +2,7 @@ package admission
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -157,7 +158,26 @@ func (e *dueEntry) describeStop(row *ListedEntry, all collection.Tree[orderedEnt
 		row.StoppedBy = first.key
 	}
 	if row.StopsOrder = e.stopsOrder(); row.StopsOrder {
-		end := orderedEntry{tenant: own.tenant, lock: own.lock, seq: math.MaxUint64}
-		row.Successors = collection.Rank(all, end, orderedEntryLess) - collection.Rank(all, own, orderedEntryLess) - 1
+		row.Successors = e.successors(all)
+	}
+}
+
+// successors counts the entries behind one that has a place in an order.
+func (e *dueEntry) successors(all collection.Tree[orderedEntry]) int64 {
+	own := e.inOrder()
+	end := orderedEntry{tenant: own.tenant, lock: own.lock, seq: math.MaxUint64}
+	return collection.Rank(all, end, orderedEntryLess) - collection.Rank(all, own, orderedEntryLess) - 1
+}
+
+// checkUnschedule refuses to cancel a dead letter that stops other jobs. A caller that cancels an order from first to last
+// would otherwise start the jobs that it is about to cancel.
+func (x *dueIndex) checkUnschedule(t *tenant, key string) *Error {
+	e := x.entry(t, key)
+	if e == nil || !e.stopsOrder() || e.successors(t.pool.ordered) == 0 {
+		return nil
+	}
+	return &Error{
+		Reason: InUse, Field: "key", Meta: []string{"pool", t.pool.name, "tenant", t.id, "key", key},
+		Message: fmt.Sprintf("job %q is a dead letter that stops the ordered jobs behind it; cancel those first, or purge it to let them run", key),
 	}
 }

@@ -44,6 +44,16 @@ func stopped(t *testing.T) *story {
 	return s
 }
 
+func TestCancellingAStoppedOrderStartsNoJob(t *testing.T) {
+	s := stopped(t)
+	for i, key := range []string{"charge", "pack", "ship", "charge"} {
+		err := s.do(Unschedule{Pool: "p", Tenant: "a", Key: key})[0].(*UnscheduleResult).Err
+		want(t, "refusal of "+key, err != nil, i == 0)
+		s.claims("")
+	}
+	want(t, "stopping dead letters", s.Health(s.t, s.w, "p")[0].StoppingDead, 0)
+}
+
 func TestAnOrderStopsAtADeadLetter(t *testing.T) {
 	again, elsewhere := ordered("charge"), locked("charge", "other")
 	again.Rerun = true
@@ -55,7 +65,6 @@ func TestAnOrderStopsAtADeadLetter(t *testing.T) {
 		"scheduled again":         {&Schedule{Pool: "p", Entries: []EntrySpec{again}}, []string{"charge", "pack", "ship"}},
 		"scheduled without order": {&Schedule{Pool: "p", Entries: []EntrySpec{elsewhere}}, []string{"pack charge", "ship"}},
 		"purged":                  {&PurgeDead{Pool: "p", Limit: 10}, []string{"pack", "ship"}},
-		"cancelled":               {Unschedule{Pool: "p", Tenant: "a", Key: "charge"}, []string{"pack", "ship"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := stopped(t)

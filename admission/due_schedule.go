@@ -200,6 +200,9 @@ func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	if p == nil {
 		return &UnscheduleResult{Err: s.moves.notServed(op.Pool)}
 	}
+	if err := s.due.checkUnschedule(p.tenant(op.Tenant), op.Key); err != nil {
+		return &UnscheduleResult{Err: err}
+	}
 	res, found := &UnscheduleResult{}, false
 	for _, e := range s.due.occurrences(p.tenant(op.Tenant), op.Key) {
 		if e.occurrence == 0 || e.state != entryDead {

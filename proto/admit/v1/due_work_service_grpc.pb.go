@@ -62,7 +62,8 @@ type DueWorkServiceClient interface {
 	// and keeps its slot until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it
-	// may be gone already), UNAVAILABLE.
+	// may be gone already), FAILED_PRECONDITION (IN_USE: it is a dead letter
+	// that stops other entries), UNAVAILABLE.
 	Unschedule(ctx context.Context, in *UnscheduleRequest, opts ...grpc.CallOption) (*UnscheduleResponse, error)
 	// CancelEntries is Unschedule for the queued and claimed entries that match a
 	// filter. Dead entries stay; see PurgeDead. Cancelling an ordered entry never
@@ -274,7 +275,8 @@ type DueWorkServiceServer interface {
 	// and keeps its slot until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it
-	// may be gone already), UNAVAILABLE.
+	// may be gone already), FAILED_PRECONDITION (IN_USE: it is a dead letter
+	// that stops other entries), UNAVAILABLE.
 	Unschedule(context.Context, *UnscheduleRequest) (*UnscheduleResponse, error)
 	// CancelEntries is Unschedule for the queued and claimed entries that match a
 	// filter. Dead entries stay; see PurgeDead. Cancelling an ordered entry never

@@ -54,7 +54,8 @@ const (
 	// is in use. BadRequest-like detail in metadata: `pool`, `lane` or
 	// `category`, `permits`, `entries`. Or it erases a bucket's usage: `pool`,
 	// `bucket`, `used`, `holders` and `until` describe the first such bucket, as
-	// in ErasedUsage, and `buckets` counts them.
+	// in ErasedUsage, and `buckets` counts them. Or Unschedule names a dead letter
+	// that stops other entries: `pool`, `tenant`, `key`.
 	ErrorReason_ERROR_REASON_IN_USE ErrorReason = 9
 	// NOT_FOUND. The pool rejects tenants that have no override. Metadata:
 	// `pool`, `tenant`.
