@@ -123,7 +123,10 @@ func (c *call) affinityOf(req *provider.Request) targets.Affinity {
 	if len(c.route.upstreams) > 1 && c.api.Kind != provider.Plain {
 		if c.stores {
 			return targets.Storage(c.caller.tenant)
-		} else if key := req.Conversation(&c.api, c.in.Header); key != "" {
+		} else if key, short := req.Conversation(&c.api, c.in.Header); key != "" {
+			if short {
+				return targets.ShortConversation(c.caller.tenant, key)
+			}
 			return targets.Conversation(c.caller.tenant, key)
 		}
 	}

@@ -68,8 +68,10 @@ func TestConversationsAndFilesStayOnTheirAccount(t *testing.T) {
 	for i := range 24 {
 		tenant, turn := fmt.Sprint("t", i), fmt.Sprintf(`{"input": [{"role": "user", "content": "task %d"}`, i)
 		first, file := r.post("a", "/v1/responses", turn+"]}").body, r.post(tenant, "/v1/files", "").body
+		r.callLines(4*i + 2) // the targets are idle
 		r.want(r.post("a", "/v1/responses", turn+`, {"role": "user", "content": "go on"}]}`), 200, first)
 		r.want(r.post(tenant, "/v1/batches", "{}"), 200, file)
+		r.callLines(4*i + 4)
 		used["turn"+first], used["file"+file] = true, true
 	}
 	if len(used) != 4 {
@@ -261,4 +263,23 @@ func TestAnErrorInA200IsNoAnswer(t *testing.T) {
 	r.awaitCall()
 	r.want(r.post("a", completions, chat), 200, "dead")
 	r.eventually("the target is probed", probed.Load)
+}
+
+func TestOnlyALongPromptOrASessionStaysOnABusierTarget(t *testing.T) {
+	t.Parallel()
+	for body, apart := range map[string]bool{
+		`{"input": "hello"}`: true, `{"input": "hello", "prompt_cache_key": "k"}`: false, `{"input": "` + strings.Repeat("word", 2000) + `"}`: false,
+	} {
+		target, posts, step := stepped()
+		r := newRig(t, "", target)
+		r.startTargets("provider: openai", "[{url: %s}, {url: %s}]", r.target.URL, r.serve(target).URL)
+		for range 2 {
+			go r.post("a", "/v1/responses", body)
+		}
+		r.eventually("both run", func() bool { return posts.Load() == 2 })
+		close(step)
+		if lines := strings.Join(r.callLines(2), "\n"); (strings.Count(lines, "0:served") == 1) != apart {
+			t.Errorf("%.50s: got %s", body, lines)
+		}
+	}
 }

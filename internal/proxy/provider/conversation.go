@@ -14,26 +14,30 @@ var sessionHeaders = []string{"Session-Id", "Session_id", "X-Claude-Code-Session
 // plainPromptBytes is how much of a prompt without messages stands for it, since each turn adds to its end.
 const plainPromptBytes = 1024
 
+// minCachedTokens is the shortest prompt whose cache is worth keeping. Providers rarely cache a shorter one.
+const minCachedTokens = 1024
+
 // Conversation returns a text that all turns of the call's conversation share, or "": its session key, or else its user's first message.
-func (req *Request) Conversation(c *Call, h http.Header) string {
+// One with a session key is never short, since its history may be stored at the target.
+func (req *Request) Conversation(c *Call, h http.Header) (key string, short bool) {
 	if c.Kind != Counted || c.Endpoint == embeddings {
-		return ""
+		return "", false
 	}
 	for _, name := range sessionHeaders {
 		if key := h.Get(name); key != "" {
-			return key
+			return key, false
 		}
 	}
 	r, _ := req.parse()
 	if key := cmp.Or(r.text("prompt_cache_key"), r.text("conversation"), r.object("conversation").text("id")); key != "" {
-		return key
+		return key, false
 	}
 	for _, name := range []string{"messages", "input", "contents", "prompt"} {
 		if field := r[name]; len(field) > 0 {
-			return firstMessage(field)
+			return firstMessage(field), c.Estimate.AllInput() < minCachedTokens
 		}
 	}
-	return ""
+	return "", false
 }
 
 // firstMessage reads no further than that message. It skips system prompts, which many conversations share and some change.

@@ -49,5 +49,6 @@ func conversationOf(t *testing.T, body string, h http.Header) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return req.Conversation(&c, h)
+	key, _ := req.Conversation(&c, h)
+	return key
 }

@@ -12,10 +12,17 @@ type Affinity struct {
 	key uint64
 	// pinned means that it stays however busy the target is.
 	pinned bool
+	// weak means that it only chooses among the least busy targets.
+	weak bool
 }
 
 // Conversation is for calls that share a cached prompt.
 func Conversation(tenant, key string) Affinity { return Affinity{key: hash(tenant + "\x00" + key)} }
+
+// ShortConversation is for calls whose cached prompt is not worth a wait.
+func ShortConversation(tenant, key string) Affinity {
+	return Affinity{key: Conversation(tenant, key).key, weak: true}
+}
 
 // Storage keeps a tenant's files and batches in one account. A provider accepts a batch whose file it lacks, and fails it later.
 func Storage(tenant string) Affinity { return Affinity{key: hash(tenant), pinned: true} }
@@ -35,6 +42,14 @@ func (a Affinity) score(t *target) int64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return int64((x ^ x>>31) >> 1)
+}
+
+// leaves reports whether a target is too busy, when its least busy peer has so many calls.
+func (a Affinity) leaves(t *target, least int) bool {
+	if a.weak {
+		return t.running > least
+	}
+	return !a.pinned && t.running >= 2*least+max(t.Slack, 1)
 }
 
 // tier orders the targets that may get a call, the best first. The call's affinity chooses among those of the best tier.
@@ -66,7 +81,7 @@ func (s *Search) best(now time.Time, fits func(int) bool) (best *target) {
 	}
 	var lowest [4]int64
 	for _, t := range peers {
-		crowded := !s.Affinity.pinned && t.running >= 2*least+max(t.Slack, 1)
+		crowded := s.Affinity.leaves(t, least)
 		own := [...]int64{int64(rank(crowded)), -s.Affinity.score(t), int64(t.running), int64(t.turn)}
 		if best == nil || slices.Compare(own[:], lowest[:]) < 0 {
 			best, lowest = t, own
