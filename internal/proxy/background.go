@@ -27,7 +27,7 @@ const (
 func (x *exchange) report(a *attempt) (_ provider.Report, billed bool) {
 	id := a.body.usage.Pending()
 	if id == "" {
-		brokeAtWork := a.body.broken() && !a.body.usage.Failed() && time.Since(a.sentAt) >= droppedWithin
+		brokeAtWork := a.body.endedAtWork() && time.Since(a.sentAt) >= droppedWithin
 		return a.body.usage.Report(a.body.abandoned() || brokeAtWork, a.unseenOutput(x.plan.bill))
 	}
 	a.leaveTarget() // its caller must get there to read or cancel it

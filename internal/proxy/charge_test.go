@@ -161,12 +161,17 @@ func TestAStreamThatBreaksPaysForItsTime(t *testing.T) {
 func TestAStreamThatEndsAfterTheHold(t *testing.T) {
 	t.Parallel()
 	const created = `data: {"response": {"status": "in_progress"}}` + "\n\n"
+	const reasons = `data: {"type": "response.output_item.added", "item": {"type": "reasoning"}}` + "\n\n"
+	const fails = `data: {"response": {"status": "failed", "error": {"code": "server_error"}}}`
 	for name, c := range map[string]struct {
 		start, end, outcome string
 		output              int64
 	}{
 		"refused":               {started, `data: {"error": {"type": "overloaded_error"}}`, "busy", 0},
-		"failed":                {created, `data: {"response": {"status": "failed", "error": {"code": "server_error"}}}`, "failed", 0},
+		"failed":                {created, fails, "failed", 0},
+		"failed in reasoning":   {created, reasons + fails, "failed", 20},
+		"failed after text":     {created, `data: {"delta": "word"}` + "\n\n" + fails, "failed", 20},
+		"failed with usage":     {created, reasons + strings.Replace(fails, `"error"`, `"usage": {"output_tokens": 7}, "error"`, 1), "failed", 7},
 		"while it reasons":      {created, "", "interrupted", 20},
 		"without a final event": {created, `data: {"delta": "word"}`, "served", 1},
 	} {

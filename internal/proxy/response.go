@@ -126,3 +126,11 @@ func (b *responseBody) broken() bool {
 	}
 	return b.err != nil && !b.abandoned()
 }
+
+// endedAtWork reports whether the target may have done work that the response does not show. An error before any output says that it has not.
+func (b *responseBody) endedAtWork() bool {
+	if b.usage.Failed() {
+		return b.usage.Stream() && b.usage.Begun()
+	}
+	return b.broken()
+}

@@ -210,7 +210,7 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 		Region: seen.region, WritingSeconds: seen.writingMillis / 1000,
 	}
 	if !report.Reported {
-		if r.Failed() && seen.textBytes == 0 {
+		if r.Failed() && seen.textBytes == 0 && !(r.stream && seen.begun) {
 			return report, false
 		}
 		report.Usage[Input] = r.call.Estimate[Input]
