@@ -35,6 +35,6 @@
 - {name: disabled, status: 400, body: '{"error":{"message":"This organization has been disabled."}}', error: unusable}
 - {name: billing, status: 402, body: '{"error":{"type":"billing_error"}}', error: unusable}
 - {name: no file, status: 404, body: '{"error":{"message":"File not found: file_1"}}', error: missing}
-- {name: thinking has begun, events: ['{"content_block":{"type":"thinking"}}', '{"error":{}}'], begun: true, error: final}
+- {name: thinking has begun, events: ['{"content_block":{"type":"thinking"}}', '{"error":{}}'], begun: true, usage: {input: 1}, estimated: true, error: final}
 - {name: an unknown field, status: 400, body: '{"error":{"message":"Model is overloaded: Extra inputs are not permitted"}}', error: final}
 - {name: a server error, events: ['{"type":"error","error":{"type":"api_error"}}'], error: server}

@@ -87,4 +87,4 @@
 - {name: an old key, status: 400, body: '{"error":{"message":"API key expired. Please renew the API key."}}', error: unusable}
 - {name: no file, status: 403, body: '{"error":{"message":"You do not have permission to access the File f or it may not exist."}}', error: missing}
 - {name: no cache, status: 403, body: '{"error":{"message":"CachedContent not found (or permission denied)"}}', error: missing}
-- {name: a step has begun, events: ['{"step":{"type":"thought"}}', '{"error":{}}'], begun: true, error: final}
+- {name: a step has begun, events: ['{"step":{"type":"thought"}}', '{"error":{}}'], begun: true, usage: {input: 1}, estimated: true, error: final}

@@ -115,9 +115,9 @@
 - {name: no conversation, status: 404, body: '{"error":{"message":"Conversation with id ''conv_1'' not found."}}', error: missing}
 - {name: no response at vLLM, status: 404, body: '{"error":{"message":"Response with id ''resp_1'' not found."}}', error: missing}
 - {name: a quoted message, status: 400, body: '{"error":{"message":"Invalid value: Your credit balance is too low"}}', error: final}
-- {name: a tool has begun, events: ['{"type":"response.output_item.added","item":{"type":"mcp_call"}}', '{"error":{}}'], begun: true, error: final}
-- {name: audio has begun, events: ['{"choices":[{"delta":{"audio":{"data":"QUJD"}}}]}', '{"error":{}}'], begun: true, error: final}
-- {name: a tool has run, events: ['{"response":{"output":[{"type":"mcp_call"}],"error":{}}}'], begun: true, error: final}
+- {name: a tool has begun, events: ['{"type":"response.output_item.added","item":{"type":"mcp_call"}}', '{"error":{}}'], begun: true, usage: {input: 1}, estimated: true, error: final}
+- {name: audio has begun, events: ['{"choices":[{"delta":{"audio":{"data":"QUJD"}}}]}', '{"error":{}}'], begun: true, usage: {input: 1}, estimated: true, error: final}
+- {name: a tool has run, events: ['{"response":{"output":[{"type":"mcp_call"}],"error":{}}}'], begun: true, usage: {input: 1}, estimated: true, error: final}
 - {name: a refusal with usage, events: ['{"response":{"usage":{"output_tokens":5},"error":{"code":429}}}'], begun: true, usage: {output: 5}, error: busy}
 - {name: a server error, events: ['{"type":"response.failed","response":{"error":{"code":"server_error"}}}'], error: server}
 - {name: vLLM's engine fails, events: ['{"error":{"type":"InternalServerError","code":500}}'], error: server}
