@@ -61,8 +61,9 @@ func (h *headStarts) offer(next headStart, now time.Time) {
 		}
 		return
 	}
+	// Half of its size is enough, since it would fall behind by about all of that before its next try.
 	others, behind := int64(len(h.evenAt)-1), h.tokens-h.evenAt[next.tenant]
-	if others > 0 && h.calls > 0 && next.tokens > h.tokens/h.calls && behind >= next.tokens*others {
+	if others > 0 && h.calls > 0 && next.tokens > h.tokens/h.calls && behind >= next.tokens*others/2 {
 		h.last, h.evenAt[next.tenant] = next, h.tokens
 	}
 }
