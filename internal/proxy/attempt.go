@@ -94,7 +94,7 @@ func (a *attempt) open(resp *http.Response, cancel func()) {
 		usage.OnError = hideAccount(resp.Header)
 	}
 	a.resp, a.body = resp, newResponseBody(usage, source, a.call.route.TargetTimeout, &a.stalled, cancel)
-	a.body.received = func() { a.call.route.targets.Received(a.to.index) }
+	a.body.received = func() { a.call.route.targets.Received(a.to.index, a.showsWork()) }
 	switch {
 	case resp.StatusCode == http.StatusGatewayTimeout: // that is the gateway's answer
 	case usage.Stream(), a.call.api.Kind == provider.Counted && !usage.Failed(): // a server whose engine hangs still sends a 200

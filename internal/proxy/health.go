@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
 )
 
 // This file tells a route's targets which of them answer, and probes those that may not.
@@ -18,6 +19,9 @@ import (
 const (
 	healthInterval = time.Second
 	probeTimeout   = 3 * time.Second
+	// A server may be quiet for hangFactor times its first_byte_target, and for shortestPatience, as when it loads a model.
+	hangFactor       = 30
+	shortestPatience = 30 * time.Second
 )
 
 // heard is for the start of a response's content. A server whose engine hangs still rejects bad requests and lists its
@@ -29,6 +33,29 @@ func (a *attempt) heard() {
 	} else if r.targets.Heard(a.to.index, a.sentAt) {
 		r.log.Info("the target answers again", "target", a.to.index)
 	}
+}
+
+// showsWork is false of the events before a stream's output, which a hung server sends to each new call.
+func (a *attempt) showsWork() bool {
+	usage := a.body.usage
+	return a.call.api.Generates() && !usage.Failed() && (!usage.Stream() || usage.Begun())
+}
+
+// expect tells a target how long the call can keep it quiet. Only first_byte_target says that, and not of a fallback.
+func (x *exchange) expect(to *upstream) (end func()) {
+	r := x.route
+	preferred := func(o *upstream) bool { return o.Priority < to.Priority }
+	if r.FirstByteTarget == 0 || len(r.upstreams) == 1 || x.api.Kind == provider.Free || slices.ContainsFunc(r.upstreams, preferred) {
+		return func() {}
+	}
+	patience := max(hangFactor*r.FirstByteTarget, shortestPatience)
+	switch writing := float64(x.plan.bill.Most(to.index).AllOutput()) * float64(r.TokenTime); {
+	case x.api.Kind != provider.Counted || x.api.Background:
+		patience = targets.Forever
+	case !x.api.Streams:
+		patience += time.Duration(min(writing, float64(r.TargetTimeout)))
+	}
+	return r.targets.Expect(to.index, patience)
 }
 
 // giveUp is for an attempt that has ended, or whose caller has left. Any goroutine may call it.
@@ -80,6 +107,9 @@ func (p *Proxy) watchTargets() {
 						r.warnOfSilence(target, "probe")
 					}
 				})
+			}
+			for _, target := range r.targets.FindHung() {
+				r.warnOfSilence(target, "calls")
 			}
 		}
 	})

@@ -214,6 +214,7 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 	if held, policy := x.asked, x.plan.policy; len(x.route.upstreams) > 1 && held != nil && !held.RateOnly {
 		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, cancel, held, policy) })
 	}
+	stopExpecting := x.expect(to)
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
 	if rules[a.outcome].next&move != 0 { // it must not keep its place here while it waits for one elsewhere
 		a.leaveTarget()
@@ -223,6 +224,7 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 		a.close()
 		stopWatching()
 		a.giveUp()
+		stopExpecting()
 		a.leaveTarget()
 		x.record.attempted(a)
 	}

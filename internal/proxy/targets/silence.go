@@ -149,13 +149,18 @@ func (s *Set) Probed(target int, sentAt time.Time, answered bool) (fell bool) {
 	})
 }
 
-// Received is for any part of a response.
-func (s *Set) Received(target int) { s.all[target].received.Store(true) }
+// Received is for any part of a response. work is false for those that a hung server still sends, such as errors.
+func (s *Set) Received(target int, work bool) {
+	if s.all[target].received.Store(true); work {
+		s.all[target].worked.Store(true)
+	}
+}
 
-// Lost reports whether a target sends nothing at all, to calls or to probes, while another one is healthy.
+// Lost reports whether a target is hung, or sends nothing to calls or to probes, while another one is healthy.
 func (s *Set) Lost(index int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	healthy := func(t *target) bool { return !t.silence.excludes() && t.down.step == 0 }
-	return s.all[index].silence.hungProbes >= probesForLoss && slices.ContainsFunc(s.all, healthy)
+	healthy := func(t *target) bool { return !t.silence.excludes() && t.down.step == 0 && !t.progress.hung }
+	t := s.all[index]
+	return (t.silence.hungProbes >= probesForLoss || t.progress.hung && !t.worked.Load()) && slices.ContainsFunc(s.all, healthy)
 }

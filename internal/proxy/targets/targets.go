@@ -45,7 +45,12 @@ type target struct {
 }
 
 // load is guarded by shared.mu.
-type load struct{ running int }
+type load struct {
+	running  int
+	progress progress
+	// worked, which needs no lock, means that a call has got data since the last FindHung.
+	worked atomic.Bool
+}
 
 type state struct {
 	// refusals hold calls back. failures only make them prefer another target.

@@ -231,7 +231,7 @@ func TestOnlyATargetThatSendsNothingIsLost(t *testing.T) {
 			}
 			for range 60 {
 				if time.Sleep(time.Second); c.streams {
-					s.Received(0)
+					s.Received(0, true)
 				}
 				for _, target := range s.Tick() {
 					sentAt := time.Now()
