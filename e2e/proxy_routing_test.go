@@ -62,8 +62,9 @@ func (r *routedRun) converse(ctx context.Context, n int) {
 	random := rand.New(rand.NewPCG(1, uint64(n)))
 	var last string
 	var lastCalm int64
+	cacheable := strings.Repeat(" word", 1000)
 	for i := 0; ctx.Err() == nil; i++ {
-		body, needs := fmt.Sprintf(`"input": [{"role": "user", "content": "task %d"}, {"role": "user", "content": "turn %d"}]`, n, i), ""
+		body, needs := fmt.Sprintf(`"input": [{"role": "user", "content": "task %d%s"}, {"role": "user", "content": "turn %d"}]`, n, cacheable, i), ""
 		if n%3 == 0 {
 			body = fmt.Sprintf(`"prompt_cache_key": "s%d", "input": "turn %d"`, n, i)
 		} else if n%3 == 1 && last != "" {
