@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -87,6 +88,10 @@ type Worker struct {
 // releases unstarted claims as NOT_STARTED, and returns nil once all handlers have
 // returned and their claims are released. It returns earlier only on a non-retryable
 // error, such as an unknown pool.
+//
+// A handler that still runs a TTL (5 to 30 s) after losing its claim is abandoned: it no longer
+// counts against Concurrency, and Run does not wait for it. Once ten times Concurrency such
+// handlers are running, Run drains and returns an error. Exit the process then.
 func (w *Worker) Run(ctx context.Context) error {
 	if w.Handler != nil && w.BatchHandler != nil {
 		return errors.New("the worker has both Handler and BatchHandler: set only one")
@@ -104,8 +109,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
-	defer r.working.Wait()
-	return r.poll(ctx)
+	return r.pollAndDrain(ctx)
 }
 
 // run is one run of a worker.
@@ -116,6 +120,8 @@ type run struct {
 	slots    chan struct{} // one token for each claim asked for or in hand
 	freeing  sync.Mutex    // keeps a poll from seeing only part of a batch's slots as free
 	working  sync.WaitGroup
+	hung     atomic.Int64 // abandoned handlers that still run
+	halt     context.CancelCauseFunc
 }
 
 // poll claims as much as there are free slots, again and again.
@@ -129,7 +135,7 @@ func (r *run) poll(ctx context.Context) error {
 		batches, err := r.claim(ctx, n)
 		for _, batch := range batches {
 			n -= len(batch)
-			r.working.Go(func() { r.work(ctx, batch) })
+			r.start(ctx, batch)
 		}
 		r.free(n)
 		switch {
@@ -239,8 +245,7 @@ func (r *run) refresh(ctx context.Context, replayed bool, claims []*Claim) {
 
 // work handles the claims of one permit and releases them, even if the handler panics.
 // A claim that may have expired is released as NOT_STARTED.
-func (r *run) work(ctx context.Context, batch []*Claim) {
-	defer r.free(len(batch))
+func (r *run) work(ctx context.Context, batch []*Claim, vacate func()) {
 	var releases sync.WaitGroup
 	defer releases.Wait()
 	var started []*Claim
@@ -261,9 +266,9 @@ func (r *run) work(ctx context.Context, batch []*Claim) {
 		}
 	}()
 	if r.BatchHandler != nil {
-		err = r.handleBatch(started)
+		err = r.handleBatch(started, vacate)
 	} else {
-		err = r.handle(started[0])
+		err = r.handle(started[0], vacate)
 	}
 }
 
@@ -277,9 +282,10 @@ func (r *run) report(ctx context.Context, c *Claim, err error) {
 	}
 }
 
-func (r *run) handle(c *Claim) error {
+func (r *run) handle(c *Claim, vacate func()) error {
 	held, letGo := r.Client.keeper.hold(r.handlers, c.Permit)
 	defer letGo()
+	defer r.watch(held, c, vacate)()
 	return r.Handler(held, c)
 }
 

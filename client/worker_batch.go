@@ -41,7 +41,7 @@ func groupByPermit(resp *admitv1.NextDueResponse, claims []*Claim) (batches [][]
 
 // handleBatch runs the BatchHandler. Unscheduling some entries must not fail the rest,
 // so ErrCancelled ends its context only when no claim is left.
-func (r *run) handleBatch(batch []*Claim) error {
+func (r *run) handleBatch(batch []*Claim, vacate func()) error {
 	ctx, cancel := context.WithCancelCause(r.handlers)
 	defer cancel(nil)
 	var cancelled atomic.Int64
@@ -54,5 +54,6 @@ func (r *run) handleBatch(batch []*Claim) error {
 			}
 		})()
 	}
+	defer r.watch(ctx, batch[0], vacate)()
 	return r.BatchHandler(ctx, slices.Clone(batch))
 }

@@ -1,10 +1,13 @@
 """Locks, order, max_hold, revocation, catch_up and failure codes."""
 
 import asyncio
+import subprocess
+import sys
 import threading
 import time
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import grpc
 import pytest
@@ -138,13 +141,22 @@ def test_a_hung_handler_loses_its_claim_and_is_reported(client, caplog):
 
     for key in ("hung", "next"):
         client.schedule(POOL, "acme", key, lock_key="account", ordered=True)
-    with working(client.work, handler, 2, max_hold=2):
-        until(lambda: not entries("due", POOL) and "1 of 2 handlers are hung" in caplog.text)
+    with working(client.work, handler, 1, max_hold=2):
+        until(lambda: not entries("due", POOL) and "1 handlers are hung" in caplog.text)
         unblock.set()
     with pytest.raises(admit.LeaseLost, match="MAX_HOLD"):
         claims[0].check()
     assert failure_codes(POOL) == {"hung": "admit.max_hold"}
     assert caplog.text.count("handlers are hung") == 1
+
+
+@pytest.mark.parametrize("mode", ["threads", "asyncio"])
+def test_hung_handlers_make_room_until_the_worker_exits(node, client, mode):
+    command = [sys.executable, Path(__file__).with_name("hanging_worker.py"), node.address, POOL, mode]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=40, check=False)
+    assert result.stdout.splitlines() == ["first False", "healthy False", "second False"]
+    assert result.returncode == 1
+    assert "too many handlers are hung (2)" in result.stderr
 
 
 def test_asyncio_work_is_cancelled_and_expires(node):

@@ -2,15 +2,18 @@ import { hostname } from 'node:os';
 import { offAbort, onAbort } from './abort';
 import { is, type Rules } from './check';
 import { ATTEMPT_MS } from './connection';
-import { Drained, type LeaseLost, RpcError } from './errors';
+import { AdmitError, Drained, type LeaseLost, RpcError } from './errors';
 import { type Keeper, MAX_BATCH, outcomeOf } from './keeper';
 import { Lease, type Permit } from './lease';
 import { now, sleep } from './time';
 import { CALL_MS } from './wait/long-wait';
 
 const POLL_PAUSE_MS = 200;
-/** How long a handler may take to stop before it is reported. */
-const HUNG_AFTER_MS = 5000;
+/** A handler that has lost its claims has their TTL, within these limits, to return. */
+const MIN_GRACE_MS = 5000;
+const MAX_GRACE_MS = 30_000;
+/** Times the concurrency: the number of abandoned handlers that stops a worker. */
+const HUNG_PER_SLOT = 10;
 
 /** A due entry and the permit to work on it. */
 export interface Claim extends Permit {
@@ -63,6 +66,9 @@ export class Worker {
   private readonly stopping = new AbortController();
   private readonly workerId: string;
   private readonly held = new Set<Lease>();
+  /** Abandoned handlers that still run. */
+  private readonly hung = new Set<Batch>();
+  private failure?: AdmitError;
   private onRelease = () => {};
   readonly stop = () => {
     this.stopping.abort();
@@ -101,6 +107,7 @@ export class Worker {
       for (const batch of batches) void this.handle(batch);
       if (batches.length === 0 && now() - started < CALL_MS / 2) await sleep(POLL_PAUSE_MS, signal);
     }
+    if (this.failure) throw this.failure;
   }
 
   private async claim(maxItems: number): Promise<Batch[]> {
@@ -129,28 +136,53 @@ export class Worker {
     const leases = batch.map(({ lease }) => lease);
     const { key, attempt } = batch[0].claim;
     leases.forEach((lease) => this.held.add(lease));
-    // A hung handler keeps its place, or hung handlers would grow without limit.
-    let hung: NodeJS.Timeout | undefined;
-    let live = leases.length;
-    const onLost = (lost: LeaseLost) => {
-      const report = () => this.keeper.report(`attempt ${attempt} of "${key}" still runs after losing its lease (${lost.reason})`, lost);
-      if (--live === 0) hung = setTimeout(report, HUNG_AFTER_MS);
-    };
-    leases.forEach((lease) => (lease.onLost = onLost));
     try {
       if (signal.aborted || !leases.every((lease) => lease.usable)) {
         await Promise.all(leases.map((lease) => this.keeper.release(lease, { outcome: 'NOT_STARTED' })));
       } else {
-        await this.keeper.hold(leases, () => this.handler(batch.map(({ claim }) => claim), signal));
+        await this.keeper.hold(leases, () => this.invoke(batch));
       }
     } catch (error) {
       const { outcome } = outcomeOf(error);
       if (outcome === 'FAILED' || outcome === 'DEAD') this.keeper.report(`attempt ${attempt} of "${key}" failed`, error);
     } finally {
-      clearTimeout(hung);
-      leases.forEach((lease) => this.held.delete(lease));
-      this.onRelease();
+      this.vacate(batch);
     }
+  }
+
+  private vacate(batch: Batch): void {
+    batch.forEach(({ lease }) => this.held.delete(lease));
+    this.onRelease();
+  }
+
+  /** Calls the handler, and abandons it if it outlasts its claims. */
+  private async invoke(batch: Batch): Promise<unknown> {
+    const graceMs = Math.min(Math.max(batch[0].lease.ttlMs, MIN_GRACE_MS), MAX_GRACE_MS);
+    let timer: NodeJS.Timeout | undefined;
+    let live = batch.length;
+    const onLost = (lost: LeaseLost) => {
+      if (--live === 0) timer = setTimeout(() => this.abandon(batch, lost), graceMs);
+    };
+    batch.forEach(({ lease }) => (lease.onLost = onLost));
+    try {
+      return await this.handler(batch.map(({ claim }) => claim), this.stopping.signal);
+    } finally {
+      batch.forEach(({ lease }) => (lease.onLost = undefined));
+      clearTimeout(timer);
+      this.hung.delete(batch);
+    }
+  }
+
+  private abandon(batch: Batch, lost: LeaseLost): void {
+    const { key, attempt } = batch[0].claim;
+    const { pool, concurrency = 1 } = this.options;
+    if (this.hung.add(batch).size >= HUNG_PER_SLOT * concurrency) {
+      this.failure ??= new AdmitError(`the worker of pool "${pool}" stopped: too many handlers are hung (${this.hung.size}); ` +
+        "restart the process, and pass the claim's signal to the handler's calls");
+      this.stop();
+    }
+    this.vacate(batch);
+    this.keeper.report(`attempt ${attempt} of "${key}" still runs after losing its lease (${lost.reason})`, lost);
   }
 
   private async drain(): Promise<void> {

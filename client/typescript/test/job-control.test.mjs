@@ -12,7 +12,7 @@ import { startNode, until } from './servers.mjs';
 
 const retry = { max_attempts: 1, base: '0.1s' };
 const node = await startNode([
-  ...['recurring', 'codes', 'permits', 'slow', 'hung'].map((name) => ({ name, retry, events: {} })),
+  ...['recurring', 'codes', 'permits', 'slow', 'hung', 'stuck'].map((name) => ({ name, retry, events: {} })),
   { name: 'order', retry, buckets: [{ name: 'per-user', scope: 'KEY', key: 'user', capacity: 1, refill: 1, period: '10h' }] },
   { name: 'full', lanes: [{ name: 'high' }, { name: 'low' }], categories: { urgent: 'high' }, limits: { entries_per_tenant: 100 } },
   { name: 'batches', retry, lanes: [{ name: 'bulk', batch: { size: 3 } }] },
@@ -119,6 +119,25 @@ test('a hung handler loses its claim and is reported', async (t) => {
   await until(() => errors.length > 0);
   assert.equal(errors[0], 'attempt 1 of "hung" still runs after losing its lease (MAX_HOLD)');
   assert.deepEqual(await node.failureCodes('hung'), { hung: 'admit.max_hold' });
+});
+
+test('hung handlers make room until the worker stops', { timeout: 60_000 }, async (t) => {
+  const client = connect(t);
+  const real = setTimeout;
+  const runs = [];
+  await client.schedule('stuck', Array.from({ length: 12 }, (_, i) => ({ tenant, key: `hung-${i}` })));
+  await assert.rejects(client.work('stuck', async (claim) => {
+    if (runs.push(claim.tenant) === 1) await client.schedule('stuck', { tenant: 'other', key: 'healthy' });
+    if (claim.tenant !== tenant) return;
+    await client.unschedule('stuck', { tenant, key: claim.key });
+    // Lose the claim now, and skip the time that the handler has to return.
+    const { mock } = t.mock.method(globalThis, 'setTimeout', (callback) => real(callback, 0));
+    client.keeper.expire(client.keeper.tracked.first);
+    mock.restore();
+    await client.keeper.cluster.call('Release', { token: claim.token, outcome: 'FAILED' });
+    await new Promise(() => {});
+  }), /too many handlers are hung \(10\)/);
+  assert.deepEqual(runs.toSorted(), [...Array(10).fill(tenant), 'other']);
 });
 
 test('a batch that stops at its max_hold expires', async (t) => {

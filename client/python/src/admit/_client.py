@@ -1,7 +1,9 @@
 """The blocking client."""
 
+import atexit
 import functools
 import inspect
+import os
 from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from concurrent import futures
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
@@ -9,6 +11,7 @@ from typing import Any, ParamSpec, Self, TypeVar, Unpack
 from . import _events, _job, _quota, _schedule, _usage
 from ._connection import BaseClient
 from ._errors import AdmitError
+from ._handler_threads import HandlerThreads
 from ._options import (
     Duration,
     Entry,
@@ -174,11 +177,22 @@ class PermitScope:
 class _ThreadWorker(Worker):
     def run(self) -> None:
         _require_blocking(self._handler)
-        with futures.ThreadPoolExecutor(self._concurrency, "admit-worker") as self._threads:
+        self._threads = HandlerThreads()
+        atexit.register(self._finish, os.getpid())
+        try:
             run_blocking(self._run())
+        finally:
+            atexit.unregister(self._finish)
+            self._threads.close(wait=not self._hung)
+
+    def _finish(self, pid: int) -> None:
+        """Let the handlers finish if the program exits while the worker runs in a daemon thread."""
+        self._cancelled = True
+        while os.getpid() == pid and futures.wait(self._running.copy(), 0.1).not_done:
+            pass
 
     def _spawn(self, job: Coroutine[Any, Any, None]) -> futures.Future[None]:
-        return self._threads.submit(run_blocking, job)
+        return self._threads.submit(job)
 
     async def _wait(self, timeout: float) -> None:
         futures.wait(self._running, timeout, futures.FIRST_COMPLETED)

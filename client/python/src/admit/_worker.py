@@ -23,7 +23,9 @@ from .v1.admission_service_pb2 import NextDueRequest
 # Polls are short so that a stopping worker can let one finish. Cancelling it could orphan claims.
 _POLL = 1.0
 _PAUSE = 0.1
-_HUNG_AFTER = 5.0  # seconds that a handler may take to stop before it is reported
+_MIN_GRACE, _MAX_GRACE = 5.0, 30.0  # a handler that has lost its claims has their TTL, within these limits, to return
+_HUNG_PER_SLOT = 10  # times the concurrency: the number of abandoned handlers that stops a worker
+_ABANDONED = "job %r of tenant %r still runs after losing its lease (%s); %d handlers are hung, and %d stop the worker"
 
 log = logging.getLogger("admit")
 
@@ -31,6 +33,10 @@ log = logging.getLogger("admit")
 def _process_name() -> str:
     """Not cached, because a forked child has another ID. A host name can be longer than an ID, or not be text."""
     return f"{socket.gethostname().encode(errors='ignore')[:64].decode(errors='ignore')}:{os.getpid()}"
+
+
+def _overdue(claim: Claim, now: float) -> bool:
+    return now > claim._lost_at + min(max(claim._ttl, _MIN_GRACE), _MAX_GRACE)
 
 
 class Worker(ABC):
@@ -59,6 +65,8 @@ class Worker(ABC):
         self._request = NextDueRequest(batch=size is not None, **for_proto(fields))
         self._running: dict[Any, list[Claim]] = {}
         self._hung: set[Any] = set()
+        self._hung_limit = _HUNG_PER_SLOT * concurrency
+        self._handling: set[str] = set()  # first tokens of the batches whose handlers have not returned
         self._ready: deque[list[Claim]] = deque()
         self._failing = False
         self._cancelled = False
@@ -82,7 +90,12 @@ class Worker(ABC):
                     for job in [job for job in self._running if job.done()]:
                         del self._running[job]
                         job.result()
-                    self._report_hung()
+                    self._abandon_hung()
+                    if len(self._hung) >= self._hung_limit:
+                        raise AdmitError(
+                            f"the worker of pool {self._request.pool} stopped: too many handlers are hung "
+                            f"({len(self._hung)}); restart the process, and give the handler's calls a timeout"
+                        )
                     if len(self._running) >= self._concurrency:
                         await self._wait(_PAUSE)
                     elif self._ready:
@@ -95,15 +108,16 @@ class Worker(ABC):
             finally:
                 await self._drain()
 
-    def _report_hung(self) -> None:
-        """A hung handler keeps its place, or hung threads would grow without limit."""
-        lost_by = time.monotonic() - _HUNG_AFTER
-        hung = {job for job, claims in self._running.items() if all(claim._lost_at < lost_by for claim in claims)}
-        for job in hung - self._hung:
-            claim = self._running[job][0]
-            message = "job %r of tenant %r still runs after losing its lease (%s); %d of %d handlers are hung"
-            log.error(message, claim.key, claim.tenant, claim._lost_reason, len(hung), self._concurrency)
-        self._hung = hung
+    def _abandon_hung(self) -> None:
+        """Free the places of handlers that outlast their claims. Nothing can stop them, so they are only counted."""
+        now = time.monotonic()
+        self._hung = {job for job in self._hung if not job.done()}
+        for job, claims in list(self._running.items()):
+            claim = claims[0]
+            if claim._lost_reason and claim.token in self._handling and all(_overdue(c, now) for c in claims):
+                del self._running[job]
+                self._hung.add(job)
+                log.error(_ABANDONED, claim.key, claim.tenant, claim._lost_reason, len(self._hung), self._hung_limit)
 
     async def _poll(self) -> None:
         request, rpc = self._request, self._leases.rpc
@@ -148,6 +162,7 @@ class Worker(ABC):
             else:
                 claim.fail(NotStarted())
         error: BaseException | None = None
+        self._handling.add(claims[0].token)
         try:
             if usable:
                 await self._invoke(list(usable) if self._size else usable[0], usable)
@@ -161,6 +176,7 @@ class Worker(ABC):
                 "job %r of tenant %r failed on attempt %d", usable[0].key, usable[0].tenant, usable[0].attempt
             )
         finally:
+            self._handling.discard(claims[0].token)
             await self._release(claims, error)
 
     async def _release(self, claims: list[Claim], error: BaseException | None) -> None:
@@ -178,6 +194,7 @@ class Worker(ABC):
         while self._running:
             await self._wait(_PAUSE)
             self._running = {job: claims for job, claims in self._running.items() if not job.done()}
+            self._abandon_hung()
             if time.monotonic() >= deadline:
                 for claims in self._running.values():
                     for claim in claims:

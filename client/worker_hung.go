@@ -1,0 +1,79 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	// A handler that has lost its claims has their TTL, within these limits, to return.
+	minGrace, maxGrace = 5 * time.Second, 30 * time.Second
+	// hungPerSlot times the concurrency is the number of abandoned handlers that stops a worker.
+	hungPerSlot = 10
+)
+
+// errHung ends a run, because only a new process gets rid of hung goroutines.
+var errHung = errors.New("too many handlers are hung")
+
+// pollAndDrain claims until ctx ends or too many handlers are hung, and then waits for the others.
+func (r *run) pollAndDrain(ctx context.Context) error {
+	ctx, r.halt = context.WithCancelCause(ctx)
+	defer r.halt(nil)
+	defer r.working.Wait()
+	err := r.poll(ctx)
+	if cause := context.Cause(ctx); errors.Is(cause, errHung) {
+		return cause
+	}
+	return err
+}
+
+// start works on a batch, which keeps its slots until it is released or abandoned.
+func (r *run) start(ctx context.Context, batch []*Claim) {
+	r.working.Add(1)
+	vacate := sync.OnceFunc(func() {
+		r.free(len(batch))
+		r.working.Done()
+	})
+	go func() {
+		defer func() {
+			if p := recover(); p != nil { // as in WaitGroup.Go: Run must not return and hide the panic
+				panic(p)
+			}
+			vacate()
+		}()
+		r.work(ctx, batch, vacate)
+	}()
+}
+
+// watch abandons a handler that outlasts its claims, by calling vacate. held is the handler's
+// context. The caller must call returned when the handler returns.
+func (r *run) watch(held context.Context, c *Claim, vacate func()) (returned func()) {
+	done, grace := make(chan struct{}), min(max(c.TTL, minGrace), maxGrace)
+	stop := context.AfterFunc(held, func() {
+		cause := context.Cause(held)
+		if errors.Is(cause, ErrDrained) { // its claim is still renewed
+			return
+		}
+		select {
+		case <-done:
+			return
+		case <-time.After(grace):
+		}
+		hung, limit := r.hung.Add(1), int64(hungPerSlot*cap(r.slots))
+		r.log.Error("abandoned a handler that still runs after losing its claim",
+			"pool", r.Pool, "tenant", c.Tenant, "cause", cause, "hung", hung, "limit", limit)
+		if hung >= limit {
+			r.halt(fmt.Errorf("the worker of pool %q stopped: %w (%d); restart the process, and make handlers return when their context ends", r.Pool, errHung, hung))
+		}
+		vacate()
+		<-done
+		r.hung.Add(-1)
+	})
+	return func() {
+		stop()
+		close(done)
+	}
+}
