@@ -28,6 +28,10 @@ import (
 )
 
 func main() {
+	if len(os.Args) == 2 && os.Args[1] == permit.WatchdogArgument {
+		permit.RunWatchdog(os.Stdin)
+		return
+	}
 	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 

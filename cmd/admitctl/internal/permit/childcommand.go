@@ -40,7 +40,8 @@ type child struct {
 	argv []string
 	feedback
 	// keep lets it go on when the permit is lost.
-	keep bool
+	keep     bool
+	watchdog *watchdog
 
 	// process is set while the command runs.
 	process atomic.Pointer[os.Process]
@@ -71,6 +72,7 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 		c.Say("admitctl: %v", err)
 		return code, client.NotStarted{Err: exitFailure(code, err)}
 	}
+	defer c.watchdog.watch(cmd.Process)()
 	c.process.Store(cmd.Process)
 	if c.overloadedAfter > 0 {
 		defer time.AfterFunc(c.overloadedAfter, p.SetOverloaded).Stop()

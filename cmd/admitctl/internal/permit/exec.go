@@ -49,9 +49,9 @@ and exit with the command's exit code. The exit code sets the outcome:
 
 SIGINT and SIGTERM are forwarded to the command. If the permit is lost, revoked
 or reaches its max_hold, the command is killed, because another worker may have
-taken over. Use --keep for work that is safe to run twice. ADMIT_FENCE is set to
-the permit's fencing token. If no node responds, admitctl gives up after
---timeout.`,
+taken over. It is also killed if admitctl is. Use --keep for work that is safe
+to run twice. ADMIT_FENCE is set to the permit's fencing token. If no node
+responds, admitctl gives up after --timeout.`,
 		Example: "  admitctl exec email --tenant acme --category newsletter --wait 5m -- ./send-newsletter june",
 		Args:    cobra.MinimumNArgs(2),
 	}
@@ -191,6 +191,10 @@ func (e *execution) passSignals(cancel context.CancelCauseFunc) (stop func()) {
 
 // work runs the command; its error is the outcome.
 func (e *execution) work(ctx context.Context, p *client.Permit) (err error) {
+	if !e.keep {
+		e.watchdog = e.startWatchdog()
+		defer e.watchdog.close()
+	}
 	e.ran = ctx.Err() == nil
 	e.code, err = e.run(ctx, p, fmt.Sprintf("ADMIT_FENCE=%d", p.Fence))
 	return err

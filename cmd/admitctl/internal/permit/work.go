@@ -36,8 +36,9 @@ is killed. The command receives these environment variables:
   ADMIT_FENCE                            the permit's fencing token
 
 On SIGINT or SIGTERM, admitctl stops claiming, waits up to --drain-timeout for
-running commands and then kills them. On a second signal it exits immediately;
-other workers can claim its entries when their permits expire.`,
+running commands and then kills them. On a second signal it exits immediately.
+Its commands are killed then, and also if admitctl itself is killed; other
+workers can claim their jobs when the permits expire.`,
 		Example: "  admitctl work email --concurrency 4 -- ./send-claimed",
 		Args:    cobra.MinimumNArgs(2),
 	}
@@ -69,9 +70,11 @@ other workers can claim its entries when their permits expire.`,
 		if err := cli.FlagNeed(cmd, 3, "max-hold").Check(ctx, conn); err != nil {
 			return err
 		}
+		watchdog := a.startWatchdog()
+		defer watchdog.close()
 		w.Client, w.Pool = conn, args[0]
 		w.Handler = func(ctx context.Context, claim *client.Claim) error {
-			one := &child{app: a, argv: args[1:], feedback: c.feedback}
+			one := &child{app: a, argv: args[1:], feedback: c.feedback, watchdog: watchdog}
 			_, err := one.run(ctx, claim.Permit, claimEnv(claim)...)
 			return err
 		}

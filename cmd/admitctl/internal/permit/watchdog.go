@@ -1,0 +1,98 @@
+package permit
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strconv"
+	"sync"
+	"syscall"
+)
+
+// WatchdogArgument, as admitctl's only argument, makes it call RunWatchdog.
+const WatchdogArgument = "__watchdog"
+
+// watchdog is a second process that kills the running commands when admitctl dies, since nothing renews their
+// permits then. Linux's parent-death signal would reach a shell script, but not the programs that it runs.
+// A nil watchdog does nothing.
+type watchdog struct {
+	*app
+	cmd    *exec.Cmd
+	pids   io.Writer
+	warned sync.Once
+}
+
+// startWatchdog only warns of a failure, because commands can run without one.
+func (a *app) startWatchdog() *watchdog {
+	w := &watchdog{app: a}
+	if err := w.start(); err != nil {
+		w.warn(err)
+		return nil
+	}
+	return w
+}
+
+func (w *watchdog) start() error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	w.cmd = exec.Command(self, WatchdogArgument)
+	w.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // away from the terminal's signals
+	if w.pids, err = w.cmd.StdinPipe(); err != nil {
+		return err
+	}
+	return w.cmd.Start()
+}
+
+func (w *watchdog) warn(err error) {
+	w.warned.Do(func() {
+		w.Say("admitctl: the watchdog process failed, so commands will go on if admitctl is killed: %v", err)
+	})
+}
+
+// watch covers a command until ended is called.
+func (w *watchdog) watch(p *os.Process) (ended func()) {
+	pid := p.Pid
+	w.send(pid)
+	return func() { w.send(-pid) }
+}
+
+func (w *watchdog) send(pid int) {
+	if w == nil {
+		return
+	}
+	if _, err := fmt.Fprintln(w.pids, pid); err != nil {
+		w.warn(err)
+	}
+}
+
+// close must be called after the commands have ended.
+func (w *watchdog) close() {
+	if w != nil {
+		_ = w.cmd.Process.Kill() // it may have ended
+		_ = w.cmd.Wait()
+	}
+}
+
+// RunWatchdog reads the PID of each command that starts, and the negated PID of each that ends.
+// At the end of the input it kills those that are left.
+func RunWatchdog(pids io.Reader) {
+	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // systemd signals every process of a service
+	running := map[int]bool{}
+	for lines := bufio.NewScanner(pids); lines.Scan(); {
+		if pid, err := strconv.Atoi(lines.Text()); err == nil && pid > 0 {
+			running[pid] = true
+		} else {
+			delete(running, -pid)
+		}
+	}
+	for pid := range running {
+		if p, err := os.FindProcess(pid); err == nil {
+			_ = killTree(p) // it may have ended
+		}
+	}
+}
