@@ -67,19 +67,23 @@ func journalSource(arg string, file *entryFile) (string, error) {
 	return "", nil
 }
 
-// openJournal continues the journal that the names identify, or starts one.
-func openJournal(restart bool, names ...string) *journal {
+// openJournal continues the journal of that name, or starts one.
+func openJournal(restart bool, name string) *journal {
 	j := &journal{started: time.Now(), earlier: map[digest]acceptance{}}
-	j.err = j.open(restart, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", names))))
+	j.err = j.open(restart, name)
 	return j
 }
 
-func (j *journal) open(restart bool, name string) error {
+func journalDir() (string, error) {
 	cache, err := os.UserCacheDir()
+	return filepath.Join(cache, "admitctl", "schedule"), err
+}
+
+func (j *journal) open(restart bool, name string) error {
+	dir, err := journalDir()
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(cache, "admitctl", "schedule")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

@@ -46,7 +46,11 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		if err != nil {
 			return err
 		}
-		s.journal = openJournal(f.restart, a.Addr, pool, source)
+		name, err := s.findJournal(ctx, source)
+		if err != nil {
+			return err
+		}
+		s.journal = openJournal(f.restart, name)
 	}
 	if err = s.checkCluster(ctx); err == nil {
 		err = s.send(ctx, file)
@@ -119,8 +123,8 @@ func (s *fileSender) checkCluster(ctx context.Context) error {
 	if s.journal.bind(strings.Join(trailer.Get("admit-cluster"), "")) {
 		return nil
 	}
-	return errors.New("the cluster has been restored, recovered or replaced since part of this file was sent; " +
-		"if it has lost those jobs, send the whole file with --restart, and otherwise run the command again")
+	return errors.New("the pool has moved, or the cluster has been restored, recovered or replaced, since part of this file was sent; " +
+		"if the pool lacks those jobs, send the whole file with --restart, and otherwise run the command again")
 }
 
 func (s *fileSender) send(ctx context.Context, file *entryFile) error {

@@ -1,0 +1,92 @@
+package due
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// clockSkew is how far this machine's clock may be ahead of a cluster's.
+const clockSkew = 5 * time.Minute
+
+func hashOf(names ...string) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", names)))
+}
+
+// findJournal returns the name of a file's journal. Each address has its own, because a test cluster can have
+// a pool of the same name. A pool that has moved takes over a journal that was started before the move.
+func (s *fileSender) findJournal(ctx context.Context, source string) (string, error) {
+	prefix, released := hashOf(s.pool, source)+"-", hashOf(s.Addr, s.pool, source)
+	name := prefix + released
+	dir, err := journalDir()
+	if err != nil {
+		return name, nil // the journal reports it
+	}
+	own := filepath.Join(dir, name)
+	_ = os.Rename(filepath.Join(dir, released), own) // if an earlier release left one
+	_, most := peekJournal(own)
+	if most > 1 { // more than a cluster's ID
+		return name, nil
+	}
+	from := own
+	files, _ := os.ReadDir(dir)
+	for _, f := range files {
+		if !strings.HasPrefix(f.Name(), prefix) {
+			continue
+		}
+		path := filepath.Join(dir, f.Name())
+		if started, records := peekJournal(path); records > most {
+			if moved, err := s.movedSince(ctx, started); err != nil {
+				return "", err
+			} else if moved {
+				from, most = path, records
+			}
+		}
+	}
+	if from == own {
+		return name, nil
+	}
+	return name, os.Rename(from, own)
+}
+
+// peekJournal returns no records for a journal that is missing or has expired.
+func peekJournal(path string) (started time.Time, records int64) {
+	f, err := os.Open(path)
+	if err != nil {
+		return started, 0
+	}
+	defer f.Close()
+	var nanos int64
+	info, err := f.Stat()
+	if err != nil || binary.Read(f, binary.BigEndian, &nanos) != nil || time.Since(time.Unix(0, nanos)).Abs() >= journalLife {
+		return started, 0
+	}
+	return time.Unix(0, nanos), (info.Size() - headerSize) / int64(recordSize)
+}
+
+// movedSince reports whether the pool was sealed for a move after a time.
+func (s *fileSender) movedSince(ctx context.Context, t time.Time) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	var health *admitv1.QueueHealthResponse
+	err := s.client.Retry(ctx, 0, func(ctx context.Context) (err error) {
+		health, err = s.client.Status().QueueHealth(ctx, &admitv1.QueueHealthRequest{Pool: s.pool})
+		return err
+	})
+	if code := status.Code(err); code == codes.PermissionDenied || code == codes.Unimplemented {
+		s.Say("part of this file was sent to another address; it is sent whole, because the pool's health, which would show a move, cannot be read: %s", status.Convert(err).Message())
+		return false, nil
+	}
+	pools := health.GetPools()
+	return len(pools) == 1 && pools[0].GetSealedAt().AsTime().After(t.Add(-clockSkew)), err
+}
