@@ -179,15 +179,23 @@ func TestOutboxHoldsTheSuccessorsOfARejectedRow(t *testing.T) {
 	}
 }
 
-func TestOutboxLetsOthersPassALongOrder(t *testing.T) {
+func TestOutboxLetsOthersPassLongSequences(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered) SELECT 'jobs', 'long', n, 'o', true FROM generate_series(1, 3000) n`)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered) SELECT 'jobs', 'long', n, n / 2000, true FROM generate_series(0, 5999) n`)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key) SELECT 'jobs', 'repeats', 'same' FROM generate_series(1, 2000)`)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key) VALUES ('jobs', 'long', '1999')`) // follows the ordered row with its key
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, event_type) VALUES ('jobs', 'other', 'event', 'order.paid')`)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered) SELECT 'jobs', 'other', n, '0', true FROM generate_series(1, 3) n`)
 	o.insert("jobs", "other", "a", 1)
 	o.relay()
 	o.await(0, "admit_outbox WHERE tenant = 'other'")
-	if left := o.count("admit_outbox"); left <= 1000 {
-		t.Errorf("the other tenant's row was sent with only %d rows left", left)
+	if left := o.count("admit_outbox WHERE lock_key = '0'"); left <= 1000 {
+		t.Errorf("the other tenant's rows were sent with only %d rows of the first order left", left)
+	}
+	gaps := o.count("(SELECT FROM admit_outbox WHERE ordered GROUP BY lock_key HAVING min(key::int) % 2000 + count(*) <> 2000) g")
+	if same := o.count("admit_outbox WHERE key = '1999'"); gaps != 0 || same != 2 {
+		t.Errorf("rows were overtaken: %d orders have gaps, and %d of 2 rows with one key are left", gaps, same)
 	}
 }
 

@@ -18,51 +18,34 @@ const (
 	maxRows = 1000
 	// maxError is the most bytes written to the error column.
 	maxError = 1024
+	// isNew matches the application's rows that have not been shed.
+	isNew = "retry_at IS NULL AND batch_rows IS NULL"
 )
 
 // newRows returns the oldest rows that have not been shed.
 func (s *session) newRows(ctx context.Context) ([]row, error) {
-	return s.rows(ctx, "retry_at IS NULL AND batch_rows IS NULL", "id")
-}
-
-// newRowsBeyond returns the new rows that a full page hides, if it has several of one order. A call takes only one of those,
-// so a long order would hold up every row after it.
-func (s *session) newRowsBeyond(ctx context.Context, page []row) ([]row, error) {
-	var long []string
-	count := map[string]int{}
-	for _, r := range page {
-		if r.entry.GetOrdered() {
-			order := r.entry.Tenant + " " + r.entry.LockKey
-			if count[order]++; count[order] == 2 {
-				long = append(long, order)
-			}
-		}
-	}
-	if len(page) < maxRows || len(long) == 0 {
-		return nil, nil
-	}
-	return s.rows(ctx, "retry_at IS NULL AND batch_rows IS NULL AND (ordered AND tenant || ' ' || lock_key = ANY($1)) IS NOT TRUE", "id", long)
+	return s.rows(ctx, s.source, isNew, "id")
 }
 
 // retryRows returns shed rows whose next try is due by the given time, or by now if it is nil.
 func (s *session) retryRows(ctx context.Context, by *time.Time) ([]row, error) {
-	return s.rows(ctx, "retry_at <= coalesce($1, now())", "retry_at, id", by)
+	return s.rows(ctx, s.source, "retry_at <= coalesce($1, now())", "retry_at, id", by)
 }
 
 // rows leaves out an entry while an earlier one for its key, or in its order, waits for a retry, and an event
 // while one of its pool does. OFFSET 0 keeps those checks index lookups.
-func (s *session) rows(ctx context.Context, where, order string, args ...any) ([]row, error) {
+func (s *session) rows(ctx context.Context, from, where, order string, args ...any) ([]row, error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
 	result, err := s.conn.Query(ctx, fmt.Sprintf(`
-		SELECT %[1]s FROM %[6]s o WHERE error IS NULL AND %[3]s AND CASE WHEN event_type IS NOT NULL
+		SELECT %[1]s FROM %[7]s o WHERE error IS NULL AND %[3]s AND CASE WHEN event_type IS NOT NULL
 			THEN retry_at IS NOT NULL OR pool NOT IN (SELECT pool FROM %[2]s WHERE error IS NULL AND retry_at IS NOT NULL AND event_type IS NOT NULL)
 			ELSE NOT EXISTS (SELECT FROM %[2]s WHERE error IS NULL AND retry_at IS NOT NULL)
 			OR NOT EXISTS (SELECT FROM %[2]s w WHERE w.error IS NULL AND w.retry_at IS NOT NULL
 				AND w.key = o.key AND w.tenant = o.tenant AND w.pool = o.pool AND w.id < o.id OFFSET 0)
 			AND (o.ordered IS NOT TRUE OR NOT EXISTS (SELECT FROM %[6]s w WHERE w.error IS NULL AND w.retry_at IS NOT NULL AND w.ordered
 				AND w.lock_key = o.lock_key AND w.tenant = o.tenant AND w.pool = o.pool AND w.id < o.id OFFSET 0)) END
-		ORDER BY %[4]s LIMIT %[5]d`, selectList, s.table, where, order, maxRows, s.source), args...)
+		ORDER BY %[4]s LIMIT %[5]d`, selectList, s.table, where, order, maxRows, s.source, from), args...)
 	if err != nil {
 		return nil, err
 	}

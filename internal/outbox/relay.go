@@ -47,12 +47,13 @@ type Totals struct {
 
 type relay struct {
 	Config
-	stop         context.Context
-	totals       Totals
-	connected    bool
-	active       bool // as last logged
-	failingSince time.Time
-	loggedShed   time.Time
+	stop          context.Context
+	totals        Totals
+	connected     bool
+	active        bool // as last logged
+	failingSince  time.Time
+	loggedShed    time.Time
+	nextLookAhead time.Time
 }
 
 // Run relays rows until the table is drained, or until ctx ends and it returns ctx's error.
@@ -147,11 +148,7 @@ func (r *relay) round(ctx context.Context, s *session) (busy bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	hidden, err := s.newRowsBeyond(ctx, fresh)
-	if err == nil {
-		err = r.deliver(ctx, s, hidden)
-	}
-	if err != nil {
+	if err := r.lookAhead(ctx, s, fresh); err != nil {
 		return false, err
 	}
 	var dueBy *time.Time
