@@ -12,7 +12,7 @@ import (
 	"syscall"
 )
 
-// WatchdogArgument, as admitctl's only argument, makes it call RunWatchdog.
+// WatchdogArgument makes admitctl call RunWatchdog, if it is the only argument.
 const WatchdogArgument = "__watchdog"
 
 // watchdog is a second process that kills the running commands when admitctl dies, since nothing renews their
