@@ -7,6 +7,8 @@ import (
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/admitd/admit/internal/rpc/codec"
 )
 
 // envoyJSONPath is where envoyproxy/ratelimit serves ShouldRateLimit over HTTP.
@@ -18,7 +20,7 @@ func (h *httpAPI) serveEnvoyJSON(w http.ResponseWriter, r *http.Request, method 
 	if err != nil {
 		return invalidRequest(fmt.Sprintf("read a body of at most %d bytes: %v", maxReceiveBytes, err))
 	}
-	answer, err := h.invoke(r.Context(), method, body)
+	answer, err := h.invoke(r.Context(), method, codec.EscapeInvalid(body))
 	if data, forwarded := answer.(encoded); forwarded && err == nil {
 		answer, err = decodeResponse(method, data)
 	}

@@ -1,0 +1,69 @@
+package codec
+
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// Envoy copies a header's bytes into the text of this message. Refusing them would let any caller skip
+// the limits of an Envoy that fails open.
+const envoyRequest = "envoy.service.ratelimit.v3.RateLimitRequest"
+
+// envoyDepth is how many messages deep its text lies: request, descriptor, entry.
+const envoyDepth = 3
+
+func (c server) Unmarshal(data mem.BufferSlice, v any) error {
+	err := c.CodecV2.Unmarshal(data, v)
+	if m, ok := v.(proto.Message); err != nil && ok && proto.MessageName(m) == envoyRequest {
+		return proto.Unmarshal(escapeFields(data.Materialize(), m.ProtoReflect().Descriptor(), envoyDepth), m)
+	}
+	return err
+}
+
+// escapeFields applies EscapeInvalid to the text in an encoded message. It leaves other damage for the decoder to report.
+func escapeFields(in []byte, of protoreflect.MessageDescriptor, depth int) (out []byte) {
+	for depth > 0 {
+		number, kind, size := protowire.ConsumeField(in)
+		if size < 0 {
+			break
+		}
+		if field := of.Fields().ByNumber(number); field == nil || kind != protowire.BytesType {
+			out = append(out, in[:size]...)
+		} else {
+			_, _, tag := protowire.ConsumeTag(in)
+			value, _ := protowire.ConsumeBytes(in[tag:])
+			switch field.Kind() {
+			case protoreflect.StringKind:
+				value = EscapeInvalid(value)
+			case protoreflect.MessageKind:
+				value = escapeFields(value, field.Message(), depth-1)
+			}
+			out = protowire.AppendBytes(append(out, in[:tag]...), value)
+		}
+		in = in[size:]
+	}
+	return append(out, in...)
+}
+
+// EscapeInvalid percent-encodes each byte that is not UTF-8. One replacement character for all would put
+// different callers in the same bucket.
+func EscapeInvalid(text []byte) (out []byte) {
+	if utf8.Valid(text) {
+		return text
+	}
+	for len(text) > 0 {
+		r, size := utf8.DecodeRune(text)
+		if r == utf8.RuneError && size == 1 {
+			out = fmt.Appendf(out, "%%%02X", text[0])
+		} else {
+			out = append(out, text[:size]...)
+		}
+		text = text[size:]
+	}
+	return out
+}
