@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/balancer"
@@ -51,6 +52,7 @@ type healthChecker struct {
 	ctx   context.Context // ends when the client is closed
 
 	reconnector *reconnector
+	suspecting  atomic.Bool
 
 	mu     sync.Mutex
 	probes map[string]*probe // the latest for each address
@@ -81,6 +83,20 @@ func (h *healthChecker) watch(ctx context.Context, sentAt time.Time, connections
 		}
 		cancel(nil)
 	}
+}
+
+// suspect watches the current node for a while, after a caller has given up on it. Envoy cancels its calls
+// before they count as slow.
+func (h *healthChecker) suspect() {
+	if h.suspecting.Swap(true) {
+		return
+	}
+	go func() {
+		defer h.suspecting.Store(false)
+		ctx, cancel := context.WithTimeout(h.ctx, tryFor)
+		defer cancel()
+		h.awaitFailure(ctx, new(pickedNode))
+	}()
 }
 
 // expired reports whether a deadline has passed. gRPC can notice that before the context's timer fires.

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -10,8 +11,11 @@ import (
 	"testing"
 	"time"
 
+	commonv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -51,6 +55,7 @@ type edgeTrial struct {
 	http    *http.Client
 	mu      sync.Mutex
 	// upstream counts the requests that came through, by path and limit.
+	sidecar  *harness.Sidecar
 	upstream map[string]int
 }
 
@@ -76,7 +81,8 @@ func startEdgeTrial(t *testing.T, bySidecar bool) *edgeTrial {
 		nodes = append(nodes, n.Addr())
 	}
 	if bySidecar {
-		nodes = []string{harness.StartSidecar(t, filepath.Join(dir, "sidecar"), nodes, "--listen", "127.0.0.1:0").Addr()}
+		tr.sidecar = harness.StartSidecar(t, filepath.Join(dir, "sidecar"), nodes, "--listen", "127.0.0.1:0")
+		nodes = []string{tr.sidecar.Addr()}
 	}
 	tr.envoy = harness.StartEnvoy(t, filepath.Join(dir, "envoy"), "edge", strings.TrimPrefix(up.URL, "http://"), nodes...)
 	return tr
@@ -161,8 +167,34 @@ func TestEnvoyThroughASidecar(t *testing.T) {
 	tr := startEdgeTrial(t, true)
 	tr.exact()
 	tr.comeBack()
+	tr.freezeLeader()
 	tr.killLeader()
 	tr.noQuorum()
+}
+
+// freezeLeader checks that the sidecar gives up a silent node before gRPC's keepalive does, which takes 15 s.
+func (tr *edgeTrial) freezeLeader() {
+	c, err := client.Dial(tr.sidecar.Addr())
+	if err != nil {
+		tr.Fatal(err)
+	}
+	defer c.Close()
+	ask := func() error {
+		ctx, cancel := context.WithCancel(background)
+		defer cancel()
+		defer time.AfterFunc(250*time.Millisecond, cancel).Stop() // as Envoy ends a try
+		_, err := ratelimitv3.NewRateLimitServiceClient(c.Conn()).ShouldRateLimit(ctx, &ratelimitv3.RateLimitRequest{
+			Domain: "edge", Descriptors: []*commonv3.RateLimitDescriptor{{Entries: []*commonv3.RateLimitDescriptor_Entry{{Key: "none"}}}},
+		})
+		return err
+	}
+	leader := tr.cluster.Nodes[tr.cluster.Leader()]
+	leader.Freeze()
+	for range 3 { // the first may get there before the signal
+		harness.WaitFor(tr.T, 12*time.Second, "a decision by the new leader", func() bool { return ask() == nil })
+	}
+	leader.Kill()
+	leader.Restart()
 }
 
 // exact lets a crowd come: as many pass as the limit says, to the last one.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
-	"google.golang.org/grpc"
 
+	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/envoy/ratelimit"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
@@ -31,6 +31,7 @@ const (
 // the others once, because a retry could charge twice.
 type envoyService struct {
 	ratelimitv3.UnsafeRateLimitServiceServer
+	up      *client.Client
 	cluster ratelimitv3.RateLimitServiceClient
 	rules   admitv1alpha1.ShareServiceClient
 	shares  *share.Cache
@@ -55,9 +56,10 @@ type domainRules struct {
 	reading  bool
 }
 
-func newEnvoyService(conn grpc.ClientConnInterface, shares *share.Cache, leasing bool, log *slog.Logger, limits *saturation.Monitor) *envoyService {
+func newEnvoyService(up *client.Client, shares *share.Cache, leasing bool, log *slog.Logger, limits *saturation.Monitor) *envoyService {
+	conn := up.Conn()
 	s := &envoyService{
-		cluster: ratelimitv3.NewRateLimitServiceClient(conn), rules: admitv1alpha1.NewShareServiceClient(conn),
+		up: up, cluster: ratelimitv3.NewRateLimitServiceClient(conn), rules: admitv1alpha1.NewShareServiceClient(conn),
 		shares: shares, leasing: leasing, log: log, limits: limits, domains: map[string]*domainRules{},
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
@@ -78,7 +80,12 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 			}
 		}
 	}
-	return s.cluster.ShouldRateLimit(ctx, in)
+	var resp *ratelimitv3.RateLimitResponse
+	err := s.up.Attempt(ctx, func(ctx context.Context) (err error) {
+		resp, err = s.cluster.ShouldRateLimit(ctx, in)
+		return err
+	})
+	return resp, err
 }
 
 // rulesOf returns what is known of a domain, and has it read in the background if that may be outdated.

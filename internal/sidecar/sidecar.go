@@ -114,7 +114,7 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 		Stopping: s.gate.closing, Observer: shareObserver{m}, Log: log,
 	})
 	answers := &admission{up: calls, table: s.table, shares: s.shares}
-	s.envoy = newEnvoyService(up.Conn(), s.shares, opts.MaxShares > 0, log, monitor)
+	s.envoy = newEnvoyService(up, s.shares, opts.MaxShares > 0, log, monitor)
 	ratelimitv3.RegisterRateLimitServiceServer(s.grpc, s.envoy)
 	admitv1.RegisterAdmissionServiceServer(s.grpc, answers)
 	sessionrpc.Register(s.grpc, &sessions{gate: s.gate, admission: answers})

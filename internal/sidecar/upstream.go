@@ -219,7 +219,8 @@ func (u *upstream) send(ctx context.Context, wait time.Duration, again bool, cal
 func (u *upstream) once(ctx context.Context, call func(context.Context) error) (err error) {
 	// Ignore the client's short per-attempt timeout, which is meant for retryable calls.
 	_ = u.retry(ctx, 0, func(context.Context) error {
-		if err = reauthenticate(ctx, call); errinfo.Reason(err) == errinfo.Overloaded {
+		err = u.client.Attempt(ctx, func(ctx context.Context) error { return reauthenticate(ctx, call) })
+		if errinfo.Reason(err) == errinfo.Overloaded {
 			return err
 		}
 		return nil
