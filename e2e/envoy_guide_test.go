@@ -132,8 +132,8 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 	envoy := startGuideEnvoy(t, dir, cluster)
 
 	t.Run("every rule is reached", func(t *testing.T) {
-		for target, want := range map[string]string{"/": "site", "/api/orders?page=2": "api", "/healthz?full=1": ""} {
-			status, limits := envoy.get(t, target, http.Header{"X-User": {"ann"}})
+		for target, want := range map[string]string{"/": "customer", "/api/orders?page=2": "customer,api", "/healthz?full=1": ""} {
+			status, limits := envoy.get(t, target, http.Header{"X-Customer": {"acme"}, "X-User": {"ann"}})
 			var names []string
 			for _, name := range regexp.MustCompile(`"(\w+)";`).FindAllStringSubmatch(limits, -1) {
 				names = append(names, name[1])
@@ -175,8 +175,17 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 	for range 500 {
 		envoy.get(t, "/", nil)
 	}
-	if status, _ := envoy.get(t, "/api/orders", http.Header{"X-User": {"bob"}}); status != http.StatusOK {
-		t.Errorf("a user after one address's flood: status %d, want 200", status)
+	served := map[int]int{}
+	for i := range 500 { // the names are Latin-1
+		status, _ := envoy.get(t, "/api/orders", http.Header{"X-Customer": {"caf\xe9"}, "X-User": {fmt.Sprint("Jos\xe9", i%12)}})
+		served[status]++
+	}
+	// Envoy repeats a slow call, which is then charged twice.
+	if ok := served[http.StatusOK]; ok == 0 || ok > 100 || served[http.StatusTooManyRequests] != 500-ok {
+		t.Errorf("12 users of one customer: statuses %v, want up to 100 served and 429 for the rest", served)
+	}
+	if status, _ := envoy.get(t, "/api/orders", http.Header{"X-Customer": {"caf\xe8"}, "X-User": {"bob"}}); status != http.StatusOK {
+		t.Errorf("a user after the floods of an address and another customer: status %d, want 200", status)
 	}
 
 	apply("[site, address]", "[site]") // the callers below share an address
