@@ -160,9 +160,18 @@ func (t *trafficCounter) released(op *admission.Release, res *admission.ReleaseR
 		if cost == admission.Absent && op.Outcome == admission.OutcomeNotStarted {
 			cost = 0
 		}
-		t.recorder.Release(op.Token, cost)
+		t.recorder.Release(op.Token, cost, costsNothing(op))
 	}
 	t.show(&out.Shedding, res.Pool, res.Tenant)
+}
+
+// costsNothing reports whether the usage ledger records no cost for a release.
+func costsNothing(op *admission.Release) bool {
+	spent := op.ActualCost > 0 || op.Outcome != admission.OutcomeNotStarted && op.Outcome != admission.OutcomeThrottled
+	for _, cost := range op.ActualCosts.All() {
+		spent = spent || cost > 0
+	}
+	return op.Unbilled || !spent
 }
 
 // leased notes the tokens that a sidecar got. A refused lease is not counted, because the

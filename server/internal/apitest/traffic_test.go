@@ -41,13 +41,35 @@ func TestTrafficCountsEachRequestOnce(t *testing.T) {
 	}
 	top := h.WantTraffic(t, "email",
 		"small: granted 0 cost 0 usage 0 refused 3 POOL_CAP=3",
-		"big: granted 1 cost 10 usage 4 refused 1 POOL_CAP=1",
+		"big: granted 1 cost 4 usage 4 refused 1 POOL_CAP=1",
 		"due: granted 1 cost 1 usage 1 refused 0")
-	if got := countsText(top.GetLast_15Minutes()); got != "granted 2 cost 11 usage 5 refused 4 POOL_CAP=4" {
+	if got := countsText(top.GetLast_15Minutes()); got != "granted 2 cost 5 usage 5 refused 4 POOL_CAP=4" {
 		t.Errorf("the pool has %s", got)
 	}
 	if top.GetUnit() != admitv1.Fairness_COST || top.GetTenants()[0].GetWeight() != 3 {
 		t.Errorf("wrong unit or weight: %v", top)
+	}
+}
+
+func TestTrafficCostIsSettledAsInTheLedger(t *testing.T) {
+	for _, unit := range []string{"GRANT", "COST", "TIME"} {
+		h := start(t, StoreWith(t, strings.Replace(TrafficPolicy, "COST", unit, 1)))
+		var want int64
+		for release, cost := range map[*admitv1.ReleaseRequest]int64{
+			{Outcome: admitv1.Outcome_OUTCOME_FAILED}:                                10,
+			{Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED}:                           0,
+			{Outcome: admitv1.Outcome_OUTCOME_THROTTLED}:                             0,
+			{Outcome: admitv1.Outcome_OUTCOME_THROTTLED, ActualCost: proto.Int64(3)}: 3,
+			{ActualCost: proto.Int64(25)}:                                            25,
+			{ActualCost: proto.Int64(25), Unbilled: true}:                            0,
+		} {
+			release.Token = Succeeds(h.Acquire(Soon(t), Costing("big", 10)))(t).GetDecision().GetPermit().GetToken()
+			Succeeds(h.Release(Soon(t), release))(t)
+			got := Succeeds(h.Status.TopShed(Soon(t), &admitv1.TopShedRequest{Pool: "email"}))(t).GetTraffic().GetLast_15Minutes().GetCost()
+			if want += cost; got != want {
+				t.Fatalf("unit %s, after %v: cost %d, want %d", unit, release, got, want)
+			}
+		}
 	}
 }
 

@@ -110,15 +110,15 @@ func (p *period) add(tenant string, e event, limit int) *cell {
 	return r.latest
 }
 
-// refund takes back usage that was counted in c, if its slice is still in the period.
-func (p *period) refund(c *cell, usage int64) {
+// refund adds negative amounts to what was counted in c, if its slice is still in the period.
+func (p *period) refund(c *cell, e event) {
 	if s := p.slice(c.number); s.number == c.number {
-		s.total.usage -= usage
-		p.total.usage -= usage
+		s.total.add(e)
+		p.total.add(e)
 	}
 	if c.row != nil {
-		c.usage -= usage
-		c.row.usage -= usage
+		c.add(e)
+		c.row.add(e)
 	}
 }
 

@@ -9,18 +9,19 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// maxPermits bounds the live permits whose usage is followed, in all pools.
+// maxPermits bounds the live permits whose cost or usage is followed, in all pools.
 const maxPermits = 1 << 16
 
 type kind uint8
 
 const (
-	costPermit kind = iota
+	grantPermit kind = iota
+	costPermit
 	slotPermit
 	tokenLease
 )
 
-// permit is a grant whose usage is not final. A release's result has neither the
+// permit is a grant whose cost or usage is not final. A release's result has neither the
 // estimate nor the time of the grant, and cannot gain them without changing digests.
 type permit struct {
 	kind   kind
@@ -41,7 +42,7 @@ func (p *permit) unbilled(now time.Duration) int64 {
 }
 
 type ledger struct {
-	// size spares the lock where no pool needs the ledger.
+	// size spares the lock while no permit is live.
 	size atomic.Int64
 	mu   sync.Mutex
 	open map[admission.Token]*permit
@@ -84,8 +85,9 @@ func (r *Recorder) Renew(token admission.Token, ttl time.Duration) {
 	}
 }
 
-// Release counts the rest of a permit's usage. actualCost may be admission.Absent.
-func (r *Recorder) Release(token admission.Token, actualCost int64) {
+// Release counts the rest of a permit's usage. actualCost may be admission.Absent. A free permit
+// has no cost, but still counts in the fair order.
+func (r *Recorder) Release(token admission.Token, actualCost int64, free bool) {
 	l := &r.permits
 	if l.size.Load() == 0 {
 		return
@@ -95,7 +97,7 @@ func (r *Recorder) Release(token admission.Token, actualCost int64) {
 	l.removeLocked(token)
 	l.mu.Unlock()
 	if p != nil {
-		r.end(p, actualCost, r.now())
+		r.end(p, actualCost, free, r.now())
 	}
 }
 
@@ -114,7 +116,7 @@ func (r *Recorder) Settle() {
 		}
 		l.mu.Unlock() // decisions never wait for the whole loop
 		if expired {
-			r.end(p, admission.Absent, now)
+			r.end(p, admission.Absent, false, now)
 		} else if held > 0 {
 			r.add(p.pool, p.tenant, event{usage: held}, now)
 		}
@@ -128,27 +130,32 @@ func (r *Recorder) Settle() {
 }
 
 // end counts what is left of a permit that is no longer in the ledger.
-func (r *Recorder) end(p *permit, actualCost int64, now time.Duration) {
+func (r *Recorder) end(p *permit, actualCost int64, free bool, now time.Duration) {
 	cost := p.cost
 	if actualCost != admission.Absent {
 		cost = min(actualCost, maxCost)
 	}
-	var e event
-	switch {
-	case p.kind == slotPermit:
+	e := event{cost: cost - p.cost}
+	if free {
+		e.cost = -p.cost
+	}
+	switch p.kind {
+	case costPermit:
+		e.usage = cost - p.cost
+	case slotPermit:
 		e.usage = p.unbilled(now)
-	case p.kind == tokenLease:
+	case tokenLease:
 		spent := min(cost, p.cost)
 		e = event{granted: spent, cost: spent, usage: spent}
-	case cost >= p.cost:
-		e.usage = cost - p.cost
-	default:
-		// A refund goes to the grant's own slice, so that usage is never negative.
+	}
+	// A refund goes to the grant's own slice, so that no count is negative.
+	if refund := (event{cost: min(e.cost, 0), usage: min(e.usage, 0)}); refund != (event{}) {
 		p.pool.lock(now)
 		for i, c := range p.cells {
-			p.pool.periods[i].refund(c, p.cost-cost)
+			p.pool.periods[i].refund(c, refund)
 		}
 		p.pool.mu.Unlock()
+		e.cost, e.usage = max(e.cost, 0), max(e.usage, 0)
 	}
 	if e != (event{}) {
 		r.add(p.pool, p.tenant, e, now)

@@ -127,20 +127,20 @@ func (r *Recorder) Grant(g Grant) {
 		return
 	}
 	now, e := r.now(), event{granted: 1, cost: min(g.Cost, maxCost), usage: 1}
-	follow := func(k kind, cells [numPeriods]*cell) bool {
-		return r.permits.add(g.Token, &permit{
-			kind: k, pool: p, tenant: g.Tenant, cost: e.cost, cells: cells, billed: now, expires: now + g.TTL,
-		})
-	}
+	k := grantPermit
 	switch {
 	case p.unit == admitv1.Fairness_COST:
-		e.usage = e.cost
-	case p.unit == admitv1.Fairness_TIME && g.Slot && !follow(slotPermit, [numPeriods]*cell{}):
-		e.usage = time.Second.Milliseconds() // the fair order's first estimate
+		k, e.usage = costPermit, e.cost
+	case p.unit == admitv1.Fairness_TIME && g.Slot:
+		k = slotPermit
 	}
 	cells := r.add(p, g.Tenant, e, now)
-	if p.unit == admitv1.Fairness_COST && g.Token != (admission.Token{}) {
-		follow(costPermit, cells)
+	if g.Token == (admission.Token{}) {
+		return
+	}
+	live := &permit{kind: k, pool: p, tenant: g.Tenant, cost: e.cost, cells: cells, billed: now, expires: now + g.TTL}
+	if !r.permits.add(g.Token, live) && k == slotPermit {
+		r.add(p, g.Tenant, event{usage: time.Second.Milliseconds() - e.usage}, now) // the fair order's first estimate
 	}
 }
 
@@ -154,7 +154,7 @@ func (r *Recorder) Lend(g Grant) {
 	now := r.now()
 	lease := &permit{kind: tokenLease, pool: p, tenant: g.Tenant, cost: min(g.Cost, maxCost), expires: now + g.TTL}
 	if !r.permits.add(g.Token, lease) {
-		r.end(lease, admission.Absent, now)
+		r.end(lease, admission.Absent, false, now)
 	}
 }
 

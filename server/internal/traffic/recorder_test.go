@@ -204,13 +204,13 @@ func TestActualCostCorrectsUsage(t *testing.T) {
 	for i := range 4 {
 		f.Grant(Grant{Pool: "0", Tenant: "a", Cost: 100, Token: token(i), TTL: time.Hour})
 	}
-	f.Release(token(0), 10)
-	f.Release(token(1), admission.Absent)
+	f.Release(token(0), 10, false)
+	f.Release(token(1), admission.Absent, false)
 	f.wantUsage(t, 310, 310)
 	f.elapsed += 2 * time.Minute
-	f.Release(token(2), 0)
+	f.Release(token(2), 0, false)
 	f.wantUsage(t, 0, 210)
-	f.Release(token(3), 150)
+	f.Release(token(3), 150, false)
 	f.wantUsage(t, 50, 260)
 }
 
@@ -226,7 +226,7 @@ func TestSlotTimeAccruesUntilReleaseOrExpiry(t *testing.T) {
 	f.elapsed = 20 * time.Second
 	f.Settle()
 	f.elapsed = 21 * time.Second
-	f.Release(token(0), admission.Absent)
+	f.Release(token(0), admission.Absent, false)
 	f.wantUsage(t, 31_002, 31_002)
 	if n := len(f.permits.open); n != 0 {
 		t.Errorf("%d permits remain", n)
@@ -264,7 +264,7 @@ func TestConcurrentCallersLoseNothing(t *testing.T) {
 				f.Grant(Grant{Pool: "0", Tenant: "a", Cost: 3, Token: token(c*500 + i), TTL: time.Hour})
 				f.Settle()
 				f.Report("0", Query{N: 1})
-				f.Release(token(c*500+i), 1)
+				f.Release(token(c*500+i), 1, false)
 			}
 		})
 	}
