@@ -119,6 +119,16 @@ func TestAFreshNodeWorksAndRemembers(t *testing.T) {
 	}
 }
 
+func TestASampleCampaignLeavesRoomForItsTenantsCodes(t *testing.T) {
+	p, _ := startNode(t, testConfig(t)).Policy()
+	pool := &p.Pools[0]
+	for _, tenant := range []admission.TenantPolicy{pool.Defaults, pool.Overrides[0]} {
+		if most := tenant.LaneMaxActive["marketing"]; most == 0 || most >= tenant.MaxActive {
+			t.Errorf("marketing can take all slots of %+v", tenant)
+		}
+	}
+}
+
 func TestTheHTTPSideTellsWhatIsTrue(t *testing.T) {
 	n := startNode(t, testConfig(t))
 	if code, body := get(t, n, "/healthz"); code != http.StatusOK {

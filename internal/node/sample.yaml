@@ -17,8 +17,9 @@ pools:
     tenant_cycle_limit: 10
   categories: {otp: transactional, product: transactional, newsletter: marketing}
   tenants:
-    defaults: {weight: 1, max_active: 20}
+    # A campaign leaves room for its own tenant's login codes.
+    defaults: {weight: 1, max_active: 20, lane_max_active: {marketing: 16}}
     overrides:
-    - {id: acme, weight: 4, max_active: 30, buckets: {fair-use: {capacity: 100, refill: 50}}}
+    - {id: acme, weight: 4, max_active: 30, lane_max_active: {marketing: 24}, buckets: {fair-use: {capacity: 100, refill: 50}}}
     # One permit at a time, to demonstrate a shed response.
     - {id: trial, max_active: 1}
