@@ -17,6 +17,8 @@ const (
 	maxOrphanSearches = 4096
 	// lateSearchAfter is the pause before the last look, which is for a cluster that commits slowly.
 	lateSearchAfter = 2 * time.Second
+	// searchFor bounds a search in an outage. The cluster remembers no request ID for longer.
+	searchFor = 10 * time.Minute
 	// finishSearchesWithin bounds how long searches delay Close.
 	finishSearchesWithin = 3 * time.Second
 )
@@ -82,38 +84,50 @@ func (o *orphans) search(req *admitv1.AcquireRequest) {
 }
 
 func (o *orphans) run(req *admitv1.AcquireRequest) {
+	silent := false
 	for _, after := range searchAfter {
-		if sleep(o.ctx, after) != nil || o.release(req) {
+		if sleep(o.ctx, after) != nil {
 			return
 		}
+		released, err := o.release(req)
+		if released {
+			return
+		}
+		silent = unanswered(err)
 	}
-	if sleep(o.open, lateSearchAfter) == nil {
-		o.release(req)
+	// It takes two responses in a row, because the first after an outage can overtake the grant.
+	for giveUp := time.Now().Add(searchFor); time.Now().Before(giveUp) && sleep(o.open, lateSearchAfter) == nil; {
+		released, err := o.release(req)
+		if released || !silent && !unanswered(err) {
+			return
+		}
+		silent = unanswered(err)
 	}
 }
 
 // release reports whether the request was granted and its permit is now released. It asks with a dry run
 // first, because repeating a request that was not granted could take a slot from another caller.
-func (o *orphans) release(req *admitv1.AcquireRequest) bool {
+func (o *orphans) release(req *admitv1.AcquireRequest) (bool, error) {
 	ctx, cancel := context.WithTimeout(o.ctx, tryFor)
 	defer cancel()
-	if !o.repeat(ctx, req, true).GetReplayed() {
-		return false
+	if d, err := o.repeat(ctx, req, true); !d.GetReplayed() {
+		return false, err
 	}
-	token := o.repeat(ctx, req, false).GetPermit().GetToken()
+	d, err := o.repeat(ctx, req, false)
+	token := d.GetPermit().GetToken()
 	if token == "" {
-		return false
+		return false, err
 	}
-	_, err := o.calls.Release(ctx, &admitv1.ReleaseRequest{Token: token, Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED})
-	return err == nil
+	_, err = o.calls.Release(ctx, &admitv1.ReleaseRequest{Token: token, Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED})
+	return err == nil, err
 }
 
-// repeat sends a request once more, without its wait. It returns nil on failure.
-func (o *orphans) repeat(ctx context.Context, req *admitv1.AcquireRequest, dryRun bool) *admitv1.Decision {
+// repeat sends a request once more, without its wait.
+func (o *orphans) repeat(ctx context.Context, req *admitv1.AcquireRequest, dryRun bool) (*admitv1.Decision, error) {
 	again := proto.CloneOf(req)
 	again.MaxWait, again.TotalWait, again.DryRun = nil, nil, dryRun
-	resp, _ := o.calls.Acquire(ctx, again)
-	return resp.GetDecision()
+	resp, err := o.calls.Acquire(ctx, again)
+	return resp.GetDecision(), err
 }
 
 // close lets the searches take their first looks, and waits until they have ended.

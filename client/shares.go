@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"log/slog"
+	"net"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -23,6 +25,21 @@ import (
 // shared with other grants: do not modify it. The client must be connected to nodes, not to a sidecar.
 func WithShares() Option {
 	return func(c *config) { c.shares = true }
+}
+
+// MayGrantLocally is for admit's own middleware. It is not a stable API. It reports whether tokens that
+// this client or a sidecar has leased could grant the work.
+func (c *Client) MayGrantLocally(w Work) bool {
+	var req admitv1.AcquireRequest
+	w.fill(&req)
+	return c.shares != nil && share.Eligible(&req) || c.maybeSidecar && w.spends() && share.EligibleExactly(&req)
+}
+
+// isLocal reports whether a sidecar could listen at a target's last address.
+func isLocal(target string) bool {
+	addr := target[strings.LastIndexAny(target, "/, ")+1:]
+	host, _, err := net.SplitHostPort(strings.ToLower(addr))
+	return strings.HasPrefix(target, "unix:") || err == nil && host == "" || strings.HasSuffix("."+host, ".localhost") || net.ParseIP(host).IsLoopback()
 }
 
 // returnWithin bounds how long Close tries to return leased tokens.

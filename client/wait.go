@@ -185,7 +185,8 @@ func (a *acquisition) wasGranted(ctx context.Context, ticket *waitlimit.Ticket) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, tryFor)
 	defer cancel()
-	return a.client.orphans.repeat(ctx, a.req, true).GetReplayed()
+	d, _ := a.client.orphans.repeat(ctx, a.req, true) // a failure finds nothing
+	return d.GetReplayed()
 }
 
 // awaitChange blocks until the ticket changes, other receives or a time has passed.

@@ -19,7 +19,9 @@ type WorkFunc func(ctx context.Context, fullMethod string, req any) client.Work
 func UnaryServerInterceptor(c *client.Client, work WorkFunc, opts ...Option) grpc.UnaryServerInterceptor {
 	l := newLimiter(c, opts)
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (resp any, err error) {
-		rejected := l.serve(ctx, work(ctx, info.FullMethod, req), func(ctx context.Context, _ *client.Permit) error {
+		w := work(ctx, info.FullMethod, req)
+		ctx, charged := withCharge(ctx, info.FullMethod, &w)
+		rejected := l.serveRefundable(ctx, charged, w, func(ctx context.Context, _ *client.Permit) error {
 			resp, err = next(ctx, req)
 			return err
 		})

@@ -19,6 +19,7 @@ var httpStatus = map[codes.Code]int{
 // HTTP returns middleware that responds to a denied request with 429 and, if waiting
 // can help, Retry-After. work describes each request; the zero Work exempts it.
 // The permit's outcome is DONE, whatever the response status, unless the handler panics.
+// It is NOT_STARTED, which refunds it, if a later limit of the same pool and tenant refuses the request.
 //
 // The permit is held until the handler returns, even if the caller has left, or until it hijacks
 // the connection for an upgrade. A caller that leaves while it waits gives up its place. Over
@@ -60,12 +61,13 @@ func (l *limiter) serveHTTP(w http.ResponseWriter, r *http.Request, job client.W
 		}
 		next.ServeHTTP(w, r.WithContext(ctx))
 	}
+	ctx, charged := withCharge(r.Context(), r.RequestURI, &job)
 	if job != (client.Work{}) && mayUpgrade(r) {
-		return l.serveUpgrade(r.Context(), job, func(ctx context.Context, p *client.Permit, release func()) {
+		return l.serveUpgrade(ctx, charged, job, func(ctx context.Context, p *client.Permit, release func()) {
 			run(ctx, p, upgradeWriter{w, release})
 		})
 	}
-	return l.serve(r.Context(), job, func(ctx context.Context, p *client.Permit) error {
+	return l.serveRefundable(ctx, charged, job, func(ctx context.Context, p *client.Permit) error {
 		run(ctx, p, w)
 		return nil
 	})

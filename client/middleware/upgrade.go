@@ -20,12 +20,12 @@ func mayUpgrade(r *http.Request) bool {
 
 // serveUpgrade is serve for a handler that may end its permit early, by calling release. A goroutine holds the permit,
 // so that the handler and its panics stay on the server's.
-func (l *limiter) serveUpgrade(request context.Context, w client.Work, handler func(ctx context.Context, p *client.Permit, release func())) *rejection {
+func (l *limiter) serveUpgrade(request context.Context, c *charge, w client.Work, handler func(ctx context.Context, p *client.Permit, release func())) *rejection {
 	ctx, cancel := context.WithCancelCause(request)
 	defer cancel(nil)
 	granted, outcome, served := make(chan *client.Permit), make(chan error, 1), make(chan *rejection)
 	go func() {
-		served <- l.serve(request, w, func(held context.Context, p *client.Permit) error {
+		served <- l.serveRefundable(request, c, w, func(held context.Context, p *client.Permit) error {
 			defer context.AfterFunc(held, func() { cancel(context.Cause(held)) })()
 			granted <- p
 			return <-outcome

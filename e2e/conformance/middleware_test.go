@@ -71,6 +71,42 @@ func TestGoHTTPMiddleware(t *testing.T) {
 	}
 }
 
+// The first limit is refunded only if no handler has run.
+func TestGoStackedLimits(t *testing.T) {
+	t.Parallel()
+	d := singleNode(t)
+	d.applyPolicy(t, "name: api, buckets: [{name: b, scope: TENANT, capacity: 10, refill: 1, period: 2h}]")
+	type call struct {
+		method string
+		cost   int64
+	}
+	for tenant, tc := range map[string]struct {
+		later []call
+		left  int64
+	}{
+		"refused":       {[]call{{"/a", 10}}, 10},
+		"other-request": {[]call{{"/b", 10}}, 9},
+		"after-work":    {[]call{{"/a", 1}, {"/a", 10}}, 8},
+	} {
+		limit := middleware.UnaryServerInterceptor(d.admin, func(_ context.Context, _ string, cost any) client.Work {
+			return client.Work{Pool: "api", Tenant: tenant, Cost: cost.(int64)}
+		})
+		_, err := limit(t.Context(), int64(1), &grpc.UnaryServerInfo{FullMethod: "/a"}, func(ctx context.Context, _ any) (_ any, err error) {
+			for _, c := range tc.later {
+				_, err = limit(ctx, c.cost, &grpc.UnaryServerInfo{FullMethod: c.method}, func(context.Context, any) (any, error) { return nil, nil })
+			}
+			return nil, err
+		})
+		var left int64
+		for d.admin.Take(t.Context(), client.Work{Pool: "api", Tenant: tenant}) == nil {
+			left++
+		}
+		if status.Code(err) != codes.ResourceExhausted || left != tc.left {
+			t.Errorf("%s: got %v and %d tokens left; want a refusal and %d", tenant, err, left, tc.left)
+		}
+	}
+}
+
 func TestGoGRPCInterceptors(t *testing.T) {
 	t.Parallel()
 	d := singleNode(t)

@@ -29,6 +29,8 @@ var cases = []testCase{
 	{"leaves", leavesWhileWaiting(nil)},
 	{"leaves-post", leavesWhileWaiting([]byte("a small body"))},
 	{"waiting-post", waitingPostKeepsBody},
+	{"stacked", refusedBySecondLimit},
+	{"rate-timeout", rateOnlyTimesOut},
 	{"frozen", frozenNode},
 	{"killed", killedNode},
 }

@@ -23,6 +23,9 @@
 //	X-User         if present, the key "user"
 //	X-Wait         if present, the seconds that the request may wait
 //
+// Before it comes a second limit with the same client and settings, which is rate-only. Its tenant is the header
+// X-Rate-Tenant, without which the request is exempt.
+//
 // To hold is to create the file HOLD_DIR/ID, where ID is the header X-Hold, and to look every 10 ms until the test has
 // removed it. That is how the test sees that a handler runs, and ends it. Only /stream stops holding when its caller leaves.
 //

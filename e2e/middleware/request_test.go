@@ -12,8 +12,8 @@ import (
 
 // request has the path, the headers of the contract, and a body that makes it a POST.
 type request struct {
-	path, tenant, tenantType, user, wait, hold string
-	body                                       []byte
+	path, tenant, rateTenant, tenantType, user, wait, hold string
+	body                                                   []byte
 }
 
 // response has the status 0 and an error if none arrived whole.
@@ -64,6 +64,7 @@ func (r request) encode(host string) []byte {
 	}
 	for name, value := range map[string]string{
 		"Host": host, "X-Tenant": r.tenant, "X-Tenant-Type": r.tenantType, "X-User": r.user, "X-Wait": r.wait, "X-Hold": r.hold,
+		"X-Rate-Tenant": r.rateTenant,
 	} {
 		if value != "" {
 			fmt.Fprintf(&b, "%s: %s\r\n", name, value)

@@ -24,7 +24,8 @@ func main() {
 		log.Fatal(err)
 	}
 	limit := middleware.HTTP(c, work, middleware.WithFailOpen(), middleware.WithTimeout(timeout))
-	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), recovered(limit(routes()))))
+	rate := middleware.HTTP(c, rateWork, middleware.WithFailOpen(), middleware.WithTimeout(timeout))
+	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), recovered(rate(limit(routes())))))
 }
 
 func work(r *http.Request) client.Work {
@@ -37,6 +38,13 @@ func work(r *http.Request) client.Work {
 	}
 	w.MaxWait, _ = time.ParseDuration(r.Header.Get("X-Wait") + "s") // 0 without the header
 	return w
+}
+
+func rateWork(r *http.Request) client.Work {
+	if tenant := r.Header.Get("X-Rate-Tenant"); tenant != "" {
+		return client.Work{Pool: "api", Tenant: tenant, RateOnly: true}
+	}
+	return client.Work{}
 }
 
 func routes() http.Handler {

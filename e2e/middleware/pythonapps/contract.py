@@ -9,6 +9,7 @@ from typing import Any
 from uuid import UUID
 
 OPTIONS: dict[str, Any] = {"pool": "api", "fail_open": True, "timeout": int(os.environ["TIMEOUT_MS"]) / 1000}
+RATE_OPTIONS: dict[str, Any] = {**OPTIONS, "rate_only": True}
 _TYPES = {"str": str, "int": int, "uuid": UUID, "float": float, "bool": bool}
 
 

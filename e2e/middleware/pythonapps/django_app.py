@@ -15,6 +15,7 @@ import admit
 from admit.django import limit
 
 settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1"])
+client = admit.Client()
 after_response = threading.local()
 
 
@@ -24,8 +25,9 @@ def run_background_task(**_: object) -> None:
         contract.hold(headers)
 
 
+@limit(client, tenant=lambda request: request.headers.get("x-rate-tenant"), **contract.RATE_OPTIONS)
 @limit(
-    admit.Client(),
+    client,
     tenant=lambda request: contract.tenant(request.headers),
     request_options=lambda request: contract.request_options(request.headers),
     **contract.OPTIONS,

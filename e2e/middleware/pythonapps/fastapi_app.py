@@ -19,8 +19,14 @@ async def request_options(connection: HTTPConnection) -> Any:
     return contract.request_options(connection.headers)
 
 
-limited = limit(admit.AsyncClient(), tenant=tenant, request_options=request_options, **contract.OPTIONS)
-router = APIRouter(dependencies=[Depends(limited)])
+async def rate_tenant(connection: HTTPConnection) -> str | None:
+    return connection.headers.get("x-rate-tenant")
+
+
+client = admit.AsyncClient()
+rate = limit(client, tenant=rate_tenant, **contract.RATE_OPTIONS)
+limited = limit(client, tenant=tenant, request_options=request_options, **contract.OPTIONS)
+router = APIRouter(dependencies=[Depends(rate), Depends(limited)])
 
 
 @router.get("/ok", response_class=PlainTextResponse)

@@ -40,11 +40,18 @@ async def upgrade(socket: WebSocket) -> None:
     await contract.async_hold(socket.headers)
 
 
+client = admit.AsyncClient()
 app = Starlette(routes=[WebSocketRoute("/upgrade", upgrade), Route("/{name}", handle, methods=["GET", "POST"])])
 app.add_middleware(
     AdmitMiddleware,
-    client=admit.AsyncClient(),
+    client=client,
     tenant=lambda scope: contract.tenant(Headers(scope=scope)),
     request_options=lambda scope: contract.request_options(Headers(scope=scope)),
     **contract.OPTIONS,
+)
+app.add_middleware(
+    AdmitMiddleware,
+    client=client,
+    tenant=lambda scope: Headers(scope=scope).get("x-rate-tenant"),
+    **contract.RATE_OPTIONS,
 )

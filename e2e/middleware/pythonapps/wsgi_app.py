@@ -7,10 +7,12 @@ from werkzeug.datastructures import EnvironHeaders
 import admit
 from admit.wsgi import AdmitMiddleware
 
+client = admit.Client()
 app = AdmitMiddleware(
     flask_routes.app,
-    client=admit.Client(),
+    client=client,
     tenant=lambda environ: contract.tenant(EnvironHeaders(environ)),
     request_options=lambda environ: contract.request_options(EnvironHeaders(environ)),
     **contract.OPTIONS,
 )
+app = AdmitMiddleware(app, client=client, tenant=lambda env: env.get("HTTP_X_RATE_TENANT"), **contract.RATE_OPTIONS)

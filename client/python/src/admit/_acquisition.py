@@ -66,7 +66,7 @@ class Acquisition:
         self._caller.interrupt()
 
     def _abandon(self) -> None:
-        if self._grantable and not self._request.rate_only:
+        if self._grantable and (self._request.settle or not self._request.rate_only):
             self._grantable = False
             self._owner.orphans.add(self._request)
 

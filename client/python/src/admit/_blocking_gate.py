@@ -26,13 +26,17 @@ class Hold:
     def __init__(self, gate: Gate, permit: Permit) -> None:
         self.headers: Headers = gate.headers(permit)
         self._leases, self._permit, self._timeout = gate.leases, permit, gate.timeout
-        self._unreleased = None if gate.rate_only else weakref.finalize(self, _release_dropped, self._leases, permit)
+        self._rate_only = gate.rate_only
+        self._unreleased = weakref.finalize(self, _release_dropped, self._leases, permit) if permit.token else None
         if self._unreleased:
             self._unreleased.atexit = False
 
     def end(self, error: BaseException | None = None) -> None:
         """Release the permit, once. After the gate's timeout, that goes on in the background."""
         if not (self._unreleased and self._unreleased.detach()):
+            return
+        if self._rate_only and not self._permit._failure:  # no slot or refund that the next request could need
+            self._leases.rpc.transport.spawn(partial(release, self._leases, self._permit, None))
             return
         if self._timeout == math.inf and not self._permit._lost_reason:
             run_blocking(release(self._leases, self._permit, error))

@@ -6,7 +6,7 @@ import math
 import traceback
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator, MutableMapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import Context
 from functools import partial
 from http import HTTPStatus
@@ -31,7 +31,7 @@ _releases: set[asyncio.Task[None]] = set()  # the event loop keeps only weak ref
 
 
 class Hold:
-    """A permit with a slot, from its grant until `end`."""
+    """A live permit, from its grant until `end`."""
 
     def __init__(self, gate: Gate, permit: Permit) -> None:
         self._leases, self._permit, self._timeout = gate.leases, permit, gate.timeout
@@ -87,9 +87,12 @@ class Exchange:
         self._reading: asyncio.Task[None] | None = None
         self._read_ahead, self._disconnected = 0, False
 
-    def hold(self, gate: Gate, permit: Permit) -> Hold:
+    def hold(self, gate: Gate, permit: Permit) -> AbstractContextManager[None]:
+        """Keep a permit until the response ends. Return the handler's block, which only a lost slot cancels."""
+        if not permit.token:
+            return nullcontext()
         self._holds.append(hold := Hold(gate, permit))
-        return hold
+        return nullcontext() if gate.rate_only else hold.working()
 
     def caller_left(self) -> bool:
         """Whether the caller has disconnected. That message comes behind the body, so this reads ahead."""

@@ -178,7 +178,7 @@ class Gate:
             permit = await watchdog.watch(waiter, partial(self._ask, leases, fields))
         else:
             return await self._ask(leases, fields)
-        if caller_left and not self.rate_only and caller_left():  # it left since the last tick
+        if caller_left and permit.token and caller_left():  # it left since the last tick
             leases.rpc.transport.spawn(partial(release, leases, permit, NotStarted()))
             raise Ended(Verdict.LEFT)
         return permit
@@ -188,7 +188,7 @@ class Gate:
         pulse = leases.rpc.pulse
         beats = pulse.beats
         try:
-            return await leases.acquire(fields, rate_only=self.rate_only, within=self.timeout)
+            return await leases.acquire(fields, rate_only=self.rate_only, refundable=True, within=self.timeout)
         except RpcError as error:
             if error.transient and pulse.beats == beats:
                 raise _Down(error) from None
@@ -198,7 +198,7 @@ class Gate:
         """Acquire when failing open. The client gives up by the wall clock, so only the watchdog ends this."""
         while True:
             try:
-                return await leases.acquire(fields, rate_only=self.rate_only)
+                return await leases.acquire(fields, rate_only=self.rate_only, refundable=True)
             except RpcError as error:
                 if not error.transient or error.reason == "OVERLOADED":
                     raise

@@ -32,8 +32,13 @@ class Leases:
         self._late = late
         self._warned: set[str] = set()  # pools
 
-    async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False, within: float = math.inf) -> Permit:
-        """Return a permit that is being renewed. Each call may take `within` longer than its wait."""
+    async def acquire(
+        self, fields: dict[str, Any], *, rate_only: bool = False, refundable: bool = False, within: float = math.inf
+    ) -> Permit:
+        """Return a permit that is being renewed. Each call may take `within` longer than its wait.
+
+        With `refundable`, a rate-only permit needs a release too, unless a sidecar could have granted it.
+        """
         wait = math.inf
         if len(fields) > 2:  # more than the pool and the tenant
             fields = for_proto(dict(fields))
@@ -43,7 +48,8 @@ class Leases:
             request = AcquireRequest(**fields)
             request.rate_only = rate_only
             # Without an ID a retry is charged again, so omit it only where that lets a sidecar grant locally.
-            if wait or not rate_only or request.report_limits or not is_local(self.rpc.nodes.current):
+            if wait or not rate_only or _needs_cluster(request) or not is_local(self.rpc.nodes.current):
+                request.settle = rate_only and refundable
                 request.request_id = self.rpc.ids.for_retries(wait if wait < MAX_WAIT else MAX_WAIT)
             with Acquisition(self.acquisitions, request, within) as acquisition:
                 response, sent = await acquisition.grant(fields, deadline)
@@ -156,6 +162,10 @@ class Leases:
             _warn_ignored(permit, request)
         if response.result in (pb.LEASE_RESULT_LEASE_LOST, pb.LEASE_RESULT_CANCELLED):
             permit._ended(response)
+
+
+def _needs_cluster(request: AcquireRequest) -> bool:
+    return bool(request.report_limits or request.keys or request.costs)
 
 
 def _warn_ignored(permit: Permit, request: ReleaseRequest) -> None:

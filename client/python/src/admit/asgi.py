@@ -2,7 +2,6 @@
 
 import logging
 from collections.abc import Awaitable, Callable, MutableMapping
-from contextlib import nullcontext
 from typing import Any, Unpack
 
 from ._async_client import AsyncClient
@@ -81,7 +80,7 @@ class AdmitMiddleware:
         if exchange.headers and IN_APP in scope:
             scope[IN_APP].headers = exchange.headers
         try:
-            with nullcontext() if gate.rate_only else exchange.hold(gate, permit).working():
+            with exchange.hold(gate, permit):
                 await self._app({**inner, "admit.permit": permit}, exchange.receive, exchange.send)
         except LeaseLost as error:
             if exchange.responding or not permit.lost.is_set():

@@ -62,10 +62,10 @@ def limit(
             return
         for exchange in exchanges:
             exchange.headers = gate.headers(permit) or exchange.headers
-        if not exchanges and not rate_only:  # a WebSocket
+        if not exchanges and permit.token:  # a WebSocket
             await Hold(gate, permit).close()
         try:
-            with exchanges[0].hold(gate, permit).working() if exchanges and not rate_only else nullcontext():
+            with exchanges[0].hold(gate, permit) if exchanges else nullcontext():
                 yield permit
         except LeaseLost as error:
             if not permit.lost.is_set():

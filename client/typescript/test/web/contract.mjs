@@ -17,6 +17,8 @@ export function describe(header) {
   };
 }
 
+export const describeRate = (tenant) => (tenant ? { tenant, rateOnly: true } : null);
+
 /** Yields "." until the test ends the hold, and then "end". */
 export async function* dots(id) {
   const file = `${process.env.HOLD_DIR}/${id}`;

@@ -3,13 +3,15 @@ import { Readable } from 'node:stream';
 import { Client } from '@admitd/client';
 import { admission } from '@admitd/client/express';
 import { WebSocketServer } from 'ws';
-import { address, describe, dots, hold, settings } from './contract.mjs';
+import { address, describe, describeRate, dots, hold, settings } from './contract.mjs';
 
 const { default: express } = await import(process.argv[2]);
 const sockets = new WebSocketServer({ noServer: true });
+const client = new Client();
 
 express()
-  .use(admission(new Client(), 'api', (req) => describe((name) => req.get(name)), settings))
+  .use(admission(client, 'api', (req) => describeRate(req.get('X-Rate-Tenant')), settings))
+  .use(admission(client, 'api', (req) => describe((name) => req.get(name)), settings))
   .get('/ok', (_, res) => res.send('ok'))
   .get('/error', (_req, _res, next) => next(Object.assign(new Error('not found'), { status: 404 })))
   .get('/crash', () => {

@@ -6,10 +6,12 @@ import { Hono } from 'hono';
 import { HTTPException } from 'hono/http-exception';
 import { stream } from 'hono/streaming';
 import { WebSocketServer } from 'ws';
-import { address, describe, dots, hold, settings } from './contract.mjs';
+import { address, describe, describeRate, dots, hold, settings } from './contract.mjs';
 
+const client = new Client();
 const app = new Hono()
-  .use(honoAdmission(new Client(), 'api', (c) => describe((name) => c.req.header(name)), settings))
+  .use(honoAdmission(client, 'api', (c) => describeRate(c.req.header('X-Rate-Tenant')), settings))
+  .use(honoAdmission(client, 'api', (c) => describe((name) => c.req.header(name)), settings))
   .get('/ok', (c) => c.text('ok'))
   .get('/error', () => {
     throw new HTTPException(404);

@@ -2,7 +2,7 @@
 import { Client } from '@admitd/client';
 import { admission } from '@admitd/client/fetch';
 import { after } from 'next/server';
-import { describe, dots, hold, settings } from '../../contract.mjs';
+import { describe, describeRate, dots, hold, settings } from '../../contract.mjs';
 
 const routes = {
   ok: () => new Response('ok'),
@@ -21,7 +21,9 @@ const routes = {
   },
 };
 
-const limit = admission(new Client(), 'api', (request) => describe((name) => request.headers.get(name)), settings);
+const client = new Client();
+const rate = admission(client, 'api', (request) => describeRate(request.headers.get('X-Rate-Tenant')), settings);
+const limit = admission(client, 'api', (request) => describe((name) => request.headers.get(name)), settings);
 
-export const GET = limit(async (request, { params }) => routes[(await params).name](request));
+export const GET = rate(limit(async (request, { params }) => routes[(await params).name](request)));
 export const POST = GET;

@@ -1,0 +1,49 @@
+package middleware
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// The second limit refuses two requests. Only the one whose first limit has the same tenant is refunded.
+func refusedBySecondLimit(f *fixture) {
+	f.hold("/hold")
+	other := f.tenant + "-other"
+	for _, first := range []string{other, f.tenant} {
+		if r := f.fetch(request{path: "/ok", rateTenant: first, tenant: f.tenant}); r.status != http.StatusTooManyRequests {
+			f.t.Errorf("got %v; want 429, because the tenant's slot is taken", r)
+		}
+	}
+	f.awaitTokens(limit - 1)
+	f.expect(f.fetch(request{path: "/ok", rateTenant: f.tenant}), http.StatusOK, limit-2)
+	f.expect(f.fetch(request{path: "/ok", rateTenant: other}), http.StatusOK, limit-2)
+}
+
+// A node that thaws grants the request that has timed out meanwhile.
+func rateOnlyTimesOut(f *fixture) {
+	r := request{path: "/ok", rateTenant: f.tenant}
+	f.expect(f.fetch(r), http.StatusOK, limit-1)
+	f.node.Freeze()
+	time.Sleep(settle) // for the signal
+	got := f.fetch(r)
+	f.node.Thaw()
+	if got.decided() {
+		f.t.Errorf("got %v; want no decision", got)
+	}
+	f.awaitRecovery()
+	time.Sleep(settle)
+	f.awaitTokens(limit - 1)
+	f.expect(f.fetch(r), http.StatusOK, limit-2)
+}
+
+// awaitTokens waits until the tenant has at least n.
+func (f *fixture) awaitTokens(n int64) {
+	f.t.Helper()
+	harness.WaitFor(f.t, hangLimit, "a refund for "+f.tenant, func() bool {
+		d, err := f.admin.DryRun(f.t.Context(), client.Work{Pool: "api", Tenant: f.tenant, RateOnly: true, Cost: n})
+		return err == nil && d.WouldGrant != nil
+	})
+}
