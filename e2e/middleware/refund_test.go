@@ -2,7 +2,8 @@ package middleware
 
 import (
 	"net/http"
-	"time"
+	"path/filepath"
+	"sync"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
@@ -22,19 +23,21 @@ func refusedBySecondLimit(f *fixture) {
 	f.expect(f.fetch(request{path: "/ok", rateTenant: other}), http.StatusOK, limit-2)
 }
 
-// A node that thaws grants the request that has timed out meanwhile.
+// The node grants a request, but its response is late. A frozen node would drop the request instead.
 func rateOnlyTimesOut(f *fixture) {
+	var delayed sync.Mutex
+	f.servers = new(*f.servers)
+	f.addr = harness.FreeAddr(f.t)
+	f.startApp(f.t, startLink(f.t, f.node.Addr(), &delayed), filepath.Join(harness.Folder(f.t), "app.log"))
 	r := request{path: "/ok", rateTenant: f.tenant}
 	f.expect(f.fetch(r), http.StatusOK, limit-1)
-	f.node.Freeze()
-	time.Sleep(settle) // for the signal
+	delayed.Lock()
 	got := f.fetch(r)
-	f.node.Thaw()
+	delayed.Unlock()
 	if got.decided() {
 		f.t.Errorf("got %v; want no decision", got)
 	}
 	f.awaitRecovery()
-	time.Sleep(settle)
 	f.awaitTokens(limit - 1)
 	f.expect(f.fetch(r), http.StatusOK, limit-2)
 }

@@ -38,6 +38,8 @@ type servers struct {
 	app     *exec.Cmd
 	addr    string
 	holdDir string
+
+	command, env []string
 }
 
 func startServers(t *testing.T, a adapter) *servers {
@@ -53,15 +55,16 @@ func startServers(t *testing.T, a adapter) *servers {
 		t.Fatalf("apply the policy: %v\n%s", err, out)
 	}
 	check(t, os.Mkdir(s.holdDir, 0o700))
-	s.startApp(t, command, a.env, filepath.Join(dir, "app.log"))
+	s.command, s.env = command, a.env
+	s.startApp(t, s.node.Addr(), filepath.Join(dir, "app.log"))
 	return s
 }
 
-func (s *servers) startApp(t *testing.T, command, env []string, logFile string) {
+func (s *servers) startApp(t *testing.T, admitAddr, logFile string) {
 	_, port, err := net.SplitHostPort(s.addr)
 	check(t, err)
 	args := oneCore()
-	for _, arg := range command {
+	for _, arg := range s.command {
 		args = append(args, strings.ReplaceAll(arg, "$PORT", port))
 	}
 	log, err := os.Create(logFile)
@@ -69,8 +72,8 @@ func (s *servers) startApp(t *testing.T, command, env []string, logFile string) 
 	defer log.Close()
 
 	s.app = exec.Command(args[0], args[1:]...)
-	s.app.Env = append(append(os.Environ(), env...),
-		"ADMIT_ADDR="+s.node.Addr(), "PORT="+port, "HOLD_DIR="+s.holdDir, fmt.Sprint("TIMEOUT_MS=", s.timeout.Milliseconds()))
+	s.app.Env = append(append(os.Environ(), s.env...),
+		"ADMIT_ADDR="+admitAddr, "PORT="+port, "HOLD_DIR="+s.holdDir, fmt.Sprint("TIMEOUT_MS=", s.timeout.Milliseconds()))
 	s.app.Stdout, s.app.Stderr = log, log
 	s.app.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a server may have workers
 	check(t, s.app.Start())
