@@ -84,3 +84,6 @@ func (p *permitRow) turn() int {
 	}
 	return p.flow.lane.turn(entitled)
 }
+
+// turnAtReturn counts a borrowed permit as entitled if its tenant now is. A tenant that never stops running makes no break.
+func (p *permitRow) turnAtReturn() int { return min(p.turn(), p.flow.lane.turn(p.flow.kind())) }

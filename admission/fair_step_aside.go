@@ -135,12 +135,16 @@ func (f *flow) leavesTokensIdle(u *limit.Usage, now Instant) bool {
 func (f *flow) stepsAsideAt(src source, now Instant) (at Instant, bucket int64) {
 	at = logtime.Never
 	own, since, large := f.row.sources[src], f.waitsSince(src, keyID{}), false
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
+	u := f.headUsage(src)
+	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &u) {
 		if !b.Concurrent() || b.Charge() == 0 {
 			continue
 		}
 		large = large || b.Charge() > 1
 		past, i := boundFor(since, f.inTheWay(&b, f.lane.leave(&b))).all, int64(b.Index())
+		if h := b.HolderInTheWay(f.lane.leave(&b)); f.lane.pool.returnsEnough(h, &u, now) {
+			past = min(past, boundFor(h.Granted, h.Granted).all) // as if it had not waited: it needs none of the free tokens
+		}
 		if past < at && at > now || past <= now && own.state == steppedAside && own.key == i {
 			at, bucket = past, i
 		}
@@ -149,6 +153,16 @@ func (f *flow) stepsAsideAt(src source, now Instant) (at Instant, bucket int64) 
 		return logtime.Never, 0
 	}
 	return at, bucket
+}
+
+// returnsEnough reports whether the end of one permit gives a usage all of its concurrent POOL tokens.
+func (p *pool) returnsEnough(h limit.Holding, u *limit.Usage, now Instant) bool {
+	for b := range p.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if b.Concurrent() && b.HeldBy(h.Fence) < b.Charge() {
+			return false
+		}
+	}
+	return true
 }
 
 // pastBound reports whether a source's first work has no claim to stay in its fair queue.

@@ -62,7 +62,7 @@ func (s *State) returnTokens(p *permitRow, amount func(limit.Bucket) int64) {
 	for b := range s.writeBuckets(t).Held(&p.Usage) {
 		if n := amount(b); n > 0 {
 			b.Return(n)
-			t.pool.busyPeriods.noteReturn(&b, p.turn(), s.t)
+			t.pool.busyPeriods.noteReturn(&b, p.turnAtReturn(), s.t)
 			keyed = keyed || b.Scope() == ScopeKey
 		}
 	}

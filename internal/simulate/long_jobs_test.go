@@ -11,6 +11,17 @@ pools:
   lanes: [{name: top}, {name: high}, {name: default}]
   categories: {top: top, urgent: high}
   buckets: [{name: gpus, scope: POOL, capacity: 8, concurrent: true}]`
+	eightGPUsByCost = `
+pools:
+- name: p
+  permit_ttl: 1h
+  fairness: {unit: COST}
+  buckets:
+  - {name: gpus, scope: POOL, capacity: 8, concurrent: true}`
+	backlogs = `
+duration: 12h
+streams:
+- {name: small, tenants: [b, c], arrivals: {burst: {count: 700}}, work: {range: [5m, 15m]}}`
 	polled     = "\nworkers: [{name: w, kind: long_poll, count: 1, max_items: 100}]"
 	threeHours = `
 duration: 4h
@@ -102,6 +113,22 @@ streams:
 - {name: large, tenant: a, lock_key: x, cost: 8, arrivals: {burst: {count: 1, at: 1m}}, work: 1m}
 - {name: long, tenant: d, arrivals: {burst: {count: 1, at: 2h}}, work: 3h}` + smallJobs + polled + `
 expect: [{wait_max: {stream: small, between: [59m, 61m]}}]`},
+		"small jobs use what a backlog of large ones leaves": {eightGPUsByCost, `
+duration: 12h
+streams:
+- {name: large, tenant: a, cost: 6, arrivals: {burst: {count: 12}}, work: 1h}
+- {name: small, tenant: b, arrivals: {constant: {rate: 0.01}}, work: 1m}` + polled + `
+expect: [{wait_max: {stream: small, at_most: 2m}}, {wait_max: {stream: large, at_most: 661m}}, {grants: {stream: large, at_least: 12}}]`},
+		"an entitled tenant that also borrows never lets a large job in": {eightGPUsByCost + `
+  tenants: {overrides: [{id: b, preferred_active: 1}]}`, backlogs + largeJob + polled + `
+expect: [{bucket_use: {bucket: gpus, between: [0.745, 0.755]}}]`},
+		"a higher lane keeps taking a large job's key": {eightGPUsByCost + `
+  - {name: user, scope: KEY, key: user, capacity: 1, concurrent: true, charge: PERMIT}
+  lanes: [{name: high}, {name: default}]
+  categories: {urgent: high}`, backlogs + `
+- {name: large, tenant: a, cost: 8, keys: {user: x}, arrivals: {burst: {count: 1, at: 10m}}, work: 10m}
+- {name: urgent, tenant: a, category: urgent, keys: {user: x}, arrivals: {constant: {rate: 0.00167}}, work: 10s}` + polled + `
+expect: [{bucket_use: {bucket: gpus, between: [0.845, 0.855]}}]`},
 		"one long job holds up only its host and its account": {`
 pools:
 - name: p

@@ -98,19 +98,30 @@ func (b *Bucket) Holders() (n int64, firstExpiry logtime.Instant) {
 
 // InTheWay returns when the oldest permit was granted that must end before a concurrent bucket has its charge above
 // leave, even if all younger ones do. It is Never if none must.
-func (b *Bucket) InTheWay(leave int64) logtime.Instant {
-	granted, short := logtime.Never, min(b.charge, maxCounted)+leave-b.Available()
+func (b *Bucket) InTheWay(leave int64) logtime.Instant { return b.HolderInTheWay(leave).Granted }
+
+// HolderInTheWay returns that permit.
+func (b *Bucket) HolderInTheWay(leave int64) Holding {
+	found, short := Holding{Granted: logtime.Never}, min(b.charge, maxCounted)+leave-b.Available()
 	if short <= 0 {
-		return granted
+		return found
 	}
 	for h := b.holders(); h != nil && short > 0; {
 		if younger := h.younger.totals().tokens; younger >= short {
 			h = h.younger
 		} else {
-			granted, short, h = h.Granted, short-younger-min(h.Tokens, maxCounted), h.older
+			found, short, h = h.Holding, short-younger-min(h.Tokens, maxCounted), h.older
 		}
 	}
-	return granted
+	return found
+}
+
+// HeldBy returns the tokens that a permit holds of a concurrent bucket.
+func (b *Bucket) HeldBy(fence int64) int64 {
+	if h := b.holders().find(fence); h != nil {
+		return h.Tokens
+	}
+	return 0
 }
 
 // holder is a node of a treap by fence. Each has the totals of its subtree, which a B-tree library does not offer.
