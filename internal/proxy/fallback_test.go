@@ -106,6 +106,20 @@ func TestCallsAtAFrozenTargetYieldTheirSlots(t *testing.T) {
 	r.eventually("the stream has stalled", func() bool { return strings.Contains(r.log.String(), "0:stalled:200") })
 }
 
+func TestCallsAtAReplacedFrozenTargetYieldTheirSlots(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "max_active: 1", hangs)
+	r.startTargets("provider: openai", "[{url: %s}, {url: %s}]", r.target.URL, r.target.URL+"/other")
+	unanswered := r.chatLater("a")
+	r.awaitCall()
+	replaced := r.config("tenant_header: X-Tenant\npool: p\nprovider: openai\nmax_wait: 50s\ntarget: " + r.serve(answersAs("new")).URL)
+	if err := r.proxy.SetRoutes(t.Context(), replaced.Routes); err != nil {
+		t.Fatal(err)
+	}
+	r.want(r.post("b", completions, chat), 200, "new")
+	r.want(<-unanswered, http.StatusGatewayTimeout, "")
+}
+
 func TestALatePaidFallbackIsNoOverload(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "buckets: [{name: b, scope: POOL, concurrent: true, charge: PERMIT, capacity: 2, adaptive: {}}]", reply(401, "", ""))

@@ -1,12 +1,14 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
 	"regexp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/admitd/admit/client"
@@ -50,7 +52,7 @@ func (x *exchange) expect(to *upstream) (end func()) {
 	}
 	patience := max(hangFactor*r.FirstByteTarget, shortestPatience)
 	switch writing := float64(x.plan.bill.Most(to.index).AllOutput()) * float64(r.TokenTime); {
-	case x.api.Kind != provider.Counted || x.api.Background:
+	case x.api.Kind != provider.Counted || x.api.Background, !x.api.Streams && writing == 0: // nothing bounds a batch of embeddings
 		patience = targets.Forever
 	case !x.api.Streams:
 		patience += time.Duration(min(writing, float64(r.TargetTimeout)))
@@ -66,12 +68,16 @@ func (a *attempt) giveUp() {
 }
 
 // yieldIfLost times an attempt out if its target is lost while other calls wait for what its permit holds.
-func (a *attempt) yieldIfLost(running context.Context, cancel func(), held *client.Work, policy *pool) {
+func (a *attempt) yieldIfLost(running context.Context, h *handler, cancel func(), held *client.Work, policy *pool) {
 	r := a.call.route
 	eased := func(s shortage) bool { return s.easedBy(held, policy.buckets) }
 	every(running, healthInterval, func() {
+		current := h.routing.Load().replacedBy(&r.Route)
+		if current != r { // after a reload, only its calls watch it
+			h.checkTargets(r, &h.exchanges)
+		}
 		stored := a.call.api.Background && a.responded.Load() // see backgroundPatience
-		if !stored && r.targets.Lost(a.to.index) && slices.ContainsFunc(r.pool.waiters.survey(running, r.pool.client), eased) {
+		if !stored && r.targets.Lost(a.to.index, cmp.Or(current, r).targets) && slices.ContainsFunc(r.pool.waiters.survey(running, r.pool.client), eased) {
 			a.stalled.Store(true)
 			cancel()
 		}
@@ -94,25 +100,30 @@ func (r *route) watchConnection(ctx context.Context, target int) context.Context
 	}})
 }
 
-// watchTargets sends the probes that are due, until the proxy stops.
+// watchTargets checks the routes in service, until the proxy stops.
 func (p *Proxy) watchTargets() {
 	h := p.handler
 	every(h.draining, healthInterval, func() {
 		for _, r := range h.routing.Load().routes {
-			for _, target := range r.targets.Tick() {
-				p.background.Go(func() {
-					sentAt := time.Now()
-					answered := r.generic() || r.upstreams[target].probe(h.draining, r.provider, h.credentials.Load()) // no other request is known to be harmless
-					if h.draining.Err() == nil && r.targets.Probed(target, sentAt, answered) {
-						r.warnOfSilence(target, "probe")
-					}
-				})
-			}
-			for _, target := range r.targets.FindHung() {
-				r.warnOfSilence(target, "calls")
-			}
+			h.checkTargets(r, &p.background)
 		}
 	})
+}
+
+// checkTargets starts the probes that are due, and looks for hung targets.
+func (h *handler) checkTargets(r *route, probes *sync.WaitGroup) {
+	for _, target := range r.targets.Tick() {
+		probes.Go(func() {
+			sentAt := time.Now()
+			answered := r.generic() || r.upstreams[target].probe(h.draining, r.provider, h.credentials.Load()) // no other request is known to be harmless
+			if h.draining.Err() == nil && r.targets.Probed(target, sentAt, answered) {
+				r.warnOfSilence(target, "probe")
+			}
+		})
+	}
+	for _, target := range r.targets.FindHung() {
+		r.warnOfSilence(target, "calls")
+	}
 }
 
 var versioned = regexp.MustCompile(`/v\d\w*(/|$)`)

@@ -212,7 +212,7 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 		cancel()
 	})
 	if held, policy := x.asked, x.plan.policy; len(x.route.upstreams) > 1 && held != nil && !held.RateOnly {
-		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, cancel, held, policy) })
+		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, x.handler, cancel, held, policy) })
 	}
 	stopExpecting := x.expect(to)
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))

@@ -31,7 +31,7 @@ func TestATargetIsHungOnceNoCallExplainsItsSilence(t *testing.T) {
 				s.Expect(1, patience)
 			}
 			second := 0
-			for second < never && !s.Lost(0) {
+			for second < never && !s.Lost(0, s) {
 				time.Sleep(time.Second)
 				if second++; second == c.otherEnds {
 					endOther()
@@ -42,10 +42,10 @@ func TestATargetIsHungOnceNoCallExplainsItsSilence(t *testing.T) {
 				}
 				s.FindHung()
 			}
-			if second != c.lostAt || s.Lost(0) && !s.Status(0).Silent {
+			if second != c.lostAt || s.Lost(0, s) && !s.Status(0).Silent {
 				t.Errorf("%s: lost after %d s, want %d; %+v", name, second, c.lostAt, s.Status(0))
 			}
-			if end(); c.otherEnds > 0 && s.Lost(0) {
+			if end(); c.otherEnds > 0 && s.Lost(0, s) {
 				t.Errorf("%s: it is lost without any call", name)
 			}
 		})

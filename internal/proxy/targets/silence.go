@@ -156,11 +156,18 @@ func (s *Set) Received(target int, work bool) {
 	}
 }
 
-// Lost reports whether a target is hung, or sends nothing to calls or to probes, while another one is healthy.
-func (s *Set) Lost(index int) bool {
+// Lost reports whether a target is hung, or sends nothing to calls or to probes, while new calls have a healthy one.
+// current is the set that takes those: this one, unless it has been replaced.
+func (s *Set) Lost(index int, current *Set) bool {
+	s.mu.Lock()
+	t := s.all[index]
+	lost := t.silence.hungProbes >= probesForLoss || t.progress.hung && !t.worked.Load()
+	s.mu.Unlock()
+	return lost && current.hasHealthy()
+}
+
+func (s *Set) hasHealthy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	healthy := func(t *target) bool { return !t.silence.excludes() && t.down.step == 0 && !t.progress.hung }
-	t := s.all[index]
-	return (t.silence.hungProbes >= probesForLoss || t.progress.hung && !t.worked.Load()) && slices.ContainsFunc(s.all, healthy)
+	return slices.ContainsFunc(s.all, func(t *target) bool { return !t.silence.excludes() && t.down.step == 0 && !t.progress.hung })
 }

@@ -241,7 +241,7 @@ func TestOnlyATargetThatSendsNothingIsLost(t *testing.T) {
 					s.Probed(target, sentAt, c.answers)
 				}
 			}
-			if s.Lost(0) != c.lost {
+			if s.Lost(0, s) != c.lost {
 				t.Errorf("%s: lost is %t", name, !c.lost)
 			}
 		})
