@@ -13,7 +13,6 @@ import (
 func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (then step, release error) {
 	switch {
 	case rules[a.outcome].next&wait != 0 && x.canWait(a):
-		x.search.WillRetry(min(x.waitLeft(), x.plan.policy.maxPause))
 		then = askAgain
 	case a.outcome == unreachable && (x.probesTargets() || x.routesLeft):
 		then = x.fail(targetsDown(x.route.targets.DownFor()))

@@ -58,7 +58,6 @@ const (
 func (h *handler) newExchange(w http.ResponseWriter, c *call, p *plan, body []byte) *exchange {
 	x := &exchange{call: c, handler: h, out: outbound{body: body}, search: c.route.targets.Search(c.caller.tenant, p.scope), writer: w, done: make(chan struct{})}
 	x.search.Affinity, x.leavePlaceLine = c.affinity, func() {}
-	x.search.Tokens = c.api.Estimate.AllInput()
 	x.follow(p)
 	return x
 }

@@ -36,8 +36,7 @@ type refusedScope struct {
 	last   string
 	shared backoff
 	// inCluster means that paused buckets enforce shared, so calls wait in their queue.
-	inCluster  bool
-	headStarts headStarts
+	inCluster bool
 }
 
 type backoff struct {
@@ -60,8 +59,8 @@ func (b *backoff) extend(now time.Time, wait, longest time.Duration) {
 
 func (b *backoff) forgotten(now time.Time) bool { return now.Sub(b.until) > longestBackoff }
 
-// until returns the time before which a call must not be sent.
-func (b *backoffs) until(at Scope, d demand) (until time.Time) {
+// until returns the time before which a tenant must not call.
+func (b *backoffs) until(at Scope, tenant string) (until time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.scopes[at]
@@ -71,10 +70,10 @@ func (b *backoffs) until(at Scope, d demand) (until time.Time) {
 	if !s.inCluster {
 		until = s.shared.until
 	}
-	if own := s.tenants[d.tenant]; own != nil {
+	if own := s.tenants[tenant]; own != nil {
 		until = latest(until, own.until)
 	}
-	return latest(until, s.headStarts.until(d))
+	return until
 }
 
 // refusedCall is a refusal, and what its call may do about it.
@@ -94,14 +93,13 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 	b.sweep(now)
 	s := b.scopes[c.scope]
 	if s == nil {
-		s = &refusedScope{tenants: map[string]*backoff{}, headStarts: headStarts{evenAt: map[string]int64{}}}
+		s = &refusedScope{tenants: map[string]*backoff{}}
 	}
 	if s.tenants[c.tenant] == nil {
 		if !b.room.Take(c.tenant, 1) {
 			return 0
 		}
 		b.scopes[c.scope], s.tenants[c.tenant] = s, new(backoff)
-		s.headStarts.join(c.tenant)
 	}
 	everyone := c.LimitSpent || s.last != c.tenant && s.tenants[s.last] != nil
 	s.last = c.tenant
@@ -120,25 +118,13 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 	return s.shared.until.Sub(now)
 }
 
-// willRetry is for a refused call that waits for the time which the provider has named, unless it is held for longest or more.
-func (b *backoffs) willRetry(at Scope, d demand, wait, longest time.Duration, now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if s := b.scopes[at]; s != nil && s.tenants[d.tenant] != nil {
-		if retryAt := latest(now.Add(wait), latest(s.tenants[d.tenant].until, s.shared.until)); retryAt.Sub(now) < longest {
-			s.headStarts.offer(headStart{d, wait, retryAt}, now)
-		}
-	}
-}
-
 // succeeded ends the doubling.
-func (b *backoffs) succeeded(at Scope, d demand) {
+func (b *backoffs) succeeded(at Scope, tenant string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if s := b.scopes[at]; s != nil {
-		s.headStarts.accepted(d)
-		if s.last, s.shared.step = "", 0; s.tenants[d.tenant] != nil {
-			s.tenants[d.tenant].step = 0
+		if s.last, s.shared.step = "", 0; s.tenants[tenant] != nil {
+			s.tenants[tenant].step = 0
 		}
 	}
 }
@@ -150,8 +136,7 @@ func (b *backoffs) sweep(now time.Time) {
 	b.sweptAt = now
 	for at, s := range b.scopes {
 		for tenant, own := range s.tenants {
-			if own.forgotten(now) && s.shared.forgotten(now) && now.After(s.headStarts.end()) {
-				s.headStarts.leave(tenant)
+			if own.forgotten(now) && s.shared.forgotten(now) {
 				delete(s.tenants, tenant)
 				b.room.Return(tenant, 1)
 			}

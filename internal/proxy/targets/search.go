@@ -21,8 +21,6 @@ type Search struct {
 	Affinity Affinity
 	// Lane 0 is the most urgent.
 	Lane int
-	// Tokens is the size of its prompt, or 0.
-	Tokens int64
 
 	set    *Set
 	tenant string
@@ -36,8 +34,6 @@ type Search struct {
 type visit struct {
 	notBefore time.Time
 	backoff   time.Duration
-	// timeNamed means that the last refusal said how long to wait.
-	timeNamed bool
 	// tried means that it has been there since the last Restart.
 	tried bool
 	// ruledOut means that the target cannot serve it, however long it waits.
@@ -50,8 +46,6 @@ type visit struct {
 func (s *Set) Search(tenant string, scope Scope) Search {
 	return Search{Scope: scope, set: s, tenant: tenant, visits: make([]visit, len(s.all))}
 }
-
-func (s *Search) demand() demand { return demand{s.tenant, s.Lane, s.Tokens} }
 
 // Restart lets Next return each target once more.
 func (s *Search) Restart() {
@@ -137,7 +131,7 @@ func (s *Search) Exhausted() bool {
 
 // heldAt returns the time before which the call must not go to a target. It needs the lock.
 func (s *Search) heldAt(t *target, now time.Time) time.Time {
-	held := latest(s.visits[t.index].notBefore, t.refusals.until(s.Scope, s.demand()))
+	held := latest(s.visits[t.index].notBefore, t.refusals.until(s.Scope, s.tenant))
 	couldServe := func(o *target) bool { return !o.silence.excludes() && o.down.step == 0 && !s.visits[o.index].ruledOut }
 	if t.silence.excludes() && slices.ContainsFunc(s.set.all, couldServe) {
 		return latest(held, now.Add(silentRecheck))
@@ -148,8 +142,8 @@ func (s *Search) heldAt(t *target, now time.Time) time.Time {
 // Accepted is for a target that has begun the work.
 func (s *Search) Accepted(target int) {
 	t := s.set.all[target]
-	t.refusals.succeeded(s.Scope, s.demand())
-	t.failures.succeeded(s.Scope, s.demand())
+	t.refusals.succeeded(s.Scope, s.tenant)
+	t.failures.succeeded(s.Scope, s.tenant)
 }
 
 // Avoid is for a failure. A target that fails fast has the fewest calls in flight, and would attract them all.
@@ -188,7 +182,7 @@ func (s *Search) Refused(target int, r provider.Refusal, canPause bool, maxPause
 	if canPause && len(s.visits) > 1 {
 		pause = s.set.freeAt(s.heldForAll).Sub(now)
 	}
-	if v.timeNamed = r.Wait > 0; !v.timeNamed {
+	if r.Wait == 0 {
 		v.backoff = max(2*v.backoff, firstBackoff)
 		r.Wait = v.backoff
 	}
@@ -196,17 +190,4 @@ func (s *Search) Refused(target int, r provider.Refusal, canPause bool, maxPause
 	return pause
 }
 
-// WillRetry follows Refused if the call waits instead of moving on. It may get a head start, of less than longest,
-// at each target that has named a time.
-func (s *Search) WillRetry(longest time.Duration) {
-	now := time.Now()
-	for i, t := range s.set.all {
-		if v := s.visits[i]; v.tried && v.timeNamed && !v.ruledOut && v.notBefore.After(now) {
-			t.refusals.willRetry(s.Scope, s.demand(), v.notBefore.Sub(now), longest, now)
-		}
-	}
-}
-
-func (s *Search) heldForAll(t *target) time.Time {
-	return t.refusals.until(s.Scope, demand{tenant: anyTenant})
-}
+func (s *Search) heldForAll(t *target) time.Time { return t.refusals.until(s.Scope, anyTenant) }
