@@ -20,9 +20,10 @@ func TestABulkFileResumesAfterAMove(t *testing.T) {
 		}
 	}
 	// send loads the file, checks which jobs arrived, and removes them.
-	send := func(n *harness.Node, wantOutput, wantKeys string) {
+	send := func(n *harness.Node, wantOutput, wantKeys string, flags ...string) {
 		t.Helper()
 		cmd := exec.Command(harness.Binary(t, "admitctl"), "--addr", n.Addr(), "due", "schedule", "jobs", "--tenant", "acme", "-f", file)
+		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_CACHE_HOME="+dir)
 		out, err := cmd.CombinedOutput()
 		list := n.Admitctl("due", "list", "jobs")
@@ -38,7 +39,7 @@ func TestABulkFileResumesAfterAMove(t *testing.T) {
 	send(old, "run the command again", "k1 k2")
 	namesake.Admitctl("policy", "apply", policy)
 	send(namesake, "run the command again", "k1 k2")
-	send(namesake, "skipped 2", "k3")
+	send(namesake, "skipped 2", "k3", "--addr", strings.Replace(namesake.Addr(), "127.0.0.1", "localhost", 1))
 
 	old.Admitctl("move", "start", "jobs", "--to", "new.invalid:7420")
 	old.Admitctl("move", "seal", "jobs")
@@ -48,6 +49,7 @@ func TestABulkFileResumesAfterAMove(t *testing.T) {
 	next.RunOffline("restore", "--pool", "jobs", backup)
 	next.Restart()
 	send(next, "the pool has moved", "")
-	send(next, "skipped 2", "k3")
+	send(next, "the pool has moved", "")
+	send(next, "skipped 2", "k3", "--resume")
 	send(next, "run the command again", "k1 k2") // a complete file is sent again on purpose
 }

@@ -133,19 +133,35 @@ func removeExpired(dir string) {
 	}
 }
 
-// bind adds a cluster's ID, if that is known, as a record without a status. It reports false if the journal had only others.
-func (j *journal) bind(cluster string) bool {
+func clusterDigest(cluster string) digest {
 	sum := sha256.Sum256([]byte(cluster))
-	id, first := digest(sum[:]), true
+	return digest(sum[:])
+}
+
+// bind adds a cluster's ID, if that is known, as a record without a status. Unless forced, it refuses if the journal has only others.
+func (j *journal) bind(cluster string, force bool) bool {
+	id := clusterDigest(cluster)
 	if cluster == "" || j.earlier[id].count > 0 {
 		return true
 	}
 	for _, a := range j.earlier {
-		first = first && a.status != admitv1.ScheduleResult_STATUS_UNSPECIFIED
+		if a.status == admitv1.ScheduleResult_STATUS_UNSPECIFIED && !force {
+			return false
+		}
 	}
 	j.earlier[id] = acceptance{count: 1}
 	j.record([]digest{id}, []*admitv1.ScheduleResult{{}})
-	return first
+	return true
+}
+
+// hadJobs reports whether an earlier run got any accepted.
+func (j *journal) hadJobs() bool {
+	for _, a := range j.earlier {
+		if a.status != admitv1.ScheduleResult_STATUS_UNSPECIFIED {
+			return true
+		}
+	}
+	return false
 }
 
 // take uses up one acceptance of the entry by an earlier run.

@@ -1,6 +1,7 @@
 package due
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -24,8 +25,8 @@ func hashOf(names ...string) string {
 }
 
 // findJournal returns the name of a file's journal. Each address has its own, because a test cluster can have
-// a pool of the same name. A pool that has moved takes over a journal that was started before the move.
-func (s *fileSender) findJournal(ctx context.Context, source string) (string, error) {
+// a pool of the same name. It takes over that of another address of its cluster, or one from before its pool moved.
+func (s *fileSender) findJournal(ctx context.Context, source, cluster string) (string, error) {
 	prefix, released := hashOf(s.pool, source)+"-", hashOf(s.Addr, s.pool, source)
 	name := prefix + released
 	dir, err := journalDir()
@@ -46,7 +47,9 @@ func (s *fileSender) findJournal(ctx context.Context, source string) (string, er
 		}
 		path := filepath.Join(dir, f.Name())
 		if started, records := peekJournal(path); records > most {
-			if moved, err := s.movedSince(ctx, started); err != nil {
+			if namesCluster(path, cluster) {
+				from, most = path, records
+			} else if moved, err := s.movedSince(ctx, started); err != nil {
 				return "", err
 			} else if moved {
 				from, most = path, records
@@ -57,6 +60,12 @@ func (s *fileSender) findJournal(ctx context.Context, source string) (string, er
 		return name, nil
 	}
 	return name, os.Rename(from, own)
+}
+
+func namesCluster(path, cluster string) bool {
+	records, _ := os.ReadFile(path) // an unreadable journal names none
+	id := clusterDigest(cluster)
+	return bytes.Contains(records, id[:])
 }
 
 // peekJournal returns no records for a journal that is missing or has expired.

@@ -38,6 +38,7 @@ type scheduleFlags struct {
 	dateOrder  string
 	format     bulk.Format
 	restart    bool
+	resume     bool
 	maxHold    time.Duration
 	catchUp    string
 }
@@ -102,6 +103,7 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	flags.StringVar(&f.dateOrder, "date-order", "", "how to read dates such as 01/02/2030: dmy or mdy")
 	flags.StringSliceVar(&f.format.IgnoredColumns, "ignore-columns", nil, "CSV columns to skip, as `NAME,...`")
 	flags.BoolVar(&f.restart, "restart", false, "send the whole file, including entries that an earlier failed run got accepted")
+	flags.BoolVar(&f.resume, "resume", false, "after a move or a restore, skip the jobs that an earlier failed run got accepted")
 	flags.Int64Var(&f.cost, "cost", 1, "tokens that each claim takes from each bucket that charges COST, 1 to 2^53")
 	flags.StringToInt64Var(&f.spec.Costs, "costs", nil, "costs by meter, as `METER=N,...`; other meters are charged --cost")
 	cli.AddMoneyFlag(cmd, "money", "costs", "cost in the meter money")
@@ -121,6 +123,7 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	cmd.MarkFlagsMutuallyExclusive("every", "cadence", "file")
 	cmd.MarkFlagsMutuallyExclusive("deadline-in", "deadline-at", "every", "cadence")
 	cmd.MarkFlagsMutuallyExclusive("key", "file")
+	cmd.MarkFlagsMutuallyExclusive("restart", "resume")
 	cmd.MarkFlagsOneRequired("key", "file")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		if err := f.resolve(cmd); err != nil {

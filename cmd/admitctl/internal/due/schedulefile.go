@@ -41,22 +41,23 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 	}
 
 	s := &fileSender{app: a, client: c, pool: pool, requestID: f.requestID, journal: &journal{}, refused: refusedOrders{}}
+	cluster := s.clusterID(ctx)
 	if f.requestID == "" { // the user's IDs need the same batches in every run
 		source, err := journalSource(f.file, file)
 		if err != nil {
 			return err
 		}
-		name, err := s.findJournal(ctx, source)
+		name, err := s.findJournal(ctx, source, cluster)
 		if err != nil {
 			return err
 		}
 		s.journal = openJournal(f.restart, name)
 	}
-	if err = s.checkCluster(ctx); err == nil {
+	if err = s.checkCluster(cluster, f.resume || !s.journal.hadJobs()); err == nil {
 		err = s.send(ctx, file)
 	}
 	if err == nil {
-		err = s.checkCluster(ctx)
+		err = s.checkCluster(s.clusterID(ctx), false)
 	}
 	if s.heldBack > 0 {
 		a.Say("%d entries were not sent, so that none overtakes an ordered entry that was shed or rejected", s.heldBack)
@@ -111,20 +112,25 @@ func (s refusedOrders) before(e *admitv1.EntrySpec) *admitv1.ScheduleResult {
 	return s[[2]string{e.GetTenant(), e.GetLockKey()}]
 }
 
-// checkCluster fails once after the cluster's ID has changed. A sidecar, an older node and one that is down name none.
-func (s *fileSender) checkCluster(ctx context.Context) error {
+// clusterID returns "" for a sidecar, an older node and one that is down.
+func (s *fileSender) clusterID(ctx context.Context) string {
 	if s.requestID != "" { // there is no journal
-		return nil
+		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	var trailer metadata.MD
 	_, _ = healthv1.NewHealthClient(s.client.Conn()).Check(ctx, &healthv1.HealthCheckRequest{}, grpc.Trailer(&trailer))
-	if s.journal.bind(strings.Join(trailer.Get("admit-cluster"), "")) {
+	return strings.Join(trailer.Get("admit-cluster"), "")
+}
+
+// checkCluster fails after the cluster's ID has changed, until the user chooses: a script that retries must not skip lost jobs.
+func (s *fileSender) checkCluster(id string, resume bool) error {
+	if s.journal.bind(id, resume) {
 		return nil
 	}
 	return errors.New("the pool has moved, or the cluster has been restored, recovered or replaced, since part of this file was sent; " +
-		"if the pool lacks those jobs, send the whole file with --restart, and otherwise run the command again")
+		"if the pool lacks those jobs, send the whole file with --restart, and otherwise the rest with --resume")
 }
 
 func (s *fileSender) send(ctx context.Context, file *entryFile) error {

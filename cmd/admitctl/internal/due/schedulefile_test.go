@@ -97,11 +97,14 @@ func TestResendAfterALostResponse(t *testing.T) {
 func TestAJournalBelongsToOneCluster(t *testing.T) {
 	useTempCache(t)
 	for i, run := range []struct {
-		cluster       string
-		restart, want bool
-	}{{"", false, true}, {"a", false, true}, {"a", false, true}, {"restored", false, false}, {"restored", false, true}, {"new", true, true}} {
-		j := openJournal(run.restart, "name")
-		if got, err := j.bind(run.cluster), j.close(false); got != run.want || err != nil {
+		cluster, flag string
+		want          bool
+	}{
+		{"", "", true}, {"a", "", true}, {"a", "", true}, {"restored", "", false}, {"restored", "", false},
+		{"restored", "resume", true}, {"restored", "", true}, {"new", "restart", true},
+	} {
+		j := openJournal(run.flag == "restart", "name")
+		if got, err := j.bind(run.cluster, run.flag == "resume"), j.close(false); got != run.want || err != nil {
 			t.Errorf("run %d: continued %t, %v", i, got, err)
 		}
 	}
