@@ -49,7 +49,8 @@ func (x *exchange) chargeResponse(p *client.Permit, a *attempt) {
 		return
 	}
 	report, billed := x.report(a)
-	if !billed || a.body.broken() && !x.api.Generates() {
+	dropped := a.body.usage.Stream() && !a.body.usage.Begun() && !report.Reported && time.Since(a.sentAt) < droppedWithin
+	if !billed || a.body.broken() && (!x.api.Generates() || dropped) {
 		x.waive(p)
 		return
 	}

@@ -158,6 +158,21 @@ func TestAStreamThatBreaksPaysForItsTime(t *testing.T) {
 	}
 }
 
+func TestAStreamThatBreaksAtItsHeadersIsFree(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
+		io.Copy(io.Discard, req.Body)
+		w.Header().Set("Content-Type", events)
+		send(w, "")
+		breaks(w, req)
+	}).start("provider: openai" + prices)
+	began := time.Now()
+	r.post("a", completions, stream)
+	if row := r.ledger(); row.GetMeters()["money"] != 0 && time.Since(began) < time.Second {
+		t.Errorf("the ledger has %v", row)
+	}
+}
+
 func TestAStreamThatEndsAfterTheHold(t *testing.T) {
 	t.Parallel()
 	const created = `data: {"response": {"status": "in_progress"}}` + "\n\n"
