@@ -199,6 +199,30 @@ func TestOutboxLetsOthersPassLongSequences(t *testing.T) {
 	}
 }
 
+func TestOutboxTakesTurnsBetweenTenants(t *testing.T) {
+	t.Parallel()
+	for name, firstKeys := range map[string]string{"distinct keys": "n", "one key": "0"} {
+		t.Run(name, func(t *testing.T) {
+			o := newOutbox(t)
+			o.exec(`INSERT INTO admit_outbox (pool, tenant, key) SELECT 'jobs', 'first', ` + firstKeys + ` FROM generate_series(1, 3000) n`)
+			o.insert("jobs", "second", "k", 3000)
+			o.exec(`INSERT INTO admit_outbox (pool, tenant, key, event_type) VALUES
+				('jobs', 'first', 'a', 'order.paid'), ('jobs', 'first', 'b', 'order.paid'), ('jobs', 'small', 'c', 'order.paid')`)
+			o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered) SELECT 'jobs', 'small', n, 'l', true FROM generate_series(1, 2) n`)
+			o.insert("jobs", "small", "k", 10)
+			o.begin("SELECT FROM admit_outbox WHERE id = 1001 OR id = 3 AND key = '0' FOR UPDATE") // holds the relay at its second page
+			o.relay()
+			o.await(1, relaySessions+" AND wait_event_type = 'Lock'")
+			if left, second := o.count("admit_outbox WHERE tenant = 'small'"), o.count("admit_outbox WHERE ordered AND key = '2'"); left != 1 || second != 1 {
+				t.Errorf("the small tenant has %d rows left, want only its second ordered one (%d)", left, second)
+			}
+			if events := strings.Join(o.events(), ""); events != "abc" {
+				t.Errorf("published %q, want abc", events)
+			}
+		})
+	}
+}
+
 func TestOutboxScope(t *testing.T) {
 	t.Parallel()
 	dir, setup := harness.Folder(t), &outboxRig{t: t}

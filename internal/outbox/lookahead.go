@@ -6,22 +6,57 @@ import (
 	"time"
 )
 
-// lookAheadRows bounds the time of the query for heads.
+// lookAheadRows bounds the time of a look-ahead's query.
 const lookAheadRows = 1_000_000
 
-// lookAhead delivers the rows that long sequences hide. A call takes one row of each sequence, so a page
-// that a few of them fill hardly advances. Its query is slow in a large table, and gets at most half of the relay's time.
+// These select the rows that may overtake older ones. A sequence never spans tenants, but the order of
+// a pool's events does, so events get no tenant.
+const (
+	// heads are events, or first for both their key and their order.
+	heads = `(SELECT min(id), pool, tenant FROM fresh WHERE ordered GROUP BY lock_key, tenant, pool
+		UNION ALL SELECT id, pool, tenant FROM fresh WHERE ordered IS NOT TRUE)
+		INTERSECT SELECT min(id), pool, tenant FROM fresh WHERE event_type IS NULL GROUP BY key, tenant, pool
+		UNION ALL SELECT id, pool, NULL FROM fresh WHERE event_type IS NOT NULL`
+	// otherTenants leaves out the tenants that the pages serve anyway, which saves sorting their backlogs.
+	otherTenants = `SELECT id, pool, CASE WHEN event_type IS NULL THEN tenant END FROM fresh
+		WHERE event_type IS NOT NULL OR (pool, tenant) NOT IN (SELECT * FROM unnest($1::text[], $2::text[]))`
+)
+
+// lookAhead delivers rows that a full page hides. Its query is slow in a large table, so it gets at most a
+// fifth of the relay's time. It gets half if long sequences fill the page, which then hardly advances:
+// a call takes one row of each.
 func (r *relay) lookAhead(ctx context.Context, s *session, page []row) error {
 	start := time.Now()
-	if len(page) < maxRows || start.Before(r.nextLookAhead) || followers(page) < maxRows/2 {
+	if len(page) < maxRows || start.Before(r.nextLookAhead) {
 		return nil
 	}
-	defer func() { r.nextLookAhead = time.Now().Add(time.Since(start)) }()
-	heads, err := s.heads(ctx)
+	pools, tenants := wellServed(page)
+	ready, args, rest := otherTenants, []any{pools, tenants}, time.Duration(4)
+	if followers(page) >= maxRows/2 {
+		ready, args, rest = heads, nil, 1
+	}
+	defer func() { r.nextLookAhead = time.Now().Add(rest * time.Since(start)) }()
+	rows, err := s.inTurns(ctx, ready, args)
 	if err != nil {
 		return err
 	}
-	return r.deliver(ctx, s, heads)
+	return r.deliver(ctx, s, rows)
+}
+
+// wellServed returns the tenants whose jobs have at least half of an equal share of the page, and their pools.
+func wellServed(page []row) (pools, tenants []string) {
+	jobs := make(map[sequence]int)
+	for _, r := range page {
+		if r.entry != nil {
+			jobs[sequence{pool: r.pool, tenant: r.entry.Tenant}]++
+		}
+	}
+	for owner, n := range jobs {
+		if 2*n*len(jobs) >= len(page) {
+			pools, tenants = append(pools, owner.pool), append(tenants, owner.tenant)
+		}
+	}
+	return pools, tenants
 }
 
 // followers counts the rows that wait for an earlier one of the page.
@@ -35,15 +70,14 @@ func followers(page []row) (n int) {
 	return n
 }
 
-// heads returns the oldest new rows that are events, or first for both their key and their order. It is one
+// inTurns returns new rows by turns, oldest first, from each tenant's jobs and each pool's events. It is one
 // statement, because a later page could show a row whose predecessor was committed after an earlier page was read.
-func (s *session) heads(ctx context.Context) ([]row, error) {
+func (s *session) inTurns(ctx context.Context, ready string, args []any) ([]row, error) {
 	return s.rows(ctx, fmt.Sprintf(`(
 		WITH fresh AS (
 			SELECT id, pool COLLATE "C", tenant COLLATE "C", key COLLATE "C", lock_key COLLATE "C", ordered, event_type
 			FROM %[1]s n WHERE error IS NULL AND %[2]s ORDER BY id LIMIT %[3]d)
-		(SELECT min(id) FROM fresh WHERE ordered GROUP BY lock_key, tenant, pool UNION ALL SELECT id FROM fresh WHERE ordered IS NOT TRUE)
-		INTERSECT SELECT min(id) FROM fresh WHERE event_type IS NULL GROUP BY key, tenant, pool
-		UNION ALL SELECT id FROM fresh WHERE event_type IS NOT NULL ORDER BY 1
-	) heads (head), LATERAL (SELECT * FROM %[1]s n WHERE id = head OFFSET 0)`, s.source, isNew, lookAheadRows), isNew, "head")
+		SELECT row_number() OVER (PARTITION BY tenant, pool ORDER BY id), id
+		FROM (%[4]s) ready (id, pool, tenant) ORDER BY 1, 2
+	) turns (turn, head), LATERAL (SELECT * FROM %[1]s n WHERE id = head OFFSET 0)`, s.source, isNew, lookAheadRows, ready), isNew, "turn, head", args...)
 }
