@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -42,6 +43,7 @@ type Client struct {
 	overflow *overflow
 	keeper   *keeper
 	orphans  *orphans
+	settling atomic.Int64     // releases that are repeated in the background
 	health   *healthChecker   // nil if calls cannot move to another node
 	files    *credentialFiles // nil if there are none
 	lifetime *lifetime

@@ -170,6 +170,7 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	ctx = context.WithoutCancel(ctx)
 	err = c.settle(ctx, p.Token, r)
 	if unanswered(err) {
+		c.settling.Add(1)
 		go c.keepSettling(ctx, p.Token, r)
 	}
 	return err
@@ -182,6 +183,7 @@ func unanswered(err error) bool {
 
 // keepSettling repeats a release until it is answered. An outage grants no permits, which bounds how many do that.
 func (c *Client) keepSettling(ctx context.Context, token string, r Release) {
+	defer c.settling.Add(-1)
 	for giveUp := time.Now().Add(settleWithin); time.Now().Before(giveUp) && sleep(c.lifetime, withJitter(time.Second)) == nil; {
 		if !unanswered(c.settle(ctx, token, r)) {
 			return

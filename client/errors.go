@@ -22,7 +22,7 @@ var (
 	// ErrCancelled is the cancellation cause when the claimed entry was unscheduled or
 	// replaced.
 	ErrCancelled = errors.New("entry unscheduled or replaced")
-	// ErrDrained is the cancellation cause when the worker's DrainTimeout has elapsed.
+	// ErrDrained is the cancellation cause when the worker's DrainTimeout has elapsed, or too many of its handlers are hung.
 	ErrDrained = errors.New("worker drained")
 )
 

@@ -87,11 +87,12 @@ type Worker struct {
 // Run claims and handles due entries until ctx ends. It then drains: it stops claiming,
 // releases unstarted claims as NOT_STARTED, and returns nil once all handlers have
 // returned and their claims are released. It returns earlier only on a non-retryable
-// error, such as an unknown pool.
+// error, such as an unknown pool. If admit is unavailable, it waits up to 30 s more for the
+// releases that the client repeats in the background.
 //
-// A handler that still runs a TTL (5 to 30 s) after losing its claim is abandoned: it no longer
+// A handler that still runs 5 s after losing its claim is abandoned: it no longer
 // counts against Concurrency, and Run does not wait for it. Once ten times Concurrency such
-// handlers are running, Run drains and returns an error. Exit the process then.
+// handlers are running, Run drains for at most 15 s and returns an error. Exit the process then.
 func (w *Worker) Run(ctx context.Context) error {
 	if w.Handler != nil && w.BatchHandler != nil {
 		return errors.New("the worker has both Handler and BatchHandler: set only one")
@@ -109,7 +110,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
-	return r.pollAndDrain(ctx)
+	return r.pollAndDrain(ctx, stop)
 }
 
 // run is one run of a worker.

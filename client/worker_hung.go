@@ -9,8 +9,10 @@ import (
 )
 
 const (
-	// A handler that has lost its claims has their TTL, within these limits, to return.
-	minGrace, maxGrace = 5 * time.Second, 30 * time.Second
+	// grace is how long a handler has to return. It is short, because admit has already given its slot to another job.
+	grace = 5 * time.Second
+	// hungDrain is how long the other jobs may delay the restart of a worker with too many hung handlers.
+	hungDrain = 10 * time.Second
 	// hungPerSlot times the concurrency is the number of abandoned handlers that stops a worker.
 	hungPerSlot = 10
 )
@@ -19,15 +21,28 @@ const (
 var errHung = errors.New("too many handlers are hung")
 
 // pollAndDrain claims until ctx ends or too many handlers are hung, and then waits for the others.
-func (r *run) pollAndDrain(ctx context.Context) error {
+func (r *run) pollAndDrain(ctx context.Context, interrupt context.CancelCauseFunc) error {
 	ctx, r.halt = context.WithCancelCause(ctx)
 	defer r.halt(nil)
-	defer r.working.Wait()
+	defer r.awaitReleases()
 	err := r.poll(ctx)
 	if cause := context.Cause(ctx); errors.Is(cause, errHung) {
+		r.drainBriefly(interrupt)
 		return cause
 	}
+	r.working.Wait()
 	return err
+}
+
+// drainBriefly interrupts the handlers after hungDrain, and leaves behind those that ignore it.
+func (r *run) drainBriefly(interrupt context.CancelCauseFunc) {
+	defer time.AfterFunc(hungDrain, func() { interrupt(ErrDrained) }).Stop()
+	busy, idle := context.WithTimeout(context.Background(), hungDrain+grace)
+	go func() {
+		defer idle()
+		r.working.Wait()
+	}()
+	<-busy.Done()
 }
 
 // start works on a batch, which keeps its slots until it is released or abandoned.
@@ -51,7 +66,7 @@ func (r *run) start(ctx context.Context, batch []*Claim) {
 // watch abandons a handler that outlasts its claims, by calling vacate. held is the handler's
 // context. The caller must call returned when the handler returns.
 func (r *run) watch(held context.Context, c *Claim, vacate func()) (returned func()) {
-	done, grace := make(chan struct{}), min(max(c.TTL, minGrace), maxGrace)
+	done := make(chan struct{})
 	stop := context.AfterFunc(held, func() {
 		cause := context.Cause(held)
 		if errors.Is(cause, ErrDrained) { // its claim is still renewed

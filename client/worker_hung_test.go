@@ -2,11 +2,15 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -35,8 +39,8 @@ func TestWorkerAbandonsHungHandlers(t *testing.T) {
 		stops   bool
 	}{
 		"hung":             {true, time.Hour, 10, true},
-		"returns late":     {true, 100 * time.Second, 15, false},
-		"slow to stop":     {true, 35 * time.Second, 17, false},
+		"returns late":     {true, 100 * time.Second, 40, false},
+		"slow to stop":     {true, 14 * time.Second, 43, false},
 		"long but healthy": {false, time.Hour, 1, false},
 	} {
 		for _, batches := range []bool{false, true} {
@@ -67,5 +71,64 @@ func TestWorkerAbandonsHungHandlers(t *testing.T) {
 				synctest.Wait()
 			})
 		}
+	}
+}
+
+func TestWorkerAtItsHungLimitLeavesALongJob(t *testing.T) {
+	f := endless(false)
+	var long atomic.Pointer[client.Claim]
+	f.onRenew = func(_ context.Context, _ int, r *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
+		resp := renewed(r, 30*time.Second)
+		for i, token := range r.Tokens {
+			if token != long.Load().Token {
+				resp.Results[i] = &admitv1.RenewResult{Result: admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST}
+			}
+		}
+		return resp, nil
+	}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		long.Store(nil)
+		var drained atomic.Bool
+		w := &client.Worker{Client: c, Pool: "email", Concurrency: 2, Handler: func(ctx context.Context, c *client.Claim) error {
+			if long.CompareAndSwap(nil, c) {
+				hold(ctx, time.Hour)
+				drained.Store(errors.Is(context.Cause(ctx), client.ErrDrained))
+			}
+			hold(t.Context(), time.Hour)
+			return nil
+		}}
+		began := time.Now()
+		if err := w.Run(t.Context()); err == nil || !drained.Load() || time.Since(began) > 315*time.Second {
+			t.Errorf("ended after %v with %v; the long job was interrupted: %t", time.Since(began), err, drained.Load())
+		}
+		<-time.After(2 * time.Hour)
+	})
+}
+
+func TestWorkerWaitsForBackgroundReleases(t *testing.T) {
+	for outage, want := range map[time.Duration]bool{25 * time.Second: true, time.Hour: false} {
+		var up, released atomic.Bool
+		f := endless(false)
+		f.onRelease = func(int, *admitv1.ReleaseRequest) (admitv1.LeaseResult, error) {
+			if !up.Load() {
+				return 0, status.Error(codes.Unavailable, "down")
+			}
+			released.Store(true)
+			return admitv1.LeaseResult_LEASE_RESULT_RELEASED, nil
+		}
+		inBubble(t, f, func(t *testing.T, c *client.Client) {
+			up.Store(false)
+			released.Store(false)
+			defer time.AfterFunc(outage, func() { up.Store(true) }).Stop()
+			ctx, stop := context.WithCancel(t.Context())
+			w := &client.Worker{Client: c, Pool: "email", Handler: func(context.Context, *client.Claim) error {
+				stop()
+				return nil
+			}}
+			began := time.Now()
+			if err := w.Run(ctx); err != nil || released.Load() != want || time.Since(began) > time.Minute {
+				t.Errorf("outage of %v: ended after %v with %v; released: %t", outage, time.Since(began), err, released.Load())
+			}
+		})
 	}
 }

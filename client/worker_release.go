@@ -3,10 +3,14 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
+
+// awaitReleasesFor bounds how long background releases delay the end of a worker.
+const awaitReleasesFor = 30 * time.Second
 
 // errBucketIgnored means that a permit was released despite a wrong bucket or meter name.
 var errBucketIgnored = errors.New("the bucket name was ignored")
@@ -32,4 +36,13 @@ func (r *run) release(ctx context.Context, c *Claim, outcome error) error {
 	r.log.Warn("ignored a bucket name that the throttled claim did not charge; correct or omit it",
 		"pool", r.Pool, "bucket", throttled.Bucket)
 	return nil
+}
+
+// awaitReleases waits for the client's background releases. If the process exits first, their jobs run again.
+func (r *run) awaitReleases() {
+	for giveUp := time.Now().Add(awaitReleasesFor); r.Client.settling.Load() > 0 && time.Now().Before(giveUp); {
+		if sleep(r.Client.lifetime, pollPause) != nil {
+			return
+		}
+	}
 }

@@ -9,7 +9,7 @@ from contextlib import suppress
 import admit
 from admit import _worker
 
-vars(_worker).update(_MAX_GRACE=0.2, _HUNG_PER_SLOT=2)
+vars(_worker).update(_GRACE=0.2, _HUNG_PER_SLOT=2)
 address, pool, mode = sys.argv[1:]
 client = admit.Client(address)
 

@@ -15,6 +15,8 @@ from programs import entries, failure_codes, until
 
 import admit
 from admit._renewer import Renewer
+from admit._rpc import Rpc
+from admit.v1.admission_service_pb2 import ReleaseRequest
 
 POOL = "control"
 
@@ -157,6 +159,41 @@ def test_hung_handlers_make_room_until_the_worker_exits(node, client, mode):
     assert result.stdout.splitlines() == ["first False", "healthy False", "second False"]
     assert result.returncode == 1
     assert "too many handlers are hung (2)" in result.stderr
+
+
+def test_a_worker_at_its_hung_limit_leaves_a_long_job(client, monkeypatch):
+    for name, value in {"_GRACE": 0.2, "_HUNG_DRAIN": 0.2, "_HUNG_PER_SLOT": 1}.items():
+        monkeypatch.setattr(f"admit._worker.{name}", value)
+    unblock, running = threading.Event(), {}
+
+    def handler(claim):
+        running[claim.key] = claim
+        unblock.wait(30)
+        del running[claim.key]
+
+    client.schedule(POOL, "good", "long")
+    client.schedule_many(POOL, [{"tenant": "bad", "key": key, "max_hold": 2} for key in "ab"])
+    with pytest.raises(admit.AdmitError, match="too many handlers are hung"):
+        client.work(POOL, handler, 2)
+    with pytest.raises(admit.LeaseLost, match="DRAINED"):
+        running["long"].check()
+    unblock.set()
+
+
+@pytest.mark.parametrize(("failures", "limit", "left"), [(2, 30, 0), (1000, 0.2, 1)])
+def test_a_stopping_worker_waits_for_background_releases(client, monkeypatch, failures, limit, left):
+    call, outage, stop = Rpc.call, iter([True] * failures), threading.Event()
+
+    async def flaky(rpc, request, **options):
+        if isinstance(request, ReleaseRequest) and next(outage, False):
+            raise admit.RpcError("UNAVAILABLE", "", "down")
+        return await call(rpc, request, **options)
+
+    monkeypatch.setattr(Rpc, "call", flaky)
+    monkeypatch.setattr("admit._worker._AWAIT_RELEASES", limit)
+    client.schedule(POOL, "acme", "job")
+    client.work(POOL, lambda claim: stop.set(), stop=stop, ttl=60)
+    assert len(entries("due", POOL)) == left
 
 
 def test_asyncio_work_is_cancelled_and_expires(node):

@@ -12,6 +12,10 @@ export class Retries {
 
   constructor(private readonly cluster: Pick<Cluster, 'closed'>, private readonly onError: (error: unknown) => void) {}
 
+  get pending(): boolean {
+    return this.tasks.length > 0 && !this.cluster.closed;
+  }
+
   /** Repeats `run` while it throws transient errors. Returns false instead if `limit` tasks are waiting. */
   add(run: () => Promise<unknown>, limit = MAX_TASKS): boolean {
     if (this.tasks.length >= limit) return false;

@@ -9,9 +9,12 @@ import { now, sleep } from './time';
 import { CALL_MS } from './wait/long-wait';
 
 const POLL_PAUSE_MS = 200;
-/** A handler that has lost its claims has their TTL, within these limits, to return. */
-const MIN_GRACE_MS = 5000;
-const MAX_GRACE_MS = 30_000;
+/** How long a handler has to return. It is short, because admit has already given its slot to another job. */
+const GRACE_MS = 5000;
+/** How long the other jobs may delay the restart of a worker with too many hung handlers. */
+const HUNG_DRAIN_MS = 10_000;
+/** How long background releases may delay the end of a worker. */
+const AWAIT_RELEASES_MS = 30_000;
 /** Times the concurrency: the number of abandoned handlers that stops a worker. */
 const HUNG_PER_SLOT = 10;
 
@@ -157,11 +160,10 @@ export class Worker {
 
   /** Calls the handler, and abandons it if it outlasts its claims. */
   private async invoke(batch: Batch): Promise<unknown> {
-    const graceMs = Math.min(Math.max(batch[0].lease.ttlMs, MIN_GRACE_MS), MAX_GRACE_MS);
     let timer: NodeJS.Timeout | undefined;
     let live = batch.length;
     const onLost = (lost: LeaseLost) => {
-      if (--live === 0) timer = setTimeout(() => this.abandon(batch, lost), graceMs);
+      if (--live === 0) timer = setTimeout(() => this.abandon(batch, lost), GRACE_MS);
     };
     batch.forEach(({ lease }) => (lease.onLost = onLost));
     try {
@@ -190,8 +192,23 @@ export class Worker {
     offAbort(signal, this.stop);
     this.stop();
     const interrupt = () => this.held.forEach((lease) => lease.stop(new Drained('the worker is stopping')));
-    const timer = drainTimeoutMs === undefined ? undefined : setTimeout(interrupt, drainTimeoutMs);
+    const leave = () => {
+      this.held.clear();
+      this.onRelease();
+    };
+    const timers = drainTimeoutMs === undefined ? [] : [setTimeout(interrupt, drainTimeoutMs)];
+    if (this.failure) timers.push(setTimeout(interrupt, HUNG_DRAIN_MS), setTimeout(leave, HUNG_DRAIN_MS + GRACE_MS));
     while (this.held.size > 0) await this.released();
-    clearTimeout(timer);
+    timers.forEach(clearTimeout);
+    await this.awaitReleases();
+  }
+
+  /** Waits for the client's background releases. If the process exits first, their jobs run again. */
+  private async awaitReleases(): Promise<void> {
+    const deadline = now() + AWAIT_RELEASES_MS;
+    while (this.keeper.retries.pending) {
+      if (now() >= deadline) return this.keeper.report(`the worker of pool "${this.options.pool}" stops with releases unsent; jobs may run again`);
+      await sleep(POLL_PAUSE_MS);
+    }
   }
 }

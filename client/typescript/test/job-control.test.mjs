@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Client, Dead, NothingFound } from '@admitd/client';
+import { Client, Dead, NothingFound, RpcError } from '@admitd/client';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { startNode, until } from './servers.mjs';
 
 const retry = { max_attempts: 1, base: '0.1s' };
 const node = await startNode([
-  ...['recurring', 'codes', 'permits', 'slow', 'hung', 'stuck'].map((name) => ({ name, retry, events: {} })),
+  ...['recurring', 'codes', 'permits', 'slow', 'hung', 'stuck', 'long', 'outage'].map((name) => ({ name, retry, events: {} })),
   { name: 'order', retry, buckets: [{ name: 'per-user', scope: 'KEY', key: 'user', capacity: 1, refill: 1, period: '10h' }] },
   { name: 'full', lanes: [{ name: 'high' }, { name: 'low' }], categories: { urgent: 'high' }, limits: { entries_per_tenant: 100 } },
   { name: 'batches', retry, lanes: [{ name: 'bulk', batch: { size: 3 } }] },
@@ -138,6 +138,31 @@ test('hung handlers make room until the worker stops', { timeout: 60_000 }, asyn
     await new Promise(() => {});
   }), /too many handlers are hung \(10\)/);
   assert.deepEqual(runs.toSorted(), [...Array(10).fill(tenant), 'other']);
+});
+
+test('a worker at its hung limit leaves a long job', { timeout: 60_000 }, async (t) => {
+  const client = connect(t);
+  let long;
+  await client.schedule('long', { tenant, key: 'long' });
+  await assert.rejects(client.work('long', (claim) => {
+    long = claim;
+    const [worker] = client.workers;
+    for (let i = 0; i < 10; i++) worker.abandon([{ claim }], { reason: 'MAX_HOLD' });
+    return sleep(50_000, undefined, { ref: false }).then(() => (long = undefined));
+  }), /too many handlers are hung/);
+  assert.equal(long.signal.reason.name, 'Drained');
+});
+
+test('a stopping worker waits for background releases', async (t) => {
+  const client = connect(t);
+  const { cluster } = client.keeper;
+  const call = cluster.call.bind(cluster);
+  let releases = 0;
+  t.mock.method(cluster, 'call', (method, ...rest) =>
+    method === 'Release' && releases++ === 0 ? Promise.reject(new RpcError('UNAVAILABLE', 'down')) : call(method, ...rest));
+  await client.schedule('outage', { tenant, key: 'job' });
+  await client.work('outage', () => void client.close());
+  assert.deepEqual(await node.entries('outage'), []);
 });
 
 test('a batch that stops at its max_hold expires', async (t) => {

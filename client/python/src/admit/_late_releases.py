@@ -35,6 +35,9 @@ class LateReleases:
             if not self._running():
                 self._running = self._rpc.transport.spawn(self._run)
 
+    def pending(self) -> bool:
+        return bool(self._queue) and not self._closed.is_set()
+
     def close(self) -> None:
         self._closed.set()
 

@@ -29,7 +29,7 @@ log = logging.getLogger("admit")
 class Leases:
     def __init__(self, acquisitions: Acquisitions, renewer: Renewer, late: LateReleases) -> None:
         self.rpc, self.acquisitions, self._renewer = acquisitions.rpc, acquisitions, renewer
-        self._late = late
+        self.late = late
         self._warned: set[str] = set()  # pools
 
     async def acquire(
@@ -115,7 +115,7 @@ class Leases:
             await self._release_all(pending)
         except RpcError as failure:
             if failure.transient:
-                self._late.add(request for _, request in pending)
+                self.late.add(request for _, request in pending)
             raise
 
     async def _release_all(self, pending: list[tuple[Permit, ReleaseRequest]]) -> None:

@@ -23,7 +23,9 @@ from .v1.admission_service_pb2 import NextDueRequest
 # Polls are short so that a stopping worker can let one finish. Cancelling it could orphan claims.
 _POLL = 1.0
 _PAUSE = 0.1
-_MIN_GRACE, _MAX_GRACE = 5.0, 30.0  # a handler that has lost its claims has their TTL, within these limits, to return
+_GRACE = 5.0  # for a handler to return; short, because admit has already given its slot to another job
+_HUNG_DRAIN = 10.0  # how long the other jobs may delay the restart of a worker with too many hung handlers
+_AWAIT_RELEASES = 30.0  # how long background releases may delay the end of a worker
 _HUNG_PER_SLOT = 10  # times the concurrency: the number of abandoned handlers that stops a worker
 _ABANDONED = "job %r of tenant %r still runs after losing its lease (%s); %d handlers are hung, and %d stop the worker"
 
@@ -36,7 +38,7 @@ def _process_name() -> str:
 
 
 def _overdue(claim: Claim, now: float) -> bool:
-    return now > claim._lost_at + min(max(claim._ttl, _MIN_GRACE), _MAX_GRACE)
+    return claim._lost_reason != "DRAINED" and now > claim._lost_at + _GRACE
 
 
 class Worker(ABC):
@@ -107,6 +109,7 @@ class Worker(ABC):
                     await self._recover_claims()
             finally:
                 await self._drain()
+                await self._await_releases()
 
     def _abandon_hung(self) -> None:
         """Free the places of handlers that outlast their claims. Nothing can stop them, so they are only counted."""
@@ -189,7 +192,8 @@ class Worker(ABC):
                 log.warning("job %r of tenant %r lost its lease: %s", claim.key, claim.tenant, claim._lost_reason)
 
     async def _drain(self) -> None:
-        deadline = time.monotonic() + self._drain_timeout
+        limit = time.monotonic() + (_HUNG_DRAIN if len(self._hung) >= self._hung_limit else math.inf)
+        deadline = min(time.monotonic() + self._drain_timeout, limit)
         await self._release([claim for claims in self._ready for claim in claims], NotStarted())
         while self._running:
             await self._wait(_PAUSE)
@@ -199,3 +203,15 @@ class Worker(ABC):
                 for claims in self._running.values():
                     for claim in claims:
                         claim._lose("DRAINED")
+            if time.monotonic() >= limit + _GRACE:
+                self._hung.update(self._running)
+                self._running = {}
+
+    async def _await_releases(self) -> None:
+        """Wait for the client's background releases. If the process exits first, their jobs run again."""
+        deadline = time.monotonic() + _AWAIT_RELEASES
+        while self._leases.late.pending():
+            if time.monotonic() >= deadline:
+                log.warning("the worker of pool %s stops with releases unsent; jobs may run again", self._request.pool)
+                return
+            await self._leases.rpc.transport.sleep(_PAUSE)
