@@ -109,14 +109,17 @@ export class Keeper {
         else this.report('no bucket could be paused; releasing as FAILED', error); // feature level 1
         return this.release(lease, outcome.bucket ? { ...outcome, bucket: undefined } : { outcome: 'FAILED' });
       }
-      const retried = error instanceof RpcError && error.transient && this.releaseLater(request);
+      const retried = error instanceof RpcError && error.transient && this.releaseLater(lease, request);
       if (!this.cluster.closed) this.report(`releasing a permit failed; it will ${retried ? 'be retried' : 'expire'}`, error);
       return lease.lost ? 'LEASE_LOST' : undefined;
     }
   }
 
-  private releaseLater(request: Partial<ReleaseRequest>): boolean {
-    return this.retries.add(() => this.cluster.call('Release', request, { retryForMs: 0 }));
+  private releaseLater(lease: Lease, request: Partial<ReleaseRequest>): boolean {
+    return this.retries.add(async () => {
+      const [{ result }] = await this.cluster.call('Release', request, { retryForMs: 0 });
+      if (result === 'RELEASED' || result === 'ALREADY_RELEASED') lease.onLateRelease?.();
+    });
   }
 
   close(): void {

@@ -62,6 +62,8 @@ export class Lease {
   /** Why the lease is no longer renewed. */
   lost?: LeaseLost;
   onLost?: (lost: LeaseLost) => void;
+  /** Called when a release that was repeated in the background has succeeded. */
+  onLateRelease?: () => void;
   /** Set while the keeper renews it. */
   tracked?: { link: Link<Lease>; timer: NodeJS.Timeout };
   failureCode = '';

@@ -63,7 +63,9 @@ class Attempt {
       if (this.againAt || results[0] === 'CANCELLED') return undefined;
       // Without a release the claim expires, and the job must then neither run again nor fail.
       const left = results[0] ? undefined : this.payload.with({ done: true });
-      await store.swap(this.payload, left).catch((error) => keeper.report('a payload is left for the sweep', error));
+      const swap = (from: Payload, to?: Payload) => store.swap(from, to).catch((error) => keeper.report('a payload is left for the sweep', error));
+      if (left) this.lease.onLateRelease = () => void swap(left);
+      await swap(this.payload, left);
       return { value };
     } catch (error) {
       if (this.lastFailure || error instanceof Throttled || error instanceof NotStarted) return this.lastFailure;
