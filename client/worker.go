@@ -90,7 +90,7 @@ type Worker struct {
 // error, such as an unknown pool. If admit is unavailable, it waits up to 30 s more for the
 // releases that the client repeats in the background.
 //
-// A handler that still runs 5 s after losing its claim is abandoned: it no longer
+// A handler that still runs 5 s after its max_hold or a revocation is abandoned: it no longer
 // counts against Concurrency, and Run does not wait for it. Once ten times Concurrency such
 // handlers are running, Run drains for at most 15 s and returns an error. Exit the process then.
 func (w *Worker) Run(ctx context.Context) error {

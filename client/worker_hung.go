@@ -69,7 +69,7 @@ func (r *run) watch(held context.Context, c *Claim, vacate func()) (returned fun
 	done := make(chan struct{})
 	stop := context.AfterFunc(held, func() {
 		cause := context.Cause(held)
-		if errors.Is(cause, ErrDrained) { // its claim is still renewed
+		if !errors.Is(cause, ErrMaxHold) && !errors.Is(cause, ErrRevoked) { // after an outage or a cancellation it is probably healthy
 			return
 		}
 		select {

@@ -24,7 +24,7 @@ func endless(lost bool) *fake {
 	f.onRenew = func(_ context.Context, _ int, r *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
 		resp := renewed(r, 30*time.Second)
 		if lost {
-			resp.Results[0] = &admitv1.RenewResult{Result: admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST}
+			resp.Results[0] = &admitv1.RenewResult{Result: admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST, LossReason: admitv1.LossReason_LOSS_REASON_REVOKED}
 		}
 		return resp, nil
 	}
@@ -74,6 +74,27 @@ func TestWorkerAbandonsHungHandlers(t *testing.T) {
 	}
 }
 
+func TestWorkerKeepsItsConcurrencyThroughAnOutage(t *testing.T) {
+	f := endless(false)
+	f.onRenew = func(context.Context, int, *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
+		return nil, status.Error(codes.Unavailable, "down")
+	}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		var started atomic.Int64
+		r := start(t, &client.Worker{Client: c, Pool: "email", Handler: func(context.Context, *client.Claim) error {
+			started.Add(1)
+			hold(t.Context(), 3*time.Minute)
+			return nil
+		}})
+		<-time.After(2 * time.Minute)
+		r.stop()
+		if err := <-r.ended; err != nil || started.Load() != 1 {
+			t.Errorf("started %d handlers, and ended with %v", started.Load(), err)
+		}
+		<-time.After(time.Hour)
+	})
+}
+
 func TestWorkerAtItsHungLimitLeavesALongJob(t *testing.T) {
 	f := endless(false)
 	var long atomic.Pointer[client.Claim]
@@ -81,7 +102,7 @@ func TestWorkerAtItsHungLimitLeavesALongJob(t *testing.T) {
 		resp := renewed(r, 30*time.Second)
 		for i, token := range r.Tokens {
 			if token != long.Load().Token {
-				resp.Results[i] = &admitv1.RenewResult{Result: admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST}
+				resp.Results[i] = &admitv1.RenewResult{Result: admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST, LossReason: admitv1.LossReason_LOSS_REASON_REVOKED}
 			}
 		}
 		return resp, nil

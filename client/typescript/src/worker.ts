@@ -177,6 +177,8 @@ export class Worker {
 
   private abandon(batch: Batch, lost: LeaseLost): void {
     const { key, attempt } = batch[0].claim;
+    this.keeper.report(`attempt ${attempt} of "${key}" still runs after losing its lease (${lost.reason})`, lost);
+    if (lost.reason !== 'MAX_HOLD' && lost.reason !== 'REVOKED') return; // after an outage or a cancellation it is probably healthy
     const { pool, concurrency = 1 } = this.options;
     if (this.hung.add(batch).size >= HUNG_PER_SLOT * concurrency) {
       this.failure ??= new AdmitError(`the worker of pool "${pool}" stopped: too many handlers are hung (${this.hung.size}); ` +
@@ -184,7 +186,6 @@ export class Worker {
       this.stop();
     }
     this.vacate(batch);
-    this.keeper.report(`attempt ${attempt} of "${key}" still runs after losing its lease (${lost.reason})`, lost);
   }
 
   private async drain(): Promise<void> {

@@ -27,7 +27,7 @@ _GRACE = 5.0  # for a handler to return; short, because admit has already given 
 _HUNG_DRAIN = 10.0  # how long the other jobs may delay the restart of a worker with too many hung handlers
 _AWAIT_RELEASES = 30.0  # how long background releases may delay the end of a worker
 _HUNG_PER_SLOT = 10  # times the concurrency: the number of abandoned handlers that stops a worker
-_ABANDONED = "job %r of tenant %r still runs after losing its lease (%s); %d handlers are hung, and %d stop the worker"
+_OVERDUE = "job %r of tenant %r still runs after losing its lease (%s); %d handlers are hung, and %d stop the worker"
 
 log = logging.getLogger("admit")
 
@@ -68,7 +68,7 @@ class Worker(ABC):
         self._running: dict[Any, list[Claim]] = {}
         self._hung: set[Any] = set()
         self._hung_limit = _HUNG_PER_SLOT * concurrency
-        self._handling: set[str] = set()  # first tokens of the batches whose handlers have not returned
+        self._handling: set[str] = set()  # first tokens of the batches whose handlers run and are not reported yet
         self._ready: deque[list[Claim]] = deque()
         self._failing = False
         self._cancelled = False
@@ -112,15 +112,18 @@ class Worker(ABC):
                 await self._await_releases()
 
     def _abandon_hung(self) -> None:
-        """Free the places of handlers that outlast their claims. Nothing can stop them, so they are only counted."""
+        """Report the handlers that outlast their claims, and free the places of hung ones. Nothing can stop them."""
         now = time.monotonic()
         self._hung = {job for job in self._hung if not job.done()}
         for job, claims in list(self._running.items()):
             claim = claims[0]
             if claim._lost_reason and claim.token in self._handling and all(_overdue(c, now) for c in claims):
-                del self._running[job]
-                self._hung.add(job)
-                log.error(_ABANDONED, claim.key, claim.tenant, claim._lost_reason, len(self._hung), self._hung_limit)
+                self._handling.discard(claim.token)
+                # After an outage or a cancellation, it is probably healthy.
+                if any(c._lost_reason in ("MAX_HOLD", "REVOKED") for c in claims):
+                    del self._running[job]
+                    self._hung.add(job)
+                log.error(_OVERDUE, claim.key, claim.tenant, claim._lost_reason, len(self._hung), self._hung_limit)
 
     async def _poll(self) -> None:
         request, rpc = self._request, self._leases.rpc
