@@ -79,6 +79,8 @@ func (r *rates) see(h *history, e Entry, results []Result) {
 		switch op := op.(type) {
 		case *Release:
 			r.giveBack(h, op, results[i].(*ReleaseResult))
+		case *Renew:
+			r.lower(h, op, results[i].(*RenewResult))
 		case *Take:
 			r.taken(h, op, results[i].(*TakeResult), false)
 		}
@@ -200,6 +202,17 @@ func (b *bucketHistory) adopt(next BucketPolicy, now Instant) {
 		b.spec.Capacity = next.Capacity
 		if next.Refill*int64(max(b.spec.Period, 1)) >= b.spec.Refill*int64(max(next.Period, 1)) {
 			b.spec.Refill, b.spec.Period = next.Refill, next.Period
+		}
+	}
+}
+
+// lower deducts what a renewal takes off a permit's cost, as for a release at that cost.
+func (r *rates) lower(h *history, op *Renew, res *RenewResult) {
+	for i, renewal := range res.Renewals {
+		if g := r.permits[op.Tokens[i]]; renewal.Result == LeaseRenewed && 0 < op.Cost && op.Cost < g.cost {
+			r.giveBack(h, &Release{Token: g.Token, Outcome: OutcomeDone, ActualCost: op.Cost}, &ReleaseResult{Result: LeaseReleased})
+			g.cost = op.Cost
+			r.permits[g.Token] = g
 		}
 	}
 }
