@@ -50,14 +50,20 @@ func (x *exchange) expect(to *upstream) (end func()) {
 	if r.FirstByteTarget == 0 || len(r.upstreams) == 1 || x.api.Kind == provider.Free || slices.ContainsFunc(r.upstreams, preferred) {
 		return func() {}
 	}
-	patience := max(hangFactor*r.FirstByteTarget, shortestPatience)
-	switch writing := float64(x.plan.bill.Most(to.index).AllOutput()) * float64(r.TokenTime); {
-	case x.api.Kind != provider.Counted || x.api.Background, !x.api.Streams && writing == 0: // nothing bounds a batch of embeddings
-		patience = targets.Forever
-	case !x.api.Streams:
-		patience += time.Duration(min(writing, float64(r.TargetTimeout)))
+	return r.targets.Expect(to.index, r.patience(&x.api, x.plan.bill.Most(to.index).AllOutput()))
+}
+
+// patience is how long a healthy target can be quiet for a call with at most so many output tokens.
+func (r *route) patience(c *provider.Call, output int64) time.Duration {
+	first, writing := max(hangFactor*r.FirstByteTarget, shortestPatience), float64(output)*float64(r.TokenTime)
+	switch {
+	case c.Kind != provider.Counted || c.Background, !c.Streams && writing == 0: // nothing bounds a batch of embeddings
+		return targets.Forever
+	case c.Streams:
+		return first
+	default:
+		return first + time.Duration(min(writing, float64(r.TargetTimeout)))
 	}
-	return r.targets.Expect(to.index, patience)
 }
 
 // giveUp is for an attempt that has ended, or whose caller has left. Any goroutine may call it.
