@@ -35,6 +35,17 @@ func fromManyCallers(t testing.TB, n int, call func(client.Work) error) {
 
 // commonCalls go to a node in another process, so that only the client's allocations count.
 func commonCalls(t testing.TB) (*harness.Node, map[string]func(client.Work) error) {
+	node, c := dialOpenPool(t)
+	return node, map[string]func(client.Work) error{
+		"Take": func(w client.Work) error { return c.Take(t.Context(), w) },
+		"Do": func(w client.Work) error {
+			return c.Do(t.Context(), w, func(context.Context, *client.Permit) error { return nil })
+		},
+	}
+}
+
+// dialOpenPool starts a node whose limits do not bind.
+func dialOpenPool(t testing.TB) (*harness.Node, *client.Client) {
 	dir := harness.Folder(t)
 	node := harness.NewNode(t, dir)
 	harness.With("--policy-file", savePagePolicy(t, dir,
@@ -46,12 +57,7 @@ func commonCalls(t testing.TB) (*harness.Node, map[string]func(client.Work) erro
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	return node, map[string]func(client.Work) error{
-		"Take": func(w client.Work) error { return c.Take(t.Context(), w) },
-		"Do": func(w client.Work) error {
-			return c.Do(t.Context(), w, func(context.Context, *client.Permit) error { return nil })
-		},
-	}
+	return node, c
 }
 
 // This test is not parallel, because it counts the allocations of the whole process. A call that is slow or
@@ -88,4 +94,21 @@ func BenchmarkTheGoClientsCPU(b *testing.B) {
 			b.ReportMetric(float64(own)/float64(max(theirs, 1)), "client/node")
 		})
 	}
+}
+
+// BenchmarkRefundableRequests compares rate-only work that is released, as in the middleware, with work that is not.
+func BenchmarkRefundableRequests(b *testing.B) {
+	_, c := dialOpenPool(b)
+	took := map[bool]time.Duration{}
+	for b.Loop() {
+		for _, settle := range []bool{false, true} {
+			began := time.Now()
+			fromManyCallers(b, 10_000, func(w client.Work) error {
+				w.RateOnly, w.ReportLimits, w.Settle = true, true, settle
+				return c.TryDo(b.Context(), w, func(context.Context, *client.Permit) error { return nil })
+			})
+			took[settle] += time.Since(began)
+		}
+	}
+	b.ReportMetric(took[false].Seconds()/took[true].Seconds(), "throughput-ratio")
 }
