@@ -140,7 +140,6 @@ func (tr *trial) timeFailover(leader int, inject func(), took map[string][]time.
 	}
 	began := time.Now()
 	inject()
-	pause(5 * time.Millisecond) // SIGSTOP is asynchronous
 	var mu sync.Mutex
 	var calling sync.WaitGroup
 	for name, call := range callers {

@@ -76,7 +76,7 @@ func (n *Node) Kill() { n.process.Kill() }
 func (n *Node) Stop() { n.process.Stop(15 * time.Second) }
 
 // Freeze stops the node's process in its tracks, until Thaw.
-func (n *Node) Freeze() { n.process.signal(syscall.SIGSTOP) }
+func (n *Node) Freeze() { n.process.freeze() }
 
 // Thaw lets a frozen process run on.
 func (n *Node) Thaw() { n.process.signal(syscall.SIGCONT) }

@@ -23,7 +23,7 @@ func StartRelay(t testing.TB, env []string, args ...string) Relay {
 }
 
 // Freeze suspends the relay.
-func (r Relay) Freeze() { r.signal(syscall.SIGSTOP) }
+func (r Relay) Freeze() { r.freeze() }
 
 // Thaw resumes the relay.
 func (r Relay) Thaw() { r.signal(syscall.SIGCONT) }

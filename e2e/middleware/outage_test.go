@@ -68,7 +68,7 @@ func (f *fixture) outage(begin, end func()) {
 	begin()
 	end = sync.OnceFunc(end)
 	defer end()
-	for round := range 2 {
+	for range 2 {
 		var running sync.WaitGroup
 		for _, r := range []request{{tenant: f.tenant + "-a"}, {tenant: f.tenant + "-b"}, {tenant: f.tenant, user: "another"}} {
 			running.Go(func() {
@@ -78,8 +78,7 @@ func (f *fixture) outage(begin, end func()) {
 			})
 		}
 		got := f.fetchInTime(request{tenant: f.tenant})
-		// In the first round, the node may still respond before the signal stops it.
-		if got.status != http.StatusTooManyRequests || round > 0 && retryAfter(got) != time.Minute {
+		if got.status != http.StatusTooManyRequests || retryAfter(got) != time.Minute {
 			f.t.Errorf("the refused tenant got %v; want 429 with a Retry-After of a minute", got)
 		}
 		running.Wait()

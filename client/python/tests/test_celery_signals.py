@@ -1,6 +1,7 @@
 """The table of Celery's features in the guide, as a caller sees it."""
 
 import json
+import os
 import runpy
 import signal
 import sys
@@ -107,6 +108,7 @@ def test_job_that_succeeds_during_an_outage_is_over(site, node, monkeypatch):
     keys = [site.enqueue(site.blocked.s(), max_attempts=attempts) for attempts in (1, 2)]
     until(lambda: all(map(site.runs, keys)))
     node.send_signal(signal.SIGSTOP)
+    os.waitpid(node.pid, os.WUNTRACED)
     site.store.rpush("go", 1, 1)
     assert [site.outcome(key) for key in keys] == ["sent"] * 2
     node.kill_group()  # with the releases that it has not read

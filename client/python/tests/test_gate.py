@@ -183,6 +183,7 @@ async def test_a_node_that_is_frozen_from_the_start(admit_node, blocking):
     node = admit_node(POLICY)
     async with limited(node, blocking, timeout=None) as (stats, get, _):
         os.kill(node._process.pid, signal.SIGSTOP)
+        os.waitpid(node._process.pid, os.WUNTRACED)
         assert (await get("acme"), stats.failed_open) == ((200, {}), 1)
         node.stop()
 

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { describe, test } from 'node:test';
 import grpc from '@grpc/grpc-js';
 import { Dialed } from '../dist/dialed.js';
-import { startBalancer, startNode, until } from './servers.mjs';
+import { freeze, startBalancer, startNode, until } from './servers.mjs';
 import { connect, tenant, times } from './session-site.mjs';
 
 const pools = [{ name: 'open' }];
@@ -51,7 +51,7 @@ describe('a frozen node behind one address', { concurrency: true }, () => {
     const balancer = await startBalancer(t, () => node.address);
     const client = connect(t, balancer.address);
     await client.take('open', { tenant });
-    node.child.kill('SIGSTOP');
+    await freeze(node);
     const call = client.take('open', { tenant });
     await until(() => balancer.sockets.length > 3).finally(() => node.child.kill('SIGCONT'));
     await call;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -81,6 +81,14 @@ export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
     Object.fromEntries(((await ctl('dead', 'list', pool)).entries ?? []).map(({ key, history }) => [key, history.at(-1).failure_code ?? '']));
   const entries = async (pool) => (await ctl('due', 'list', pool)).entries ?? [];
   return { address, http, child, ctl, failureCodes, entries, metric: (name, ...labels) => metric(http, name, labels) };
+}
+
+/** Suspends a node. SIGSTOP is asynchronous, so this waits until no thread can still serve a call. */
+export async function freeze({ child }) {
+  child.kill('SIGSTOP');
+  const threads = `/proc/${child.pid}/task`;
+  const stopped = (id) => readFileSync(`${threads}/${id}/stat`, 'utf8').includes(') T ');
+  await until(() => !existsSync(threads) || readdirSync(threads).every(stopped));
 }
 
 /** Returns the sum of the series that have these labels, such as `call="Acquire"`. */

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { startCluster, startNode, until } from './servers.mjs';
+import { freeze, startCluster, startNode, until } from './servers.mjs';
 import { concurrently, connect, sessionCalls, tenant, times, useSession } from './session-site.mjs';
 
 describe('sessions and failed nodes', { concurrency: true }, () => {
   test('a call to a frozen node ends at its deadline, and sessions resume', async (t) => {
     const node = await startNode([{ name: 'open' }]);
     const client = await useSession(connect(t, node.address, { retryForMs: 0 }), node);
-    node.child.kill('SIGSTOP');
+    await freeze(node);
     try {
       await assert.rejects(concurrently(client, () => client.take('open', { tenant, maxWaitMs: 0 })), { code: 'DEADLINE_EXCEEDED' });
     } finally {
@@ -21,7 +21,7 @@ describe('sessions and failed nodes', { concurrency: true }, () => {
     const client = await useSession(connect(t, node.address, { retryForMs: 0 }), node);
     const ended = [];
     const renew = (attemptMs) => client.keeper.cluster.call('Renew', { tokens: ['a'] }, { attemptMs }).catch(({ code }) => ended.push([attemptMs, code]));
-    node.child.kill('SIGSTOP');
+    await freeze(node);
     try {
       concurrently(client, () => [3_600_000, 200, 400].forEach(renew));
       await until(() => ended.length === 3);
