@@ -79,9 +79,9 @@ export class Client {
     return (await this.acquirer.acquire({ pool, rateOnly: true, ...options })).permit;
   }
 
-  /** Adds or updates an entry. Throws ShedError if the index is full. */
+  /** Adds or updates a job. Throws ShedError if the index is full. */
   schedule(pool: string, entry: WithTenantId<Entry>): Promise<ScheduleResult>;
-  /** Adds or updates entries, 1,000 per call. Throws ScheduleError if any is rejected. */
+  /** Adds or updates jobs, 1,000 per call. Throws ScheduleError if any is rejected. */
   schedule(pool: string, entries: WithTenantId<Entry>[]): Promise<ScheduleResult[]>;
   async schedule(pool: string, entries: WithTenantId<Entry> | WithTenantId<Entry>[]): Promise<ScheduleResult | ScheduleResult[]> {
     check('pool', pool, is.string);
@@ -92,7 +92,7 @@ export class Client {
     return many ? results : results[0];
   }
 
-  /** Cancels a job: removes its entry, if it exists, and cancels its claim. */
+  /** Cancels a job: removes it, if it exists, and cancels its claim. */
   async unschedule(pool: string, entry: WithTenantId<JobId>): Promise<void> {
     check('pool', pool, is.string);
     const id = withTenantName<JobId>(entry);
@@ -162,7 +162,7 @@ export class Client {
     return new Watch(this.keeper.cluster, pool, options).run(this.watches);
   }
 
-  /** Handles due entries until `signal` aborts or the client closes. A number is the concurrency. */
+  /** Handles due jobs until `signal` aborts or the client closes. A number is the concurrency. */
   async work(pool: string, handler: (claim: Claim) => unknown, options: WorkOptions | number = {}): Promise<void> {
     check('handler', handler, is.work);
     await this.runWorker(pool, ([claim]) => handler(claim), options);

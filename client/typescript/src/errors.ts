@@ -71,7 +71,7 @@ export class ShedError extends AdmitError {
 
 export const rejected = ({ status }: ScheduleResult) => status === 'SHED' || status === 'ERROR';
 
-/** Some entries were rejected and the others were scheduled. `results` is in entry order. */
+/** Some jobs were rejected and the others were scheduled. `results` is in the same order. */
 export class ScheduleError extends AdmitError {
   constructor(readonly results: ScheduleResult[]) {
     const failed = results.filter(rejected);
@@ -94,7 +94,7 @@ const losses = {
   CANCELLED: 'the entry was unscheduled or replaced',
 };
 
-/** The permit may have expired or, if `cancelled`, its entry was unscheduled or replaced. */
+/** The permit may have expired or, if `cancelled`, its job was unscheduled or replaced. */
 export class LeaseLost extends AdmitError {
   readonly reason: keyof typeof losses;
 
@@ -123,11 +123,11 @@ export class Throttled extends AdmitError {
   }
 }
 
-/** Throw this to return an entry without spending an attempt, up to three times. */
+/** Throw this to return a job without spending an attempt, up to three times. */
 export class NotStarted extends AdmitError {}
 
-/** Throw this to dead-letter an entry immediately. */
+/** Throw this to dead-letter a job immediately. */
 export class Dead extends AdmitError {}
 
-/** Throw this to report DONE and make an entry with a cadence back off. */
+/** Throw this to report DONE and make a job with a cadence back off. */
 export class NothingFound extends AdmitError {}

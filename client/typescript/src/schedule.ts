@@ -15,7 +15,7 @@ export interface Entry {
   category?: string;
   /** A sub-queue. The routes of a tenant take turns. */
   route?: string;
-  /** The run or campaign that the entry belongs to. */
+  /** The run or campaign that the job belongs to. */
   group?: string;
   /** Default: now. */
   dueAt?: Date;
@@ -25,7 +25,7 @@ export interface Entry {
   cost?: number;
   /** Tokens by meter. A bucket whose meter is missing charges `cost`. */
   costs?: Record<string, number>;
-  /** When the entry becomes a dead letter if it is still queued. */
+  /** When the job becomes a dead letter if it is still queued. */
   deadlineAt?: Date;
   /** The deadline, counted from the due time. */
   deadlineInMs?: number;
@@ -33,7 +33,7 @@ export interface Entry {
   lockKey?: string;
   /** Values for the pool's KEY buckets. */
   keys?: Record<string, string>;
-  /** Runs only after the earlier ordered entries with this `lockKey` have finished or died. */
+  /** Runs only after the earlier ordered jobs with this `lockKey` have finished or died. */
   ordered?: boolean;
   /** The longest that each claim can be held, although it is renewed. */
   maxHoldMs?: number;

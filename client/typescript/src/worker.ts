@@ -18,7 +18,7 @@ const AWAIT_RELEASES_MS = 30_000;
 /** Times the concurrency: the number of abandoned handlers that stops a worker. */
 const HUNG_PER_SLOT = 10;
 
-/** A due entry and the permit to work on it. */
+/** A due job and the permit to work on it. */
 export interface Claim extends Permit {
   readonly key: string;
   readonly category: string;
@@ -27,7 +27,7 @@ export interface Claim extends Permit {
   readonly dueAt: Date;
   /** Starts at 1. */
   readonly attempt: number;
-  /** Later occurrences of this recurring entry are also due. */
+  /** Later occurrences of this recurring job are also due. */
   readonly catchUp: boolean;
   /** The costs as scheduled. */
   readonly cost: number;
@@ -35,7 +35,7 @@ export interface Claim extends Permit {
 }
 
 export interface WorkOptions {
-  /** The most entries held at once. Default: 1. */
+  /** The most jobs held at once. Default: 1. */
   concurrency?: number;
   /** Stops claiming and lets running handlers finish. */
   signal?: AbortSignal;
@@ -43,7 +43,7 @@ export interface WorkOptions {
   drainTimeoutMs?: number;
   /** Claims only from these lanes. */
   lanes?: string[];
-  /** Claims only this tenant's entries. */
+  /** Claims only this tenant's jobs. */
   tenant?: string;
   /** How long a claim outlives a crashed worker. Default: the pool's permit_ttl. */
   ttlMs?: number;

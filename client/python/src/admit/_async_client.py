@@ -69,15 +69,15 @@ class AsyncClient(BaseClient):
         await self._connection.aio.lower(permit, cost, costs)
 
     async def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
-        """Add or update a due entry. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""
+        """Add or update a job. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""
         return await _schedule.schedule(self._connection.aio.rpc, pool, dict(options, tenant=tenant, key=key))
 
     async def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str | AdmitError]:
-        """Schedule up to 1,000 entries. Returns the status or the error of each, in order."""
+        """Schedule up to 1,000 jobs. Returns the status or the error of each, in order."""
         return await _schedule.schedule_many(self._connection.aio.rpc, pool, entries)
 
     async def unschedule(self, pool: str, tenant: str, key: str) -> None:
-        """Cancel a job: remove its entry if it exists, and cancel its claim."""
+        """Cancel a job: remove it if it exists, and cancel its claim."""
         await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
 
     async def job(self, pool: str, tenant: str, key: str) -> _job.Job:
@@ -141,7 +141,7 @@ class AsyncClient(BaseClient):
         concurrency: int = 1,
         **options: Unpack[WorkOptions],
     ) -> None:
-        """Handle due entries until `stop` is set, a signal arrives or the task is cancelled, then drain."""
+        """Handle due jobs until `stop` is set, a signal arrives or the task is cancelled, then drain."""
         await _TaskWorker(self._connection.aio, pool, handler, concurrency, None, options).run()
 
     async def work_batches(

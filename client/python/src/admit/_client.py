@@ -53,17 +53,17 @@ class Client(BaseClient):
         run_blocking(self._connection.blocking.lower(permit, cost, costs))
 
     def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
-        """Add or update a due entry. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""
+        """Add or update a job. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""
         return run_blocking(
             _schedule.schedule(self._connection.blocking.rpc, pool, dict(options, tenant=tenant, key=key))
         )
 
     def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str | AdmitError]:
-        """Schedule up to 1,000 entries. Returns the status or the error of each, in order."""
+        """Schedule up to 1,000 jobs. Returns the status or the error of each, in order."""
         return run_blocking(_schedule.schedule_many(self._connection.blocking.rpc, pool, entries))
 
     def unschedule(self, pool: str, tenant: str, key: str) -> None:
-        """Cancel a job: remove its entry if it exists, and cancel its claim."""
+        """Cancel a job: remove it if it exists, and cancel its claim."""
         run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
 
     def job(self, pool: str, tenant: str, key: str) -> _job.Job:
@@ -121,7 +121,7 @@ class Client(BaseClient):
     def work(
         self, pool: str, handler: Callable[[Claim], object], concurrency: int = 1, **options: Unpack[WorkOptions]
     ) -> None:
-        """Handle due entries in threads until `stop` is set or a signal arrives, then wait for the handlers."""
+        """Handle due jobs in threads until `stop` is set or a signal arrives, then wait for the handlers."""
         _ThreadWorker(self._connection.blocking, pool, handler, concurrency, None, options).run()
 
     def work_batches(

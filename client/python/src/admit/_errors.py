@@ -92,12 +92,12 @@ class Throttled(Exception):
 
 
 class NotStarted(Exception):
-    """Raise if the work did not start. A claimed entry stays due; the attempt is refunded up to three times."""
+    """Raise if the work did not start. A claimed job stays due; the attempt is refunded up to three times."""
 
 
 class Dead(Exception):
-    """Raise on a permanent failure. A claimed entry is dead-lettered immediately."""
+    """Raise on a permanent failure. A claimed job is dead-lettered immediately."""
 
 
 class NothingFound(Exception):
-    """Raise to finish with a miss, which makes an entry with a cadence back off."""
+    """Raise to finish with a miss, which makes a job with a cadence back off."""

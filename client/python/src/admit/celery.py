@@ -53,7 +53,7 @@ class FairQueue:
         """The base class for tasks: `@app.task(base=queue.Task)`."""
 
     def enqueue(self, tenant: str, signature: celery.Signature, **options: Unpack[EnqueueOptions]) -> str:
-        """Schedule `task.s(...)` for a tenant. Returns the entry's key, which is also the Celery task ID."""
+        """Schedule `task.s(...)` for a tenant. Returns the job's key, which is also the Celery task ID."""
         [result] = self._jobs.add([self._prepare({**options, "tenant": tenant, "signature": signature})])
         if isinstance(result, AdmitError):
             raise result

@@ -18,7 +18,7 @@ import (
 func (a *app) deadCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dead",
-		Short: "List, redrive or purge dead-lettered entries",
+		Short: "List, redrive or purge dead letters",
 		Example: `  admitctl dead list email
   admitctl dead redrive email --tenant acme --per-second 10`,
 	}
@@ -78,13 +78,13 @@ func (a *app) deadListCommand() *cobra.Command {
 	var f cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "list POOL",
-		Short: "List dead-lettered entries",
-		Long: `List dead-lettered entries by tenant and key. To retry an entry, use "dead
+		Short: "List dead letters",
+		Long: `List dead letters by tenant and key. To retry a job, use "dead
 redrive" or schedule it again with different fields. Otherwise it is deleted
 after the pool's dead_retention. To see its failed attempts, use "due get" or -o
 json.
 
-With stop_at_dead_letter, STOPS counts the ordered jobs that wait for an entry. It
+With stop_at_dead_letter, STOPS counts the ordered jobs that wait for a job. It
 stays until you redrive or purge it, and a purge lets them run without it.`,
 		Example: "  admitctl dead list email --tenant acme --reason EXPIRED -o json",
 		Args:    cobra.ExactArgs(1),

@@ -35,15 +35,15 @@ func (a *app) dueListCommand() *cobra.Command {
 	var state, keyPrefix string
 	cmd := &cobra.Command{
 		Use:     "list POOL",
-		Short:   "List queued and claimed entries",
-		Long:    `List queued and claimed entries, earliest due time first.`,
+		Short:   "List queued and claimed jobs",
+		Long:    `List queued and claimed jobs, earliest due time first.`,
 		Example: "  admitctl due list email --tenant acme --before 2030-01-01T00:00:00Z",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Tenant, "tenant", "", "filter by tenant")
 	flags.StringVar(&f.Lane, "lane", "", "filter by lane")
-	flags.StringVar(&f.Before, "before", "", "only entries due before this time, such as 2030-01-31T12:00:00Z")
+	flags.StringVar(&f.Before, "before", "", "only jobs due before this time, such as 2030-01-31T12:00:00Z")
 	flags.StringVar(&state, "state", "", "filter by state: QUEUED or CLAIMED")
 	flags.StringVar(&keyPrefix, "key-prefix", "", "filter by key prefix")
 	flags.IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")

@@ -18,11 +18,11 @@ func (a *app) dueCancelCommand() *cobra.Command {
 	req := &admitv1.CancelEntriesRequest{}
 	cmd := &cobra.Command{
 		Use:   "cancel POOL {--tenant TENANT --key KEY | --all FILTER...}",
-		Short: "Cancel an entry in any state, or many entries",
-		Long: `Cancel an entry and its future occurrences. A worker that has claimed it finds
+		Short: "Cancel a job in any state, or many jobs",
+		Long: `Cancel a job and its future occurrences. A worker that has claimed it finds
 out when it next renews or releases, and keeps its slot until then.
 
-With --all, cancel the queued and claimed entries that match every one of --tenant,
+With --all, cancel the queued and claimed jobs that match every one of --tenant,
 --category, --group and --key-prefix that you give. Try --dry-run first. Dead letters
 stay; see "dead purge". Workers go on claiming meanwhile, unless you pause the tenant,
 lane or group. Running it again is safe. Needs feature level 5.`,
@@ -32,12 +32,12 @@ lane or group. Running it again is safe. Needs feature level 5.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&req.Tenant, "tenant", "", "tenant ID (required with --key)")
-	flags.StringVar(&key, "key", "", "entry key")
-	flags.BoolVar(&all, "all", false, "cancel all entries that match the filters")
+	flags.StringVar(&key, "key", "", "job key")
+	flags.BoolVar(&all, "all", false, "cancel all jobs that match the filters")
 	flags.StringVar(&req.Category, "category", "", "with --all: only this category")
 	flags.StringVar(&req.Group, "group", "", "with --all: only this group")
 	flags.StringVar(&req.KeyPrefix, "key-prefix", "", "with --all: only keys that start with this")
-	flags.BoolVar(&req.DryRun, "dry-run", false, "with --all: count the entries and show some, without cancelling them")
+	flags.BoolVar(&req.DryRun, "dry-run", false, "with --all: count the jobs and show some, without cancelling them")
 	cli.RefuseEmpty(cmd, "match every job", "tenant", "category", "group", "key-prefix")
 	cancelOne := a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
 		return a.cancelOne(ctx, c, &admitv1.UnscheduleRequest{Pool: req.GetPool(), Tenant: req.GetTenant(), Key: key})

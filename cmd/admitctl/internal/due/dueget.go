@@ -17,7 +17,7 @@ func (a *app) dueGetCommand() *cobra.Command {
 	var tenant, key string
 	cmd := &cobra.Command{
 		Use:     "get POOL --tenant TENANT --key KEY",
-		Short:   "Show a due or dead-lettered entry and its failed attempts",
+		Short:   "Show a due or dead-lettered job and its failed attempts",
 		Example: "  admitctl due get email --tenant acme --key welcome-1",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -35,7 +35,7 @@ func (a *app) dueGetCommand() *cobra.Command {
 // nameEntry adds the flags that say which entry of a pool is meant.
 func nameEntry(cmd *cobra.Command, tenant, key *string) {
 	cmd.Flags().StringVar(tenant, "tenant", "", "tenant ID (required)")
-	cmd.Flags().StringVar(key, "key", "", "entry key (required)")
+	cmd.Flags().StringVar(key, "key", "", "job key (required)")
 	for _, flag := range []string{"tenant", "key"} {
 		_ = cmd.MarkFlagRequired(flag) // it is there
 	}

@@ -18,17 +18,17 @@ func (a *app) deadRedriveCommand() *cobra.Command {
 	var perSecond int32
 	cmd := &cobra.Command{
 		Use:   "redrive POOL",
-		Short: "Retry dead-lettered entries",
-		Long: `Requeue dead-lettered entries, oldest first. Each keeps its fields, and its
+		Short: "Retry dead letters",
+		Long: `Requeue dead letters, oldest first. Each keeps its fields, and its
 attempt count is reset. Use --per-second to avoid flooding a provider that has
-just recovered. Entries dead-lettered while the command runs are skipped.`,
+just recovered. Jobs dead-lettered while the command runs are skipped.`,
 		Example: "  admitctl dead redrive email --tenant acme --reason EXPIRED --per-second 10",
 		Args:    cobra.ExactArgs(1),
 	}
 	which.register(cmd)
 	cli.RefuseEmpty(cmd, "match every job", "tenant", "lane", "key-prefix", "reason")
-	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to redrive; 0 for all")
-	cmd.Flags().Int32Var(&perSecond, "per-second", 0, "entries to make due per second; 0 for all at once")
+	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of jobs to redrive; 0 for all")
+	cmd.Flags().Int32Var(&perSecond, "per-second", 0, "jobs to make due per second; 0 for all at once")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		if err := which.check(cmd); err != nil {
 			return err
@@ -55,16 +55,16 @@ func (a *app) deadPurgeCommand() *cobra.Command {
 	var everything bool
 	cmd := &cobra.Command{
 		Use:   "purge POOL {--tenant T | --lane L | --key K | --key-prefix P | --reason R | --failure-code C | --all}",
-		Short: "Permanently delete dead-lettered entries",
-		Long: `Permanently delete dead-lettered entries, oldest first. Entries dead-lettered
+		Short: "Permanently delete dead letters",
+		Long: `Permanently delete dead letters, oldest first. Jobs dead-lettered
 while the command runs are kept.`,
 		Example: "  admitctl dead purge email --tenant acme --key-prefix welcome-",
 		Args:    cobra.ExactArgs(1),
 	}
 	which.register(cmd)
 	cli.RefuseEmpty(cmd, "match every job", "tenant", "lane", "key-prefix", "reason")
-	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to delete; 0 for all")
-	cmd.Flags().BoolVar(&everything, "all", false, "delete all dead-lettered entries in the pool")
+	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of jobs to delete; 0 for all")
+	cmd.Flags().BoolVar(&everything, "all", false, "delete all dead letters in the pool")
 	cmd.MarkFlagsOneRequired("tenant", "lane", "key", "key-prefix", "reason", "failure-code", "all")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		if err := which.check(cmd); err != nil {

@@ -48,7 +48,7 @@ func (a *app) dueScheduleCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schedule POOL {--tenant TENANT --key KEY | -f FILE}",
 		Short: "Schedule due work",
-		Long: `Schedule one entry from flags, or many from a file ("-" for stdin). The file is
+		Long: `Schedule one job from flags, or many from a file ("-" for stdin). The file is
 JSON Lines, or CSV with a header row. Both use the fields of the API's EntrySpec:
 
   {"tenant": "acme", "key": "welcome-1", "category": "newsletter", "due_in": "10m"}
@@ -60,18 +60,18 @@ With a file, --tenant, --category, --route, --group, --max-attempts, --cost,
 --costs (per meter), --lock, --keys (per key), --max-hold, --catch-up and the
 deadline flags set defaults; --dedupe, --rerun and --ordered apply to every line.
 The whole file is checked first, and then sent in order, in batches of 1000. JSON
-Lines in UTF-8 can have up to 4 GiB and 10,000,000 entries; large files need
-temporary space in $TMPDIR. CSV can have up to 64 MiB and 1,000,000 entries, and
+Lines in UTF-8 can have up to 4 GiB and 10,000,000 jobs; large files need
+temporary space in $TMPDIR. CSV can have up to 64 MiB and 1,000,000 jobs, and
 a file in UTF-16 up to 64 MiB.
 
 If a file is only partly accepted, run the command again on the same machine
-within 20 hours: it skips the accepted entries, unless you pass --restart.
+within 20 hours: it skips the accepted jobs, unless you pass --restart.
 
-Otherwise, running the command again leaves queued entries unchanged, but
+Otherwise, running the command again leaves queued jobs unchanged, but
 schedules finished ones again. To prevent that, pass --dedupe or the same
 --request-id both times.
 
-An entry that is still queued at its deadline is dead-lettered without spending
+A job that is still queued at its deadline is dead-lettered without spending
 a token.
 
 --every is an interval and not cron: it knows no time zone or calendar. After
@@ -84,25 +84,25 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.spec.Tenant, "tenant", "", "tenant ID (required with --key)")
-	flags.StringVar(&f.spec.Key, "key", "", "entry key, unique within the pool and tenant")
+	flags.StringVar(&f.spec.Key, "key", "", "job key, unique within the pool and tenant")
 	flags.StringVar(&f.spec.Category, "category", "", "work category, which the policy maps to a lane")
 	flags.StringVar(&f.spec.Route, "route", "", "the tenant's sub-queue")
-	flags.StringVar(&f.spec.Group, "group", "", "the run or campaign that the entry belongs to")
-	flags.Int32Var(&f.spec.MaxAttempts, "max-attempts", 0, "attempts before the entry is dead-lettered (default: the pool's setting)")
-	flags.DurationVar(&f.dueIn, "in", 0, "delay until the entry is due (default: due now)")
+	flags.StringVar(&f.spec.Group, "group", "", "the run or campaign that the job belongs to")
+	flags.Int32Var(&f.spec.MaxAttempts, "max-attempts", 0, "attempts before the job is dead-lettered (default: the pool's setting)")
+	flags.DurationVar(&f.dueIn, "in", 0, "delay until the job is due (default: due now)")
 	flags.StringVar(&f.dueAt, "at", "", "due time, such as 2030-01-31T12:00:00Z")
 	flags.DurationVar(&f.every, "every", 0, "repeat at this fixed interval from the due time, 1s to 8784h")
 	flags.StringVar(&f.cadence, "cadence", "", "repeat using the pool's cadence with this name")
 	flags.StringVar(&f.catchUp, "catch-up", "", "with --every: which missed runs to make up, OLDEST (up to 64; the default) or LATEST (one)")
 	flags.StringVar(&f.spec.LockKey, "lock", "", "lock key; at most lock_max_active of the tenant's claims and permits can hold it")
-	flags.BoolVar(&f.spec.Ordered, "ordered", false, "with a lock key: run after its earlier ordered entries have finished or died")
+	flags.BoolVar(&f.spec.Ordered, "ordered", false, "with a lock key: run after its earlier ordered jobs have finished or died")
 	flags.StringToStringVar(&f.spec.Keys, "keys", nil, "values for the pool's KEY buckets, as `KEY=VALUE,...`")
 	flags.DurationVar(&f.maxHold, "max-hold", 0, "longest time for one attempt, 1s to 366d (default: the pool's max_hold)")
-	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines or CSV file of entries, or - for stdin")
+	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines or CSV file of jobs, or - for stdin")
 	flags.StringVar(&f.timeZone, "time-zone", "", "time zone of times that have none, such as UTC, Europe/Berlin or Local")
 	flags.StringVar(&f.dateOrder, "date-order", "", "how to read dates such as 01/02/2030: dmy or mdy")
 	flags.StringSliceVar(&f.format.IgnoredColumns, "ignore-columns", nil, "CSV columns to skip, as `NAME,...`")
-	flags.BoolVar(&f.restart, "restart", false, "send the whole file, including entries that an earlier failed run got accepted")
+	flags.BoolVar(&f.restart, "restart", false, "send the whole file, including jobs that an earlier failed run got accepted")
 	flags.BoolVar(&f.resume, "resume", false, "after a move or a restore, skip the jobs that an earlier failed run got accepted")
 	flags.Int64Var(&f.cost, "cost", 1, "tokens that each claim takes from each bucket that charges COST, 1 to 2^53")
 	flags.StringToInt64Var(&f.spec.Costs, "costs", nil, "costs by meter, as `METER=N,...`; other meters are charged --cost")

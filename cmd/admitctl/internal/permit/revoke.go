@@ -19,7 +19,7 @@ func (a *app) permitRevokeCommand() *cobra.Command {
 		Use:   "revoke POOL {--fence FENCE | --worker ID}",
 		Short: "End one permit, or all of a worker's, now",
 		Long: `Make one permit, or all permits of a worker, expire now. "permit list" shows
-fences and worker IDs. Slots and locks are free at once. A claimed entry spends
+fences and worker IDs. Slots and locks are free at once. A claimed job spends
 its attempt, with the failure code admit.revoked. Revoking one claim of a batch
 revokes the batch. Exits with 1 if no such permit is live.
 

@@ -25,7 +25,7 @@ exec", and failures are retried according to the policy. Exit code N gives the
 failure code exit.N. If a claim is revoked or reaches its max_hold, its command
 is killed. The command receives these environment variables:
 
-  ADMIT_POOL, ADMIT_TENANT, ADMIT_LANE   the entry's pool, tenant and lane
+  ADMIT_POOL, ADMIT_TENANT, ADMIT_LANE   the job's pool, tenant and lane
   ADMIT_KEY, ADMIT_CATEGORY              its key and category
   ADMIT_ROUTE, ADMIT_GROUP               its route and group; may be empty
   ADMIT_DUE_AT                           due time, such as 2030-01-31T12:00:00Z
@@ -45,9 +45,9 @@ workers can claim their jobs when the permits expire.`,
 	flags := cmd.Flags()
 	flags.IntVar(&w.Concurrency, "concurrency", 1, "maximum number of concurrent commands")
 	flags.StringSliceVar(&w.Lanes, "lane", nil, "claim only from this lane (repeatable)")
-	flags.StringVar(&w.Tenant, "tenant", "", "claim only this tenant's entries; required if the credential has several tenants")
+	flags.StringVar(&w.Tenant, "tenant", "", "claim only this tenant's jobs; required if the credential has several tenants")
 	flags.DurationVar(&w.TTL, "ttl", 0, "claim lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
-	flags.DurationVar(&w.MaxHold, "max-hold", 0, "longest time for one command, 1s to 366d; a shorter max_hold of the pool or entry applies")
+	flags.DurationVar(&w.MaxHold, "max-hold", 0, "longest time for one command, 1s to 366d; a shorter max_hold of the pool or job applies")
 	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in listings (default: HOST:PID)")
 	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "maximum wait for running commands on shutdown (default: no limit)")
 	c.feedback.add(flags)

@@ -20,8 +20,8 @@ func (a *app) explainCommand() *cobra.Command {
 	var cost int64
 	cmd := &cobra.Command{
 		Use:   "explain POOL",
-		Short: "Explain why a request or entry is waiting",
-		Long: `Explain why a request would be shed or an entry is not claimed, or show a
+		Short: "Explain why a request or job is waiting",
+		Long: `Explain why a request would be shed or a job is not claimed, or show a
 permit's status. Lists every limit checked, what is queued ahead and what would
 unblock the work. With only --tenant, also shows the tenant's limits, usage and
 held work by lane. Changes nothing.
@@ -42,7 +42,7 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 	flags.StringVar(&req.DedupeKey, "dedupe", "", "the dedupe key of the request")
 	flags.BoolVar(&req.RateOnly, "rate-only", false, "explain a request that takes bucket tokens but no concurrency slot")
 	flags.StringVar(&req.RequestId, "request-id", "", "explain the queued request with this ID")
-	flags.StringVar(&req.Key, "key", "", "explain the due entry with this key")
+	flags.StringVar(&req.Key, "key", "", "explain the job with this key")
 	flags.StringVar(&req.Permit, "permit", "", "explain the permit with this token")
 	cmd.MarkFlagsMutuallyExclusive("key", "permit")
 	cmd.MarkFlagsOneRequired("tenant", "permit")

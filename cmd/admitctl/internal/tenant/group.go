@@ -28,12 +28,12 @@ func (a *app) groupListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list POOL",
 		Short:   "List paused groups",
-		Long:    `List paused groups, with the number of their queued entries, due or not.`,
+		Long:    `List paused groups, with the number of their queued jobs, due or not.`,
 		Example: "  admitctl group list email --tenant acme",
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&req.Tenant, "tenant", "", "filter by tenant")
-	cmd.Flags().BoolVar(&req.SkipEmpty, "skip-empty", false, "leave out groups without queued entries")
+	cmd.Flags().BoolVar(&req.SkipEmpty, "skip-empty", false, "leave out groups without queued jobs")
 	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		if err := f.Check(); err != nil {

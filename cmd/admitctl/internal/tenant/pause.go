@@ -25,7 +25,7 @@ func (a *app) pausableCommand(kind, argument, example string) *cobra.Command {
 	pause := &cobra.Command{
 		Use:   "pause POOL " + argument,
 		Short: fmt.Sprintf("Pause a %s until it is resumed", kind),
-		Long: fmt.Sprintf(`Pause a %s until it is resumed. Existing permits stay valid and entries stay
+		Long: fmt.Sprintf(`Pause a %s until it is resumed. Existing permits stay valid and jobs stay
 due. Has no effect if it is already paused.`, kind),
 		Example: fmt.Sprintf("  admitctl %s pause email %s", kind, example),
 		Args:    cobra.ExactArgs(named),
