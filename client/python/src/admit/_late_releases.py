@@ -9,10 +9,13 @@ from collections.abc import Callable, Iterable
 from ._errors import AdmitError, RpcError
 from ._rpc import Rpc
 from .v1.admission_service_pb2 import ReleaseRequest
+from .v1.permit_pb2 import LEASE_RESULT_ALREADY_RELEASED, LEASE_RESULT_RELEASED
 
 MAX_RELEASES = 10_000  # further permits are left to expire
 _KEEP_FOR = 3600.0
 _PAUSE = 1.0
+
+OnReleased = Callable[[], None] | None  # runs in the thread, and must not raise
 
 log = logging.getLogger("admit")
 
@@ -24,14 +27,14 @@ class LateReleases:
         self._rpc = blocking
         self._lock = threading.Lock()
         self._closed = threading.Event()
-        self._queue: deque[tuple[float, ReleaseRequest]] = deque()
+        self._queue: deque[tuple[float, ReleaseRequest, OnReleased]] = deque()
         self._running: Callable[[], bool] = lambda: False
 
-    def add(self, requests: Iterable[ReleaseRequest]) -> None:
+    def add(self, requests: Iterable[ReleaseRequest], on_released: OnReleased = None) -> None:
         with self._lock:
             for request in requests:
                 if len(self._queue) < MAX_RELEASES:
-                    self._queue.append((time.monotonic() + _KEEP_FOR, request))
+                    self._queue.append((time.monotonic() + _KEEP_FOR, request, on_released))
             if not self._running():
                 self._running = self._rpc.transport.spawn(self._run)
 
@@ -44,8 +47,8 @@ class LateReleases:
     async def _run(self) -> None:
         ended = False
         while not self._closed.wait(0 if ended else _PAUSE):
-            give_up_at, request = self._queue[0]
-            ended = time.monotonic() > give_up_at or await self._send(request)
+            give_up_at, request, on_released = self._queue[0]
+            ended = time.monotonic() > give_up_at or await self._send(request, on_released)
             with self._lock:
                 if ended:
                     self._queue.popleft()
@@ -55,12 +58,15 @@ class LateReleases:
                     self._running = lambda: False
                     return
 
-    async def _send(self, request: ReleaseRequest) -> bool:
+    async def _send(self, request: ReleaseRequest, on_released: OnReleased) -> bool:
         """Return false if the release should be repeated."""
         try:
-            await self._rpc.call(request, retry=False)
+            response, _ = await self._rpc.call(request, retry=False)
         except AdmitError as error:
             if self._closed.is_set() or (isinstance(error, RpcError) and error.transient):
                 return False
             log.warning("releasing a permit after an outage failed: %s", error)
+        else:
+            if on_released and response.result in (LEASE_RESULT_RELEASED, LEASE_RESULT_ALREADY_RELEASED):
+                on_released()
         return True

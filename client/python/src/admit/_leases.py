@@ -10,7 +10,7 @@ from typing import Any
 from ._acquisition import Acquisition, Acquisitions
 from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled
 from ._failure import failure_code
-from ._late_releases import LateReleases
+from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit
 from ._options import check_tokens, check_type, for_proto, named
 from ._permit import Permit
@@ -107,7 +107,8 @@ class Leases:
         if error is None and permit._lost_reason:
             raise LeaseLost(permit._lost_reason)
 
-    async def release(self, permits: Sequence[Permit], error: BaseException | None) -> None:
+    async def release(self, permits: Sequence[Permit], error: BaseException | None, on_late: OnReleased = None) -> None:
+        """If admit is unavailable, this raises and goes on in the background, which calls `on_late` on success."""
         self._renewer.remove(permits)
         # A release at the end of a hold would race with the expiry, which is what records admit.max_hold.
         pending = [(p, _release_request(p, error)) for p in permits if p._owner == os.getpid() and not p._hold_ended()]
@@ -115,7 +116,7 @@ class Leases:
             await self._release_all(pending)
         except RpcError as failure:
             if failure.transient:
-                self.late.add(request for _, request in pending)
+                self.late.add((request for _, request in pending), on_late)
             raise
 
     async def _release_all(self, pending: list[tuple[Permit, ReleaseRequest]]) -> None:

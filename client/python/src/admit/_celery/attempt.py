@@ -3,12 +3,14 @@
 import logging
 import time
 from collections.abc import Callable
+from functools import cached_property
 from typing import Any
 
 from celery.exceptions import Ignore, Reject, Retry, TaskPredicate
 from redis import RedisError
 
 from .._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, Throttled
+from .._late_releases import OnReleased
 from .._permit import Permit
 from .._transport import run_blocking
 from ..v1 import permit_pb2
@@ -85,16 +87,10 @@ class Attempt:
         return error if queued else Ignore("the claim expired or was cancelled")
 
     def _complete(self, error: Ignore | None) -> Exception | None:
-        released = self._release(None)
+        released = self._release(None, lambda: self._swap(self._done, None))
         if self.permit._lost_reason:
             return self._not_over(LeaseLost(self.permit._lost_reason))
-        # Without a release the claim expires, and the job must then neither run again nor fail.
-        key, tenant = self._payload.key, self.permit.tenant
-        left = None if released else Payload.encode(key, tenant, self._payload.signature, done=True)
-        try:
-            self.jobs.store.swap(self._payload, left)
-        except RedisError as failure:
-            log.warning("the payload of job %r is left for the sweep: %s", key, failure)
+        self._swap(self._payload, None if released else self._done)
         return error
 
     def _fail(self, error: Exception) -> Exception:
@@ -129,9 +125,20 @@ class Attempt:
             signal = Ignore("the job was cancelled")
         return signal
 
-    def _release(self, error: BaseException | None) -> bool:
+    @cached_property
+    def _done(self) -> Payload:
+        """Without a release the claim expires, and the job must then neither run again nor fail."""
+        return Payload.encode(self._payload.key, self.permit.tenant, self._payload.signature, done=True)
+
+    def _swap(self, old: Payload, new: Payload | None) -> None:
         try:
-            run_blocking(self._leases.release([self.permit], error))
+            self.jobs.store.swap(old, new)
+        except RedisError as failure:
+            log.warning("the payload of job %r is left for the sweep: %s", old.key, failure)
+
+    def _release(self, error: BaseException | None, on_late: OnReleased = None) -> bool:
+        try:
+            run_blocking(self._leases.release([self.permit], error, on_late))
         except AdmitError as failure:
             log.warning("releasing the claim of job %r failed: %s", self._payload.key, failure)
             return False
