@@ -98,7 +98,7 @@ func (g *Generator) nextDue() *admission.NextDue {
 	if g.oneIn(4, "lane limit") {
 		op.LaneLimits = map[string]int64{g.lane(op.Pool): g.number("lane limit", 0, 2)}
 	}
-	if op.MaxHold = g.maxHold(); g.oneIn(2, "of a node") {
+	if op.MaxHold = g.maxHold(); pick(g, "of a node", false, true, true) {
 		op.Node = g.node("n1", "n1", "n2")
 	}
 	return op
