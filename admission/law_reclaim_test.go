@@ -55,7 +55,8 @@ func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 	}
 	due, _ := r.due()
 	for key := range due {
-		if r.wants(key[0], key[1], 1, false) && r.askedFor(key, e, results) {
+		setAside := r.pool.featureLevel.has(orderWithinTenant) && r.lostWait(key[0]) // its tokens were kept for that request during dispatch
+		if !setAside && r.wants(key[0], key[1], 1, false) && r.askedFor(key, e, results) {
 			left = append(left, leftOver{tenant: key[0], lane: key[1]})
 		}
 	}
