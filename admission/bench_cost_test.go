@@ -93,13 +93,9 @@ func (s *loaded) acquire(b *testing.B) {
 func (s *loaded) nextDue10(b *testing.B) {
 	const batch = 20 // leaves most of the smallest backlog waiting
 	b.ReportAllocs()
-	var back []Op
+	var back []Claim
 	for i := range b.N {
-		for _, c := range s.apply(time.Microsecond, &NextDue{Pool: "p", MaxItems: 10, Nonce: uint64(i)})[0].(*NextDueResult).Claims {
-			back = append(back, &Release{
-				Token: c.Permit.Token, Outcome: OutcomeThrottled, ActualCost: Absent, RetryAfter: 0, Bucket: "provider",
-			})
-		}
+		back = append(back, s.apply(time.Microsecond, &NextDue{Pool: "p", MaxItems: 10, Nonce: uint64(i)})[0].(*NextDueResult).Claims...)
 		if i%batch < batch-1 && i < b.N-1 {
 			continue
 		}
@@ -107,7 +103,7 @@ func (s *loaded) nextDue10(b *testing.B) {
 		if want := (i%batch + 1) * 10; len(back) != want {
 			b.Fatalf("%d claims, want %d", len(back), want)
 		}
-		s.apply(0, back...)
+		s.requeue(back)
 		back = back[:0]
 		b.StartTimer()
 	}

@@ -48,6 +48,18 @@ func (b *bench) blast(n, tenants int) {
 	}
 }
 
+// requeue finishes claims and schedules their entries again. A retry would be delayed.
+func (b *bench) requeue(claims []Claim) {
+	again := &Schedule{Pool: "p"}
+	var releases []Op
+	for _, c := range claims {
+		releases = append(releases, &Release{Token: c.Permit.Token, Outcome: OutcomeDone, ActualCost: Absent, RetryAfter: Absent})
+		again.Entries = append(again.Entries, EntrySpec{Tenant: c.Permit.Tenant, Key: c.Key, DueAt: c.DueAt})
+	}
+	b.apply(0, releases...)
+	b.apply(0, again)
+}
+
 // countingDue reports whether some due entries have not been counted yet.
 func (b *bench) countingDue() bool {
 	due, ok := b.Due()
@@ -157,19 +169,17 @@ func BenchmarkNextDue10(b *testing.B) {
 				s.blast(entries, tenants)
 				poll := []Op{&NextDue{Pool: "p", MaxItems: 10}}
 				const batch = 50 // at most half of the backlog is claimed at a time
-				var back []Op
+				var back []Claim
 				b.ReportAllocs()
 				b.ResetTimer()
 				for i := range b.N {
-					for _, c := range s.apply(time.Microsecond, poll...)[0].(*NextDueResult).Claims {
-						back = append(back, &Release{Token: c.Permit.Token, Outcome: OutcomeThrottled, ActualCost: Absent, RetryAfter: 0, Bucket: "provider"})
-					}
+					back = append(back, s.apply(time.Microsecond, poll...)[0].(*NextDueResult).Claims...)
 					if i%batch == batch-1 {
 						b.StopTimer()
 						if len(back) != 10*batch {
 							b.Fatalf("%d claims in %d calls", len(back), batch)
 						}
-						s.apply(0, back...)
+						s.requeue(back)
 						back = back[:0]
 						b.StartTimer()
 					}
