@@ -455,7 +455,7 @@ bench-peers: ## compare admit with other systems and update bench/README.md (fla
 	cd bench && go run . $(ARGS) && go run ./internal/figures
 
 .PHONY: figures
-figures: ## copy the headline figures of bench/README.md to the README and the reference
+figures: ## copy the headline figures of bench/README.md to the README and the manual
 	cd bench && go run ./internal/figures
 
 .PHONY: bench-isolation

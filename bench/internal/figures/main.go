@@ -16,7 +16,11 @@ import (
 var templates embed.FS
 
 // targets maps each page, from the repository's root, to the template of its part named "figures".
-var targets = map[string]string{"README.md": "readme.tmpl", "docs/reference/benchmarks.md": "reference.tmpl"}
+var targets = map[string]string{
+	"README.md":                    "readme.tmpl",
+	"docs/operate/sizing.md":       "sizing.tmpl",
+	"docs/reference/benchmarks.md": "reference.tmpl",
+}
 
 func main() {
 	for target, name := range targets {
