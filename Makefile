@@ -25,9 +25,9 @@ BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path 
 # MAPPERS is the generated code that copies fields to and from the storage messages.
 MAPPERS := raftstore/internal/format/mapper/mapper_gen.go
 
-# RELEASES are the released commits, of feature levels 1 to 4. To check against one:
+# RELEASES are the released commits, of feature levels 1 to 5. To check against one:
 # make upgrade-test RELEASES=f6632de
-RELEASES := d816dfa f6632de c154805d 97d4fb88
+RELEASES := d816dfa f6632de c154805d 97d4fb88 03f74471
 
 # $(call each-release,COMMITS,COMMAND) runs a command for each commit, with its source in $release.
 each-release = failed=; for commit in $(1); do ( \
