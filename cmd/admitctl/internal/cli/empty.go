@@ -10,15 +10,15 @@ import (
 )
 
 // An empty flag usually comes from an unset variable. It gets a warning, unless its command
-// has said otherwise: scripts rely on empty filters of lists, and workers must keep starting.
+// has said otherwise: scripts pass optional settings as --lock "$LOCK", where empty means none.
 
 const (
 	emptyEffect  = "empty-effect"
 	emptyAllowed = "empty-allowed"
 )
 
-// RefuseEmpty makes an empty value of these flags a usage error. Use it where that would
-// widen a change or drop a safeguard; effect completes "which would".
+// RefuseEmpty makes an empty value of these flags a usage error. Use it only where that would
+// widen a command that destroys or changes many things; effect completes "which would".
 func RefuseEmpty(cmd *cobra.Command, effect string, flags ...string) {
 	annotate(cmd, emptyEffect, effect, flags)
 }

@@ -112,10 +112,6 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
 	flags.BoolVar(&f.spec.Rerun, "rerun", false, "if the key is running, let it finish and then run it once more")
 	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes creates no duplicates")
-	cli.RefuseEmpty(cmd, "take no lock", "lock")
-	cli.RefuseEmpty(cmd, "make the job due at once", "at")
-	cli.RefuseEmpty(cmd, "run the job only once", "cadence")
-	cli.RefuseEmpty(cmd, "allow duplicates", "request-id")
 	cli.AllowEmpty(cmd, "route", "group") // as "admitctl work" passes them on
 	cli.Complete(cmd, "catch-up", "OLDEST", "LATEST")
 	cmd.MarkFlagsMutuallyExclusive("dedupe", "rerun", "every", "cadence")

@@ -39,8 +39,6 @@ func (a *app) publishCommand() *cobra.Command {
 	flags.StringVar(&spec.Tenant, "tenant", "", "the event's tenant; default: an event of the whole pool")
 	flags.StringVar(&spec.Key, "key", "", "what the event is about, such as an order number")
 	flags.StringVar(&spec.Id, "id", "", "idempotency key: a retained ID is not published again; default: random")
-	cli.RefuseEmpty(cmd, "publish for the whole pool", "tenant")
-	cli.RefuseEmpty(cmd, "allow duplicates", "id")
 	cli.Required(cmd, "type")
 	return cmd
 }

@@ -35,8 +35,6 @@ func (f *workFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.work.DedupeKey, "dedupe", "", "deduplication key; the request is shed if this job is running or done")
 	flags.StringVar(&f.work.WorkerID, "worker-id", "", "worker ID to show in permit listings")
 	cli.AddQuotaFlags(cmd, &f.costs, &f.keys)
-	cli.RefuseEmpty(cmd, "take no lock", "lock")
-	cli.RefuseEmpty(cmd, "allow duplicates", "dedupe")
 	cli.Required(cmd, "tenant")
 }
 
@@ -84,7 +82,6 @@ unless --settle is set. Exits with 3 if the request is shed, or would be with
 	f.add(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&f.work.RequestID, "request-id", "", "idempotency key: retries with the same ID count as one request")
-	cli.RefuseEmpty(cmd, "allow duplicates", "request-id")
 	flags.DurationVar(&f.work.MaxWait, "wait", 0, "maximum wait for a permit (default: do not wait)")
 	flags.BoolVar(&f.work.RateOnly, "rate-only", false, "take bucket tokens but no concurrency slot")
 	flags.BoolVar(&f.work.Settle, "settle", false, "with --rate-only: print a permit token for release --actual-cost or --actual-costs")

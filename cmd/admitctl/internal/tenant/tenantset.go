@@ -76,7 +76,6 @@ up to 64 MiB.`,
 		},
 	}
 	f.register(cmd)
-	cli.RefuseEmpty(cmd, "give the tenant the default", "plan", "lane")
 	cmd.Flags().StringVarP(&path, "file", "f", "", "JSON Lines or CSV file of tenants, or - for stdin")
 	cmd.Flags().StringSliceVar(&format.IgnoredColumns, "ignore-columns", nil, "CSV columns to skip, as `NAME,...`")
 	setOne := a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
