@@ -96,6 +96,8 @@ func (c *call) checkRoute(r *route) *refusal {
 		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "this API key may not use this route")
 	case !r.allows(c.url.Path):
 		return refuse(http.StatusForbidden, "PERMISSION_DENIED", "the route's allow_paths lack %.200q", c.url.Path).forPath(c.url.Path)
+	case r.hidesListing(c.in.Method, c.url.Path):
+		return refuse(http.StatusNotFound, "NO_ROUTE", "%.200q lists the objects of every tenant; to forward it, name it in the route's allow_paths", c.url.Path).forPath(c.url.Path)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (r *route) warnOfAccess(shared bool) {
 	case !r.SuppliesKey() && !r.PassCredentials && r.upstreams[0].url.Scheme == "https":
 		r.log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
 	case r.SuppliesKey() && shared && len(r.AllowPaths) == 0:
-		r.log.Warn("tenants share the provider's account, so each can list, read and delete the others' files and batches; set allow_paths, such as [/v1/chat/completions, /v1/models]")
+		r.log.Warn("tenants share the provider's account, so each can read and delete the others' files and batches; set allow_paths, such as [/v1/chat/completions, /v1/models]")
 	}
 }
 

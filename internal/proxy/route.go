@@ -84,6 +84,19 @@ func (r *route) allows(path string) bool {
 	return len(r.AllowPaths) == 0 || slices.ContainsFunc(r.AllowPaths, func(pattern string) bool { return wildcard.Match(pattern, path) })
 }
 
+// hidesListing reports whether a route with models must not list its account's stored objects, which would show a
+// tenant the IDs of the others'. A pattern has to name the listing: /v1/files* does, /v1/* and /v1/files/* do not.
+func (r *route) hidesListing(method, path string) bool {
+	kind := provider.ListedObjects(method, path)
+	if len(r.Models) == 0 || kind == "" {
+		return false
+	}
+	listing := path[:strings.LastIndex(path, "/"+kind)+1] + kind
+	return !slices.ContainsFunc(r.AllowPaths, func(pattern string) bool {
+		return strings.Contains(pattern, kind) && wildcard.Match(pattern, listing)
+	})
+}
+
 func (r *route) tellsCallersApart() bool {
 	return slices.ContainsFunc(r.Keys, func(k KeySource) bool { return k.Caller })
 }

@@ -43,6 +43,25 @@ func (req *Request) Stores() bool {
 	return slices.ContainsFunc(strings.Split(req.Path, "/"), stored) && endpointOf(req.Method, req.Path).Kind == Uncounted && req.Model() == ""
 }
 
+// ListedObjects returns the kind of stored object, such as "files", if a request is for all that the account has.
+// It returns "" for an upload, and for a path with an ID, such as /v1/vector_stores/vs_1/files.
+func ListedObjects(method, path string) string {
+	if method == http.MethodPost {
+		return ""
+	}
+	var kind string
+	for segment := range strings.SplitSeq(path, "/") {
+		segment, _, _ = strings.Cut(segment, ";") // some servers drop parameters
+		if kind != "" && strings.Trim(segment, ` \`) != "" {
+			return ""
+		}
+		if slices.Contains(known.stored, segment) {
+			kind = segment
+		}
+	}
+	return kind
+}
+
 // These endpoints differ in what they report.
 const (
 	completions = "completions"
