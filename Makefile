@@ -49,7 +49,7 @@ typescript-sdk = +@if [ "$$CI" = true ] || command -v npm >/dev/null; \
 # full-size fault scenarios use the disk.
 MEMORY_DIR := $(shell grep -qs '^tmpfs /dev/shm ' /proc/mounts && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
 	[ "$$(df -Pk /dev/shm | awk 'NR == 2 {print $$4}')" -ge 4194304 ] && echo /dev/shm)
-TESTING := check test test-all test-main-e2e replay race nightly-long nightly-e2e nightly-sdks
+TESTING := check test test-all test-main-e2e replay race nightly-long nightly-e2e nightly-sdks compat-test
 ifneq ($(MEMORY_DIR),)
 $(TESTING): export TMPDIR := $(MEMORY_DIR)
 endif
@@ -278,7 +278,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 ##@ Nightly checks (need an idle machine)
 
 # Each part takes less than 45 minutes on two cores, and can run alone: make nightly-e2e
-NIGHTLY := nightly-long nightly-e2e nightly-sdks nightly-release nightly-upgrade nightly-k8s nightly-autoscale nightly-faults nightly-soak nightly-bench nightly-properties
+NIGHTLY := nightly-long nightly-e2e nightly-sdks nightly-release nightly-upgrade nightly-compat nightly-k8s nightly-autoscale nightly-faults nightly-soak nightly-bench nightly-properties
 # These sizes keep a part short. A target that is made alone runs at its full size.
 NIGHTLY_SIZES := KILLS=25 LLM_CALLS=400 BENCHTIME=200ms HISTORIES=15000 SOAK_FOR=3m SEED=0
 part = @$(MAKE) $(EVERY) -j1 $(NIGHTLY_SIZES)
@@ -302,6 +302,8 @@ nightly-release: ## docs-test, release-test, dist and java-test
 	$(part) docs-test release-test dist java-test
 nightly-upgrade: ## upgrade-test
 	$(part) upgrade-test
+nightly-compat: ## compat-test
+	$(part) compat-test
 nightly-k8s: ## k8s-test
 	$(part) k8s-test
 nightly-autoscale: ## autoscale-test
@@ -395,6 +397,11 @@ e2e/agents/node_modules/.package-lock.json: e2e/agents/package-lock.json
 upgrade-test: build ## upgrade from each of RELEASES and roll back under load, and follow its README on its data (needs Python, nginx, curl)
 	@$(call each-release,$(RELEASES),go build -C "$$release" -o bin/ ./cmd/... && \
 		CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade)
+
+.PHONY: compat-test
+compat-test: build python-deps typescript-build ## run the last release's own tests against today's product (PARTS="go python" selects parts)
+	@$(call each-release,$(lastword $(RELEASES)),\
+		$(PYTHON_TOOL) tools/compat/run_tests.py $$commit "$$release" $(PARTS) --runner-args="$$ARGS")
 
 .PHONY: k8s-test
 k8s-test: build ## install, upgrade, scale and restore the Helm chart on a real API server, under load (needs Kubernetes, etcd, Helm)

@@ -1,0 +1,136 @@
+"""Runs a release's own tests against the working tree. `make compat-test` builds the product and calls this.
+
+The tests run in a temporary copy of the working tree in which tests, guides and examples are the release's.
+differences.toml restates single expectations there, so the rest of such a test still has to pass.
+"""
+
+import argparse
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import tomllib
+from dataclasses import dataclass
+from fnmatch import fnmatch
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+DIFFERENCES = Path(__file__).with_name("differences.toml")
+LOGS = ROOT / "bin/compat"
+
+# In these patterns, * also matches a slash. Guides and examples are programs that the tests run.
+FROM_RELEASE = (
+    "cmd/admitctl/testdata/*",
+    "client/*_test.go",
+    "client/testdata/*",
+    "client/python/tests/*",
+    "client/python/examples/*",
+    "client/typescript/test/*",
+    "e2e/*",
+    "docs/*",
+    "examples/*",
+    "README.md",
+)
+# These belong to today's code: one exposes its private names, and the other runs the examples in its help.
+NEVER_FROM_RELEASE = ("client/export_test.go", "cmd/admitctl/testdata/script/examples.txtar")
+
+# -trimpath lets temporary copies share the build cache.
+GO_TEST = "go test -trimpath -count=1 -timeout 30m -v"
+
+
+@dataclass(frozen=True)
+class Part:
+    command: str
+    files: list[str]
+    directory: str = "."
+    passed_line: str = r"^ *--- PASS: "
+
+
+def parts_in(tree: Path) -> dict[str, Part]:
+    proxy_source = "".join(file.read_text() for file in tree.glob("e2e/proxy*_test.go"))
+    proxy_tests = "|".join(re.findall(r"^func (Test\w+)", proxy_source, re.M))
+    tables = [package for package in ("./e2e/conformance", "./e2e/middleware") if (tree / package).exists()]
+    node_files = sorted(map(str, tree.glob("client/typescript/test/*.test.mjs")))
+    return {
+        "admitctl": Part(f"{GO_TEST} -run ^TestScripts$", ["./cmd/admitctl"], passed_line=r"--- PASS: TestScripts/"),
+        "go": Part(GO_TEST, ["./client/..."]),
+        "python": Part(".venv/bin/pytest -v", [], "client/python", r"^tests/.* PASSED"),
+        "typescript": Part("node --test --test-reporter=tap", node_files, "client/typescript", r"^ *ok (?!.*# SKIP)"),
+        "conformance": Part(f"{GO_TEST} -p 1 -skip ^TestBursts$", tables),
+        "proxy": Part(f"{GO_TEST} -run ^({proxy_tests})$", ["./e2e"]),
+    }
+
+
+def is_from_release(name: str) -> bool:
+    return name not in NEVER_FROM_RELEASE and any(fnmatch(name, pattern) for pattern in FROM_RELEASE)
+
+
+def assemble(tree: Path, release: Path) -> None:
+    listed = subprocess.check_output(["git", "ls-files", "-zco", "--exclude-standard"], cwd=ROOT, text=True)
+    released = (str(file.relative_to(release)) for file in release.rglob("*"))
+    sources = {name: ROOT / name for name in listed.split("\0") if not is_from_release(name)}
+    sources |= {name: release / name for name in released if is_from_release(name)}
+    for name, source in sources.items():
+        if source.is_file():
+            (tree / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(source, tree / name)  # with its time, or make would install the SDKs again
+    shutil.copytree(ROOT / "client/typescript/dist", tree / "client/typescript/dist")
+    for name in ("client/python/.venv", "client/typescript/node_modules"):
+        (tree / name).symlink_to(ROOT / name)
+
+
+def apply_differences(tree: Path, commit: str) -> None:
+    for entry in tomllib.loads(DIFFERENCES.read_text())["difference"]:
+        if commit not in entry["releases"]:
+            continue
+        file = tree / entry["file"]
+        text, count = re.subn(entry["old"], entry["new"], file.read_text(), flags=re.M)
+        if count == 0:
+            sys.exit(f"{DIFFERENCES}: {entry['old']!r} is not in {entry['file']} of {commit}; correct or remove it")
+        file.write_text(text)
+
+
+def run_part(tree: Path, part: Part, runner_args: str, log: Path) -> bool:
+    """Print a part's result, and its output if it failed. A part in which no test passed has failed."""
+    began = time.monotonic()
+    command = [*part.command.split(), *shlex.split(runner_args), *part.files]
+    env = os.environ | {"CI": "true"}  # a test that lacks a program fails instead of being skipped
+    with log.open("w") as file:
+        code = subprocess.call(command, cwd=tree / part.directory, env=env, stdout=file, stderr=file)
+    output = log.read_text(errors="replace")
+    passed = len(re.findall(part.passed_line, output, re.M))
+    ok = code == 0 and passed > 0
+    if not ok:
+        print(output)
+    print(f"{'ok' if ok else 'FAILED'} {log.stem}: {passed} tests passed in {time.monotonic() - began:.0f} s ({log})")
+    sys.stdout.flush()
+    return ok
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("commit", help="the release, spelled as in differences.toml")
+    parser.add_argument("source", type=Path, help="a directory with its source")
+    parser.add_argument("parts", nargs="*", help="default: all")
+    parser.add_argument("--runner-args", default="", help="further arguments of go test, pytest or node")
+    args = parser.parse_args()
+    LOGS.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="admit-compat-") as directory:
+        tree = Path(directory)
+        assemble(tree, args.source)
+        apply_differences(tree, args.commit)
+        parts = parts_in(tree)
+        names = args.parts or list(parts)
+        for name in names:
+            if name not in parts:
+                sys.exit(f"PARTS: {name!r} is unknown; choose from {' '.join(parts)}")
+        results = [run_part(tree, parts[name], args.runner_args, LOGS / f"{args.commit}-{name}.log") for name in names]
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
