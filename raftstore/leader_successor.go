@@ -2,7 +2,6 @@ package raftstore
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -14,20 +13,37 @@ import (
 // removes itself only steps down, and writes would stall until the others time out.
 // That remains the fallback if this fails.
 func (m *membership) electSuccessor() {
-	var voters []place
-	for _, v := range m.s.voters() {
-		voters = append(voters, place{string(v.ID), peer.AddrOf(v.Address)})
-	}
-	ctx, cancel := context.WithTimeout(m.ctx, m.cfg.ElectionTimeout/2)
-	defer cancel()
-	up := m.ask(ctx, voters)
+	up := m.askWithin(m.ctx, m.cfg.ElectionTimeout/2, m.otherVoters())
 	if len(up) == 0 {
 		return
 	}
-	next := slices.MaxFunc(up, func(a, b peer.Info) int { return cmp.Compare(a.Last, b.Last) })
+	next := longestLog(up)
 	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	err := m.transport.TimeoutNow(raft.ServerID(next.NodeID), peer.Target(next.NodeID, next.PeerAddr), req, &raft.TimeoutNowResponse{})
 	if err != nil {
 		m.s.log.Warn("failed to transfer leadership", "member", next.NodeID, "error", err)
 	}
+}
+
+func (m *membership) otherVoters() (voters []place) {
+	for _, v := range m.s.voters() {
+		if string(v.ID) != m.s.nodeID {
+			voters = append(voters, place{string(v.ID), peer.AddrOf(v.Address)})
+		}
+	}
+	return voters
+}
+
+// transferTarget prefers voters that can serve at once and would keep the leadership. Unlike
+// in an election, a shorter log is no obstacle: the leader sends the rest first.
+func transferTarget(up []peer.Info) peer.Info {
+	healthy := slices.DeleteFunc(slices.Clone(up), func(in peer.Info) bool { return in.NotReady || in.ClockSkew != 0 })
+	if len(healthy) > 0 {
+		return longestLog(healthy)
+	}
+	return longestLog(up)
+}
+
+func longestLog(voters []peer.Info) peer.Info {
+	return slices.MaxFunc(voters, func(a, b peer.Info) int { return cmp.Compare(a.Last, b.Last) })
 }

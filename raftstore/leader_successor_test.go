@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/raftstore/peer"
 )
 
 func TestRemovedLeaderStartsTheElection(t *testing.T) {
@@ -28,4 +30,32 @@ func TestRemovedLeaderStartsTheElection(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.eventually("another node leads", func() bool { return slices.ContainsFunc(others, (*node).leads) })
+}
+
+func TestTransferSkipsAStoppedVoter(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 3, 3)
+	for _, n := range c.nodes {
+		n.cfg.Cluster.ElectionTimeout = 3 * time.Second
+		n.begin()
+	}
+	leader := c.leader()
+	leader.applyPolicy(testPolicy())
+	c.agree()
+	first := leader.cluster.members()[0].nodeID // raft's choice among equal logs
+	c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.NodeID() == first })].kill()
+	next := c.follower()
+	if err := leader.Transfer(t.Context(), ""); err != nil {
+		t.Fatal(err)
+	}
+	c.eventually("the voter that is up leads", next.leads)
+}
+
+func TestTransferPrefersAHealthyVoter(t *testing.T) {
+	up := []peer.Info{{NodeID: "skewed", Last: 8, ClockSkew: 1}, {NodeID: "unready", Last: 9, NotReady: true}, {NodeID: "behind", Last: 6}, {NodeID: "best", Last: 7}}
+	for n, want := range map[int]string{2: "unready", 3: "behind", 4: "best"} {
+		if got := transferTarget(up[:n]).NodeID; got != want {
+			t.Errorf("of the first %d: got %s, want %s", n, got, want)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package raftstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -50,6 +51,31 @@ func (s *Store) openTermSoon() (*term, error) {
 		}
 		timer.Reset(s.cfg.electionTimeout() / 10)
 	}
+}
+
+// Transfer transfers leadership to a voter, or with "" to the best one that is up.
+func (s *Store) Transfer(ctx context.Context, nodeID string) error {
+	return s.change(ctx, func(within time.Duration) (raft.Future, error) {
+		switch {
+		case len(s.voters()) == 1:
+			return nil, fmt.Errorf("%w: there is no other voter", ErrMembership)
+		case nodeID == "":
+			// Raft would choose by log position alone, which a stopped member of a quiet cluster also has.
+			up := s.cluster.askWithin(ctx, min(s.cfg.electionTimeout(), within/2), s.cluster.otherVoters())
+			if len(up) == 0 {
+				return nil, fmt.Errorf("%w: no other voter responds", ErrMembership)
+			}
+			nodeID = transferTarget(up).NodeID
+		}
+		server, err := s.member(nodeID)
+		switch {
+		case err != nil || nodeID == s.nodeID:
+			return nil, err
+		case server.Suffrage != raft.Voter:
+			return nil, fmt.Errorf("%w: %s is not a voter", ErrMembership, nodeID)
+		}
+		return s.raft.LeadershipTransferToServer(server.ID, server.Address), nil
+	})
 }
 
 // HandOver transfers leadership, if this node has it and there is another voter, so that the

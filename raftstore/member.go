@@ -179,26 +179,6 @@ func (s *Store) inTouch(voters []raft.Server) (n int) {
 	return n
 }
 
-// Transfer hands the lead to a member with a vote, or with "" to any that is fit.
-func (s *Store) Transfer(ctx context.Context, nodeID string) error {
-	return s.change(ctx, func(within time.Duration) (raft.Future, error) {
-		switch {
-		case len(s.voters()) == 1:
-			return nil, fmt.Errorf("%w: there is no other voter", ErrMembership)
-		case nodeID == "":
-			return s.raft.LeadershipTransfer(), nil
-		}
-		server, err := s.member(nodeID)
-		switch {
-		case err != nil || nodeID == s.nodeID:
-			return nil, err
-		case server.Suffrage != raft.Voter:
-			return nil, fmt.Errorf("%w: %s is not a voter", ErrMembership, nodeID)
-		}
-		return s.raft.LeadershipTransferToServer(server.ID, server.Address), nil
-	})
-}
-
 // change runs one membership or leadership change on the leader, and waits until it or ctx ends.
 // Changes are serialized, so that the membership that one was checked against still holds when it
 // is applied. begin submits it to raft within a timeout, or returns a nil future if there is
