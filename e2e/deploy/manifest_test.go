@@ -47,6 +47,8 @@ type secretKey struct{ Name, Key string }
 type podTemplate struct {
 	Metadata metadata
 	Spec     struct {
+		ServiceAccount string `yaml:"serviceAccountName"`
+
 		Containers []struct {
 			Command, Args []string
 			Env           []struct{ Name, Value string }

@@ -20,10 +20,7 @@ import (
 // withProxy returns the helm flag for the guide's values, with another provider's URL.
 func withProxy(t *testing.T, provider string) string {
 	t.Helper()
-	values := regexp.MustCompile("# proxy-values.yaml\n[^`]*").FindString(read(t, harness.Root(t), "docs/operate/kubernetes.md"))
-	file := filepath.Join(t.TempDir(), "values.yaml")
-	write(t, file, strings.ReplaceAll(values, "https://api.openai.com", provider))
-	return "--values=" + file
+	return withValues(t, strings.ReplaceAll(guideValues(t, "proxy-values.yaml"), "https://api.openai.com", provider))
 }
 
 func TestHelmProxyManifests(t *testing.T) {
@@ -79,6 +76,8 @@ func TestHelmRejectsInvalidProxyValues(t *testing.T) {
 		"proxy.replica=3":            "replica",
 		"proxy.routes=null":          "proxy.routes is required",
 		"proxy.keysSecret=null":      "--reset-then-reuse-values",
+		"proxy.keysSecret=":          "set proxy.config.oidc_issuer",
+		"proxy.extraEnv.A=b":         "extraEnv",
 		"proxy.config.listen=:80":    "proxy.config.listen is set by the chart",
 		"proxy.config.drain_delay=5": "drain_delay",
 

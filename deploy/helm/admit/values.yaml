@@ -55,6 +55,13 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
 
+# Existing service account of the nodes and the Jobs. Empty selects the namespace's default.
+serviceAccountName: ""
+# Added to the nodes' env, volumes and volumeMounts, in the format of a pod spec.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
 # admitd proxy in front of your providers; see docs/operate/kubernetes.md.
 proxy:
   enabled: false
@@ -72,6 +79,7 @@ proxy:
   # Existing Secret with a key for each provider account, mounted at /etc/admit/providers. Empty mounts none.
   providerKeysSecret: admit-provider-keys
   # Existing Secret whose key "keys" is the file of the callers' API keys (hashes only).
+  # With config.oidc_issuer, set it to "" to accept only JWTs.
   keysSecret: admit-proxy-keys
   # Existing Secret whose key "token" is the proxy's bearer token for the cluster, with the role dispatcher.
   tokenSecret: admit-proxy-token
@@ -81,6 +89,11 @@ proxy:
   insecurePlaintext: false
   # Existing ConfigMap with price files, mounted at /etc/admit/prices.
   pricesConfigMap: ""
+  # The proxies' own service account, variables and volumes. They do not inherit those of the nodes.
+  serviceAccountName: ""
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
   resources:
     requests: {cpu: 250m, memory: 1Gi}
     limits: {memory: 1Gi}

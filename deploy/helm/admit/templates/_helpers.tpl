@@ -31,6 +31,9 @@ app.kubernetes.io/component: node
 
 {{/* Pod and container fields that the nodes, the proxy and the Jobs share. */}}
 {{- define "admit.pod" -}}
+{{ with .Values.serviceAccountName -}}
+serviceAccountName: {{ quote . }}
+{{ end -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:

@@ -15,7 +15,9 @@ app.kubernetes.io/component: proxy
 {{- define "admit.proxyManagedConfig" -}}
 listen: 0.0.0.0:7425
 metrics_addr: 0.0.0.0:7426
+{{- if .Values.proxy.keysSecret }}
 keys_file: /etc/admit/keys/keys
+{{- end }}
 {{- if include "admit.proxyTLS" . }}
 tls_cert: /etc/admit/proxy-tls/tls.crt
 tls_key: /etc/admit/proxy-tls/tls.key
@@ -34,6 +36,9 @@ token_file: /etc/admit/token/token
 {{- $proxy := .Values.proxy -}}
 {{- range list "replicas" "keysSecret" "tokenSecret" "tlsSecret" "terminationGracePeriodSeconds" -}}
 {{- if not (hasKey $proxy .) }}{{ fail (printf "proxy.%s is missing; after a chart without the proxy, use --reset-then-reuse-values instead of --reuse-values" .) }}{{ end -}}
+{{- end -}}
+{{- if not (or $proxy.keysSecret ($proxy.config).oidc_issuer) -}}
+{{- fail "proxy.keysSecret is empty, so callers would not be authenticated; name a Secret, or set proxy.config.oidc_issuer" -}}
 {{- end -}}
 {{- if not $proxy.routes }}{{ fail "proxy.routes is required with proxy.enabled; see docs/operate/kubernetes.md" }}{{ end -}}
 {{- include "admit.checkGracePeriod" (dict "values" $proxy "prefix" "proxy." "shutdown" "25s" "pods" "proxies") -}}

@@ -29,7 +29,8 @@ spec:
       labels: {{ merge (include "admit.proxyLabels" . | fromYaml) .Values.podLabels | toJson }}
       annotations: {{ merge (dict "checksum/config" (include "admit.proxyConfig" . | sha256sum)) .Values.podAnnotations | toJson }}
     spec:
-      {{- include "admit.pod" . | nindent 6 }}
+      {{- $values := set (omit .Values "serviceAccountName") "serviceAccountName" $proxy.serviceAccountName }}
+      {{- include "admit.pod" (dict "Values" $values) | nindent 6 }}
       terminationGracePeriodSeconds: {{ $proxy.terminationGracePeriodSeconds }}
       topologySpreadConstraints: {{ toJson $proxy.topologySpreadConstraints }}
       {{- if $proxy.affinity }}
@@ -50,6 +51,9 @@ spec:
           {{- include "admit.container" . | nindent 10 }}
           command: [admitd]
           args: [proxy, --config=/etc/admit/config/proxy.yaml]
+          {{- with $proxy.extraEnv }}
+          env: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: proxy, containerPort: 7425}
             - {name: metrics, containerPort: 7426}
@@ -65,7 +69,9 @@ spec:
           # No subPath, because the kubelet would not update such a file when its Secret changes.
           volumeMounts:
             - {name: config, mountPath: /etc/admit/config, readOnly: true}
+            {{- if $proxy.keysSecret }}
             - {name: keys, mountPath: /etc/admit/keys, readOnly: true}
+            {{- end }}
             {{- if $proxy.providerKeysSecret }}
             - {name: providers, mountPath: /etc/admit/providers, readOnly: true}
             {{- end }}
@@ -79,11 +85,16 @@ spec:
             - {name: tls, mountPath: /etc/admit/tls, readOnly: true}
             - {name: token, mountPath: /etc/admit/token, readOnly: true}
             {{- end }}
+            {{- with $proxy.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
+        {{- with $proxy.keysSecret }}
         - name: keys
-          secret: {secretName: {{ quote $proxy.keysSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
         {{- with $proxy.providerKeysSecret }}
         - name: providers
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
@@ -104,6 +115,9 @@ spec:
             items: [{key: ca.crt, path: ca.crt}]
         - name: token
           secret: {secretName: {{ quote $proxy.tokenSecret }}, defaultMode: 0440}
+        {{- end }}
+        {{- with $proxy.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
 ---
 apiVersion: v1

@@ -56,6 +56,9 @@ spec:
             - name: ADMIT_BACKUP_DIR
               value: {{ include "admit.backupDir" . }}
             {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - {name: grpc, containerPort: 7420}
             - {name: peer, containerPort: 7421}
@@ -84,6 +87,9 @@ spec:
             {{- if .Values.policy.content }}
             - {name: policy, mountPath: /etc/admit/policy, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- with $backup.claimName }}
         - name: backups
@@ -100,6 +106,9 @@ spec:
         {{- if .Values.policy.content }}
         - name: policy
           configMap: {name: {{ $name }}-policy}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
