@@ -49,14 +49,6 @@ func featureLevelOf(store Store) func() admission.FeatureLevel {
 	}
 }
 
-func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembersRequest) (*admitv1.ListMembersResponse, error) {
-	members, err := s.members.Members(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return convert.WriteMembers(s.members.NodeID(), s.level(), members), nil
-}
-
 func (s *clusterService) Upgrade(ctx context.Context, _ *admitv1.UpgradeRequest) (*admitv1.UpgradeResponse, error) {
 	answers, err := s.members.Do(ctx, raftstore.Request{Op: admission.Upgrade{Level: admission.LatestLevel()}})
 	if err != nil {

@@ -126,7 +126,7 @@ func TestThreeNodesAreOneCluster(t *testing.T) {
 			t.Errorf("node %d: the metrics answer %d", i, got)
 		}
 		resp, err := admitv1.NewClusterServiceClient(conn).ListMembers(ctx, &admitv1.ListMembersRequest{})
-		if err != nil || len(resp.GetMembers()) != 3 || resp.GetLeaderId() == "" || resp.GetNodeId() != n.NodeID() {
+		if err != nil || len(resp.GetMembers()) != 3 || resp.GetLeaderId() == "" || !resp.GetFromLeader() || resp.GetNodeId() != n.NodeID() {
 			t.Errorf("node %d sees %v, %v", i, resp, err)
 		}
 		granted, err := admitv1.NewAdmissionServiceClient(conn).Acquire(ctx, &admitv1.AcquireRequest{Pool: "email", Tenant: "acme"})

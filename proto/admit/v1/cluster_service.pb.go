@@ -218,14 +218,18 @@ type ListMembersResponse struct {
 	Members []*Member `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	// The responding node's ID.
 	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// The leader's ID. Empty if no leader is known.
+	// The leader's ID. Empty if no leader is known, or none confirmed the list.
 	LeaderId string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	// The cluster's feature level. Binaries that support only level 1 return 0.
 	FeatureLevel uint32 `protobuf:"varint,4,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	// A member supports a higher feature level than the cluster has: see Upgrade.
 	UpgradePending bool `protobuf:"varint,5,opt,name=upgrade_pending,json=upgradePending,proto3" json:"upgrade_pending,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The members and their roles come from the leader. Otherwise they are the
+	// responding node's own copy, which may be stale. Nodes before version 0.3.0
+	// never set it; their list is current if node_id equals leader_id.
+	FromLeader    bool `protobuf:"varint,6,opt,name=from_leader,json=fromLeader,proto3" json:"from_leader,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListMembersResponse) Reset() {
@@ -289,6 +293,13 @@ func (x *ListMembersResponse) GetFeatureLevel() uint32 {
 func (x *ListMembersResponse) GetUpgradePending() bool {
 	if x != nil {
 		return x.UpgradePending
+	}
+	return false
+}
+
+func (x *ListMembersResponse) GetFromLeader() bool {
+	if x != nil {
+		return x.FromLeader
 	}
 	return false
 }
@@ -546,7 +557,7 @@ func (*RemoveResponse) Descriptor() ([]byte, []int) {
 // TransferRequest selects the new leader.
 type TransferRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The member's ID. Empty selects the most up-to-date member.
+	// The member's ID. Empty selects the most up-to-date voter that is up.
 	NodeId        string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -941,13 +952,15 @@ const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\n" +
 	"clock_skew\x18\f \x01(\v2\x19.google.protobuf.DurationR\tclockSkewB\x13\n" +
 	"\x11_decisions_digest\"\x14\n" +
-	"\x12ListMembersRequest\"\xc5\x01\n" +
+	"\x12ListMembersRequest\"\xe6\x01\n" +
 	"\x13ListMembersResponse\x12*\n" +
 	"\amembers\x18\x01 \x03(\v2\x10.admit.v1.MemberR\amembers\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x1b\n" +
 	"\tleader_id\x18\x03 \x01(\tR\bleaderId\x12#\n" +
 	"\rfeature_level\x18\x04 \x01(\rR\ffeatureLevel\x12'\n" +
-	"\x0fupgrade_pending\x18\x05 \x01(\bR\x0eupgradePending\"*\n" +
+	"\x0fupgrade_pending\x18\x05 \x01(\bR\x0eupgradePending\x12\x1f\n" +
+	"\vfrom_leader\x18\x06 \x01(\bR\n" +
+	"fromLeader\"*\n" +
 	"\vJoinRequest\x12\x1b\n" +
 	"\tpeer_addr\x18\x01 \x01(\tR\bpeerAddr\"\x0e\n" +
 	"\fJoinResponse\")\n" +

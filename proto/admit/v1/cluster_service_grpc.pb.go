@@ -40,9 +40,9 @@ const (
 // Any change can fail with UNAVAILABLE and RetryInfo (NOT_LEADER, NO_QUORUM,
 // OUTCOME_UNKNOWN). After OUTCOME_UNKNOWN, check the result with ListMembers.
 type ClusterServiceClient interface {
-	// ListMembers returns this node's view of the members and works without a
-	// leader. It probes each member first, which takes up to an election timeout
-	// if one is unreachable.
+	// ListMembers returns the leader's list of members, or this node's own copy if
+	// no leader responds; see from_leader. This node probes each member first,
+	// which takes up to an election timeout if one is unreachable.
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
 	// Join adds an empty node as a non-voter, and promotes it automatically once
 	// it has caught up. Adding an existing member changes nothing.
@@ -68,7 +68,7 @@ type ClusterServiceClient interface {
 	// without effect with NO_QUORUM or NOT_LEADER.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
-	// (MEMBERSHIP) if the member is not a voter or there is no other voter.
+	// (MEMBERSHIP) if the member is not a voter or no other voter is up.
 	Transfer(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*TransferResponse, error)
 	// Upgrade raises the cluster to the highest feature level that the leader supports.
 	// It cannot be undone: older binaries no longer open the data or join the cluster.
@@ -183,9 +183,9 @@ type ClusterService_BackupClient = grpc.ServerStreamingClient[BackupResponse]
 // Any change can fail with UNAVAILABLE and RetryInfo (NOT_LEADER, NO_QUORUM,
 // OUTCOME_UNKNOWN). After OUTCOME_UNKNOWN, check the result with ListMembers.
 type ClusterServiceServer interface {
-	// ListMembers returns this node's view of the members and works without a
-	// leader. It probes each member first, which takes up to an election timeout
-	// if one is unreachable.
+	// ListMembers returns the leader's list of members, or this node's own copy if
+	// no leader responds; see from_leader. This node probes each member first,
+	// which takes up to an election timeout if one is unreachable.
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	// Join adds an empty node as a non-voter, and promotes it automatically once
 	// it has caught up. Adding an existing member changes nothing.
@@ -211,7 +211,7 @@ type ClusterServiceServer interface {
 	// without effect with NO_QUORUM or NOT_LEADER.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
-	// (MEMBERSHIP) if the member is not a voter or there is no other voter.
+	// (MEMBERSHIP) if the member is not a voter or no other voter is up.
 	Transfer(context.Context, *TransferRequest) (*TransferResponse, error)
 	// Upgrade raises the cluster to the highest feature level that the leader supports.
 	// It cannot be undone: older binaries no longer open the data or join the cluster.

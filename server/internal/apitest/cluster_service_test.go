@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -100,5 +101,30 @@ func TestMembersThatAreNone(t *testing.T) {
 	}
 	if len(store.changes) > 0 {
 		t.Errorf("the store was asked to %q", store.changes)
+	}
+}
+
+func TestAFollowerListsTheLeadersMembersOrMarksItsOwn(t *testing.T) {
+	for _, c := range []struct {
+		leads, knowsPromotion bool
+		want                  string
+	}{
+		{true, true, `n2 true "n1": n1 true 7, n2 true 0, added false 0,`},
+		{false, true, `n2 false "": n1 true 7, n2 true 0, removed true 0,`},
+		{true, false, `n2 false "": n1 true 7, n2 false 0, removed true 0,`},
+	} {
+		lead, follow := NewStore(), NewStore()
+		lead.members = []raftstore.Member{{NodeID: "n1", Voter: true, Leader: c.leads}, {NodeID: "n2", Voter: true}, {NodeID: "added"}}
+		follow.members = []raftstore.Member{{NodeID: "n1", Voter: true, Leader: true, Applied: 7}, {NodeID: "n2", Voter: c.knowsPromotion}, {NodeID: "removed", Voter: true}}
+		follow.nodeID = "n2"
+		follow.leader = raftstore.Leader{NodeID: "n1", GRPCAddr: Listening(t, startWith(t, lead, inPlain, insecure.NewCredentials()).server)}
+		resp, err := startWith(t, follow, inPlain, insecure.NewCredentials()).Cluster.ListMembers(Soon(t), &admitv1.ListMembersRequest{})
+		got := fmt.Sprintf("%s %t %q:", resp.GetNodeId(), resp.GetFromLeader(), resp.GetLeaderId())
+		for _, m := range resp.GetMembers() {
+			got += fmt.Sprintf(" %s %t %d,", m.GetNodeId(), m.GetVoter(), m.GetAppliedIndex())
+		}
+		if err != nil || got != c.want {
+			t.Errorf("got %s, %v; want %s", got, err, c.want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package apitest
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/admitd/admit/raftstore"
@@ -8,6 +9,7 @@ import (
 
 // fakeMembers are members that somebody else keeps.
 type fakeMembers struct {
+	nodeID  string
 	members []raftstore.Member
 	// changes are those that were asked for, in words.
 	changes []string
@@ -15,7 +17,7 @@ type fakeMembers struct {
 	refuse error
 }
 
-func (f *fakeMembers) NodeID() string { return "n1" }
+func (f *fakeMembers) NodeID() string { return cmp.Or(f.nodeID, "n1") }
 
 func (f *fakeMembers) Members(context.Context) ([]raftstore.Member, error) { return f.members, nil }
 

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // staleReads are the commands that need nothing but a node's local state.
@@ -104,4 +106,9 @@ func (s staleStream) RecvMsg(resp any) error {
 	err := s.ClientStream.RecvMsg(resp)
 	s.reader.report(resp, err)
 	return err
+}
+
+// StaleMembers reports whether a member list is a node's own copy, and not the leader's.
+func StaleMembers(resp *admitv1.ListMembersResponse) bool {
+	return len(resp.GetMembers()) > 0 && !resp.GetFromLeader() && resp.GetLeaderId() != resp.GetNodeId()
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -42,6 +41,7 @@ and with 4 if the cluster has no leader for half of --timeout.`,
 		if resp.GetLeaderId() == "" {
 			return a.noLeader(resp)
 		}
+		a.warnIfStale(resp)
 		if err := checkRestart(resp.GetMembers(), nodes, complete); err != nil {
 			return err
 		}
@@ -74,14 +74,13 @@ func (a *app) awaitLeader(ctx context.Context) (*admitv1.ListMembersResponse, er
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	for giveUp := time.Now().Add(a.Timeout / 2); ; time.Sleep(pause) {
-		c, err := a.Dial(client.WithRetryFor(cli.RetryFor))
+		resp, err := a.listMembersAt(ctx, a.Addr)
 		if err != nil {
 			return nil, err
 		}
-		resp, err := c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
-		c.Close()
-		if err != nil || resp.GetLeaderId() != "" || time.Until(giveUp) < pause {
-			return resp, err
+		resp = a.preferLeadersList(ctx, resp)
+		if resp.GetLeaderId() != "" || time.Until(giveUp) < pause {
+			return resp, nil
 		}
 	}
 }

@@ -58,8 +58,9 @@ func (a *app) clusterStatusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the cluster's nodes and feature level",
 		Long: `Show each node's role (leader, voter or learner), reachability and applied log
-index, as seen by the contacted node. Prints the feature level and any wrong
-clocks to stderr. Exits with 4 if the cluster has no leader.`,
+index. Members and roles come from the leader, the rest from the contacted node.
+Prints the feature level, and warnings of a stale list or a wrong clock, to stderr.
+Exits with 4 if the cluster has no leader.`,
 		Example: "  admitctl cluster status",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
@@ -71,6 +72,7 @@ clocks to stderr. Exits with 4 if the cluster has no leader.`,
 				return err
 			}
 			a.Say("%s", featureLevelText(resp))
+			a.warnIfStale(resp)
 			for _, m := range resp.GetMembers() {
 				if m.GetClockSkew() != nil {
 					a.Say("%s", clockSkewText(m))
@@ -157,7 +159,7 @@ func (a *app) clusterTransferCommand() *cobra.Command {
 		Use:   "transfer [NODE_ID]",
 		Short: "Transfer leadership to another node",
 		Long: `Transfer leadership to the given voter, or by default to the most up-to-date
-one. A leader does this automatically during a graceful shutdown.`,
+one that is up. A leader does this automatically during a graceful shutdown.`,
 		Example: "  admitctl cluster transfer node-2-5f1d0b7c2a9e",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {

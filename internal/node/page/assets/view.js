@@ -118,7 +118,8 @@ const fullest = (limits) => limits.filter((l) => number(l.capacity) > 0)
 
 function members(seen) {
   const all = seen.members?.members ?? [];
-  return part("members", "Members", all.length > 1 ? `${all.filter((m) => m.reachable).length} of ${all.length} reachable` : "single node",
+  const stale = seen.members?.from_leader ? "" : ", list may be stale";
+  return part("members", "Members", all.length > 1 ? `${all.filter((m) => m.reachable).length} of ${all.length} reachable${stale}` : "single node",
     table("Members", [{ name: "node" }, { name: "role" }, { name: "last contact", class: "n" }, { name: "applied", class: "n" }],
       all.map((m) => ({
         key: m.node_id, class: m.reachable ? "" : "gone",

@@ -1,0 +1,97 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
+)
+
+// ListMembers returns the leader's membership, with each member's health as this node sees it.
+//
+// A follower's own copy can lag behind a change that has already returned, and a removed node may
+// never learn of its removal. That copy is still returned if no leader responds, because operators
+// need it most in an outage. It then has no leader_id, which is the only mark of a stale list that
+// clients from before from_leader understand.
+func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembersRequest) (*admitv1.ListMembersResponse, error) {
+	router := s.reads.router
+	for arrived := time.Now(); ; {
+		resp, err := s.listMembersOnce(ctx)
+		if err != nil || resp.GetFromLeader() || resp.GetLeaderId() == "" || router.forwarder == nil {
+			return resp, err
+		}
+		retry := router.holder.wait(ctx, nil, arrived, raftstore.ErrNoQuorum) // leadership may be changing
+		if !retry {
+			resp.LeaderId = ""
+			return resp, nil
+		}
+	}
+}
+
+func (s *clusterService) listMembersOnce(ctx context.Context) (*admitv1.ListMembersResponse, error) {
+	// Concurrently, because both nodes wait an election timeout for a frozen member.
+	fetched := make(chan *admitv1.ListMembersResponse, 1)
+	go func() { fetched <- s.reads.router.fetchLeaderMembers(ctx) }()
+	members, err := s.members.Members(ctx)
+	fromLeader := <-fetched
+	if err != nil {
+		return nil, err
+	}
+	resp := convert.WriteMembers(s.members.NodeID(), s.level(), members)
+	resp.FromLeader = resp.GetLeaderId() == resp.GetNodeId() && s.members.Age() == 0
+	if fromLeader != nil && knowsAllVoters(members, fromLeader) {
+		adoptMembership(resp, fromLeader)
+	}
+	return resp, nil
+}
+
+// fetchLeaderMembers returns nil unless another node responds as the leader.
+func (r *router) fetchLeaderMembers(ctx context.Context) *admitv1.ListMembersResponse {
+	known := r.store.Leader()
+	leader, elsewhere := r.elsewhere(ctx, &raftstore.NotLeaderError{LeaderAddr: known.GRPCAddr, LeaderID: known.NodeID})
+	if !elsewhere || known.NodeID == r.store.NodeID() {
+		return nil
+	}
+	// One election timeout is for the leader's probes.
+	ctx, cancel := context.WithTimeout(ctx, 2*max(r.electionTimeout, time.Second))
+	defer cancel()
+	data, err := r.forward(ctx, leader, admitv1.ClusterService_ListMembers_FullMethodName, &admitv1.ListMembersRequest{}, nil)
+	if err != nil {
+		return nil
+	}
+	resp := &admitv1.ListMembersResponse{}
+	err = proto.Unmarshal(data, resp)
+	if err != nil || resp.GetLeaderId() != resp.GetNodeId() {
+		return nil
+	}
+	return resp
+}
+
+// knowsAllVoters reports whether this node has received every promotion. Until then it would not
+// vote for the new voter, so its list must not suggest that another node can be restarted.
+func knowsAllVoters(own []raftstore.Member, leader *admitv1.ListMembersResponse) bool {
+	for _, m := range leader.GetMembers() {
+		if m.GetVoter() && !slices.ContainsFunc(own, func(o raftstore.Member) bool { return o.Voter && o.NodeID == m.GetNodeId() }) {
+			return false
+		}
+	}
+	return true
+}
+
+// adoptMembership gives own the leader's members and roles. It keeps the results of this
+// node's probes, since an older leader leaves out fields such as max_feature_level.
+func adoptMembership(own, leader *admitv1.ListMembersResponse) {
+	probed := own.GetMembers()
+	own.Members, own.LeaderId, own.FromLeader = leader.GetMembers(), leader.GetLeaderId(), true
+	for i, m := range own.GetMembers() {
+		if at := slices.IndexFunc(probed, func(p *admitv1.Member) bool { return p.GetNodeId() == m.GetNodeId() }); at >= 0 {
+			probed[at].Voter, probed[at].Leader = m.GetVoter(), m.GetLeader()
+			own.Members[i] = probed[at]
+		}
+	}
+}
