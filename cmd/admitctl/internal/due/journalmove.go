@@ -26,7 +26,7 @@ func hashOf(names ...string) string {
 
 // findJournal returns the name of a file's journal. Each address has its own, because a test cluster can have
 // a pool of the same name. It takes over that of another address of its cluster, or one from before its pool moved.
-func (s *fileSender) findJournal(ctx context.Context, source, cluster string) (string, error) {
+func (s *fileSender) findJournal(ctx context.Context, source, cluster string, restart, resume bool) (string, error) {
 	prefix, released := hashOf(s.pool, source)+"-", hashOf(s.Addr, s.pool, source)
 	name := prefix + released
 	dir, err := journalDir()
@@ -46,14 +46,27 @@ func (s *fileSender) findJournal(ctx context.Context, source, cluster string) (s
 			continue
 		}
 		path := filepath.Join(dir, f.Name())
-		if started, records := peekJournal(path); records > most {
-			if namesCluster(path, cluster) {
-				from, most = path, records
-			} else if moved, err := s.movedSince(ctx, started); err != nil {
-				return "", err
-			} else if moved {
-				from, most = path, records
+		started, records := peekJournal(path)
+		if records <= most {
+			continue
+		}
+		if namesCluster(path, cluster) {
+			from, most = path, records
+			continue
+		}
+		moved, err := s.movedSince(ctx, started)
+		if code := status.Code(err); code == codes.PermissionDenied || code == codes.Unimplemented {
+			// Only the user can know. A single record is a cluster's ID, so no job could repeat.
+			if !restart && !resume && records > 1 {
+				return "", fmt.Errorf("part of this file was sent to another cluster, and the pool's health, which would show a move, cannot be read (%s); "+
+					"if the pool has moved here with those jobs, send the rest with --resume, and otherwise the whole file with --restart", status.Convert(err).Message())
 			}
+			moved = resume
+		} else if err != nil {
+			return "", err
+		}
+		if moved {
+			from, most = path, records
 		}
 	}
 	if from == own {
@@ -92,10 +105,6 @@ func (s *fileSender) movedSince(ctx context.Context, t time.Time) (bool, error) 
 		health, err = s.client.Status().QueueHealth(ctx, &admitv1.QueueHealthRequest{Pool: s.pool})
 		return err
 	})
-	if code := status.Code(err); code == codes.PermissionDenied || code == codes.Unimplemented {
-		s.Say("part of this file was sent to another address; it is sent whole, because the pool's health, which would show a move, cannot be read: %s", status.Convert(err).Message())
-		return false, nil
-	}
 	pools := health.GetPools()
 	return len(pools) == 1 && pools[0].GetSealedAt().AsTime().After(t.Add(-clockSkew)), err
 }

@@ -47,7 +47,7 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		if err != nil {
 			return err
 		}
-		name, err := s.findJournal(ctx, source, cluster)
+		name, err := s.findJournal(ctx, source, cluster, f.restart, f.resume)
 		if err != nil {
 			return err
 		}
