@@ -61,3 +61,16 @@ func TestQuotaFlagsAreNotSentToAnOldNode(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatIsTooOldIsNamed(t *testing.T) {
+	sidecar := serveMembers(t, nil)
+	node := serveMembers(t, &admitv1.ListMembersResponse{NodeId: "a", LeaderId: "b", FeatureLevel: 2, Members: []*admitv1.Member{
+		{NodeId: "a", Reachable: true, MaxFeatureLevel: 5},
+		{NodeId: "b", Reachable: true, MaxFeatureLevel: 2, GrpcAddr: "b:7420"},
+	}})
+	for _, line := range []string{"health", "tenant update llm acme --weight 2", "cluster backup " + t.TempDir() + "/backup"} {
+		expectCommand(t, node, line, cli.ExitFailure, "node b at b:7420 is too old for")
+		expectCommand(t, sidecar, line, cli.ExitFailure, "set --addr to a node, not a sidecar")
+	}
+	expectCommand(t, node, "permit revoke llm --fence 1", cli.ExitFailure, "restart b with the new admitd")
+}

@@ -51,6 +51,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if err == nil {
 		return cli.ExitOK
 	}
+	err = a.ExplainUnimplemented(ctx, cmd, err)
 	err = a.ExplainUsage(cmd, err)
 	if text := cli.ErrorText(cmd, err, a.Addr); text != "" {
 		a.Say("%s", text)

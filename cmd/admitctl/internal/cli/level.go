@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -52,7 +54,62 @@ func (n Need) Check(ctx context.Context, c *client.Client) error {
 	case err != nil:
 		return err
 	case resp.GetFeatureLevel() < n.Level:
-		return fmt.Errorf(`%s needs feature level %d: restart every node with the new admitd, then run "admitctl cluster upgrade" (UPGRADE_REQUIRED)`, n.Option, n.Level)
+		return fmt.Errorf("%s needs feature level %d: %s (UPGRADE_REQUIRED)", n.Option, n.Level, upgradeAdvice(resp, n.Level))
 	}
 	return nil
+}
+
+// upgradeAdvice names the members that are not known to support a level.
+func upgradeAdvice(resp *admitv1.ListMembersResponse, level uint32) string {
+	const raise = `run "admitctl cluster upgrade"`
+	var old []string
+	for _, m := range resp.GetMembers() {
+		if m.GetMaxFeatureLevel() < level {
+			old = append(old, m.GetNodeId())
+		}
+	}
+	if len(resp.GetMembers()) == 0 {
+		old = []string{"every node"}
+	}
+	if len(old) == 0 {
+		return raise
+	}
+	return "restart " + strings.Join(old, ", ") + " with the new admitd, then " + raise
+}
+
+// ExplainUnimplemented names the server that lacks a command's method, and returns other errors
+// unchanged. Nodes of every version serve ListMembers; sidecars do not.
+func (a *App) ExplainUnimplemented(ctx context.Context, cmd *cobra.Command, err error) error {
+	if StatusOf(err).Code() != codes.Unimplemented {
+		return err
+	}
+	c, dialErr := a.Dial()
+	if dialErr != nil {
+		return err
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+	resp, listErr := c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
+	problem := fmt.Sprintf("%s is too old for %q: %s", a.oldestNode(resp), cmd.CommandPath(), upgradeAdvice(nil, 0))
+	if status.Code(listErr) == codes.Unimplemented {
+		problem = fmt.Sprintf("%s does not support %q: set --addr to a node, not a sidecar", a.Addr, cmd.CommandPath())
+	}
+	return &CodeError{Code: ExitCode(err), Err: status.Error(codes.Unimplemented, problem)}
+}
+
+// oldestNode names the member with the oldest binary, which lacks every method that another
+// member lacks. Among equals it is the one that responded.
+func (a *App) oldestNode(resp *admitv1.ListMembersResponse) string {
+	var oldest *admitv1.Member
+	for _, m := range resp.GetMembers() {
+		age := cmp.Compare(oldest.GetMaxFeatureLevel(), m.GetMaxFeatureLevel())
+		if m.GetReachable() && (oldest == nil || age > 0 || age == 0 && m.GetNodeId() == resp.GetNodeId()) {
+			oldest = m
+		}
+	}
+	if oldest == nil {
+		return "the node at " + a.Addr + " or its leader"
+	}
+	return fmt.Sprintf("node %s at %s", oldest.GetNodeId(), cmp.Or(oldest.GetGrpcAddr(), a.Addr))
 }

@@ -59,9 +59,6 @@ func (a *app) backup(ctx context.Context, req *admitv1.BackupRequest, path strin
 		summary, err = a.download(ctx, c.Cluster(), req, w)
 		return err
 	})
-	if status.Code(err) == codes.Unimplemented {
-		return errors.New("this server does not support backups; set --addr to a node that runs the new admitd")
-	}
 	if err != nil {
 		return err
 	}

@@ -2,13 +2,10 @@ package tenant
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -47,9 +44,7 @@ func (a *app) groupListCommand() *cobra.Command {
 			all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
 			return len(all.Groups), all.NextPageToken, err
 		})
-		if status.Code(err) == codes.Unimplemented {
-			return errors.New("this server cannot list groups; connect to a node, and upgrade it if it is older than admitctl")
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		return a.Print(all, func(w io.Writer) { GroupTable(w, all.GetGroups(), all.GetNextPageToken() != "") })

@@ -2,13 +2,10 @@ package tenant
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -41,9 +38,7 @@ gets one probe at a time. "admitctl bucket resume" ends a pause.`,
 			all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
 			return len(all.Keys), all.NextPageToken, err
 		})
-		if status.Code(err) == codes.Unimplemented {
-			return errors.New("this server cannot list keys; connect to a node, and upgrade it if it is older than admitctl")
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		return a.Print(all, func(w io.Writer) { pausedKeyTable(w, all) })

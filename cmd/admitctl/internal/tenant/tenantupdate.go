@@ -2,14 +2,11 @@ package tenant
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -83,9 +80,6 @@ func settingFields(settings []string) (fields []string, err error) {
 
 func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.UpdateTenantRequest) error {
 	resp, err := c.Policy().UpdateTenant(ctx, req)
-	if status.Code(err) == codes.Unimplemented {
-		return updateUnsupported(ctx, c)
-	}
 	if err != nil {
 		return withLanes(ctx, c, req.GetPool(), err)
 	}
@@ -101,14 +95,4 @@ func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.U
 	a.Say("tenant %s of pool %s %s: %s", id, req.GetPool(), state, rowText(after.GetTenant().GetShare()))
 	a.sayBudgets(after.GetTenant(), req.GetTenant())
 	return a.Print(resp, func(io.Writer) {})
-}
-
-// updateUnsupported explains an unimplemented UpdateTenant. Nodes of every version
-// serve ListMembers; sidecars do not.
-func updateUnsupported(ctx context.Context, c *client.Client) error {
-	_, err := c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
-	if status.Code(err) == codes.Unimplemented {
-		return errors.New(`the server does not support "tenant update" and changed nothing: set --addr to a node, not a sidecar`)
-	}
-	return errors.New(`"tenant update" needs feature level 2 and changed nothing: restart every node with the new admitd, then run "admitctl cluster upgrade"`)
 }
