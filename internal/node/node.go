@@ -166,7 +166,7 @@ func (n *Node) serveGRPC(context.Context) (err error) {
 		// The cap stays below the 3 s after which the Go client gives up on a node.
 		opts.LeaderWait, opts.ElectionTimeout = min(2*n.cfg.ElectionTimeout, 2*time.Second), n.cfg.ElectionTimeout
 	}
-	if n.server, err = server.New(n.store, opts, n.log, n.reg); err != nil {
+	if n.server, err = server.New(servedStore{n.store, n}, opts, n.log, n.reg); err != nil {
 		return err
 	}
 	// Long polls get half of the connections, so that releases and probes still get through.

@@ -9,8 +9,12 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // A proxy that trusts the health checks must not reach a node that has no limits yet.
@@ -48,6 +52,15 @@ func TestNotReadyBeforeTheFirstPolicy(t *testing.T) {
 		got, err := grpc_health_v1.NewHealthClient(conn).Check(soon(t), &grpc_health_v1.HealthCheckRequest{})
 		if err != nil || (got.GetStatus() == grpc_health_v1.HealthCheckResponse_SERVING) != ready {
 			t.Errorf("gRPC health: got %v, %v, want ready: %t", got, err, ready)
+		}
+		admit := admitv1.NewAdmissionServiceClient(conn)
+		_, acquire := admit.Acquire(soon(t), &admitv1.AcquireRequest{Pool: "site", Tenant: "acme"})
+		_, poll := admit.NextDue(soon(t), &admitv1.NextDueRequest{Pool: "site"})
+		_, read := admitv1.NewStatusServiceClient(conn).QueueHealth(soon(t), &admitv1.QueueHealthRequest{Pool: "site"})
+		for call, err := range map[string]error{"Acquire": acquire, "NextDue": poll, "QueueHealth": read} {
+			if ready && err != nil || !ready && status.Code(err) != codes.Unavailable {
+				t.Errorf("%s: got %v, want ready: %t", call, err, ready)
+			}
 		}
 	}
 
