@@ -129,7 +129,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte("data: &a [*a]"))
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		cfg := DefaultConfig()
-		if decode(data, nodeForm.flags(&cfg)) == nil {
+		if _, err := decode(data, nodeForm.flags(&cfg)); err == nil {
 			_ = cfg.Validate()
 		}
 	})

@@ -102,3 +102,29 @@ func TestEmptySettingsThatReleasesAcceptedWarn(t *testing.T) {
 	proxy, err := LoadProxy(file, lookup, flags)
 	want("routes[1].category_header", proxy.Warnings(), err)
 }
+
+func TestEveryEmptyKeyWarns(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	for text, want := range map[string]string{
+		"routes: [{targets: [{priority: 0}, {priority: }]}]": "routes[0].targets[1].priority",
+		"targets: [{target_model: '', prices_prefix: ~}]":    "targets[0].target_model targets[0].prices_prefix",
+		"prices: {m: {input: 1, output: 2, cache_read: }}":   "prices.m.cache_read",
+		"max_wait:\nprices:":    "max_wait prices",
+		"metrics_addr:":         "metrics_addr",
+		"log_level:\nx-anchor:": "",
+	} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		lookup := func(name string) (string, bool) { return "info", name == "ADMIT_PROXY_LOG_LEVEL" }
+		cfg, err := LoadProxy(file, lookup, pflag.NewFlagSet("", pflag.ContinueOnError))
+		var keys []string
+		for _, warning := range cfg.Warnings() {
+			key, _, _ := strings.Cut(warning, " is empty, so ")
+			keys = append(keys, key)
+		}
+		if err != nil || strings.Join(keys, " ") != want {
+			t.Errorf("%s: got %q, %v; want warnings of %q", text, cfg.Warnings(), err, want)
+		}
+	}
+}

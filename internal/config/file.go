@@ -15,15 +15,16 @@ import (
 const maxFileBytes = 256 << 10
 
 // decode sets the flag of each key in a file, so that files and flags read values alike.
-func decode(data []byte, flags *pflag.FlagSet) error {
+// It returns the top-level keys, each followed by its value.
+func decode(data []byte, flags *pflag.FlagSet) ([]*yaml.Node, error) {
 	root, err := input.Document(data)
 	if root == nil || root.Tag == "!!null" {
-		return err
+		return nil, err
 	}
 	if root.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: expected settings such as log_level: info", root.Line)
+		return nil, fmt.Errorf("line %d: expected settings such as log_level: info", root.Line)
 	}
-	return decodeMapping(root, flags)
+	return root.Content, decodeMapping(root, flags)
 }
 
 func decodeMapping(root *yaml.Node, flags *pflag.FlagSet) error {

@@ -19,7 +19,7 @@ func TestFileSpellings(t *testing.T) {
 	} {
 		got, want := DefaultConfig(), DefaultConfig()
 		set(&want)
-		if err := decode([]byte(text), nodeForm.flags(&got)); err != nil || !reflect.DeepEqual(got, want) {
+		if _, err := decode([]byte(text), nodeForm.flags(&got)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: got %+v, %v, want %+v", text, got, err, want)
 		}
 	}
@@ -28,7 +28,7 @@ func TestFileSpellings(t *testing.T) {
 func TestEmptyDataIsAnError(t *testing.T) {
 	var cfg Config
 	const want = "line 2: data: expected a directory, got nothing; remove the key to use the default"
-	if err := decode([]byte("log_level: info\ndata:\n"), nodeForm.flags(&cfg)); err == nil || err.Error() != want {
+	if _, err := decode([]byte("log_level: info\ndata:\n"), nodeForm.flags(&cfg)); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -133,13 +133,21 @@ func (f form[C]) load(file string, lookup func(string) (string, bool), flags *pf
 			return cfg, fmt.Errorf("read the configuration: %w", err)
 		}
 		settings := f.flags(&cfg)
+		overridden := map[string]bool{}
 		settings.VisitAll(func(s *pflag.Flag) {
 			if _, inEnv := lookup(f.env(s)); inEnv || flags.Changed(s.Name) {
-				delete(s.Annotations, emptyEffect) // the file's value is overridden
+				delete(s.Annotations, emptyEffect)
+				overridden[strings.ReplaceAll(s.Name, "-", "_")] = true
 			}
 		})
-		if err := decode(data, settings); err != nil {
+		pairs, err := decode(data, settings)
+		if err != nil {
 			return cfg, fmt.Errorf("read the configuration %s: %w", file, err)
+		}
+		for pair := range slices.Chunk(pairs, 2) {
+			if key := pair[0].Value; !overridden[key] {
+				any(&cfg).(emptyKeyWarner).warnOfEmptyKeys(key, pair[1])
+			}
 		}
 	}
 	var wrong []error
