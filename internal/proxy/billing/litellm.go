@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,8 +34,23 @@ var fileField = regexp.MustCompile(`^(\w+?(?:_token|_cost|_1hr|_hit))(?:_above_(
 // maxTokenPrice is far above any real one. A larger number is more likely the price of a million.
 const maxTokenPrice = 1
 
+// A file's size does not bound the work to load it: two bytes can be a value, and a model
+// gets rates for every pair of a prompt length and a tier.
+const (
+	maxFileValues = 1_000_000
+	maxFileRates  = 200_000
+)
+
+// countValues returns an upper bound of the nested values in JSON, without decoding it.
+func countValues(data []byte) int {
+	return bytes.Count(data, []byte(",")) + bytes.Count(data, []byte("[")) + bytes.Count(data, []byte("{"))
+}
+
 // ParseLiteLLM returns the prices of the models that are billed by the token.
 func ParseLiteLLM(data []byte) (map[string]Price, error) {
+	if n := countValues(data); n > maxFileValues {
+		return nil, fmt.Errorf("has about %d values, the limit is %d; keep only the models of your providers", n, maxFileValues)
+	}
 	var models map[string]json.RawMessage
 	if err := json.Unmarshal(data, &models); err != nil {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -43,12 +59,13 @@ func ParseLiteLLM(data []byte) (map[string]Price, error) {
 		return nil, errors.New("expected a JSON object of models, as in LiteLLM's model_prices_and_context_window.json")
 	}
 	prices, names := map[string]Price{}, fieldNames{}
+	ratesLeft := maxFileRates
 	for _, model := range slices.Sorted(maps.Keys(models)) {
 		var fields map[string]any
 		if json.Unmarshal(models[model], &fields) != nil || model == "sample_spec" {
 			continue
 		}
-		price, err := names.price(fields)
+		price, err := names.price(fields, &ratesLeft)
 		if err != nil {
 			return nil, fmt.Errorf("%.128q: %w", model, err)
 		}
@@ -118,8 +135,8 @@ func (all fieldNames) add(to listed, fields map[string]any, above int64) error {
 	return nil
 }
 
-// price returns nil for a model without a price for input tokens.
-func (all fieldNames) price(fields map[string]any) (Price, error) {
+// price returns nil for a model without a price for input tokens. It deducts the size of the price from ratesLeft.
+func (all fieldNames) price(fields map[string]any, ratesLeft *int) (Price, error) {
 	rates := listed{}
 	if image := fields["output_cost_per_image_token"]; image != nil && (fields["mode"] == "image_generation" || fields["output_cost_per_token"] == nil) {
 		fields["output_cost_per_token"] = image
@@ -149,7 +166,12 @@ func (all fieldNames) price(fields map[string]any) (Price, error) {
 	if err != nil {
 		return nil, err
 	}
-	price := rates.bands(fast)
+	limits := rates.promptLengths()
+	*ratesLeft -= len(limits) * len(rates)
+	if *ratesLeft < 0 {
+		return nil, fmt.Errorf("the file has over %d combinations of a model, a prompt length and a tier; keep only those that you use", maxFileRates)
+	}
+	price := rates.bands(limits, fast)
 	if limit, _ := fields["max_output_tokens"].(float64); limit >= 1 { // anything else leaves it unknown, which is safe
 		price[0].MaxOutput = int64(min(limit, MaxOutputLimit))
 	}
@@ -170,15 +192,19 @@ func number(fields map[string]any, object, name string) (float64, error) {
 	return n, nil
 }
 
-// bands fills in what is not listed. fast is the factor of that tier, or 0.
-func (l listed) bands(fast float64) (price Price) {
-	var limits []int64
+// promptLengths returns where the bands begin, in order.
+func (l listed) promptLengths() (limits []int64) {
 	for v := range l {
 		limits = append(limits, v.above)
 	}
 	slices.Sort(limits)
+	return slices.Compact(limits)
+}
+
+// bands fills in what is not listed. fast is the factor of that tier, or 0.
+func (l listed) bands(limits []int64, fast float64) (price Price) {
 	first := Band{Rates: WithDefaults(l[variant{}])}
-	for _, above := range slices.Compact(limits) {
+	for _, above := range limits {
 		band := Band{Above: above, Rates: first.Rates.With(l[variant{above: above}]), Tiers: map[string]Rates{}}
 		if fast > 0 {
 			band.Tiers["fast"] = band.Rates.Times(fast)

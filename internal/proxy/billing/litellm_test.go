@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -78,6 +79,22 @@ func TestBadPriceFiles(t *testing.T) {
 	} {
 		if _, err := ParseLiteLLM([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", file, err, want)
+		}
+	}
+}
+
+func TestPriceFilesThatTakeTooMuchWorkAreRefused(t *testing.T) {
+	var bands strings.Builder
+	for i := range 500 {
+		fmt.Fprintf(&bands, `, "input_cost_per_token_above_%dk_tokens": 1e-6`, i+1)
+	}
+	for want, fields := range map[string]string{
+		"values, the limit is": `, "x": [` + strings.Repeat("1,", maxFileValues) + "1]",
+		"combinations":         bands.String(),
+	} {
+		_, err := ParseLiteLLM([]byte(`{"m": {"input_cost_per_token": 1e-6` + fields + "}}"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }
