@@ -37,7 +37,7 @@ const maxTokenPrice = 1
 // A file's size does not bound the work to load it: two bytes can be a value, and a model
 // gets rates for every pair of a prompt length and a tier.
 const (
-	maxFileValues = 1_000_000
+	maxFileValues = 500_000 // LiteLLM's file has about 73,000
 	maxFileRates  = 200_000
 )
 
@@ -172,7 +172,8 @@ func (all fieldNames) price(fields map[string]any, ratesLeft *int) (Price, error
 		return nil, fmt.Errorf("the file has over %d combinations of a model, a prompt length and a tier; keep only those that you use", maxFileRates)
 	}
 	price := rates.bands(limits, fast)
-	if limit, _ := fields["max_output_tokens"].(float64); limit >= 1 { // anything else leaves it unknown, which is safe
+	limit, _ := strconv.ParseFloat(fmt.Sprint(fields["max_output_tokens"]), 64) // with or without quotes
+	if limit >= 1 { // anything else leaves it unknown, which is safe
 		price[0].MaxOutput = int64(min(limit, MaxOutputLimit))
 	}
 	inUS, err := number(fields, "provider_specific_entry", "us")

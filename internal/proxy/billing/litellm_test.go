@@ -98,3 +98,12 @@ func TestPriceFilesThatTakeTooMuchWorkAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestMaxOutputTokensOfAPriceFile(t *testing.T) {
+	for value, want := range map[string]int64{`4096`: 4096, `"4096"`: 4096, `"n/a"`: 0, `null`: 0} {
+		prices, err := ParseLiteLLM([]byte(`{"m": {"input_cost_per_token": 1e-6, "max_output_tokens": ` + value + "}}"))
+		if err != nil || prices["m"].maxOutput() != want {
+			t.Errorf("%s: got %v, %v, want %d", value, prices, err, want)
+		}
+	}
+}
