@@ -107,8 +107,7 @@ func (n *node) records() string {
 	var b strings.Builder
 	image := n.Image()
 	n.View(func(st *admission.State, at admission.Instant, wall admission.Wall) {
-		policy, _, _ := st.Policy()
-		for _, pool := range policy.Pools {
+		for _, pool := range servedPools(st) {
 			ledger, _ := image.Usage(pool.Name)
 			for day := range ledger.Days() {
 				for row := range day.Rows("") {
@@ -140,8 +139,7 @@ func (n *node) records() string {
 func (n *node) budgets() string {
 	var b strings.Builder
 	n.View(func(st *admission.State, at admission.Instant, _ admission.Wall) {
-		policy, _, _ := st.Policy()
-		for _, pool := range policy.Pools {
+		for _, pool := range servedPools(st) {
 			for _, l := range st.Tenant(at, pool.Name, "acme").Levels {
 				fmt.Fprintf(&b, "acme has %d in %s/%s\n", l.Level, pool.Name, l.Bucket)
 			}
@@ -161,9 +159,9 @@ func (n *node) contents() string {
 	}
 	image := n.Image()
 	n.View(func(st *admission.State, at admission.Instant, _ admission.Wall) {
-		policy, revision, _ := st.Policy()
+		_, revision, _ := st.Policy()
 		fmt.Fprintf(&b, "feature level %d, policy revision %d, last fence %d\n", st.FeatureLevel(), revision, st.LastFence())
-		for _, pool := range policy.Pools {
+		for _, pool := range servedPools(st) {
 			fmt.Fprintf(&b, "pool %s\n", pool.Name)
 			entries, err := image.ListEntries(admission.ListFilter{Pool: pool.Name}, 0, 0, 100)
 			check(err)
@@ -194,6 +192,17 @@ func (n *node) contents() string {
 		}
 	})
 	return b.String()
+}
+
+// servedPools returns the policy's pools, without those that have moved to another cluster.
+func servedPools(st *admission.State) (pools []admission.PoolPolicy) {
+	policy, _, _ := st.Policy()
+	for _, pool := range policy.Pools {
+		if st.Moved(pool.Name) == nil {
+			pools = append(pools, pool)
+		}
+	}
+	return pools
 }
 
 func wantFrozen(t *testing.T, name, got string) {

@@ -19,6 +19,8 @@ func TestFrozenSnapshotsRestore(t *testing.T) {
 		"level3/restored-snapshot.bin": {Index: 16620},
 		"level4/node-snapshot.bin":     {Index: 16389, Digest: 0xf5fadbbe412c52e2},
 		"level4/restored-snapshot.bin": {Index: 16725},
+		"level5/node-snapshot.bin":     {Index: 16389, Digest: 0x2941910138ad65af},
+		"level5/restored-snapshot.bin": {Index: 16836},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := readFrozenFile(t, name)
@@ -38,7 +40,9 @@ func TestFrozenSnapshotsRestore(t *testing.T) {
 
 // `admitd restore` wrote each restored-snapshot.bin from that level's backup, and reported the first fence.
 func TestFrozenBackupForksAsReleased(t *testing.T) {
-	for level, firstFence := range map[string]int64{"level2": 1798272078966064, "level3": 1798512179541776, "level4": 1798630277712833} {
+	for level, firstFence := range map[string]int64{
+		"level2": 1798272078966064, "level3": 1798512179541776, "level4": 1798630277712833, "level5": 1798740046325258,
+	} {
 		backup := readFrozenFile(t, level+"/"+level+"-backup.bin")
 		state, err := ReadBackup(bytes.NewReader(backup), int64(len(backup)))
 		if err != nil {

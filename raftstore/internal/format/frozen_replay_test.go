@@ -24,6 +24,7 @@ var frozenSets = []struct {
 	{"level2", []string{"budgets", "cases", "directed", "mixed", "node", "random", "reference", "rules", "scenarios", "upgrades"}},
 	{"level3", []string{"budgets", "cases", "directed", "laws", "node", "random", "resumed", "scenarios", "upgrades"}},
 	{"level4", []string{"budgets", "cases", "directed", "laws", "node", "random", "scenarios", "upgrades"}},
+	{"level5", []string{"budgets", "cases", "directed", "laws", "node", "random", "scenarios", "upgrades"}},
 }
 
 // TestFrozenLogsReplay replays logs recorded with each release. A failure means that
