@@ -22,6 +22,8 @@ func TestStartersWorkAtTheLevelOfTheirFirstRelease(t *testing.T) {
 		"api":                   admission.Level4,
 		"jobs":                  admission.Level4,
 		"webhooks":              admission.Level4,
+
+		"api --plan free:rpm=60,monthly=1000 --plan pro:rpm=600,monthly=100000,concurrency=20": admission.Level5,
 	} {
 		var stdout, stderr bytes.Buffer
 		if code := run(strings.Fields("policy init "+args), strings.NewReader(""), &stdout, &stderr); code != 0 {

@@ -111,6 +111,28 @@ func (c *cluster) checkConcurrent(v version) {
 	}
 }
 
+// checkPlans changes a tenant's plan, lowers a reservation, pauses and resumes a key, and cancels jobs in bulk.
+// It needs feature level 5.
+func (c *cluster) checkPlans(v version) {
+	c.t.Helper()
+	tenant := client.NewRequestID()
+	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
+	acquire := "acquire plans --cost 50 --keys endpoint=a --tenant " + tenant
+	run("tenant update plans " + tenant + " --plan pro")
+	token := run(acquire) // more than the default plan allows
+	run("renew " + token + " --cost 20")
+	run("release " + token + " --outcome THROTTLED --bucket per-endpoint --retry-after 10m")
+	paused := run("bucket paused-keys plans --tenant " + tenant)
+	if !strings.Contains(paused, "per-endpoint") {
+		c.t.Errorf("%s admitctl bucket paused-keys: output lacks the throttled key:\n%s", v.name, paused)
+	}
+	run("bucket resume plans per-endpoint --key a --tenant " + tenant)
+	run("release " + run(acquire))
+	run("tenant update plans " + tenant + " --plan free")
+	run("due schedule plans --key remind-1 --in 1h --keys endpoint=a --tenant " + tenant)
+	run("due cancel plans --all --key-prefix remind --tenant " + tenant)
+}
+
 // checkGoClient makes calls that the release has, with and without a session.
 func (c *cluster) checkGoClient() {
 	c.t.Helper()

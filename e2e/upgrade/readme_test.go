@@ -74,8 +74,8 @@ func TestReleaseStartScripts(t *testing.T) {
 
 var (
 	shellBlock = regexp.MustCompile("(?s)```(sh|console)\n(.*?)```")
-	// developerCommand builds or tests the source, or runs a program of the reader's.
-	developerCommand = regexp.MustCompile(`^(go build|go test|make|python3|venv/|PYTHONPATH=)`)
+	// developerCommand builds, installs or tests the source, or runs a program of the reader's.
+	developerCommand = regexp.MustCompile(`^(go build|go test|make|pip|python3|venv/|PYTHONPATH=)`)
 )
 
 func shellCommands(markdown string) (commands []string) {

@@ -74,6 +74,10 @@ func TestRollingUpgrade(t *testing.T) {
 			c.checkConcurrent(release)
 			c.checkConcurrent(current)
 		}
+		if released >= 5 {
+			c.checkPlans(release)
+			c.checkPlans(current)
+		}
 	}
 	roll := func(v version, nodes ...int) {
 		t.Helper()
