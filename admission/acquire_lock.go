@@ -14,6 +14,8 @@ import (
 type lock struct {
 	name   lockName
 	active int64
+	// exclusive counts the holders that fill it by themselves; see cancelClaim.
+	exclusive int64
 	// waiters counts all waiters that need it, including detached ones.
 	waiters int64
 	// admitted has the waiters that are in their flows' queues, and blocked those that wait on the lock.
@@ -44,9 +46,17 @@ func (t *tenant) lockFor(key string) *lock {
 	return l
 }
 
+// taken returns how many of the lock's places its holders take.
+func (l *lock) taken() int64 {
+	if l.exclusive > 0 {
+		return max(l.active, l.name.tenant.pool.lockMax)
+	}
+	return l.active
+}
+
 // balanceLock queues as many of the lock's waiters as it has room for, earliest first, and holds the rest.
 func (wl *waitList) balanceLock(l *lock) {
-	room := int(max(l.name.tenant.pool.lockMax-l.active, 0))
+	room := int(max(l.name.tenant.pool.lockMax-l.taken(), 0))
 	for l.admitted.Len() > room {
 		wl.blockLast(l)
 	}
@@ -78,18 +88,25 @@ func (wl *waitList) blockLast(l *lock) {
 	l.blocked.Set(w)
 }
 
-// takeLock adds a holder to the key's lock. An empty key is ignored.
-func (wl *waitList) takeLock(t *tenant, key string) {
-	if l := t.lockFor(key); l != nil {
+// takeLock adds a permit to the holders of its lock, if it has one.
+func (wl *waitList) takeLock(p *permitRow) {
+	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.active++
+		if p.exclusive {
+			l.exclusive++
+		}
 		wl.balanceLock(l)
 	}
 }
 
 // freeLock undoes takeLock.
-func (wl *waitList) freeLock(t *tenant, key string) {
+func (wl *waitList) freeLock(p *permitRow) {
+	t, key := p.flow.tenant, p.lock
 	if l := t.lockFor(key); l != nil {
 		l.active--
+		if p.exclusive {
+			l.exclusive--
+		}
 		if next, ok := l.blocked.Min(); ok && t.pool.agesByKey() {
 			wl.writeWaiter(next).freedAt = wl.t
 		}
@@ -128,7 +145,7 @@ func (f *flow) lockBusy(n *need, sums *ownSums, now Instant) bool {
 	if l == nil {
 		return room <= 0
 	}
-	room -= l.active
+	room -= l.taken()
 	for _, waiting := range []collection.Tree[*waiter]{l.admitted, l.blocked} {
 		collection.Scan(waiting, func(w *waiter) bool {
 			if w.seq >= n.keyOrder() {
@@ -149,10 +166,10 @@ func (f *flow) lockKeptForEntries(n *need, sums *ownSums, now Instant) bool {
 	return n.lock != "" && t.keyedEntries > 0 && t.lockHolders(n.lock) < t.pool.lockMax && sums.lock(f, n, now) > 0 && f.lockBusy(n, sums, now)
 }
 
-// lockHolders counts the live permits that hold the tenant's key.
+// lockHolders counts the places that live permits take in the tenant's lock.
 func (t *tenant) lockHolders(key string) int64 {
 	if l := t.pool.locks.Get(lockName{t, key}); l != nil {
-		return l.active
+		return l.taken()
 	}
 	return 0
 }

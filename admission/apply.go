@@ -149,6 +149,7 @@ func (s *State) runTimers(poolExpiries int) {
 	budget, sweeps, records := MaxExpiries, sweepLimit, sweepLimit
 	for _, p := range s.pools.list {
 		budget -= s.expire(p, min(budget, poolExpiries))
+		budget -= s.endGraces(p, min(budget, poolExpiries))
 		s.endReports(p)
 		sweeps = s.sweep(p, sweeps)
 		if p.finished.Enabled() {

@@ -310,8 +310,8 @@ func (c *census) checkMemory(p *pool) {
 		}
 	}
 	slices.Sort(ended)
-	for i := range p.ended.Len() {
-		endedQueue = append(endedQueue, p.ended.At(i).seq)
+	for e := range p.ended.All {
+		endedQueue = append(endedQueue, e.seq)
 	}
 	c.equal("pool "+p.name+" released permits", endedQueue, ended)
 	var live int64

@@ -135,7 +135,7 @@ func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*dedupeKey
 		c.equal(where+" permits", int64(l.permits.Len()), held[name])
 		c.equal(where+" waiters", l.waiters, waiting[l])
 		c.equal(where+" is needed", l.active > 0 || l.waiters > 0, true)
-		room := max(p.lockMax-l.active, 0)
+		room := max(p.lockMax-l.taken(), 0)
 		c.equal(where+" lets in as many as have room", int64(l.admitted.Len()), min(room, int64(l.admitted.Len()+l.blocked.Len())))
 		last, some := l.admitted.Max()
 		first, others := l.blocked.Min()

@@ -184,6 +184,8 @@ type Renew struct {
 	// Cost, unless 0, and Costs lower those of each permit. They need Level5; see DropHints.
 	Cost  int64
 	Costs Amounts
+	// UntilReleased also extends permits whose work should stop. It needs Level6; see DropHints.
+	UntilReleased bool
 }
 
 // Outcome is how the work under a permit ended.
@@ -296,6 +298,10 @@ type Release struct {
 	ShareGrants int64
 	// Estimated marks the costs as estimates in the usage ledger. It needs Level5; see DropHints.
 	Estimated bool
+	// Stopped, with OutcomeFailed, is the request to stop that left the work unfinished. It needs Level6; see DropHints.
+	Stopped StopReason
+	// Amend replaces the costs of an earlier release of the permit. It needs Level6; see DropHints.
+	Amend bool
 }
 
 // EntrySpec is a due entry as its producer describes it.

@@ -217,3 +217,15 @@ func (s *State) startRerun(old *dueEntry, r *rerun, done bool) {
 	s.removeEntry(old)
 	s.queueEntry(f, &r.spec, due, nil, 0)
 }
+
+// unclaim undoes a claim. A pending rerun replaces the entry, as after any other outcome.
+func (s *State) unclaim(e *dueEntry) {
+	if r := e.pendingRerun(); r != nil {
+		s.startRerun(e, r, false)
+		return
+	}
+	e = s.due.writeEntry(e)
+	e.claim = permitKey{}
+	e.attempts--
+	s.due.queueAgain(e, e.due)
+}

@@ -190,7 +190,7 @@ func (s *State) stopEntry(e *dueEntry) {
 	case entryQueued:
 		s.due.dequeue(e)
 	case entryClaimed:
-		s.permits.cancel(e.claim)
+		s.cancelClaim(e)
 	}
 }
 

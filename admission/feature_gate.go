@@ -47,7 +47,11 @@ func (l FeatureLevel) DropHints(op Op) {
 			op.Overloaded, op.ShareGrants = false, 0
 		}
 		op.Estimated = op.Estimated && l >= Level5
+		if l < Level6 {
+			op.Stopped, op.Amend = 0, false
+		}
 	case *Renew:
+		op.UntilReleased = op.UntilReleased && l >= Level6
 		if l < Level5 { // the permit keeps its reservation
 			op.Cost, op.Costs = 0, ""
 		}
@@ -126,6 +130,9 @@ func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 }
 
 func (op *Renew) requiredLevel() (FeatureLevel, string) {
+	if op.UntilReleased {
+		return Level6, "until_released"
+	}
 	if op.lowers() {
 		return Level5, "a renewal's costs"
 	}
@@ -134,6 +141,10 @@ func (op *Renew) requiredLevel() (FeatureLevel, string) {
 
 func (op *Release) requiredLevel() (FeatureLevel, string) {
 	switch {
+	case op.Stopped != 0:
+		return Level6, "stop_reason"
+	case op.Amend:
+		return Level6, "amend"
 	case op.Estimated:
 		return Level5, "estimated"
 	case op.Overloaded:

@@ -13,10 +13,11 @@ const (
 	Level3 FeatureLevel = 3
 	Level4 FeatureLevel = 4
 	Level5 FeatureLevel = 5
+	Level6 FeatureLevel = 6
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level5 }
+func LatestLevel() FeatureLevel { return Level6 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
 // FeatureLevel.has. The earlier behaviour, if there was any, is in a legacy_ file. CHANGELOG.md
@@ -177,6 +178,13 @@ const (
 	// spreadCrashRetries: a job whose claims expire twice in a row is retried apart from the others of its worker.
 	spreadCrashRetries
 
+	// Level 6.
+
+	// cancelledClaimsKeepOrder: the claim of a cancelled ordered entry fills its lock until it ends.
+	cancelledClaimsKeepOrder
+	// settleLate: an ended permit still takes a cost, and a full table of them evicts by tenant.
+	settleLate
+
 	ruleCount
 )
 
@@ -253,6 +261,9 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	delayRepeatedThrottles: Level5,
 	spreadCrashRetries:     Level5,
 	tenantPlans:            Level5,
+
+	cancelledClaimsKeepOrder: Level6,
+	settleLate:               Level6,
 }
 
 // has reports whether a rule applies at this level.

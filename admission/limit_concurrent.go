@@ -46,6 +46,16 @@ func (s *State) returnHeld(p *permitRow, last bool) {
 	})
 }
 
+// returnAllHeld returns the tokens of a permit with all its live parts.
+func (s *State) returnAllHeld(p *permitRow) {
+	all := p.Usage
+	all.Cost = s.permits.unsettledCost(p)
+	s.returnTokens(p, func(b limit.Bucket) int64 {
+		n, _ := b.ChargeFor(&all)
+		return n
+	})
+}
+
 // lowerHeld returns the tokens that a permit no longer holds with a lower usage.
 func (s *State) lowerHeld(p *permitRow, to *limit.Usage) {
 	s.returnTokens(p, func(b limit.Bucket) int64 {

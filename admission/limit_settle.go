@@ -39,16 +39,12 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 			continue
 		}
 		meter := b.MeterIn(p.generation)
-		actual, named := op.ActualCosts.Get(meter)
-		switch _, metered := p.Costs.Get(meter); {
-		case named:
+		if _, named := op.ActualCosts.Get(meter); named {
 			settled = append(settled, meter)
+		}
+		if actual, reported := s.actualIn(&b, p, op); reported {
 			s.settleBucket(p, op, &b, actual)
-		case !metered && op.ActualCost != Absent && !s.unspentIn(&b, p, op):
-			s.settleBucket(p, op, &b, op.ActualCost)
-		case s.unspentIn(&b, p, op):
-			s.settleBucket(p, op, &b, 0)
-		default:
+		} else {
 			b.Skip()
 		}
 	}
@@ -56,6 +52,21 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		ignored = ignored || !slices.Contains(settled, meter) && !p.flow.tenant.pool.usage.Records(meter)
 	}
 	return ignored
+}
+
+// actualIn returns the cost that a release reports for a COST bucket, or else the permit's estimate.
+func (c *counters) actualIn(b *limit.Bucket, p *permitRow, op *Release) (actual int64, reported bool) {
+	meter := b.MeterIn(p.generation)
+	actual, named := op.ActualCosts.Get(meter)
+	switch _, metered := p.Costs.Get(meter); {
+	case named:
+		return actual, true
+	case c.unspentIn(b, p, op):
+		return 0, true
+	case !metered && op.ActualCost != Absent:
+		return op.ActualCost, true
+	}
+	return b.Charge(), false
 }
 
 // spentNothing reports whether a release says, by its outcome, that the provider did no work. A cost
@@ -156,9 +167,10 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 //
 // A claim's release is accepted even with a wrong bucket name, which is reported as ignored:
 // a rejected claim would expire and lose an attempt. A tenant-only release pauses no POOL
-// bucket, and reports the name of one as ignored.
+// bucket, and reports the name of one as ignored. So does that of an overdue permit, whose 429 may be for an adaptive
+// bucket that it no longer holds.
 func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *Error) {
-	p, tenantOnly := ref.permit, s.tenantOnly(op)
+	p, tenantOnly := ref.permit, s.tenantOnly(op) || ref.permit.overdue
 	if !s.featureLevel.has(throttleAllBuckets) {
 		return false, s.legacyThrottle(p, op)
 	}

@@ -43,6 +43,8 @@ func (t Token) key() permitKey { return permitKey{t.Index, t.Position} }
 type permitRow struct {
 	version   uint32
 	cancelled bool
+	// overdue means that it has outlasted its max_hold and StopGrace, and exclusive that it fills its lock.
+	overdue, exclusive bool
 	// generation identifies the buckets that charged the permit.
 	generation limit.Generation
 	token      Token
@@ -51,7 +53,7 @@ type permitRow struct {
 	granted    Instant
 	// expires is on the lease clock.
 	expires Instant
-	// holdUntil is the latest that it can expire, or 0.
+	// holdUntil is the end of its max_hold, or 0.
 	holdUntil Instant
 	ttl       time.Duration
 	limit.Usage
@@ -135,6 +137,9 @@ func (pt *permitTable) writePermit(p *permitRow) *permitRow {
 // sorts last, as most new expiries do.
 func (pt *permitTable) addExpiry(p *permitRow) {
 	p.flow.tenant.pool.expiries.Load(p.expiry())
+	if end, ok := p.graceEnd(); ok {
+		p.flow.tenant.pool.graceEnds.Set(end)
+	}
 	pt.indexHolder(p, true)
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Set(p.expiry())
@@ -151,6 +156,9 @@ func (pt *permitTable) addExpiry(p *permitRow) {
 
 func (pt *permitTable) removeExpiry(p *permitRow) {
 	p.flow.tenant.pool.expiries.Delete(p.expiry())
+	if end, ok := p.graceEnd(); ok {
+		p.flow.tenant.pool.graceEnds.Delete(end)
+	}
 	pt.indexHolder(p, false)
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Delete(p.expiry())
@@ -168,7 +176,7 @@ func (pt *permitTable) removeExpiry(p *permitRow) {
 func (pt *permitTable) view(p *permitRow, now Instant) Permit {
 	v := Permit{
 		Token: p.token, Fence: p.fence, State: PermitLive,
-		ExpiresIn: max(p.expires.Sub(now.Add(-pt.leaseOffset)), 0),
+		ExpiresIn: max(p.within(p.expires).Sub(now.Add(-pt.leaseOffset)), 0),
 		Pool:      p.flow.tenant.pool.name, Tenant: p.flow.tenant.id, Lane: p.flow.lane.name,
 	}
 	switch {

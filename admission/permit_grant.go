@@ -107,8 +107,7 @@ func (s *State) takeTokens(f *flow, u *limit.Usage) {
 	}
 }
 
-// insertPermit adds a live permit to the state. Only it and removePermit change the counts of permits in
-// use.
+// insertPermit adds a live permit to the state.
 func (s *State) insertPermit(p *permitRow) {
 	s.permits.live.Load(permitItem{p.token.key(), p})
 	s.permits.addExpiry(p)
@@ -116,7 +115,7 @@ func (s *State) insertPermit(p *permitRow) {
 	p.count(1)
 	s.permits.countOnNode(p, 1)
 	t := p.flow.tenant
-	s.waiters.takeLock(t, p.lock)
+	s.waiters.takeLock(p)
 	s.holdDedupeKey(p)
 	s.setIdle(t, 0, false)
 }
@@ -126,19 +125,30 @@ func (s *State) removePermit(p *permitRow, done bool) {
 	s.permits.live.Delete(permitItem{permitKey: p.token.key()})
 	s.permits.removeExpiry(p)
 	s.writeBuckets(p.flow.tenant).CloseRefund(&p.Usage, p.generation, p.fence)
+	s.uncount(p)
+	t := p.flow.tenant
+	s.waiters.freeLock(p)
+	s.returnHeld(p, true)
+	s.freeDedupeKey(t, p.dedupeKey, done)
+	s.markFreed(p)
+	s.noteIdle(t)
+}
+
+// uncount takes a permit out of the counts of what is in use, and charges its slot time.
+func (s *State) uncount(p *permitRow) {
 	s.fair.billEnd(p)
 	s.noteSlotEnd(p)
 	p.count(-1)
 	s.permits.countOnNode(p, -1)
+}
+
+// markFreed has the work checked again that a permit may have held back.
+func (s *State) markFreed(p *permitRow) {
 	t := p.flow.tenant
-	s.waiters.freeLock(t, p.lock)
-	s.returnHeld(p, true)
-	s.freeDedupeKey(t, p.dedupeKey, done)
 	s.fair.markTenantDirty(t)
 	if (p.entry != "" || p.batch) && t.pool.pausedByMove() {
 		s.fair.markPoolDirty(t.pool)
 	}
-	s.noteIdle(t)
 }
 
 func (p *permitRow) count(n int64) {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file renews, releases and expires permits, and remembers the ones that ended recently.
+// This file renews, releases and expires permits.
 
 // renew extends each of the permits independently.
 func (s *State) renew(op *Renew) *RenewResult {
@@ -31,19 +31,34 @@ func (s *State) renewOne(ref permitRef, token Token, op *Renew) Renewal {
 		return Renewal{Result: LeaseLost, Loss: s.permits.lossOf(token)}
 	case p.expires <= s.lease():
 		return Renewal{Result: LeaseLost, Loss: p.lossAtExpiry()}
+	case op.UntilReleased && p.shareAsked == 0:
+		return s.renewUntilReleased(ref, op)
+	case p.pastMaxHold(s.lease()): // another holder of its token has kept it
+		return Renewal{Result: LeaseLost, Loss: LossMaxHold}
 	case ref.cancelled() || p.shareAsked > 0:
 		return Renewal{Result: LeaseCancelled}
 	}
-	if p = s.billRenewal(p); op.lowers() {
+	p = s.extend(p, op)
+	return Renewal{Result: LeaseRenewed, ExpiresIn: p.within(p.expires).Sub(s.lease()), AtMaxHold: p.atMaxHold()}
+}
+
+// extend applies a renewal to a live permit, and returns its row.
+func (s *State) extend(p *permitRow, op *Renew) *permitRow {
+	p = s.billRenewal(p)
+	if op.lowers() {
 		p = s.lower(p, op)
 	}
-	if until := p.within(s.lease().Add(cmp.Or(op.TTL, p.ttl))); until > p.expires {
+	until := s.lease().Add(cmp.Or(op.TTL, p.ttl))
+	if !op.UntilReleased {
+		until = p.within(until)
+	}
+	if until > p.expires {
 		s.permits.removeExpiry(p)
 		p = s.permits.writePermit(p)
 		p.expires = until
 		s.permits.addExpiry(p)
 	}
-	return Renewal{Result: LeaseRenewed, ExpiresIn: p.expires.Sub(s.lease()), AtMaxHold: p.atMaxHold()}
+	return p
 }
 
 // release ends a permit: it pauses the buckets of a provider that throttled, settles the cost, applies the
@@ -57,6 +72,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 		if res.Loss = s.permits.lossOf(op.Token); s.permits.released(op.Token) != nil {
 			res.Result = LeaseAlreadyReleased
 		}
+		res.SettledLate = s.settleEnded(op)
 		return res
 	}
 	if op.Outcome == OutcomeThrottled {
@@ -79,11 +95,10 @@ func (s *State) release(op *Release) *ReleaseResult {
 	res.Result = LeaseReleased
 	if ref.cancelled() {
 		res.Result = LeaseCancelled
-	} else if ref.entry() != "" {
-		s.finishClaim(ref, Attempt{Outcome: op.Outcome, EndedAt: s.w, FailureCode: op.FailureCode}, claimEnd{!op.Miss, keyOverloaded})
 	}
+	s.endAttempt(ref, op, keyOverloaded)
 	s.endRef(ref, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
-	s.permits.remember(ref, false, 0)
+	s.permits.remember(ref, op, 0)
 	return res
 }
 
@@ -154,66 +169,10 @@ func (s *State) expirePermit(p *permitRow, why LossReason) int {
 		}
 		s.endRef(ref, false)
 		if s.featureLevel.has(rememberExpiredPermits) {
-			s.permits.remember(ref, true, why)
+			s.permits.remember(ref, nil, why)
 		}
 		if s.permits.get(p.token.key()) == nil {
 			return n + 1
 		}
 	}
-}
-
-// endedRow is a released or expired permit, remembered so that a late call gets an accurate response.
-type endedRow struct {
-	token   Token
-	pool    *pool
-	tenant  string
-	at      Instant
-	seq     uint64
-	expired bool
-	loss    LossReason
-}
-
-// endedItem is an ended permit's item in permitTable.ended.
-type endedItem struct {
-	permitKey
-	row *endedRow
-}
-
-func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
-
-// remember records a permit that has just ended, and drops the oldest beyond limits.ended_permits.
-func (pt *permitTable) remember(ref permitRef, expired bool, why LossReason) {
-	pt.seq++
-	t := ref.permit.flow.tenant
-	pool := t.pool
-	pt.insertEnded(&endedRow{token: ref.token(), pool: pool, tenant: t.id, at: pt.t, seq: pt.seq, expired: expired, loss: why})
-	for int64(pool.ended.Len()) > pool.limits.EndedPermits {
-		pt.forgetEnded(pool)
-	}
-}
-
-func (pt *permitTable) insertEnded(e *endedRow) {
-	pt.ended.Set(endedItem{e.token.key(), e})
-	e.pool.ended.Push(e)
-}
-
-func (pt *permitTable) forgetEnded(p *pool) {
-	pt.ended.Delete(endedItem{permitKey: p.ended.Pop().token.key()})
-}
-
-// released returns the released permit that the token names, or nil.
-func (pt *permitTable) released(t Token) *endedRow {
-	if e := pt.endedPermit(t); e != nil && !e.expired {
-		return e
-	}
-	return nil
-}
-
-// endedPermit returns the released or expired permit that the token names, or nil.
-func (pt *permitTable) endedPermit(t Token) *endedRow {
-	found, _ := pt.ended.Get(endedItem{permitKey: t.key()})
-	if found.row == nil || found.row.token != t {
-		return nil
-	}
-	return found.row
 }

@@ -52,7 +52,7 @@ func (p *permitRow) within(expires Instant) Instant {
 	return min(expires, p.holdUntil)
 }
 
-// atMaxHold reports whether no renewal can extend the permit.
+// atMaxHold reports whether only Renew.UntilReleased can extend the permit.
 func (p *permitRow) atMaxHold() bool { return p.holdUntil != 0 && p.expires >= p.holdUntil }
 
 // lossAtExpiry returns the reason with which the permit expires unless it is revoked.

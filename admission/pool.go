@@ -8,6 +8,7 @@ import (
 	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/occupancy"
 	"github.com/admitd/admit/admission/internal/slots"
 	"github.com/admitd/admit/admission/internal/usage"
 )
@@ -95,9 +96,10 @@ type poolPermits struct {
 	debt int64
 	// expired counts the permits that have expired so far.
 	expired    int64
-	expiries   collection.Tree[expiry]     // live permits by expiry on the lease clock
-	shares     collection.Tree[expiry]     // the live permits that are token shares
-	ended      collection.Queue[*endedRow] // oldest first
+	expiries   collection.Tree[expiry]    // live permits by expiry on the lease clock
+	graceEnds  collection.Tree[expiry]    // the live permits that will be overdue before they expire
+	shares     collection.Tree[expiry]    // the live permits that are token shares
+	ended      occupancy.Queue[*endedRow] // as they ended; permitTable.ended has their late costs
 	locks      collection.Map[lockName, *lock]
 	dedupeKeys collection.Map[dedupeName, *dedupeKey]
 	dones      collection.Queue[*doneRow] // oldest first
@@ -178,7 +180,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 			named: collection.NewTree(nameLess), runtimeOverrides: map[string]*overrideRow{}, planUse: map[string]int64{},
 			idle: collection.NewTree(idleKeyLess), evictable: collection.NewTree(idleKeyLess),
 		},
-		poolPermits: poolPermits{expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},
+		poolPermits: poolPermits{graceEnds: collection.NewTree(expiryLess), expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},
 		poolFlows: poolFlows{
 			wanting: collection.NewTree(wantKeyLess), wakeups: collection.NewTree(wakeupLess), waiterWakeups: collection.NewTree(wakeupLess),
 			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(flowTimerLess),

@@ -49,7 +49,8 @@ func (s *State) correctUsage(op *CorrectUsage) *CorrectionResult {
 		return &CorrectionResult{Err: err}
 	}
 	res := &CorrectionResult{Row: rows[0].Key}
-	s.correctBudgets(p.tenant(res.Row.Tenant), &rows[0].Totals, op, res)
+	t := p.tenant(res.Row.Tenant)
+	s.adjustBuckets(t, res.Row.Category, res.Row.Keys, func(scopes limit.Scopes) { s.correctBudgets(t, scopes, &rows[0].Totals, op, res) })
 	res.Totals = p.usage.Correct(op.DayEnd, res.Row, op.Cost, op.Meters)
 	return res
 }
@@ -78,15 +79,28 @@ func (op *CorrectUsage) check(ledger *usage.Ledger, rows []*usage.Row) *Error {
 	return nil
 }
 
-// correctBudgets applies a correction to the budgets that count the row, which had those totals. One that the pool has
-// no room to track stays unspent.
-func (s *State) correctBudgets(t *tenant, had *UsageTotals, op *CorrectUsage, res *CorrectionResult) {
-	scopes, row := limit.PoolScope, res.Row
+// adjustBuckets runs a change to buckets that no live permit stands behind. It passes the scopes in which the pool has room
+// to track the tenant.
+func (s *State) adjustBuckets(t *tenant, category string, keys Keys, change func(limit.Scopes)) {
+	scopes := limit.PoolScope
 	if t.resident() || t.refused() == nil && t.mayRegister(t.config.lane, s.t) {
 		scopes = limit.AllScopes
 		s.register(t)
 	}
-	defer s.emitBudgets(s.watchBudgets(t, row.Category))
+	defer s.emitBudgets(s.watchBudgets(t, category))
+	change(scopes)
+	t.markCharged()
+	if scopes == limit.AllScopes {
+		s.waiters.unparkRefunded(t, keys)
+		s.fair.markTenantDirty(t)
+		s.noteIdle(t)
+	}
+}
+
+// correctBudgets applies a correction to the budgets that count the row, which had those totals. One that the pool has
+// no room to track stays unspent.
+func (s *State) correctBudgets(t *tenant, scopes limit.Scopes, had *UsageTotals, op *CorrectUsage, res *CorrectionResult) {
+	row := res.Row
 	change := UsageTotals{Cost: op.Cost, Meters: appendMeters(nil, op.Meters)}
 	var skipped []string
 	for b := range s.writeBuckets(t).Buckets(scopes, &limit.Usage{Cost: op.Cost, Category: row.Category, Keys: row.Keys}) {
@@ -105,11 +119,6 @@ func (s *State) correctBudgets(t *tenant, had *UsageTotals, op *CorrectUsage, re
 		}
 	}
 	res.Skipped = NewNames(skipped)
-	if t.markCharged(); scopes == limit.AllScopes {
-		s.waiters.unparkRefunded(t, row.Keys)
-		s.fair.markTenantDirty(t)
-		s.noteIdle(t)
-	}
 }
 
 // amountIn returns what a bucket counts of some totals, or 0 if corrections do not apply to it.

@@ -44,22 +44,38 @@ func appendMeters(meters []usage.Meter, amounts Amounts) []usage.Meter {
 	return meters
 }
 
+// costsOf returns the costs that a release gives a permit. It appends to meters.
+func (c *counters) costsOf(p *permitRow, op *Release, meters []usage.Meter) usage.Totals {
+	used := usage.Totals{Meters: appendMeters(meters, op.ActualCosts)}
+	if !c.spentNothing(p, op) && !c.unbilled(p, op) {
+		used.Cost, used.Meters = p.Cost, appendMeters(used.Meters, p.Costs)
+		if op.ActualCost != Absent {
+			used.Cost = op.ActualCost
+		}
+	}
+	if op.Estimated {
+		used.MarkEstimated()
+	}
+	return used
+}
+
+// expiredCosts returns the costs of a permit that no release has confirmed.
+func expiredCosts(p *permitRow) usage.Totals {
+	used := usage.Totals{Cost: p.Cost, ExpiredCost: p.Cost, Meters: appendMeters(nil, p.Costs)}
+	for i, m := range used.Meters {
+		used.Meters[i].Expired = m.Amount
+	}
+	return used
+}
+
 // recordRelease records a permit, or a part of a batch, that is being released.
 func (s *State) recordRelease(ref permitRef, op *Release) {
 	p := ref.permit
 	if !p.flow.tenant.pool.usage.Enabled() {
 		return
 	}
-	used := usage.Totals{Grants: 1}
-	meters := appendMeters(make([]usage.Meter, 0, usualMeters), op.ActualCosts)
-	if !s.spentNothing(p, op) && !s.unbilled(p, op) {
-		if used.Cost, meters = p.Cost, appendMeters(meters, p.Costs); op.ActualCost != Absent {
-			used.Cost = op.ActualCost
-		}
-	}
-	if used.Meters = meters; op.Estimated {
-		used.MarkEstimated()
-	}
+	used := s.costsOf(p, op, make([]usage.Meter, 0, usualMeters))
+	used.Grants = 1
 	switch {
 	case p.shareAsked > 0:
 		used.Grants = op.ShareGrants
@@ -83,10 +99,7 @@ func (s *State) recordExpiry(ref permitRef) {
 	if !p.flow.tenant.pool.usage.Enabled() {
 		return
 	}
-	used := usage.Totals{Cost: p.Cost, ExpiredCost: p.Cost, Meters: appendMeters(nil, p.Costs)}
-	for i, m := range used.Meters {
-		used.Meters[i].Expired = m.Amount
-	}
+	used := expiredCosts(p)
 	if p.shareAsked == 0 {
 		used.Grants, used.Expired = 1, 1
 	}
@@ -107,6 +120,13 @@ func (s *State) recordEnd(ref permitRef, used *usage.Totals) {
 		key.Tenant = ""
 	}
 	t.pool.record(key, used)
+}
+
+// recordSlotTime is for a permit that loses its slot before it ends.
+func (s *State) recordSlotTime(p *permitRow) {
+	if t := p.flow.tenant; t.pool.usage.Enabled() && !p.Slotless {
+		t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &usage.Totals{SlotMicros: s.heldMicros(p)})
+	}
 }
 
 // recordTake records a part of a Take that is charged or refunded.

@@ -77,7 +77,7 @@ type Permit struct {
 	Tenant    string
 	Lane      string
 	State     PermitState
-	// AtMaxHold means that no renewal can extend it.
+	// AtMaxHold means that only Renew.UntilReleased can extend it.
 	AtMaxHold bool
 }
 
@@ -189,6 +189,10 @@ type Renewal struct {
 	// AtMaxHold is as in Permit. Loss is set only with LeaseLost.
 	AtMaxHold bool
 	Loss      LossReason
+	// These are set only for Renew.UntilReleased. HoldLeft is the time until the permit's max_hold, or 0.
+	Stop       StopReason
+	HasMaxHold bool
+	HoldLeft   time.Duration
 }
 
 // ReleaseResult is the result of Release.
@@ -201,6 +205,8 @@ type ReleaseResult struct {
 	BucketIgnored bool
 	// Loss is set only with LeaseLost.
 	Loss LossReason
+	// SettledLate means that the costs are charged although the permit had ended.
+	SettledLate bool
 }
 
 // TakeResult is the result of Take.

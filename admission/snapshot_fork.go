@@ -63,15 +63,3 @@ func (s *State) dropPermit(p *permitRow) (requeued int64) {
 	}
 	return requeued
 }
-
-// unclaim undoes a claim. A pending rerun replaces the entry, as after any other outcome.
-func (s *State) unclaim(e *dueEntry) {
-	if r := e.pendingRerun(); r != nil {
-		s.startRerun(e, r, false)
-		return
-	}
-	e = s.due.writeEntry(e)
-	e.claim = permitKey{}
-	e.attempts--
-	s.due.queueAgain(e, e.due)
-}

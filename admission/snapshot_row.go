@@ -346,6 +346,8 @@ type PermitRow struct {
 	HoldUntil Instant
 	// Only names the buckets of a token share that does not take from all.
 	Only Names
+	// Overdue means that it has outlasted its max_hold and StopGrace, and Exclusive that it fills its lock.
+	Overdue, Exclusive bool
 }
 
 // PartRow is one entry's part of a batch's permit. Permit is the permit's position
@@ -413,6 +415,8 @@ type EndedRow struct {
 	Seq     uint64
 	Expired bool
 	Loss    LossReason
+	// Settlement is nil if it takes no late cost.
+	Settlement *Settlement
 }
 
 // RequestRow is a request ID and what it was granted.

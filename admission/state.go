@@ -126,6 +126,9 @@ func (s *State) deadline(p *pool) Instant {
 	if first, ok := p.expiries.Min(); ok {
 		at = first.at.Add(s.leaseOffset)
 	}
+	if first, ok := p.graceEnds.Min(); ok {
+		at = min(at, first.at.Add(s.leaseOffset))
+	}
 	if first, ok := p.deadlines.Min(); ok {
 		at = min(at, first.at.Add(s.leaseOffset))
 	}

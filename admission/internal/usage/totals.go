@@ -46,6 +46,15 @@ func (t *Totals) Add(o *Totals) {
 	}
 }
 
+// SubtractCosts takes the cost and the meters of other totals off a change that has not been recorded yet.
+func (t *Totals) SubtractCosts(o *Totals) {
+	minus := Totals{Cost: -o.Cost, ExpiredCost: -o.ExpiredCost, EstimatedCost: -o.EstimatedCost}
+	for _, m := range o.Meters {
+		minus.Meters = append(minus.Meters, Meter{m.Name, -m.Amount, -m.Expired, -m.Estimated})
+	}
+	t.Add(&minus)
+}
+
 // MarkEstimated makes all of the cost and the meters an estimate.
 func (t *Totals) MarkEstimated() {
 	t.EstimatedCost = t.Cost

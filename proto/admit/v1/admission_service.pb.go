@@ -149,7 +149,7 @@ type AcquireRequest struct {
 	// Return `limits` with a grant.
 	ReportLimits bool `protobuf:"varint,18,opt,name=report_limits,json=reportLimits,proto3" json:"report_limits,omitempty"`
 	// The longest that the permit can be held, 1 s to 366 d. It then expires although it
-	// is renewed. If the pool has a max_hold too, the shorter one applies. Requires feature
+	// is renewed, except with RenewRequest.until_released. If the pool has a max_hold too, the shorter one applies. Requires feature
 	// level 3.
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// How long to stay queued over several calls, from now, up to 366 d. It needs a
@@ -621,7 +621,12 @@ type RenewRequest struct {
 	Cost int64 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
 	// Lowers the permit's costs by meter likewise, each 0 to 2^53; at most 32. A meter that the
 	// permit did not name is ignored.
-	Costs         map[string]int64 `protobuf:"bytes,4,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Costs map[string]int64 `protobuf:"bytes,4,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Keep the permits, and their locks, for as long as the work runs. A claim that is cancelled, or a
+	// permit past its max_hold, is then RENEWED with a stop_reason, which the caller must pass on to the
+	// work. 5 s after max_hold the permit loses its slot and its concurrent tokens. Ignored below
+	// feature level 6.
+	UntilReleased bool `protobuf:"varint,5,opt,name=until_released,json=untilReleased,proto3" json:"until_released,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -682,6 +687,13 @@ func (x *RenewRequest) GetCosts() map[string]int64 {
 		return x.Costs
 	}
 	return nil
+}
+
+func (x *RenewRequest) GetUntilReleased() bool {
+	if x != nil {
+		return x.UntilReleased
+	}
+	return false
 }
 
 // RenewResponse has a result for each token of a RenewRequest, in order.
@@ -761,7 +773,13 @@ type RenewResult struct {
 	// again. Go on renewing at the usual interval, to learn of a revocation.
 	AtMaxHold bool `protobuf:"varint,3,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
 	// With LEASE_LOST: why, while the permit is known (see ReleaseResponse.shedding).
-	LossReason    LossReason `protobuf:"varint,4,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
+	LossReason LossReason `protobuf:"varint,4,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
+	// With RENEWED and until_released: CANCELLED or MAX_HOLD if the work should stop. Go on renewing
+	// until it has, and then release the permit.
+	StopReason StopReason `protobuf:"varint,5,opt,name=stop_reason,json=stopReason,proto3,enum=admit.v1.StopReason" json:"stop_reason,omitempty"`
+	// With RENEWED and until_released: the time until the permit's max_hold, when the work should stop,
+	// or 0 if that has passed. Unset without a max_hold.
+	HoldLeft      *durationpb.Duration `protobuf:"bytes,6,opt,name=hold_left,json=holdLeft,proto3" json:"hold_left,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -822,6 +840,20 @@ func (x *RenewResult) GetLossReason() LossReason {
 		return x.LossReason
 	}
 	return LossReason_LOSS_REASON_UNSPECIFIED
+}
+
+func (x *RenewResult) GetStopReason() StopReason {
+	if x != nil {
+		return x.StopReason
+	}
+	return StopReason_STOP_REASON_UNSPECIFIED
+}
+
+func (x *RenewResult) GetHoldLeft() *durationpb.Duration {
+	if x != nil {
+		return x.HoldLeft
+	}
+	return nil
 }
 
 // ReleaseRequest releases a permit.
@@ -893,7 +925,16 @@ type ReleaseRequest struct {
 	ShareGrants int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
 	// The real costs are unknown, so the usage ledger shows these as estimated. Ignored below
 	// feature level 5.
-	Estimated     bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	Estimated bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// With FAILED: the work is unfinished because it was asked to stop. After SHUTDOWN or UNCONFIRMED a
+	// claimed entry is due again at once, and spends no attempt. After MAX_HOLD the attempt is recorded as
+	// EXPIRED, with the code admit.max_hold. INVALID_ARGUMENT with any other outcome. Ignored below
+	// feature level 6.
+	StopReason StopReason `protobuf:"varint,15,opt,name=stop_reason,json=stopReason,proto3,enum=admit.v1.StopReason" json:"stop_reason,omitempty"`
+	// Replace the costs of an earlier release of this permit with this request's actual_cost,
+	// actual_costs, unbilled and estimated. Send the whole release again: if the permit is still live,
+	// this releases it. See ReleaseResponse.settled_late. Ignored below feature level 6.
+	Amend         bool `protobuf:"varint,16,opt,name=amend,proto3" json:"amend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1026,6 +1067,20 @@ func (x *ReleaseRequest) GetEstimated() bool {
 	return false
 }
 
+func (x *ReleaseRequest) GetStopReason() StopReason {
+	if x != nil {
+		return x.StopReason
+	}
+	return StopReason_STOP_REASON_UNSPECIFIED
+}
+
+func (x *ReleaseRequest) GetAmend() bool {
+	if x != nil {
+		return x.Amend
+	}
+	return false
+}
+
 // ReleaseResponse is the result of a Release.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1043,7 +1098,11 @@ type ReleaseResponse struct {
 	// as if it had named none. Correct the name.
 	BucketIgnored bool `protobuf:"varint,4,opt,name=bucket_ignored,json=bucketIgnored,proto3" json:"bucket_ignored,omitempty"`
 	// With LEASE_LOST: why, while the permit is known.
-	LossReason    LossReason `protobuf:"varint,5,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
+	LossReason LossReason `protobuf:"varint,5,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
+	// With LEASE_LOST, or with ALREADY_RELEASED and `amend`: the reported costs are charged, once, although
+	// the permit had ended. That needs feature level 6, and works while the permit is known (see
+	// `shedding`). A lower cost is refunded only to window and one_shot buckets.
+	SettledLate   bool `protobuf:"varint,6,opt,name=settled_late,json=settledLate,proto3" json:"settled_late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1111,6 +1170,13 @@ func (x *ReleaseResponse) GetLossReason() LossReason {
 		return x.LossReason
 	}
 	return LossReason_LOSS_REASON_UNSPECIFIED
+}
+
+func (x *ReleaseResponse) GetSettledLate() bool {
+	if x != nil {
+		return x.SettledLate
+	}
+	return false
 }
 
 // BatchReleaseRequest holds independent Release requests.
@@ -1798,12 +1864,13 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\x12BatchAcquireResult\x127\n" +
 	"\bresponse\x18\x01 \x01(\v2\x19.admit.v1.AcquireResponseH\x00R\bresponse\x12+\n" +
 	"\x05error\x18\x02 \x01(\v2\x13.admit.v1.ItemErrorH\x00R\x05errorB\b\n" +
-	"\x06result\"\xda\x01\n" +
+	"\x06result\"\x81\x02\n" +
 	"\fRenewRequest\x12\x16\n" +
 	"\x06tokens\x18\x01 \x03(\tR\x06tokens\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x12\n" +
 	"\x04cost\x18\x03 \x01(\x03R\x04cost\x127\n" +
-	"\x05costs\x18\x04 \x03(\v2!.admit.v1.RenewRequest.CostsEntryR\x05costs\x1a8\n" +
+	"\x05costs\x18\x04 \x03(\v2!.admit.v1.RenewRequest.CostsEntryR\x05costs\x12%\n" +
+	"\x0euntil_released\x18\x05 \x01(\bR\runtilReleased\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -1811,14 +1878,17 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\rRenewResponse\x12/\n" +
 	"\aresults\x18\x01 \x03(\v2\x15.admit.v1.RenewResultR\aresults\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xcd\x01\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xbc\x02\n" +
 	"\vRenewResult\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x128\n" +
 	"\n" +
 	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\x12\x1e\n" +
 	"\vat_max_hold\x18\x03 \x01(\bR\tatMaxHold\x125\n" +
 	"\vloss_reason\x18\x04 \x01(\x0e2\x14.admit.v1.LossReasonR\n" +
-	"lossReason\"\xd8\x05\n" +
+	"lossReason\x125\n" +
+	"\vstop_reason\x18\x05 \x01(\x0e2\x14.admit.v1.StopReasonR\n" +
+	"stopReason\x126\n" +
+	"\thold_left\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bholdLeft\"\xa5\x06\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1839,21 +1909,25 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"overloaded\x18\f \x01(\bR\n" +
 	"overloaded\x12!\n" +
 	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\x12\x1c\n" +
-	"\testimated\x18\x0e \x01(\bR\testimated\x1a>\n" +
+	"\testimated\x18\x0e \x01(\bR\testimated\x125\n" +
+	"\vstop_reason\x18\x0f \x01(\x0e2\x14.admit.v1.StopReasonR\n" +
+	"stopReason\x12\x14\n" +
+	"\x05amend\x18\x10 \x01(\bR\x05amend\x1a>\n" +
 	"\x10ActualCostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a;\n" +
 	"\rObservedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x0e\n" +
-	"\f_actual_cost\"\xff\x01\n" +
+	"\f_actual_cost\"\xa2\x02\n" +
 	"\x0fReleaseResponse\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
 	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12%\n" +
 	"\x0ebucket_ignored\x18\x04 \x01(\bR\rbucketIgnored\x125\n" +
 	"\vloss_reason\x18\x05 \x01(\x0e2\x14.admit.v1.LossReasonR\n" +
-	"lossReason\"K\n" +
+	"lossReason\x12!\n" +
+	"\fsettled_late\x18\x06 \x01(\bR\vsettledLate\"K\n" +
 	"\x13BatchReleaseRequest\x124\n" +
 	"\brequests\x18\x01 \x03(\v2\x18.admit.v1.ReleaseRequestR\brequests\"N\n" +
 	"\x14BatchReleaseResponse\x126\n" +
@@ -1964,9 +2038,10 @@ var file_admit_v1_admission_service_proto_goTypes = []any{
 	(*ItemError)(nil),             // 31: admit.v1.ItemError
 	(LeaseResult)(0),              // 32: admit.v1.LeaseResult
 	(LossReason)(0),               // 33: admit.v1.LossReason
-	(Outcome)(0),                  // 34: admit.v1.Outcome
-	(Finding)(0),                  // 35: admit.v1.Finding
-	(*Claim)(nil),                 // 36: admit.v1.Claim
+	(StopReason)(0),               // 34: admit.v1.StopReason
+	(Outcome)(0),                  // 35: admit.v1.Outcome
+	(Finding)(0),                  // 36: admit.v1.Finding
+	(*Claim)(nil),                 // 37: admit.v1.Claim
 }
 var file_admit_v1_admission_service_proto_depIdxs = []int32{
 	25, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
@@ -1993,50 +2068,53 @@ var file_admit_v1_admission_service_proto_depIdxs = []int32{
 	32, // 21: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
 	25, // 22: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
 	33, // 23: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
-	34, // 24: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
-	25, // 25: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
-	35, // 26: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
-	22, // 27: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
-	23, // 28: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
-	32, // 29: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
-	28, // 30: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
-	29, // 31: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
-	33, // 32: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
-	9,  // 33: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
-	13, // 34: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
-	10, // 35: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
-	31, // 36: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
-	25, // 37: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
-	25, // 38: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
-	24, // 39: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
-	15, // 40: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
-	25, // 41: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
-	36, // 42: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
-	28, // 43: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
-	25, // 44: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
-	29, // 45: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
-	25, // 46: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
-	28, // 47: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
-	29, // 48: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 49: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
-	3,  // 50: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
-	6,  // 51: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
-	9,  // 52: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
-	11, // 53: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
-	14, // 54: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
-	17, // 55: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
-	2,  // 56: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
-	4,  // 57: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
-	7,  // 58: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
-	10, // 59: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
-	12, // 60: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
-	16, // 61: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
-	18, // 62: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
-	56, // [56:63] is the sub-list for method output_type
-	49, // [49:56] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	34, // 24: admit.v1.RenewResult.stop_reason:type_name -> admit.v1.StopReason
+	25, // 25: admit.v1.RenewResult.hold_left:type_name -> google.protobuf.Duration
+	35, // 26: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
+	25, // 27: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
+	36, // 28: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
+	22, // 29: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
+	23, // 30: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
+	34, // 31: admit.v1.ReleaseRequest.stop_reason:type_name -> admit.v1.StopReason
+	32, // 32: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
+	28, // 33: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 34: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
+	33, // 35: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
+	9,  // 36: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
+	13, // 37: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
+	10, // 38: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
+	31, // 39: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
+	25, // 40: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
+	25, // 41: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
+	24, // 42: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
+	15, // 43: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
+	25, // 44: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
+	37, // 45: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
+	28, // 46: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
+	25, // 47: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
+	29, // 48: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
+	25, // 49: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
+	28, // 50: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 51: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
+	1,  // 52: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
+	3,  // 53: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
+	6,  // 54: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
+	9,  // 55: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
+	11, // 56: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
+	14, // 57: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
+	17, // 58: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
+	2,  // 59: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
+	4,  // 60: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
+	7,  // 61: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
+	10, // 62: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
+	12, // 63: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
+	16, // 64: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
+	18, // 65: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
+	59, // [59:66] is the sub-list for method output_type
+	52, // [52:59] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_admission_service_proto_init() }

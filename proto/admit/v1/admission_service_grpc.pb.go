@@ -70,7 +70,8 @@ type AdmissionServiceClient interface {
 	// retry.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
 	// Release ends a permit and reports the outcome of the work. Idempotent: a
-	// second Release returns ALREADY_RELEASED and changes nothing.
+	// second Release returns ALREADY_RELEASED and changes nothing, unless it sets
+	// `amend`.
 	Release(ctx context.Context, in *ReleaseRequest, opts ...grpc.CallOption) (*ReleaseResponse, error)
 	// BatchRelease releases up to 1000 permits independently, in order, and
 	// returns results in request order. A malformed request fails the whole call
@@ -219,7 +220,8 @@ type AdmissionServiceServer interface {
 	// retry.
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
 	// Release ends a permit and reports the outcome of the work. Idempotent: a
-	// second Release returns ALREADY_RELEASED and changes nothing.
+	// second Release returns ALREADY_RELEASED and changes nothing, unless it sets
+	// `amend`.
 	Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error)
 	// BatchRelease releases up to 1000 permits independently, in order, and
 	// returns results in request order. A malformed request fails the whole call

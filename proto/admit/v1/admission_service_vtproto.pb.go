@@ -545,6 +545,16 @@ func (m *RenewRequest) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.UntilReleased {
+		i--
+		if m.UntilReleased {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x28
+	}
 	if len(m.Costs) > 0 {
 		for k := range m.Costs {
 			v := m.Costs[k]
@@ -684,6 +694,21 @@ func (m *RenewResult) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.HoldLeft != nil {
+		size, err := (*durationpb.Duration)(m.HoldLeft).MarshalToSizedBufferVT(dAtA[:i])
+		if err != nil {
+			return 0, err
+		}
+		i -= size
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+		i--
+		dAtA[i] = 0x32
+	}
+	if m.StopReason != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.StopReason))
+		i--
+		dAtA[i] = 0x28
+	}
 	if m.LossReason != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LossReason))
 		i--
@@ -746,6 +771,23 @@ func (m *ReleaseRequest) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Amend {
+		i--
+		if m.Amend {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x80
+	}
+	if m.StopReason != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.StopReason))
+		i--
+		dAtA[i] = 0x78
 	}
 	if m.Estimated {
 		i--
@@ -904,6 +946,16 @@ func (m *ReleaseResponse) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.SettledLate {
+		i--
+		if m.SettledLate {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
 	}
 	if m.LossReason != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LossReason))
@@ -1757,6 +1809,9 @@ func (m *RenewRequest) SizeVT() (n int) {
 			n += mapEntrySize + 1 + protohelpers.SizeOfVarint(uint64(mapEntrySize))
 		}
 	}
+	if m.UntilReleased {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1803,6 +1858,13 @@ func (m *RenewResult) SizeVT() (n int) {
 	}
 	if m.LossReason != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.LossReason))
+	}
+	if m.StopReason != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.StopReason))
+	}
+	if m.HoldLeft != nil {
+		l = (*durationpb.Duration)(m.HoldLeft).SizeVT()
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1870,6 +1932,12 @@ func (m *ReleaseRequest) SizeVT() (n int) {
 	if m.Estimated {
 		n += 2
 	}
+	if m.StopReason != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.StopReason))
+	}
+	if m.Amend {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1896,6 +1964,9 @@ func (m *ReleaseResponse) SizeVT() (n int) {
 	}
 	if m.LossReason != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.LossReason))
+	}
+	if m.SettledLate {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3727,6 +3798,26 @@ func (m *RenewRequest) UnmarshalVT(dAtA []byte) error {
 			}
 			m.Costs[mapkey] = mapvalue
 			iNdEx = postIndex
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UntilReleased", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.UntilReleased = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -4029,6 +4120,61 @@ func (m *RenewResult) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StopReason", wireType)
+			}
+			m.StopReason = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.StopReason |= StopReason(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 6:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HoldLeft", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			if m.HoldLeft == nil {
+				m.HoldLeft = &durationpb1.Duration{}
+			}
+			if err := (*durationpb.Duration)(m.HoldLeft).UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -4595,6 +4741,45 @@ func (m *ReleaseRequest) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Estimated = bool(v != 0)
+		case 15:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StopReason", wireType)
+			}
+			m.StopReason = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.StopReason |= StopReason(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 16:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Amend", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Amend = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -4776,6 +4961,26 @@ func (m *ReleaseResponse) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SettledLate", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.SettledLate = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -344,6 +344,67 @@ func (LossReason) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_permit_proto_rawDescGZIP(), []int{4}
 }
 
+// StopReason is why work is asked to stop. Its permit lasts until it has.
+type StopReason int32
+
+const (
+	// The work was not asked to stop.
+	StopReason_STOP_REASON_UNSPECIFIED StopReason = 0
+	// Its entry was unscheduled or replaced.
+	StopReason_STOP_REASON_CANCELLED StopReason = 1
+	// It has run for its max_hold.
+	StopReason_STOP_REASON_MAX_HOLD StopReason = 2
+	// Its worker is shutting down. Only in a Release.
+	StopReason_STOP_REASON_SHUTDOWN StopReason = 3
+	// Its worker could not renew the permit in time to be sure of it. Only in a Release.
+	StopReason_STOP_REASON_UNCONFIRMED StopReason = 4
+)
+
+// Enum value maps for StopReason.
+var (
+	StopReason_name = map[int32]string{
+		0: "STOP_REASON_UNSPECIFIED",
+		1: "STOP_REASON_CANCELLED",
+		2: "STOP_REASON_MAX_HOLD",
+		3: "STOP_REASON_SHUTDOWN",
+		4: "STOP_REASON_UNCONFIRMED",
+	}
+	StopReason_value = map[string]int32{
+		"STOP_REASON_UNSPECIFIED": 0,
+		"STOP_REASON_CANCELLED":   1,
+		"STOP_REASON_MAX_HOLD":    2,
+		"STOP_REASON_SHUTDOWN":    3,
+		"STOP_REASON_UNCONFIRMED": 4,
+	}
+)
+
+func (x StopReason) Enum() *StopReason {
+	p := new(StopReason)
+	*p = x
+	return p
+}
+
+func (x StopReason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StopReason) Descriptor() protoreflect.EnumDescriptor {
+	return file_admit_v1_permit_proto_enumTypes[5].Descriptor()
+}
+
+func (StopReason) Type() protoreflect.EnumType {
+	return &file_admit_v1_permit_proto_enumTypes[5]
+}
+
+func (x StopReason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StopReason.Descriptor instead.
+func (StopReason) EnumDescriptor() ([]byte, []int) {
+	return file_admit_v1_permit_proto_rawDescGZIP(), []int{5}
+}
+
 // Permit is a time-limited right to work. It holds one pool slot until it is
 // released or expires. Permits for rate_only requests and for requests that a
 // SHADOW pool would have shed hold no slot.
@@ -375,7 +436,7 @@ type Permit struct {
 	// third of expires_in has passed when the response arrives, call Renew before
 	// starting work.
 	Waited *durationpb.Duration `protobuf:"bytes,8,opt,name=waited,proto3" json:"waited,omitempty"`
-	// expires_in ends at the permit's max_hold, so Renew cannot extend it.
+	// expires_in ends at the permit's max_hold, so only a Renew with until_released can extend it.
 	AtMaxHold     bool `protobuf:"varint,9,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -522,7 +583,14 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"LossReason\x12\x1b\n" +
 	"\x17LOSS_REASON_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14LOSS_REASON_MAX_HOLD\x10\x01\x12\x17\n" +
-	"\x13LOSS_REASON_REVOKED\x10\x02B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x13LOSS_REASON_REVOKED\x10\x02*\x95\x01\n" +
+	"\n" +
+	"StopReason\x12\x1b\n" +
+	"\x17STOP_REASON_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15STOP_REASON_CANCELLED\x10\x01\x12\x18\n" +
+	"\x14STOP_REASON_MAX_HOLD\x10\x02\x12\x18\n" +
+	"\x14STOP_REASON_SHUTDOWN\x10\x03\x12\x1b\n" +
+	"\x17STOP_REASON_UNCONFIRMED\x10\x04B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_permit_proto_rawDescOnce sync.Once
@@ -536,7 +604,7 @@ func file_admit_v1_permit_proto_rawDescGZIP() []byte {
 	return file_admit_v1_permit_proto_rawDescData
 }
 
-var file_admit_v1_permit_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_admit_v1_permit_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
 var file_admit_v1_permit_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
 var file_admit_v1_permit_proto_goTypes = []any{
 	(PermitState)(0),            // 0: admit.v1.PermitState
@@ -544,13 +612,14 @@ var file_admit_v1_permit_proto_goTypes = []any{
 	(Finding)(0),                // 2: admit.v1.Finding
 	(LeaseResult)(0),            // 3: admit.v1.LeaseResult
 	(LossReason)(0),             // 4: admit.v1.LossReason
-	(*Permit)(nil),              // 5: admit.v1.Permit
-	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
+	(StopReason)(0),             // 5: admit.v1.StopReason
+	(*Permit)(nil),              // 6: admit.v1.Permit
+	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
 }
 var file_admit_v1_permit_proto_depIdxs = []int32{
-	6, // 0: admit.v1.Permit.expires_in:type_name -> google.protobuf.Duration
+	7, // 0: admit.v1.Permit.expires_in:type_name -> google.protobuf.Duration
 	0, // 1: admit.v1.Permit.state:type_name -> admit.v1.PermitState
-	6, // 2: admit.v1.Permit.waited:type_name -> google.protobuf.Duration
+	7, // 2: admit.v1.Permit.waited:type_name -> google.protobuf.Duration
 	3, // [3:3] is the sub-list for method output_type
 	3, // [3:3] is the sub-list for method input_type
 	3, // [3:3] is the sub-list for extension type_name
@@ -568,7 +637,7 @@ func file_admit_v1_permit_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_permit_proto_rawDesc), len(file_admit_v1_permit_proto_rawDesc)),
-			NumEnums:      5,
+			NumEnums:      6,
 			NumMessages:   1,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -99,6 +99,8 @@ func ReadRenew(in *admitv1.RenewRequest) (*admission.Renew, error) {
 		TTL:    c.ttl("ttl", in.GetTtl()),
 		Cost:   c.Between("cost", in.GetCost(), 0, MaxCost),
 		Costs:  c.amounts("costs", in.GetCosts()),
+
+		UntilReleased: in.GetUntilReleased(),
 	}
 	if len(op.Tokens) > 1 && (op.Cost != 0 || op.Costs != "") {
 		c.Fail("tokens", "has %d tokens, and cost or costs allow only one; send a call for each permit", len(op.Tokens))
@@ -126,6 +128,17 @@ func ReadBatchRelease(in *admitv1.BatchReleaseRequest) ([]raftstore.Request, err
 	return reqs, c.Err()
 }
 
+func (c Checker) stopReason(in *admitv1.ReleaseRequest) admission.StopReason {
+	reason := slices.Index(stopReasons, in.GetStopReason())
+	switch {
+	case reason < 0:
+		c.Fail("stop_reason", "unknown value %d; use CANCELLED, MAX_HOLD, SHUTDOWN or UNCONFIRMED", in.GetStopReason())
+	case reason > 0 && in.GetOutcome() != admitv1.Outcome_OUTCOME_FAILED:
+		c.Fail("stop_reason", "requires outcome FAILED, got %s; omit it or change the outcome", in.GetOutcome())
+	}
+	return admission.StopReason(reason)
+}
+
 func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 	op := &admission.Release{
 		Token:       c.token("token", in.GetToken()),
@@ -137,6 +150,8 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 		Unbilled:    in.GetUnbilled(),
 		Overloaded:  in.GetOverloaded(),
 		Estimated:   in.GetEstimated(),
+		Amend:       in.GetAmend(),
+		Stopped:     c.stopReason(in),
 		ShareGrants: c.Between("share_grants", in.GetShareGrants(), 0, admission.MaxTokens),
 
 		ActualCosts: c.amounts("actual_costs", in.GetActualCosts()),

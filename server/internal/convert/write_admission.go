@@ -147,7 +147,10 @@ var scopes = map[admission.Scope]admitv1.Limit_Scope{
 func WriteRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResponse {
 	out := &admitv1.RenewResponse{Shedding: ShowShedding(a.Shedding), Decided: WritePlace(a.Place)}
 	for _, n := range r.Renewals {
-		row := &admitv1.RenewResult{Result: LeaseResults[n.Result], AtMaxHold: n.AtMaxHold, LossReason: lossReasons[n.Loss]}
+		row := &admitv1.RenewResult{Result: LeaseResults[n.Result], AtMaxHold: n.AtMaxHold, LossReason: lossReasons[n.Loss], StopReason: stopReasons[n.Stop]}
+		if n.HasMaxHold {
+			row.HoldLeft = durationpb.New(n.HoldLeft)
+		}
 		if n.Result == admission.LeaseRenewed {
 			row.ExpiresIn = durationpb.New(n.ExpiresIn)
 		}
@@ -159,8 +162,15 @@ func WriteRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResp
 func WriteRelease(a raftstore.Answer, r *admission.ReleaseResult) *admitv1.ReleaseResponse {
 	return &admitv1.ReleaseResponse{
 		Result: LeaseResults[r.Result], Shedding: ShowShedding(a.Shedding), Decided: WritePlace(a.Place),
-		BucketIgnored: r.BucketIgnored, LossReason: lossReasons[r.Loss],
+		BucketIgnored: r.BucketIgnored, LossReason: lossReasons[r.Loss], SettledLate: r.SettledLate,
 	}
+}
+
+var stopReasons = []admitv1.StopReason{
+	admission.StopCancelled:   admitv1.StopReason_STOP_REASON_CANCELLED,
+	admission.StopMaxHold:     admitv1.StopReason_STOP_REASON_MAX_HOLD,
+	admission.StopShutdown:    admitv1.StopReason_STOP_REASON_SHUTDOWN,
+	admission.StopUnconfirmed: admitv1.StopReason_STOP_REASON_UNCONFIRMED,
 }
 
 var lossReasons = map[admission.LossReason]admitv1.LossReason{

@@ -1867,7 +1867,9 @@ type Renew struct {
 	// A lower cost, or 0. Level 5.
 	Cost int64 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
 	// Lower costs by meter, as packed admission.Amounts. Level 5.
-	Costs         string `protobuf:"bytes,4,opt,name=costs,proto3" json:"costs,omitempty"`
+	Costs string `protobuf:"bytes,4,opt,name=costs,proto3" json:"costs,omitempty"`
+	// Whether it extends permits whose work should stop. Level 6.
+	UntilReleased bool `protobuf:"varint,5,opt,name=until_released,json=untilReleased,proto3" json:"until_released,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1930,6 +1932,13 @@ func (x *Renew) GetCosts() string {
 	return ""
 }
 
+func (x *Renew) GetUntilReleased() bool {
+	if x != nil {
+		return x.UntilReleased
+	}
+	return false
+}
+
 // Release gives a permit back.
 type Release struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1961,7 +1970,11 @@ type Release struct {
 	// The requests that a token share granted.
 	ShareGrants int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
 	// Whether its costs are estimates. Level 5.
-	Estimated     bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	Estimated bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// Why the work stopped: 1 cancelled, 2 max_hold, 3 shutdown, 4 unconfirmed. Level 6.
+	Stopped uint32 `protobuf:"varint,15,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	// Whether it replaces the costs of an earlier release. Level 6.
+	Amend         bool `protobuf:"varint,16,opt,name=amend,proto3" json:"amend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2090,6 +2103,20 @@ func (x *Release) GetShareGrants() int64 {
 func (x *Release) GetEstimated() bool {
 	if x != nil {
 		return x.Estimated
+	}
+	return false
+}
+
+func (x *Release) GetStopped() uint32 {
+	if x != nil {
+		return x.Stopped
+	}
+	return 0
+}
+
+func (x *Release) GetAmend() bool {
+	if x != nil {
+		return x.Amend
 	}
 	return false
 }
@@ -2706,12 +2733,13 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05owned\x18\x02 \x01(\x03R\x05owned\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x03R\x05total\"t\n" +
+	"\x05total\x18\x03 \x01(\x03R\x05total\"\x9b\x01\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
 	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\x12\x12\n" +
 	"\x04cost\x18\x03 \x01(\x03R\x04cost\x12\x14\n" +
-	"\x05costs\x18\x04 \x01(\tR\x05costs\"\xc0\x03\n" +
+	"\x05costs\x18\x04 \x01(\tR\x05costs\x12%\n" +
+	"\x0euntil_released\x18\x05 \x01(\bR\runtilReleased\"\xf0\x03\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -2732,7 +2760,9 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"overloaded\x18\f \x01(\bR\n" +
 	"overloaded\x12!\n" +
 	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\x12\x1c\n" +
-	"\testimated\x18\x0e \x01(\bR\testimated\"e\n" +
+	"\testimated\x18\x0e \x01(\bR\testimated\x12\x18\n" +
+	"\astopped\x18\x0f \x01(\rR\astopped\x12\x14\n" +
+	"\x05amend\x18\x10 \x01(\bR\x05amend\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +

@@ -667,7 +667,11 @@ type PermitRow struct {
 	// The end of its max_hold on the lease clock, or 0. Level 3.
 	HoldUntil int64 `protobuf:"varint,27,opt,name=hold_until,json=holdUntil,proto3" json:"hold_until,omitempty"`
 	// The buckets of a token share that does not take from all, as "a,b,". Level 3.
-	Only          string `protobuf:"bytes,28,opt,name=only,proto3" json:"only,omitempty"`
+	Only string `protobuf:"bytes,28,opt,name=only,proto3" json:"only,omitempty"`
+	// Whether it has outlasted its max_hold and the grace period. Level 6.
+	Overdue bool `protobuf:"varint,29,opt,name=overdue,proto3" json:"overdue,omitempty"`
+	// Whether it fills its lock by itself. Level 6.
+	Exclusive     bool `protobuf:"varint,30,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -896,6 +900,20 @@ func (x *PermitRow) GetOnly() string {
 		return x.Only
 	}
 	return ""
+}
+
+func (x *PermitRow) GetOverdue() bool {
+	if x != nil {
+		return x.Overdue
+	}
+	return false
+}
+
+func (x *PermitRow) GetExclusive() bool {
+	if x != nil {
+		return x.Exclusive
+	}
+	return false
 }
 
 // PartRow is one entry's part of a batch's permit.
@@ -1486,7 +1504,9 @@ type EndedRow struct {
 	// Whether it expired. Feature level 2.
 	Expired bool `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`
 	// 1 if it reached its max_hold, 2 if it was revoked. Level 3.
-	Loss          uint32 `protobuf:"varint,7,opt,name=loss,proto3" json:"loss,omitempty"`
+	Loss uint32 `protobuf:"varint,7,opt,name=loss,proto3" json:"loss,omitempty"`
+	// What it was charged, or absent if it takes no late cost. Level 6.
+	Settlement    *Settlement `protobuf:"bytes,8,opt,name=settlement,proto3" json:"settlement,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1570,6 +1590,149 @@ func (x *EndedRow) GetLoss() uint32 {
 	return 0
 }
 
+func (x *EndedRow) GetSettlement() *Settlement {
+	if x != nil {
+		return x.Settlement
+	}
+	return nil
+}
+
+// Settlement is an ended permit's grant, and the release that settled it last.
+type Settlement struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in PermitRow.
+	Cost int64 `protobuf:"varint,1,opt,name=cost,proto3" json:"cost,omitempty"`
+	// As in PermitRow.
+	Category string `protobuf:"bytes,2,opt,name=category,proto3" json:"category,omitempty"`
+	// As in PermitRow.
+	Costs string `protobuf:"bytes,3,opt,name=costs,proto3" json:"costs,omitempty"`
+	// As in PermitRow.
+	Keys string `protobuf:"bytes,4,opt,name=keys,proto3" json:"keys,omitempty"`
+	// As PermitRow.bucket_ids.
+	Generation uint32 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
+	// As in Release; 6 if no release has settled it.
+	Outcome uint32 `protobuf:"varint,6,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// As in Release.
+	Unbilled bool `protobuf:"varint,7,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
+	// As in Release.
+	Estimated bool `protobuf:"varint,8,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// As in Release.
+	TenantOnly bool `protobuf:"varint,9,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
+	// As in Release.
+	ActualCost int64 `protobuf:"zigzag64,10,opt,name=actual_cost,json=actualCost,proto3" json:"actual_cost,omitempty"`
+	// As in Release.
+	ActualCosts   string `protobuf:"bytes,11,opt,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Settlement) Reset() {
+	*x = Settlement{}
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Settlement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Settlement) ProtoMessage() {}
+
+func (x *Settlement) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
+func (*Settlement) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Settlement) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *Settlement) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *Settlement) GetCosts() string {
+	if x != nil {
+		return x.Costs
+	}
+	return ""
+}
+
+func (x *Settlement) GetKeys() string {
+	if x != nil {
+		return x.Keys
+	}
+	return ""
+}
+
+func (x *Settlement) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *Settlement) GetOutcome() uint32 {
+	if x != nil {
+		return x.Outcome
+	}
+	return 0
+}
+
+func (x *Settlement) GetUnbilled() bool {
+	if x != nil {
+		return x.Unbilled
+	}
+	return false
+}
+
+func (x *Settlement) GetEstimated() bool {
+	if x != nil {
+		return x.Estimated
+	}
+	return false
+}
+
+func (x *Settlement) GetTenantOnly() bool {
+	if x != nil {
+		return x.TenantOnly
+	}
+	return false
+}
+
+func (x *Settlement) GetActualCost() int64 {
+	if x != nil {
+		return x.ActualCost
+	}
+	return 0
+}
+
+func (x *Settlement) GetActualCosts() string {
+	if x != nil {
+		return x.ActualCosts
+	}
+	return ""
+}
+
 // RequestRow is a request id with what it was granted.
 type RequestRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1599,7 +1762,7 @@ type RequestRow struct {
 
 func (x *RequestRow) Reset() {
 	*x = RequestRow{}
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1611,7 +1774,7 @@ func (x *RequestRow) String() string {
 func (*RequestRow) ProtoMessage() {}
 
 func (x *RequestRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1624,7 +1787,7 @@ func (x *RequestRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRow.ProtoReflect.Descriptor instead.
 func (*RequestRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RequestRow) GetPool() string {
@@ -1720,7 +1883,7 @@ type ParkingRow struct {
 
 func (x *ParkingRow) Reset() {
 	*x = ParkingRow{}
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1732,7 +1895,7 @@ func (x *ParkingRow) String() string {
 func (*ParkingRow) ProtoMessage() {}
 
 func (x *ParkingRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1745,7 +1908,7 @@ func (x *ParkingRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParkingRow.ProtoReflect.Descriptor instead.
 func (*ParkingRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ParkingRow) GetBucket() string {
@@ -1814,7 +1977,7 @@ type SweepRow struct {
 
 func (x *SweepRow) Reset() {
 	*x = SweepRow{}
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1826,7 +1989,7 @@ func (x *SweepRow) String() string {
 func (*SweepRow) ProtoMessage() {}
 
 func (x *SweepRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1839,7 +2002,7 @@ func (x *SweepRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepRow.ProtoReflect.Descriptor instead.
 func (*SweepRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SweepRow) GetRunning() bool {
@@ -1893,7 +2056,7 @@ type ClockRow struct {
 
 func (x *ClockRow) Reset() {
 	*x = ClockRow{}
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2068,7 @@ func (x *ClockRow) String() string {
 func (*ClockRow) ProtoMessage() {}
 
 func (x *ClockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2081,7 @@ func (x *ClockRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRow.ProtoReflect.Descriptor instead.
 func (*ClockRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ClockRow) GetAhead() int64 {
@@ -2041,7 +2204,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xd3\x05\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\x8b\x06\n" +
 	"\tPermitRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -2074,7 +2237,9 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\tbilled_in\x18\x1a \x01(\rR\bbilledIn\x12\x1d\n" +
 	"\n" +
 	"hold_until\x18\x1b \x01(\x03R\tholdUntil\x12\x12\n" +
-	"\x04only\x18\x1c \x01(\tR\x04only\"\xb2\x01\n" +
+	"\x04only\x18\x1c \x01(\tR\x04only\x12\x18\n" +
+	"\aoverdue\x18\x1d \x01(\bR\aoverdue\x12\x1c\n" +
+	"\texclusive\x18\x1e \x01(\bR\texclusive\"\xb2\x01\n" +
 	"\aPartRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -2129,7 +2294,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x10\n" +
 	"\x03seq\x18\a \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05owner\x18\b \x01(\tR\x05owner\x12\x1b\n" +
-	"\tretry_for\x18\t \x01(\x03R\bretryFor\"\xb5\x01\n" +
+	"\tretry_for\x18\t \x01(\x03R\bretryFor\"\xf3\x01\n" +
 	"\bEndedRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
@@ -2137,7 +2302,28 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x10\n" +
 	"\x03seq\x18\x05 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aexpired\x18\x06 \x01(\bR\aexpired\x12\x12\n" +
-	"\x04loss\x18\a \x01(\rR\x04loss\"\xfc\x01\n" +
+	"\x04loss\x18\a \x01(\rR\x04loss\x12<\n" +
+	"\n" +
+	"settlement\x18\b \x01(\v2\x1c.admit.storage.v1.SettlementR\n" +
+	"settlement\"\xbf\x02\n" +
+	"\n" +
+	"Settlement\x12\x12\n" +
+	"\x04cost\x18\x01 \x01(\x03R\x04cost\x12\x1a\n" +
+	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x14\n" +
+	"\x05costs\x18\x03 \x01(\tR\x05costs\x12\x12\n" +
+	"\x04keys\x18\x04 \x01(\tR\x04keys\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x05 \x01(\rR\n" +
+	"generation\x12\x18\n" +
+	"\aoutcome\x18\x06 \x01(\rR\aoutcome\x12\x1a\n" +
+	"\bunbilled\x18\a \x01(\bR\bunbilled\x12\x1c\n" +
+	"\testimated\x18\b \x01(\bR\testimated\x12\x1f\n" +
+	"\vtenant_only\x18\t \x01(\bR\n" +
+	"tenantOnly\x12\x1f\n" +
+	"\vactual_cost\x18\n" +
+	" \x01(\x12R\n" +
+	"actualCost\x12!\n" +
+	"\factual_costs\x18\v \x01(\tR\vactualCosts\"\xfc\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -2188,7 +2374,7 @@ func file_admit_storage_v1_work_rows_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_work_rows_proto_rawDescData
 }
 
-var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*EntryRow)(nil),      // 0: admit.storage.v1.EntryRow
 	(*Attempt)(nil),       // 1: admit.storage.v1.Attempt
@@ -2198,33 +2384,35 @@ var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*DoneRow)(nil),       // 5: admit.storage.v1.DoneRow
 	(*ReceiptRow)(nil),    // 6: admit.storage.v1.ReceiptRow
 	(*EndedRow)(nil),      // 7: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),    // 8: admit.storage.v1.RequestRow
-	(*ParkingRow)(nil),    // 9: admit.storage.v1.ParkingRow
-	(*SweepRow)(nil),      // 10: admit.storage.v1.SweepRow
-	(*ClockRow)(nil),      // 11: admit.storage.v1.ClockRow
-	(*RetryPolicy)(nil),   // 12: admit.storage.v1.RetryPolicy
-	(*CadencePolicy)(nil), // 13: admit.storage.v1.CadencePolicy
-	(*EntrySpec)(nil),     // 14: admit.storage.v1.EntrySpec
-	(*Token)(nil),         // 15: admit.storage.v1.Token
-	(*WaiterKey)(nil),     // 16: admit.storage.v1.WaiterKey
+	(*Settlement)(nil),    // 8: admit.storage.v1.Settlement
+	(*RequestRow)(nil),    // 9: admit.storage.v1.RequestRow
+	(*ParkingRow)(nil),    // 10: admit.storage.v1.ParkingRow
+	(*SweepRow)(nil),      // 11: admit.storage.v1.SweepRow
+	(*ClockRow)(nil),      // 12: admit.storage.v1.ClockRow
+	(*RetryPolicy)(nil),   // 13: admit.storage.v1.RetryPolicy
+	(*CadencePolicy)(nil), // 14: admit.storage.v1.CadencePolicy
+	(*EntrySpec)(nil),     // 15: admit.storage.v1.EntrySpec
+	(*Token)(nil),         // 16: admit.storage.v1.Token
+	(*WaiterKey)(nil),     // 17: admit.storage.v1.WaiterKey
 }
 var file_admit_storage_v1_work_rows_proto_depIdxs = []int32{
-	12, // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
+	13, // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
 	1,  // 1: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
-	13, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
-	14, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
-	15, // 4: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
-	15, // 5: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
-	16, // 6: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
-	9,  // 7: admit.storage.v1.WaiterRow.parking:type_name -> admit.storage.v1.ParkingRow
-	15, // 8: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
-	15, // 9: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
-	10, // 10: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	14, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
+	15, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
+	16, // 4: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
+	16, // 5: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
+	17, // 6: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
+	10, // 7: admit.storage.v1.WaiterRow.parking:type_name -> admit.storage.v1.ParkingRow
+	16, // 8: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
+	8,  // 9: admit.storage.v1.EndedRow.settlement:type_name -> admit.storage.v1.Settlement
+	16, // 10: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
+	11, // 11: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_work_rows_proto_init() }
@@ -2241,7 +2429,7 @@ func file_admit_storage_v1_work_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_work_rows_proto_rawDesc), len(file_admit_storage_v1_work_rows_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

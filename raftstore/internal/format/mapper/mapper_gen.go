@@ -443,6 +443,7 @@ func EndedRowFromStorage(source *v1.EndedRow) admission.EndedRow {
 		admissionEndedRow.Seq = (*source).Seq
 		admissionEndedRow.Expired = (*source).Expired
 		admissionEndedRow.Loss = admission.LossReason(narrowUint8((*source).Loss))
+		admissionEndedRow.Settlement = pStoragev1SettlementToPAdmissionSettlement((*source).Settlement)
 	}
 	return admissionEndedRow
 }
@@ -455,6 +456,7 @@ func EndedRowToStorage(source admission.EndedRow) *v1.EndedRow {
 	storagev1EndedRow.Seq = source.Seq
 	storagev1EndedRow.Expired = source.Expired
 	storagev1EndedRow.Loss = widenUint8(uint8(source.Loss))
+	storagev1EndedRow.Settlement = pAdmissionSettlementToPStoragev1Settlement(source.Settlement)
 	return &storagev1EndedRow
 }
 func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
@@ -536,7 +538,7 @@ func EntrySpecToStorage(source admission.EntrySpec) *v1.EntrySpec {
 	storagev1EntrySpec.Dedupe = source.Dedupe
 	storagev1EntrySpec.Rerun = source.Rerun
 	storagev1EntrySpec.Cost = source.Cost
-	storagev1EntrySpec.Costs = string(source.Costs)
+	storagev1EntrySpec.Costs = packedAmountsToString(source.Costs)
 	storagev1EntrySpec.DeadlineAt = logtimeWallToInt64(source.DeadlineAt)
 	storagev1EntrySpec.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
 	storagev1EntrySpec.LockKey = source.LockKey
@@ -952,6 +954,8 @@ func PermitRowFromStorage(source *v1.PermitRow) admission.PermitRow {
 		admissionPermitRow.BilledIn = admission.FairnessUnit(narrowUint8((*source).BilledIn))
 		admissionPermitRow.HoldUntil = admission.Instant((*source).HoldUntil)
 		admissionPermitRow.Only = admission.Names((*source).Only)
+		admissionPermitRow.Overdue = (*source).Overdue
+		admissionPermitRow.Exclusive = (*source).Exclusive
 	}
 	return admissionPermitRow
 }
@@ -979,12 +983,14 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Wanted = source.Wanted
 	storagev1PermitRow.Track = source.Track
 	storagev1PermitRow.Category = source.Category
-	storagev1PermitRow.Costs = string(source.Costs)
+	storagev1PermitRow.Costs = packedAmountsToString(source.Costs)
 	storagev1PermitRow.Keys = packedKeysToString(source.Keys)
 	storagev1PermitRow.Billed = source.Billed
 	storagev1PermitRow.BilledIn = widenUint8(uint8(source.BilledIn))
 	storagev1PermitRow.HoldUntil = logtimeInstantToInt64(source.HoldUntil)
 	storagev1PermitRow.Only = string(source.Only)
+	storagev1PermitRow.Overdue = source.Overdue
+	storagev1PermitRow.Exclusive = source.Exclusive
 	return &storagev1PermitRow
 }
 func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
@@ -1476,6 +1482,8 @@ func ReleaseFromStorage(source *v1.Release) *admission.Release {
 		admissionRelease.Overloaded = (*source).Overloaded
 		admissionRelease.ShareGrants = (*source).ShareGrants
 		admissionRelease.Estimated = (*source).Estimated
+		admissionRelease.Stopped = admission.StopReason(narrowUint8((*source).Stopped))
+		admissionRelease.Amend = (*source).Amend
 		pAdmissionRelease = &admissionRelease
 	}
 	return pAdmissionRelease
@@ -1498,6 +1506,8 @@ func ReleaseToStorage(source *admission.Release) *v1.Release {
 		storagev1Release.Overloaded = (*source).Overloaded
 		storagev1Release.ShareGrants = (*source).ShareGrants
 		storagev1Release.Estimated = (*source).Estimated
+		storagev1Release.Stopped = widenUint8(uint8((*source).Stopped))
+		storagev1Release.Amend = (*source).Amend
 		pStoragev1Release = &storagev1Release
 	}
 	return pStoragev1Release
@@ -1513,6 +1523,7 @@ func RenewFromStorage(source *v1.Renew) *admission.Renew {
 		admissionRenew.TTL = time.Duration((*source).Ttl)
 		admissionRenew.Cost = (*source).Cost
 		admissionRenew.Costs = admission.Amounts((*source).Costs)
+		admissionRenew.UntilReleased = (*source).UntilReleased
 		pAdmissionRenew = &admissionRenew
 	}
 	return pAdmissionRenew
@@ -1530,6 +1541,7 @@ func RenewToStorage(source *admission.Renew) *v1.Renew {
 		storagev1Renew.Ttl = timeDurationToInt64((*source).TTL)
 		storagev1Renew.Cost = (*source).Cost
 		storagev1Renew.Costs = packedAmountsToString((*source).Costs)
+		storagev1Renew.UntilReleased = (*source).UntilReleased
 		pStoragev1Renew = &storagev1Renew
 	}
 	return pStoragev1Renew
@@ -2124,6 +2136,25 @@ func pAdaptiveStateToPStoragev1AdaptiveRow(source *admission.AdaptiveRow) *v1.Ad
 	}
 	return pStoragev1AdaptiveRow
 }
+func pAdmissionSettlementToPStoragev1Settlement(source *admission.Settlement) *v1.Settlement {
+	var pStoragev1Settlement *v1.Settlement
+	if source != nil {
+		var storagev1Settlement v1.Settlement
+		storagev1Settlement.Cost = (*source).Cost
+		storagev1Settlement.Category = (*source).Category
+		storagev1Settlement.Costs = packedAmountsToString((*source).Costs)
+		storagev1Settlement.Keys = packedKeysToString((*source).Keys)
+		storagev1Settlement.Generation = (*source).Generation
+		storagev1Settlement.Outcome = widenUint8(uint8((*source).Outcome))
+		storagev1Settlement.Unbilled = (*source).Unbilled
+		storagev1Settlement.Estimated = (*source).Estimated
+		storagev1Settlement.TenantOnly = (*source).TenantOnly
+		storagev1Settlement.ActualCost = (*source).ActualCost
+		storagev1Settlement.ActualCosts = packedAmountsToString((*source).ActualCosts)
+		pStoragev1Settlement = &storagev1Settlement
+	}
+	return pStoragev1Settlement
+}
 func pEventlogLimitChangeToPStoragev1LimitChange(source *admission.LimitChange) *v1.LimitChange {
 	var pStoragev1LimitChange *v1.LimitChange
 	if source != nil {
@@ -2575,6 +2606,25 @@ func pStoragev1RetryPolicyToPolicyRetry(source *v1.RetryPolicy) admission.RetryP
 		policyRetry.Max = time.Duration((*source).Max)
 	}
 	return policyRetry
+}
+func pStoragev1SettlementToPAdmissionSettlement(source *v1.Settlement) *admission.Settlement {
+	var pAdmissionSettlement *admission.Settlement
+	if source != nil {
+		var admissionSettlement admission.Settlement
+		admissionSettlement.Cost = (*source).Cost
+		admissionSettlement.Category = (*source).Category
+		admissionSettlement.Costs = admission.Amounts((*source).Costs)
+		admissionSettlement.Keys = admission.Keys((*source).Keys)
+		admissionSettlement.Generation = (*source).Generation
+		admissionSettlement.Outcome = admission.Outcome(narrowUint8((*source).Outcome))
+		admissionSettlement.Unbilled = (*source).Unbilled
+		admissionSettlement.Estimated = (*source).Estimated
+		admissionSettlement.TenantOnly = (*source).TenantOnly
+		admissionSettlement.ActualCost = (*source).ActualCost
+		admissionSettlement.ActualCosts = admission.Amounts((*source).ActualCosts)
+		pAdmissionSettlement = &admissionSettlement
+	}
+	return pAdmissionSettlement
 }
 func pStoragev1SignalRunRowToAdaptiveRun(source *v1.SignalRunRow) admission.SignalRunRow {
 	var adaptiveRun admission.SignalRunRow

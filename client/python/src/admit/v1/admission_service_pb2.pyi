@@ -122,7 +122,7 @@ class BatchAcquireResult(_message.Message):
     def __init__(self, response: _Optional[_Union[AcquireResponse, _Mapping]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ...) -> None: ...
 
 class RenewRequest(_message.Message):
-    __slots__ = ("tokens", "ttl", "cost", "costs")
+    __slots__ = ("tokens", "ttl", "cost", "costs", "until_released")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -134,11 +134,13 @@ class RenewRequest(_message.Message):
     TTL_FIELD_NUMBER: _ClassVar[int]
     COST_FIELD_NUMBER: _ClassVar[int]
     COSTS_FIELD_NUMBER: _ClassVar[int]
+    UNTIL_RELEASED_FIELD_NUMBER: _ClassVar[int]
     tokens: _containers.RepeatedScalarFieldContainer[str]
     ttl: _duration_pb2.Duration
     cost: int
     costs: _containers.ScalarMap[str, int]
-    def __init__(self, tokens: _Optional[_Iterable[str]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ...) -> None: ...
+    until_released: bool
+    def __init__(self, tokens: _Optional[_Iterable[str]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., until_released: _Optional[bool] = ...) -> None: ...
 
 class RenewResponse(_message.Message):
     __slots__ = ("results", "shedding", "decided")
@@ -151,19 +153,23 @@ class RenewResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[RenewResult, _Mapping]]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
 class RenewResult(_message.Message):
-    __slots__ = ("result", "expires_in", "at_max_hold", "loss_reason")
+    __slots__ = ("result", "expires_in", "at_max_hold", "loss_reason", "stop_reason", "hold_left")
     RESULT_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_IN_FIELD_NUMBER: _ClassVar[int]
     AT_MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
     LOSS_REASON_FIELD_NUMBER: _ClassVar[int]
+    STOP_REASON_FIELD_NUMBER: _ClassVar[int]
+    HOLD_LEFT_FIELD_NUMBER: _ClassVar[int]
     result: _permit_pb2.LeaseResult
     expires_in: _duration_pb2.Duration
     at_max_hold: bool
     loss_reason: _permit_pb2.LossReason
-    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ...) -> None: ...
+    stop_reason: _permit_pb2.StopReason
+    hold_left: _duration_pb2.Duration
+    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ..., stop_reason: _Optional[_Union[_permit_pb2.StopReason, str]] = ..., hold_left: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded", "share_grants", "estimated")
+    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded", "share_grants", "estimated", "stop_reason", "amend")
     class ActualCostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -192,6 +198,8 @@ class ReleaseRequest(_message.Message):
     OVERLOADED_FIELD_NUMBER: _ClassVar[int]
     SHARE_GRANTS_FIELD_NUMBER: _ClassVar[int]
     ESTIMATED_FIELD_NUMBER: _ClassVar[int]
+    STOP_REASON_FIELD_NUMBER: _ClassVar[int]
+    AMEND_FIELD_NUMBER: _ClassVar[int]
     token: str
     outcome: _permit_pb2.Outcome
     actual_cost: int
@@ -206,21 +214,25 @@ class ReleaseRequest(_message.Message):
     overloaded: bool
     share_grants: int
     estimated: bool
-    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ..., share_grants: _Optional[int] = ..., estimated: _Optional[bool] = ...) -> None: ...
+    stop_reason: _permit_pb2.StopReason
+    amend: bool
+    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ..., share_grants: _Optional[int] = ..., estimated: _Optional[bool] = ..., stop_reason: _Optional[_Union[_permit_pb2.StopReason, str]] = ..., amend: _Optional[bool] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
-    __slots__ = ("result", "shedding", "decided", "bucket_ignored", "loss_reason")
+    __slots__ = ("result", "shedding", "decided", "bucket_ignored", "loss_reason", "settled_late")
     RESULT_FIELD_NUMBER: _ClassVar[int]
     SHEDDING_FIELD_NUMBER: _ClassVar[int]
     DECIDED_FIELD_NUMBER: _ClassVar[int]
     BUCKET_IGNORED_FIELD_NUMBER: _ClassVar[int]
     LOSS_REASON_FIELD_NUMBER: _ClassVar[int]
+    SETTLED_LATE_FIELD_NUMBER: _ClassVar[int]
     result: _permit_pb2.LeaseResult
     shedding: _shedding_pb2.Shedding
     decided: _log_position_pb2.LogPosition
     bucket_ignored: bool
     loss_reason: _permit_pb2.LossReason
-    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., bucket_ignored: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ...) -> None: ...
+    settled_late: bool
+    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., bucket_ignored: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ..., settled_late: _Optional[bool] = ...) -> None: ...
 
 class BatchReleaseRequest(_message.Message):
     __slots__ = ("requests",)

@@ -50,6 +50,14 @@ class LossReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     LOSS_REASON_UNSPECIFIED: _ClassVar[LossReason]
     LOSS_REASON_MAX_HOLD: _ClassVar[LossReason]
     LOSS_REASON_REVOKED: _ClassVar[LossReason]
+
+class StopReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    STOP_REASON_UNSPECIFIED: _ClassVar[StopReason]
+    STOP_REASON_CANCELLED: _ClassVar[StopReason]
+    STOP_REASON_MAX_HOLD: _ClassVar[StopReason]
+    STOP_REASON_SHUTDOWN: _ClassVar[StopReason]
+    STOP_REASON_UNCONFIRMED: _ClassVar[StopReason]
 PERMIT_STATE_UNSPECIFIED: PermitState
 PERMIT_STATE_LIVE: PermitState
 PERMIT_STATE_RELEASED: PermitState
@@ -77,6 +85,11 @@ LEASE_RESULT_CANCELLED: LeaseResult
 LOSS_REASON_UNSPECIFIED: LossReason
 LOSS_REASON_MAX_HOLD: LossReason
 LOSS_REASON_REVOKED: LossReason
+STOP_REASON_UNSPECIFIED: StopReason
+STOP_REASON_CANCELLED: StopReason
+STOP_REASON_MAX_HOLD: StopReason
+STOP_REASON_SHUTDOWN: StopReason
+STOP_REASON_UNCONFIRMED: StopReason
 
 class Permit(_message.Message):
     __slots__ = ("token", "fence", "expires_in", "pool", "tenant", "lane", "state", "waited", "at_max_hold")

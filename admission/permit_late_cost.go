@@ -1,0 +1,107 @@
+package admission
+
+import (
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/usage"
+)
+
+// A cost can be reported after its permit has ended: by a holder that was cut off, or by a task that counts it
+// after the response. An ended permit therefore remembers its grant and its last report. A late report replaces that
+// one, and only the difference is charged, so repeating it changes nothing.
+
+// Settlement is what an ended permit was granted, and the fields of the Release that settled it last. Outcome is
+// OutcomeExpired if none has.
+type Settlement struct {
+	Cost       int64
+	Category   string
+	Costs      Amounts
+	Keys       Keys
+	Generation uint32
+
+	Outcome                         Outcome
+	Unbilled, Estimated, TenantOnly bool
+	ActualCost                      int64
+	ActualCosts                     Amounts
+}
+
+// settlementOf returns nil if the permit takes no late cost. op is nil for an expiry.
+func (c *counters) settlementOf(p *permitRow, op *Release) *Settlement {
+	if p.shareAsked > 0 || !c.featureLevel.has(settleLate) {
+		return nil
+	}
+	if op == nil {
+		op = &Release{Outcome: OutcomeExpired, ActualCost: Absent}
+	}
+	return &Settlement{
+		Cost: p.Cost, Category: p.Category, Costs: p.Costs, Keys: p.Keys, Generation: p.generation,
+		Outcome: op.Outcome, Unbilled: op.Unbilled, Estimated: op.Estimated, TenantOnly: op.TenantOnly,
+		ActualCost: op.ActualCost, ActualCosts: op.ActualCosts,
+	}
+}
+
+// unpack is the inverse of settlementOf. The permit has only what pricing reads.
+func (t *Settlement) unpack() (*permitRow, *Release) {
+	u := limit.Usage{Cost: t.Cost, Category: t.Category, Costs: t.Costs, Keys: t.Keys, Slotless: true}
+	return &permitRow{Usage: u, generation: t.Generation}, &Release{
+		Outcome: t.Outcome, Unbilled: t.Unbilled, Estimated: t.Estimated, TenantOnly: t.TenantOnly,
+		ActualCost: t.ActualCost, ActualCosts: t.ActualCosts,
+	}
+}
+
+func (op *Release) reportsCost() bool {
+	return op.ActualCost != Absent || op.ActualCosts != "" || op.Unbilled
+}
+
+// settleEnded charges the costs of a release whose permit has ended, and reports whether they now stand.
+func (s *State) settleEnded(op *Release) bool {
+	e := s.permits.endedPermit(op.Token)
+	if e == nil || e.settlement == nil || !op.reportsCost() || !e.expired && !op.Amend || e.pool.move >= MoveSealed {
+		return false
+	}
+	p, last := e.settlement.unpack()
+	next := s.settlementOf(p, op)
+	if last.Outcome != OutcomeExpired && !op.Amend { // a retry must not undo an amendment
+		return *next == *e.settlement
+	}
+	t := e.pool.tenant(e.tenant)
+	s.adjustBuckets(t, p.Category, p.Keys, func(scopes limit.Scopes) {
+		t.touch(p.Keys)
+		for b := range s.writeBuckets(t).Charged(scopes, &p.Usage, p.generation) {
+			if !b.PerPermit() && !p.outlivedWindow(&b) {
+				t.pool.chargeLate(&b, s.chargedIn(&b, p, op)-s.chargedIn(&b, p, last))
+			}
+		}
+	})
+	if t.pool.usage.Enabled() {
+		change, was := s.costsOf(p, op, nil), s.costsOf(p, last, nil)
+		if last.Outcome == OutcomeExpired {
+			was = expiredCosts(p)
+		}
+		change.SubtractCosts(&was)
+		t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &change)
+	}
+	row := *e // a snapshot may hold e
+	row.settlement = next
+	s.permits.ended.Set(endedItem{e.token.key(), &row})
+	return true
+}
+
+// chargedIn returns what a release leaves a permit charged in a COST bucket.
+func (c *counters) chargedIn(b *limit.Bucket, p *permitRow, op *Release) int64 {
+	actual, _ := c.actualIn(b, p, op)
+	if b.Scope() == ScopePool && c.tenantOnly(op) {
+		return min(actual, b.Charge())
+	}
+	return actual
+}
+
+// chargeLate adds n tokens to a bucket's use. A rate gets no refund, since those tokens may have refilled already.
+func (p *pool) chargeLate(b *limit.Bucket, n int64) {
+	switch _, isNew := b.NewKey(); {
+	case isNew && (n < 0 || !p.roomForKeys(b, 1)):
+	case n > 0:
+		b.Overdraw(n)
+	case n < 0 && b.Fixed() && b.Spent() > 0:
+		b.Correct(n)
+	}
+}

@@ -1,0 +1,67 @@
+package admission
+
+import (
+	"testing"
+	"time"
+)
+
+func actualMoney(money int64) func(*Release) {
+	return func(r *Release) { r.ActualCosts = NewAmounts(map[string]int64{"money": money}) }
+}
+
+func amending(r *Release) { r.Amend = true }
+
+func TestAnExpiredPermitIsChargedItsLateCostOnce(t *testing.T) {
+	for _, actual := range []int64{20, 100, 700} {
+		s := ledgerStory(t, moneyBudget())
+		token := s.acquire(spending("m", 100)).Permit.Token
+		s.wait(time.Minute)
+		s.do()
+		for range 2 {
+			s.State = restored(s, s.State)
+			want(t, "release", *s.release(token, actualMoney(actual)), ReleaseResult{Result: LeaseLost, Pool: "p", Tenant: "a", SettledLate: true})
+			s.wantBudget("late", actual, 0)
+			s.wantUsage("a", UsageTotals{Grants: 1, Expired: 1, SlotMicros: 30e6, Cost: 1, Meters: []MeterTotal{{Name: "money", Amount: actual}}})
+		}
+	}
+}
+
+func TestOnlyAnAmendmentChangesAReleasedPermitsCost(t *testing.T) {
+	s := ledgerStory(t, moneyBudget())
+	token := s.acquire(spending("m", 100)).Permit.Token
+	s.release(token, actualMoney(50))
+	s.release(token, actualMoney(900))
+	s.wantBudget("a second release", 50, 0)
+	for range 2 {
+		want(t, "settled", s.release(token, actualMoney(700), amending).SettledLate, true)
+		s.release(token, actualMoney(50))
+		s.wantBudget("amended", 700, 0)
+	}
+	s.wait(10 * time.Minute)
+	s.do()
+	want(t, "settled after 10 minutes", s.release(token, actualMoney(1), amending).SettledLate, false)
+	s.wantUsage("a", UsageTotals{Grants: 1, Done: 1, Cost: 1, Meters: []MeterTotal{{Name: "money", Amount: 700}}})
+}
+
+func TestALateRefundLeavesARateAlone(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}})
+	token := s.granted("a").Token
+	s.release(token)
+	s.wait(time.Second)
+	s.granted("b")
+	s.release(token, settledAt(0), amending)
+	want(t, "granted with a token that had refilled", s.acquireOne("a").Shed == nil, false)
+}
+
+func TestABusyTenantDoesNotPushOutAnothersEndedPermit(t *testing.T) {
+	for level, known := range map[FeatureLevel]LeaseResult{Level5: LeaseLost, Level6: LeaseAlreadyReleased} {
+		s := tellAt(t, level, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 4}})
+		token := s.granted("quiet").Token
+		s.release(token)
+		for range 20 {
+			s.release(s.granted("busy").Token)
+		}
+		want(t, "ended permits", s.permits.ended.Len(), 4)
+		want(t, "the quiet tenant's", s.release(token).Result, known)
+	}
+}

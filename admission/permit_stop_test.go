@@ -1,0 +1,102 @@
+package admission
+
+import (
+	"testing"
+	"time"
+)
+
+// keep renews a permit until it is released, every second for a time, and returns the last renewal.
+func (s *story) keep(token Token, d time.Duration) (last Renewal) {
+	s.Helper()
+	for range d / time.Second {
+		s.wait(time.Second)
+		last = s.do(&Renew{Tokens: []Token{token}, UntilReleased: true})[0].(*RenewResult).Renewals[0]
+		want(s, "renewal", last.Result, LeaseRenewed)
+		s.State = restored(s, s.State)
+	}
+	return last
+}
+
+func stoppedFor(why StopReason) func(*Release) {
+	return func(r *Release) { r.Outcome, r.Stopped = OutcomeFailed, why }
+}
+
+func TestAJobPastItsMaxHoldLosesItsSlotAndKeepsItsOrder(t *testing.T) {
+	for name, p := range map[string]PoolPolicy{
+		"slot":              {MaxActive: 1},
+		"tenant's slot":     {Defaults: TenantPolicy{MaxActive: 1}},
+		"concurrent tokens": {Buckets: []BucketPolicy{{Name: "gpus", Scope: ScopePool, Capacity: 1, Concurrent: true}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p.MaxHold, p.PermitTTL = 10*time.Second, 3*time.Second
+			s := tell(t, p)
+			s.plan(ordered("charge"), ordered("ship"), in(0, "a", "other"))
+			token := s.claims("charge")[0].Permit.Token
+			want(t, "before max_hold", s.keep(token, 9*time.Second), Renewal{Result: LeaseRenewed, ExpiresIn: p.PermitTTL, HasMaxHold: true, HoldLeft: time.Second})
+			want(t, "at max_hold", s.keep(token, time.Second).Stop, StopMaxHold)
+			s.keep(token, StopGrace-time.Second)
+			s.claims("")
+			s.keep(token, time.Second)
+			s.release(s.claims("other")[0].Permit.Token)
+			s.keep(token, time.Minute)
+			s.claims("")
+			want(t, "release", s.release(token).Result, LeaseReleased)
+			s.claims("ship")
+		})
+	}
+}
+
+func TestACancelledJobKeepsItsOrderUntilItsPermitEnds(t *testing.T) {
+	replacement := ordered("charge")
+	replacement.MaxAttempts = 9
+	for _, cancel := range []Op{Unschedule{Pool: "p", Tenant: "a", Key: "charge"}, &Schedule{Pool: "p", Entries: []EntrySpec{replacement}}} {
+		for name, end := range map[string]func(*story, Permit){
+			"release":    func(s *story, p Permit) { s.release(p.Token) },
+			"silence":    func(s *story, _ Permit) { s.wait(3 * time.Second) },
+			"revocation": func(s *story, p Permit) { s.do(&Revoke{Pool: "p", Fence: p.Fence}) },
+		} {
+			t.Run(name, func(t *testing.T) {
+				s := tell(t, PoolPolicy{PermitTTL: 3 * time.Second, LockMaxActive: 2})
+				s.plan(ordered("charge"), ordered("refund"))
+				permit := s.claims("charge")[0].Permit
+				s.do(cancel)
+				want(t, "stop reason", s.keep(permit.Token, 10*time.Second).Stop, StopCancelled)
+				s.claims("")
+				end(s, permit)
+				s.claims("refund")
+			})
+		}
+	}
+}
+
+func TestAPlainRenewalEndsAtMaxHold(t *testing.T) {
+	s := tell(t, PoolPolicy{MaxHold: 3 * time.Second})
+	token := s.granted("a").Token
+	plain := func() Renewal { return s.do(&Renew{Tokens: []Token{token}})[0].(*RenewResult).Renewals[0] }
+	s.keep(token, time.Second)
+	want(t, "before", plain(), Renewal{Result: LeaseRenewed, ExpiresIn: 2 * time.Second, AtMaxHold: true})
+	s.keep(token, 2*time.Second)
+	want(t, "after", plain(), Renewal{Result: LeaseLost, Loss: LossMaxHold})
+}
+
+func TestOnlyAnInterruptedJobSpendsNoAttempt(t *testing.T) {
+	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
+	s.plan(ordered("charge"), ordered("ship"))
+	for range 5 {
+		s.release(s.claims("charge")[0].Permit.Token, stoppedFor(StopShutdown))
+		s.release(s.claims("charge")[0].Permit.Token, stoppedFor(StopUnconfirmed))
+	}
+	s.release(s.claims("charge")[0].Permit.Token, stoppedFor(StopMaxHold))
+	s.claims("ship")
+	attempt := s.due.entry(s.pools.byName("p").tenant("a"), "charge").history()[0]
+	want(t, "attempt", attempt, Attempt{Number: 1, Outcome: OutcomeExpired, EndedAt: s.w, FailureCode: FailureMaxHold})
+}
+
+func TestStopFieldsAreDroppedBelowLevel6(t *testing.T) {
+	for _, op := range []Op{&Renew{UntilReleased: true}, &Release{Stopped: StopShutdown}, &Release{Amend: true}} {
+		Level6.DropHints(op)
+		want(t, "refused at level 5", Level5.Check(op) != nil, true)
+		Level5.DropHints(op)
+		want(t, "refused without its hints", Level5.Check(op) != nil, false)
+	}
+}
