@@ -9,6 +9,6 @@ pools:
   # Report a timeout, a refused connection or a 5xx as FAILED with overloaded, and only a 429 as THROTTLED.
   - {name: per-endpoint, scope: KEY, key: endpoint, concurrent: true, charge: PERMIT, capacity: 50, adaptive: {min: 1}}
   retry: {max_attempts: 12, base: 30s, max: 6h}
-  max_hold: 1m  # a delivery that runs for longer counts as failed
+  max_hold: 1m  # a delivery that runs for longer is asked to stop
   events: {}  # for paused endpoints and dead letters
   finished_jobs: {}  # for admitctl due finished

@@ -15,11 +15,12 @@ const (
 	minProtectedSlots = 4
 )
 
-// Suggest returns the fairness settings that could help the pools of a valid policy. Unlike
+// Suggest returns the fairness and retry settings that could help the pools of a valid policy. Unlike
 // Lint's warnings, they depend on the workload and are no fault of the file. The error is
 // that of Load.
 func Suggest(name string, data []byte) ([]Problem, error) {
 	return inspect(name, data, func(l *linter) {
+		l.suggestRetries()
 		if l.stated.GetFairness() == nil {
 			l.suggestUnit()
 			l.suggestProtect()

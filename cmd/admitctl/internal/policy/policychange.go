@@ -247,7 +247,8 @@ no capacity for higher ones, entitlements that exceed capacity, or an
 unreachable threshold. Works offline. Exits with 1 if there are warnings.
 
 For a pool without "fairness", it also suggests settings on stderr. Suggestions
-do not change the exit code; "fairness: {unit: GRANT}" silences them.`,
+do not change the exit code; "fairness: {unit: GRANT}" silences them. It also
+suggests longer retries where stop_at_dead_letter gives up within an hour.`,
 		Example: "  admitctl policy lint policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
