@@ -141,6 +141,7 @@ func (pt *permitTable) addExpiry(p *permitRow) {
 		p.flow.tenant.pool.graceEnds.Set(end)
 	}
 	pt.indexHolder(p, true)
+	p.indexStopping(true)
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Set(p.expiry())
 	}
@@ -160,6 +161,7 @@ func (pt *permitTable) removeExpiry(p *permitRow) {
 		p.flow.tenant.pool.graceEnds.Delete(end)
 	}
 	pt.indexHolder(p, false)
+	p.indexStopping(false)
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Delete(p.expiry())
 	}

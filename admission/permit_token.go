@@ -154,7 +154,9 @@ func (ref permitRef) cancelled() bool {
 // cancel marks a claim whose due entry was removed. The claim keeps its slot.
 func (pt *permitTable) cancel(claim permitKey) {
 	if p := pt.get(claim); p != nil {
-		pt.writePermit(p).cancelled = true
+		p = pt.writePermit(p)
+		p.cancelled = true
+		p.indexStopping(true)
 		return
 	}
 	if part := pt.part(claim); part != nil {

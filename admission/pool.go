@@ -98,6 +98,7 @@ type poolPermits struct {
 	expired    int64
 	expiries   collection.Tree[expiry]    // live permits by expiry on the lease clock
 	graceEnds  collection.Tree[expiry]    // the live permits that will be overdue before they expire
+	stopping   collection.Tree[expiry]    // the live permits that are cancelled or overdue, oldest first; only reads use it
 	shares     collection.Tree[expiry]    // the live permits that are token shares
 	ended      occupancy.Queue[*endedRow] // as they ended; permitTable.ended has their late costs
 	locks      collection.Map[lockName, *lock]
@@ -180,7 +181,10 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 			named: collection.NewTree(nameLess), runtimeOverrides: map[string]*overrideRow{}, planUse: map[string]int64{},
 			idle: collection.NewTree(idleKeyLess), evictable: collection.NewTree(idleKeyLess),
 		},
-		poolPermits: poolPermits{graceEnds: collection.NewTree(expiryLess), expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},
+		poolPermits: poolPermits{
+			expiries: collection.NewTree(expiryLess), graceEnds: collection.NewTree(expiryLess),
+			stopping: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess),
+		},
 		poolFlows: poolFlows{
 			wanting: collection.NewTree(wantKeyLess), wakeups: collection.NewTree(wakeupLess), waiterWakeups: collection.NewTree(wakeupLess),
 			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(flowTimerLess),

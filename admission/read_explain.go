@@ -31,6 +31,8 @@ type Explanation struct {
 	Permit *PermitInfo
 	// PausedGroup is the paused group with the tenant's oldest due entry in the lane, or empty.
 	PausedGroup string
+	// Stopping are the stopping permits that hold its lock or, if it has no lock, those of its tenant.
+	Stopping []StoppingPermit
 }
 
 // Consulted is a limit that was checked. Reason is ReasonNone if the request passes it.
@@ -91,13 +93,17 @@ type ExplainQuery struct {
 func (s *State) Explain(at Instant, w Wall, q *ExplainQuery) (*Explanation, *Error) {
 	at = max(at, s.t)
 	e := &Explanation{At: at, Index: s.index, Revision: s.revision}
+	var err *Error
 	switch {
 	case q.Permit != Token{}:
-		return e, s.explainPermit(e, q.Permit)
+		err = s.explainPermit(e, q.Permit)
 	case q.Key != "":
-		return e, s.explainEntry(e, w, q)
+		err = s.explainEntry(e, w, q)
+	default:
+		err = s.explainRequest(e, &q.Request)
 	}
-	return e, s.explainRequest(e, &q.Request)
+	e.Stopping = s.stoppingFor(e, q)
+	return e, err
 }
 
 func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {

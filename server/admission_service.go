@@ -153,6 +153,7 @@ func (s *admissionService) NextDue(ctx context.Context, in *admitv1.NextDueReque
 	if res.Err != nil {
 		return nil, res.Err
 	}
+	s.workers.claimed(res)
 	s.metrics.claimed(in.GetPool(), res)
 	s.metrics.traffic.claimed(in.GetPool(), &answer, res)
 	out := convert.WriteNextDue(answer, res)

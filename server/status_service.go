@@ -37,15 +37,9 @@ func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealth
 	if err != nil {
 		return nil, err
 	}
-	p := convert.Picture{Limits: map[string][]admission.LimitUse{}, Jobs: map[string][]admission.LaneJobs{}}
+	p := convert.NewPicture()
 	p.Age, err = s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, w admission.Wall) {
-		p.At, p.Index = at, st.Index()
-		_, p.Revision, _ = st.Policy()
-		p.Pools = st.Health(at, w, pool)
-		p.Moves = slices.DeleteFunc(slices.Clone(st.Moves()), func(m admission.PoolMove) bool { return pool != "" && m.Pool != pool })
-		for _, h := range p.Pools {
-			p.Limits[h.Pool] = st.Limits(at, h.Pool)
-		}
+		readHealth(&p, st, at, w, pool)
 	})
 	if err != nil {
 		return nil, err
@@ -59,6 +53,17 @@ func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealth
 		}
 	}
 	return convert.WriteQueueHealth(p), nil
+}
+
+func readHealth(p *convert.Picture, st *admission.State, at admission.Instant, w admission.Wall, pool string) {
+	p.At, p.Index = at, st.Index()
+	_, p.Revision, _ = st.Policy()
+	p.Pools = st.Health(at, w, pool)
+	p.Moves = slices.DeleteFunc(slices.Clone(st.Moves()), func(m admission.PoolMove) bool { return pool != "" && m.Pool != pool })
+	for _, h := range p.Pools {
+		p.Limits[h.Pool] = st.Limits(at, h.Pool)
+		_, p.Stopping[h.Pool] = st.Stopping(at, h.Pool)
+	}
 }
 
 func (s *statusService) LaneHistory(ctx context.Context, in *admitv1.LaneHistoryRequest) (*admitv1.LaneHistoryResponse, error) {

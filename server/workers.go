@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"strconv"
 	"sync"
 	"time"
 
@@ -29,6 +30,17 @@ func (w workerWatch) polling(op *admission.NextDue) (end func()) {
 		w.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { exists = st.HasPool(op.Pool) })
 		return exists
 	})
+}
+
+// claimed records the lanes in which a poll has claimed jobs.
+func (w workerWatch) claimed(res *admission.NextDueResult) {
+	last := ""
+	for i := range res.Claims {
+		if permit := &res.Claims[i].Permit; permit.Lane != last {
+			w.registry.Claimed(permit.Pool, permit.Lane)
+			last = permit.Lane
+		}
+	}
 }
 
 // poolWorkers is one pool's workers and jobs. lanes is nil if there is no such pool.
@@ -86,6 +98,8 @@ var (
 	jobsRunning  = prometheus.NewDesc("admit_jobs_running", "Jobs that workers have claimed. A batch counts once.", []string{"pool", "lane"}, nil)
 	jobsRunnable = prometheus.NewDesc("admit_jobs_runnable",
 		"Running jobs, plus the due jobs that the limits would let start now. Scale workers on this.", []string{"pool", "lane"}, nil)
+	permitsStopping = prometheus.NewDesc("admit_permits_stopping",
+		"Live permits that are cancelled, or past their max_hold and its grace period. The labels name the oldest.", []string{"pool", "fence", "worker"}, nil)
 	laneUnpolled = prometheus.NewDesc("admit_lane_unpolled_seconds",
 		"On the leader: time since a worker served the lane, while its jobs could start; otherwise 0.", []string{"pool", "lane"}, nil)
 )
@@ -95,6 +109,7 @@ func (workerWatch) Describe(ch chan<- *prometheus.Desc) {
 	ch <- jobsRunning
 	ch <- jobsRunnable
 	ch <- laneUnpolled
+	ch <- permitsStopping
 }
 
 // Collect implements prometheus.Collector.
@@ -104,14 +119,29 @@ func (w workerWatch) Collect(ch chan<- prometheus.Metric) {
 	w.registry.Keep(pools)
 	leads := w.store.Leader().NodeID == w.store.NodeID()
 	for _, pool := range pools {
+		ch <- w.stoppingMetric(pool)
 		p := w.of(pool)
 		for _, l := range p.lanes {
 			ch <- prometheus.MustNewConstMetric(jobsRunning, prometheus.GaugeValue, float64(l.Running), pool, l.Lane)
-			ch <- prometheus.MustNewConstMetric(jobsRunnable, prometheus.GaugeValue, float64(l.Running+l.Startable), pool, l.Lane)
+			ch <- prometheus.MustNewConstMetric(jobsRunnable, prometheus.GaugeValue, float64(p.Runnable(l.Lane, l.Running+l.Startable)), pool, l.Lane)
 			if leads {
 				_, idle := p.Unpolled(l.Lane, l.ByTenant, p.running)
 				ch <- prometheus.MustNewConstMetric(laneUnpolled, prometheus.GaugeValue, idle.Seconds(), pool, l.Lane)
 			}
 		}
 	}
+}
+
+// stoppingMetric is one series for each pool. It names a job by its fence, because keys and tenants can be personal data.
+func (w workerWatch) stoppingMetric(pool string) prometheus.Metric {
+	var total int64
+	var oldest []admission.StoppingPermit
+	w.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) {
+		total, oldest = st.Stopping(at, pool)
+	})
+	fence, worker := "", ""
+	if total > 0 {
+		fence, worker = strconv.FormatInt(oldest[0].Fence, 10), oldest[0].Worker
+	}
+	return prometheus.MustNewConstMetric(permitsStopping, prometheus.GaugeValue, float64(total), pool, fence, worker)
 }

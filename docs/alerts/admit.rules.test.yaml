@@ -41,6 +41,7 @@ tests:
   - {eval_time: 100m, alertname: AdmitCapDebt}
   - {eval_time: 100m, alertname: AdmitDeadLetters}
   - {eval_time: 100m, alertname: AdmitOrderStopped}
+  - {eval_time: 100m, alertname: AdmitHungJob}
   - {eval_time: 100m, alertname: AdmitNoWorkers}
   - {eval_time: 100m, alertname: AdmitSlowCommits}
   - {eval_time: 100m, alertname: AdmitDiskFull}
@@ -65,6 +66,7 @@ tests:
   - {series: 'admit_cap_debt{job="admit", instance="a", pool="email", cap="tenant"}', values: '3x120'}
   - {series: 'admit_entries_dead{job="admit", instance="a", pool="email"}', values: '7x90 9x30'}
   - {series: 'admit_entries_dead_stopping{job="admit", instance="a", pool="email"}', values: '1x120'}
+  - {series: 'admit_permits_stopping{job="admit", instance="a", pool="email", fence="7", worker="w"}', values: '1x120'}
   - {series: 'admit_lane_unpolled_seconds{job="admit", instance="a", pool="email", lane="low"}', values: '15+60x120'}
   - {series: 'admit_commit_seconds_bucket{job="admit", instance="a", le="0.01"}', values: '0+90x120'}
   - {series: 'admit_commit_seconds_bucket{job="admit", instance="a", le="1"}', values: '0+100x120'}
@@ -95,6 +97,7 @@ tests:
     - {labels: '{alertname="AdmitCapDebt"}', value: 1}
     - {labels: '{alertname="AdmitDeadLetters"}', value: 1}
     - {labels: '{alertname="AdmitOrderStopped"}', value: 1}
+    - {labels: '{alertname="AdmitHungJob"}', value: 1}
     - {labels: '{alertname="AdmitNoWorkers"}', value: 1}
     - {labels: '{alertname="AdmitSlowCommits"}', value: 1}
     - {labels: '{alertname="AdmitDiskFull"}', value: 1}

@@ -124,6 +124,14 @@ groups:
       summary: "Ordered jobs in pool {{ $labels.pool }} stop at {{ $value }} dead letters."
       cure: "Find them with admitctl dead list {{ $labels.pool }}, then redrive or purge them."
       runbook: docs/operate/runbook.md#admitorderstopped
+  - alert: AdmitHungJob
+    expr: max by (job, pool, fence, worker) (admit_permits_stopping) > 0
+    for: 5m
+    labels: {severity: ticket}
+    annotations:
+      summary: "The job with fence {{ $labels.fence }} in pool {{ $labels.pool }} was asked to stop, but still runs on worker {{ $labels.worker }}."
+      cure: "See its key with admitctl health {{ $labels.pool }}. Restart the worker, or run admitctl permit revoke {{ $labels.pool }} --fence {{ $labels.fence }}."
+      runbook: docs/operate/runbook.md#admithungjob
   - alert: AdmitNoWorkers
     expr: max by (job, pool, lane) (admit_lane_unpolled_seconds) > 0
     for: 5m

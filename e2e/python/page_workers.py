@@ -1,4 +1,4 @@
-"""Looks at a pool without workers, and at an order that has stopped, in a real Chromium.
+"""Looks at a pool without workers, an order that has stopped and a hung job, in a real Chromium.
 
 page_workers.py CHROMIUM URL FOLDER. Screenshots are left in FOLDER.
 """
@@ -45,6 +45,12 @@ def look(page: Page) -> None:
     page.get_by_role("button", name="Redrive job order-7/charge", exact=True).click()
     page.get_by_role("button", name="Confirm").click()
     expect(page.get_by_text("Ordered jobs stop at")).to_have_count(0)
+
+    api.start("initech", "export", MARKUP, lock_key="report-1")
+    api.call("DueWorkService/Unschedule", tenant="initech", key="export")
+    expect(banner).to_contain_text(f"Job export of initech is cancelled, but still runs on {MARKUP}")
+    expect(banner).to_contain_text("the lock report-1. If it is hung, run admitctl permit revoke jobs --fence")
+    shoot(page, folder, "hung")
     assert not wrong, wrong
 
 

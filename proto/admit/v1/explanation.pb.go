@@ -217,7 +217,10 @@ type Explanation struct {
 	Traffic *TenantTraffic `protobuf:"bytes,14,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	// The paused group with the tenant's oldest due entry in this lane, or empty. It
 	// holds only its own entries, so a request may still be granted.
-	PausedGroup   string `protobuf:"bytes,15,opt,name=paused_group,json=pausedGroup,proto3" json:"paused_group,omitempty"`
+	PausedGroup string `protobuf:"bytes,15,opt,name=paused_group,json=pausedGroup,proto3" json:"paused_group,omitempty"`
+	// Up to 5 permits that should have stopped and hold this work's lock. For work without a lock,
+	// the tenant's among the pool's oldest 1,000.
+	Stopping      []*StoppingPermit `protobuf:"bytes,16,rep,name=stopping,proto3" json:"stopping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -355,6 +358,13 @@ func (x *Explanation) GetPausedGroup() string {
 		return x.PausedGroup
 	}
 	return ""
+}
+
+func (x *Explanation) GetStopping() []*StoppingPermit {
+	if x != nil {
+		return x.Stopping
+	}
+	return nil
 }
 
 // ConsultedLimit is a limit that was checked.
@@ -1013,7 +1023,7 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\tKeysEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
-	"\x05_cost\"\xf5\x04\n" +
+	"\x05_cost\"\xab\x05\n" +
 	"\vExplanation\x12<\n" +
 	"\fcluster_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12'\n" +
@@ -1030,7 +1040,8 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x05entry\x18\f \x01(\v2\x17.admit.v1.EntryStandingR\x05entry\x120\n" +
 	"\x06permit\x18\r \x01(\v2\x18.admit.v1.PermitStandingR\x06permit\x121\n" +
 	"\atraffic\x18\x0e \x01(\v2\x17.admit.v1.TenantTrafficR\atraffic\x12!\n" +
-	"\fpaused_group\x18\x0f \x01(\tR\vpausedGroup\"\x96\x01\n" +
+	"\fpaused_group\x18\x0f \x01(\tR\vpausedGroup\x124\n" +
+	"\bstopping\x18\x10 \x03(\v2\x18.admit.v1.StoppingPermitR\bstopping\"\x96\x01\n" +
 	"\x0eConsultedLimit\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.admit.v1.LimitR\x05limit\x12(\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x123\n" +
@@ -1109,12 +1120,13 @@ var file_admit_v1_explanation_proto_goTypes = []any{
 	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
 	(*Shed)(nil),                // 12: admit.v1.Shed
 	(*TenantTraffic)(nil),       // 13: admit.v1.TenantTraffic
-	(*Limit)(nil),               // 14: admit.v1.Limit
-	(Reason)(0),                 // 15: admit.v1.Reason
-	(*AdaptiveLimit)(nil),       // 16: admit.v1.AdaptiveLimit
-	(Limit_Scope)(0),            // 17: admit.v1.Limit.Scope
-	(*Entry)(nil),               // 18: admit.v1.Entry
-	(*Permit)(nil),              // 19: admit.v1.Permit
+	(*StoppingPermit)(nil),      // 14: admit.v1.StoppingPermit
+	(*Limit)(nil),               // 15: admit.v1.Limit
+	(Reason)(0),                 // 16: admit.v1.Reason
+	(*AdaptiveLimit)(nil),       // 17: admit.v1.AdaptiveLimit
+	(Limit_Scope)(0),            // 18: admit.v1.Limit.Scope
+	(*Entry)(nil),               // 19: admit.v1.Entry
+	(*Permit)(nil),              // 20: admit.v1.Permit
 }
 var file_admit_v1_explanation_proto_depIdxs = []int32{
 	9,  // 0: admit.v1.ExplainRequest.costs:type_name -> admit.v1.ExplainRequest.CostsEntry
@@ -1128,20 +1140,21 @@ var file_admit_v1_explanation_proto_depIdxs = []int32{
 	7,  // 8: admit.v1.Explanation.entry:type_name -> admit.v1.EntryStanding
 	8,  // 9: admit.v1.Explanation.permit:type_name -> admit.v1.PermitStanding
 	13, // 10: admit.v1.Explanation.traffic:type_name -> admit.v1.TenantTraffic
-	14, // 11: admit.v1.ConsultedLimit.limit:type_name -> admit.v1.Limit
-	15, // 12: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
-	16, // 13: admit.v1.ConsultedLimit.adaptive:type_name -> admit.v1.AdaptiveLimit
-	5,  // 14: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
-	11, // 15: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
-	17, // 16: admit.v1.TokenReservation.scope:type_name -> admit.v1.Limit.Scope
-	18, // 17: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
-	11, // 18: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
-	19, // 19: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
-	20, // [20:20] is the sub-list for method output_type
-	20, // [20:20] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	14, // 11: admit.v1.Explanation.stopping:type_name -> admit.v1.StoppingPermit
+	15, // 12: admit.v1.ConsultedLimit.limit:type_name -> admit.v1.Limit
+	16, // 13: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
+	17, // 14: admit.v1.ConsultedLimit.adaptive:type_name -> admit.v1.AdaptiveLimit
+	5,  // 15: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
+	11, // 16: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
+	18, // 17: admit.v1.TokenReservation.scope:type_name -> admit.v1.Limit.Scope
+	19, // 18: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
+	11, // 19: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
+	20, // 20: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
+	21, // [21:21] is the sub-list for method output_type
+	21, // [21:21] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_explanation_proto_init() }

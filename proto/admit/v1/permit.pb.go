@@ -535,6 +535,107 @@ func (x *Permit) GetAtMaxHold() bool {
 	return false
 }
 
+// StoppingPermit is a live permit whose work should have stopped: its entry is cancelled, or its
+// max_hold ended over 5 s ago. It keeps its lock until the work stops or RevokePermits ends it.
+type StoppingPermit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The fencing token, by which it can be revoked.
+	Fence int64 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
+	// The tenant it was granted to.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The key of its entry. Empty for a batch, and for a permit from Acquire.
+	Entry string `protobuf:"bytes,3,opt,name=entry,proto3" json:"entry,omitempty"`
+	// The lock that it holds. Empty for none.
+	LockKey string `protobuf:"bytes,4,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
+	// The holder's self-reported ID. May be empty.
+	WorkerId string `protobuf:"bytes,5,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// CANCELLED or MAX_HOLD.
+	Reason StopReason `protobuf:"varint,6,opt,name=reason,proto3,enum=admit.v1.StopReason" json:"reason,omitempty"`
+	// The time since it was granted.
+	HeldFor       *durationpb.Duration `protobuf:"bytes,7,opt,name=held_for,json=heldFor,proto3" json:"held_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoppingPermit) Reset() {
+	*x = StoppingPermit{}
+	mi := &file_admit_v1_permit_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoppingPermit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoppingPermit) ProtoMessage() {}
+
+func (x *StoppingPermit) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_permit_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoppingPermit.ProtoReflect.Descriptor instead.
+func (*StoppingPermit) Descriptor() ([]byte, []int) {
+	return file_admit_v1_permit_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StoppingPermit) GetFence() int64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *StoppingPermit) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *StoppingPermit) GetEntry() string {
+	if x != nil {
+		return x.Entry
+	}
+	return ""
+}
+
+func (x *StoppingPermit) GetLockKey() string {
+	if x != nil {
+		return x.LockKey
+	}
+	return ""
+}
+
+func (x *StoppingPermit) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
+func (x *StoppingPermit) GetReason() StopReason {
+	if x != nil {
+		return x.Reason
+	}
+	return StopReason_STOP_REASON_UNSPECIFIED
+}
+
+func (x *StoppingPermit) GetHeldFor() *durationpb.Duration {
+	if x != nil {
+		return x.HeldFor
+	}
+	return nil
+}
+
 var File_admit_v1_permit_proto protoreflect.FileDescriptor
 
 const file_admit_v1_permit_proto_rawDesc = "" +
@@ -550,7 +651,15 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x04lane\x18\x06 \x01(\tR\x04lane\x12+\n" +
 	"\x05state\x18\a \x01(\x0e2\x15.admit.v1.PermitStateR\x05state\x121\n" +
 	"\x06waited\x18\b \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12\x1e\n" +
-	"\vat_max_hold\x18\t \x01(\bR\tatMaxHold*\xa8\x01\n" +
+	"\vat_max_hold\x18\t \x01(\bR\tatMaxHold\"\xf0\x01\n" +
+	"\x0eStoppingPermit\x12\x14\n" +
+	"\x05fence\x18\x01 \x01(\x03R\x05fence\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x14\n" +
+	"\x05entry\x18\x03 \x01(\tR\x05entry\x12\x19\n" +
+	"\block_key\x18\x04 \x01(\tR\alockKey\x12\x1b\n" +
+	"\tworker_id\x18\x05 \x01(\tR\bworkerId\x12,\n" +
+	"\x06reason\x18\x06 \x01(\x0e2\x14.admit.v1.StopReasonR\x06reason\x124\n" +
+	"\bheld_for\x18\a \x01(\v2\x19.google.protobuf.DurationR\aheldFor*\xa8\x01\n" +
 	"\vPermitState\x12\x1c\n" +
 	"\x18PERMIT_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11PERMIT_STATE_LIVE\x10\x01\x12\x19\n" +
@@ -605,7 +714,7 @@ func file_admit_v1_permit_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_permit_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_admit_v1_permit_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_admit_v1_permit_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
 var file_admit_v1_permit_proto_goTypes = []any{
 	(PermitState)(0),            // 0: admit.v1.PermitState
 	(Outcome)(0),                // 1: admit.v1.Outcome
@@ -614,17 +723,20 @@ var file_admit_v1_permit_proto_goTypes = []any{
 	(LossReason)(0),             // 4: admit.v1.LossReason
 	(StopReason)(0),             // 5: admit.v1.StopReason
 	(*Permit)(nil),              // 6: admit.v1.Permit
-	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
+	(*StoppingPermit)(nil),      // 7: admit.v1.StoppingPermit
+	(*durationpb.Duration)(nil), // 8: google.protobuf.Duration
 }
 var file_admit_v1_permit_proto_depIdxs = []int32{
-	7, // 0: admit.v1.Permit.expires_in:type_name -> google.protobuf.Duration
+	8, // 0: admit.v1.Permit.expires_in:type_name -> google.protobuf.Duration
 	0, // 1: admit.v1.Permit.state:type_name -> admit.v1.PermitState
-	7, // 2: admit.v1.Permit.waited:type_name -> google.protobuf.Duration
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	8, // 2: admit.v1.Permit.waited:type_name -> google.protobuf.Duration
+	5, // 3: admit.v1.StoppingPermit.reason:type_name -> admit.v1.StopReason
+	8, // 4: admit.v1.StoppingPermit.held_for:type_name -> google.protobuf.Duration
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_permit_proto_init() }
@@ -638,7 +750,7 @@ func file_admit_v1_permit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_permit_proto_rawDesc), len(file_admit_v1_permit_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   1,
+			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1875,7 +1875,9 @@ type PoolHealth struct {
 	// Dead entries that keep their place among the ordered entries; see Pool.stop_at_dead_letter.
 	StoppingDead int64 `protobuf:"varint,22,opt,name=stopping_dead,json=stoppingDead,proto3" json:"stopping_dead,omitempty"`
 	// When the pool was last sealed for a move, here or on the cluster that it came from.
-	SealedAt      *timestamppb.Timestamp `protobuf:"bytes,23,opt,name=sealed_at,json=sealedAt,proto3" json:"sealed_at,omitempty"`
+	SealedAt *timestamppb.Timestamp `protobuf:"bytes,23,opt,name=sealed_at,json=sealedAt,proto3" json:"sealed_at,omitempty"`
+	// The oldest 5 permits whose work should have stopped.
+	Stopping      []*StoppingPermit `protobuf:"bytes,24,rep,name=stopping,proto3" json:"stopping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2039,6 +2041,13 @@ func (x *PoolHealth) GetStoppingDead() int64 {
 func (x *PoolHealth) GetSealedAt() *timestamppb.Timestamp {
 	if x != nil {
 		return x.SealedAt
+	}
+	return nil
+}
+
+func (x *PoolHealth) GetStopping() []*StoppingPermit {
+	if x != nil {
+		return x.Stopping
 	}
 	return nil
 }
@@ -2549,7 +2558,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x12LaneHistoryRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"E\n" +
 	"\x13LaneHistoryResponse\x12.\n" +
-	"\asamples\x18\x01 \x03(\v2\x14.admit.v1.PoolSampleR\asamples\"\xfc\x04\n" +
+	"\asamples\x18\x01 \x03(\v2\x14.admit.v1.PoolSampleR\asamples\"\xb2\x05\n" +
 	"\n" +
 	"PoolHealth\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -2573,7 +2582,8 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\bdraining\x18\x14 \x01(\bR\bdraining\x12-\n" +
 	"\x06limits\x18\x15 \x03(\v2\x15.admit.v1.LimitHealthR\x06limits\x12#\n" +
 	"\rstopping_dead\x18\x16 \x01(\x03R\fstoppingDead\x127\n" +
-	"\tsealed_at\x18\x17 \x01(\v2\x1a.google.protobuf.TimestampR\bsealedAtB\r\n" +
+	"\tsealed_at\x18\x17 \x01(\v2\x1a.google.protobuf.TimestampR\bsealedAt\x124\n" +
+	"\bstopping\x18\x18 \x03(\v2\x18.admit.v1.StoppingPermitR\bstoppingB\r\n" +
 	"\v_max_active\"S\n" +
 	"\vLimitHealth\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x12\n" +
@@ -2682,9 +2692,10 @@ var file_admit_v1_status_service_proto_goTypes = []any{
 	(*PoolSample)(nil),            // 38: admit.v1.PoolSample
 	(*HeldTotal)(nil),             // 39: admit.v1.HeldTotal
 	(*timestamppb.Timestamp)(nil), // 40: google.protobuf.Timestamp
-	(*AdaptiveLimit)(nil),         // 41: admit.v1.AdaptiveLimit
-	(Bucket_Window)(0),            // 42: admit.v1.Bucket.Window
-	(*ExplainRequest)(nil),        // 43: admit.v1.ExplainRequest
+	(*StoppingPermit)(nil),        // 41: admit.v1.StoppingPermit
+	(*AdaptiveLimit)(nil),         // 42: admit.v1.AdaptiveLimit
+	(Bucket_Window)(0),            // 43: admit.v1.Bucket.Window
+	(*ExplainRequest)(nil),        // 44: admit.v1.ExplainRequest
 }
 var file_admit_v1_status_service_proto_depIdxs = []int32{
 	28, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
@@ -2729,37 +2740,38 @@ var file_admit_v1_status_service_proto_depIdxs = []int32{
 	39, // 39: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
 	25, // 40: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
 	40, // 41: admit.v1.PoolHealth.sealed_at:type_name -> google.protobuf.Timestamp
-	28, // 42: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
-	28, // 43: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
-	28, // 44: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
-	41, // 45: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
-	40, // 46: admit.v1.BucketHealth.resets_at:type_name -> google.protobuf.Timestamp
-	42, // 47: admit.v1.BucketHealth.window:type_name -> admit.v1.Bucket.Window
-	20, // 48: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
-	22, // 49: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
-	3,  // 50: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
-	5,  // 51: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
-	8,  // 52: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
-	12, // 53: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
-	14, // 54: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
-	16, // 55: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
-	43, // 56: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
-	1,  // 57: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
-	21, // 58: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
-	23, // 59: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
-	4,  // 60: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
-	6,  // 61: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
-	9,  // 62: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
-	13, // 63: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
-	15, // 64: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
-	17, // 65: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
-	19, // 66: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
-	2,  // 67: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
-	58, // [58:68] is the sub-list for method output_type
-	48, // [48:58] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	41, // 42: admit.v1.PoolHealth.stopping:type_name -> admit.v1.StoppingPermit
+	28, // 43: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
+	28, // 44: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
+	28, // 45: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
+	42, // 46: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
+	40, // 47: admit.v1.BucketHealth.resets_at:type_name -> google.protobuf.Timestamp
+	43, // 48: admit.v1.BucketHealth.window:type_name -> admit.v1.Bucket.Window
+	20, // 49: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
+	22, // 50: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
+	3,  // 51: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
+	5,  // 52: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
+	8,  // 53: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
+	12, // 54: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
+	14, // 55: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
+	16, // 56: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
+	44, // 57: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
+	1,  // 58: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
+	21, // 59: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
+	23, // 60: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
+	4,  // 61: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
+	6,  // 62: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
+	9,  // 63: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
+	13, // 64: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
+	15, // 65: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
+	17, // 66: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
+	19, // 67: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
+	2,  // 68: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
+	59, // [59:69] is the sub-list for method output_type
+	49, // [49:59] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_status_service_proto_init() }

@@ -18,6 +18,7 @@ func WriteExplanation(e *admission.Explanation) *admitv1.Explanation {
 		Tenant:         e.Tenant,
 		Lane:           e.Lane,
 		PausedGroup:    e.PausedGroup,
+		Stopping:       WriteStopping(e.Stopping),
 	}
 	if e.Shed != nil {
 		out.Shed = writeShed(e.Shed)

@@ -17,9 +17,15 @@ type Picture struct {
 	Revision int64
 	Pools    []admission.PoolHealth
 	Moves    []admission.PoolMove
-	// Limits and Jobs are those of each pool.
-	Limits map[string][]admission.LimitUse
-	Jobs   map[string][]admission.LaneJobs
+	// Limits, Jobs and Stopping are those of each pool.
+	Limits   map[string][]admission.LimitUse
+	Jobs     map[string][]admission.LaneJobs
+	Stopping map[string][]admission.StoppingPermit
+}
+
+// NewPicture returns an empty Picture.
+func NewPicture() Picture {
+	return Picture{Limits: map[string][]admission.LimitUse{}, Jobs: map[string][]admission.LaneJobs{}, Stopping: map[string][]admission.StoppingPermit{}}
 }
 
 func WriteQueueHealth(p Picture) *admitv1.QueueHealthResponse {
@@ -34,6 +40,7 @@ func WriteQueueHealth(p Picture) *admitv1.QueueHealthResponse {
 	}
 	for _, h := range p.Pools {
 		pool := writePoolHealth(h, p.Limits[h.Pool])
+		pool.Stopping = WriteStopping(p.Stopping[h.Pool])
 		for _, l := range pool.Lanes {
 			for _, jobs := range p.Jobs[h.Pool] {
 				if jobs.Lane == l.Lane {

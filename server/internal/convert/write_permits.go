@@ -44,3 +44,13 @@ func WriteAges(counts admission.PermitsByAge) []*admitv1.PermitAges {
 	}
 	return out
 }
+
+func WriteStopping(permits []admission.StoppingPermit) (out []*admitv1.StoppingPermit) {
+	for _, p := range permits {
+		out = append(out, &admitv1.StoppingPermit{
+			Fence: p.Fence, Tenant: p.Tenant, Entry: p.Entry, LockKey: p.LockKey, WorkerId: p.Worker,
+			Reason: stopReasons[p.Reason], HeldFor: durationpb.New(p.HeldFor),
+		})
+	}
+	return out
+}

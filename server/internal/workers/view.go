@@ -15,6 +15,8 @@ type View struct {
 	Pollers []Poller
 	// Watched is for how long this leader has recorded polls.
 	Watched time.Duration
+	// busy has the lanes in which a job was claimed within busyFor.
+	busy []string
 }
 
 // Running returns the number of claims by worker ID. It may be slow.

@@ -43,6 +43,8 @@ type pool struct {
 	// byAge has the pollers for all tenants, and then those for one, each with the latest last.
 	byAge     [2]list.List
 	perTenant map[string]int
+	// claimed has the time of each lane's last claim.
+	claimed map[string]time.Time
 }
 
 // Registry is the pollers of all pools. It is safe for concurrent use.
@@ -82,7 +84,7 @@ func (r *Registry) Poll(poolName string, who Poller, exists func() bool) (end fu
 	defer r.mu.Unlock()
 	p := r.pools[poolName]
 	if p == nil {
-		p = &pool{pollers: map[pollerKey]*poller{}, perTenant: map[string]int{}}
+		p = &pool{pollers: map[pollerKey]*poller{}, perTenant: map[string]int{}, claimed: map[string]time.Time{}}
 		r.pools[poolName] = p
 	}
 	w := p.touch(who, r.now())
@@ -141,6 +143,7 @@ func (r *Registry) View(poolName string) View {
 	now := r.now()
 	v := View{Watched: now.Sub(r.since)}
 	if p := r.pools[poolName]; p != nil {
+		v.busy = p.busyLanes(now)
 		for _, w := range p.pollers {
 			v.Pollers = append(v.Pollers, Poller{w.worker, w.tenant, w.lanes, w.idle(now)})
 		}

@@ -85,3 +85,21 @@ func TestTheTableIsBounded(t *testing.T) {
 		t.Error("a removed pool is remembered")
 	}
 }
+
+func TestALaneStaysRunnableBetweenShortJobs(t *testing.T) {
+	f := newFixture()
+	check := func(lane string, now, want int64) {
+		t.Helper()
+		if got := f.View("p").Runnable(lane, now); got != want {
+			t.Errorf("lane %s with %d jobs at %v: got %d, want %d", lane, now, f.at, got, want)
+		}
+	}
+	defer f.poll(Poller{Worker: "w"})()
+	f.Claimed("p", "busy")
+	f.pass(time.Minute)
+	check("busy", 0, 1)
+	check("busy", 7, 7)
+	check("idle", 0, 0)
+	f.pass(time.Second)
+	check("busy", 0, 0)
+}

@@ -114,6 +114,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 	} else if e.GetLine() != nil {
 		fmt.Fprintf(w, "not held in lane %s\n", e.GetLane())
 	}
+	stoppingText(w, e.GetPool(), e.GetStopping())
 	if group := holdingGroup(e); group != "" {
 		fmt.Fprintf(w, "paused group %s holds its entries; to resume it: admitctl group resume %s %s %[1]s\n", group, e.GetPool(), e.GetTenant())
 	}

@@ -65,6 +65,7 @@ func healthText(w io.Writer, h *admitv1.QueueHealthResponse) {
 		if len(p.GetBuckets()) > 0 {
 			cli.BucketTable(w, p.GetBuckets())
 		}
+		stoppingText(w, p.GetPool(), p.GetStopping())
 		if n := p.GetStoppingDead(); n > 0 {
 			fmt.Fprintf(w, "stopped: %d dead letters hold up the ordered jobs behind them; see admitctl dead list %s\n", n, p.GetPool())
 		}

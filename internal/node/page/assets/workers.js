@@ -1,4 +1,4 @@
-// A pool's workers, and the banner for jobs that no worker or a dead letter holds up.
+// A pool's workers, and the banner for jobs that a missing worker, a dead letter or a hung handler holds up.
 
 import { may, read } from "./api.js";
 import { h, table } from "./dom.js";
@@ -16,9 +16,19 @@ export async function readUnpolled(pool) {
   return (await read(method, { pool: pool.pool, limit: 1 }).catch(() => ({}))).unpolled ?? [];
 }
 
+function stillRunning(pool, permit) {
+  const what = permit.entry ? ["Job ", text(permit.entry)] : "A permit";
+  const why = permit.reason === "STOP_REASON_CANCELLED" ? "is cancelled" : "is past its max_hold";
+  return [h("b", {}, what, " of ", text(permit.tenant), ` ${why}, but still runs`), permit.worker_id ? [" on ", text(permit.worker_id)] : "",
+    ` after ${span(permit.held_for)}. `, permit.lock_key ? ["It holds the lock ", text(permit.lock_key), ". "] : "",
+    "If it is hung, run ", h("code", {}, `admitctl permit revoke ${pool.pool} --fence ${permit.fence}`), ".", h("br", {})];
+}
+
 export function stalled(pool, unpolled) {
   const stopped = number(pool.stopping_dead), link = (view, words) => h("a", { class: "link", href: inPool(view) }, words);
-  return (unpolled.length > 0 || stopped > 0) && h("p", { class: "summary refusing", role: "status", "data-key": "stalled" },
+  const stopping = pool.stopping ?? [];
+  return (unpolled.length > 0 || stopped > 0 || stopping.length > 0) && h("p", { class: "summary refusing", role: "status", "data-key": "stalled" },
+    stopping.map((permit) => stillRunning(pool, permit)),
     unpolled.map((l) => [h("b", {}, `No worker has polled lane ${l.lane} for ${span(l.unpolled_for)}`), `, and ${plural(l.startable_jobs, "job")} could start. `]),
     unpolled.length > 0 && ["Start a worker, or see the ", link("workers", "last workers"), ". "],
     stopped > 0 && [h("b", {}, `Ordered jobs stop at ${plural(stopped, "dead job")}`), ". ", link("dead", "Redrive or cancel"), stopped === 1 ? " it." : " them."]);

@@ -59,7 +59,7 @@ class ExplainRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., rate_only: _Optional[bool] = ..., request_id: _Optional[str] = ..., key: _Optional[str] = ..., permit: _Optional[str] = ..., stale: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Explanation(_message.Message):
-    __slots__ = ("cluster_time", "log_index", "policy_revision", "pool", "tenant", "lane", "shed", "limits", "share", "line", "reservation", "entry", "permit", "traffic", "paused_group")
+    __slots__ = ("cluster_time", "log_index", "policy_revision", "pool", "tenant", "lane", "shed", "limits", "share", "line", "reservation", "entry", "permit", "traffic", "paused_group", "stopping")
     CLUSTER_TIME_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     POLICY_REVISION_FIELD_NUMBER: _ClassVar[int]
@@ -75,6 +75,7 @@ class Explanation(_message.Message):
     PERMIT_FIELD_NUMBER: _ClassVar[int]
     TRAFFIC_FIELD_NUMBER: _ClassVar[int]
     PAUSED_GROUP_FIELD_NUMBER: _ClassVar[int]
+    STOPPING_FIELD_NUMBER: _ClassVar[int]
     cluster_time: _duration_pb2.Duration
     log_index: int
     policy_revision: int
@@ -90,7 +91,8 @@ class Explanation(_message.Message):
     permit: PermitStanding
     traffic: _shedding_pb2.TenantTraffic
     paused_group: str
-    def __init__(self, cluster_time: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., log_index: _Optional[int] = ..., policy_revision: _Optional[int] = ..., pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., shed: _Optional[_Union[_decision_pb2.Shed, _Mapping]] = ..., limits: _Optional[_Iterable[_Union[ConsultedLimit, _Mapping]]] = ..., share: _Optional[_Union[TenantShare, _Mapping]] = ..., line: _Optional[_Union[LinePosition, _Mapping]] = ..., reservation: _Optional[_Union[TokenReservation, _Mapping]] = ..., entry: _Optional[_Union[EntryStanding, _Mapping]] = ..., permit: _Optional[_Union[PermitStanding, _Mapping]] = ..., traffic: _Optional[_Union[_shedding_pb2.TenantTraffic, _Mapping]] = ..., paused_group: _Optional[str] = ...) -> None: ...
+    stopping: _containers.RepeatedCompositeFieldContainer[_permit_pb2.StoppingPermit]
+    def __init__(self, cluster_time: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., log_index: _Optional[int] = ..., policy_revision: _Optional[int] = ..., pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., shed: _Optional[_Union[_decision_pb2.Shed, _Mapping]] = ..., limits: _Optional[_Iterable[_Union[ConsultedLimit, _Mapping]]] = ..., share: _Optional[_Union[TenantShare, _Mapping]] = ..., line: _Optional[_Union[LinePosition, _Mapping]] = ..., reservation: _Optional[_Union[TokenReservation, _Mapping]] = ..., entry: _Optional[_Union[EntryStanding, _Mapping]] = ..., permit: _Optional[_Union[PermitStanding, _Mapping]] = ..., traffic: _Optional[_Union[_shedding_pb2.TenantTraffic, _Mapping]] = ..., paused_group: _Optional[str] = ..., stopping: _Optional[_Iterable[_Union[_permit_pb2.StoppingPermit, _Mapping]]] = ...) -> None: ...
 
 class ConsultedLimit(_message.Message):
     __slots__ = ("limit", "reason", "adaptive")

@@ -112,3 +112,21 @@ class Permit(_message.Message):
     waited: _duration_pb2.Duration
     at_max_hold: bool
     def __init__(self, token: _Optional[str] = ..., fence: _Optional[int] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., state: _Optional[_Union[PermitState, str]] = ..., waited: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ...) -> None: ...
+
+class StoppingPermit(_message.Message):
+    __slots__ = ("fence", "tenant", "entry", "lock_key", "worker_id", "reason", "held_for")
+    FENCE_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    ENTRY_FIELD_NUMBER: _ClassVar[int]
+    LOCK_KEY_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    HELD_FOR_FIELD_NUMBER: _ClassVar[int]
+    fence: int
+    tenant: str
+    entry: str
+    lock_key: str
+    worker_id: str
+    reason: StopReason
+    held_for: _duration_pb2.Duration
+    def __init__(self, fence: _Optional[int] = ..., tenant: _Optional[str] = ..., entry: _Optional[str] = ..., lock_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., reason: _Optional[_Union[StopReason, str]] = ..., held_for: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...

@@ -323,7 +323,7 @@ class LaneHistoryResponse(_message.Message):
     def __init__(self, samples: _Optional[_Iterable[_Union[_lane_history_pb2.PoolSample, _Mapping]]] = ...) -> None: ...
 
 class PoolHealth(_message.Message):
-    __slots__ = ("pool", "active", "max_active", "lanes", "buckets", "tenants", "entries", "dead", "held", "skipped", "waiting", "swept", "expired", "debt", "tenant_debt", "draining", "limits", "stopping_dead", "sealed_at")
+    __slots__ = ("pool", "active", "max_active", "lanes", "buckets", "tenants", "entries", "dead", "held", "skipped", "waiting", "swept", "expired", "debt", "tenant_debt", "draining", "limits", "stopping_dead", "sealed_at", "stopping")
     POOL_FIELD_NUMBER: _ClassVar[int]
     ACTIVE_FIELD_NUMBER: _ClassVar[int]
     MAX_ACTIVE_FIELD_NUMBER: _ClassVar[int]
@@ -343,6 +343,7 @@ class PoolHealth(_message.Message):
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     STOPPING_DEAD_FIELD_NUMBER: _ClassVar[int]
     SEALED_AT_FIELD_NUMBER: _ClassVar[int]
+    STOPPING_FIELD_NUMBER: _ClassVar[int]
     pool: str
     active: int
     max_active: int
@@ -362,7 +363,8 @@ class PoolHealth(_message.Message):
     limits: _containers.RepeatedCompositeFieldContainer[LimitHealth]
     stopping_dead: int
     sealed_at: _timestamp_pb2.Timestamp
-    def __init__(self, pool: _Optional[str] = ..., active: _Optional[int] = ..., max_active: _Optional[int] = ..., lanes: _Optional[_Iterable[_Union[LaneHealth, _Mapping]]] = ..., buckets: _Optional[_Iterable[_Union[BucketHealth, _Mapping]]] = ..., tenants: _Optional[int] = ..., entries: _Optional[int] = ..., dead: _Optional[int] = ..., held: _Optional[_Iterable[_Union[_shedding_pb2.HeldTotal, _Mapping]]] = ..., skipped: _Optional[int] = ..., waiting: _Optional[int] = ..., swept: _Optional[int] = ..., expired: _Optional[int] = ..., debt: _Optional[int] = ..., tenant_debt: _Optional[int] = ..., draining: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[LimitHealth, _Mapping]]] = ..., stopping_dead: _Optional[int] = ..., sealed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    stopping: _containers.RepeatedCompositeFieldContainer[_permit_pb2.StoppingPermit]
+    def __init__(self, pool: _Optional[str] = ..., active: _Optional[int] = ..., max_active: _Optional[int] = ..., lanes: _Optional[_Iterable[_Union[LaneHealth, _Mapping]]] = ..., buckets: _Optional[_Iterable[_Union[BucketHealth, _Mapping]]] = ..., tenants: _Optional[int] = ..., entries: _Optional[int] = ..., dead: _Optional[int] = ..., held: _Optional[_Iterable[_Union[_shedding_pb2.HeldTotal, _Mapping]]] = ..., skipped: _Optional[int] = ..., waiting: _Optional[int] = ..., swept: _Optional[int] = ..., expired: _Optional[int] = ..., debt: _Optional[int] = ..., tenant_debt: _Optional[int] = ..., draining: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[LimitHealth, _Mapping]]] = ..., stopping_dead: _Optional[int] = ..., sealed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., stopping: _Optional[_Iterable[_Union[_permit_pb2.StoppingPermit, _Mapping]]] = ...) -> None: ...
 
 class LimitHealth(_message.Message):
     __slots__ = ("limit", "used", "capacity")

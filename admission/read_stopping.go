@@ -1,0 +1,74 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// StoppingPermit is a live permit whose work should have stopped: its job is cancelled, or it is overdue. If its handler is
+// hung, it holds its lock until an operator revokes it.
+type StoppingPermit struct {
+	Fence int64
+	// Entry is the key of its job. It is empty for a batch, and for an acquired permit.
+	Tenant, Entry, LockKey, Worker string
+	Reason                         StopReason
+	HeldFor                        time.Duration
+}
+
+// A read lists at most stoppingShown permits, and examines at most stoppingScanned.
+const (
+	stoppingShown   = 5
+	stoppingScanned = 1000
+)
+
+func (p *permitRow) stopping() bool { return p.cancelled || p.overdue }
+
+// indexStopping adds a permit to pool.stopping if it belongs there, or removes it.
+func (p *permitRow) indexStopping(add bool) {
+	if p.stopping() {
+		setOrDelete(p.flow.tenant.pool.stopping, expiry{permit: p.token.key()}, add)
+	}
+}
+
+// stoppingAmong lists the first stopping permits of an index. A tenant other than "" limits them to its own.
+func (s *State) stoppingAmong(index collection.Tree[expiry], tenant string, at Instant) (found []StoppingPermit) {
+	left := stoppingScanned
+	collection.Scan(index, func(e expiry) bool {
+		if p := s.permits.get(e.permit); p.stopping() && (tenant == "" || tenant == p.flow.tenant.id) {
+			found = append(found, StoppingPermit{
+				Fence: p.fence, Tenant: p.flow.tenant.id, Entry: p.entry, LockKey: p.lock, Worker: p.worker,
+				Reason: permitRef{permit: p}.stopReason(s.lease()), HeldFor: at.Sub(p.granted),
+			})
+		}
+		left--
+		return left > 0 && len(found) < stoppingShown
+	})
+	return found
+}
+
+func (s *State) stoppingFor(e *Explanation, q *ExplainQuery) []StoppingPermit {
+	p, key := s.pools.byName(e.Pool), q.Request.LockKey
+	if e.Entry != nil {
+		key = e.Entry.LockKey
+	}
+	if p == nil {
+		return nil
+	}
+	if key == "" {
+		return s.stoppingAmong(p.stopping, e.Tenant, e.At)
+	}
+	if l := p.locks.Get(lockName{p.tenant(e.Tenant), key}); l != nil {
+		return s.stoppingAmong(l.permits, "", e.At)
+	}
+	return nil
+}
+
+// Stopping returns how many of a pool's permits are stopping, and the oldest few.
+func (s *State) Stopping(at Instant, pool string) (total int64, oldest []StoppingPermit) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return 0, nil
+	}
+	return int64(p.stopping.Len()), s.stoppingAmong(p.stopping, "", max(at, s.t))
+}

@@ -1,0 +1,34 @@
+package workers
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// busyFor covers the time between two scrapes, which is a minute by default in Prometheus.
+const busyFor = time.Minute
+
+// Claimed records that an open poll has claimed a job.
+func (r *Registry) Claimed(poolName, lane string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.pools[poolName]; p != nil {
+		p.claimed[lane] = r.now()
+	}
+}
+
+// busyLanes forgets the other lanes, which a policy may have removed.
+func (p *pool) busyLanes(now time.Time) []string {
+	maps.DeleteFunc(p.claimed, func(_ string, at time.Time) bool { return now.Sub(at) > busyFor })
+	return slices.Collect(maps.Keys(p.claimed))
+}
+
+// Runnable returns how many jobs an autoscaler should provide for, given those that run or could start at this instant.
+// Short jobs fall between scrapes, so a lane that has just had one counts at least 1.
+func (v View) Runnable(lane string, now int64) int64 {
+	if slices.Contains(v.busy, lane) {
+		return max(now, 1)
+	}
+	return now
+}
