@@ -143,7 +143,7 @@ type Decision struct {
 // then, the error is [ErrPermitLost]. If ctx ends just as the permit is granted, the client
 // releases it in the background, unless w.RequestID is set.
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
-	d, err := c.acquire(ctx, &w, w.request(), min(w.MaxWait, unlimited), withShedding)
+	d, err := c.acquire(ctx, &w, w.request(), min(w.MaxWait, unlimited), withShedding, byCaller)
 	if err != nil {
 		return Decision{}, err
 	}
@@ -165,7 +165,7 @@ func (c *Client) Take(ctx context.Context, w Work) error {
 func (c *Client) DryRun(ctx context.Context, w Work) (Decision, error) {
 	req := w.request()
 	req.DryRun = true
-	return c.acquire(ctx, &w, req, 0, everything)
+	return c.acquire(ctx, &w, req, 0, everything, byCaller)
 }
 
 func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
@@ -239,14 +239,14 @@ func (c *Client) RenewWithShedding(ctx context.Context, ttl time.Duration, token
 
 // LowerCosts lowers what a live permit has reserved, once its work knows that it needs less. The buckets get the
 // difference back at once. A cost of 0, a higher amount and a meter that the permit did not name change nothing, and
-// neither does the call below feature level 5. It renews the permit, and returns an error if that has ended.
+// neither does the call below feature level 5. It renews the permit, and returns an error if its work should stop.
 func (c *Client) LowerCosts(ctx context.Context, token string, cost int64, costs Amounts) error {
-	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: []string{token}, Cost: cost, Costs: maps.Clone(costs)})
+	l := c.keeper.find(token)
+	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: []string{token}, Cost: cost, Costs: maps.Clone(costs), UntilReleased: l != nil})
 	for _, r := range resp.GetResults() {
-		if r.GetResult() == admitv1.LeaseResult_LEASE_RESULT_CANCELLED {
-			return ErrCancelled
-		} else if r.GetResult() != admitv1.LeaseResult_LEASE_RESULT_RENEWED {
-			return lossError(r.GetLossReason())
+		err = stopCause(r)
+		if err != nil && l != nil {
+			c.keeper.noteTold(l, err)
 		}
 	}
 	return err
@@ -309,17 +309,17 @@ func (c *Client) Release(ctx context.Context, token string, r Release) (admitv1.
 // ReleaseWithShedding is like [Client.Release], but also returns the state of the
 // permit's pool.
 func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Release) (admitv1.LeaseResult, *admitv1.Shedding, error) {
-	resp, err := c.release(&call{caller: ctx}, token, r, withShedding)
+	resp, err := c.release(&call{caller: ctx}, token, report{Release: r}, withShedding)
 	if resp.GetBucketIgnored() {
 		c.warnIgnored()
 	}
 	return resp.GetResult(), resp.GetShedding(), err
 }
 
-func (c *Client) release(rpc *call, token string, r Release, d detail) (*admitv1.ReleaseResponse, error) {
+func (c *Client) release(rpc *call, token string, r report, d detail) (*admitv1.ReleaseResponse, error) {
 	var resp *admitv1.ReleaseResponse
 	req := &admitv1.ReleaseRequest{
-		Token: token, Outcome: r.Outcome,
+		Token: token, Outcome: r.Outcome, StopReason: r.stop, Amend: r.amend,
 		RetryAfter: optionalDuration(r.RetryAfter), Bucket: r.Bucket, Result: r.Result,
 		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled, Overloaded: r.Overloaded, Estimated: r.Estimated,
 	}

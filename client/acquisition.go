@@ -17,9 +17,10 @@ import (
 
 // acquisition is one request for a permit, through all the calls that it takes. docs/reference/waiting.md has its states.
 type acquisition struct {
-	client *Client
-	work   Work
-	detail detail
+	client  *Client
+	work    Work
+	detail  detail
+	renewer renewer
 	// req has no wait. It is replaced, not changed, once it has been sent.
 	req  *admitv1.AcquireRequest
 	wait longwait.Wait
@@ -39,8 +40,8 @@ type acquisition struct {
 }
 
 // acquire gets a decision, and waits up to total for a grant. With an error it returns the latest denial, if any.
-func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, total time.Duration, d detail) (_ Decision, err error) {
-	a := acquisition{client: c, work: *w, detail: d, req: req}
+func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, total time.Duration, d detail, by renewer) (_ Decision, err error) {
+	a := acquisition{client: c, work: *w, detail: d, renewer: by, req: req}
 	if c.shares != nil && share.Eligible(req) {
 		if a.local = new(c.shares.Try(req)); a.local.Grant != nil {
 			return newDecision(a.local.Grant, time.Now()), nil
@@ -89,7 +90,7 @@ func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
 		if a.silence != nil {
 			a.silence.Sent(time.Now())
 		}
-		err = a.client.confirm(rpc.context(), d.Replayed, d.Permit)
+		err = a.client.confirm(rpc.context(), a.renewer, d.Replayed, d.Permit)
 	}
 	if err == nil {
 		a.last = d

@@ -44,6 +44,7 @@ type Client struct {
 	keeper   *keeper
 	orphans  *orphans
 	settling atomic.Int64     // releases that are repeated in the background
+	amending atomic.Int64     // permits whose late costs are being sent
 	health   *healthChecker   // nil if calls cannot move to another node
 	files    *credentialFiles // nil if there are none
 	lifetime *lifetime
@@ -197,11 +198,13 @@ func (c *Client) reconnect() {
 	}
 }
 
-// Close ends the waits, releases what cancelled calls were granted, and closes the connection.
+// Close sends late costs, ends the waits, releases what cancelled calls were granted, and closes the connection.
 // Permits that are still held are no longer renewed, so
 // wait for every Do and Worker.Run to return first.
 func (c *Client) Close() error {
+	c.awaitLateCosts()
 	c.lifetime.end()
+	c.awaitLateCosts() // the unsent ones now fail, and log that
 	c.keeper.close()
 	c.orphans.close()
 	if c.shares != nil {

@@ -23,6 +23,10 @@
 // When the permit's max_hold ends, the cause is [ErrMaxHold]. If an operator revokes the
 // permit, it is [ErrRevoked], at the next renewal. Both match ErrPermitLost.
 //
+// A cancelled context only asks the handler to stop. The client renews the permit, and so holds its
+// lock, until the handler returns or the cluster reports the permit lost. A handler that has seen
+// its context end counts as stopped, even if it returns nil, unless it calls [Permit.SetDone].
+//
 // # Handler errors
 //
 // The error returned by a Worker's handler, or by the function passed to Do, sets the

@@ -32,35 +32,6 @@ type keeper struct {
 	closed bool
 }
 
-// lease is a held permit. keeper.mu guards it.
-type lease struct {
-	token    string
-	ttl      time.Duration
-	renewAt  time.Time
-	renewing bool // a Renew is in flight
-	// stopBy is when the holder must stop, and atMaxHold whether that is the end of max_hold.
-	stopBy    time.Time
-	atMaxHold bool
-	// expiry cancels then. Most leases end before their first renewal, so it is nil until that.
-	expiry *time.Timer
-	cancel context.CancelCauseFunc
-}
-
-func (l *lease) startExpiry() {
-	cause := ErrPermitLost
-	if l.atMaxHold {
-		cause = ErrMaxHold
-	}
-	l.stopExpiry()
-	l.expiry = time.AfterFunc(time.Until(l.stopBy), func() { l.cancel(cause) })
-}
-
-func (l *lease) stopExpiry() {
-	if l.expiry != nil {
-		l.expiry.Stop()
-	}
-}
-
 func newKeeper(p PermitCalls) *keeper {
 	ctx, stop := context.WithCancel(context.Background())
 	k := &keeper{
@@ -81,33 +52,53 @@ func (k *keeper) close() {
 	defer k.mu.Unlock()
 	k.closed = true
 	for l := range k.leases {
-		l.startExpiry()
+		l.startTimers()
 	}
 }
 
-// hold renews p until letGo is called. The context ends with the permit, with
-// ErrCancelled or a cause that matches ErrPermitLost.
-func (k *keeper) hold(ctx context.Context, p *Permit) (held context.Context, letGo func()) {
-	held, cancel := context.WithCancelCause(ctx)
-	l := &lease{token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), stopBy: p.StopBy(), atMaxHold: p.AtMaxHold, cancel: cancel}
+// hold renews p until letGo is called. It calls onStop, which must not block, with ErrCancelled or a cause that
+// matches ErrPermitLost each time that the work is asked to stop.
+func (k *keeper) hold(p *Permit, onStop func(cause error)) *lease {
+	l := newLease(&k.mu, p, onStop)
 	k.mu.Lock()
-	if k.closed {
-		l.startExpiry()
+	defer k.mu.Unlock()
+	if k.closed || !p.hold.ends.IsZero() { // no renewal may come in time to start them
+		l.startTimers()
 	}
 	k.leases[l] = struct{}{}
 	if l.renewAt.Before(k.wakeAt) {
 		k.wakeAt = l.renewAt
 		k.wake()
 	}
-	k.mu.Unlock()
-	return held, func() {
-		k.mu.Lock()
-		_, live := k.leases[l]
-		p.holdEnded.Store(live && l.atMaxHold && !time.Now().Before(l.stopBy))
-		k.forgetLocked(l)
-		k.mu.Unlock()
-		cancel(nil)
+	return l
+}
+
+// letGo ends the renewals. seen is whether the handler has seen its context end.
+func (k *keeper) letGo(l *lease, seen bool) ending {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.leases, l)
+	return l.end(seen)
+}
+
+// find returns the lease of a permit, or nil if the caller manages that by hand.
+func (k *keeper) find(token string) *lease {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for l := range k.leases {
+		if l.token == token {
+			return l
+		}
 	}
+	return nil
+}
+
+// noteTold records that a call is returning a request to stop to the lease's handler.
+func (k *keeper) noteTold(l *lease, cause error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	l.told = true
+	l.askToStop(cause)
 }
 
 func (k *keeper) wake() {
@@ -115,11 +106,6 @@ func (k *keeper) wake() {
 	case k.changed <- struct{}{}:
 	default:
 	}
-}
-
-func (k *keeper) forgetLocked(l *lease) {
-	l.stopExpiry()
-	delete(k.leases, l)
 }
 
 func (k *keeper) run(ctx context.Context) {
@@ -154,7 +140,7 @@ func (k *keeper) due(now time.Time) (batch []*lease, wait time.Duration) {
 	wait = time.Hour
 	var soon []*lease
 	for l := range k.leases {
-		if l.renewing {
+		if l.renewing || l.state == leaseLost {
 			continue
 		}
 		left := l.renewAt.Sub(now)
@@ -171,19 +157,19 @@ func (k *keeper) due(now time.Time) (batch []*lease, wait time.Duration) {
 	}
 	batch = batch[:min(len(batch), maxRenew)]
 	for _, l := range batch {
-		if l.renewing = true; l.expiry == nil {
-			l.startExpiry()
+		l.renewing = true
+		if l.timers == nil {
+			l.startTimers()
 		}
 	}
 	k.wakeAt = now.Add(wait)
 	return batch, wait
 }
 
-// renew sends one Renew. If that fails each lease is tried again a little later,
-// until its holder has to stop.
+// renew sends one Renew. If that fails each lease is tried again a little later.
 func (k *keeper) renew(ctx context.Context, batch []*lease) {
 	defer k.wake()
-	req := &admitv1.RenewRequest{Tokens: make([]string, len(batch))}
+	req := &admitv1.RenewRequest{Tokens: make([]string, len(batch)), UntilReleased: true}
 	shortest := time.Hour
 	k.mu.Lock()
 	for i, l := range batch {
@@ -217,31 +203,7 @@ func (k *keeper) renew(ctx context.Context, batch []*lease) {
 			pause := l.ttl / 20
 			l.renewAt = time.Now().Add(pause/2 + rand.N(pause/2+1))
 		default:
-			k.settleLocked(l, resp.GetResults()[i], asked)
+			l.applyRenewal(resp.GetResults()[i], asked)
 		}
-	}
-}
-
-// settleLocked takes in what became of one lease.
-func (k *keeper) settleLocked(l *lease, r *admitv1.RenewResult, asked time.Time) {
-	if _, held := k.leases[l]; !held {
-		return // let go while the Renew was on its way
-	}
-	switch r.GetResult() {
-	case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
-		// What is left of a max_hold shrinks to 0, and must not shorten the interval with it.
-		left := r.GetExpiresIn().AsDuration()
-		if !r.GetAtMaxHold() || left > l.ttl {
-			l.ttl = left
-		}
-		l.renewAt = asked.Add(l.ttl / 3)
-		l.stopBy, l.atMaxHold = stopBy(asked, left, r.GetAtMaxHold()), r.GetAtMaxHold()
-		l.startExpiry()
-	case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
-		k.forgetLocked(l)
-		l.cancel(ErrCancelled)
-	default:
-		k.forgetLocked(l)
-		l.cancel(lossError(r.GetLossReason()))
 	}
 }

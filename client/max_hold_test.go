@@ -83,7 +83,7 @@ func TestAnInnerPermitIsReleasedWhenTheOuterHoldEnds(t *testing.T) {
 				return ctx.Err()
 			})
 		})
-		if sent := noted(f, &f.releases); !errors.Is(err, client.ErrMaxHold) || len(sent) != 1 || sent[0].req.GetToken() != "inner" {
+		if sent := noted(f, &f.releases); !errors.Is(err, client.ErrMaxHold) || len(sent) != 2 || sent[0].req.GetToken() != "inner" {
 			t.Errorf("got %v after the releases %v", err, sent)
 		}
 	})

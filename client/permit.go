@@ -32,7 +32,7 @@ type Permit struct {
 	Replayed bool
 	// Shedding is the state of the pool that came with the grant. It is read-only.
 	Shedding *admitv1.Shedding
-	// AtMaxHold reports whether TTL ends at the permit's max_hold, so that no renewal extends it.
+	// AtMaxHold reports whether TTL ends at the permit's max_hold, so that [Client.Renew] cannot extend it.
 	AtMaxHold bool
 
 	// limits is a pointer so that Permit stays comparable.
@@ -40,8 +40,11 @@ type Permit struct {
 	actualCost                      atomic.Pointer[int64]
 	actualCosts, observed           atomic.Pointer[Amounts]
 	unbilled, overloaded, estimated atomic.Bool
-	// holdEnded means that the work was still running when its max_hold ended.
-	holdEnded atomic.Bool
+	done                            atomic.Bool
+	// hold is set by a renewal on arrival, ending when the handler has returned, and settlement by the release.
+	hold       holdLimit
+	ending     ending
+	settlement atomic.Pointer[settlement]
 }
 
 // newPermit reads a permit that was asked for at the given moment.
@@ -63,14 +66,22 @@ func (p *Permit) live() bool { return p != nil && p.State == admitv1.PermitState
 // usable reports whether work can start under the permit now.
 func (p *Permit) usable() bool { return p.live() && !time.Now().After(p.StopBy()) }
 
+// SetDone records that the work is finished, so that a handler that returns nil is DONE even if it has
+// seen a request to stop.
+func (p *Permit) SetDone() { p.done.Store(true) }
+
 // SetActualCost replaces an estimated cost with the actual one, 0 to 2^53. Do and
-// Worker send it with the release.
-func (p *Permit) SetActualCost(tokens int64) { p.actualCost.Store(&tokens) }
+// Worker send it with the release. For a cost that is known only after that, see [Permit.FlushCosts].
+func (p *Permit) SetActualCost(tokens int64) {
+	p.actualCost.Store(&tokens)
+	p.amend()
+}
 
 // SetActualCosts replaces estimated costs with the actual ones, by meter, each 0 to 2^53.
 // Do and Worker send those of the last call with the release.
 func (p *Permit) SetActualCosts(costs Amounts) {
 	p.actualCosts.Store(optionalAmounts(maps.Clone(costs)))
+	p.amend()
 }
 
 // SetObserved records how many tokens the provider reported as left, by bucket name,
@@ -88,7 +99,10 @@ func (p *Permit) SetObserved(left Amounts) {
 // a 400 or a 500. Do and Worker send it with the release, which refunds every window and
 // one_shot bucket except those with a meter in SetActualCosts. Below feature level 3 the
 // permit is released without it.
-func (p *Permit) SetUnbilled() { p.unbilled.Store(true) }
+func (p *Permit) SetUnbilled() {
+	p.unbilled.Store(true)
+	p.amend()
+}
 
 // SetOverloaded records that the backend was slow or unreachable, whatever the outcome. Do and
 // Worker send it with the release, which lowers the adaptive buckets that the permit holds.
@@ -96,7 +110,10 @@ func (p *Permit) SetOverloaded() { p.overloaded.Store(true) }
 
 // SetEstimated records that the real costs are unknown. Do and Worker send it with the release, and the
 // usage ledger then shows the permit's costs as estimated.
-func (p *Permit) SetEstimated() { p.estimated.Store(true) }
+func (p *Permit) SetEstimated() {
+	p.estimated.Store(true)
+	p.amend()
+}
 
 // Limits returns what the grant left in each bucket that it charged, if Work.ReportLimits
 // was set. The result is read-only.

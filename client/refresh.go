@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -14,6 +15,14 @@ const minRemaining = 500 * time.Millisecond
 
 var errExpiredInTransit = fmt.Errorf("expired before the response arrived: %w", ErrPermitLost)
 
+// renewer is who renews a permit. Only the keeper passes on a request to stop, so only it may set until_released.
+type renewer bool
+
+const (
+	byCaller renewer = false
+	byKeeper renewer = true
+)
+
 func (p *Permit) dueOnArrival(replayed bool) bool {
 	return p.live() && (time.Since(p.Asked) > p.TTL/3 || replayed && p.TTL < minRemaining)
 }
@@ -21,7 +30,7 @@ func (p *Permit) dueOnArrival(replayed bool) bool {
 // refresh renews new permits that are already due for renewal, and updates them.
 // Either the response was delayed or an older server did not report its wait;
 // only the cluster knows whether such a permit is still live.
-func (c *Client) refresh(ctx context.Context, replayed bool, permits ...*Permit) error {
+func (c *Client) refresh(ctx context.Context, by renewer, replayed bool, permits ...*Permit) error {
 	var due []*Permit
 	var tokens []string
 	for _, p := range permits {
@@ -32,19 +41,19 @@ func (c *Client) refresh(ctx context.Context, replayed bool, permits ...*Permit)
 	if len(due) == 0 {
 		return nil
 	}
-	resp, sent, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: tokens})
+	resp, sent, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: tokens, UntilReleased: by == byKeeper})
 	if err != nil {
 		return err
 	}
 	for i, r := range resp.GetResults()[:min(len(resp.GetResults()), len(due))] {
-		switch p := due[i]; r.GetResult() {
-		case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
-			p.Asked, p.AtMaxHold = sent, r.GetAtMaxHold()
-			// A replay reported only what was left of the granted TTL.
-			if ttl := r.GetExpiresIn().AsDuration(); replayed || p.AtMaxHold || ttl < p.TTL {
+		switch p, cause := due[i], stopCause(r); {
+		case cause == nil:
+			// A replay, or a grant at its max_hold, reported only a part of the TTL.
+			if ttl := r.GetExpiresIn().AsDuration(); replayed || p.AtMaxHold || r.GetAtMaxHold() || ttl < p.TTL {
 				p.TTL = ttl
 			}
-		case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
+			p.Asked, p.AtMaxHold, p.hold = sent, r.GetAtMaxHold(), holdLimitOf(r, sent)
+		case errors.Is(cause, ErrCancelled):
 			p.State = admitv1.PermitState_PERMIT_STATE_CANCELLED
 		default:
 			p.State = admitv1.PermitState_PERMIT_STATE_LOST
@@ -54,8 +63,8 @@ func (c *Client) refresh(ctx context.Context, replayed bool, permits ...*Permit)
 }
 
 // confirm returns an error unless work can safely start under a new permit.
-func (c *Client) confirm(ctx context.Context, replayed bool, p *Permit) error {
-	switch err := c.refresh(ctx, replayed, p); {
+func (c *Client) confirm(ctx context.Context, by renewer, replayed bool, p *Permit) error {
+	switch err := c.refresh(ctx, by, replayed, p); {
 	case p.usable():
 		return nil
 	case err != nil:

@@ -74,12 +74,12 @@ type Worker struct {
 	// ID identifies the worker to operators. The default is the host and the process ID, as in "web-1:4242".
 	ID string
 	// DrainTimeout is how long handlers may keep running after Run's context ends. Their
-	// contexts are then cancelled with cause ErrDrained. 0 means no limit.
+	// contexts are then cancelled with cause ErrDrained, and stopping spends no attempt. 0 means no limit.
 	DrainTimeout time.Duration
 	// Log receives warnings and errors. nil disables logging.
 	Log *slog.Logger
-	// MaxHold is the longest that a claim can be held, 1 s to 366 d. The handler's context then
-	// ends with cause ErrMaxHold, and the attempt is spent. The shortest of this, the pool's and
+	// MaxHold is how long a handler may run, 1 s to 366 d. The handler's context then
+	// ends with cause ErrMaxHold, and stopping spends the attempt. The shortest of this, the pool's and
 	// the entry's max_hold applies. 0 sets none. Needs feature level 3.
 	MaxHold time.Duration
 }
@@ -91,7 +91,7 @@ type Worker struct {
 // releases that the client repeats in the background.
 //
 // A handler that still runs 5 s after its max_hold or a revocation is abandoned: it no longer
-// counts against Concurrency, and Run does not wait for it. Once ten times Concurrency such
+// counts against Concurrency, and Run does not wait for it. Its claim is still renewed. Once ten times Concurrency such
 // handlers are running, Run drains for at most 15 s and returns an error. Exit the process then.
 func (w *Worker) Run(ctx context.Context) error {
 	if w.Handler != nil && w.BatchHandler != nil {
@@ -123,6 +123,8 @@ type run struct {
 	working  sync.WaitGroup
 	hung     atomic.Int64 // abandoned handlers that still run
 	halt     context.CancelCauseFunc
+	// failed is the last poll if that failed. Repeating it recovers the claims that it may have made.
+	failed *admitv1.NextDueRequest
 }
 
 // poll claims as much as there are free slots, again and again.
@@ -188,10 +190,17 @@ func (r *run) free(slots int) {
 func (r *run) claim(ctx context.Context, n int) ([][]*Claim, error) {
 	req := &admitv1.NextDueRequest{
 		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, Tenant: r.Tenant, WorkerId: cmp.Or(r.ID, processName()),
-		Ttl: optionalDuration(r.TTL), RequestId: r.Client.NewRetryID(pollFor + releaseWithin),
+		Ttl: optionalDuration(r.TTL), RequestId: r.Client.NewRetryID(unlimited),
 		MaxWait: optionalDuration(pollFor), Batch: r.BatchHandler != nil, MaxHold: optionalDuration(r.MaxHold),
 	}
+	if r.failed != nil { // no slot has been taken since
+		req.RequestId, req.MaxItems = r.failed.GetRequestId(), r.failed.GetMaxItems()
+	}
 	claims, err := r.ask(ctx, req)
+	r.failed = nil
+	if err != nil {
+		r.failed = req
+	}
 	if err == nil || ctx.Err() == nil {
 		return claims, err
 	}
@@ -239,7 +248,7 @@ func (r *run) refresh(ctx context.Context, replayed bool, claims []*Claim) {
 	for i, c := range claims {
 		permits[i] = c.Permit
 	}
-	if err := r.Client.refresh(ctx, replayed, permits...); err != nil && ctx.Err() == nil {
+	if err := r.Client.refresh(ctx, byKeeper, replayed, permits...); err != nil && ctx.Err() == nil {
 		r.log.Warn("renewing new claims failed", "pool", r.Pool, "error", err)
 	}
 }
@@ -266,28 +275,19 @@ func (r *run) work(ctx context.Context, batch []*Claim, vacate func()) {
 			releases.Go(func() { r.report(ctx, c, outcomeFor(c, err)) })
 		}
 	}()
-	if r.BatchHandler != nil {
-		err = r.handleBatch(started, vacate)
-	} else {
-		err = r.handle(started[0], vacate)
-	}
+	err = r.handle(started, vacate)
 }
 
 // report releases a claim and logs failures.
 func (r *run) report(ctx context.Context, c *Claim, err error) {
-	if o := releaseOf(err).Outcome; o == admitv1.Outcome_OUTCOME_FAILED || o == admitv1.Outcome_OUTCOME_DEAD {
+	if c.stopped(err) {
+		r.log.Warn("work stopped", "pool", r.Pool, "attempt", c.Attempt, "cause", c.ending.cause, "error", err)
+	} else if o := releaseOf(err).Outcome; o == admitv1.Outcome_OUTCOME_FAILED || o == admitv1.Outcome_OUTCOME_DEAD {
 		r.log.Warn("work failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
 	}
 	if err := r.release(ctx, c, err); err != nil {
 		r.log.Warn("releasing a claim failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
 	}
-}
-
-func (r *run) handle(c *Claim, vacate func()) error {
-	held, letGo := r.Client.keeper.hold(r.handlers, c.Permit)
-	defer letGo()
-	defer r.watch(held, c, vacate)()
-	return r.Handler(held, c)
 }
 
 // passing reports whether an error is transient, so that a later call may succeed although retries failed.

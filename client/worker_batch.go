@@ -5,21 +5,26 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
+	"github.com/admitd/admit/client/internal/stopctx"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // BatchError is the error a BatchHandler returns to give claims different outcomes. It
-// maps a claim's Key to its error. Claims without an error are DONE.
+// maps a claim's Key to its error. Claims without an error are DONE, so a handler that stops early
+// must list those that it has not finished.
 type BatchError map[string]error
 
 // Error implements the error interface.
 func (e BatchError) Error() string { return fmt.Sprintf("batch errors: %v", map[string]error(e)) }
 
-// outcomeFor returns the part of a handler's error that applies to one claim.
+// outcomeFor returns the part of a handler's error that applies to one claim. A BatchError that
+// lists only other claims reports this one as finished.
 func outcomeFor(c *Claim, err error) error {
 	if byKey, ok := errors.AsType[BatchError](err); ok {
+		if len(byKey) > 0 {
+			c.SetDone()
+		}
 		return byKey[c.Key]
 	}
 	return err
@@ -39,21 +44,34 @@ func groupByPermit(resp *admitv1.NextDueResponse, claims []*Claim) (batches [][]
 	return batches
 }
 
-// handleBatch runs the BatchHandler. Unscheduling some entries must not fail the rest,
+// handle runs the handler of the claims of one permit. Unscheduling some entries must not fail the rest,
 // so ErrCancelled ends its context only when no claim is left.
-func (r *run) handleBatch(batch []*Claim, vacate func()) error {
-	ctx, cancel := context.WithCancelCause(r.handlers)
-	defer cancel(nil)
-	var cancelled atomic.Int64
+func (r *run) handle(batch []*Claim, vacate func()) error {
+	signal, cancel := context.WithCancelCause(r.handlers)
+	ctx := stopctx.New(signal)
+	defer ctx.End(cancel)
+	startGrace, returned := r.watch(batch[0], vacate)
+	defer returned()
+	cancelled := map[*Claim]bool{} // the keeper's lock guards it
 	for _, c := range batch {
-		held, letGo := r.Client.keeper.hold(ctx, c.Permit)
-		defer letGo()
-		defer context.AfterFunc(held, func() {
-			if cause := context.Cause(held); !errors.Is(cause, ErrCancelled) || cancelled.Add(1) == int64(len(batch)) {
+		l := r.Client.keeper.hold(c.Permit, func(cause error) {
+			if errors.Is(cause, ErrMaxHold) || errors.Is(cause, ErrRevoked) { // after any other cause it is probably healthy
+				startGrace(cause)
+			}
+			if errors.Is(cause, ErrCancelled) {
+				cancelled[c] = true
+			}
+			if !errors.Is(cause, ErrCancelled) || len(cancelled) == len(batch) {
 				cancel(cause)
 			}
-		})()
+		})
+		defer func() {
+			c.ending = r.Client.keeper.letGo(l, ctx.Seen())
+			c.ending.cause = context.Cause(signal) // also the drain, or another claim's
+		}()
 	}
-	defer r.watch(ctx, batch[0], vacate)()
-	return r.BatchHandler(ctx, slices.Clone(batch))
+	if r.BatchHandler != nil {
+		return r.BatchHandler(ctx, slices.Clone(batch))
+	}
+	return r.Handler(ctx, batch[0])
 }

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// grace is how long a handler has to return. It is short, because admit has already given its slot to another job.
+	// grace is how long a handler has to return. admit gives its slot to another job as long after max_hold.
 	grace = 5 * time.Second
 	// hungDrain is how long the other jobs may delay the restart of a worker with too many hung handlers.
 	hungDrain = 10 * time.Second
@@ -63,23 +63,20 @@ func (r *run) start(ctx context.Context, batch []*Claim) {
 	}()
 }
 
-// watch abandons a handler that outlasts its claims, by calling vacate. held is the handler's
-// context. The caller must call returned when the handler returns.
-func (r *run) watch(held context.Context, c *Claim, vacate func()) (returned func()) {
+// watch abandons a handler that outlasts its grace period, by calling vacate. The caller must call
+// returned when the handler returns.
+func (r *run) watch(c *Claim, vacate func()) (startGrace context.CancelCauseFunc, returned func()) {
 	done := make(chan struct{})
-	stop := context.AfterFunc(held, func() {
-		cause := context.Cause(held)
-		if !errors.Is(cause, ErrMaxHold) && !errors.Is(cause, ErrRevoked) { // after an outage or a cancellation it is probably healthy
-			return
-		}
+	inGrace, startGrace := context.WithCancelCause(context.Background())
+	stop := context.AfterFunc(inGrace, func() {
 		select {
 		case <-done:
 			return
 		case <-time.After(grace):
 		}
 		hung, limit := r.hung.Add(1), int64(hungPerSlot*cap(r.slots))
-		r.log.Error("abandoned a handler that still runs after losing its claim",
-			"pool", r.Pool, "tenant", c.Tenant, "cause", cause, "hung", hung, "limit", limit)
+		r.log.Error("abandoned a handler that still runs after it was asked to stop",
+			"pool", r.Pool, "tenant", c.Tenant, "cause", context.Cause(inGrace), "hung", hung, "limit", limit)
 		if hung >= limit {
 			r.halt(fmt.Errorf("the worker of pool %q stopped: %w (%d); restart the process, and make handlers return when their context ends", r.Pool, errHung, hung))
 		}
@@ -87,7 +84,7 @@ func (r *run) watch(held context.Context, c *Claim, vacate func()) (returned fun
 		<-done
 		r.hung.Add(-1)
 	})
-	return func() {
+	return startGrace, func() {
 		stop()
 		close(done)
 	}

@@ -18,7 +18,7 @@ var httpStatus = map[codes.Code]int{
 
 // HTTP returns middleware that responds to a denied request with 429 and, if waiting
 // can help, Retry-After. work describes each request; the zero Work exempts it.
-// The permit's outcome is DONE, whatever the response status, unless the handler panics.
+// The permit's outcome is DONE, whatever the response status, unless the handler panics or sees a request to stop.
 // It is NOT_STARTED, which refunds it, if a later limit of the same pool and tenant refuses the request.
 //
 // The permit is held until the handler returns, even if the caller has left, or until it hijacks

@@ -1,7 +1,7 @@
 // Package middleware applies admit's limits to net/http and gRPC servers.
 //
-// Each request runs under a permit, which is renewed until the handler returns. If the
-// permit is lost, the request's context is cancelled with cause [client.ErrPermitLost].
+// Each request runs under a permit, which is renewed until the handler returns. To ask it
+// to stop, the request's context is cancelled with a cause that matches [client.ErrPermitLost].
 // For a plain rate limit, set RateOnly in the [client.Work].
 //
 // After three requests in a row without a decision, a circuit breaker opens. Requests then
@@ -109,7 +109,7 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 		l.refusals.Forget(requestOf(&w))
 		if l.failOpen && p.State == admitv1.PermitState_PERMIT_STATE_LIVE {
 			var stop func()
-			held, stop = l.surviveOutage(ctx, held, w)
+			held, stop = l.surviveOutage(ctx, held, w, p)
 			defer stop()
 		}
 		return handler(held, p)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/client/internal/stopctx"
 	"github.com/admitd/admit/internal/outage"
 )
 
@@ -64,8 +65,9 @@ func (l *limiter) responds(w client.Work) bool {
 
 // surviveOutage returns a context that ends with the request or its permit, unless the permit is lost while admit
 // is unavailable.
-func (l *limiter) surviveOutage(request, held context.Context, w client.Work) (ctx context.Context, stop func()) {
-	ctx, cancel := context.WithCancelCause(request)
+func (l *limiter) surviveOutage(request, held context.Context, w client.Work, p *client.Permit) (_ context.Context, stop func()) {
+	signal, cancel := context.WithCancelCause(request)
+	ctx := stopctx.New(signal)
 	stopWatching := context.AfterFunc(held, func() {
 		if request.Err() == nil && l.responds(w) {
 			cancel(context.Cause(held))
@@ -73,6 +75,14 @@ func (l *limiter) surviveOutage(request, held context.Context, w client.Work) (c
 	})
 	return ctx, func() {
 		stopWatching()
-		cancel(nil)
+		doneUnlessSeen(ctx, p)
+		ctx.End(cancel)
+	}
+}
+
+// doneUnlessSeen is for a handler to which the middleware relays requests to stop. Only what the handler itself has seen counts.
+func doneUnlessSeen(relayed *stopctx.Context, p *client.Permit) {
+	if p != nil && !relayed.Seen() {
+		p.SetDone()
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/client/internal/stopctx"
 )
 
 var errPanicked = errors.New("the handler panicked")
@@ -21,12 +22,14 @@ func mayUpgrade(r *http.Request) bool {
 // serveUpgrade is serve for a handler that may end its permit early, by calling release. A goroutine holds the permit,
 // so that the handler and its panics stay on the server's.
 func (l *limiter) serveUpgrade(request context.Context, c *charge, w client.Work, handler func(ctx context.Context, p *client.Permit, release func())) *rejection {
-	ctx, cancel := context.WithCancelCause(request)
-	defer cancel(nil)
+	signal, cancel := context.WithCancelCause(request)
+	ctx := stopctx.New(signal)
+	defer ctx.End(cancel)
 	granted, outcome, served := make(chan *client.Permit), make(chan error, 1), make(chan *rejection)
 	go func() {
 		served <- l.serveRefundable(request, c, w, func(held context.Context, p *client.Permit) error {
 			defer context.AfterFunc(held, func() { cancel(context.Cause(held)) })()
+			defer doneUnlessSeen(ctx, p)
 			granted <- p
 			return <-outcome
 		})

@@ -155,6 +155,7 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 		x.lateGrants++
 		return askAgain, client.NotStarted{}
 	}
+	p.SetDone() // a call that was cut off returns an error, so nil always means that it was served
 	if x.search.HeldFor() > 0 { // by a refusal while it was queued
 		return askAgain, client.NotStarted{}
 	}

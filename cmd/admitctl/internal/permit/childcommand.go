@@ -81,12 +81,10 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 	c.process.Store(nil)
 	code, err = c.outcome(cmd.ProcessState, err)
 	if err != nil {
-		err = exitFailure(code, err)
+		return code, exitFailure(code, err)
 	}
-	if cause := context.Cause(ctx); errors.Is(cause, client.ErrPermitLost) {
-		err = errors.Join(err, cause)
-	}
-	return code, err
+	p.SetDone() // a kill that came too late has stopped nothing
+	return code, nil
 }
 
 // exitFailure makes the exit code the failure code.

@@ -22,8 +22,10 @@ func (a *app) workCommand() *cobra.Command {
 		Long: `Claim due work and run a command for each claim until interrupted. Each claim is
 renewed while its command runs. The exit code sets the outcome, as for "admitctl
 exec", and failures are retried according to the policy. Exit code N gives the
-failure code exit.N. If a claim is revoked or reaches its max_hold, its command
-is killed. The command receives these environment variables:
+failure code exit.N. If a claim is cancelled or revoked, reaches its max_hold or
+cannot be renewed in time, its command is killed.
+
+The command receives these environment variables:
 
   ADMIT_POOL, ADMIT_TENANT, ADMIT_LANE   the job's pool, tenant and lane
   ADMIT_KEY, ADMIT_CATEGORY              its key and category
@@ -36,7 +38,8 @@ is killed. The command receives these environment variables:
   ADMIT_FENCE                            the permit's fencing token
 
 On SIGINT or SIGTERM, admitctl stops claiming, waits up to --drain-timeout for
-running commands and then kills them. On a second signal it exits immediately.
+running commands and then kills them, which spends no attempt.
+On a second signal it exits immediately.
 Its commands are killed then, and also if admitctl itself is killed; other
 workers can claim their jobs when the permits expire.`,
 		Example: "  admitctl work email --concurrency 4 -- ./send-claimed",

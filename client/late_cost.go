@@ -1,0 +1,123 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	// lateCostsFor is how long the cluster remembers a permit that has ended.
+	lateCostsFor = 10 * time.Minute
+	// flushWithin bounds how long late costs delay Close.
+	flushWithin = 3 * time.Second
+)
+
+var (
+	errTooLate   = errors.New("it was set more than 10 minutes after the release; set it sooner")
+	errForgotten = errors.New("the cluster has forgotten the permit, or is below feature level 6; set the cost before the permit ends")
+)
+
+// settlement is a permit's release, which is sent again when a cost is set after it. One goroutine at a time
+// sends the latest costs, so an earlier cost cannot overtake a later one.
+type settlement struct {
+	client  *Client
+	ctx     context.Context // has the caller's metadata
+	outcome report
+	at      time.Time
+
+	mu      sync.Mutex
+	changed bool
+	// sent is closed when that goroutine ends, and nil while there is none.
+	sent chan struct{}
+	err  error
+}
+
+// FlushCosts waits for the costs that were set after Do or Worker released the permit, and returns an error if
+// the latest were not charged. Such costs replace the earlier ones for 10 minutes, and need feature level 6.
+// They are sent without this call too, and a failure is also logged.
+func (p *Permit) FlushCosts(ctx context.Context) error {
+	s := p.settlement.Load()
+	if s == nil {
+		return nil
+	}
+	for {
+		s.mu.Lock()
+		sent, err := s.sent, s.err
+		s.mu.Unlock()
+		if sent == nil {
+			return err
+		}
+		select {
+		case <-sent:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// amend sends the permit's costs if it has been released.
+func (p *Permit) amend() {
+	s := p.settlement.Load()
+	if s == nil {
+		return
+	}
+	if time.Since(s.at) > lateCostsFor {
+		p.reportUncharged(errTooLate)
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.changed = true
+	if s.sent == nil {
+		s.sent = make(chan struct{})
+		s.client.amending.Add(1)
+		go s.send(p)
+	}
+}
+
+func (s *settlement) send(p *Permit) {
+	defer s.client.amending.Add(-1)
+	for s.takeChange() {
+		r := s.outcome.withUsage(p)
+		r.amend = true
+		err := s.client.settle(s.ctx, p, r)
+		if unanswered(err) {
+			err = s.client.keepSettling(s.ctx, p, r)
+		}
+		if err != nil {
+			p.reportUncharged(err)
+		}
+	}
+}
+
+// takeChange reports whether there is more to send, and otherwise ends the sending.
+func (s *settlement) takeChange() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.changed {
+		close(s.sent)
+		s.sent = nil
+		return false
+	}
+	s.changed, s.err = false, nil
+	return true
+}
+
+func (p *Permit) reportUncharged(cause error) {
+	slog.Warn("admit did not charge a permit's actual cost", "pool", p.Pool, "error", cause)
+	s := p.settlement.Load()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = fmt.Errorf("an actual cost in pool %q was not charged: %w", p.Pool, cause)
+}
+
+// awaitLateCosts waits until no late cost is being sent.
+func (c *Client) awaitLateCosts() {
+	for giveUp := time.Now().Add(flushWithin); c.amending.Load() > 0 && time.Now().Before(giveUp); {
+		time.Sleep(5 * time.Millisecond)
+	}
+}

@@ -1,0 +1,183 @@
+package client
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// leaseState is where a held permit is in the table of docs/reference/permits.md. It only moves down this list.
+type leaseState uint8
+
+const (
+	// leaseRunning is renewed.
+	leaseRunning leaseState = iota
+	// leaseStopping is still renewed, so that its lock is held until the handler, which was asked to stop, has returned.
+	leaseStopping
+	// leaseLost is not renewed, because the cluster has refused that.
+	leaseLost
+	// leaseReturned means that the handler has returned, and the release follows.
+	leaseReturned
+)
+
+// holdLimit is what the cluster has reported of a permit's max_hold.
+type holdLimit struct {
+	// ends is when the handler is asked to stop, or zero.
+	ends time.Time
+	// expires means that the permit ends then, as it does below feature level 6.
+	expires bool
+}
+
+func holdLimitOf(r *admitv1.RenewResult, asked time.Time) holdLimit {
+	switch {
+	case r.GetAtMaxHold():
+		return holdLimit{ends: stopBy(asked, r.GetExpiresIn().AsDuration(), true), expires: true}
+	case r.GetHoldLeft() != nil:
+		return holdLimit{ends: asked.Add(r.GetHoldLeft().AsDuration())}
+	}
+	return holdLimit{}
+}
+
+// lease is a held permit. Its methods need mu, which is its keeper's.
+type lease struct {
+	mu       *sync.Mutex
+	token    string
+	state    leaseState
+	ttl      time.Duration
+	renewAt  time.Time
+	renewing bool // a Renew is in flight
+
+	// confirmBy is when the handler is asked to stop unless a renewal succeeds. It is zero if max_hold comes first.
+	confirmBy time.Time
+	hold      holdLimit
+	// timers wait for those two times. Most leases end before their first renewal, so there are none until then.
+	timers []*time.Timer
+
+	// onStop gets every request to stop, and cause is the first.
+	onStop   func(cause error)
+	cause    error
+	pastHold bool
+	// told means that LowerCosts has returned a request to stop, so the handler has seen it.
+	told bool
+}
+
+func newLease(mu *sync.Mutex, p *Permit, onStop func(error)) *lease {
+	l := &lease{mu: mu, token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), hold: p.hold, onStop: onStop}
+	if p.AtMaxHold {
+		l.hold.ends = p.StopBy()
+	} else {
+		l.confirmBy = p.StopBy()
+	}
+	return l
+}
+
+func (l *lease) startTimers() {
+	l.stopTimers()
+	l.askToStopAt(l.confirmBy, ErrPermitLost)
+	l.askToStopAt(l.hold.ends, ErrMaxHold)
+}
+
+func (l *lease) stopTimers() {
+	for _, t := range l.timers {
+		t.Stop()
+	}
+	l.timers = l.timers[:0]
+}
+
+func (l *lease) askToStopAt(at time.Time, cause error) {
+	if at.IsZero() {
+		return
+	}
+	l.timers = append(l.timers, time.AfterFunc(time.Until(at), func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.askToStop(cause)
+	}))
+}
+
+func (l *lease) askToStop(cause error) {
+	if l.state == leaseReturned {
+		return
+	}
+	if l.state == leaseRunning {
+		l.state, l.cause = leaseStopping, cause
+	}
+	l.pastHold = l.pastHold || errors.Is(cause, ErrMaxHold)
+	l.onStop(cause)
+}
+
+// applyRenewal takes the result of a Renew that was sent at the given time.
+func (l *lease) applyRenewal(r *admitv1.RenewResult, asked time.Time) {
+	if l.state >= leaseLost {
+		return
+	}
+	if cause := stopCause(r); cause != nil {
+		l.askToStop(cause)
+	}
+	if r.GetResult() != admitv1.LeaseResult_LEASE_RESULT_RENEWED {
+		l.state, l.confirmBy = leaseLost, time.Time{}
+		l.startTimers() // max_hold still tells that the handler is hung
+		return
+	}
+	left := r.GetExpiresIn().AsDuration()
+	l.hold = holdLimitOf(r, asked)
+	if l.hold.expires { // what is left shrinks to 0, and must not shorten the interval with it
+		l.ttl, l.confirmBy = max(l.ttl, left), time.Time{}
+	} else {
+		l.ttl, l.confirmBy = left, stopBy(asked, left, false)
+	}
+	l.renewAt = asked.Add(l.ttl / 3)
+	l.startTimers()
+}
+
+// stopCause returns why a renewal asks the work to stop, or nil.
+func stopCause(r *admitv1.RenewResult) error {
+	switch {
+	case r.GetResult() == admitv1.LeaseResult_LEASE_RESULT_CANCELLED, r.GetStopReason() == admitv1.StopReason_STOP_REASON_CANCELLED:
+		return ErrCancelled
+	case r.GetResult() != admitv1.LeaseResult_LEASE_RESULT_RENEWED:
+		return lossError(r.GetLossReason())
+	case r.GetStopReason() == admitv1.StopReason_STOP_REASON_MAX_HOLD:
+		return ErrMaxHold
+	}
+	return nil
+}
+
+// ending is what had happened to a lease when its handler returned.
+type ending struct {
+	// cause is the first request to stop, or nil.
+	cause          error
+	seen, pastHold bool
+	// expiring means that a cluster below feature level 6 is ending the permit for its max_hold.
+	expiring bool
+}
+
+func (l *lease) end(seen bool) ending {
+	e := ending{cause: l.cause, seen: seen || l.told, pastHold: l.pastHold, expiring: l.pastHold && l.hold.expires && l.state != leaseLost}
+	l.state = leaseReturned
+	l.stopTimers()
+	return e
+}
+
+func (e ending) stopReason() admitv1.StopReason {
+	switch {
+	case e.pastHold, errors.Is(e.cause, ErrMaxHold):
+		return admitv1.StopReason_STOP_REASON_MAX_HOLD
+	case errors.Is(e.cause, ErrCancelled):
+		return admitv1.StopReason_STOP_REASON_CANCELLED
+	case errors.Is(e.cause, ErrDrained):
+		return admitv1.StopReason_STOP_REASON_SHUTDOWN
+	}
+	return admitv1.StopReason_STOP_REASON_UNCONFIRMED
+}
+
+// stopped reports whether a handler that returned err may have left work undone because it was asked to stop.
+func (p *Permit) stopped(err error) bool {
+	if p.ending.cause == nil || !p.ending.seen {
+		return false
+	}
+	outcome := releaseOf(err).Outcome
+	return outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DONE && !p.done.Load()
+}

@@ -1,0 +1,147 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/client/middleware"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// keeping renews as feature level 6 does, with a max_hold of 35 s.
+func keeping(stop admitv1.StopReason) *fake {
+	f := endless(false)
+	f.onRenew = func(_ context.Context, _ int, r *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
+		resp := renewed(r, 30*time.Second)
+		for _, result := range resp.Results {
+			result.StopReason, result.HoldLeft = stop, durationpb.New(max(35*time.Second-time.Since(f.began), 0))
+		}
+		return resp, nil
+	}
+	return f
+}
+
+func TestOnlyAHandlerThatSawTheRequestHasStopped(t *testing.T) {
+	for name, tc := range map[string]struct {
+		look    func(context.Context, *client.Permit)
+		stopped bool
+	}{
+		"never looks":     {func(context.Context, *client.Permit) {}, false},
+		"looked earlier":  {func(ctx context.Context, _ *client.Permit) { hold(ctx, time.Second); _ = ctx.Err() }, false},
+		"receives":        {func(ctx context.Context, _ *client.Permit) { <-ctx.Done() }, true},
+		"reads Err":       {func(ctx context.Context, _ *client.Permit) { time.Sleep(time.Minute); _ = ctx.Err() }, true},
+		"sets done":       {func(ctx context.Context, p *client.Permit) { <-ctx.Done(); p.SetDone() }, false},
+		"derived":         {waitInDerived(time.Hour), true},
+		"derived earlier": {waitInDerived(time.Second), false},
+	} {
+		f := keeping(0)
+		inBubble(t, f, func(t *testing.T, c *client.Client) {
+			handler := func(ctx context.Context, p *client.Permit) error {
+				tc.look(ctx, p)
+				time.Sleep(time.Minute)
+				return nil
+			}
+			err := c.Do(t.Context(), work, handler)
+			if errors.Is(err, client.ErrMaxHold) != tc.stopped || (err != nil) != tc.stopped {
+				t.Errorf("%s: got %v", name, err)
+			}
+			err = middleware.NewLimiter(c, middleware.WithFailOpen()).Do(t.Context(), work, handler)
+			sent := noted(f, &f.releases)
+			if err != nil || len(sent) != 2 {
+				t.Fatalf("%s: got %v after %d releases", name, err, len(sent))
+			}
+			for i, r := range sent {
+				if (r.req.GetOutcome() == admitv1.Outcome_OUTCOME_DONE) == tc.stopped || (r.req.GetStopReason() == admitv1.StopReason_STOP_REASON_MAX_HOLD) != tc.stopped {
+					t.Errorf("%s: release %d is %v", name, i, r.req)
+				}
+			}
+		})
+	}
+}
+
+func waitInDerived(d time.Duration) func(context.Context, *client.Permit) {
+	return func(ctx context.Context, _ *client.Permit) {
+		ctx, cancel := context.WithTimeout(ctx, d)
+		defer cancel()
+		<-ctx.Done()
+	}
+}
+
+func TestACancelledHandlerIsAbandonedAfterMaxHoldAndStillRenewed(t *testing.T) {
+	f := keeping(admitv1.StopReason_STOP_REASON_CANCELLED)
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		ctx, stop := context.WithCancel(t.Context())
+		w := &client.Worker{Client: c, Pool: "email", Handler: func(context.Context, *client.Claim) error {
+			stop()
+			time.Sleep(95 * time.Second)
+			return nil
+		}}
+		err := w.Run(ctx)
+		if at := time.Since(f.began); err != nil || at != 40*time.Second {
+			t.Errorf("ended after %v with %v", at, err)
+		}
+		time.Sleep(time.Hour)
+		if n := len(noted(f, &f.renews)); n != 9 {
+			t.Errorf("%d renewals, want 9", n)
+		}
+	})
+}
+
+func TestAFailedPollIsRepeated(t *testing.T) {
+	f := &fake{onNextDue: func(_ context.Context, n int, _ *admitv1.NextDueRequest) ([]*admitv1.Claim, error) {
+		if n == 0 {
+			return nil, refusal(codes.Internal, "", 0)
+		}
+		return nil, nil
+	}}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer stop()
+		err := (&client.Worker{Client: c, Pool: "email"}).Run(ctx)
+		id := func(n int) string { return noted(f, &f.polls)[n].req.GetRequestId() }
+		if err != nil || id(0) != id(1) || id(1) == id(2) {
+			t.Errorf("polled with %s, %s and %s, and ended with %v", id(0), id(1), id(2), err)
+		}
+	})
+}
+
+func TestALateCostOutlastsAnOutageOrIsReported(t *testing.T) {
+	var down atomic.Bool
+	f := &fake{onRelease: func(int, *admitv1.ReleaseRequest) (admitv1.LeaseResult, error) {
+		if down.Load() {
+			return 0, refusal(codes.Unavailable, "NO_QUORUM", 0)
+		}
+		return admitv1.LeaseResult_LEASE_RESULT_ALREADY_RELEASED, nil // and never settled_late
+	}}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		var p *client.Permit
+		_ = c.Do(t.Context(), work, func(_ context.Context, granted *client.Permit) error {
+			p = granted
+			return client.Dead{}
+		})
+		down.Store(true)
+		p.SetActualCost(6)
+		time.Sleep(time.Minute)
+		for _, want := range []string{"has forgotten the permit", "more than 10 minutes"} {
+			p.SetActualCost(7)
+			down.Store(false)
+			err := p.FlushCosts(t.Context())
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+			time.Sleep(10 * time.Minute)
+		}
+		sent := noted(f, &f.releases)
+		if last := sent[len(sent)-1].req; !last.GetAmend() || last.GetActualCost() != 7 || last.GetOutcome() != admitv1.Outcome_OUTCOME_DEAD {
+			t.Errorf("the last release is %v", last)
+		}
+	})
+}
