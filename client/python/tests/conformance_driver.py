@@ -18,7 +18,7 @@ MODE, POOL = sys.argv[1:]
 ZONE = timezone(timedelta(hours=9))  # not UTC, so that a dropped offset shows
 SESSION = not os.environ.get("DRIVER_UNARY")
 MAX_THREADS = 1500
-outcomes = {}
+outcomes, permits = {}, {}
 stop = threading.Event()
 
 
@@ -130,6 +130,9 @@ def read_commands(start):
             web.start(getattr(web, command["op"])(command))
         elif command["op"] == "finish":
             outcomes[command["id"]] = command["outcome"]
+        elif command["op"] == "cost":
+            with report(command["id"]):
+                permits[command["id"]].set_actual_cost(command["count"])
         elif command["op"] == "stop":
             stop.set()
             emit("stopping")
@@ -158,6 +161,7 @@ def main_sync():
             result = call(client, command, job)
             if command["op"] == "permit":
                 with result as permit:
+                    permits[command["id"]] = permit
                     job(command["id"], permit)
             elif command["op"] == "burst":
                 with ThreadPoolExecutor(MAX_THREADS) as threads:
@@ -181,6 +185,7 @@ async def main_asyncio():
             result = call(client, command, async_job)
             if command["op"] == "permit":
                 async with result as permit:
+                    permits[command["id"]] = permit
                     await async_job(command["id"], permit)
             elif command["op"] == "burst":
                 await asyncio.gather(*map(hold, result))

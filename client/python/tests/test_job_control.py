@@ -133,7 +133,7 @@ def test_work_gets_its_whole_hold(client, monkeypatch):
     assert not entries("dead", POOL)
 
 
-def test_a_hung_handler_loses_its_claim_and_is_reported(client, caplog):
+def test_a_hung_handler_keeps_its_lock_and_is_reported(client, caplog):
     unblock, claims = threading.Event(), []
 
     def handler(claim):
@@ -144,11 +144,13 @@ def test_a_hung_handler_loses_its_claim_and_is_reported(client, caplog):
     for key in ("hung", "next"):
         client.schedule(POOL, "acme", key, lock_key="account", ordered=True)
     with working(client.work, handler, 1, max_hold=2):
-        until(lambda: not entries("due", POOL) and "1 handlers are hung" in caplog.text)
+        until(lambda: "1 handlers are hung" in caplog.text)
+        assert len(claims) == 1
         unblock.set()
+        until(lambda: not entries("due", POOL))
     with pytest.raises(admit.LeaseLost, match="MAX_HOLD"):
         claims[0].check()
-    assert failure_codes(POOL) == {"hung": "admit.max_hold"}
+    assert failure_codes(POOL) == {}
     assert caplog.text.count("handlers are hung") == 1
 
 

@@ -38,7 +38,7 @@ class Hold:
         if self._rate_only and not self._permit._failure:  # no slot or refund that the next request could need
             self._leases.rpc.transport.spawn(partial(release, self._leases, self._permit, None))
             return
-        if self._timeout == math.inf and not self._permit._lost_reason:
+        if self._timeout == math.inf and not self._permit._stop_reason:
             run_blocking(release(self._leases, self._permit, error))
             return
         released = threading.Event()
@@ -48,7 +48,7 @@ class Hold:
             released.set()
 
         self._leases.rpc.transport.spawn(job)
-        if not self._permit._lost_reason:  # otherwise admit may be down
+        if not self._permit._stop_reason:  # otherwise admit may be down
             released.wait(self._timeout)
 
 

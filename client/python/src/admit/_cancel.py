@@ -1,4 +1,4 @@
-"""Stops asyncio work whose permits are lost."""
+"""Cancels asyncio work that is asked to stop."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -9,7 +9,7 @@ from ._permit import Permit
 
 
 class CancelWhenLost:
-    """Cancels its block once all the permits are lost, unless `confirm` returns false, and raises LeaseLost."""
+    """Cancels its block once all its permits ask to stop, unless `confirm` returns false, and raises LeaseLost."""
 
     def __init__(self, permits: Sequence[Permit], confirm: Callable[[], Awaitable[bool]] | None = None) -> None:
         task = asyncio.current_task()
@@ -19,8 +19,8 @@ class CancelWhenLost:
 
     def __enter__(self) -> None:
         for permit in self._permits:
-            permit._on_lost = self._notify
-            if permit._lost_reason:
+            permit._on_stop = self._notify
+            if permit._stop_reason:
                 self._notify()
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
@@ -29,13 +29,13 @@ class CancelWhenLost:
             only_ours = self._task.cancelling() == self._earlier_cancels + 1
             self._task.uncancel()
             if only_ours and isinstance(error, asyncio.CancelledError):
-                raise LeaseLost(self._permits[0]._lost_reason) from None
+                raise LeaseLost(self._permits[0]._stop_reason) from None
 
     def stop(self) -> None:
         """Let the rest of the block run, whatever happens to the permits."""
         self._active = False
         for permit in self._permits:
-            permit._on_lost = None
+            permit._on_stop = None
 
     def _notify(self) -> None:
         with suppress(RuntimeError):  # the loop is closed
@@ -49,5 +49,7 @@ class CancelWhenLost:
             self._cancel()
 
     def _cancel(self) -> None:
-        if self._active and not self._cancelled and all(p._lost_reason for p in self._permits):
+        if self._active and not self._cancelled and all(p._stop_reason for p in self._permits):
             self._cancelled = self._task.cancel()
+            for permit in self._permits:
+                permit.lost.seen = True

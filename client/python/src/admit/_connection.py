@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import ClassVar, Unpack
@@ -10,6 +11,7 @@ from ._acquisition import Acquisitions
 from ._async_transport import AsyncTransport
 from ._config import Config
 from ._events import Watch
+from ._late_costs import FLUSH_WITHIN, LateCosts
 from ._late_releases import LateReleases
 from ._leases import Leases
 from ._nodes import HealthChecker, Nodes
@@ -42,12 +44,14 @@ class Connection:
 
         def leases(calls: Rpc, places: Places) -> Leases:
             places = places if config.session else Places(UNARY_WAITS)
-            return Leases(Acquisitions(calls, places, self._orphans), self._renewer, self._late_releases)
+            acquisitions = Acquisitions(calls, places, self._orphans)
+            return Leases(acquisitions, self._renewer, self._late_releases, self._late_costs)
 
         renew_now = self._blocking_transport.count_disconnect  # the renewer watches that count
         blocking_rpc, cleanup = rpc(self._blocking_transport, blocking), BlockingTransport(config)
         self._renewer = Renewer(blocking_rpc)
         self._late_releases = LateReleases(blocking_rpc)
+        self._late_costs = LateCosts(blocking_rpc)
         self._orphans = Orphans(rpc(cleanup, cleanup), cleanup.leave_grpc)
         self.blocking = leases(blocking_rpc, self._blocking_sessions.places)
         self.aio = leases(rpc(self._async_transport, aio), self._async_sessions.places)
@@ -60,6 +64,7 @@ class Connection:
     def close(self) -> None:
         for watch in list(self.blocking_watches):
             run_blocking(watch.flush())
+        self._late_costs.flush()
         self._close_blocking()
         self._orphans.flush()
 
@@ -67,6 +72,7 @@ class Connection:
         self.blocking.acquisitions.close()
         self._renewer.close()
         self._late_releases.close()
+        self._late_costs.close()
         self._blocking_sessions.close()
         self._blocking_transport.close()
 
@@ -76,7 +82,8 @@ class Connection:
         self.aio.acquisitions.close()
         try:
             await asyncio.sleep(0)  # the cancelled calls leave first
-            while self._orphans.hurry():
+            deadline = time.monotonic() + FLUSH_WITHIN
+            while self._orphans.hurry() or (self._late_costs.pending() and time.monotonic() < deadline):
                 await asyncio.sleep(TICK)
         finally:
             try:

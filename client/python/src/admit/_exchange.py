@@ -66,7 +66,7 @@ class Hold:
     async def close(self) -> None:
         task = self.end()
         # With a lost permit admit may be down, and the caller is waiting for its 503.
-        if not (task.done() or self._threads or self._permit._lost_reason):
+        if not (task.done() or self._threads or self._permit._stop_reason):
             await asyncio.wait([task], timeout=self._timeout if self._timeout < math.inf else None)
 
     async def _release_after_threads(self) -> None:

@@ -245,7 +245,7 @@ async def release(leases: Leases, permit: Permit, error: BaseException | None) -
     try:
         await leases.release([permit], error)
     except AdmitError as failure:  # it must not fail finished work
-        if permit._lost_reason != "CLOSED":
+        if permit._stop_reason != "CLOSED":
             log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
 
 

@@ -8,11 +8,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ._acquisition import Acquisition, Acquisitions
-from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled
-from ._failure import failure_code
+from ._errors import AdmitError, LeaseLost, NotStarted, RpcError
+from ._late_costs import LateCosts, warn_if_uncharged
 from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit
 from ._options import check_tokens, check_type, for_proto, named
+from ._outcome import left_to_expire, outcome_fields, shared_stop
 from ._permit import Permit
 from ._renewer import Renewer
 from ._transport import is_local
@@ -27,9 +28,9 @@ log = logging.getLogger("admit")
 
 
 class Leases:
-    def __init__(self, acquisitions: Acquisitions, renewer: Renewer, late: LateReleases) -> None:
+    def __init__(self, acquisitions: Acquisitions, renewer: Renewer, late: LateReleases, late_costs: LateCosts) -> None:
         self.rpc, self.acquisitions, self._renewer = acquisitions.rpc, acquisitions, renewer
-        self.late = late
+        self.late, self._late_costs = late, late_costs
         self._warned: set[str] = set()  # pools
 
     async def acquire(
@@ -72,7 +73,10 @@ class Leases:
         if cost is not None:
             check_tokens("cost", cost)
         request = RenewRequest(
-            tokens=[permit.token], cost=None if cost is None else max(cost, 1), costs=named("costs", costs or {}, int)
+            tokens=[permit.token],
+            cost=None if cost is None else max(cost, 1),
+            costs=named("costs", costs or {}, int),
+            until_released=True,
         )
         response, sent = await self.rpc.call(request)
         permit._renewed(response.results[0], sent)
@@ -90,7 +94,8 @@ class Leases:
         """Start renewing permits. Those that arrived late are renewed before this returns."""
         now = time.monotonic()
         if late := [p for p in permits if p._live and (p._renew_at <= now or p._ttl < _MIN_TTL)]:
-            response, sent = await self.rpc.call(RenewRequest(tokens=[p.token for p in late]), within=within)
+            request = RenewRequest(tokens=[p.token for p in late], until_released=True)
+            response, sent = await self.rpc.call(request, within=within)
             for permit, result in zip(late, response.results, strict=True):
                 permit._renewed(result, sent)
         self._renewer.add(permits)
@@ -100,18 +105,27 @@ class Leases:
         try:
             await self.release([permit], error)
         except AdmitError as failure:
-            if error is None and not permit._lost_reason:
+            if error is None and not permit._stop_reason:
                 raise
-            if permit._lost_reason != "CLOSED":
+            if permit._stop_reason != "CLOSED":
                 log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
-        if error is None and permit._lost_reason:
-            raise LeaseLost(permit._lost_reason)
+            if error is None:
+                raise LeaseLost(permit._stop_reason) from failure
+        if error is None and permit._interrupted():
+            raise LeaseLost(permit._stop_reason)
 
     async def release(self, permits: Sequence[Permit], error: BaseException | None, on_late: OnReleased = None) -> None:
         """If admit is unavailable, this raises and goes on in the background, which calls `on_late` on success."""
         self._renewer.remove(permits)
-        # A release at the end of a hold would race with the expiry, which is what records admit.max_hold.
-        pending = [(p, _release_request(p, error)) for p in permits if p._owner == os.getpid() and not p._hold_ended()]
+        pending, stop = [], shared_stop(permits)
+        for permit in permits:
+            if permit._owner != os.getpid():
+                continue
+            permit._outcome, permit._released_at = outcome_fields(permit, error, stop), time.monotonic()
+            # Before the costs are read, so that one that is set meanwhile is in the release or amends it.
+            permit._send_late_cost = self._late_costs.add
+            if not left_to_expire(permit):
+                pending.append((permit, permit._release_request()))
         try:
             await self._release_all(pending)
         except RpcError as failure:
@@ -162,6 +176,7 @@ class Leases:
         if response.bucket_ignored:
             _warn_ignored(permit, request)
         if response.result in (pb.LEASE_RESULT_LEASE_LOST, pb.LEASE_RESULT_CANCELLED):
+            warn_if_uncharged(request, response)
             permit._ended(response)
 
 
@@ -172,25 +187,3 @@ def _needs_cluster(request: AcquireRequest) -> bool:
 def _warn_ignored(permit: Permit, request: ReleaseRequest) -> None:
     names = sorted({request.bucket, *request.actual_costs, *request.observed} - {""})
     log.warning("a release in pool %s cannot affect one of %s; correct or omit that name", permit.pool, names)
-
-
-def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequest:
-    request = ReleaseRequest(token=permit.token, outcome=pb.OUTCOME_DONE, **permit._report)
-    error = permit._failure or error
-    if error is None and not permit._lost_reason:  # work that was told to stop may have returned unfinished
-        return request
-    request.outcome = pb.OUTCOME_FAILED
-    match error:
-        case NothingFound():
-            request.outcome, request.result = pb.OUTCOME_DONE, pb.FINDING_MISS
-        case Throttled(retry_after=delay, bucket=bucket):
-            request.outcome, request.bucket = pb.OUTCOME_THROTTLED, bucket
-            if delay:
-                request.retry_after.FromMilliseconds(math.ceil(delay * 1000))
-        case NotStarted():
-            request.outcome = pb.OUTCOME_NOT_STARTED
-        case Dead():
-            request.outcome = pb.OUTCOME_DEAD
-    if request.outcome != pb.OUTCOME_DONE:
-        request.failure_code = failure_code(permit._failure_code, error)
-    return request

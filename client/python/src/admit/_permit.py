@@ -2,46 +2,37 @@
 
 import math
 import os
-import threading
 import time
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from ._errors import LeaseLost
+from ._errors import AdmitError, LeaseLost
+from ._lease import Lease
 from ._limits import BucketLimit
 from ._options import check_tokens, check_type, named
 from .v1 import entry_pb2, permit_pb2
-from .v1.admission_service_pb2 import ReleaseResponse, RenewResult
+from .v1.admission_service_pb2 import ReleaseRequest
 from .v1.shedding_pb2 import Shedding
 
-_LOSS_REASONS = {permit_pb2.LOSS_REASON_MAX_HOLD: "MAX_HOLD", permit_pb2.LOSS_REASON_REVOKED: "REVOKED"}
+_LATE_COSTS_FOR = 600.0  # how long the cluster remembers a permit that has ended
 
 
-class _LazyEvent:
-    """The attribute `lost`, created on first use. An Event costs as much as the rest of a Permit."""
-
-    def __get__(self, permit: "Permit | None", _: object = None) -> threading.Event:
-        attributes = {} if permit is None else vars(permit)
-        event: threading.Event = attributes.setdefault("lost", threading.Event())  # atomic, so threads agree
-        return event
-
-
-class Permit:
+class Permit(Lease):
     """A time-limited right to work. The `lost` event is set when the work must stop.
 
     It has its `pool`, `tenant` and `lane`, and a `fence` by which a resource can reject an earlier holder.
     With `report_limits`, `limits` has what is left in each bucket that it charged.
+    A cost can still be set for 10 minutes after the release. After that, its setter raises AdmitError.
     """
-
-    lost = _LazyEvent()
 
     # Defaults, because most permits never change them.
     _owner: int | None = None  # the process that renews and releases the permit
-    _live = _at_max_hold = False
-    _ttl, _stop_at, _renew_at = 0.0, -math.inf, math.inf
-    _lost_reason, _lost_at = "", math.inf
-    _on_lost: Callable[[], object] | None = None
+    _done = False
+    # The release sets these three.
+    _outcome: Mapping[str, Any] = {}
+    _released_at = math.inf
+    _send_late_cost: Callable[["Permit"], None] | None = None
     _failure: BaseException | None = None
     _failure_code = ""
 
@@ -74,16 +65,21 @@ class Permit:
     def check(self) -> None:
         """Raise LeaseLost if the work must stop."""
         if not self._usable():
-            raise LeaseLost(self._lost_reason)
+            self.lost.seen = True
+            raise LeaseLost(self._stop_reason)
+
+    def set_done(self) -> None:
+        """Report that the work is finished, so that a normal return is DONE even after seeing a request to stop."""
+        self._done = True
 
     def set_actual_cost(self, cost: int) -> None:
         """Replace the estimated cost when the permit is released."""
         check_tokens("cost", cost)
-        self._report["actual_cost"] = cost
+        self._set_cost("actual_cost", cost)
 
     def set_actual_costs(self, costs: Mapping[str, int]) -> None:
         """Replace the estimated costs of these meters when the permit is released."""
-        self._report["actual_costs"] = named("costs", costs, int)
+        self._set_cost("actual_costs", named("costs", costs, int))
 
     def set_observed(self, remaining: Mapping[str, int]) -> None:
         """Lower these buckets to the tokens that the provider reported as left, when the permit is released."""
@@ -91,7 +87,7 @@ class Permit:
 
     def set_unbilled(self) -> None:
         """Report that the provider does not bill the call, so the release refunds window and one_shot buckets."""
-        self._report["unbilled"] = True
+        self._set_cost("unbilled", True)
 
     def set_overloaded(self) -> None:
         """Report that the backend was slow or unreachable, so the release lowers the permit's adaptive buckets."""
@@ -102,39 +98,23 @@ class Permit:
         check_type("code", code, str)
         self._failure_code = code
 
-    def _extend(self, start: float, lease: permit_pb2.Permit | RenewResult) -> None:
-        left = lease.expires_in.ToNanoseconds() / 1e9
-        self._at_max_hold = lease.at_max_hold
-        if lease.at_max_hold:  # the work gets its whole hold, and renewals keep their pace to learn of a revocation
-            self._ttl, self._stop_at = max(self._ttl, left), max(self._stop_at, start + left)
-        else:  # leave time to stop before the slot is granted again
-            self._ttl, self._stop_at = left, start + left * 0.85
-        self._renew_at = start + self._ttl / 3
+    def _set_cost(self, field: str, value: object) -> None:
+        age = time.monotonic() - self._released_at
+        if age > _LATE_COSTS_FOR:
+            raise AdmitError(
+                f"{field}={value!r} was not charged: the permit of pool {self.pool} was released {age:.0f} s ago; "
+                f"set it within {_LATE_COSTS_FOR:.0f} s"
+            )
+        self._report[field] = value
+        if self._send_late_cost and self._owner == os.getpid():
+            self._send_late_cost(self)
 
-    def _usable(self) -> bool:
-        if self._live and time.monotonic() > self._stop_at:
-            self._lose("MAX_HOLD" if self._at_max_hold else "EXPIRED")
-        return not self._lost_reason
+    def _release_request(self, *, amend: bool = False) -> ReleaseRequest:
+        return ReleaseRequest(token=self.token, amend=amend, **self._outcome, **self._report)
 
-    def _hold_ended(self) -> bool:
-        return self._at_max_hold and not self._usable() and self._lost_reason == "MAX_HOLD"
-
-    def _renewed(self, result: RenewResult, sent: float) -> None:
-        if result.result == permit_pb2.LEASE_RESULT_RENEWED:
-            self._extend(sent, result)
-        else:
-            self._ended(result)
-
-    def _ended(self, result: RenewResult | ReleaseResponse) -> None:
-        cancelled = result.result == permit_pb2.LEASE_RESULT_CANCELLED
-        self._lose("CANCELLED" if cancelled else _LOSS_REASONS.get(result.loss_reason, "EXPIRED"))
-
-    def _lose(self, reason: str) -> None:
-        if not self._lost_reason:
-            self._lost_reason, self._lost_at = reason, time.monotonic()
-            self.lost.set()
-            if notify := self._on_lost:
-                notify()
+    def _interrupted(self) -> bool:
+        """After the release: whether the work stopped early or the permit was lost."""
+        return bool(self._loss_reason) or "stop_reason" in self._outcome
 
 
 class Claim(Permit):

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterable
 
 from ._errors import AdmitError, RpcError
+from ._lease import State
 from ._permit import Permit
 from ._rpc import ATTEMPT_TIMEOUT, Rpc
 from ._transport import run_blocking
@@ -55,7 +56,9 @@ class Renewer:
                     disconnects = self._rpc.transport.disconnects
                     for permit in self._held:
                         permit._renew_at = now
-                due = [p for p in self._held if p._usable() and p._renew_at <= now][:MAX_BATCH]
+                for permit in self._held:
+                    permit._check_clock(now)
+                due = [p for p in self._held if p._renew_at <= now and p._state is not State.LOST][:MAX_BATCH]
             for permit in due:
                 permit._renew_at = math.inf
             if due:  # in another thread, so that a slow call cannot hide an expiry
@@ -63,7 +66,7 @@ class Renewer:
 
     def _renew(self, permits: list[Permit]) -> None:
         ttl = min(p._ttl for p in permits)
-        request = RenewRequest(tokens=[p.token for p in permits])
+        request = RenewRequest(tokens=[p.token for p in permits], until_released=True)
         timeout = min(ttl / 4, ATTEMPT_TIMEOUT)  # leaves time to try another node
         try:
             response, sent = run_blocking(self._rpc.call(request, timeout=timeout, retry=False))

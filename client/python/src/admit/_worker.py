@@ -23,11 +23,11 @@ from .v1.admission_service_pb2 import NextDueRequest
 # Polls are short so that a stopping worker can let one finish. Cancelling it could orphan claims.
 _POLL = 1.0
 _PAUSE = 0.1
-_GRACE = 5.0  # for a handler to return; short, because admit has already given its slot to another job
+_GRACE = 5.0  # for a handler to return; admit gives its slot to another job as long after max_hold
 _HUNG_DRAIN = 10.0  # how long the other jobs may delay the restart of a worker with too many hung handlers
 _AWAIT_RELEASES = 30.0  # how long background releases may delay the end of a worker
 _HUNG_PER_SLOT = 10  # times the concurrency: the number of abandoned handlers that stops a worker
-_OVERDUE = "job %r of tenant %r still runs after losing its lease (%s); %d handlers are hung, and %d stop the worker"
+_OVERDUE = "job %r of tenant %r still runs after a request to stop (%s); %d handlers are hung, and %d stop the worker"
 
 log = logging.getLogger("admit")
 
@@ -35,10 +35,6 @@ log = logging.getLogger("admit")
 def _process_name() -> str:
     """Not cached, because a forked child has another ID. A host name can be longer than an ID, or not be text."""
     return f"{socket.gethostname().encode(errors='ignore')[:64].decode(errors='ignore')}:{os.getpid()}"
-
-
-def _overdue(claim: Claim, now: float) -> bool:
-    return claim._lost_reason != "DRAINED" and now > claim._lost_at + _GRACE
 
 
 class Worker(ABC):
@@ -68,7 +64,7 @@ class Worker(ABC):
         self._running: dict[Any, list[Claim]] = {}
         self._hung: set[Any] = set()
         self._hung_limit = _HUNG_PER_SLOT * concurrency
-        self._handling: set[str] = set()  # first tokens of the batches whose handlers run and are not reported yet
+        self._handling: set[str] = set()  # first tokens of the batches whose handlers run
         self._ready: deque[list[Claim]] = deque()
         self._failing = False
         self._cancelled = False
@@ -112,18 +108,15 @@ class Worker(ABC):
                 await self._await_releases()
 
     def _abandon_hung(self) -> None:
-        """Report the handlers that outlast their claims, and free the places of hung ones. Nothing can stop them."""
+        """Free the places of hung handlers. Nothing can stop them, so their claims are still renewed."""
         now = time.monotonic()
         self._hung = {job for job in self._hung if not job.done()}
         for job, claims in list(self._running.items()):
             claim = claims[0]
-            if claim._lost_reason and claim.token in self._handling and all(_overdue(c, now) for c in claims):
-                self._handling.discard(claim.token)
-                # After an outage or a cancellation, it is probably healthy.
-                if any(c._lost_reason in ("MAX_HOLD", "REVOKED") for c in claims):
-                    del self._running[job]
-                    self._hung.add(job)
-                log.error(_OVERDUE, claim.key, claim.tenant, claim._lost_reason, len(self._hung), self._hung_limit)
+            if claim.token in self._handling and any(now > c._grace_from + _GRACE for c in claims):
+                del self._running[job]
+                self._hung.add(job)
+                log.error(_OVERDUE, claim.key, claim.tenant, claim._stop_reason, len(self._hung), self._hung_limit)
 
     async def _poll(self) -> None:
         request, rpc = self._request, self._leases.rpc
@@ -191,8 +184,8 @@ class Worker(ABC):
         except AdmitError as failure:
             log.warning("releasing claims of pool %s failed: %s", self._request.pool, failure)
         for claim in claims:
-            if claim._lost_reason and claim._owner and error is None:
-                log.warning("job %r of tenant %r lost its lease: %s", claim.key, claim.tenant, claim._lost_reason)
+            if claim._interrupted() and claim._owner and error is None:
+                log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, claim._stop_reason)
 
     async def _drain(self) -> None:
         limit = time.monotonic() + (_HUNG_DRAIN if len(self._hung) >= self._hung_limit else math.inf)
@@ -205,7 +198,7 @@ class Worker(ABC):
             if time.monotonic() >= deadline:
                 for claims in self._running.values():
                     for claim in claims:
-                        claim._lose("DRAINED")
+                        claim._ask_to_stop("DRAINED")
             if time.monotonic() >= limit + _GRACE:
                 self._hung.update(self._running)
                 self._running = {}

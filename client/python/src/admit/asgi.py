@@ -83,6 +83,6 @@ class AdmitMiddleware:
             with exchange.hold(gate, permit):
                 await self._app({**inner, "admit.permit": permit}, exchange.receive, exchange.send)
         except LeaseLost as error:
-            if exchange.responding or not permit.lost.is_set():
+            if exchange.responding or not permit._stop_reason:
                 raise
             raise lost(permit, error) from error

@@ -68,7 +68,7 @@ def limit(
             with exchanges[0].hold(gate, permit) if exchanges else nullcontext():
                 yield permit
         except LeaseLost as error:
-            if not permit.lost.is_set():
+            if not permit._stop_reason:
                 raise
             raise _exception(lost(permit, error)) from error
 

@@ -75,10 +75,15 @@ class Attempt:
 
     def _continue(self, successor: NewJob, error: Exception | None) -> Exception | None:
         try:
-            ordered = self.permit._usable() and self.jobs.is_ordered(self.permit.tenant, self._payload.key)
+            self.permit.check()
+            ordered = self.jobs.is_ordered(self.permit.tenant, self._payload.key)
             if ordered and self.jobs.store.swap(self._payload, successor.payload):
                 return self._fail(error or Retry())  # only admit's own retries keep their place
-            queued = self.permit._usable() and self.jobs.run_again(self._payload, successor)
+            self.permit.check()
+            queued = self.jobs.run_again(self._payload, successor)
+        except LeaseLost as stop:
+            self._release(stop)
+            return Ignore("the claim expired or was cancelled")
         except (AdmitError, RedisError) as failure:
             log.warning("job %r could not be queued again, so its attempt fails: %s", self._payload.key, failure)
             self._release(failure)
@@ -88,8 +93,8 @@ class Attempt:
 
     def _complete(self, error: Ignore | None) -> Exception | None:
         released = self._release(None, lambda: self._swap(self._done, None))
-        if self.permit._lost_reason:
-            return self._not_over(LeaseLost(self.permit._lost_reason))
+        if self.permit._interrupted() or self._cancelled():
+            return self._not_over(LeaseLost(self.permit._stop_reason))
         self._swap(self._payload, None if released else self._done)
         return error
 
@@ -121,9 +126,12 @@ class Attempt:
 
     def _not_over(self, cause: Exception) -> Exception:
         signal: Exception = cause if isinstance(cause, Retry) else Retry(f"admit will retry after {cause!r}", cause)
-        if self.permit._lost_reason == "CANCELLED":
+        if self._cancelled():
             signal = Ignore("the job was cancelled")
         return signal
+
+    def _cancelled(self) -> bool:
+        return "CANCELLED" in (self.permit._stop_reason, self.permit._loss_reason)
 
     @cached_property
     def _done(self) -> Payload:

@@ -121,6 +121,8 @@ class Dispatcher:
                 self._jobs.remove(claim.tenant, payload)
             case _GaveUp.UNSERVED:
                 self._postpone(claim, payload)
+            case _GaveUp.STOPPING if claim._past_hold:
+                claim.check()
         raise NotStarted
 
     def _can_postpone(self, claim: Claim) -> bool:

@@ -1,0 +1,113 @@
+"""Costs that are set after their permit's release."""
+
+import atexit
+import logging
+import os
+import threading
+import time
+from collections.abc import Callable
+from itertools import islice
+
+from ._errors import AdmitError, RpcError
+from ._permit import Permit
+from ._renewer import MAX_BATCH
+from ._rpc import Rpc
+from .v1.admission_service_pb2 import BatchReleaseRequest, ReleaseRequest, ReleaseResponse
+from .v1.permit_pb2 import LEASE_RESULT_ALREADY_RELEASED, LEASE_RESULT_LEASE_LOST
+
+FLUSH_WITHIN = 3.0  # how long they may delay closing the client
+_MAX_PERMITS = 10_000
+_PAUSE = 0.5
+_FORGOTTEN = "the cluster has forgotten the permit, or is below feature level 6; set the cost before the permit ends"
+
+log = logging.getLogger("admit")
+
+
+class LateCosts:
+    """Sends each permit's release again with its latest costs. One thread does, so no cost overtakes a later one."""
+
+    def __init__(self, blocking: Rpc) -> None:
+        self._rpc, self._pid = blocking, os.getpid()
+        self._lock = threading.Lock()
+        self._closed = threading.Event()
+        self._changes: dict[Permit, int] = {}  # counted, to notice one that comes during a call
+        self._running: Callable[[], bool] = lambda: False
+
+    def add(self, permit: Permit) -> None:
+        with self._lock:
+            if self._closed.is_set():
+                _warn("the client is closed; close it after the last cost is set")
+            elif len(self._changes) >= _MAX_PERMITS and permit not in self._changes:
+                _warn(f"{_MAX_PERMITS} others are waiting for admit")
+            else:
+                self._changes[permit] = self._changes.get(permit, 0) + 1
+                if not self._running():
+                    atexit.register(self._at_exit)
+                    self._running = self._rpc.transport.spawn(self._run)
+
+    def pending(self) -> bool:
+        return bool(self._changes) and not self._closed.is_set()
+
+    def flush(self) -> None:
+        deadline = time.monotonic() + FLUSH_WITHIN
+        while self.pending() and time.monotonic() < deadline:
+            time.sleep(0.01)
+
+    def close(self) -> None:
+        if self.pending():
+            _warn(f"the client closed with {len(self._changes)} unsent")
+        self._closed.set()
+
+    def _at_exit(self) -> None:
+        if os.getpid() == self._pid:
+            self.flush()
+            self.close()
+
+    async def _run(self) -> None:
+        while True:
+            with self._lock:
+                if not self.pending():
+                    atexit.unregister(self._at_exit)
+                    self._running = lambda: False
+                    return
+                batch = dict(islice(self._changes.items(), MAX_BATCH))
+            try:
+                await self._send([permit._release_request(amend=True) for permit in batch])
+            except AdmitError:
+                self._closed.wait(_PAUSE)
+                continue
+            with self._lock:
+                for permit, changes in batch.items():
+                    if self._changes[permit] == changes:
+                        del self._changes[permit]
+
+    async def _send(self, requests: list[ReleaseRequest]) -> None:
+        """Raise if they should be sent again. What fails in a batch is repeated alone, so it cannot fail the others."""
+        alone = requests if len(requests) > 1 else []
+        try:
+            if alone:
+                batch, _ = await self._rpc.call(BatchReleaseRequest(requests=requests), retry=False)
+                alone = [r for r, got in zip(requests, batch.results, strict=True) if not got.response.settled_late]
+            else:
+                response, _ = await self._rpc.call(requests[0], retry=False)
+                warn_if_uncharged(requests[0], response)
+        except RpcError as error:
+            if error.transient:
+                raise
+            if not alone:
+                _warn(error)
+        for request in alone:
+            await self._send([request])
+
+
+def warn_if_uncharged(request: ReleaseRequest, response: ReleaseResponse) -> None:
+    result = response.result
+    late = result == LEASE_RESULT_LEASE_LOST or (result == LEASE_RESULT_ALREADY_RELEASED and request.amend)
+    if not late or response.settled_late:
+        return
+    if request.HasField("actual_cost") or request.actual_costs or request.unbilled:
+        _warn(_FORGOTTEN)
+
+
+def _warn(cause: object) -> None:
+    log.warning("a permit's actual cost was not charged: %s", cause)

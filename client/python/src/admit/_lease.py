@@ -1,0 +1,124 @@
+"""The states of a held permit. docs/reference/permits.md has the rules."""
+
+import math
+import threading
+import time
+from collections.abc import Callable
+from enum import Enum, auto
+
+from .v1 import permit_pb2 as pb
+from .v1.admission_service_pb2 import ReleaseResponse, RenewResult
+
+_LOSS_REASONS = {pb.LOSS_REASON_MAX_HOLD: "MAX_HOLD", pb.LOSS_REASON_REVOKED: "REVOKED"}
+_STOP_REQUESTS = {pb.STOP_REASON_CANCELLED: "CANCELLED", pb.STOP_REASON_MAX_HOLD: "MAX_HOLD"}
+_STOP_REPORTS = {"CANCELLED": pb.STOP_REASON_CANCELLED, "DRAINED": pb.STOP_REASON_SHUTDOWN}
+
+
+class State(Enum):
+    RUNNING = auto()
+    STOPPING = auto()  # asked to stop, and still renewed so that its lock is held until the work has stopped
+    LOST = auto()  # not renewed, because the cluster has refused that or the client is closed
+
+
+class StopEvent(threading.Event):
+    """Knows whether it has read as set. Work that never saw it cannot have returned early for it."""
+
+    seen = False
+
+    def is_set(self) -> bool:
+        return self._note(super().is_set())
+
+    def wait(self, timeout: float | None = None) -> bool:
+        return self._note(super().wait(timeout))
+
+    def _note(self, is_set: bool) -> bool:
+        if is_set:
+            self.seen = True
+        return is_set
+
+
+class _LazyEvent:
+    """The attribute `lost`, created on first use. An Event costs as much as the rest of a Permit."""
+
+    def __get__(self, lease: "Lease | None", _: object = None) -> StopEvent:
+        attributes = {} if lease is None else vars(lease)
+        event: StopEvent = attributes.setdefault("lost", StopEvent())  # atomic, so threads agree
+        return event
+
+
+class Lease:
+    """Several threads change it without a lock, so its state follows from reasons that are never taken back."""
+
+    lost = _LazyEvent()
+
+    # Defaults, because most permits never change them.
+    _live = False
+    _ttl, _renew_at = 0.0, math.inf
+    _confirm_by = _hold_ends = math.inf  # the work is asked to stop at each
+    _expires_at_hold = False  # as it does below feature level 6
+    _stop_reason = _loss_reason = ""  # the first of each, as in LeaseLost
+    _past_hold = False
+    _grace_from = math.inf  # its max_hold or revocation, after which work that goes on is hung
+    _on_stop: Callable[[], object] | None = None
+
+    @property
+    def _state(self) -> State:
+        if self._loss_reason:
+            return State.LOST
+        return State.STOPPING if self._stop_reason else State.RUNNING
+
+    def _usable(self) -> bool:
+        self._check_clock(time.monotonic())
+        return self._state is State.RUNNING
+
+    def _check_clock(self, now: float) -> None:
+        if now > self._hold_ends:
+            self._ask_to_stop("MAX_HOLD")
+        elif now > self._confirm_by:
+            self._ask_to_stop("EXPIRED")
+
+    def _extend(self, start: float, lease: pb.Permit | RenewResult) -> None:
+        left = lease.expires_in.ToNanoseconds() / 1e9
+        if lease.at_max_hold:  # the work gets its whole hold, and renewals keep their pace
+            self._ttl, self._confirm_by, self._hold_ends = max(self._ttl, left), math.inf, start + left
+        else:  # leave time to stop before the slot is granted again
+            self._ttl, self._confirm_by = left, start + left * 0.85
+        self._renew_at = start + self._ttl / 3
+
+    def _renewed(self, result: RenewResult, sent: float) -> None:
+        if result.result != pb.LEASE_RESULT_RENEWED:
+            self._ended(result)
+            return
+        self._extend(sent, result)
+        self._expires_at_hold = result.at_max_hold
+        if result.HasField("hold_left"):
+            self._hold_ends = sent + result.hold_left.ToNanoseconds() / 1e9
+        if result.stop_reason in _STOP_REQUESTS:
+            self._ask_to_stop(_STOP_REQUESTS[result.stop_reason])
+
+    def _ended(self, result: RenewResult | ReleaseResponse) -> None:
+        cancelled = result.result == pb.LEASE_RESULT_CANCELLED
+        self._lose("CANCELLED" if cancelled else _LOSS_REASONS.get(result.loss_reason, "EXPIRED"))
+
+    def _lose(self, reason: str) -> None:
+        self._ask_to_stop(reason)
+        self._loss_reason = self._loss_reason or reason
+
+    def _ask_to_stop(self, reason: str) -> None:
+        if reason == "MAX_HOLD":
+            self._past_hold = True
+        if reason in ("MAX_HOLD", "REVOKED"):  # after any other reason, the work is probably healthy
+            self._grace_from = min(self._grace_from, time.monotonic())
+        if not self._stop_reason:
+            self._stop_reason = reason
+            self.lost.set()
+            if notify := self._on_stop:
+                notify()
+
+    def _seen_stop(self) -> pb.StopReason | None:
+        """Return the stop_reason for the release, if the work has seen a request to stop."""
+        if not (self._stop_reason and self.lost.seen):
+            return None
+        if self._past_hold:
+            return pb.STOP_REASON_MAX_HOLD
+        return _STOP_REPORTS.get(self._stop_reason, pb.STOP_REASON_UNCONFIRMED)
