@@ -2,7 +2,7 @@ import { type PermitOptions, permitRules, type TakeOptions, takeRules } from './
 import { check, checkOptions, either, is, required } from './check';
 import { Cluster } from './cluster';
 import { Credentials, type SecurityOptions } from './credentials';
-import { LeaseLost, PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
+import { PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
 import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } from './events';
 import { Gate } from './gate/gate';
 import type { MiddlewareOptions } from './gate/options';
@@ -11,7 +11,7 @@ import { Stacked } from './gate/stacked';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { getJob, type Job, type JobId, redrive, waitForJob } from './job';
 import { Keeper } from './keeper';
-import type { Grant, Permit } from './lease';
+import { type Grant, leaseOf, type Permit, stopCause } from './lease';
 import { getQuota, type Quota, type QuotaOptions, setQuota } from './quota';
 import { type TenantId, type WithTenantId, withTenantName } from './tenant';
 import { type Entry, schedule } from './schedule';
@@ -132,8 +132,13 @@ export class Client {
     check('permit.token', permit?.token, is.string);
     checkOptions(to, { cost: is.cost, costs: is.costs });
     const cost = to.cost === undefined ? undefined : Math.max(to.cost, 1);
-    const [{ results: [renewal] }] = await this.keeper.cluster.call('Renew', { tokens: [permit.token], cost, costs: to.costs }, {});
-    if (renewal.result !== 'RENEWED') throw new LeaseLost(renewal.result === 'CANCELLED', renewal.lossReason);
+    const request = { tokens: [permit.token], cost, costs: to.costs, untilReleased: true };
+    const [{ results: [renewal] }] = await this.keeper.cluster.call('Renew', request, {});
+    const cause = stopCause(renewal);
+    if (!cause) return;
+    leaseOf(permit)?.stop(cause);
+    void permit.signal?.aborted; // the work sees the request to stop in this error
+    throw cause;
   }
 
   /** Adds up the pool's usage ledger, by default for this month. A row's `money` is a decimal in currency units. */
@@ -189,7 +194,7 @@ export class Client {
     this.workers.forEach((worker) => worker.stop());
     await Promise.allSettled([...this.workers].map((worker) => worker.done));
     await Promise.all([...this.watches].map((watch) => watch.close()));
-    await this.acquirer.close();
+    await Promise.all([this.acquirer.close(), this.keeper.lateCosts.flush()]);
     this.keeper.close();
     this.keeper.cluster.close();
   }

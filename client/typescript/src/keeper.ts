@@ -2,19 +2,21 @@ import type { Cluster } from './cluster';
 import { ATTEMPT_MS } from './connection';
 import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled } from './errors';
 import { typeName, validCode } from './failure';
-import type { LeaseResult, ReleaseRequest } from './generated';
-import type { Lease } from './lease';
+import type { LeaseResult, ReleaseRequest, StopReason } from './generated';
+import { LateCosts } from './late-costs';
+import type { Lease, Outcome } from './lease';
 import { List } from './list';
 import { Retries } from './retries';
+import { now } from './time';
 
 export const MAX_BATCH = 1000;
 // A replayed permit can arrive with too little time left for background renewal.
 const MIN_TTL_MS = 500;
+// A max_hold can be longer than a timer.
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** Work returns this to leave its leases to another process. They are neither renewed nor released. */
 export const HANDED_OVER = Symbol('handed over');
-
-type Outcome = Partial<ReleaseRequest>;
 
 export function outcomeOf(error: unknown): Outcome {
   if (error instanceof Throttled) return { outcome: 'THROTTLED', retryAfterMs: error.retryAfterMs, bucket: error.bucket };
@@ -23,7 +25,10 @@ export function outcomeOf(error: unknown): Outcome {
   return { outcome: error instanceof Dead ? 'DEAD' : 'FAILED' };
 }
 
-const tokensOf = (leases: Lease[]) => ({ tokens: leases.map((lease) => lease.permit.token) });
+const renewalOf = (leases: Lease[]) => ({ tokens: leases.map((lease) => lease.permit.token), untilReleased: true });
+
+/** A cancel concerns one claim. Any other request to stop concerns all that share its permit. */
+const concernsBatch = (reason?: StopReason) => reason !== undefined && reason !== 'CANCELLED';
 
 /** Renews and releases leases. */
 export class Keeper {
@@ -31,9 +36,11 @@ export class Keeper {
   private readonly tracked = new List<Lease>();
   private readonly due: Lease[] = [];
   readonly retries: Retries;
+  readonly lateCosts: LateCosts;
 
   constructor(readonly cluster: Cluster, private readonly onError: (error: Error) => void) {
     this.retries = new Retries(cluster, (error) => this.report('releasing a permit after an outage failed', error));
+    this.lateCosts = new LateCosts(cluster, this.retries, onError);
   }
 
   report(message: string, cause?: unknown): void {
@@ -44,7 +51,7 @@ export class Keeper {
   async confirm(leases: Lease[], withinMs?: number): Promise<void> {
     const late = leases.filter((lease) => lease.renewInMs === 0 || lease.ttlMs < MIN_TTL_MS);
     if (late.length === 0) return;
-    const [{ results }, sent] = await this.cluster.call('Renew', tokensOf(late), { withinMs });
+    const [{ results }, sent] = await this.cluster.call('Renew', renewalOf(late), { withinMs });
     late.forEach((lease, i) => lease.update(results[i], sent));
   }
 
@@ -66,16 +73,21 @@ export class Keeper {
       return { value, results: [] };
     }
     const results = await release({ outcome: 'DONE' });
-    if (results.includes('LEASE_LOST')) throw leases.find(({ lost }) => lost && !lost.cancelled)?.lost ?? new LeaseLost();
+    const unfinished = leases.some(({ released }) => concernsBatch(released?.outcome.stopReason));
+    if (unfinished || results.includes('LEASE_LOST')) {
+      throw leases.find(({ stopped }) => stopped && !(stopped as LeaseLost).cancelled)?.stopped ?? new LeaseLost();
+    }
     return { value, results };
   }
 
-  /** Releases leases that share a permit. */
-  private async releaseAll(leases: Lease[], outcome: Outcome): Promise<(LeaseResult | undefined)[]> {
-    if (!leases.some(({ lost }) => lost?.reason === 'MAX_HOLD')) return Promise.all(leases.map((lease) => this.release(lease, outcome)));
-    // A release at the end of a hold would race with the expiry, which is what records admit.max_hold.
-    leases.forEach((lease) => this.expire(lease));
-    return leases.map(() => 'LEASE_LOST');
+  /** Releases leases that share a permit. Work that has seen a request to stop may have left something undone. */
+  private releaseAll(leases: Lease[], outcome: Outcome): Promise<(LeaseResult | undefined)[]> {
+    const shared = leases.find(({ seenStop }) => concernsBatch(seenStop));
+    return Promise.all(leases.map((lease) => {
+      const stopReason = (shared ?? lease).seenStop;
+      const stopped = stopReason && (outcome.outcome === 'FAILED' || (outcome.outcome === 'DONE' && !lease.done));
+      return this.release(lease, stopped ? { outcome: 'FAILED', failureCode: outcome.failureCode, stopReason } : outcome);
+    }));
   }
 
   /** Reports a failure instead of throwing it, which would hide the result of the work. */
@@ -83,6 +95,9 @@ export class Keeper {
     this.untrack(lease);
     const failureCode = outcome.outcome === 'DONE' ? undefined : validCode(lease.failureCode || (outcome.failureCode ?? ''));
     const request = { token: lease.permit.token, ...lease.usage, ...outcome, failureCode };
+    lease.released = { at: now(), outcome: Object.assign({}, outcome, { failureCode }), lateCosts: this.lateCosts };
+    // Below feature level 6 only the expiry records admit.max_hold, and a release could overtake it.
+    if (lease.expiresAtHold && outcome.outcome === 'FAILED' && (lease.pastHold || outcome.stopReason === 'MAX_HOLD')) return 'LEASE_LOST';
     const names = Object.keys({ ...request.actualCosts, ...request.observed });
     const wrongBucket = () => {
       const suspects = JSON.stringify(outcome.bucket ? [outcome.bucket, ...names] : names);
@@ -90,6 +105,7 @@ export class Keeper {
     };
     try {
       const [response] = await this.cluster.call('Release', request);
+      this.lateCosts.check(lease, request, response);
       if (response.bucketIgnored) wrongBucket();
       if (response.result === 'LEASE_LOST') lease.lose(new LeaseLost(false, response.lossReason));
       return response.result;
@@ -117,8 +133,9 @@ export class Keeper {
 
   private releaseLater(lease: Lease, request: Partial<ReleaseRequest>): boolean {
     return this.retries.add(async () => {
-      const [{ result }] = await this.cluster.call('Release', request, { retryForMs: 0 });
-      if (result === 'RELEASED' || result === 'ALREADY_RELEASED') lease.onLateRelease?.();
+      const [response] = await this.cluster.call('Release', request, { retryForMs: 0 });
+      this.lateCosts.check(lease, request, response);
+      if (response.result === 'RELEASED' || response.result === 'ALREADY_RELEASED') lease.onLateRelease?.();
     });
   }
 
@@ -129,11 +146,13 @@ export class Keeper {
     }
   }
 
+  /** Sets one timer, for the renewal or the request to stop, whichever comes first. */
   private track(lease: Lease, renewInMs: number): void {
     this.untrack(lease);
-    if (lease.lost) return;
-    const { stopInMs } = lease;
-    const timer = renewInMs < stopInMs ? setTimeout(() => this.startRenewal(lease), renewInMs) : setTimeout(() => this.expire(lease), stopInMs);
+    if (lease.state === 'lost') renewInMs = Infinity;
+    const inMs = Math.min(renewInMs, lease.stopInMs);
+    const delayMs = Math.min(inMs, MAX_TIMER_MS);
+    const timer = inMs === Infinity ? undefined : setTimeout(() => this.wake(lease, renewInMs - delayMs), delayMs);
     lease.tracked = { link: this.tracked.push(lease), timer };
   }
 
@@ -144,16 +163,10 @@ export class Keeper {
     lease.tracked = undefined;
   }
 
-  /** Most leases are released before this, and never need a timer for their expiry. */
-  private startRenewal(lease: Lease): void {
-    this.enqueue(lease);
-    if (lease.stopInMs === 0) this.expire(lease); // the event loop was blocked
-    else this.track(lease, Infinity);
-  }
-
-  private expire(lease: Lease): void {
-    this.untrack(lease);
-    lease.expire();
+  private wake(lease: Lease, renewInMs: number): void {
+    if (renewInMs === 0) this.enqueue(lease);
+    lease.checkClock();
+    this.track(lease, renewInMs || Infinity); // the renewal's result sets the time of the next
   }
 
   // Leases that come due together share a call. Calls overlap, so a hung one delays no other.
@@ -167,7 +180,7 @@ export class Keeper {
   private async renew(leases: Lease[]): Promise<void> {
     const attemptMs = Math.min(ATTEMPT_MS, ...leases.map((lease) => lease.ttlMs / 5));
     let denied = false;
-    const reply = await this.cluster.call('Renew', tokensOf(leases), { attemptMs, retryForMs: 0 }).catch((error) => {
+    const reply = await this.cluster.call('Renew', renewalOf(leases), { attemptMs, retryForMs: 0 }).catch((error) => {
       denied = error instanceof RpcError && error.code === 'PERMISSION_DENIED';
       return undefined;
     });

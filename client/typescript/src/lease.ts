@@ -1,7 +1,8 @@
 import { check, is } from './check';
-import { LeaseLost } from './errors';
+import { AdmitError, Drained, LeaseLost } from './errors';
 import type * as api from './generated';
 import type { Link } from './list';
+import { StopSignal } from './stop-signal';
 import { now } from './time';
 
 /** A granted request. */
@@ -16,12 +17,14 @@ export interface Grant {
   readonly limits: api.BucketLimit[];
 }
 
-/** A lease that the SDK renews and releases. */
+/** A lease that the SDK renews and releases. A cost can still be set for 10 minutes after the release; then its setter throws. */
 export interface Permit extends Grant {
   /** Identifies the permit in raw API calls. Keep it secret. */
   readonly token: string;
   /** Aborts when the work must stop. Its reason is a LeaseLost or Drained. */
   readonly signal: AbortSignal;
+  /** Reports that the work is finished, so that a normal return is DONE even after seeing `signal` abort. */
+  setDone(): void;
   /** Replaces the estimated cost when the permit is released. */
   setActualCost(cost: number): void;
   /** Replaces the estimated costs of these meters when the permit is released. */
@@ -38,7 +41,31 @@ export interface Permit extends Grant {
 
 type Extension = Partial<Pick<api.Permit, 'expiresInMs' | 'atMaxHold'>>;
 
-const GET_SIGNAL = Symbol('getSignal');
+/** The fields of a release that say how the work ended. */
+export type Outcome = Partial<api.ReleaseRequest>;
+
+/**
+ * Where a permit is in the table of docs/reference/permits.md. One that is `stopping` is still renewed, so that its lock
+ * is held until the work has stopped. One that is `lost` is not: the cluster has refused that, or the client is closed.
+ */
+type State = 'running' | 'stopping' | 'lost';
+
+/** How long work has to return before it is hung. admit gives its slot to another job as long after max_hold. */
+export const GRACE_MS = 5000;
+/** How long the cluster remembers a permit that has ended. */
+const LATE_COSTS_FOR_MS = 600_000;
+
+const GET_LEASE = Symbol('getLease');
+
+/** Returns nothing for a copy of a permit. */
+export const leaseOf = (permit: object) => (permit as { [GET_LEASE]?(): Lease })[GET_LEASE]?.();
+
+/** Returns why a renewal asks the work to stop, if it does. */
+export function stopCause({ result, stopReason, lossReason }: api.RenewResult): LeaseLost | undefined {
+  if (result !== 'RENEWED') return new LeaseLost(result === 'CANCELLED', lossReason);
+  if (stopReason === 'CANCELLED') return new LeaseLost(true);
+  return stopReason === 'MAX_HOLD' ? new LeaseLost(false, 'MAX_HOLD') : undefined;
+}
 
 /**
  * A signal is slow to create, and most work never reads it. All permits share this getter: with one of its own,
@@ -47,8 +74,8 @@ const GET_SIGNAL = Symbol('getSignal');
 const lazySignal: PropertyDescriptor = {
   enumerable: true,
   configurable: true,
-  get(this: { [GET_SIGNAL](): AbortSignal }) {
-    return this[GET_SIGNAL]();
+  get(this: Permit) {
+    return leaseOf(this)!.signal;
   },
 };
 
@@ -61,37 +88,48 @@ export class Lease {
   stopped?: Error;
   /** Why the lease is no longer renewed. */
   lost?: LeaseLost;
-  onLost?: (lost: LeaseLost) => void;
+  /** Called once, at its max_hold or revocation. After any other request to stop, work that goes on is probably healthy. */
+  onGrace?: (cause: LeaseLost) => void;
+  /** Set by the release, which a later cost amends. */
+  released?: { at: number; outcome: Outcome; lateCosts: { add(lease: Lease): void } };
   /** Called when a release that was repeated in the background has succeeded. */
   onLateRelease?: () => void;
-  /** Set while the keeper renews it. */
-  tracked?: { link: Link<Lease>; timer: NodeJS.Timeout };
+  /** Set while the keeper holds it. */
+  tracked?: { link: Link<Lease>; timer?: NodeJS.Timeout };
   failureCode = '';
   ttlMs = 0;
-  private atMaxHold = false;
+  done = false;
+  pastHold = false;
+  /** Whether the permit ends at its max_hold, as it does below feature level 6. */
+  expiresAtHold = false;
   private start = 0;
-  private stopAt = -Infinity;
-  private controller?: AbortController;
+  /** The work is asked to stop at each of these two times. */
+  private confirmBy = Infinity;
+  private holdEnds = Infinity;
+  private stopSignal?: StopSignal;
 
   constructor(granted: Omit<api.Permit, 'state' | 'atMaxHold'> & Extension, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
     const { token, fence, pool, tenant, lane, waitedMs = 0 } = granted;
     this.extend(Math.min(sent + waitedMs, now()), granted);
     const permit: Omit<Permit, 'signal'> = {
       token, fence, pool, tenant, lane, shedding, limits,
+      setDone: () => {
+        this.done = true;
+      },
       setActualCost: (cost) => {
         check('cost', cost, is.cost);
-        this.usage.actualCost = cost;
+        this.setCost({ actualCost: cost });
       },
       setActualCosts: (costs) => {
         check('costs', costs, is.costs);
-        this.usage.actualCosts = { ...costs };
+        this.setCost({ actualCosts: { ...costs } });
       },
       setObserved: (remaining) => {
         check('remaining', remaining, is.costs);
         this.usage.observed = { ...remaining };
       },
       setUnbilled: () => {
-        this.usage.unbilled = true;
+        this.setCost({ unbilled: true });
       },
       setOverloaded: () => {
         this.usage.overloaded = true;
@@ -101,7 +139,7 @@ export class Lease {
         this.failureCode = code;
       },
     };
-    Object.defineProperty(permit, GET_SIGNAL, { value: () => (this.controller ??= new AbortController()).signal });
+    Object.defineProperty(permit, GET_LEASE, { value: () => this });
     this.permit = Object.defineProperty(permit, 'signal', lazySignal) as Permit;
   }
 
@@ -109,41 +147,81 @@ export class Lease {
     return Math.max(Math.floor(this.start + this.ttlMs / 3 - now()), 0);
   }
 
+  get state(): State {
+    if (this.lost) return 'lost';
+    return this.stopped ? 'stopping' : 'running';
+  }
+
+  get signal(): AbortSignal {
+    if (!this.stopSignal) {
+      this.stopSignal = new StopSignal();
+      if (this.stopped) this.stopSignal.abort(this.stopped);
+    }
+    return this.stopSignal.signal;
+  }
+
+  /** The time until `checkClock` has something to do. It can be Infinity. */
   get stopInMs(): number {
-    return Math.max(Math.floor(this.stopAt - now()), 0);
+    const at = Math.min(this.state === 'running' ? this.confirmBy : Infinity, this.pastHold ? Infinity : this.holdEnds);
+    return Math.max(Math.ceil(at - now()), 0);
   }
 
   get usable(): boolean {
-    return !this.stopped && this.stopInMs > 0;
+    return this.state === 'running' && this.stopInMs > 0;
+  }
+
+  /** The stopReason for the release, if the work has seen a request to stop. */
+  get seenStop(): api.StopReason | undefined {
+    if (!this.stopSignal?.seen) return undefined;
+    if (this.pastHold) return 'MAX_HOLD';
+    if (this.stopped instanceof LeaseLost) return this.stopped.cancelled ? 'CANCELLED' : 'UNCONFIRMED';
+    return this.stopped instanceof Drained ? 'SHUTDOWN' : undefined;
   }
 
   update(renewal: api.RenewResult, sent: number): void {
-    if (renewal.result === 'RENEWED') this.extend(sent, renewal);
-    else this.lose(new LeaseLost(renewal.result === 'CANCELLED', renewal.lossReason));
+    const cause = stopCause(renewal);
+    if (renewal.result !== 'RENEWED') return this.lose(cause!);
+    this.extend(sent, renewal);
+    this.expiresAtHold = renewal.atMaxHold;
+    if (renewal.holdLeftMs !== undefined) this.holdEnds = sent + renewal.holdLeftMs;
+    if (cause) this.stop(cause);
   }
 
   private extend(start: number, { expiresInMs = 0, atMaxHold = false }: Extension): void {
     this.start = start;
-    this.atMaxHold = atMaxHold;
-    // At its max_hold, the work gets the whole hold, and renewals keep their pace to learn of a revocation.
+    // At its max_hold, the work gets the whole hold, and renewals keep their pace.
     this.ttlMs = atMaxHold ? Math.max(this.ttlMs, expiresInMs) : expiresInMs;
-    this.stopAt = atMaxHold ? Math.max(this.stopAt, start + expiresInMs) : start + expiresInMs * 0.85;
+    this.confirmBy = atMaxHold ? Infinity : start + expiresInMs * 0.85;
+    if (atMaxHold) this.holdEnds = start + expiresInMs;
   }
 
-  /** Ends a lease whose time is up. */
-  expire(): void {
-    this.lose(new LeaseLost(false, this.atMaxHold ? 'MAX_HOLD' : undefined));
+  /** Asks the work to stop if its time is up. */
+  checkClock(): void {
+    if (this.stopInMs === 0) this.stop(new LeaseLost(false, now() >= this.holdEnds ? 'MAX_HOLD' : undefined));
   }
 
-  lose(reason: LeaseLost): void {
-    if (this.lost) return;
-    this.lost = reason;
-    this.onLost?.(reason);
-    this.stop(reason);
+  lose(cause: LeaseLost): void {
+    this.lost ??= cause;
+    this.stop(cause);
   }
 
-  stop(reason: Error): void {
-    this.stopped ??= reason;
-    (this.controller ??= new AbortController()).abort(reason);
+  /** Asks the work to stop. Its signal has the first cause. */
+  stop(cause: Error): void {
+    if (cause instanceof LeaseLost && (cause.reason === 'MAX_HOLD' || cause.reason === 'REVOKED')) {
+      this.pastHold ||= cause.reason === 'MAX_HOLD';
+      this.onGrace?.(cause);
+      this.onGrace = undefined;
+    }
+    if (this.stopped) return;
+    this.stopped = cause;
+    this.stopSignal?.abort(cause);
+  }
+
+  private setCost(cost: Lease['usage']): void {
+    if (this.released && now() - this.released.at > LATE_COSTS_FOR_MS) {
+      throw new AdmitError(`${JSON.stringify(cost)} was not charged in pool "${this.permit.pool}"; set it within 10 minutes of the release`);
+    }
+    Object.assign(this.usage, cost);
+    this.released?.lateCosts.add(this);
   }
 }

@@ -4,13 +4,11 @@ import { is, type Rules } from './check';
 import { ATTEMPT_MS } from './connection';
 import { AdmitError, Drained, type LeaseLost, RpcError } from './errors';
 import { type Keeper, MAX_BATCH, outcomeOf } from './keeper';
-import { Lease, type Permit } from './lease';
+import { GRACE_MS, Lease, type Permit } from './lease';
 import { now, sleep } from './time';
 import { CALL_MS } from './wait/long-wait';
 
 const POLL_PAUSE_MS = 200;
-/** How long a handler has to return. It is short, because admit has already given its slot to another job. */
-const GRACE_MS = 5000;
 /** How long the other jobs may delay the restart of a worker with too many hung handlers. */
 const HUNG_DRAIN_MS = 10_000;
 /** How long background releases may delay the end of a worker. */
@@ -47,7 +45,7 @@ export interface WorkOptions {
   tenant?: string;
   /** How long a claim outlives a crashed worker. Default: the pool's permit_ttl. */
   ttlMs?: number;
-  /** The longest that each claim can be held, although it is renewed. */
+  /** How long a handler may run before its signal aborts. */
   maxHoldMs?: number;
   /** The worker's name in admitctl and the web UI. Default: HOST:PID. */
   workerId?: string;
@@ -72,6 +70,8 @@ export class Worker {
   /** Abandoned handlers that still run. */
   private readonly hung = new Set<Batch>();
   private failure?: AdmitError;
+  /** The poll that has had no response. Repeating it recovers the claims that it may have made. */
+  private unanswered?: { maxItems: number; requestId: string };
   private onRelease = () => {};
   readonly stop = () => {
     this.stopping.abort();
@@ -116,12 +116,14 @@ export class Worker {
   private async claim(maxItems: number): Promise<Batch[]> {
     const { cluster } = this.keeper;
     const { signal } = this.stopping;
-    const request = { ...this.options, workerId: this.workerId, maxItems, requestId: cluster.retryId(CALL_MS) };
+    this.unanswered ??= { maxItems, requestId: cluster.retryId(Infinity) };
+    const request = { ...this.options, workerId: this.workerId, ...this.unanswered };
     const [{ claims, shedding }, sent] = await cluster.call('NextDue', request, { waitMs: CALL_MS, signal }).catch((error) => {
       if (!signal.aborted) throw error;
       // The cancelled poll may have claimed entries. The same request ID finds them.
       return cluster.call('NextDue', request, { retryForMs: ATTEMPT_MS });
     });
+    this.unanswered = undefined;
     const batches = new Map<number | Lease, Batch>();
     const leases = claims.map(({ permit, batch, dueAt, ...entry }) => {
       const lease = new Lease(permit!, sent, shedding);
@@ -158,27 +160,25 @@ export class Worker {
     this.onRelease();
   }
 
-  /** Calls the handler, and abandons it if it outlasts its claims. */
+  /** Calls the handler, and abandons it if it is hung. Its claims are renewed all the same. */
   private async invoke(batch: Batch): Promise<unknown> {
     let timer: NodeJS.Timeout | undefined;
-    let live = batch.length;
-    const onLost = (lost: LeaseLost) => {
-      if (--live === 0) timer = setTimeout(() => this.abandon(batch, lost), GRACE_MS);
+    const onGrace = (cause: LeaseLost) => {
+      timer ??= setTimeout(() => this.abandon(batch, cause), GRACE_MS);
     };
-    batch.forEach(({ lease }) => (lease.onLost = onLost));
+    batch.forEach(({ lease }) => (lease.onGrace = onGrace));
     try {
       return await this.handler(batch.map(({ claim }) => claim), this.stopping.signal);
     } finally {
-      batch.forEach(({ lease }) => (lease.onLost = undefined));
+      batch.forEach(({ lease }) => (lease.onGrace = undefined));
       clearTimeout(timer);
       this.hung.delete(batch);
     }
   }
 
-  private abandon(batch: Batch, lost: LeaseLost): void {
+  private abandon(batch: Batch, cause: LeaseLost): void {
     const { key, attempt } = batch[0].claim;
-    this.keeper.report(`attempt ${attempt} of "${key}" still runs after losing its lease (${lost.reason})`, lost);
-    if (lost.reason !== 'MAX_HOLD' && lost.reason !== 'REVOKED') return; // after an outage or a cancellation it is probably healthy
+    this.keeper.report(`attempt ${attempt} of "${key}" still runs after a request to stop (${cause.reason})`, cause);
     const { pool, concurrency = 1 } = this.options;
     if (this.hung.add(batch).size >= HUNG_PER_SLOT * concurrency) {
       this.failure ??= new AdmitError(`the worker of pool "${pool}" stopped: too many handlers are hung (${this.hung.size}); ` +

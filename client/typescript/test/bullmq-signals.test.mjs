@@ -76,12 +76,12 @@ test('an ordered job keeps its place, and a moved job its lock', { skip }, async
   assert.deepEqual([later.lock_key, later.max_hold], ['account', '60s']);
 });
 
-test('a hung processor does not block the next attempt', { skip }, async (t) => {
+test('a processor that stops after it was abandoned spends its attempt', { skip }, async (t) => {
   const { node, fair, serve, told } = await setUp(t);
   const signals = [];
   serve((job, claim) => {
     signals.push(claim.signal);
-    return new Promise(() => {});
+    return new Promise((resolve) => (claim.signal.onabort = () => setTimeout(resolve, 6000)));
   });
   void fair.dispatch(4);
   await fair.add(name, {}, { tenant, jobId: 'hung', maxHoldMs: 3000, attempts: 2 });

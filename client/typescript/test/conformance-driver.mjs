@@ -10,6 +10,7 @@ const [pool, tenant] = [process.argv[2], 'acme'];
 const client = new Client(undefined, { session: !process.env.DRIVER_UNARY });
 const stop = new AbortController();
 const outcomes = new Map();
+const permits = new Map();
 const finishes = new EventEmitter();
 const failed = new Error('failed');
 
@@ -37,7 +38,11 @@ function call(command) {
   const worker = { concurrency, ttlMs, signal: stop.signal };
   switch (op) {
     case 'take': return client.take(pool, { tenant, maxWaitMs });
-    case 'permit': return client.permit(pool, { tenant, maxWaitMs, ttlMs, dedupeKey: id }, (permit) => job(id, permit));
+    case 'permit': return client.permit(pool, { tenant, maxWaitMs, ttlMs, dedupeKey: id }, (permit) => {
+      permits.set(id, permit);
+      return job(id, permit);
+    });
+    case 'cost': return Promise.resolve(permits.get(id).setActualCost(command.count));
     case 'burst': return burst(command);
     case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000) });
     case 'work': return client.work(pool, (claim) => handle([claim]), worker);

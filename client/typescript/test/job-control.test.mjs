@@ -110,15 +110,15 @@ test('work gets its whole hold', async (t) => {
   assert.deepEqual(await node.failureCodes('slow'), {});
 });
 
-test('a hung handler loses its claim and is reported', async (t) => {
+test('a hung handler keeps its lock and is reported', async (t) => {
   const errors = [];
   const client = connect(t, (error) => errors.push(error.message));
   await client.schedule('hung', ['hung', 'next'].map((key) => ({ tenant, key, lockKey: 'account', ordered: true })));
   void client.work('hung', ({ key }) => key === 'hung' && until(() => errors.length > 0), { concurrency: 2, maxHoldMs: 2000 });
   await drained('hung');
   await until(() => errors.length > 0);
-  assert.equal(errors[0], 'attempt 1 of "hung" still runs after losing its lease (MAX_HOLD)');
-  assert.deepEqual(await node.failureCodes('hung'), { hung: 'admit.max_hold' });
+  assert.equal(errors[0], 'attempt 1 of "hung" still runs after a request to stop (MAX_HOLD)');
+  assert.deepEqual(await node.failureCodes('hung'), {});
 });
 
 test('hung handlers make room until the worker stops', { timeout: 60_000 }, async (t) => {
@@ -132,7 +132,7 @@ test('hung handlers make room until the worker stops', { timeout: 60_000 }, asyn
     await client.unschedule('stuck', { tenant, key: claim.key });
     // Lose the claim now, and skip the time that the handler has to return.
     const { mock } = t.mock.method(globalThis, 'setTimeout', (callback) => real(callback, 0));
-    client.keeper.expire(Object.assign(client.keeper.tracked.first, { atMaxHold: true }));
+    Object.assign(client.keeper.tracked.first, { holdEnds: 0 }).checkClock();
     mock.restore();
     await client.keeper.cluster.call('Release', { token: claim.token, outcome: 'FAILED' });
     await new Promise(() => {});
@@ -163,6 +163,21 @@ test('a stopping worker waits for background releases', async (t) => {
   await client.schedule('outage', { tenant, key: 'job' });
   await client.work('outage', () => void client.close());
   assert.deepEqual(await node.entries('outage'), []);
+});
+
+test('a failed poll is repeated, which recovers its claims', { timeout: 60_000 }, async (t) => {
+  const client = connect(t);
+  const { cluster } = client.keeper;
+  const call = cluster.call.bind(cluster);
+  let polls = 0;
+  t.mock.method(cluster, 'call', async (method, ...rest) => {
+    const reply = await call(method, ...rest);
+    if (method === 'NextDue' && polls++ === 0) throw new RpcError('UNAVAILABLE', 'the response was lost');
+    return reply;
+  });
+  await client.schedule('outage', { tenant, key: 'polled' });
+  const { attempt } = await new Promise((resolve) => void client.work('outage', resolve));
+  assert.equal(attempt, 1);
 });
 
 test('a batch that stops at its max_hold expires', async (t) => {

@@ -13,6 +13,6 @@ test('a permit is a plain object', () => {
 
 test('a signal that is first read after the lease ended is aborted', () => {
   const [ended, live] = [new Lease(granted, 0), new Lease(granted, 0)];
-  ended.expire();
-  assert.deepEqual([ended.permit.signal.reason, live.permit.signal.aborted], [ended.lost, false]);
+  ended.checkClock();
+  assert.deepEqual([ended.permit.signal.reason, live.permit.signal.aborted], [ended.stopped, false]);
 });

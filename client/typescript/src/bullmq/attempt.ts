@@ -1,7 +1,7 @@
 // One run of a job under its claim. It translates between BullMQ's signals and admit's outcomes.
 import type { Job } from 'bullmq';
-import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, Throttled } from '../errors';
-import { Lease } from '../lease';
+import { AdmitError, Dead, type LeaseLost, NothingFound, NotStarted, Throttled } from '../errors';
+import { GRACE_MS, Lease } from '../lease';
 import { now } from '../time';
 import type { Claim } from '../worker';
 import type { Envelope } from './dispatch';
@@ -24,10 +24,12 @@ export async function runJob<T>(jobs: Jobs, job: Job, token: string | undefined,
   job.data = data;
   if (!claim) throw new Dead(dead);
   const moveToDelayed = job.moveToDelayed.bind(job);
-  const end = await new Attempt(jobs, job, claim).run(ticket, process).catch((error) => {
+  const attempt = new Attempt(jobs, job, claim);
+  const running = attempt.run(ticket, process).catch((error) => {
     jobs.client.keeper.report(`attempt ${claim.attempt} of "${claim.key}" failed`, error);
     return undefined;
   });
+  const end = await attempt.unlessHung(running);
   if (end && 'error' in end) throw end.error;
   if (end) return end.value;
   // This fails if the job has stalled. It then belongs to another worker, which withdraws it.
@@ -60,7 +62,7 @@ class Attempt {
     this.adaptJob();
     try {
       const { value, results } = await keeper.hold([this.lease], () => this.work(process));
-      if (this.againAt || results[0] === 'CANCELLED') return undefined;
+      if (this.againAt || results[0] === 'CANCELLED' || (this.lease.stopped as LeaseLost | undefined)?.cancelled) return undefined;
       // Without a release the claim expires, and the job must then neither run again nor fail.
       const left = results[0] ? undefined : this.payload.with({ done: true });
       const swap = (from: Payload, to?: Payload) => store.swap(from, to).catch((error) => keeper.report('a payload is left for the sweep', error));
@@ -101,13 +103,14 @@ class Attempt {
   private async work<T>(process: (claim: Claim) => T): Promise<Awaited<T> | undefined> {
     let value;
     try {
-      value = await Promise.race([process(this.claim), this.abandoned()]);
+      value = await process(this.claim);
     } catch (error) {
       const moved = this.againAt && isNamed(error, 'DelayedError', 'WaitingError');
       if (!moved && !(error instanceof NothingFound)) throw await this.outcomeOf(error);
     }
     if (this.againAt) {
-      if (!this.lease.usable) throw new LeaseLost();
+      this.lease.checkClock();
+      this.lease.signal.throwIfAborted();
       const entry = await this.jobs.entry(this.claim.tenant, this.claim.key);
       // Only admit's own retries keep their place.
       if (entry?.ordered) throw await this.outcomeOf(new OrderedJobMoved('moving an ordered job spends an attempt'));
@@ -117,13 +120,22 @@ class Attempt {
     return value;
   }
 
-  /** Rejects when admit gives up on the job. BullMQ cannot take the next attempt while a hung one has its ID. */
-  private abandoned(): Promise<never> {
-    return new Promise((_, reject) => {
-      this.lease.onLost = (lost) => {
-        if (lost.reason === 'MAX_HOLD' || lost.reason === 'REVOKED') reject(lost);
+  /**
+   * Stops waiting for a hung processor, which frees its place in BullMQ. Its claim is still renewed and released.
+   * A claim that has ended gets no grace period, because BullMQ cannot take the next attempt while this one has its ID.
+   */
+  unlessHung<T>(running: Promise<T>): Promise<T | undefined> {
+    const { lease, claim, jobs } = this;
+    let timer: NodeJS.Timeout | undefined;
+    const hung = new Promise<undefined>((resolve) => {
+      const abandon = (cause: LeaseLost) => {
+        if (lease.released) return;
+        jobs.client.keeper.report(`attempt ${claim.attempt} of "${claim.key}" still runs after a request to stop (${cause.reason})`, cause);
+        resolve(undefined);
       };
+      lease.onGrace = (cause) => (timer = setTimeout(abandon, lease.state === 'lost' || lease.expiresAtHold ? 0 : GRACE_MS, cause));
     });
+    return Promise.race([running, hung]).finally(() => clearTimeout(timer));
   }
 
   private async outcomeOf(error: unknown): Promise<unknown> {

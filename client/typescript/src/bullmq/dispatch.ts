@@ -11,7 +11,7 @@ const MAX_POLL_MS = 250;
 
 /** The data of a dispatched BullMQ job. */
 export interface Envelope {
-  claim?: Omit<Claim, 'signal' | 'setActualCost' | 'setActualCosts' | 'setObserved' | 'setUnbilled' | 'setOverloaded' | 'setFailureCode' | 'dueAt'> & { dueAt: string };
+  claim?: Omit<Claim, 'signal' | 'setDone' | 'setActualCost' | 'setActualCosts' | 'setObserved' | 'setUnbilled' | 'setOverloaded' | 'setFailureCode' | 'dueAt'> & { dueAt: string };
   /** Unset if an older release dispatched the job. */
   ticket?: true;
   /** Instead of a claim: why the job is dead. The worker only fails it, so that BullMQ emits its events. */
@@ -37,8 +37,9 @@ export async function clear(store: Store, queue: Queue, key: string): Promise<bo
 export async function deliver(jobs: Jobs, queue: Queue, claim: Claim, stopping: AbortSignal): Promise<typeof HANDED_OVER> {
   const { store } = jobs;
   const stopped = () => stopping.aborted || claim.signal.aborted;
+  const notStarted = () => (claim.signal.reason?.reason === 'MAX_HOLD' ? claim.signal.reason : new NotStarted());
   await until(async () => stopped() || (await clear(store, queue, claim.key)));
-  if (stopped()) throw new NotStarted();
+  if (stopped()) throw notStarted();
   const payload = await store.get(claim.key);
   if (!payload || (payload.job.tenant ?? claim.tenant) !== claim.tenant) {
     throw new Dead(`no payload in ${queue.toKey('admit:payloads')}; use one pool for each queue`);
@@ -56,6 +57,6 @@ export async function deliver(jobs: Jobs, queue: Queue, claim: Claim, stopping: 
   } catch (error) {
     jobs.client.keeper.report(`lost track of job "${claim.key}"; its claim expires unless a worker has it`, error);
   }
-  if (!started) throw new NotStarted();
+  if (!started) throw notStarted();
   return HANDED_OVER; // if the worker crashed, the claim expires and spends an attempt
 }

@@ -1,0 +1,66 @@
+import type { Cluster } from './cluster';
+import { AdmitError, RpcError } from './errors';
+import type { ReleaseRequest, ReleaseResponse } from './generated';
+import type { Lease } from './lease';
+import type { Retries } from './retries';
+import { now, sleep } from './time';
+
+/** How long late costs may delay closing the client. */
+const FLUSH_WITHIN_MS = 3000;
+
+/** Sends a release again when a cost is set after it. A permit has one call at a time, so no cost overtakes a later one. */
+export class LateCosts {
+  /** The changes of each are counted, to notice one that comes during a call. */
+  private readonly unsent = new Map<Lease, number>();
+
+  constructor(private readonly cluster: Cluster, private readonly retries: Retries, private readonly onError: (error: Error) => void) {}
+
+  add(lease: Lease): void {
+    const changes = this.unsent.get(lease) ?? 0;
+    this.unsent.set(lease, changes + 1);
+    if (changes > 0) return;
+    this.send(lease).catch((error) => {
+      const retried = this.retries.add(() => this.send(lease, 0));
+      if (!retried) this.giveUp(lease, error);
+    });
+  }
+
+  /** Reports a release whose costs came too late. */
+  check(lease: Lease, request: Partial<ReleaseRequest>, { result, settledLate }: ReleaseResponse): void {
+    const late = result === 'LEASE_LOST' || (request.amend && result === 'ALREADY_RELEASED');
+    if (late && !settledLate && (request.actualCost !== undefined || request.actualCosts || request.unbilled)) {
+      this.report(lease, 'the cluster has forgotten the permit, or is below feature level 6; set the cost before the permit ends');
+    }
+  }
+
+  async flush(): Promise<void> {
+    const deadline = now() + FLUSH_WITHIN_MS;
+    while (this.unsent.size > 0 && now() < deadline) await sleep(10);
+    for (const lease of this.unsent.keys()) this.giveUp(lease, 'admit was unavailable until the client closed');
+  }
+
+  /** Throws if it should be repeated. */
+  private async send(lease: Lease, retryForMs?: number): Promise<void> {
+    try {
+      while (this.unsent.has(lease)) {
+        const changes = this.unsent.get(lease);
+        const request = { token: lease.permit.token, amend: true, ...lease.usage, ...lease.released!.outcome };
+        const [response] = await this.cluster.call('Release', request, { retryForMs });
+        this.check(lease, request, response);
+        if (this.unsent.get(lease) === changes) this.unsent.delete(lease);
+      }
+    } catch (error) {
+      if (error instanceof RpcError && error.transient && !this.cluster.closed) throw error;
+      this.giveUp(lease, error);
+    }
+  }
+
+  private giveUp(lease: Lease, cause: unknown): void {
+    if (this.unsent.has(lease)) this.report(lease, cause);
+    this.unsent.delete(lease);
+  }
+
+  private report(lease: Lease, cause: unknown): void {
+    this.onError(new AdmitError(`an actual cost in pool "${lease.permit.pool}" was not charged: ${cause}`));
+  }
+}

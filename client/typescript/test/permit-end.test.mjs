@@ -1,0 +1,62 @@
+// What e2e/conformance cannot show of docs/reference/permits.md.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { Drained } from '../dist/errors.js';
+import { Keeper } from '../dist/keeper.js';
+import { Lease } from '../dist/lease.js';
+import { now } from '../dist/time.js';
+
+/** A cluster that takes no late cost, and renews with this result. */
+function setUp(renewal) {
+  const [releases, errors] = [[], []];
+  const call = async (method, request) => {
+    if (method === 'Renew') return [{ results: [{ result: 'RENEWED', ...renewal }] }, now()];
+    return [{ result: releases.push(request) > 1 ? 'ALREADY_RELEASED' : 'RELEASED' }];
+  };
+  const keeper = new Keeper({ call }, (error) => errors.push(error.message));
+  return { releases, errors, keeper, lease: new Lease({ token: 'a', expiresInMs: 60_000 }, now()) };
+}
+
+// Each use of the signal, with the outcome if it comes before and after the request to stop.
+for (const [use, ...outcomes] of [
+  [(signal) => signal, 'DONE', 'DONE'],
+  [(signal) => signal.aborted, 'DONE', 'FAILED'],
+  [(signal) => signal.reason, 'DONE', 'FAILED'],
+  [(signal) => signal.throwIfAborted(), 'DONE', 'FAILED'],
+  [(signal) => signal.addEventListener('abort', () => {}), 'FAILED', 'DONE'],
+  [(signal) => AbortSignal.any([signal]), 'FAILED', 'FAILED'],
+  [(signal) => new Request('http://127.0.0.1/', { signal }), 'FAILED', 'FAILED'],
+]) {
+  test(`seeing a request to stop: ${use}`, async () => {
+    for (const [after, outcome] of outcomes.entries()) {
+      const { keeper, lease, releases } = setUp();
+      const steps = [() => use(lease.permit.signal), () => lease.stop(new Drained())];
+      const threw = await keeper.hold([lease], () => (after ? steps.reverse() : steps).map((step) => step())).then(() => false, () => true);
+      assert.deepEqual([releases[0].outcome, releases[0].stopReason, threw], outcome === 'DONE' ? [outcome, undefined, false] : [outcome, 'SHUTDOWN', true]);
+    }
+  });
+}
+
+test('max_hold starts the grace period after an earlier request to stop', async () => {
+  const { keeper, lease, releases } = setUp({ expiresInMs: 60_000, stopReason: 'CANCELLED', holdLeftMs: 20 });
+  const work = () => Promise.all([new Promise((resolve) => (lease.onGrace = resolve)), once(lease.signal, 'abort'), keeper.renew([lease])]);
+  await assert.rejects(keeper.hold([lease], work));
+  assert.deepEqual([lease.signal.reason.reason, releases[0].stopReason], ['CANCELLED', 'MAX_HOLD']);
+});
+
+test('an older cluster ends the permit at max_hold by itself', async () => {
+  const { keeper, lease, releases } = setUp({ expiresInMs: 20, atMaxHold: true });
+  await assert.rejects(keeper.hold([lease], () => Promise.all([once(lease.signal, 'abort'), keeper.renew([lease])])), { reason: 'MAX_HOLD' });
+  assert.deepEqual(releases, []);
+});
+
+test('a late cost that is not charged is reported', async () => {
+  const { keeper, lease, releases, errors } = setUp();
+  await keeper.hold([lease], () => {});
+  lease.permit.setActualCost(7);
+  await keeper.lateCosts.flush();
+  assert.deepEqual([releases[1].amend, releases[1].outcome, errors.length], [true, 'DONE', 1]);
+  lease.released.at -= 601_000;
+  assert.throws(() => lease.permit.setActualCost(8), /within 10 minutes/);
+});
