@@ -101,7 +101,7 @@ func (a *admission) Renew(ctx context.Context, in *admitv1.RenewRequest) (resp *
 		return err
 	})
 	if err == nil {
-		a.table.renewed(ctx, in.GetTokens(), resp.GetResults(), asked)
+		a.table.renewed(ctx, in, resp.GetResults(), asked)
 	}
 	return resp, err
 }

@@ -32,7 +32,8 @@ type record struct {
 	Born    time.Time     `json:"born,omitzero"`
 	PID     int           `json:"pid,omitzero"`
 	// Recovered is the first restart since the worker last used the permit.
-	Recovered time.Time `json:"recovered,omitzero"`
+	Recovered     time.Time `json:"recovered,omitzero"`
+	UntilReleased bool      `json:"until_released,omitzero"`
 }
 
 // journal stores the permits that the next sidecar process must keep renewing. It is

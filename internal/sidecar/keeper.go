@@ -79,11 +79,13 @@ func (k *keeper) follow(a *agenda.Agenda[*hold], ahead bool, act func(batch []*h
 
 // startRenew renews a batch concurrently, so that a hung Renew delays no other.
 func (k *keeper) startRenew(batch []*hold) {
-	k.running.Go(func() { k.renew(batch) })
+	for untilReleased, part := range k.table.byUntilReleased(batch) {
+		k.running.Go(func() { k.renew(part, untilReleased) })
+	}
 }
 
 // renew extends permits, except those that have reached their maximum lifetime.
-func (k *keeper) renew(batch []*hold) {
+func (k *keeper) renew(batch []*hold, untilReleased bool) {
 	tokens, shortest := k.table.toRenew(&batch)
 	if len(batch) == 0 {
 		return
@@ -91,7 +93,7 @@ func (k *keeper) renew(batch []*hold) {
 	asked := time.Now()
 	ctx, cancel := context.WithTimeout(k.ctx, shortest/5)
 	defer cancel()
-	resp, err := k.client.Permits().Renew(ctx, &admitv1.RenewRequest{Tokens: tokens})
+	resp, err := k.client.Permits().Renew(ctx, &admitv1.RenewRequest{Tokens: tokens, UntilReleased: untilReleased})
 	switch {
 	case errinfo.OutOfScope(err) && len(batch) > 1:
 		k.startRenew(batch[:len(batch)/2])

@@ -115,6 +115,25 @@ func TestRenewalsEndAtMaxHold(t *testing.T) {
 	})
 }
 
+func TestRenewsUntilReleasedOnlyForAWorkerThatDoes(t *testing.T) {
+	onAMachine(t, Options{Grace: time.Second}, func(t *testing.T, m *machine) {
+		w := m.worker()
+		kept, plain := w.acquire(t, work), w.acquire(t, work)
+		_, err := w.Renew(t.Context(), &admitv1.RenewRequest{Tokens: []string{kept}, UntilReleased: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		goes(3 * m.node.ttl)
+		wantLive(t, m, kept)
+		wantLive(t, m, plain)
+		for _, r := range seen[*admitv1.RenewRequest](m.node) {
+			if len(r.GetTokens()) != 1 || r.GetUntilReleased() != (r.GetTokens()[0] == kept) {
+				t.Errorf("renewed with %v; only %s lasts until its release", r, kept)
+			}
+		}
+	})
+}
+
 // What a worker released, or lost, is not the sidecar's affair any more.
 func TestWhatHasEndedIsForgotten(t *testing.T) {
 	onAMachine(t, Options{Grace: time.Second}, func(t *testing.T, m *machine) {

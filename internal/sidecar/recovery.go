@@ -57,6 +57,7 @@ func (t *table) restore(j *journal) int {
 	for _, r := range j.live {
 		h := t.hold(r.Token, &worker{holds: make(map[*hold]struct{}), pid: r.PID})
 		h.ttl, h.born, h.until, h.recovered = r.TTL, r.Born, now.Add(r.TTL), r.Recovered
+		h.untilReleased = r.UntilReleased
 		if h.recovered.IsZero() {
 			h.recovered = now
 			t.save(h)
@@ -69,7 +70,7 @@ func (t *table) restore(j *journal) int {
 // save journals a hold, unless its worker has disconnected.
 func (t *table) save(h *hold) {
 	if !h.orphaned {
-		t.journal.put(record{Token: h.token, TTL: h.ttl, Born: h.born, PID: h.worker.pid, Recovered: h.recovered})
+		t.journal.put(record{Token: h.token, TTL: h.ttl, Born: h.born, PID: h.worker.pid, Recovered: h.recovered, UntilReleased: h.untilReleased})
 	}
 }
 

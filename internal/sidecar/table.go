@@ -61,6 +61,9 @@ type hold struct {
 	undelivered bool
 	// refund sets each meter of an undelivered permit to 0. actual_cost does not settle them.
 	refund map[string]int64
+	// untilReleased says that its worker has renewed it with until_released, so the sidecar does too. Any other
+	// worker would never learn that it should stop, so its permit must end at a cancel or max_hold.
+	untilReleased bool
 	// aged says that it is not renewed any more.
 	aged bool
 	// orphaned says that its worker has gone, or never came for it: it is given back at
@@ -144,10 +147,10 @@ func zeroed(costs map[string]int64) map[string]int64 {
 }
 
 // renewed records the results of a worker's Renew. It starts tracking an unknown permit if there is room.
-func (t *table) renewed(ctx context.Context, tokens []string, results []*admitv1.RenewResult, asked time.Time) {
+func (t *table) renewed(ctx context.Context, in *admitv1.RenewRequest, results []*admitv1.RenewResult, asked time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	w := workerOf(ctx)
+	w, tokens := workerOf(ctx), in.GetTokens()
 	for i, r := range results[:min(len(results), len(tokens))] {
 		known := t.holds[tokens[i]]
 		switch r.GetResult() {
@@ -157,6 +160,7 @@ func (t *table) renewed(ctx context.Context, tokens []string, results []*admitv1
 				continue
 			}
 			h := t.hold(tokens[i], w)
+			h.untilReleased = h.untilReleased || in.GetUntilReleased()
 			switch {
 			case !w.gone:
 				t.bind(h, w)

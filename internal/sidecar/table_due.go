@@ -7,6 +7,17 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// byUntilReleased splits a batch, because until_released applies to a whole Renew.
+func (t *table) byUntilReleased(batch []*hold) map[bool][]*hold {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	parts := map[bool][]*hold{}
+	for _, h := range batch {
+		parts[h.untilReleased] = append(parts[h.untilReleased], h)
+	}
+	return parts
+}
+
 // toRenew takes from a batch what is not renewed any more, and returns the tokens of the
 // others and the shortest time to live among them.
 func (t *table) toRenew(batch *[]*hold) (tokens []string, shortest time.Duration) {
