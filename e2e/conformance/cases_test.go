@@ -44,6 +44,7 @@ var cases = []testCase{
 	{"late permit", singleNode, oneSlot, latePermit},
 	{"long wait", singleNode, oneSlot, longWait},
 	{"lost lease", singleNode, oneSlot, lostLease},
+	{"late costs", singleNode, oneSlot + budget, lateCosts},
 	{"small burst", directNode, longLeases + "max_active: 10", burst(200)},
 	{"shutdown", singleNode, longLeases, shutdown},
 	{"unscheduled claim", singleNode, oneSlot, unscheduledClaim},

@@ -95,6 +95,9 @@ func (d *driver) expect(events ...string) {
 
 // close requires a clean exit with no further events.
 func (d *driver) close() {
+	if d.cmd.ProcessState != nil { // its case has closed it
+		return
+	}
 	defer d.killIfHung().Stop()
 	check(d.t, d.stdin.Close())
 	for d.events.Scan() {

@@ -132,7 +132,7 @@ test('hung handlers make room until the worker stops', { timeout: 60_000 }, asyn
     await client.unschedule('stuck', { tenant, key: claim.key });
     // Lose the claim now, and skip the time that the handler has to return.
     const { mock } = t.mock.method(globalThis, 'setTimeout', (callback) => real(callback, 0));
-    Object.assign(client.keeper.tracked.first, { holdEnds: 0 }).checkClock();
+    for (const lease of [...client.workers][0].held) Object.assign(lease, { holdEnds: 0 }).checkClock();
     mock.restore();
     await client.keeper.cluster.call('Release', { token: claim.token, outcome: 'FAILED' });
     await new Promise(() => {});

@@ -41,6 +41,7 @@ type driver struct {
 	client  *client.Client
 	pool    string
 	inboxes sync.Map
+	permits sync.Map
 	web     web
 }
 
@@ -54,6 +55,10 @@ func main() {
 		log.Fatal(err)
 	}
 	defer c.Close()
+	if len(os.Args) > 2 {
+		runWorker(c, os.Args[1], os.Args[2])
+		return
+	}
 	d := &driver{client: c, pool: os.Args[1]}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -88,7 +93,14 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 		return d.client.Take(ctx, work)
 	case "permit":
 		work.TTL, work.DedupeKey = ttl, cmd.ID
-		return d.client.TryDo(ctx, work, func(ctx context.Context, _ *client.Permit) error { return d.job(ctx, cmd.ID) })
+		return d.client.TryDo(ctx, work, func(ctx context.Context, p *client.Permit) error {
+			d.permits.Store(cmd.ID, p)
+			return d.job(ctx, cmd.ID)
+		})
+	case "cost":
+		p, _ := d.permits.Load(cmd.ID)
+		p.(*client.Permit).SetActualCost(int64(cmd.Count))
+		return nil
 	case "burst":
 		return d.burst(ctx, cmd)
 	case "schedule":

@@ -1,0 +1,160 @@
+package conformance
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// permitEnd is what an event does to a running job that has one attempt. Its tenant has one slot. The job "next"
+// follows it in its order, and "other" needs only the slot.
+type permitEnd struct {
+	event, handler string
+	// started lists the runs that have begun over a TTL after the event, before any run of the job may finish.
+	started string
+	result  string
+	runs    int
+}
+
+const (
+	allHeld  = "job"
+	slotFree = "job other"
+	allFree  = "job next other"
+	dueAgain = "job job"
+	replaced = "job job next"
+)
+
+// permitEnds is the table of docs/reference/permits.md.
+var permitEnds = []permitEnd{
+	{"outage", "ignores", allHeld, "DONE", 1},
+	{"outage", "finishes", allHeld, "DONE", 1},
+	{"outage", "returns", dueAgain, "DONE", 2},
+	{"outage", "throws", dueAgain, "DONE", 2},
+	{"deploy", "ignores", allHeld, "DONE", 1},
+	{"deploy", "finishes", allHeld, "DONE", 1},
+	{"deploy", "returns", dueAgain, "DONE", 2},
+	{"deploy", "throws", dueAgain, "DONE", 2},
+	{"cancel", "ignores", allHeld, "CANCELLED", 1},
+	{"cancel", "throws", allFree, "CANCELLED", 1},
+	{"replace", "finishes", allHeld, "DONE", 2},
+	{"replace", "returns", replaced, "DONE", 2},
+	{"max_hold", "ignores", slotFree, "DONE", 1},
+	{"max_hold", "finishes", slotFree, "DONE", 1},
+	{"max_hold", "returns", allFree, "DEAD admit.max_hold", 1},
+	{"max_hold", "throws", allFree, "DEAD admit.max_hold", 1},
+	{"revoke", "finishes", allFree, "DEAD admit.revoked", 1},
+	{"revoke", "returns", allFree, "DEAD admit.revoked", 1},
+	{"freeze", "ignores", allFree, "DEAD admit.expired", 1},
+	{"freeze", "returns", allFree, "DEAD admit.expired", 1},
+}
+
+var (
+	// fleetEvents hit every running job, so each has its own fleet. The other events share one.
+	fleetEvents = map[string]func(*fleet){"outage": (*fleet).outage, "deploy": (*fleet).deploy, "freeze": (*fleet).freeze}
+	jobEvents   = map[string]func(*fleet, string, *admitv1.EntrySpec){"cancel": (*fleet).cancel, "replace": (*fleet).replace, "revoke": (*fleet).revoke}
+)
+
+// TestPermitEnds runs its fleets at once, because they mostly wait.
+func TestPermitEnds(t *testing.T) {
+	pools := append(slices.Sorted(maps.Keys(sdks)), "admitctl")
+	groups := map[string][]trial{}
+	for _, row := range permitEnds {
+		group := "jobs"
+		if fleetEvents[row.event] != nil {
+			group = row.event
+		}
+		for _, pool := range pools {
+			if pool != "admitctl" || row.handler == "returns" || row.handler == "throws" { // a command that is killed cannot go on
+				groups[group] = append(groups[group], trial{row, pool})
+			}
+		}
+	}
+	var running sync.WaitGroup
+	for name, trials := range groups {
+		running.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				runTrials(newFleet(t, pools, "tenants: {defaults: {max_active: 1}}"), trials, fleetEvents[name])
+			})
+		})
+	}
+	running.Wait()
+}
+
+func runTrials(f *fleet, trials []trial, event func(*fleet)) {
+	for _, r := range trials {
+		f.touch(r.pool, r.spec("next").Key)
+		f.touch(r.pool, r.spec("other").Key)
+		f.schedule(r.pool, r.spec("job"), r.spec("next"))
+	}
+	for _, r := range trials {
+		harness.WaitFor(f.t, hangLimit, r.String(), func() bool { return r.starts(f) != "" })
+		if r.runs == 1 { // it would race with a second run for the slot
+			f.schedule(r.pool, r.spec("other"))
+		}
+		if hit := jobEvents[r.event]; hit != nil {
+			hit(f, r.pool, r.spec("job"))
+		}
+	}
+	if event != nil {
+		event(f)
+	}
+	time.Sleep(fleetTTL * 3 / 2) // a permit that is no longer renewed expires
+	harness.Eventually(hangLimit, func() bool {
+		return !slices.ContainsFunc(trials, func(r trial) bool { return len(r.starts(f)) < len(r.started) })
+	})
+	for _, r := range trials {
+		if got := r.starts(f); got != r.started {
+			f.t.Errorf("%v: started %q, want %q", r, got, r.started)
+		}
+		f.touch(r.pool, r.spec("job").Key)
+	}
+	for _, r := range trials {
+		next := f.awaitResult(r.pool, r.tenant(), r.spec("next").Key)
+		result := f.awaitResult(r.pool, r.tenant(), r.spec("job").Key)
+		if runs := strings.Count(r.starts(f), "job"); result != r.result || runs != r.runs || next != "DONE" {
+			f.t.Errorf("%v: %s after %d runs, want %s after %d; the next job is %s", r, result, runs, r.result, r.runs, next)
+		}
+	}
+}
+
+// trial is one row for one kind of worker.
+type trial struct {
+	permitEnd
+	pool string
+}
+
+func (r trial) tenant() string { return r.event + "." + r.handler }
+func (r trial) String() string { return r.pool + " " + r.tenant() }
+
+func (r trial) spec(name string) *admitv1.EntrySpec {
+	e := &admitv1.EntrySpec{Tenant: r.tenant(), Key: name + "." + r.tenant()}
+	if name != "other" {
+		e.LockKey, e.Ordered = "order", true
+	}
+	if name == "job" {
+		e.MaxAttempts = 1
+	}
+	if name == "job" && r.event == "max_hold" {
+		e.MaxHold = durationpb.New(fleetTTL * 7 / 10)
+	}
+	return e
+}
+
+func (r trial) starts(f *fleet) string {
+	var names []string
+	for _, e := range f.books(r.pool) {
+		if name, tenant, _ := strings.Cut(e.key, "."); e.event == "start" && tenant == r.tenant() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}

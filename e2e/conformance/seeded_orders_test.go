@@ -1,0 +1,149 @@
+package conformance
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+var ordersSeed = flag.Uint64("orders-seed", 1, "the seed of TestSeededOrders")
+
+// orderedJob is a job, and what the test has done to it.
+type orderedJob struct {
+	spec *admitv1.EntrySpec
+	// versions counts how often it was scheduled. Each version may succeed once.
+	versions          int
+	cancelled, mayEnd bool
+}
+
+// orders are the jobs of one pool.
+type orders struct {
+	*fleet
+	pool string
+	jobs map[string]*orderedJob
+}
+
+// TestSeededOrders checks in the handlers' own books that no two runs of a lock key overlap, that no job runs
+// again after it succeeded, and that none is lost. The seed fixes the jobs and the choices, but not the timing.
+func TestSeededOrders(t *testing.T) {
+	random := rand.New(rand.NewPCG(*ordersSeed, 0))
+	pools := slices.Sorted(maps.Keys(sdks))
+	f := newFleet(t, pools, "retry: {max_attempts: 100, base: 1s, max: 1s}")
+	var all []orders
+	for _, pool := range pools {
+		all = append(all, scheduleOrders(f, pool, random))
+	}
+	events := []string{"outage", "outage", "deploy", "deploy"}
+	random.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
+	for _, event := range append(events, "") {
+		for range 15 {
+			time.Sleep(time.Second)
+			for _, o := range all {
+				o.disturb(random)
+			}
+		}
+		if event != "" {
+			fleetEvents[event](f)
+		}
+	}
+	for _, o := range all {
+		for key := range o.jobs {
+			f.touch(o.pool, key)
+		}
+		o.audit()
+	}
+}
+
+func scheduleOrders(f *fleet, pool string, random *rand.Rand) orders {
+	const locks, steps = 12, 12
+	o := orders{f, pool, map[string]*orderedJob{}}
+	var specs []*admitv1.EntrySpec
+	for n := range locks * steps {
+		handler := []string{"ignores", "finishes", "returns", "throws"}[random.IntN(4)]
+		e := &admitv1.EntrySpec{Tenant: "acme", Key: fmt.Sprint(n, ".", handler), LockKey: fmt.Sprint("order-", n%locks), Ordered: true}
+		if random.IntN(3) == 0 {
+			e.MaxHold = durationpb.New(time.Duration(7+random.IntN(6)) * time.Second)
+		}
+		specs, o.jobs[e.Key] = append(specs, e), &orderedJob{spec: e, versions: 1}
+	}
+	f.schedule(pool, specs...)
+	return o
+}
+
+// running returns the jobs whose handlers have started and not returned.
+func (o orders) running() (jobs []*orderedJob) {
+	last := map[string]string{}
+	for _, e := range o.books(o.pool) {
+		last[e.key] = e.event
+	}
+	for _, key := range slices.Sorted(maps.Keys(o.jobs)) {
+		if last[key] == "start" {
+			jobs = append(jobs, o.jobs[key])
+		}
+	}
+	return jobs
+}
+
+// disturb lets some running jobs finish, and cancels or replaces others.
+func (o orders) disturb(random *rand.Rand) {
+	for _, job := range o.running() {
+		switch n := random.IntN(100); {
+		case n < 10:
+			job.mayEnd = true
+			o.touch(o.pool, job.spec.Key)
+		case job.mayEnd, job.cancelled:
+		case n < 12:
+			job.cancelled = true
+			o.cancel(o.pool, job.spec)
+		case n < 14:
+			job.versions++
+			o.replace(o.pool, job.spec)
+		}
+	}
+}
+
+func (o orders) audit() {
+	for key := range o.jobs {
+		o.awaitResult(o.pool, "acme", key)
+	}
+	holders, successes, counts := map[string]string{}, map[string]int{}, map[string]int{}
+	for _, e := range o.books(o.pool) {
+		job := o.jobs[e.key]
+		if job == nil {
+			continue
+		}
+		counts[e.event]++
+		lock := job.spec.LockKey
+		switch {
+		case e.event == "done":
+			successes[e.key]++
+		case e.event == "stop":
+		case holders[lock] != "":
+			o.t.Errorf("%s: %s started while %s ran", o.pool, e.key, holders[lock])
+		case successes[e.key] >= job.versions:
+			o.t.Errorf("%s: %s ran again after it had succeeded", o.pool, e.key)
+		}
+		delete(holders, lock)
+		if e.event == "start" {
+			holders[lock] = e.key
+		}
+	}
+	for key, job := range o.jobs {
+		counts["replaced"] += job.versions - 1
+		if job.cancelled {
+			counts["cancelled"]++
+		} else if successes[key] == 0 {
+			o.t.Errorf("%s: %s never succeeded", o.pool, key)
+		}
+	}
+	harness.Figure(o.t, "%s, seed %d: %v", o.pool, *ordersSeed, counts)
+}
