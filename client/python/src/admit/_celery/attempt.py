@@ -74,6 +74,7 @@ class Attempt:
     # Each of the next three releases the claim and returns what to raise to Celery.
 
     def _continue(self, successor: NewJob, error: Exception | None) -> Exception | None:
+        ended: Exception = Ignore("the claim expired or was cancelled")
         try:
             self.permit.check()
             ordered = self.jobs.is_ordered(self.permit.tenant, self._payload.key)
@@ -83,13 +84,13 @@ class Attempt:
             queued = self.jobs.run_again(self._payload, successor)
         except LeaseLost as stop:
             self._release(stop)
-            return Ignore("the claim expired or was cancelled")
+            return ended
         except (AdmitError, RedisError) as failure:
             log.warning("job %r could not be queued again, so its attempt fails: %s", self._payload.key, failure)
             self._release(failure)
             return error
         self._release(None)
-        return error if queued else Ignore("the claim expired or was cancelled")
+        return error if queued else ended
 
     def _complete(self, error: Ignore | None) -> Exception | None:
         released = self._release(None, lambda: self._swap(self._done, None))
