@@ -28,7 +28,7 @@ func (setAsideRule) parking(wl *waitList, w *waiter, now Instant) parking {
 func (wl *waitList) parkingWith(w *waiter, sums *ownSums, now Instant) (to parking) {
 	f, need, keysAt := w.flow, w.need(), Instant(0)
 	var forRefund, line parking
-	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
+	for b := range f.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
 		switch n, leave := b.Charge(), f.lane.leave(&b); {
 		case n == 0:
 		case parksOn(&b, leave, false) && b.AwaitsRefund(n, leave):

@@ -101,7 +101,7 @@ func (c *census) checkCapLines(p *pool) {
 		where := fmt.Sprintf("waiter %v in the line for %s", w.key, at.name)
 		c.equal(where+" is parked on it", w.end == nil && w.attached() && w.row.parking.inCapLine() && w.row.parking.key == at.name, true)
 		covered := w.row.parking.until != logtime.Never || firstWaiterIn(p.capLines, w.capLine()) != w
-		for b := range w.flow.tenant.buckets(c.t).Held(&w.Usage) {
+		for b := range w.flow.buckets(c.t).Held(&w.Usage) {
 			covered = covered || b.Key() == at.name && b.Available() < b.Charge()
 		}
 		c.equal(where+" will be woken", covered, true)

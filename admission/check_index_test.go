@@ -99,7 +99,7 @@ func (c *census) checkQueueState(where string, f *flow) {
 			lines := f.class(key.class).aside
 			i, found := lines.search(key.line)
 			c.equal(where+" is listed as aside", found && a != nil && a.asideKey == key && lines[i].sources[a.index] == a, true)
-			for b := range f.lane.pool.buckets.View(c.t).Buckets(limit.PoolScope, new(f.headUsage(a.source))) {
+			for b := range f.lane.buckets(c.t).Buckets(limit.PoolScope, new(f.headUsage(a.source))) {
 				c.equal(where+" has what it stepped aside for", int64(b.Index()) == key.line.bucket && b.Gives(b.Charge(), f.lane.leave(&b)), false)
 			}
 		}

@@ -94,7 +94,7 @@ func (c *census) keyIsKept(f *flow) bool {
 		return false
 	}
 	n := f.firstQueue().need()
-	for b := range f.tenant.buckets(c.t).Buckets(limit.KeyScope, &n.Usage) {
+	for b := range f.buckets(c.t).Buckets(limit.KeyScope, &n.Usage) {
 		if b.Charge() > 0 && !b.Gives(b.Charge(), 0) {
 			return false
 		}

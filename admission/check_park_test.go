@@ -26,7 +26,7 @@ func (c *census) checkWaking(p *pool) {
 		if byNeed++; carriesOver || !c.featureLevel.has(wakeByBucket) {
 			return
 		}
-		b, _ := f.tenant.buckets(c.t).Lookup(at.Bucket, at.Value)
+		b, _ := f.buckets(c.t).Lookup(at.Bucket, at.Value)
 		c.equal("work that is parked on "+at.Bucket+" does not fit", b.Available() < at.Need, true)
 		c.equal("work that is parked on "+at.Bucket+" is reviewed", at.ReviewAt, b.WindowEnd())
 		c.equal("refunds of "+at.Bucket+" can serve their waiter", !at.awaitsRefund() || at.Need <= b.Unspent(), true)

@@ -98,7 +98,7 @@ func (c *census) equal(what string, got, want any) {
 // deepEqual is reflect.DeepEqual, but faster for the types that the checks compare most.
 func deepEqual(a, b any) bool {
 	switch a.(type) {
-	case bool, int, int64, uint64, Instant, FlowRow, QueueRow, PermitRow, WaiterRow, LayerRow, KeyRow, EndedRow:
+	case bool, int, int64, uint64, Instant, FlowRow, QueueRow, PermitRow, WaiterRow, LayerRow, KeyRow:
 		if a == b {
 			return true
 		}
@@ -207,7 +207,7 @@ func (c *census) checkPermits() {
 	lanes, tenants, pools := map[*lane]int64{}, map[*tenant]int64{}, map[*pool]int64{}
 	borrowed, claims := map[*lane]int64{}, map[*lane]int64{}
 	expiries, shares, tenantShares := map[*pool]int{}, map[*pool]int{}, map[*tenant]int{}
-	claimed := 0
+	claimed, graces, stopping := 0, map[*pool]int{}, map[*pool]int{}
 	nodes := map[nodeHolding]int64{}
 	fences := map[int64]bool{}
 	collection.Scan(c.permits.live, func(i permitItem) bool {
@@ -237,6 +237,18 @@ func (c *census) checkPermits() {
 		}
 		_, expires := f.tenant.pool.expiries.Get(p.expiry())
 		c.equal(where+" will expire", expires, true)
+		if end := p.holdUntil.Add(StopGrace); p.overdue {
+			c.equal(where+" is overdue after its grace, without a slot", p.holdUntil != 0 && end <= c.lease() && p.Slotless && p.node == "", true)
+		} else if p.holdUntil != 0 && end < p.expires {
+			graces[f.tenant.pool]++
+			_, listed := f.tenant.pool.graceEnds.Get(expiry{end, i.permitKey})
+			c.equal(where+" will be overdue", listed, true)
+		}
+		if p.cancelled || p.overdue {
+			stopping[f.tenant.pool]++
+		}
+		c.equal(where+" has lost its slot only if it is overdue", !p.lostSlot || p.overdue, true)
+		c.equal(where+" fills its lock only if it is cancelled", !p.exclusive || p.cancelled && p.lock != "", true)
 		c.equal(where+" holds a slot", p.slot != nil, !p.Slotless)
 		if p.slot != nil {
 			c.equal(where+" holds a slot of its flow", f.slots[p.slot.index] == p.slot, true)
@@ -279,6 +291,8 @@ func (c *census) checkPermits() {
 		}
 		c.equal("pool "+p.name+" debt", p.debt, debt)
 		c.equal("pool "+p.name+" expiries", p.expiries.Len(), expiries[p])
+		c.equal("pool "+p.name+" stopping permits", p.stopping.Len(), stopping[p])
+		c.equal("pool "+p.name+" ends of grace", p.graceEnds.Len(), graces[p])
 		c.equal("pool "+p.name+" shares", p.shares.Len(), shares[p])
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" active", p.active.In(l.rank), lanes[l])

@@ -116,11 +116,14 @@ func (c *census) checkHeads(f *flow) {
 
 // checkKeys checks locks and dedupe keys against the permits that hold them [I4].
 func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*dedupeKey]int) {
-	held, live := map[lockName]int64{}, map[dedupeName]int64{}
+	held, exclusive, live := map[lockName]int64{}, map[lockName]int64{}, map[dedupeName]int64{}
 	collection.Scan(c.permits.live, func(i permitItem) bool {
 		if t := i.row.flow.tenant; t.pool == p {
 			if i.row.lock != "" {
 				held[lockName{t, i.row.lock}]++
+			}
+			if i.row.exclusive {
+				exclusive[lockName{t, i.row.lock}]++
 			}
 			if i.row.dedupeKey != "" {
 				live[dedupeName{t.id, i.row.dedupeKey}]++
@@ -132,6 +135,7 @@ func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*dedupeKey
 		where := "lock " + name.tenant.id + "/" + name.key
 		c.equal(where+" is under its name", l.name, name)
 		c.equal(where+" holders", l.active, held[name])
+		c.equal(where+" exclusive holders", l.exclusive, exclusive[name])
 		c.equal(where+" permits", int64(l.permits.Len()), held[name])
 		c.equal(where+" waiters", l.waiters, waiting[l])
 		c.equal(where+" is needed", l.active > 0 || l.waiters > 0, true)

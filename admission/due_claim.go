@@ -134,7 +134,7 @@ func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
 	}
 	u := first.usage()
 	n := min(f.lane.batch.Size, int64(q.op.MaxItems-len(q.result.Claims)))
-	for b := range f.tenant.buckets(d.s.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
+	for b := range f.buckets(d.s.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
 		switch {
 		case b.PerPermit():
 		case b.Scope() == ScopePool:

@@ -160,7 +160,7 @@ func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 	} else if f.lockBusy(&n, sums, now) {
 		wait("", LockBusy, 0, now.Add(reserve.RecheckAfter))
 	}
-	for b := range f.tenant.buckets(now).Buckets(limit.KeyScope, &n.Usage) {
+	for b := range f.buckets(now).Buckets(limit.KeyScope, &n.Usage) {
 		switch cost, least := b.Charge(), q.size.leastIn(&b); {
 		case cost == 0:
 		case b.Shortage(cost, 0) == limit.Blocked:
@@ -196,7 +196,7 @@ func (f *flow) keyReason(sums *ownSums, now Instant) Reason {
 	if to := q.keyParking(sums, now); to.parked() {
 		return to.reason()
 	}
-	for b := range f.tenant.buckets(now).Buckets(limit.KeyScope, new(q.first.usage())) {
+	for b := range f.buckets(now).Buckets(limit.KeyScope, new(q.first.usage())) {
 		if b.Charge() > 0 && parksOn(&b, 0, true) {
 			return KeyRate
 		}

@@ -83,7 +83,7 @@ func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
 // savedTurns returns how far the flow's tag would advance with all the entries that a lease can set aside.
 func (f *flow) savedTurns(k classKind, lease reserve.Lease, now Instant) int64 {
 	turns, u := lease.Slots, f.headUsage(fromEntries)
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &u) {
+	for b := range f.lane.buckets(now).Buckets(limit.PoolScope, &u) {
 		if lease.Lacked.Has(&b) && b.Charge() > 0 {
 			turns = max(turns, min(b.Capacity()/b.Charge(), lease.Entries(&b)))
 		}

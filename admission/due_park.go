@@ -42,7 +42,7 @@ func (x *dueIndex) parkFirst(c queueCheck) {
 		return
 	}
 	u := q.first.usage()
-	for b := range f.tenant.buckets(x.t).Buckets(limit.AllScopes, &u) {
+	for b := range f.buckets(x.t).Buckets(limit.AllScopes, &u) {
 		leave := f.lane.leave(&b)
 		if b.Charge() == 0 || !parksOn(&b, leave, true) {
 			continue

@@ -108,6 +108,12 @@ func (s *State) notePause(p *pool, tenant string, b *limit.Bucket) {
 	}
 }
 
+func (s *State) notePoolPauses(p *pool) {
+	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
+		s.notePause(p, "", &b)
+	}
+}
+
 func (s *State) setYielding(l *lane, yielding bool) {
 	switch {
 	case yielding == l.yielding:
@@ -151,6 +157,8 @@ func (s *State) reconfigurePool(p *pool, previous *Policy) {
 	}
 	if !hadEvents {
 		s.reportInFlight(p)
+	} else if s.featureLevel.has(pauseByLane) { // a removed lane's pause has ended
+		s.notePoolPauses(p)
 	}
 }
 
@@ -167,9 +175,7 @@ func (s *State) reportInFlight(p *pool) {
 	for _, name := range p.reportedYields() {
 		s.emit(p, EventLaneYielding, "", name)
 	}
-	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
-		s.notePause(p, "", &b)
-	}
+	s.notePoolPauses(p)
 	collection.Scan(p.named, func(t *tenant) bool {
 		for b := range t.buckets(s.t).All(limit.TenantScope) {
 			s.notePause(p, t.id, &b)

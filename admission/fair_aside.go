@@ -78,7 +78,7 @@ func (s *State) examine(h *head, a *setAsides, sums *ownSums, now Instant) {
 
 // unreached returns the POOL buckets that a head with that shortfall does not keep yet.
 func (h *head) unreached(short shortfall, now Instant) (later limit.Mask) {
-	for b := range h.Flow.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &h.usage) {
+	for b := range h.Flow.lane.buckets(now).Buckets(limit.PoolScope, &h.usage) {
 		if !short.reaches(&b) {
 			later.Add(&b)
 		}
@@ -94,7 +94,7 @@ func (h *head) notNeededYet(now Instant) (early limit.Mask) {
 	if rates.Len() <= 1 || !h.lacks.Overlaps(rates) {
 		return early
 	}
-	slowest, view := now, l.pool.buckets.View(now)
+	slowest, view := now, l.buckets(now)
 	for b := range view.Buckets(limit.PoolScope, &h.usage) {
 		if rates.Has(&b) {
 			slowest = max(slowest, b.ReadyAt(b.Charge(), l.leaveFor(h.Flow, &b, b.Charge())))

@@ -37,7 +37,7 @@ func (p *pool) boundsKeeping() bool {
 // scopes, or Never. ahead may be nil.
 func (f *flow) oldestInTheWay(u *limit.Usage, scopes limit.Scopes, ahead *setAsides, now Instant) Instant {
 	granted := logtime.Never
-	for b := range f.tenant.buckets(now).Buckets(scopes, u) {
+	for b := range f.buckets(now).Buckets(scopes, u) {
 		if !b.Concurrent() || b.Charge() == 0 {
 			continue
 		}
@@ -86,7 +86,7 @@ func (f *flow) keepsFromOwnLane(src source, u *limit.Usage, b *limit.Bucket, now
 		return true
 	}
 	bound := boundFor(f.waitsSince(src, keyIn(u, b)), granted)
-	for own := range f.tenant.buckets(now).Held(u) { // b has the charge of the later work
+	for own := range f.buckets(now).Held(u) { // b has the charge of the later work
 		if own.Name() == b.Name() && own.Gives(own.Charge(), 0) {
 			return now < bound.spare
 		}
@@ -100,7 +100,7 @@ func (f *flow) behindOnOtherKey(src source, u *limit.Usage, b *limit.Bucket, now
 	if b.Scope() != ScopeKey || !b.Concurrent() || !f.lane.pool.boundsKeeping() {
 		return false
 	}
-	for other := range f.tenant.buckets(now).Buckets(limit.KeyScope, u) {
+	for other := range f.buckets(now).Buckets(limit.KeyScope, u) {
 		if !other.Concurrent() || other.Charge() == 0 || other.Key() == b.Key() {
 			continue
 		}

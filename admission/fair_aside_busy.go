@@ -32,7 +32,7 @@ func (all busyPeriods) search(b *limit.Bucket, turn int) (int, bool) {
 
 // noteGrant comes before the permit becomes a holder. A break in which a poll's lease may have kept the tokens does not count.
 func (all *busyPeriods) noteGrant(p *permitRow) {
-	for b := range p.flow.lane.pool.buckets.View(p.granted).Buckets(limit.PoolScope, &p.Usage) {
+	for b := range p.flow.lane.buckets(p.granted).Buckets(limit.PoolScope, &p.Usage) {
 		if !b.Concurrent() || b.Charge() == 0 {
 			continue
 		}

@@ -87,7 +87,7 @@ func (t *tenant) nextLate(now Instant) Instant {
 // awaitsOwnPermits reports whether a source's first work lacks a concurrent POOL bucket that only its own flow holds.
 // The release that returns those tokens frees a slot too.
 func (f *flow) awaitsOwnPermits(src source, now Instant) bool {
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
+	for b := range f.lane.buckets(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
 		if holders, _ := b.Holders(); holders > 0 && holders <= f.active && b.Charge() > 0 && !b.Gives(b.Charge(), f.lane.leave(&b)) {
 			return true
 		}
@@ -129,7 +129,7 @@ func (f *flow) capAsideReason(n *need, sums *ownSums, now Instant) Reason {
 func (f *flow) narrowTokensAt(u *limit.Usage, now Instant) (at Instant, takes limit.Mask) {
 	p := f.lane.pool
 	at = now
-	for b := range p.buckets.View(now).Buckets(limit.PoolScope, u) {
+	for b := range f.lane.buckets(now).Buckets(limit.PoolScope, u) {
 		if p.narrow.Has(&b) && b.Charge() > 0 && b.Accumulates() {
 			at, takes = max(at, b.ReadyAt(b.Charge(), f.lane.leave(&b))), takes.Or(b.Mask())
 		}

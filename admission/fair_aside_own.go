@@ -122,7 +122,7 @@ func (f *flow) accumulates(src source, u *limit.Usage, now Instant) bool {
 
 // hasOwnTokens reports whether the tenant's buckets have a need's tokens, above what its earlier work keeps.
 func (f *flow) hasOwnTokens(n *need, sums *ownSums, now Instant) bool {
-	for b := range f.tenant.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
+	for b := range f.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
 		if b.Charge() > 0 && !b.Gives(b.Charge(), sums.tokens(f, n, &b, b.Charge(), now)) {
 			return false
 		}

@@ -39,7 +39,7 @@ func (a *setAsides) add(h *head, now Instant) {
 	if h.keepsBelow.Any() {
 		a.below = append(a.below, *h)
 	}
-	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, &h.usage) {
+	for b := range l.buckets(now).Buckets(limit.PoolScope, &h.usage) {
 		if h.keeps.Has(&b) {
 			a.tokens = extended(a.tokens, b.Index())
 			a.tokens[b.Index()].Append(reserve.SetAside{Place: a.end(), Amount: b.Charge(), Floor: l.leaveFor(h.Flow, &b, b.Charge())})
@@ -166,7 +166,7 @@ func (a *setAsides) holdBack(at rank, b *limit.Bucket, n int64, noWait bool) boo
 // readyAt returns when the POOL buckets will have a head's tokens above these set-asides, or latest if that is sooner.
 func (a *setAsides) readyAt(h *head, now, latest Instant) Instant {
 	at := now
-	for b := range h.Flow.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &h.usage) {
+	for b := range h.Flow.lane.buckets(now).Buckets(limit.PoolScope, &h.usage) {
 		switch n := b.Charge(); {
 		case n == 0:
 		case a.buckets.Has(&b) && b.ReadyAt(n, a.headsKeep(&b)) >= latest:

@@ -180,7 +180,7 @@ func (f *flow) entryMisfits(now Instant) bool {
 	if own := f.row.sources[fromEntries]; !own.state.queued() {
 		return own.wakeAt == parkNow
 	}
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(fromEntries))) {
+	for b := range f.lane.buckets(now).Buckets(limit.PoolScope, new(f.headUsage(fromEntries))) {
 		if b.Charge() > 0 && parksOn(&b, f.lane.leave(&b), true) {
 			return true
 		}

@@ -89,7 +89,7 @@ func (f *flow) asideKey(src source, now Instant) asideKey {
 	}
 	own := f.row.sources[src]
 	key := asideKey{flow: f, source: src, class: f.kind(), line: asideLineID{own.key, f.storedAs(src)}, since: f.waitsSince(src, keyID{})}
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
+	for b := range f.lane.buckets(now).Buckets(limit.PoolScope, new(f.headUsage(src))) {
 		if int64(b.Index()) == own.key {
 			key.size = b.Charge()
 		}
@@ -122,7 +122,7 @@ func (f *flow) indexAside(now Instant) {
 
 // leavesTokensIdle reports whether a concurrent POOL bucket has free tokens, but too few for a usage.
 func (f *flow) leavesTokensIdle(u *limit.Usage, now Instant) bool {
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+	for b := range f.lane.buckets(now).Buckets(limit.PoolScope, u) {
 		if leave := f.lane.leave(&b); b.Concurrent() && b.Charge() > 1 && b.Gives(1, leave) && !b.Gives(b.Charge(), leave) {
 			return true
 		}
@@ -136,7 +136,7 @@ func (f *flow) stepsAsideAt(src source, now Instant) (at Instant, bucket int64) 
 	at = logtime.Never
 	own, since, large := f.row.sources[src], f.waitsSince(src, keyID{}), false
 	u := f.headUsage(src)
-	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &u) {
+	for b := range f.lane.buckets(now).Buckets(limit.PoolScope, &u) {
 		if !b.Concurrent() || b.Charge() == 0 {
 			continue
 		}

@@ -58,7 +58,7 @@ func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
 	if room, flowing = math.MaxInt64, true; !p.featureLevel.has(yieldToRunnable) {
 		return room, flowing
 	}
-	for b := range p.buckets.View(now).Buckets(limit.PoolScope, &n.Usage) {
+	for b := range l.buckets(now).Buckets(limit.PoolScope, &n.Usage) {
 		// A pause of a bucket that all work takes from stops the lower lanes anyway.
 		if b.Charge() == 0 || b.Refills() && !p.narrow.Has(&b) {
 			continue

@@ -184,6 +184,8 @@ const (
 	cancelledClaimsKeepOrder
 	// settleLate: an ended permit still takes a cost, and a full table of them evicts by tenant.
 	settleLate
+	// pauseByLane: a 429 does not pause a POOL bucket for the lanes above its own.
+	pauseByLane
 
 	ruleCount
 )
@@ -263,6 +265,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	tenantPlans:            Level5,
 
 	cancelledClaimsKeepOrder: Level6,
+	pauseByLane:              Level6,
 	settleLate:               Level6,
 }
 

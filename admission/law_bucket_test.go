@@ -221,7 +221,7 @@ func (r *rates) lower(h *history, op *Renew, res *RenewResult) {
 func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 	g, ok := r.permits[op.Token]
 	settled := res.Err == nil && (res.Result == LeaseReleased || res.Result == LeaseCancelled)
-	if !ok || !settled || h.poolPolicy(g.Pool) == nil {
+	if !ok || !settled && !res.SettledLate || h.poolPolicy(g.Pool) == nil {
 		return
 	}
 	_, share := g.op.(*LeaseShare)
@@ -237,11 +237,11 @@ func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 		if unspent && (byCost || !g.shared) {
 			actual = 0
 		}
-		if actual == Absent || actual >= charge {
+		if actual == Absent || actual >= charge || res.SettledLate && !(byCost && spec.OneShot) {
 			continue
 		}
 		if booked {
-			b.events[i].tokens = actual
+			b.events[i].tokens = min(b.events[i].tokens, actual)
 		} else {
 			b.events = append(b.events, bucketEvent{h.t, actual - charge})
 		}

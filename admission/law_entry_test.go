@@ -84,7 +84,16 @@ func (l *lives) releases(h *history, e Entry, results []Result) {
 			if op.Outcome == OutcomeThrottled {
 				x.throttled(h)
 			}
-			l.end(h, x, op.Outcome, !op.Miss, h.w)
+			switch op.Stopped {
+			case StopShutdown, StopUnconfirmed:
+				x.state, x.attempts = entryQueued, x.attempts-1
+			case StopMaxHold:
+				x.fail(OutcomeExpired, h.w)
+				x.history[len(x.history)-1].FailureCode = FailureMaxHold
+				l.retry(h, x, OutcomeExpired, h.w)
+			default:
+				l.end(h, x, op.Outcome, !op.Miss, h.w)
+			}
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (l *leases) see(h *history, e Entry, results []Result) {
 		switch op := op.(type) {
 		case *Renew:
 			for k, token := range op.Tokens {
-				l.renew(h, now, token, op.TTL, results[i].(*RenewResult).Renewals[k])
+				l.renew(h, now, token, op, results[i].(*RenewResult).Renewals[k])
 			}
 		case *Release:
 			l.release(h, op, results[i].(*ReleaseResult))
@@ -68,19 +68,22 @@ func (l *leases) see(h *history, e Entry, results []Result) {
 	}
 }
 
-func (l *leases) renew(h *history, now Instant, token Token, ttl time.Duration, got Renewal) {
+func (l *leases) renew(h *history, now Instant, token Token, op *Renew, got Renewal) {
 	p := l.held[token]
 	switch {
 	case p == nil || p.ended == 0 && p.until <= now:
 		want(h, "renewing a lost permit", got, Renewal{Result: LeaseLost})
 	case p.ended != 0:
 		l.checkOver(h, "renewing", token, p, got.Result)
-	case p.cancelled || p.share:
+	case p.cancelled && !op.UntilReleased || p.share:
 		want(h, "renewing a cancelled permit, or a share", got, Renewal{Result: LeaseCancelled})
 	default:
-		if p.until = max(p.until, now.Add(cmp.Or(ttl, p.ttl))); got != (Renewal{Result: LeaseRenewed, ExpiresIn: p.until.Sub(now)}) {
-			h.Errorf("renewing a live permit: %+v, want it renewed for %s", got, p.until.Sub(now))
+		p.until = max(p.until, now.Add(cmp.Or(op.TTL, p.ttl)))
+		wanted := Renewal{Result: LeaseRenewed, ExpiresIn: p.until.Sub(now)}
+		if p.cancelled {
+			wanted.Stop = StopCancelled
 		}
+		want(h, "renewing a live permit", got, wanted)
 	}
 }
 
@@ -141,7 +144,7 @@ func (l *leases) expire(h *history, now Instant) {
 }
 
 // throttling is the law of 429s: a claim's THROTTLED is never rejected, so it cannot
-// cost an attempt, and without a bucket name it stops every POOL bucket that the grant charged.
+// cost an attempt, and without a bucket name it stops every POOL bucket that the grant charged, for its lane.
 type throttling map[Token]grantContext
 
 type grantContext struct {
@@ -150,6 +153,7 @@ type grantContext struct {
 	free     bool
 	// only are the buckets that a share was leased from, if it named any.
 	only Names
+	lane string
 }
 
 func (l throttling) see(h *history, e Entry, results []Result) {
@@ -164,7 +168,7 @@ func (l throttling) see(h *history, e Entry, results []Result) {
 		}
 		chargedAll := g.revision == h.revision && !g.free
 		if p := h.pools.byName(res.Pool); p != nil && chargedAll && res.Result == LeaseReleased && op.Bucket == "" && op.RetryAfter != 0 {
-			for b := range p.buckets.View(h.t).All(limit.PoolScope) {
+			for b := range p.lane(g.lane).buckets(h.t).All(limit.PoolScope) {
 				if g.only == "" || g.only.Has(b.Name()) {
 					want(h, "bucket "+b.Name()+" is paused after a 429", b.Paused(), true)
 				}
@@ -177,7 +181,7 @@ func (l throttling) see(h *history, e Entry, results []Result) {
 		if lease, ok := g.op.(*LeaseShare); ok {
 			only = lease.Buckets
 		}
-		l[g.Token] = grantContext{claim, h.revision, g.free, only}
+		l[g.Token] = grantContext{claim, h.revision, g.free, only, g.Lane}
 	}
 }
 

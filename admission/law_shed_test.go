@@ -326,6 +326,9 @@ func (r *recount) reasonFor(tenant, lane string, cost int64) Reason {
 		because(short && own.OneShot, Exhausted)
 		because(short && !own.OneShot && !own.Blocked, rate)
 		because(state.PausedByHand || r.h.t < state.PausedUntil, ProviderPaused)
+		for rank, pause := range state.LanePauses {
+			because(rank <= rankOf(r.policy, lane) && r.h.t < pause.Until, ProviderPaused)
+		}
 	}
 	return why
 }

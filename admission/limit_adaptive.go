@@ -98,7 +98,7 @@ func (s *State) throttleAdaptive(p *permitRow, op *Release) (found, paused, byKe
 	narrowest := slices.MinFunc(meant, compareWidth)
 	for _, b := range meant {
 		if compareWidth(b, narrowest) == 0 || !s.featureLevel.has(pauseNarrowest) {
-			s.throttleBucket(p.flow.tenant, &b, op.RetryAfter)
+			s.throttleBucket(p.flow, &b, op.RetryAfter)
 		}
 	}
 	return true, true, byKey

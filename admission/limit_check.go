@@ -119,7 +119,7 @@ func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
 
 // takeBuckets checks the buckets that a part of a Take names.
 func (c *limitCheck) takeBuckets() {
-	for b := range c.flow.tenant.buckets(c.now).Named(c.part.scopes(), &c.need.Usage, c.part.Buckets, c.part.Key) {
+	for b := range c.flow.buckets(c.now).Named(c.part.scopes(), &c.need.Usage, c.part.Buckets, c.part.Key) {
 		c.bucket(&b, c.takeAsks(&b))
 		c.checkTakeKeyRoom(&b)
 	}

@@ -81,7 +81,7 @@ func (l *limitList) start(f *flow, n *need, kinds limitKinds, now Instant) {
 	if !n.Slotless && n.noWait && t.pool.protectsSlots() {
 		l.left |= kinds & protectedSlots
 	}
-	l.buckets.Start(t.buckets(now), kinds.scopes(), &n.Usage)
+	l.buckets.Start(f.buckets(now), kinds.scopes(), &n.Usage)
 }
 
 // startTrack is start for the sharedLimits of a track's smallest work, whoever its tenant is.
@@ -89,7 +89,7 @@ func (l *limitList) startTrack(tr *track, k classKind, rateOnly bool, kinds limi
 	n := need{Usage: *tr.oneItem()}
 	n.Slotless = rateOnly
 	l.startShared(tr.lane, k, &n, kinds)
-	l.buckets.Start(tr.lane.pool.buckets.View(now), kinds.scopes(), &n.Usage)
+	l.buckets.Start(tr.lane.buckets(now), kinds.scopes(), &n.Usage)
 }
 
 func (l *limitList) startShared(in *lane, k classKind, n *need, kinds limitKinds) {

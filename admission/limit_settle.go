@@ -167,10 +167,9 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 //
 // A claim's release is accepted even with a wrong bucket name, which is reported as ignored:
 // a rejected claim would expire and lose an attempt. A tenant-only release pauses no POOL
-// bucket, and reports the name of one as ignored. So does that of an overdue permit, whose 429 may be for an adaptive
-// bucket that it no longer holds.
+// bucket, and reports the name of one as ignored.
 func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *Error) {
-	p, tenantOnly := ref.permit, s.tenantOnly(op) || ref.permit.overdue
+	p, tenantOnly := ref.permit, s.tenantOnly(op)
 	if !s.featureLevel.has(throttleAllBuckets) {
 		return false, s.legacyThrottle(p, op)
 	}
@@ -198,7 +197,7 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 // endBackoff follows a success. Without it, a provider that refuses one call in each burst would double the pause each time.
 func (s *State) endBackoff(p *permitRow) {
 	for b := range p.flow.tenant.pool.buckets.View(s.t).Charged(limit.PoolScope, &p.Usage, p.generation) {
-		b.EndBackoff()
+		b.EndBackoff(p.flow.lane.rank)
 	}
 }
 
@@ -214,7 +213,7 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 			continue
 		}
 		if found = true; !p.outlivedWindow(&b) {
-			s.throttleBucket(t, &b, retryAfter)
+			s.throttleBucket(p.flow, &b, retryAfter)
 			paused = true
 		}
 	}
@@ -224,12 +223,16 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 // longestSharedBackoff bounds a pause of all tenants that the provider has not asked for. One tenant's bad calls may be its only cause.
 const longestSharedBackoff = 8 * time.Second
 
-func (s *State) throttleBucket(t *tenant, b *limit.Bucket, retryAfter time.Duration) {
-	longest := t.pool.maxPause
+func (s *State) throttleBucket(f *flow, b *limit.Bucket, retryAfter time.Duration) {
+	t, longest := f.tenant, f.tenant.pool.maxPause
 	if retryAfter == Absent && b.Scope() == ScopePool && s.featureLevel.has(shortSharedBackoff) {
 		longest = min(longest, longestSharedBackoff)
 	}
-	b.Throttle(retryAfter, longest)
+	if s.featureLevel.has(pauseByLane) {
+		b.ThrottleFrom(f.lane.rank, retryAfter, longest)
+	} else {
+		b.Throttle(retryAfter, longest)
+	}
 	if b.Scope() != ScopeKey { // a pause event cannot name a key
 		s.notePause(t.pool, t.id, b)
 	}

@@ -61,7 +61,7 @@ func (s *State) shareBuckets(op *LeaseShare, at Instant) (f *flow, buckets []lim
 	if err != nil {
 		return nil, nil, err
 	}
-	buckets = slices.Collect(t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, op.usage(0)))
+	buckets = slices.Collect(t.buckets(at).InLane(l.rank).Buckets(limit.PoolScope|limit.TenantScope, op.usage(0)))
 	return t.flowOn(l.categoryTrack(op.Category)), buckets, t.checkShareable(buckets)
 }
 

@@ -20,6 +20,12 @@ func (t *tenant) buckets(now Instant) limit.View {
 	return t.pool.buckets.TenantView(t.id, t.config.numbers, account, now)
 }
 
+// buckets is tenant.buckets with only the pauses that apply to the flow's lane.
+func (f *flow) buckets(now Instant) limit.View { return f.tenant.buckets(now).InLane(f.lane.rank) }
+
+// buckets returns the POOL buckets, with the pauses that apply to the lane.
+func (l *lane) buckets(now Instant) limit.View { return l.pool.buckets.View(now).InLane(l.rank) }
+
 // writeBuckets is tenant.buckets for writing.
 func (s *State) writeBuckets(t *tenant) limit.View {
 	if t.registered() && t.pool.buckets.Len(ScopeTenant) > 0 {
@@ -56,7 +62,7 @@ func (p *pool) keysFull(b *limit.Bucket) bool {
 
 // grantable reports whether the usage fits into its buckets when they are full.
 func (f *flow) grantable(u *limit.Usage, now Instant) bool {
-	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
+	for b := range f.buckets(now).Buckets(limit.AllScopes, u) {
 		if b.TooSmall(b.Charge(), f.lane.leave(&b)) {
 			return false
 		}

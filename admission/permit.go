@@ -45,6 +45,8 @@ type permitRow struct {
 	cancelled bool
 	// overdue means that it has outlasted its max_hold and StopGrace, and exclusive that it fills its lock.
 	overdue, exclusive bool
+	// lostSlot means that it is Slotless only because it is overdue.
+	lostSlot bool
 	// generation identifies the buckets that charged the permit.
 	generation limit.Generation
 	token      Token

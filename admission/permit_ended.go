@@ -9,8 +9,8 @@ type endedRow struct {
 	seq     uint64
 	expired bool
 	loss    LossReason
-	// settlement is immutable, and nil if the permit takes no late cost.
-	settlement *Settlement
+	// settlement is zero if the permit takes no late cost.
+	settlement Settlement
 }
 
 // endedItem is an ended permit's item in permitTable.ended.
@@ -22,13 +22,13 @@ type endedItem struct {
 func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
 // remember records a permit that has just ended, within limits.ended_permits. op is nil if it has expired.
-func (pt *permitTable) remember(ref permitRef, op *Release, why LossReason) {
+func (pt *permitTable) remember(ref permitRef, category string, op *Release, why LossReason) {
 	pt.seq++
 	t := ref.permit.flow.tenant
 	pool := t.pool
 	pt.insertEnded(&endedRow{
 		token: ref.token(), pool: pool, tenant: t.id, at: pt.t, seq: pt.seq,
-		expired: op == nil, loss: why, settlement: pt.settlementOf(ref.permit, op),
+		expired: op == nil, loss: why, settlement: pt.settlementOf(ref.permit, category, op),
 	})
 	for int64(pool.ended.Len()) > pool.limits.EndedPermits {
 		if pt.featureLevel.has(settleLate) {
@@ -40,8 +40,8 @@ func (pt *permitTable) remember(ref permitRef, op *Release, why LossReason) {
 }
 
 func (pt *permitTable) insertEnded(e *endedRow) {
-	pt.ended.Set(endedItem{e.token.key(), e})
-	e.pool.ended.Push(e.tenant, e)
+	stored := e.pool.ended.Push(e.tenant, *e)
+	pt.ended.Set(endedItem{e.token.key(), stored})
 }
 
 func (pt *permitTable) forgetEnded(p *pool) {

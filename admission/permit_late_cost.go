@@ -24,16 +24,16 @@ type Settlement struct {
 	ActualCosts                     Amounts
 }
 
-// settlementOf returns nil if the permit takes no late cost. op is nil for an expiry.
-func (c *counters) settlementOf(p *permitRow, op *Release) *Settlement {
+// settlementOf returns zero if the permit takes no late cost. op is nil for an expiry.
+func (c *counters) settlementOf(p *permitRow, category string, op *Release) Settlement {
 	if p.shareAsked > 0 || !c.featureLevel.has(settleLate) {
-		return nil
+		return Settlement{}
 	}
 	if op == nil {
 		op = &Release{Outcome: OutcomeExpired, ActualCost: Absent}
 	}
-	return &Settlement{
-		Cost: p.Cost, Category: p.Category, Costs: p.Costs, Keys: p.Keys, Generation: p.generation,
+	return Settlement{
+		Cost: p.Cost, Category: category, Costs: p.Costs, Keys: p.Keys, Generation: p.generation,
 		Outcome: op.Outcome, Unbilled: op.Unbilled, Estimated: op.Estimated, TenantOnly: op.TenantOnly,
 		ActualCost: op.ActualCost, ActualCosts: op.ActualCosts,
 	}
@@ -55,13 +55,16 @@ func (op *Release) reportsCost() bool {
 // settleEnded charges the costs of a release whose permit has ended, and reports whether they now stand.
 func (s *State) settleEnded(op *Release) bool {
 	e := s.permits.endedPermit(op.Token)
-	if e == nil || e.settlement == nil || !op.reportsCost() || !e.expired && !op.Amend || e.pool.move >= MoveSealed {
+	if e == nil || e.settlement == (Settlement{}) || !op.reportsCost() || !e.expired && !op.Amend || e.pool.move >= MoveSealed {
 		return false
 	}
 	p, last := e.settlement.unpack()
-	next := s.settlementOf(p, op)
+	next := s.settlementOf(p, p.Category, op)
+	if next == e.settlement {
+		return true
+	}
 	if last.Outcome != OutcomeExpired && !op.Amend { // a retry must not undo an amendment
-		return *next == *e.settlement
+		return false
 	}
 	t := e.pool.tenant(e.tenant)
 	s.adjustBuckets(t, p.Category, p.Keys, func(scopes limit.Scopes) {
@@ -100,7 +103,7 @@ func (p *pool) chargeLate(b *limit.Bucket, n int64) {
 	switch _, isNew := b.NewKey(); {
 	case isNew && (n < 0 || !p.roomForKeys(b, 1)):
 	case n > 0:
-		b.Overdraw(n)
+		b.Settle(b.Charge()+n, limit.Untracked, 0)
 	case n < 0 && b.Fixed() && b.Spent() > 0:
 		b.Correct(n)
 	}

@@ -65,3 +65,22 @@ func TestABusyTenantDoesNotPushOutAnothersEndedPermit(t *testing.T) {
 		want(t, "the quiet tenant's", s.release(token).Result, known)
 	}
 }
+
+func TestALateCostOfABatchPartGoesToItsOwnCategory(t *testing.T) {
+	s := tell(t, PoolPolicy{
+		Lanes: []LanePolicy{{Name: "l", Batch: BatchPolicy{Size: 2}}}, Categories: map[string]string{"x": "l", "y": "l"}, Usage: UsagePolicy{Enabled: true},
+	})
+	s.plan(EntrySpec{Tenant: "a", Key: "1", Category: "x", Relative: true}, EntrySpec{Tenant: "a", Key: "2", Category: "y", Relative: true})
+	for _, c := range s.do(&NextDue{Pool: "p", MaxItems: 2, Batch: true})[0].(*NextDueResult).Claims {
+		s.release(c.Permit.Token)
+		s.release(c.Permit.Token, settledAt(5), amending)
+	}
+	ledger, _ := s.Snapshot().Usage("p")
+	costs := map[string]int64{}
+	for day := range ledger.Days() {
+		for row := range day.Rows("a") {
+			costs[row.Category] += row.Cost
+		}
+	}
+	want(t, "costs of x and y", [2]int64{costs["x"], costs["y"]}, [2]int64{5, 5})
+}

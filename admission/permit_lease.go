@@ -75,22 +75,23 @@ func (s *State) release(op *Release) *ReleaseResult {
 		res.SettledLate = s.settleEnded(op)
 		return res
 	}
+	granted, category := ref.asGranted(), s.categoryOf(ref)
 	if op.Outcome == OutcomeThrottled {
-		if res.BucketIgnored, res.Err = s.throttle(ref, op); res.Err != nil {
+		if res.BucketIgnored, res.Err = s.throttle(granted, op); res.Err != nil {
 			return res
 		}
 	}
 	if op.Outcome == OutcomeDone && p.shareAsked == 0 && s.featureLevel.has(shortSharedBackoff) {
-		s.endBackoff(p)
+		s.endBackoff(granted.permit)
 	}
 	keyOverloaded := p.flow.tenant.pool.buckets.HasAdaptive() && s.adapt(ref, op)
 	s.recordRelease(ref, op)
 	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
 	s.featureLevel.reservation().releasing(s, ref)
 	s.endLoan(p)
-	res.BucketIgnored = s.settle(ref, op) || res.BucketIgnored
+	res.BucketIgnored = s.settle(granted, op) || res.BucketIgnored
 	if op.Observed != "" {
-		res.BucketIgnored = s.observe(p, op) || res.BucketIgnored
+		res.BucketIgnored = s.observe(granted.permit, op) || res.BucketIgnored
 	}
 	res.Result = LeaseReleased
 	if ref.cancelled() {
@@ -98,7 +99,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	}
 	s.endAttempt(ref, op, keyOverloaded)
 	s.endRef(ref, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
-	s.permits.remember(ref, op, 0)
+	s.permits.remember(ref, category, op, 0)
 	return res
 }
 
@@ -162,6 +163,7 @@ func (s *State) expirePermit(p *permitRow, why LossReason) int {
 		if p.batch {
 			ref.part = s.permits.firstPart(p)
 		}
+		category := s.categoryOf(ref)
 		s.recordExpiry(ref)
 		s.emitExpired(ref, ended.FailureCode)
 		if !ref.cancelled() && ref.entry() != "" {
@@ -169,7 +171,7 @@ func (s *State) expirePermit(p *permitRow, why LossReason) int {
 		}
 		s.endRef(ref, false)
 		if s.featureLevel.has(rememberExpiredPermits) {
-			s.permits.remember(ref, nil, why)
+			s.permits.remember(ref, category, nil, why)
 		}
 		if s.permits.get(p.token.key()) == nil {
 			return n + 1

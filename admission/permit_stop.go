@@ -84,12 +84,23 @@ func (s *State) makeOverdue(p *permitRow) {
 	s.markFreed(p)
 
 	p = s.permits.writePermit(p)
-	p.overdue, p.Slotless, p.borrowed, p.slot, p.node = true, true, false, nil, ""
+	p.overdue, p.lostSlot = true, !p.Slotless
+	p.Slotless, p.slot, p.node = true, nil, ""
 	if p.billedUnit == UnitTime { // uncount has charged all of its slot time
 		p.billedUnit, p.billed = 0, 0
 	}
 	p.count(1)
 	s.permits.addExpiry(p)
+}
+
+// asGranted returns the permit for reading, with the slot that it has lost. Its feedback still concerns the concurrent
+// buckets: a 429 that is meant for one adaptive key must not pause the pool.
+func (ref permitRef) asGranted() permitRef {
+	if ref.permit.lostSlot {
+		ref.permit = new(*ref.permit)
+		ref.permit.Slotless = false
+	}
+	return ref
 }
 
 // cancelClaim asks the holder of an entry that is being removed to stop. An ordered entry's successor must not start before it

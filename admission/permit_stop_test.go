@@ -100,3 +100,18 @@ func TestStopFieldsAreDroppedBelowLevel6(t *testing.T) {
 		want(t, "refused without its hints", Level5.Check(op) != nil, false)
 	}
 }
+
+func TestAnOverduePermitsRefusalPausesOnlyItsAdaptiveBucket(t *testing.T) {
+	for _, name := range []string{"", "own"} {
+		s := tell(t, PoolPolicy{MaxHold: 2 * time.Second, Buckets: []BucketPolicy{
+			{Name: "shared", Scope: ScopePool, Capacity: 9, Refill: 9, Period: time.Second},
+			{Name: "own", Scope: ScopeTenant, Capacity: 9, Concurrent: true, AdaptiveMin: 1},
+		}})
+		token := s.granted("a").Token
+		s.keep(token, 2*StopGrace)
+		res := s.release(token, func(r *Release) { r.Outcome, r.Bucket, r.RetryAfter = OutcomeThrottled, name, time.Minute })
+		want(t, "release", *res, ReleaseResult{Result: LeaseReleased, Pool: "p", Tenant: "a"})
+		s.shed("a", ProviderPaused)
+		s.granted("b")
+	}
+}

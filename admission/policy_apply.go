@@ -204,6 +204,11 @@ func (p *pool) configureLanes(cfg *PoolPolicy) {
 	}
 	if !slices.Equal(lanes, p.lanes) {
 		p.recountSlots()
+		oldRanks := make([]int, len(lanes))
+		for rank, l := range lanes {
+			oldRanks[rank] = slices.Index(p.lanes, l)
+		}
+		p.buckets.ReorderLanes(oldRanks)
 	}
 	p.lanes, p.caps = lanes, slots.OfPool(cfg.MaxActive, leaveSlots)
 	p.categories = make(map[string]*lane, len(cfg.Categories))

@@ -101,3 +101,13 @@ func (s *State) pauseBucket(p *pool, name string, on bool) (found bool) {
 
 // stopped reports whether an operator or a move has paused the lane.
 func (l *lane) stopped() bool { return l.paused || l.pool.pausedByMove() }
+
+// BucketPaused reports whether a POOL bucket is paused for a lane. BucketHealth.Paused is true if it is for any.
+func (s *State) BucketPaused(at Instant, pool, bucket, lane string) bool {
+	p := s.pools.byName(pool)
+	if p == nil || p.lane(lane) == nil {
+		return false
+	}
+	b, found := p.lane(lane).buckets(max(at, s.t)).Lookup(bucket, "")
+	return found && b.Paused()
+}

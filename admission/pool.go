@@ -96,11 +96,11 @@ type poolPermits struct {
 	debt int64
 	// expired counts the permits that have expired so far.
 	expired    int64
-	expiries   collection.Tree[expiry]    // live permits by expiry on the lease clock
-	graceEnds  collection.Tree[expiry]    // the live permits that will be overdue before they expire
-	stopping   collection.Tree[expiry]    // the live permits that are cancelled or overdue, oldest first; only reads use it
-	shares     collection.Tree[expiry]    // the live permits that are token shares
-	ended      occupancy.Queue[*endedRow] // as they ended; permitTable.ended has their late costs
+	expiries   collection.Tree[expiry]   // live permits by expiry on the lease clock
+	graceEnds  collection.Tree[expiry]   // the live permits that will be overdue before they expire
+	stopping   collection.Tree[expiry]   // the live permits that are cancelled or overdue, oldest first; only reads use it
+	shares     collection.Tree[expiry]   // the live permits that are token shares
+	ended      occupancy.Queue[endedRow] // as they ended; permitTable.ended has their late costs
 	locks      collection.Map[lockName, *lock]
 	dedupeKeys collection.Map[dedupeName, *dedupeKey]
 	dones      collection.Queue[*doneRow] // oldest first

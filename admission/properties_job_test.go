@@ -17,6 +17,7 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets|history.Moves), history.EntryKeys|history.Keys)
 		s, replica := admission.New(), admission.New()
+		running := orderedRuns{}
 		apply := func(e admission.Entry) []admission.Result {
 			results := s.Apply(e)
 			g.Observe(s, e, results)
@@ -28,6 +29,7 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 			for i, result := range results {
 				if polled, ok := result.(*admission.NextDueResult); ok && !polled.Replayed {
 					checkClaims(t, s, e.Ops[i].(*admission.NextDue).Pool, polled.Claims)
+					running.start(t, s, polled.Claims)
 				}
 			}
 			return results
@@ -41,6 +43,10 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 			"backlog": func(t *rapid.T) {
 				at, wall := s.Now()
 				apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "backlog"), g.Op(t, s, "poll")}})
+			},
+			"cancel": func(t *rapid.T) {
+				at, wall := s.Now()
+				apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "Unschedule"), g.Op(t, s, "poll")}})
 			},
 			"spell": func(t *rapid.T) {
 				if !g.Uses(history.Adaptive) || rapid.IntRange(0, 2).Draw(t, "plays") < 2 {
@@ -105,6 +111,24 @@ func checkClaims(t *rapid.T, s *admission.State, pool string, claims []admission
 				t.Fatalf("%s was claimed before %s had ended", c.Key, e.Key)
 			}
 		}
+	}
+}
+
+// orderedRuns has the last ordered claim of each pool, tenant and lock key.
+type orderedRuns map[[3]string]admission.Claim
+
+// start checks that no ordered job starts while the one before it has its permit, even if that is cancelled or overdue.
+func (runs orderedRuns) start(t *rapid.T, s *admission.State, claims []admission.Claim) {
+	for _, c := range claims {
+		own, err := s.GetEntry(c.Permit.Pool, c.Permit.Tenant, c.Key)
+		if err != nil || own.Fence != c.Permit.Fence || !own.Ordered {
+			continue
+		}
+		order := [3]string{c.Permit.Pool, own.Tenant, own.LockKey}
+		if _, _, lane := s.PermitOwner(runs[order].Permit.Token); lane != "" {
+			t.Fatalf("%s was claimed while %s ran", c.Key, runs[order].Key)
+		}
+		runs[order] = c
 	}
 }
 

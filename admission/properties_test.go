@@ -155,7 +155,7 @@ func refused(h *history, op Op, r Result) bool {
 		}
 		return true
 	case *ReleaseResult:
-		return r.Err != nil || r.Result == LeaseLost || r.Result == LeaseAlreadyReleased
+		return r.Err != nil || (r.Result == LeaseLost || r.Result == LeaseAlreadyReleased) && !r.SettledLate
 	case *ScheduleResult:
 		for _, row := range r.Entries {
 			if row.Status == Scheduled || row.Status == ScheduleReplaced {

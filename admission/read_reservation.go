@@ -48,7 +48,7 @@ func (c *limitCheck) reservation() *Reservation {
 }
 
 func (c *limitCheck) ownTokensAhead() (r *Reservation) {
-	for b := range c.flow.tenant.buckets(c.now).Buckets(limit.AllScopes&^limit.PoolScope, &c.need.Usage) {
+	for b := range c.flow.buckets(c.now).Buckets(limit.AllScopes&^limit.PoolScope, &c.need.Usage) {
 		if b.Charge() == 0 || !c.behindAside(&b, b.Charge()) {
 			continue
 		}

@@ -256,7 +256,7 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 		t := p.tenant(part.Tenant)
 		l, _ := t.laneOf(part)
 		for j := range part.Buckets {
-			for b := range t.buckets(at).Named(part.scopes(), part.usage(), part.Buckets[j:j+1], part.Key) {
+			for b := range t.buckets(at).InLane(l.rank).Named(part.scopes(), part.usage(), part.Buckets[j:j+1], part.Key) {
 				level := t.level(l, &b, at)
 				_, isNew := b.NewKey()
 				level.NoRoom = isNew && !p.roomFor(part, &b, 0)
@@ -296,7 +296,7 @@ func (s *State) GrantLevels(at Instant, op *Acquire) (levels []TakeLevel) {
 	at = max(at, s.t)
 	t, u := p.tenant(op.Tenant), op.usage()
 	l, _ := t.laneOf(&TakePart{Category: op.Category})
-	for b := range t.buckets(at).Buckets(limit.AllScopes, &u) {
+	for b := range t.buckets(at).InLane(l.rank).Buckets(limit.AllScopes, &u) {
 		levels = append(levels, t.level(l, &b, at))
 	}
 	return levels

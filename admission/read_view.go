@@ -80,7 +80,7 @@ func (setAsideRule) behind(v *shedView, l *lane, k classKind) bool {
 // oneItemAt returns when the POOL buckets will have the tokens for the smallest work of the track.
 func (tr *track) oneItemAt(now Instant) Instant {
 	at := now
-	for b := range tr.lane.pool.buckets.View(now).Buckets(limit.PoolScope, tr.oneItem()) {
+	for b := range tr.lane.buckets(now).Buckets(limit.PoolScope, tr.oneItem()) {
 		if b.Charge() > 0 {
 			at = max(at, b.ReadyAt(b.Charge(), tr.lane.leave(&b)))
 		}

@@ -112,14 +112,19 @@ func (s *State) recordEnd(ref permitRef, used *usage.Totals) {
 	if !p.Slotless && s.permits.isLast(ref) {
 		used.SlotMicros = int64(min(s.t, p.expires.Add(s.leaseOffset)).Sub(p.granted) / time.Microsecond)
 	}
-	key := usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}
-	if ref.part != nil && !ref.cancelled() { // a batch can mix categories
-		key.Category = s.due.claimed(ref).category
-	}
+	key := usage.Key{Tenant: t.id, Category: s.categoryOf(ref), Keys: p.Keys}
 	if p.Only != "" && strings.HasPrefix(t.id, RuleTenantPrefix) { // as for the rule's Takes
 		key.Tenant = ""
 	}
 	t.pool.record(key, used)
+}
+
+// categoryOf returns the category under which a live permit is recorded. A batch can mix those that are charged alike.
+func (s *State) categoryOf(ref permitRef) string {
+	if ref.part != nil && !ref.cancelled() {
+		return s.due.claimed(ref).category
+	}
+	return ref.permit.Category
 }
 
 // recordSlotTime is for a permit that loses its slot before it ends.

@@ -260,6 +260,14 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, text)
 		case PoolRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " RolloutFrom: BusyPeriods:[] SealedAt:0}", "}", 1))
+		case PermitRow:
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Overdue:false Exclusive:false LostSlot:false}", "}", 1))
+		case EndedRow:
+			if row.Settlement != nil { // by value, not by address
+				fmt.Fprintf(h, "%+v ", *row.Settlement)
+				row.Settlement = nil
+			}
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Settlement:<nil>}", "}", 1))
 		case EventRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " LimitChange:<nil>}", "}", 1))
 		case KeyRow:

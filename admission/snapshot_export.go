@@ -135,7 +135,7 @@ func (i permitItem) export() PermitRow {
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
 		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.Slotless, Borrowed: p.borrowed, Batch: p.batch,
 		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys, Only: p.Only,
-		Billed: p.billed, BilledIn: p.billedUnit, HoldUntil: p.holdUntil, Overdue: p.overdue, Exclusive: p.exclusive,
+		Billed: p.billed, BilledIn: p.billedUnit, HoldUntil: p.holdUntil, Overdue: p.overdue, Exclusive: p.exclusive, LostSlot: p.lostSlot,
 	}
 }
 
@@ -161,7 +161,11 @@ func (r *doneRow) export() DoneRow {
 
 func (i endedItem) export() EndedRow {
 	e := i.row
-	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired, Loss: e.loss, Settlement: e.settlement}
+	row := EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired, Loss: e.loss}
+	if e.settlement != (Settlement{}) {
+		row.Settlement = &e.settlement
+	}
+	return row
 }
 
 func (p *poolImage) exportKeys(yield func(Row) bool) bool {

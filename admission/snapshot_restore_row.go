@@ -202,7 +202,7 @@ func (r *restorer) addPermit(row PermitRow) error {
 		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
 		lock: row.LockKey, dedupeKey: row.DedupeKey, borrowed: row.Borrowed, batch: row.Batch,
 		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Only: row.Only, Slotless: row.Uncounted},
-		billed: row.Billed, billedUnit: row.BilledIn, holdUntil: row.HoldUntil, overdue: row.Overdue, exclusive: row.Exclusive,
+		billed: row.Billed, billedUnit: row.BilledIn, holdUntil: row.HoldUntil, overdue: row.Overdue, exclusive: row.Exclusive, lostSlot: row.LostSlot,
 	}
 	if p.entry != "" && !p.cancelled && r.s.due.claimed(permitRef{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
@@ -255,9 +255,11 @@ func (r *restorer) addDone(row DoneRow) error {
 
 func (r *restorer) addEnded(row EndedRow) error {
 	p, err := r.pool(row.Pool)
-	r.ended = append(r.ended, &endedRow{
-		token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq, expired: row.Expired, loss: row.Loss, settlement: row.Settlement,
-	})
+	e := &endedRow{token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq, expired: row.Expired, loss: row.Loss}
+	if row.Settlement != nil {
+		e.settlement = *row.Settlement
+	}
+	r.ended = append(r.ended, e)
 	return err
 }
 

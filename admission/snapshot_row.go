@@ -116,6 +116,8 @@ type LaneRow struct {
 type (
 	// BucketRow is the state of one bucket.
 	BucketRow = limit.BucketRow
+	// LanePauseRow is the pause of a POOL bucket for one lane and those below it.
+	LanePauseRow = limit.LanePause
 	// ChargeRow records since when a bucket has charged permits, and when its charge changed.
 	ChargeRow = limit.ChargeRow
 	// EditRow is a bucket's meter and categories before they changed.
@@ -348,6 +350,8 @@ type PermitRow struct {
 	Only Names
 	// Overdue means that it has outlasted its max_hold and StopGrace, and Exclusive that it fills its lock.
 	Overdue, Exclusive bool
+	// LostSlot means that it is Uncounted only because it is overdue.
+	LostSlot bool
 }
 
 // PartRow is one entry's part of a batch's permit. Permit is the permit's position

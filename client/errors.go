@@ -64,7 +64,7 @@ func (e *ShedError) Error() string {
 func (e *ShedError) RetryAfter() (wait time.Duration, ok bool) { return comeBack(e.Shed) }
 
 // Throttled is the error a handler returns when the provider rate-limited it (outcome
-// THROTTLED). The bucket pauses for all callers. A claimed entry is requeued without
+// THROTTLED). The bucket pauses, except for higher lanes. A claimed entry is requeued without
 // using an attempt.
 type Throttled struct {
 	// RetryAfter is the delay that the provider requested. If it is 0 or less, the delay

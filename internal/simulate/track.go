@@ -117,10 +117,11 @@ func (l *ledger) observe(h *admission.PoolHealth) {
 
 // refused reports whether the load is stuck. A lane that yields counts as stuck too.
 func (d *load) refused() bool {
-	ln := d.track.lane
+	ln, r := d.track.lane, d.track.lane.ledger.run
 	for i, n := range d.charges {
 		b, level := &ln.ledger.policy.Buckets[i], &ln.ledger.buckets[i]
-		if d.track.takes.has(i) && (b.Blocked || level.Paused || b.Period == 0 && !b.Concurrent && ln.available(i) < n) {
+		paused := level.Paused && r.state.BucketPaused(r.now, ln.ledger.name, b.Name, ln.policy.Name)
+		if d.track.takes.has(i) && (b.Blocked || paused || b.Period == 0 && !b.Concurrent && ln.available(i) < n) {
 			return true
 		}
 	}

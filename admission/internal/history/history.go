@@ -104,7 +104,7 @@ func New(t *rapid.T, allowed Features) *Generator {
 	g := &Generator{t: t, features: allowed &^ Quotas}
 	g.level = admission.LatestLevel()
 	if g.Uses(EarlierLevels) {
-		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level4, admission.Level3, admission.Level2, admission.Level1)
+		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level5, admission.Level4, admission.Level3, admission.Level2, admission.Level1)
 	}
 	if allowed&Quotas == 0 || g.level < admission.Level3 || !g.oneIn(16, "many buckets") {
 		g.features &^= ManyBuckets
@@ -145,7 +145,7 @@ func (g *Generator) First(p admission.Policy) admission.Entry {
 }
 
 // Next draws the next log entry for s. It has up to most operations, and sometimes one more for
-// Contention and an Upgrade. With Windows it has the boundaries of all calendars, needed or not.
+// Contention, Holds and an Upgrade. With Windows it has the boundaries of all calendars, needed or not.
 func (g *Generator) Next(t *rapid.T, s *admission.State, most int) admission.Entry {
 	return rapid.Custom(func(t *rapid.T) printable {
 		g.t, g.s = t, s
@@ -154,6 +154,9 @@ func (g *Generator) Next(t *rapid.T, s *admission.State, most int) admission.Ent
 		e.Ops = list(g, "ops", 0, most, g.op)
 		if g.Uses(Contention) && g.oneIn(2, "one more") {
 			e.Ops = append(e.Ops, g.op())
+		}
+		if s.FeatureLevel() >= admission.Level6 && g.sometimes(Holds, 4, "outlasts max_hold") {
+			e.Ops = append(e.Ops, g.keepAll()...)
 		}
 		if g.oneIn(40, "upgrade") {
 			e.Ops = append(e.Ops, admission.Upgrade{Level: min(s.FeatureLevel()+1, admission.LatestLevel())})

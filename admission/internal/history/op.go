@@ -100,6 +100,10 @@ func (g *Generator) opOf(kind string) admission.Op {
 	case "remap":
 		return g.remap()
 	case "Unschedule":
+		if len(g.claims) > 0 && g.oneIn(2, "of a claim") {
+			c := recent(g, "claim", 4, g.claims)
+			return admission.Unschedule{Pool: c.Permit.Pool, Tenant: c.Permit.Tenant, Key: c.Key}
+		}
 		return admission.Unschedule{Pool: g.pool(), Tenant: g.tenant(), Key: pick(g, "key", entryKeys...)}
 	case "Redrive":
 		p := g.purge()

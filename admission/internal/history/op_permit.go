@@ -123,7 +123,17 @@ func (g *Generator) renew() *admission.Renew {
 			op.Costs = g.amounts(meters, 0, 1, 1, 2, 50)
 		}
 	}
+	op.UntilReleased = g.s.FeatureLevel() >= admission.Level6 && g.oneIn(2, "until_released")
 	return op
+}
+
+// keepAll renews the live permits, if there are any, for long enough to become overdue.
+func (g *Generator) keepAll() []admission.Op {
+	live := where(g.tokens, g.live)
+	if len(live) == 0 {
+		return nil
+	}
+	return []admission.Op{&admission.Renew{Tokens: live, TTL: pick(g, "ttl", time.Hour, 30*time.Second), UntilReleased: true}}
 }
 
 func (g *Generator) release() *admission.Release {
@@ -146,6 +156,12 @@ func (g *Generator) release() *admission.Release {
 	}
 	if op.Outcome != admission.OutcomeDone && g.sometimes(Holds, 2, "has a failure code") {
 		op.FailureCode = pick(g, "failure_code", "Timeout", "Refused")
+	}
+	if g.s.FeatureLevel() >= admission.Level6 {
+		op.Amend = g.oneIn(2, "amend")
+		if op.Outcome == admission.OutcomeFailed {
+			op.Stopped = rarely(g, 2, "stop_reason", admission.StopShutdown, admission.StopMaxHold, admission.StopUnconfirmed, admission.StopCancelled)
+		}
 	}
 	op.Overloaded = g.sometimes(Adaptive, 3, "overloaded")
 	op.Unbilled = g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Windows|Allowances, 3, "unbilled")

@@ -18,7 +18,7 @@ func TestFeedbackBelongsToItsGrant(t *testing.T) { checkLaw(t, 1000, feedbackBel
 
 func feedbackBelongsToItsGrant(t *trial) error {
 	q := drawQuota(t)
-	one, other := pick(t, editCommutes, editCommutes, newBucketIsUntouched, lateFeedback, outcomeSettles, unbilledSettles, resetForgets, loweringSettles)(q)
+	one, other := pick(t, editCommutes, editCommutes, newBucketIsUntouched, lateFeedback, outcomeSettles, unbilledSettles, resetForgets, loweringSettles, lateCostSettles, overdueFeedback)(q)
 	t.option("restore", 3, func(r *rand.Rand) {
 		one = slices.Insert(one, 1+r.IntN(len(one)), action{"restore", func(r *scriptRun) { r.restore() }})
 	})
@@ -154,6 +154,32 @@ func loweringSettles(q *quota) (one, other []action) {
 	}
 	settle := q.settle(q.drawActual())
 	return []action{grant, lower, edit, settle}, []action{grant, edit, settle}
+}
+
+// lateCostSettles: an amendment, even a repeated one, charges what a release with that cost would. A rate gets no refund.
+func lateCostSettles(q *quota) (one, other []action) {
+	q.trial.kind = "late cost"
+	first, last := q.drawActual(), q.drawActual()
+	amend := feedback(fmt.Sprint("amend to ", last), func(op *admission.Release) {
+		op.Amend, op.ActualCost, op.ActualCosts = true, last, admission.NewAmounts(map[string]int64{"input": last})
+	})
+	settle := q.settle(last)
+	if q.bucket.Period > 0 {
+		settle = q.settle(max(first, last))
+	}
+	edit := editQuota("raise the capacity", func(b *admission.BucketPolicy) { b.Capacity += 500 })
+	return []action{grant, q.settle(first), edit, amend, amend, q.settle(first)}, []action{grant, edit, settle}
+}
+
+// overdueFeedback: a permit's feedback counts the same after it has outlasted its max_hold.
+func overdueFeedback(q *quota) (one, other []action) {
+	q.trial.kind = "overdue"
+	limit := action{"set max_hold", func(r *scriptRun) { r.edit(func(p *admission.PoolPolicy) { p.MaxHold = time.Second }) }}
+	keep := action{"renew until released", func(r *scriptRun) {
+		r.log(&admission.Renew{Tokens: []admission.Token{r.token}, UntilReleased: true})
+	}}
+	other = []action{grant, keep, pass(2 * admission.StopGrace), q.drawFeedback()}
+	return append([]action{limit}, other...), other
 }
 
 // drawFeedback returns a release that affects the bucket.

@@ -15,6 +15,7 @@ type Bucket struct {
 	now       logtime.Instant
 	charge    int64
 	perPermit bool
+	lanes     uint8 // as in View
 
 	// home is where a POOL or TENANT bucket is stored, and account numbers the tenant of the latter.
 	home    *state
@@ -34,7 +35,11 @@ func (b *Bucket) ReadyAt(n, leave int64) logtime.Instant {
 	if b.spec.blocked || b.Adaptive() && b.Available()-leave < n {
 		return logtime.Never
 	}
-	return b.state.readyAt(b.spec, n, leave)
+	at := b.state.readyAt(b.spec, n, leave)
+	if until := b.lanePausedUntil(); until > b.now {
+		return max(at, until)
+	}
+	return at
 }
 
 // Accumulates reports whether holding others back brings ReadyAt nearer. That is true of a

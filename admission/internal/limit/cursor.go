@@ -12,7 +12,7 @@ type Cursor struct {
 // Start puts a zero cursor before the first bucket that applies to a usage.
 func (c *Cursor) Start(v View, scopes Scopes, u *Usage) {
 	all := v.set.index.of(u.Category)
-	c.view, c.usage, c.now = v, *u, v.now
+	c.view, c.usage, c.now, c.lanes = v, *u, v.now, v.lanes
 	if scopes&PoolScope != 0 {
 		c.left.pool = all.pool
 	}

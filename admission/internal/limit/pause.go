@@ -10,15 +10,15 @@ import (
 // FirstBackoff is the first pause after a provider's refusal that named no time.
 const FirstBackoff = time.Second
 
-// Paused reports whether a provider or an operator has paused the bucket.
-func (b *Bucket) Paused() bool { return b.state.pausedByHand || b.now < b.state.pausedUntil }
+// Paused reports whether a provider or an operator has paused the bucket, for the lane of its view.
+func (b *Bucket) Paused() bool { return b.now < b.PausedUntil() }
 
 // PausedUntil returns when the last pause ends or ended: Never for an operator's, 0 if there was none.
 func (b *Bucket) PausedUntil() logtime.Instant {
 	if b.state.pausedByHand {
 		return logtime.Never
 	}
-	return b.state.pausedUntil
+	return max(b.state.pausedUntil, b.lanePausedUntil())
 }
 
 // Throttle pauses the bucket because its provider refused a call, for at most
@@ -30,14 +30,6 @@ func (b *Bucket) Throttle(retryAfter, longest time.Duration) {
 	}
 	b.state.throttle(b.spec, b.now, retryAfter, longest)
 	b.store()
-}
-
-// EndBackoff makes a POOL bucket's next pause the first again. A current one goes on.
-func (b *Bucket) EndBackoff() {
-	if b.state.throttles > 0 {
-		b.state.throttles = 0
-		b.store()
-	}
 }
 
 // quietTime is how long after a pause the backoff starts over: one period, or a minute if there is none.
@@ -76,6 +68,9 @@ func (b *Bucket) Pause() {
 func (b *Bucket) Resume() {
 	if b.Paused() {
 		b.state.at = b.now
+	}
+	if b.spec.scope == policy.ScopePool {
+		b.spec.lanePauses = nil
 	}
 	b.state.pausedByHand, b.state.pausedUntil, b.state.throttles = false, 0, 0
 	b.store()

@@ -114,6 +114,7 @@ func (s *Set) addPool(next *spec, old *Set, now logtime.Instant, keepUsage bool)
 		b := Bucket{spec: was, now: now}
 		b.load(&old.states[was.index])
 		st = b.reshape(next, keepUsage, false)
+		next.lanePauses = was.lanePauses
 	}
 	next.index, next.history = len(s.pool), s.historyOf(next, was)
 	next.mask = MaskOf(next.index)

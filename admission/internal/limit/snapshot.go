@@ -32,6 +32,8 @@ type BucketRow struct {
 	Adaptive *adaptive.State
 	// Excess is what a fixed allowance has spent beyond its debt limit.
 	Excess int64
+	// LanePauses are those of a POOL bucket, by rank.
+	LanePauses []LanePause
 }
 
 // String is as for ChargeRow.
@@ -42,6 +44,7 @@ func (r BucketRow) String() string {
 
 func withoutEmptyLimit(row any) string {
 	text := strings.TrimSuffix(fmt.Sprintf("%+v", row), "}")
+	text = strings.TrimSuffix(text, " LanePauses:[]")
 	return strings.TrimSuffix(strings.TrimSuffix(text, " Excess:0"), " Adaptive:<nil>") + "}"
 }
 
@@ -173,7 +176,7 @@ func (s *Set) Row() SetRow {
 	r := SetRow{Generation: s.generation}
 	for i, b := range s.pool {
 		row := s.states[i].row()
-		row.Charge = b.history.row()
+		row.Charge, row.LanePauses = b.history.row(), b.lanePauses
 		r.Pool = append(r.Pool, row)
 	}
 	for _, b := range s.tenant {
@@ -199,7 +202,7 @@ func (s *Set) Restore(r SetRow, at Moment) error {
 		if err := s.states[i].restore(row); err != nil {
 			return err
 		}
-		s.pool[i].history = historyFrom(row.Charge)
+		s.pool[i].history, s.pool[i].lanePauses = historyFrom(row.Charge), row.LanePauses
 	}
 	for i, row := range r.Tenant {
 		s.tenant[i].history = historyFrom(row)

@@ -64,6 +64,8 @@ type spec struct {
 	keys   *keyTable
 	// holders is nil unless it is concurrent.
 	holders *holderIndex
+	// lanePauses are a POOL bucket's, by rank. They are copied on write, because snapshots share them.
+	lanePauses []LanePause
 }
 
 func newSpec(b *policy.Bucket) *spec {

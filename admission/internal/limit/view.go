@@ -14,6 +14,8 @@ type View struct {
 	tenant  string
 	account *Account
 	now     logtime.Instant
+	// lanes is the number of lanes, from the top, whose pauses apply, or 0 for all.
+	lanes uint8
 }
 
 // View returns a view for no tenant, which has no TENANT buckets.
@@ -21,7 +23,7 @@ func (s *Set) View(now logtime.Instant) View { return View{set: s, now: now} }
 
 // TenantView returns a tenant's view. account is nil for a tenant that has no state yet.
 func (s *Set) TenantView(tenant string, numbers Numbers, account *Account, now logtime.Instant) View {
-	return View{s, numbers, tenant, account, now}
+	return View{s, numbers, tenant, account, now, 0}
 }
 
 // Scopes is a set of scopes to range over.
@@ -57,7 +59,7 @@ func (v View) Lookup(name, value string) (b Bucket, ok bool) {
 	if s == nil {
 		return b, false
 	}
-	b.spec, b.now = s, v.now
+	b.spec, b.now, b.lanes = s, v.now, v.lanes
 	switch s.scope {
 	case policy.ScopeKey:
 		b.loadKey(keyName(v.tenant, value))
@@ -115,7 +117,7 @@ type filter struct {
 // the loop's closure stays on the stack.
 func (v *View) each(sel *selection, scopes Scopes, u *Usage, f *filter, yield func(Bucket) bool) {
 	var b Bucket
-	b.now = v.now
+	b.now, b.lanes = v.now, v.lanes
 	if scopes&PoolScope != 0 {
 		for _, i := range sel.pool {
 			if b.selects(v.set.pool[i], u, f) {

@@ -37,19 +37,19 @@ func (o *owner[T]) Before(other *owner[T]) bool {
 func (q *Queue[T]) Len() int { return q.len }
 
 // Front returns the oldest item. Like the Pop methods, it needs one.
-func (q *Queue[T]) Front() T { return q.oldest.item }
+func (q *Queue[T]) Front() *T { return &q.oldest.item }
 
 // All yields the items, oldest first.
-func (q *Queue[T]) All(yield func(T) bool) {
+func (q *Queue[T]) All(yield func(*T) bool) {
 	for n := q.oldest; n != nil; n = n.newer {
-		if !yield(n.item) {
+		if !yield(&n.item) {
 			return
 		}
 	}
 }
 
-// Push adds a tenant's item as the newest.
-func (q *Queue[T]) Push(tenant string, item T) {
+// Push adds a tenant's item as the newest. It returns the stored copy, which never moves or changes.
+func (q *Queue[T]) Push(tenant string, item T) *T {
 	q.pushes++
 	q.len++
 	n := &node[T]{item: item, order: q.pushes, older: q.newest, owner: q.owners.Get(tenant)}
@@ -63,21 +63,22 @@ func (q *Queue[T]) Push(tenant string, item T) {
 		n.owner = &owner[T]{tenant: tenant, oldest: n, newest: n, len: 1}
 		q.owners.Set(tenant, n.owner)
 		q.largest.Push(n.owner)
-		return
+		return &n.item
 	}
 	n.owner.newest.nextOwn = n
 	n.owner.newest = n
 	n.owner.len++
 	q.largest.Fix(n.owner.index)
+	return &n.item
 }
 
 // Pop removes the oldest item.
-func (q *Queue[T]) Pop() T { return q.popOldestOf(q.oldest.owner) }
+func (q *Queue[T]) Pop() *T { return q.popOldestOf(q.oldest.owner) }
 
 // PopFromLargest removes the oldest item among the tenants that have the most.
-func (q *Queue[T]) PopFromLargest() T { return q.popOldestOf(q.largest[0]) }
+func (q *Queue[T]) PopFromLargest() *T { return q.popOldestOf(q.largest[0]) }
 
-func (q *Queue[T]) popOldestOf(o *owner[T]) T {
+func (q *Queue[T]) popOldestOf(o *owner[T]) *T {
 	n := o.oldest
 	q.len--
 	if n.older == nil {
@@ -93,10 +94,11 @@ func (q *Queue[T]) popOldestOf(o *owner[T]) T {
 	if o.len == 1 {
 		q.largest.Remove(o.index)
 		q.owners.Delete(o.tenant)
-		return n.item
+	} else {
+		o.oldest = n.nextOwn
+		o.len--
+		q.largest.Fix(o.index)
 	}
-	o.oldest = n.nextOwn
-	o.len--
-	q.largest.Fix(o.index)
-	return n.item
+	n.owner, n.older, n.newer, n.nextOwn = nil, nil, nil, nil // a snapshot that holds the item must not keep all later ones
+	return &n.item
 }

@@ -13,7 +13,7 @@ type naiveLearned struct {
 	limit, previous int64
 	changedAt       admission.Instant
 	cause           admission.LimitCause
-	// usedAt is when a permit last held it, and writtenAt also when an operator last resumed it.
+	// usedAt is when a permit last held it, and writtenAt also when anything else last reached it.
 	usedAt, writtenAt admission.Instant
 
 	// sixteenths is growth that is not a whole token yet.
@@ -84,6 +84,13 @@ func (b *naiveBucket) adaptiveStatus(terms naiveTerms, at admission.Instant) (s 
 	return s
 }
 
+// written notes a grant or a release that reaches the bucket, perhaps without holding any of it.
+func (b *naiveBucket) written(at admission.Instant) {
+	if b.learned != nil {
+		b.learned.writtenAt = at
+	}
+}
+
 // ageLimits begins a log entry: it forgets the limits that were unused for too long.
 func (n *naive) ageLimits(p *naivePool) {
 	for i := range p.policy.Buckets {
@@ -123,7 +130,7 @@ func (p *naivePermit) holding(b admission.BucketPolicy) int64 {
 	if p.whole != nil {
 		want.cost = 1
 	}
-	if p.orWhole().uncounted || !want.takes(b) {
+	if p.orWhole().uncounted && !p.orWhole().lostSlot || !want.takes(b) {
 		return 0
 	}
 	return want.tokens(b)

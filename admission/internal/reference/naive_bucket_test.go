@@ -31,6 +31,8 @@ type naiveBucket struct {
 	pausedUntil admission.Instant
 	byHand      bool
 	throttles   uint
+	// byLane has the pauses that stop only a lane and those below it, and no refill.
+	byLane map[*naiveLane]*naiveBucket
 	// learned is nil until an adaptive bucket has seen a release.
 	learned *naiveLearned
 
@@ -40,7 +42,7 @@ type naiveBucket struct {
 }
 
 func newNaiveBucket() *naiveBucket {
-	return &naiveBucket{missing: new(big.Rat), lows: map[int64]*big.Rat{}}
+	return &naiveBucket{missing: new(big.Rat), lows: map[int64]*big.Rat{}, byLane: map[*naiveLane]*naiveBucket{}}
 }
 
 // naiveTerms is a bucket's policy as it holds for one tenant.
@@ -253,6 +255,7 @@ func (b *naiveBucket) hold(terms naiveTerms, at admission.Instant, resume bool) 
 	b.settle(terms, at)
 	b.byHand = !resume
 	if resume {
+		clear(b.byLane)
 		b.pausedUntil, b.throttles = min(b.pausedUntil, at), 0
 	}
 }
@@ -261,6 +264,7 @@ func (b *naiveBucket) hold(terms naiveTerms, at admission.Instant, resume bool) 
 // for how long, a report counts once for each pause.
 func (b *naiveBucket) throttle(terms naiveTerms, at admission.Instant, retryAfter, maxPause time.Duration) {
 	b.settle(terms, at)
+	b.written(at)
 	if at >= b.pausedUntil.Add(orElse(terms.period, time.Minute)) {
 		b.throttles = 0
 	}

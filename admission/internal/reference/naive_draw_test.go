@@ -3,6 +3,7 @@ package reference
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -19,13 +20,15 @@ type naiveDraw struct {
 	asked  int64
 	// leave is what the work's lane leaves in the bucket.
 	leave int64
+	// pause is what is left of the pauses of that lane and those above it.
+	pause time.Duration
 }
 
 // draw is what a demand asks of the i-th bucket.
 func (p *naivePool) draw(i int, d *naiveDemand, keys admission.Keys, asked int64, at admission.Instant) naiveDraw {
-	b := naiveDraw{p.bucketFor(i, d.tenant.id, keys), p.policy.Buckets[i], p.bucketTerms(i, d.tenant.id), at, asked, 0}
+	b := naiveDraw{p.bucketFor(i, d.tenant.id, keys), p.policy.Buckets[i], p.bucketTerms(i, d.tenant.id), at, asked, 0, 0}
 	if b.terms = b.limited(b.terms, asked, at); b.shared() {
-		b.leave = p.leave(d.lane, b.policy.Name)
+		b.leave, b.pause = p.leave(d.lane, b.policy.Name), b.lanePause(p.downTo(d.lane), at)
 	}
 	return b
 }
@@ -76,7 +79,7 @@ func (b naiveDraw) refusal() admission.Reason {
 		return admission.Blocked
 	case short && b.terms.oneShot:
 		return admission.Exhausted
-	case b.paused(b.now) && (!short || admission.ProviderPaused < b.rate()):
+	case (b.paused(b.now) || b.pause > 0) && (!short || admission.ProviderPaused < b.rate()):
 		return admission.ProviderPaused
 	case short:
 		return b.rate()
@@ -95,7 +98,7 @@ func (n *naive) bucketLimit(b naiveDraw) naiveLimit {
 		return l
 	}
 	if !b.terms.blocked {
-		l.RetryAfter = b.wait(b.terms, b.now, b.asked, b.leave)
+		l.RetryAfter = afterPause(b.wait(b.terms, b.now, b.asked, b.leave), b.pause)
 	}
 	switch {
 	case b.terms.concurrent && l.reason == l.short:

@@ -127,14 +127,19 @@ func (p *naivePool) keyRoom(op *admission.Acquire) (all []naiveLimit) {
 		if b.Scope != admission.ScopeKey || !want.needs(b) || want.tokens(b) == 0 {
 			continue
 		}
-		owners := ownersOf(deleteIf(p.keysOf(b), func(k *naiveKey) bool { return k.checkAt == 0 }), func(k *naiveKey) string { return k.tenant })
-		if used := p.keysInUse(b); crowded(owners, op.Tenant, most, whole) && p.key(b, op.Tenant, op.Keys).checkAt == 0 {
+		if used := p.keysInUse(b); p.keysFull(b, op.Tenant, op.Keys) {
 			all = append(all, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{
 				Name: "limits.keys", Scope: admission.ScopePool, Capacity: most, Used: used, Asked: 1, RetryAfter: admission.Absent,
 			}})
 		}
 	}
 	return all
+}
+
+// keysFull reports whether a value is new to a KEY bucket that has no room for it.
+func (p *naivePool) keysFull(b admission.BucketPolicy, tenant string, keys admission.Keys) bool {
+	owners := ownersOf(deleteIf(p.keysOf(b), func(k *naiveKey) bool { return k.checkAt == 0 }), func(k *naiveKey) string { return k.tenant })
+	return crowded(owners, tenant, p.policy.Limits.Keys, whole) && p.key(b, tenant, keys).checkAt == 0
 }
 
 // keyUse is the line of limitUse for the fullest KEY bucket, if there is one.

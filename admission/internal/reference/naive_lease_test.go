@@ -28,9 +28,11 @@ type naivePermit struct {
 	cancelled bool
 	worker    string
 	// lastInstant is the end of its max_hold, or 0. failure is the code with which it ends.
-	lastInstant admission.Instant
-	revoked     bool
-	failure     string
+	lastInstant       admission.Instant
+	revoked           bool
+	failure           string
+	overdue, lostSlot bool
+	bill              naiveBill
 
 	batch     bool         // for several entries; nobody has its token
 	whole     *naivePermit // the batch that it is a part of, or nil
@@ -66,6 +68,7 @@ type naiveEnded struct {
 	at     admission.Instant
 	result admission.LeaseResult // of a late Renew or Release
 	loss   admission.LossReason
+	permit *naivePermit
 }
 
 func (n *naive) leaseNow() admission.Instant { return n.t.Add(-n.offset) }
@@ -88,28 +91,23 @@ func (n *naive) forgetOld(p *naivePool) {
 	n.done = deleteIf(n.done, func(d naiveDone) bool { return d.pool == p && !slices.Contains(kept, d) })
 }
 
-// remember remembers a permit that ended, and forgets the oldest if that is
-// one too many.
+// remember remembers a permit that ended, and forgets the oldest of the tenant
+// with the most if that is one too many.
 func (n *naive) remember(p *naivePermit, result admission.LeaseResult) {
 	n.dropPermits(p)
-	ended := naiveEnded{p.token, p.pool, p.tenant, n.t, result, 0}
+	ended := naiveEnded{p.token, p.pool, p.tenant, n.t, result, 0, p}
 	if result == admission.LeaseLost {
 		ended.loss, _ = p.loss()
 	}
 	n.ended = append(n.ended, ended)
-	surplus := -p.pool.policy.Limits.EndedPermits
-	for _, e := range n.ended {
-		if e.pool == p.pool {
-			surplus++
+	for {
+		own := deleteIf(n.ended, func(e naiveEnded) bool { return e.pool != p.pool })
+		if int64(len(own)) <= p.pool.policy.Limits.EndedPermits {
+			return
 		}
+		i := evictable(ownersOf(own, func(e naiveEnded) string { return e.tenant }), func(int) bool { return true })
+		n.ended = deleteIf(n.ended, func(e naiveEnded) bool { return e == own[i] })
 	}
-	n.ended = deleteIf(n.ended, func(e naiveEnded) bool {
-		if e.pool != p.pool || surplus <= 0 {
-			return false
-		}
-		surplus--
-		return true
-	})
 }
 
 // over finds a permit that ended and is still remembered.
@@ -128,7 +126,7 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 		pool, tenant := "", ""
 		if p := n.live(token); p != nil {
 			pool, tenant = p.pool.policy.Name, p.tenant
-			if renewal = n.renewOne(p, op.TTL); renewal.Result == admission.LeaseRenewed && p.whole == nil {
+			if renewal = n.renewOne(p, op); renewal.Result == admission.LeaseRenewed && p.whole == nil {
 				n.lower(p, op)
 			}
 		} else if e, ok := n.over(token); ok {
@@ -143,21 +141,27 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 	return res
 }
 
-func (n *naive) renewOne(p *naivePermit, ttl time.Duration) admission.Renewal {
-	now := n.leaseNow()
-	if why, _ := p.loss(); now >= p.expires {
+func (n *naive) renewOne(p *naivePermit, op *admission.Renew) admission.Renewal {
+	now, last := n.leaseNow(), orElse(p.lastInstant, never)
+	if op.UntilReleased {
+		last = never
+	}
+	if why, _ := p.loss(); now >= min(p.expires, last) {
 		return admission.Renewal{Result: admission.LeaseLost, Loss: why}
 	}
-	if p.cancelled || p.asked > 0 {
+	if p.cancelled && !op.UntilReleased || p.asked > 0 {
 		return admission.Renewal{Result: admission.LeaseCancelled}
 	}
-	until := min(max(p.expires, now.Add(orElse(ttl, p.ttl))), orElse(p.lastInstant, never))
+	until := max(p.expires, min(now.Add(orElse(op.TTL, p.ttl)), last))
 	for _, other := range n.permits {
 		if other == p || p.whole != nil && (other == p.whole || other.whole == p.whole) {
 			other.expires = until
 		}
 	}
-	return admission.Renewal{Result: admission.LeaseRenewed, ExpiresIn: p.expires.Sub(now), AtMaxHold: p.atMaxHold()}
+	if op.UntilReleased {
+		return p.keptRenewal(now)
+	}
+	return admission.Renewal{Result: admission.LeaseRenewed, ExpiresIn: min(p.expires, last).Sub(now), AtMaxHold: p.atMaxHold()}
 }
 
 func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
@@ -165,7 +169,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	if p == nil {
 		if e, ok := n.over(op.Token); ok {
 			return &admission.ReleaseResult{
-				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant, Loss: e.loss,
+				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant, Loss: e.loss, SettledLate: n.settleLate(e, op),
 			}
 		}
 		return &admission.ReleaseResult{Result: admission.LeaseLost}
@@ -204,21 +208,27 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	}
 	for _, i := range throttled {
 		terms := p.pool.bucketTerms(i, p.tenant)
-		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
+		p.pausedBy(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
 	for i, b := range p.pool.policy.Buckets {
 		if op.Outcome == admission.OutcomeDone && p.asked == 0 && b.Scope == admission.ScopePool && len(p.throttled(b.Name)) > 0 {
-			p.bucket(i).throttles = 0
+			p.bucket(i).endBackoff(p.pool.downTo(p.lane))
 		}
 	}
-	n.adapt(p, op)
+	if !p.orWhole().overdue {
+		n.adapt(p, op)
+	}
 	n.countKeys(p.pool)
 	n.endLoan(p)
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
+	p.bill = billOf(op)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {
 		n.endWhole(p)
+	}
+	if op.Stopped == admission.StopMaxHold && !slices.Contains(n.permits, p.orWhole()) {
+		p.pool.expired++
 	}
 	if op.Outcome == admission.OutcomeDone {
 		n.finish(p)
@@ -227,6 +237,13 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	switch {
 	case p.cancelled:
 		res.Result = admission.LeaseCancelled
+	case p.entry != nil && (op.Stopped == admission.StopShutdown || op.Stopped == admission.StopUnconfirmed):
+		n.report(p.pool, p.entry, &admission.Release{Outcome: admission.OutcomeThrottled}) // without its delay
+		p.pool.rehome(p.entry)
+	case p.entry != nil && op.Stopped == admission.StopMaxHold:
+		p.entry.throttleDelay, p.failure = 0, "admit.max_hold"
+		n.fail(p.pool, p.entry, admission.OutcomeExpired, n.w)
+		p.pool.rehome(p.entry)
 	case p.entry != nil:
 		if op.Outcome != admission.OutcomeThrottled {
 			p.entry.throttleDelay = 0
@@ -294,6 +311,9 @@ func (n *naive) expire(perPool int) {
 	}
 	due = deleteIf(due, func(p *naivePermit) bool { return later[cmp.Or(p.whole, p)] })
 	n.lose(due[:min(len(due), naiveSweep)])
+	for _, p := range n.pools {
+		n.endGraces(p, perPool)
+	}
 }
 
 // lose ends permits that have run out.

@@ -84,6 +84,9 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 			continue
 		}
 		terms := p.pool.bucketTerms(i, p.tenant)
+		if op.Observed != "" || c.estimated && (op.ActualCost != admission.Absent || op.ActualCosts != "" || op.Unbilled || p.idle(op)) {
+			c.bucket.written(n.t)
+		}
 		unspent := p.idle(op) && (op.Outcome == admission.OutcomeNotStarted || terms.fixed())
 		if _, named := amounts(op.ActualCosts)[c.meter]; op.Unbilled && p.asked == 0 && terms.fixed() {
 			unspent, told = true, named

@@ -156,6 +156,7 @@ func (n *naive) changeBucket(
 			if was.Concurrent != b.Concurrent { // only its pause means the same
 				next := newNaiveBucket()
 				next.pausedUntil, next.byHand, next.throttles = had[j].pausedUntil, had[j].byHand, had[j].throttles
+				next.byLane = had[j].byLane
 				return next
 			}
 			from, to := old.bucketTerms(j, tenant), now.bucketTerms(i, tenant)

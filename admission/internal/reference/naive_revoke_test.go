@@ -15,7 +15,7 @@ func (n *naive) limitHold(p *naivePermit, holds ...time.Duration) {
 	}
 }
 
-func (p *naivePermit) atMaxHold() bool { return p.expires == p.lastInstant }
+func (p *naivePermit) atMaxHold() bool { return p.expires >= orElse(p.lastInstant, never) }
 
 // loss is why a permit that has run out, or was revoked, is lost.
 func (p *naivePermit) loss() (admission.LossReason, string) {

@@ -219,12 +219,13 @@ func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission
 	if level.Scope == admission.ScopePool {
 		leave = p.leave(lane, policy.Name)
 	}
-	if !terms.blocked && !b.paused(at) {
+	pause := b.lanePause(p.downTo(lane), at)
+	if !terms.blocked && !b.paused(at) && pause == 0 {
 		level.Left = max(0, terms.capacity-leave-b.used(terms, at))
 	}
 	reserved := n.refundable(naiveDraw{naiveBucket: b, terms: terms, now: at})
 	level.Refundable = max(min(reserved, terms.capacity-b.used(terms, at)+reserved), 0)
-	if level.FullIn = millis(b.wait(terms, at, terms.capacity, 0)); terms.blocked {
+	if level.FullIn = millis(afterPause(b.wait(terms, at, terms.capacity, 0), pause)); terms.blocked {
 		level.FullIn = admission.Absent
 	}
 	return level

@@ -56,7 +56,11 @@ func (n *naive) health(at admission.Instant, p *naivePool) admission.PoolHealth 
 func (p *naivePool) bucketHealth(at admission.Instant) (all []admission.BucketHealth) {
 	for i, b := range p.buckets {
 		if policy := p.policy.Buckets[i]; policy.Scope == admission.ScopePool {
-			all = append(all, b.health(policy.Name, p.bucketTerms(i, ""), at))
+			h := b.health(policy.Name, p.bucketTerms(i, ""), at)
+			if left := b.lanePause(p.lanes, at); left > 0 && !b.byHand {
+				h.Paused, h.PausedFor = true, max(h.PausedFor, millis(left))
+			}
+			all = append(all, h)
 		}
 	}
 	return all
@@ -97,7 +101,7 @@ func (n *naive) tenantHealth(at admission.Instant, p *naivePool, tenant string) 
 func (n *naive) deadline() admission.Instant {
 	at := never
 	for _, p := range n.permits {
-		at = min(at, p.expires.Add(n.offset))
+		at = min(at, min(p.expires, p.graceEnd()).Add(n.offset))
 	}
 	for _, w := range n.waiters {
 		at = min(at, min(w.until, orElse(w.detached, never)).Add(n.offset))

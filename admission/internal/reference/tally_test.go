@@ -18,6 +18,10 @@ func (n tally) Count(op admission.Op, r admission.Result) {
 	switch r := r.(type) {
 	case *admission.AcquireResult:
 		n.shed(r.Decision.Shed)
+	case *admission.ReleaseResult:
+		if r.SettledLate {
+			n["late costs"]++
+		}
 	case *admission.ScheduleResult:
 		for _, row := range r.Entries {
 			n.reason(row.Reason)
@@ -48,6 +52,7 @@ func (n tally) Holds(model *naive) {
 		see(contested, "pools that may keep something for others")
 		for i := range p.policy.Buckets {
 			for _, b := range p.allOf(i) {
+				see(b.lanePause(p.lanes, model.t) > 0, "pauses of lower lanes")
 				if l := b.learned; l != nil {
 					see(l.cause == admission.CauseSuccess, "limits that grew")
 					see(l.limit < l.previous && l.cause != admission.CausePolicy, "limits that were cut")
@@ -59,6 +64,10 @@ func (n tally) Holds(model *naive) {
 			see(k.paused(model.t), "paused keys")
 			see(len(k.holders) > 0, "concurrent keys in use")
 		}
+	}
+	for _, p := range model.permits {
+		see(p.overdue, "overdue permits")
+		see(p.overdue && p.batch, "overdue batches")
 	}
 	for _, w := range model.waiters {
 		all := model.acquireLimits(w.pool, w.d, w.op)

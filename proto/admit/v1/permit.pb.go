@@ -99,7 +99,8 @@ const (
 	// The work failed. The attempt is spent; a claimed entry becomes due again
 	// after a backoff, or is dead after its last attempt.
 	Outcome_OUTCOME_FAILED Outcome = 2
-	// The provider rate-limited the call. The bucket pauses for all callers; a
+	// The provider rate-limited the call. The bucket pauses: a POOL bucket for the
+	// permit's lane and those below it, or for all lanes below feature level 6. A
 	// claimed entry is queued again and no attempt is spent. See
 	// ReleaseRequest.bucket for pools with several buckets or none.
 	Outcome_OUTCOME_THROTTLED Outcome = 3

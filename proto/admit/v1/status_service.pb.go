@@ -2280,7 +2280,7 @@ type BucketHealth struct {
 	Level int64 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
 	// The capacity in tokens.
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
-	// Whether the bucket is paused or blocked.
+	// Whether the bucket is blocked, or paused for any lane.
 	Paused bool `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`
 	// The time until a provider's pause ends. Unset if there is none, or if an operator paused it.
 	PausedFor *durationpb.Duration `protobuf:"bytes,5,opt,name=paused_for,json=pausedFor,proto3" json:"paused_for,omitempty"`

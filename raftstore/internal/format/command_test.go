@@ -24,14 +24,14 @@ func everyOp() []admission.Op {
 		case *admission.Release:
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
 			op.Overloaded, op.ShareGrants, op.Estimated = true, 3, true
-			op.FailureCode = "Timeout"
+			op.FailureCode, op.Stopped, op.Amend = "Timeout", admission.StopShutdown, true
 		case admission.Pause:
 			op.Value = "v"
 			ops[i] = op
 		case *admission.PutTenants:
 			op.Rows[0].Tenant.Plan = "pro"
 		case *admission.Renew:
-			op.Cost, op.Costs = 2, "in=1,"
+			op.Cost, op.Costs, op.UntilReleased = 2, "in=1,", true
 		case *admission.LeaseShare:
 			op.Buckets = "a,b,"
 		case *admission.NextDue:

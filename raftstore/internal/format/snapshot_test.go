@@ -168,7 +168,7 @@ func everyRow() []admission.Row {
 	}
 	bucket := admission.BucketRow{
 		Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01",
-		PacedUntil: 9, DrainsAt: 10, Adaptive: learned, Excess: 11,
+		PacedUntil: 9, DrainsAt: 10, Adaptive: learned, Excess: 11, LanePauses: []admission.LanePauseRow{{Until: 12, Throttles: 13}},
 	}
 	pair, fronts := [2]int64{1, -2}, []admission.FrontRow{{Mark: 1, Weight: 2, Later: 3}}
 	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4, Spare: true, Polled: 5, LackedBeyond: "40,"}
@@ -221,6 +221,7 @@ func everyRow() []admission.Row {
 			UnreadKeys: true, QueueKeys: "user=2:u7,", SentBack: true, OrderSeq: 77,
 		},
 		admission.PermitRow{
+			Overdue: true, Exclusive: true, LostSlot: true,
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
 			Entry: "k", Letter: 7, Worker: "w", Node: "n", Batch: true, LockKey: "l", DedupeKey: "d", Uncounted: true, Borrowed: true,
 			Wanted: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", Billed: 10, BilledIn: admission.UnitTime, HoldUntil: 11, Only: "a,b,",
@@ -253,7 +254,10 @@ func everyRow() []admission.Row {
 			Tenant: "t", Key: "k", Category: "c", Outcome: 1, Attempts: 2, WorkerID: "w", FailureCode: "f", DueAt: 3, StartedAt: 4, FinishedAt: 5, At: 6, Seq: 7,
 		}},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
-		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true, Loss: admission.LossRevoked},
+		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true, Loss: admission.LossRevoked, Settlement: &admission.Settlement{
+			Cost: 1, Category: "c", Costs: "in=2,", Keys: "user=2:u7,", Generation: 3, Outcome: admission.OutcomeExpired,
+			Unbilled: true, Estimated: true, TenantOnly: true, ActualCost: admission.Absent, ActualCosts: "in=4,",
+		}},
 		admission.RequestRow{
 			Pool: "p", Tenant: "t", ID: "r", Digest: 1 << 63, Tokens: []admission.Token{token}, Fence: 1, At: 2, Seq: 3, Owner: "o", RetryFor: 4,
 		},

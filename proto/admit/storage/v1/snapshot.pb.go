@@ -1717,7 +1717,9 @@ type BucketRow struct {
 	// What it has learned, if it is adaptive. Level 4.
 	Adaptive *AdaptiveRow `protobuf:"bytes,13,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	// What a window or one_shot bucket has spent beyond its debt limit. Level 5.
-	Excess        int64 `protobuf:"varint,14,opt,name=excess,proto3" json:"excess,omitempty"`
+	Excess int64 `protobuf:"varint,14,opt,name=excess,proto3" json:"excess,omitempty"`
+	// The pauses of a POOL bucket that spare higher lanes, in the order of the pool's lanes. Level 6.
+	LanePauses    []*LanePauseRow `protobuf:"bytes,15,rep,name=lane_pauses,json=lanePauses,proto3" json:"lane_pauses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1850,6 +1852,68 @@ func (x *BucketRow) GetExcess() int64 {
 	return 0
 }
 
+func (x *BucketRow) GetLanePauses() []*LanePauseRow {
+	if x != nil {
+		return x.LanePauses
+	}
+	return nil
+}
+
+// LanePauseRow is the pause of a POOL bucket for one lane and those below it.
+type LanePauseRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When it ends, in cluster time.
+	Until int64 `protobuf:"varint,1,opt,name=until,proto3" json:"until,omitempty"`
+	// How many of the lane's refusals came in a row.
+	Throttles     uint32 `protobuf:"varint,2,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LanePauseRow) Reset() {
+	*x = LanePauseRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LanePauseRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LanePauseRow) ProtoMessage() {}
+
+func (x *LanePauseRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LanePauseRow.ProtoReflect.Descriptor instead.
+func (*LanePauseRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *LanePauseRow) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *LanePauseRow) GetThrottles() uint32 {
+	if x != nil {
+		return x.Throttles
+	}
+	return 0
+}
+
 // TenantRow is a tenant of a pool.
 type TenantRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1873,7 +1937,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1885,7 +1949,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1898,7 +1962,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -2008,7 +2072,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2020,7 +2084,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2033,7 +2097,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2208,7 +2272,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2284,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2297,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2312,7 +2376,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2324,7 +2388,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2337,7 +2401,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2486,7 +2550,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2562,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2575,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2549,7 +2613,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2625,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2638,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2642,7 +2706,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2718,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2731,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2734,7 +2798,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2746,7 +2810,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2759,7 +2823,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2921,7 +2985,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xb7\x03\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xf8\x03\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2939,7 +3003,12 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"pacedUntil\x12\x1b\n" +
 	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\x129\n" +
 	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
-	"\x06excess\x18\x0e \x01(\x03R\x06excess\"\xbf\x01\n" +
+	"\x06excess\x18\x0e \x01(\x03R\x06excess\x12?\n" +
+	"\vlane_pauses\x18\x0f \x03(\v2\x1e.admit.storage.v1.LanePauseRowR\n" +
+	"lanePauses\"B\n" +
+	"\fLanePauseRow\x12\x14\n" +
+	"\x05until\x18\x01 \x01(\x03R\x05until\x12\x1c\n" +
+	"\tthrottles\x18\x02 \x01(\rR\tthrottles\"\xbf\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -3041,7 +3110,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -3057,99 +3126,101 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*PollLeaseRow)(nil),   // 11: admit.storage.v1.PollLeaseRow
 	(*LaneRow)(nil),        // 12: admit.storage.v1.LaneRow
 	(*BucketRow)(nil),      // 13: admit.storage.v1.BucketRow
-	(*TenantRow)(nil),      // 14: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 15: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 16: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 17: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 18: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 19: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 20: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 21: admit.storage.v1.FrontRow
-	(*ClockRow)(nil),       // 22: admit.storage.v1.ClockRow
-	(*KeyRow)(nil),         // 23: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 24: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 25: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 26: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 27: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 28: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 29: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 30: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 31: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 32: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 33: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 34: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 35: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 36: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 37: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 38: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 39: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 40: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 41: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 42: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 43: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 44: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 45: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 46: admit.storage.v1.ParkingRow
+	(*LanePauseRow)(nil),   // 14: admit.storage.v1.LanePauseRow
+	(*TenantRow)(nil),      // 15: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 16: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 17: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 18: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 19: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 20: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 21: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 22: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 23: admit.storage.v1.ClockRow
+	(*KeyRow)(nil),         // 24: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 25: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 26: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 27: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 28: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 29: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 30: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 31: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 32: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 33: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 34: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 35: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 36: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 37: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 38: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 39: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 40: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 41: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 42: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 43: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 44: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 45: admit.storage.v1.SweepRow
+	(*AdaptiveRow)(nil),    // 46: admit.storage.v1.AdaptiveRow
+	(*ParkingRow)(nil),     // 47: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	23, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	5,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	9,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	6,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	14, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	23, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	15, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	17, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	24, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	25, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	26, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	27, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	28, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	29, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	30, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	18, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	31, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	32, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	33, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	34, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	35, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	36, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	37, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	38, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	39, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	40, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	41, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	41, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	15, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	24, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	16, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	18, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	25, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	26, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	27, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	28, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	29, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	30, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	31, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	19, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	32, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	33, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	34, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	35, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	36, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	37, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	38, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	39, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	40, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	41, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	42, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	42, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
 	4,  // 29: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
-	41, // 30: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	42, // 31: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	42, // 30: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	43, // 31: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
 	8,  // 32: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	43, // 33: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	44, // 33: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
 	12, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
 	13, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
 	7,  // 36: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
 	13, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
 	7,  // 38: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	19, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	20, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	21, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	44, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	21, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	20, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	21, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	22, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	45, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	22, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
 	10, // 44: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
 	11, // 45: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
 	7,  // 46: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	45, // 47: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	13, // 48: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	16, // 49: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	11, // 50: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	46, // 51: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	43, // 52: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	53, // [53:53] is the sub-list for method output_type
-	53, // [53:53] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	46, // 47: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	14, // 48: admit.storage.v1.BucketRow.lane_pauses:type_name -> admit.storage.v1.LanePauseRow
+	13, // 49: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	17, // 50: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	11, // 51: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	47, // 52: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	44, // 53: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	54, // [54:54] is the sub-list for method output_type
+	54, // [54:54] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3197,7 +3268,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

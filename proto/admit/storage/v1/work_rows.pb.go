@@ -671,7 +671,9 @@ type PermitRow struct {
 	// Whether it has outlasted its max_hold and the grace period. Level 6.
 	Overdue bool `protobuf:"varint,29,opt,name=overdue,proto3" json:"overdue,omitempty"`
 	// Whether it fills its lock by itself. Level 6.
-	Exclusive     bool `protobuf:"varint,30,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
+	Exclusive bool `protobuf:"varint,30,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
+	// Whether it is uncounted only because it is overdue. Level 6.
+	LostSlot      bool `protobuf:"varint,31,opt,name=lost_slot,json=lostSlot,proto3" json:"lost_slot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -912,6 +914,13 @@ func (x *PermitRow) GetOverdue() bool {
 func (x *PermitRow) GetExclusive() bool {
 	if x != nil {
 		return x.Exclusive
+	}
+	return false
+}
+
+func (x *PermitRow) GetLostSlot() bool {
+	if x != nil {
+		return x.LostSlot
 	}
 	return false
 }
@@ -2204,7 +2213,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\x8b\x06\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xa8\x06\n" +
 	"\tPermitRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -2239,7 +2248,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"hold_until\x18\x1b \x01(\x03R\tholdUntil\x12\x12\n" +
 	"\x04only\x18\x1c \x01(\tR\x04only\x12\x18\n" +
 	"\aoverdue\x18\x1d \x01(\bR\aoverdue\x12\x1c\n" +
-	"\texclusive\x18\x1e \x01(\bR\texclusive\"\xb2\x01\n" +
+	"\texclusive\x18\x1e \x01(\bR\texclusive\x12\x1b\n" +
+	"\tlost_slot\x18\x1f \x01(\bR\blostSlot\"\xb2\x01\n" +
 	"\aPartRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +

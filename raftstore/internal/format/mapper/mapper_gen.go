@@ -956,6 +956,7 @@ func PermitRowFromStorage(source *v1.PermitRow) admission.PermitRow {
 		admissionPermitRow.Only = admission.Names((*source).Only)
 		admissionPermitRow.Overdue = (*source).Overdue
 		admissionPermitRow.Exclusive = (*source).Exclusive
+		admissionPermitRow.LostSlot = (*source).LostSlot
 	}
 	return admissionPermitRow
 }
@@ -991,6 +992,7 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Only = string(source.Only)
 	storagev1PermitRow.Overdue = source.Overdue
 	storagev1PermitRow.Exclusive = source.Exclusive
+	storagev1PermitRow.LostSlot = source.LostSlot
 	return &storagev1PermitRow
 }
 func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
@@ -2089,6 +2091,12 @@ func limitBucketRowToPStoragev1BucketRow(source admission.BucketRow) *v1.BucketR
 	storagev1BucketRow.DrainsAt = logtimeInstantToInt64(source.DrainsAt)
 	storagev1BucketRow.Adaptive = pAdaptiveStateToPStoragev1AdaptiveRow(source.Adaptive)
 	storagev1BucketRow.Excess = source.Excess
+	if source.LanePauses != nil {
+		storagev1BucketRow.LanePauses = make([]*v1.LanePauseRow, len(source.LanePauses))
+		for i := 0; i < len(source.LanePauses); i++ {
+			storagev1BucketRow.LanePauses[i] = limitLanePauseToPStoragev1LanePauseRow(source.LanePauses[i])
+		}
+	}
 	return &storagev1BucketRow
 }
 func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.CalendarRow {
@@ -2100,6 +2108,12 @@ func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.C
 	storagev1CalendarRow.Bucket = source.Bucket
 	storagev1CalendarRow.OriginalEnd = logtimeWallToInt64(source.OriginalEnd)
 	return &storagev1CalendarRow
+}
+func limitLanePauseToPStoragev1LanePauseRow(source admission.LanePauseRow) *v1.LanePauseRow {
+	var storagev1LanePauseRow v1.LanePauseRow
+	storagev1LanePauseRow.Until = logtimeInstantToInt64(source.Until)
+	storagev1LanePauseRow.Throttles = source.Throttles
+	return &storagev1LanePauseRow
 }
 func logtimeInstantToInt64(source admission.Instant) int64 {
 	return int64(source)
@@ -2294,6 +2308,12 @@ func pStoragev1BucketRowToLimitBucketRow(source *v1.BucketRow) admission.BucketR
 		limitBucketRow.DrainsAt = admission.Instant((*source).DrainsAt)
 		limitBucketRow.Adaptive = pStoragev1AdaptiveRowToPAdaptiveState((*source).Adaptive)
 		limitBucketRow.Excess = (*source).Excess
+		if (*source).LanePauses != nil {
+			limitBucketRow.LanePauses = make([]admission.LanePauseRow, len((*source).LanePauses))
+			for i := 0; i < len((*source).LanePauses); i++ {
+				limitBucketRow.LanePauses[i] = pStoragev1LanePauseRowToLimitLanePause((*source).LanePauses[i])
+			}
+		}
 	}
 	return limitBucketRow
 }
@@ -2511,6 +2531,14 @@ func pStoragev1FrontRowToAdmissionFrontRow(source *v1.FrontRow) admission.FrontR
 		admissionFrontRow.Later = (*source).Later
 	}
 	return admissionFrontRow
+}
+func pStoragev1LanePauseRowToLimitLanePause(source *v1.LanePauseRow) admission.LanePauseRow {
+	var limitLanePause admission.LanePauseRow
+	if source != nil {
+		limitLanePause.Until = admission.Instant((*source).Until)
+		limitLanePause.Throttles = (*source).Throttles
+	}
+	return limitLanePause
 }
 func pStoragev1LanePolicyToPolicyLane(source *v1.LanePolicy) admission.LanePolicy {
 	var policyLane admission.LanePolicy
