@@ -173,7 +173,7 @@ func (all fieldNames) price(fields map[string]any, ratesLeft *int) (Price, error
 	}
 	price := rates.bands(limits, fast)
 	limit, _ := strconv.ParseFloat(fmt.Sprint(fields["max_output_tokens"]), 64) // with or without quotes
-	if limit >= 1 { // anything else leaves it unknown, which is safe
+	if limit >= 1 {                                                             // anything else leaves it unknown, which is safe
 		price[0].MaxOutput = int64(min(limit, MaxOutputLimit))
 	}
 	inUS, err := number(fields, "provider_specific_entry", "us")
