@@ -171,7 +171,7 @@ func (r *paperGrants) start(f *flow, e *dueEntry, n int64) int64 {
 	if lock.value != "" {
 		n = min(n, t.pool.lockMax-t.lockHolders(lock.value)-r.tokens[lock])
 	}
-	for b := range t.buckets(r.now).Buckets(limit.AllScopes, &u) {
+	for b := range f.buckets(r.now).Buckets(limit.AllScopes, &u) {
 		n = min(n, r.fitting(f, &b))
 	}
 	if n <= 0 {
