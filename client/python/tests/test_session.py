@@ -144,6 +144,7 @@ def test_an_overdue_call_still_has_a_timeout():
 @both_clients
 @in_event_loop
 async def test_interceptors_see_every_call(node, connect, monkeypatch):
+    monkeypatch.setattr("admit._nodes._SLOW_CALL", 600)  # a slow call adds a health check
     seen, blocking, aio = [], grpc.insecure_channel, grpc.aio.insecure_channel
 
     class Blocking(grpc.UnaryUnaryClientInterceptor):
@@ -183,10 +184,10 @@ def session_workers():
 @both_clients
 @in_event_loop
 async def test_old_and_idle_streams_are_closed(node, connect, monkeypatch):
-    monkeypatch.setattr("admit._session.session.MAX_IDLE", 0.3)
     async with connect() as client:
         async with busy(client, node):
             before = session_calls(node)
+            monkeypatch.setattr("admit._session.session.MAX_IDLE", 0.3)  # any earlier, the first stream could close
             with monkeypatch.context() as patch:
                 patch.setattr("admit._session.session.MAX_AGE", 0)
                 await burst(client, 1)
