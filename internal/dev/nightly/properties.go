@@ -90,6 +90,8 @@ var properties = []property{
 	{"TestNoStarvation", byWorlds, 15, "weighted shares, under any policy"},
 	{"TestNoUselessWaiting", byWorlds, 15, "blocked work holds up nobody"},
 	{"TestLocksAreShared", byWorlds, 5, "a lock between Acquires and due entries"},
+	{"TestHungWorkFillsNoPool", byWorlds, 5, "overdue permits give up their slots"},
+	{"TestAPauseSparesHigherLanes", byWorlds, 5, "a 429 pauses no higher lane"},
 	{"TestIdleLimitsChangeNothing", byWorlds, 10, "limits that are never reached"},
 	{"TestFeedbackBelongsToItsGrant", byWorlds, 10, "settlement, observed and THROTTLED"},
 	{"TestSuccessMeansThatItWillRun", byWorlds, 10, "Schedule's statuses"},
