@@ -244,7 +244,7 @@ func (c *census) checkPermits() {
 			_, listed := f.tenant.pool.graceEnds.Get(expiry{end, i.permitKey})
 			c.equal(where+" will be overdue", listed, true)
 		}
-		if p.cancelled || p.overdue {
+		if c.permits.whyStopping(p) != 0 {
 			stopping[f.tenant.pool]++
 		}
 		c.equal(where+" has lost its slot only if it is overdue", !p.lostSlot || p.overdue, true)

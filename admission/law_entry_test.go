@@ -85,7 +85,7 @@ func (l *lives) releases(h *history, e Entry, results []Result) {
 				x.throttled(h)
 			}
 			switch op.Stopped {
-			case StopShutdown, StopUnconfirmed:
+			case StopShutdown, StopUnconfirmed, StopCancelled:
 				x.state, x.attempts = entryQueued, x.attempts-1
 			case StopMaxHold:
 				x.fail(OutcomeExpired, h.w)

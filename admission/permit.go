@@ -143,7 +143,7 @@ func (pt *permitTable) addExpiry(p *permitRow) {
 		p.flow.tenant.pool.graceEnds.Set(end)
 	}
 	pt.indexHolder(p, true)
-	p.indexStopping(true)
+	pt.indexStopping(p)
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Set(p.expiry())
 	}
@@ -163,7 +163,7 @@ func (pt *permitTable) removeExpiry(p *permitRow) {
 		p.flow.tenant.pool.graceEnds.Delete(end)
 	}
 	pt.indexHolder(p, false)
-	p.indexStopping(false)
+	p.flow.tenant.pool.stopping.Delete(expiry{permit: p.token.key()})
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Delete(p.expiry())
 	}

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"maps"
+
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/usage"
 )
@@ -22,6 +24,9 @@ type Settlement struct {
 	Unbilled, Estimated, TenantOnly bool
 	ActualCost                      int64
 	ActualCosts                     Amounts
+
+	// Unrefunded is what lower late costs have not returned to rates, by bucket. A higher one is paid from that first.
+	Unrefunded Amounts
 }
 
 // settlementOf returns zero if the permit takes no late cost. op is nil for an expiry.
@@ -60,6 +65,7 @@ func (s *State) settleEnded(op *Release) bool {
 	}
 	p, last := e.settlement.unpack()
 	next := s.settlementOf(p, p.Category, op)
+	next.Unrefunded = e.settlement.Unrefunded
 	if next == e.settlement {
 		return true
 	}
@@ -67,14 +73,7 @@ func (s *State) settleEnded(op *Release) bool {
 		return false
 	}
 	t := e.pool.tenant(e.tenant)
-	s.adjustBuckets(t, p.Category, p.Keys, func(scopes limit.Scopes) {
-		t.touch(p.Keys)
-		for b := range s.writeBuckets(t).Charged(scopes, &p.Usage, p.generation) {
-			if !b.PerPermit() && !p.outlivedWindow(&b) {
-				t.pool.chargeLate(&b, s.chargedIn(&b, p, op)-s.chargedIn(&b, p, last))
-			}
-		}
-	})
+	s.adjustBuckets(t, p.Category, p.Keys, func(scopes limit.Scopes) { next.Unrefunded = s.chargeDifference(t, scopes, &e.settlement, op) })
 	if t.pool.usage.Enabled() {
 		change, was := s.costsOf(p, op, nil), s.costsOf(p, last, nil)
 		if last.Outcome == OutcomeExpired {
@@ -89,6 +88,27 @@ func (s *State) settleEnded(op *Release) bool {
 	return true
 }
 
+// chargeDifference takes the buckets from a settlement to a release's costs, and returns the new Settlement.Unrefunded.
+// A rate gets no refund, since those tokens may have refilled already.
+func (s *State) chargeDifference(t *tenant, scopes limit.Scopes, from *Settlement, op *Release) Amounts {
+	p, last := from.unpack()
+	unrefunded := maps.Collect(from.Unrefunded.All())
+	t.touch(p.Keys)
+	for b := range s.writeBuckets(t).Charged(scopes, &p.Usage, p.generation) {
+		if b.PerPermit() || p.outlivedWindow(&b) {
+			continue
+		}
+		n := s.chargedIn(&b, p, op) - s.chargedIn(&b, p, last) - unrefunded[b.Name()]
+		if n < 0 && !b.Fixed() {
+			unrefunded[b.Name()] = -n
+		} else {
+			delete(unrefunded, b.Name())
+			t.pool.chargeLate(&b, n)
+		}
+	}
+	return NewAmounts(unrefunded)
+}
+
 // chargedIn returns what a release leaves a permit charged in a COST bucket.
 func (c *counters) chargedIn(b *limit.Bucket, p *permitRow, op *Release) int64 {
 	actual, _ := c.actualIn(b, p, op)
@@ -98,13 +118,13 @@ func (c *counters) chargedIn(b *limit.Bucket, p *permitRow, op *Release) int64 {
 	return actual
 }
 
-// chargeLate adds n tokens to a bucket's use. A rate gets no refund, since those tokens may have refilled already.
+// chargeLate adds n tokens to a bucket's use. Only a window or one_shot bucket takes fewer than 0.
 func (p *pool) chargeLate(b *limit.Bucket, n int64) {
 	switch _, isNew := b.NewKey(); {
 	case isNew && (n < 0 || !p.roomForKeys(b, 1)):
 	case n > 0:
 		b.Settle(b.Charge()+n, limit.Untracked, 0)
-	case n < 0 && b.Fixed() && b.Spent() > 0:
+	case n < 0 && b.Spent() > 0:
 		b.Correct(n)
 	}
 }

@@ -84,3 +84,15 @@ func TestALateCostOfABatchPartGoesToItsOwnCategory(t *testing.T) {
 	}
 	want(t, "costs of x and y", [2]int64{costs["x"], costs["y"]}, [2]int64{5, 5})
 }
+
+func TestARateIsChargedTheHighestLateCost(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1000, Refill: 1, Period: time.Hour}}})
+	token := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 500}).Permit.Token
+	s.release(token)
+	for _, total := range []int64{100, 300, 600} {
+		s.release(token, settledAt(total), amending)
+		s.State = restored(s, s.State)
+		want(t, "level", s.Health(s.t, s.w, "p")[0].Buckets[0].Level, 1000-max(total, 500))
+	}
+	want(t, "an unknown meter is reported", s.release(token, actualMoney(1), amending).BucketIgnored, true)
+}

@@ -73,6 +73,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 			res.Result = LeaseAlreadyReleased
 		}
 		res.SettledLate = s.settleEnded(op)
+		res.BucketIgnored = res.SettledLate && s.permits.endedPermit(op.Token).pool.checkMeters(op.ActualCosts) != nil
 		return res
 	}
 	granted, category := ref.asGranted(), s.categoryOf(ref)
@@ -144,6 +145,7 @@ func (s *State) endRef(ref permitRef, done bool) {
 		s.permits.parts.Delete(partItem{permitKey: ref.part.token.key()})
 		if s.permits.firstPart(ref.permit) != nil {
 			s.returnHeld(ref.permit, false)
+			s.permits.indexStopping(ref.permit)
 			s.fair.markTenantDirty(ref.permit.flow.tenant) // the release may have changed its buckets
 			return
 		}

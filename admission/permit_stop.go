@@ -30,8 +30,9 @@ const (
 	StopUnconfirmed
 )
 
-// interrupts reports whether the job is not to blame for stopping, and so spends no attempt.
-func (r StopReason) interrupts() bool { return r == StopShutdown || r == StopUnconfirmed }
+// interrupts reports whether the job is not to blame for stopping, and so spends no attempt. A job can stop for the cancel
+// of another in its batch.
+func (r StopReason) interrupts() bool { return r != 0 && r != StopMaxHold }
 
 // pastMaxHold takes an instant of the lease clock.
 func (p *permitRow) pastMaxHold(now Instant) bool { return p.holdUntil != 0 && p.holdUntil <= now }

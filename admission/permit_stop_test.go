@@ -85,6 +85,7 @@ func TestOnlyAnInterruptedJobSpendsNoAttempt(t *testing.T) {
 	for range 5 {
 		s.release(s.claims("charge")[0].Permit.Token, stoppedFor(StopShutdown))
 		s.release(s.claims("charge")[0].Permit.Token, stoppedFor(StopUnconfirmed))
+		s.release(s.claims("charge")[0].Permit.Token, stoppedFor(StopCancelled))
 	}
 	s.release(s.claims("charge")[0].Permit.Token, stoppedFor(StopMaxHold))
 	s.claims("ship")

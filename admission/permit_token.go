@@ -156,13 +156,14 @@ func (pt *permitTable) cancel(claim permitKey) {
 	if p := pt.get(claim); p != nil {
 		p = pt.writePermit(p)
 		p.cancelled = true
-		p.indexStopping(true)
+		pt.indexStopping(p)
 		return
 	}
 	if part := pt.part(claim); part != nil {
 		row := *part
 		row.version, row.cancelled = pt.version, true
 		pt.parts.Set(partItem{claim, &row})
+		pt.indexStopping(pt.get(row.permit))
 	}
 }
 

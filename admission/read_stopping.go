@@ -22,12 +22,36 @@ const (
 	stoppingScanned = 1000
 )
 
-func (p *permitRow) stopping() bool { return p.cancelled || p.overdue }
+// whyStopping returns 0 unless a permit is stopping. A batch is cancelled once all its live parts are.
+func (pt *permitTable) whyStopping(p *permitRow) StopReason {
+	cancelled := p.cancelled
+	if p.batch {
+		cancelled = pt.allPartsCancelled(p.token.key())
+	}
+	switch {
+	case cancelled:
+		return StopCancelled
+	case p.overdue:
+		return StopMaxHold
+	}
+	return 0
+}
 
-// indexStopping adds a permit to pool.stopping if it belongs there, or removes it.
-func (p *permitRow) indexStopping(add bool) {
-	if p.stopping() {
-		setOrDelete(p.flow.tenant.pool.stopping, expiry{permit: p.token.key()}, add)
+func (pt *permitTable) allPartsCancelled(batch permitKey) (all bool) {
+	collection.Ascend(pt.parts, partItem{permitKey: batch}, func(i partItem) bool {
+		if i.row.permit != batch {
+			return false
+		}
+		all = i.row.cancelled
+		return all
+	})
+	return all
+}
+
+// indexStopping adds a permit to pool.stopping if it belongs there.
+func (pt *permitTable) indexStopping(p *permitRow) {
+	if pt.whyStopping(p) != 0 {
+		p.flow.tenant.pool.stopping.Set(expiry{permit: p.token.key()})
 	}
 }
 
@@ -35,10 +59,11 @@ func (p *permitRow) indexStopping(add bool) {
 func (s *State) stoppingAmong(index collection.Tree[expiry], tenant string, at Instant) (found []StoppingPermit) {
 	left := stoppingScanned
 	collection.Scan(index, func(e expiry) bool {
-		if p := s.permits.get(e.permit); p.stopping() && (tenant == "" || tenant == p.flow.tenant.id) {
+		p := s.permits.get(e.permit)
+		if why := s.permits.whyStopping(p); why != 0 && (tenant == "" || tenant == p.flow.tenant.id) {
 			found = append(found, StoppingPermit{
 				Fence: p.fence, Tenant: p.flow.tenant.id, Entry: p.entry, LockKey: p.lock, Worker: p.worker,
-				Reason: permitRef{permit: p}.stopReason(s.lease()), HeldFor: at.Sub(p.granted),
+				Reason: why, HeldFor: at.Sub(p.granted),
 			})
 		}
 		left--

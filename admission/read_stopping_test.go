@@ -33,3 +33,24 @@ func TestAHungJobIsNamedUntilItIsRevoked(t *testing.T) {
 		want(t, "after the revocation", fmt.Sprint(s.Stopping(s.t, "p")), "0 []")
 	}
 }
+
+func TestABatchIsStoppingOnceAllItsJobsAreCancelled(t *testing.T) {
+	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "l", Batch: BatchPolicy{Size: 2}}}})
+	s.plan(in(0, "a", "first"), in(0, "a", "second"))
+	claims := s.do(&NextDue{Pool: "p", MaxItems: 2, Batch: true})[0].(*NextDueResult).Claims
+	check := func(when string, n int64) {
+		t.Helper()
+		for _, state := range []*State{s.State, restored(s, s.State)} {
+			got, _ := state.Stopping(s.t, "p")
+			want(t, when, got, n)
+		}
+	}
+	for i, c := range claims {
+		s.do(Unschedule{Pool: "p", Tenant: "a", Key: c.Key})
+		check("cancelled "+c.Key, int64(i))
+	}
+	for _, c := range claims {
+		s.release(c.Permit.Token)
+	}
+	check("released", 0)
+}

@@ -265,6 +265,7 @@ func (r *restorer) buildIndexes() error {
 	collection.Scan(r.s.permits.live, func(p permitItem) bool {
 		if p.row.batch { // it was added before its parts
 			r.s.permits.indexHolder(p.row, true)
+			r.s.permits.indexStopping(p.row)
 		}
 		return true
 	})

@@ -44,6 +44,8 @@ type naivePermit struct {
 	asked     int64 // of a share that the worker holds: how many tokens it wanted
 
 	want naiveWant
+	// surplus is what each rate has kept beyond the last bill.
+	surplus map[string]int64
 }
 
 // naiveCharge is what a permit took from a bucket. Only an estimated cost is
@@ -168,8 +170,10 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	p := n.live(op.Token)
 	if p == nil {
 		if e, ok := n.over(op.Token); ok {
+			settled := n.settleLate(e, op)
 			return &admission.ReleaseResult{
-				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant, Loss: e.loss, SettledLate: n.settleLate(e, op),
+				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant, Loss: e.loss,
+				SettledLate: settled, BucketIgnored: settled && e.pool.unknownMeter(op.ActualCosts) != nil,
 			}
 		}
 		return &admission.ReleaseResult{Result: admission.LeaseLost}
@@ -237,7 +241,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	switch {
 	case p.cancelled:
 		res.Result = admission.LeaseCancelled
-	case p.entry != nil && (op.Stopped == admission.StopShutdown || op.Stopped == admission.StopUnconfirmed):
+	case p.entry != nil && op.Stopped != 0 && op.Stopped != admission.StopMaxHold:
 		n.report(p.pool, p.entry, &admission.Release{Outcome: admission.OutcomeThrottled}) // without its delay
 		p.pool.rehome(p.entry)
 	case p.entry != nil && op.Stopped == admission.StopMaxHold:

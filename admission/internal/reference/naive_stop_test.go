@@ -81,13 +81,21 @@ func (n *naive) settleLate(e naiveEnded, op *admission.Release) bool {
 	case bill == p.bill, p.bill != naiveBill{} && !op.Amend:
 		return bill == p.bill
 	}
+	if p.surplus == nil {
+		p.surplus = map[string]int64{}
+	}
 	pool, t := p.pool, p.pool.tenant(p.tenant)
 	tracked := t.known && !t.spare || pool.refused(t.id) == nil && !n.full(pool, t.id, pool.terms(t.id).Lane)
 	for i, b := range pool.policy.Buckets {
 		if c, ok := p.chargeIn(i); ok && c.estimated && !b.Concurrent && !p.over(c) && (tracked || b.Scope == admission.ScopePool) {
 			terms := pool.bucketTerms(i, t.id)
+			more := p.owed(bill, c, terms) - p.owed(p.bill, c, terms) - p.surplus[b.Name]
+			p.surplus[b.Name] = 0
+			if !terms.fixed() {
+				p.surplus[b.Name] = max(-more, 0)
+			}
 			if b.Scope != admission.ScopeKey || !pool.keysFull(b, t.id, p.want.keys) {
-				n.chargeLate(c.bucket, terms, p.owed(bill, c, terms)-p.owed(p.bill, c, terms))
+				n.chargeLate(c.bucket, terms, more)
 			}
 		}
 	}

@@ -926,7 +926,7 @@ type ReleaseRequest struct {
 	// The real costs are unknown, so the usage ledger shows these as estimated. Ignored below
 	// feature level 5.
 	Estimated bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
-	// With FAILED: the work is unfinished because it was asked to stop. After SHUTDOWN or UNCONFIRMED a
+	// With FAILED: the work is unfinished because it was asked to stop. After any reason but MAX_HOLD a
 	// claimed entry is due again at once, and spends no attempt. After MAX_HOLD the attempt is recorded as
 	// EXPIRED, with the code admit.max_hold. INVALID_ARGUMENT with any other outcome. Ignored below
 	// feature level 6.

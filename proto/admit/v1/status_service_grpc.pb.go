@@ -49,8 +49,7 @@ type StatusServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	LaneHistory(ctx context.Context, in *LaneHistoryRequest, opts ...grpc.CallOption) (*LaneHistoryResponse, error)
-	// GetTenant returns a tenant's status. An untracked tenant that the pool
-	// would accept is shown in its initial state.
+	// GetTenant returns a tenant's status. An untracked tenant that the pool would accept is shown in its initial state.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT).
 	GetTenant(ctx context.Context, in *GetTenantRequest, opts ...grpc.CallOption) (*GetTenantResponse, error)
@@ -234,8 +233,7 @@ type StatusServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	LaneHistory(context.Context, *LaneHistoryRequest) (*LaneHistoryResponse, error)
-	// GetTenant returns a tenant's status. An untracked tenant that the pool
-	// would accept is shown in its initial state.
+	// GetTenant returns a tenant's status. An untracked tenant that the pool would accept is shown in its initial state.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT).
 	GetTenant(context.Context, *GetTenantRequest) (*GetTenantResponse, error)

@@ -1012,161 +1012,6 @@ func (x *PutRow) GetTenant() *TenantPolicy {
 	return nil
 }
 
-// ChargeRow is since when a bucket charges permits.
-type ChargeRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The bucket's id.
-	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The ids at which its charge changed, oldest first.
-	Flips []uint32 `protobuf:"varint,2,rep,packed,name=flips,proto3" json:"flips,omitempty"`
-	// The changes of its meter or categories, oldest first. From feature level 3.
-	Edits []*EditRow `protobuf:"bytes,3,rep,name=edits,proto3" json:"edits,omitempty"`
-	// The first id after its last window boundary, or 0. From feature level 3.
-	LastReset uint32 `protobuf:"varint,4,opt,name=last_reset,json=lastReset,proto3" json:"last_reset,omitempty"`
-	// The calendar that a blocked bucket had before it was blocked. From feature level 3.
-	BlockedCalendar *Calendar `protobuf:"bytes,5,opt,name=blocked_calendar,json=blockedCalendar,proto3" json:"blocked_calendar,omitempty"`
-	// Whether a blocked bucket was one_shot before it was blocked. From feature level 3.
-	BlockedOneShot bool `protobuf:"varint,6,opt,name=blocked_one_shot,json=blockedOneShot,proto3" json:"blocked_one_shot,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
-}
-
-func (x *ChargeRow) Reset() {
-	*x = ChargeRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ChargeRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ChargeRow) ProtoMessage() {}
-
-func (x *ChargeRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ChargeRow.ProtoReflect.Descriptor instead.
-func (*ChargeRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
-}
-
-func (x *ChargeRow) GetId() uint32 {
-	if x != nil {
-		return x.Id
-	}
-	return 0
-}
-
-func (x *ChargeRow) GetFlips() []uint32 {
-	if x != nil {
-		return x.Flips
-	}
-	return nil
-}
-
-func (x *ChargeRow) GetEdits() []*EditRow {
-	if x != nil {
-		return x.Edits
-	}
-	return nil
-}
-
-func (x *ChargeRow) GetLastReset() uint32 {
-	if x != nil {
-		return x.LastReset
-	}
-	return 0
-}
-
-func (x *ChargeRow) GetBlockedCalendar() *Calendar {
-	if x != nil {
-		return x.BlockedCalendar
-	}
-	return nil
-}
-
-func (x *ChargeRow) GetBlockedOneShot() bool {
-	if x != nil {
-		return x.BlockedOneShot
-	}
-	return false
-}
-
-// EditRow is a bucket's meter and categories before they changed.
-type EditRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id at which they changed.
-	Before uint32 `protobuf:"varint,1,opt,name=before,proto3" json:"before,omitempty"`
-	// The meter, or empty.
-	Meter string `protobuf:"bytes,2,opt,name=meter,proto3" json:"meter,omitempty"`
-	// The categories, packed as in the bucket's policy.
-	Categories    string `protobuf:"bytes,3,opt,name=categories,proto3" json:"categories,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *EditRow) Reset() {
-	*x = EditRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *EditRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*EditRow) ProtoMessage() {}
-
-func (x *EditRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use EditRow.ProtoReflect.Descriptor instead.
-func (*EditRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
-}
-
-func (x *EditRow) GetBefore() uint32 {
-	if x != nil {
-		return x.Before
-	}
-	return 0
-}
-
-func (x *EditRow) GetMeter() string {
-	if x != nil {
-		return x.Meter
-	}
-	return ""
-}
-
-func (x *EditRow) GetCategories() string {
-	if x != nil {
-		return x.Categories
-	}
-	return ""
-}
-
 // PoolRow is what a pool has beside its policy.
 type PoolRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1216,7 +1061,7 @@ type PoolRow struct {
 
 func (x *PoolRow) Reset() {
 	*x = PoolRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1228,7 +1073,7 @@ func (x *PoolRow) String() string {
 func (*PoolRow) ProtoMessage() {}
 
 func (x *PoolRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1241,7 +1086,7 @@ func (x *PoolRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolRow.ProtoReflect.Descriptor instead.
 func (*PoolRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PoolRow) GetName() string {
@@ -1394,7 +1239,7 @@ type BusyPeriodRow struct {
 
 func (x *BusyPeriodRow) Reset() {
 	*x = BusyPeriodRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1406,7 +1251,7 @@ func (x *BusyPeriodRow) String() string {
 func (*BusyPeriodRow) ProtoMessage() {}
 
 func (x *BusyPeriodRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1419,7 +1264,7 @@ func (x *BusyPeriodRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BusyPeriodRow.ProtoReflect.Descriptor instead.
 func (*BusyPeriodRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BusyPeriodRow) GetBucket() string {
@@ -1475,7 +1320,7 @@ type PollLeaseRow struct {
 
 func (x *PollLeaseRow) Reset() {
 	*x = PollLeaseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1332,7 @@ func (x *PollLeaseRow) String() string {
 func (*PollLeaseRow) ProtoMessage() {}
 
 func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1345,7 @@ func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
 func (*PollLeaseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PollLeaseRow) GetRenewed() int64 {
@@ -1588,7 +1433,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1600,7 +1445,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1613,7 +1458,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1686,234 +1531,6 @@ func (x *LaneRow) GetLease() *PollLeaseRow {
 	return nil
 }
 
-// BucketRow is what is missing from a bucket.
-type BucketRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Since when it charges, if it is a POOL bucket.
-	Charge *ChargeRow `protobuf:"bytes,1,opt,name=charge,proto3" json:"charge,omitempty"`
-	// Capacity less level.
-	Used int64 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
-	// The fraction of a token on its way.
-	Rem int64 `protobuf:"varint,3,opt,name=rem,proto3" json:"rem,omitempty"`
-	// When it was last refilled, in cluster time.
-	At int64 `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
-	// Until when a provider's refusal pauses it, in cluster time.
-	PausedUntil int64 `protobuf:"varint,5,opt,name=paused_until,json=pausedUntil,proto3" json:"paused_until,omitempty"`
-	// Whether an operator paused it.
-	PausedByHand bool `protobuf:"varint,6,opt,name=paused_by_hand,json=pausedByHand,proto3" json:"paused_by_hand,omitempty"`
-	// How many refusals came in a row.
-	Throttles uint32 `protobuf:"varint,7,opt,name=throttles,proto3" json:"throttles,omitempty"`
-	// How high earlier capacities of a one_shot bucket let `used` go. Feature level 2.
-	UsedLimit int64 `protobuf:"varint,8,opt,name=used_limit,json=usedLimit,proto3" json:"used_limit,omitempty"`
-	// The calendar window that `used` counts in, or 0. Level 2.
-	Window uint64 `protobuf:"varint,9,opt,name=window,proto3" json:"window,omitempty"`
-	// The charges of a sliding bucket, oldest first, as four unsigned varints each: the time from the
-	// previous record's end to its start, its length, its tokens, and the tokens freed since. Level 3.
-	Log []byte `protobuf:"bytes,10,opt,name=log,proto3" json:"log,omitempty"`
-	// While a sliding bucket is paced: the last instant at which returning tokens are withheld. Level 3.
-	PacedUntil int64 `protobuf:"varint,11,opt,name=paced_until,json=pacedUntil,proto3" json:"paced_until,omitempty"`
-	// When the withheld tokens have all been given out. Level 3.
-	DrainsAt int64 `protobuf:"varint,12,opt,name=drains_at,json=drainsAt,proto3" json:"drains_at,omitempty"`
-	// What it has learned, if it is adaptive. Level 4.
-	Adaptive *AdaptiveRow `protobuf:"bytes,13,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
-	// What a window or one_shot bucket has spent beyond its debt limit. Level 5.
-	Excess int64 `protobuf:"varint,14,opt,name=excess,proto3" json:"excess,omitempty"`
-	// The pauses of a POOL bucket that spare higher lanes, in the order of the pool's lanes. Level 6.
-	LanePauses    []*LanePauseRow `protobuf:"bytes,15,rep,name=lane_pauses,json=lanePauses,proto3" json:"lane_pauses,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *BucketRow) Reset() {
-	*x = BucketRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *BucketRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*BucketRow) ProtoMessage() {}
-
-func (x *BucketRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use BucketRow.ProtoReflect.Descriptor instead.
-func (*BucketRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
-}
-
-func (x *BucketRow) GetCharge() *ChargeRow {
-	if x != nil {
-		return x.Charge
-	}
-	return nil
-}
-
-func (x *BucketRow) GetUsed() int64 {
-	if x != nil {
-		return x.Used
-	}
-	return 0
-}
-
-func (x *BucketRow) GetRem() int64 {
-	if x != nil {
-		return x.Rem
-	}
-	return 0
-}
-
-func (x *BucketRow) GetAt() int64 {
-	if x != nil {
-		return x.At
-	}
-	return 0
-}
-
-func (x *BucketRow) GetPausedUntil() int64 {
-	if x != nil {
-		return x.PausedUntil
-	}
-	return 0
-}
-
-func (x *BucketRow) GetPausedByHand() bool {
-	if x != nil {
-		return x.PausedByHand
-	}
-	return false
-}
-
-func (x *BucketRow) GetThrottles() uint32 {
-	if x != nil {
-		return x.Throttles
-	}
-	return 0
-}
-
-func (x *BucketRow) GetUsedLimit() int64 {
-	if x != nil {
-		return x.UsedLimit
-	}
-	return 0
-}
-
-func (x *BucketRow) GetWindow() uint64 {
-	if x != nil {
-		return x.Window
-	}
-	return 0
-}
-
-func (x *BucketRow) GetLog() []byte {
-	if x != nil {
-		return x.Log
-	}
-	return nil
-}
-
-func (x *BucketRow) GetPacedUntil() int64 {
-	if x != nil {
-		return x.PacedUntil
-	}
-	return 0
-}
-
-func (x *BucketRow) GetDrainsAt() int64 {
-	if x != nil {
-		return x.DrainsAt
-	}
-	return 0
-}
-
-func (x *BucketRow) GetAdaptive() *AdaptiveRow {
-	if x != nil {
-		return x.Adaptive
-	}
-	return nil
-}
-
-func (x *BucketRow) GetExcess() int64 {
-	if x != nil {
-		return x.Excess
-	}
-	return 0
-}
-
-func (x *BucketRow) GetLanePauses() []*LanePauseRow {
-	if x != nil {
-		return x.LanePauses
-	}
-	return nil
-}
-
-// LanePauseRow is the pause of a POOL bucket for one lane and those below it.
-type LanePauseRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// When it ends, in cluster time.
-	Until int64 `protobuf:"varint,1,opt,name=until,proto3" json:"until,omitempty"`
-	// How many of the lane's refusals came in a row.
-	Throttles     uint32 `protobuf:"varint,2,opt,name=throttles,proto3" json:"throttles,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LanePauseRow) Reset() {
-	*x = LanePauseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LanePauseRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LanePauseRow) ProtoMessage() {}
-
-func (x *LanePauseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LanePauseRow.ProtoReflect.Descriptor instead.
-func (*LanePauseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
-}
-
-func (x *LanePauseRow) GetUntil() int64 {
-	if x != nil {
-		return x.Until
-	}
-	return 0
-}
-
-func (x *LanePauseRow) GetThrottles() uint32 {
-	if x != nil {
-		return x.Throttles
-	}
-	return 0
-}
-
 // TenantRow is a tenant of a pool.
 type TenantRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1937,7 +1554,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +1566,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +1579,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -2072,7 +1689,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +1701,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2097,7 +1714,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2272,7 +1889,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2284,7 +1901,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2297,7 +1914,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2376,7 +1993,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2005,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2018,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2550,7 +2167,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2562,7 +2179,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2575,7 +2192,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2613,7 +2230,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2625,7 +2242,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2638,7 +2255,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2706,7 +2323,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +2335,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +2348,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2798,7 +2415,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2810,7 +2427,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2823,7 +2440,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2851,7 +2468,7 @@ var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1fadmit/storage/v1/adaptive.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1fadmit/storage/v1/key_rows.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
+	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\"admit/storage/v1/bucket_rows.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1fadmit/storage/v1/key_rows.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x0eformat_version\x18\x01 \x01(\rR\rformatVersion\x12#\n" +
 	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\x12\x14\n" +
@@ -2923,21 +2540,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_by\x18\x04 \x01(\tR\tappliedBy\"T\n" +
 	"\x06PutRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x126\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"\xf2\x01\n" +
-	"\tChargeRow\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
-	"\x05flips\x18\x02 \x03(\rR\x05flips\x12/\n" +
-	"\x05edits\x18\x03 \x03(\v2\x19.admit.storage.v1.EditRowR\x05edits\x12\x1d\n" +
-	"\n" +
-	"last_reset\x18\x04 \x01(\rR\tlastReset\x12E\n" +
-	"\x10blocked_calendar\x18\x05 \x01(\v2\x1a.admit.storage.v1.CalendarR\x0fblockedCalendar\x12(\n" +
-	"\x10blocked_one_shot\x18\x06 \x01(\bR\x0eblockedOneShot\"W\n" +
-	"\aEditRow\x12\x16\n" +
-	"\x06before\x18\x01 \x01(\rR\x06before\x12\x14\n" +
-	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
-	"\n" +
-	"categories\x18\x03 \x01(\tR\n" +
-	"categories\"\xbc\x06\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"\xbc\x06\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -2985,30 +2588,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xf8\x03\n" +
-	"\tBucketRow\x123\n" +
-	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
-	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
-	"\x03rem\x18\x03 \x01(\x03R\x03rem\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\x03R\x02at\x12!\n" +
-	"\fpaused_until\x18\x05 \x01(\x03R\vpausedUntil\x12$\n" +
-	"\x0epaused_by_hand\x18\x06 \x01(\bR\fpausedByHand\x12\x1c\n" +
-	"\tthrottles\x18\a \x01(\rR\tthrottles\x12\x1d\n" +
-	"\n" +
-	"used_limit\x18\b \x01(\x03R\tusedLimit\x12\x16\n" +
-	"\x06window\x18\t \x01(\x04R\x06window\x12\x10\n" +
-	"\x03log\x18\n" +
-	" \x01(\fR\x03log\x12\x1f\n" +
-	"\vpaced_until\x18\v \x01(\x03R\n" +
-	"pacedUntil\x12\x1b\n" +
-	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\x129\n" +
-	"\badaptive\x18\r \x01(\v2\x1d.admit.storage.v1.AdaptiveRowR\badaptive\x12\x16\n" +
-	"\x06excess\x18\x0e \x01(\x03R\x06excess\x12?\n" +
-	"\vlane_pauses\x18\x0f \x03(\v2\x1e.admit.storage.v1.LanePauseRowR\n" +
-	"lanePauses\"B\n" +
-	"\fLanePauseRow\x12\x14\n" +
-	"\x05until\x18\x01 \x01(\x03R\x05until\x12\x1c\n" +
-	"\tthrottles\x18\x02 \x01(\rR\tthrottles\"\xbf\x01\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xbf\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -3110,7 +2690,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -3119,108 +2699,100 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*PoolMove)(nil),       // 4: admit.storage.v1.PoolMove
 	(*RevisionRow)(nil),    // 5: admit.storage.v1.RevisionRow
 	(*PutRow)(nil),         // 6: admit.storage.v1.PutRow
-	(*ChargeRow)(nil),      // 7: admit.storage.v1.ChargeRow
-	(*EditRow)(nil),        // 8: admit.storage.v1.EditRow
-	(*PoolRow)(nil),        // 9: admit.storage.v1.PoolRow
-	(*BusyPeriodRow)(nil),  // 10: admit.storage.v1.BusyPeriodRow
-	(*PollLeaseRow)(nil),   // 11: admit.storage.v1.PollLeaseRow
-	(*LaneRow)(nil),        // 12: admit.storage.v1.LaneRow
-	(*BucketRow)(nil),      // 13: admit.storage.v1.BucketRow
-	(*LanePauseRow)(nil),   // 14: admit.storage.v1.LanePauseRow
-	(*TenantRow)(nil),      // 15: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 16: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 17: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 18: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 19: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 20: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 21: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 22: admit.storage.v1.FrontRow
-	(*ClockRow)(nil),       // 23: admit.storage.v1.ClockRow
-	(*KeyRow)(nil),         // 24: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 25: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 26: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 27: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 28: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 29: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 30: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 31: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 32: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 33: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 34: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 35: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 36: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 37: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 38: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 39: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 40: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 41: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 42: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 43: admit.storage.v1.TenantPolicy
+	(*PoolRow)(nil),        // 7: admit.storage.v1.PoolRow
+	(*BusyPeriodRow)(nil),  // 8: admit.storage.v1.BusyPeriodRow
+	(*PollLeaseRow)(nil),   // 9: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 10: admit.storage.v1.LaneRow
+	(*TenantRow)(nil),      // 11: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 12: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 13: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 14: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 15: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 16: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 17: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 18: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 19: admit.storage.v1.ClockRow
+	(*KeyRow)(nil),         // 20: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 21: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 22: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 23: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 24: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 25: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 26: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 27: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 28: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 29: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 30: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 31: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 32: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 33: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 34: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 35: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 36: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 37: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 38: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 39: admit.storage.v1.TenantPolicy
+	(*BucketRow)(nil),      // 40: admit.storage.v1.BucketRow
+	(*ChargeRow)(nil),      // 41: admit.storage.v1.ChargeRow
+	(*SweepRow)(nil),       // 42: admit.storage.v1.SweepRow
+	(*ParkingRow)(nil),     // 43: admit.storage.v1.ParkingRow
 	(*Calendar)(nil),       // 44: admit.storage.v1.Calendar
-	(*SweepRow)(nil),       // 45: admit.storage.v1.SweepRow
-	(*AdaptiveRow)(nil),    // 46: admit.storage.v1.AdaptiveRow
-	(*ParkingRow)(nil),     // 47: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	23, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	19, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	5,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
-	9,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
+	7,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	6,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	15, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	24, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	16, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	18, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	25, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	26, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	27, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	28, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	29, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	30, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	31, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	19, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	32, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	33, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	34, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	35, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	36, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	37, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	38, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	39, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	40, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	41, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	42, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	42, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	11, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	20, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	12, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	14, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	21, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	22, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	23, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	24, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	25, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	26, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	27, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	15, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	28, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	29, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	30, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	31, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	32, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	33, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	34, // 23: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	35, // 24: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	36, // 25: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	37, // 26: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	38, // 27: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	38, // 28: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
 	4,  // 29: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
-	42, // 30: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	43, // 31: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	8,  // 32: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	44, // 33: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	12, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	13, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	7,  // 36: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	13, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	7,  // 38: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	20, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	21, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	22, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	45, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	22, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	10, // 44: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
-	11, // 45: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	7,  // 46: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	46, // 47: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
-	14, // 48: admit.storage.v1.BucketRow.lane_pauses:type_name -> admit.storage.v1.LanePauseRow
-	13, // 49: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	17, // 50: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	11, // 51: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	47, // 52: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	44, // 53: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	54, // [54:54] is the sub-list for method output_type
-	54, // [54:54] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	38, // 30: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	39, // 31: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	10, // 32: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	40, // 33: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	41, // 34: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	40, // 35: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	41, // 36: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	16, // 37: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	17, // 38: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	18, // 39: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	42, // 40: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	18, // 41: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	8,  // 42: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
+	9,  // 43: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	40, // 44: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	13, // 45: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 46: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	43, // 47: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	44, // 48: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	49, // [49:49] is the sub-list for method output_type
+	49, // [49:49] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3228,7 +2800,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	if File_admit_storage_v1_snapshot_proto != nil {
 		return
 	}
-	file_admit_storage_v1_adaptive_proto_init()
+	file_admit_storage_v1_bucket_rows_proto_init()
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_key_rows_proto_init()
 	file_admit_storage_v1_policy_proto_init()
@@ -3268,7 +2840,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

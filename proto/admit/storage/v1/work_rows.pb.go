@@ -1630,7 +1630,9 @@ type Settlement struct {
 	// As in Release.
 	ActualCost int64 `protobuf:"zigzag64,10,opt,name=actual_cost,json=actualCost,proto3" json:"actual_cost,omitempty"`
 	// As in Release.
-	ActualCosts   string `protobuf:"bytes,11,opt,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty"`
+	ActualCosts string `protobuf:"bytes,11,opt,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty"`
+	// What lower late costs could not refund, by bucket, as packed admission.Amounts.
+	Unrefunded    string `protobuf:"bytes,12,opt,name=unrefunded,proto3" json:"unrefunded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1738,6 +1740,13 @@ func (x *Settlement) GetActualCost() int64 {
 func (x *Settlement) GetActualCosts() string {
 	if x != nil {
 		return x.ActualCosts
+	}
+	return ""
+}
+
+func (x *Settlement) GetUnrefunded() string {
+	if x != nil {
+		return x.Unrefunded
 	}
 	return ""
 }
@@ -2315,7 +2324,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x04loss\x18\a \x01(\rR\x04loss\x12<\n" +
 	"\n" +
 	"settlement\x18\b \x01(\v2\x1c.admit.storage.v1.SettlementR\n" +
-	"settlement\"\xbf\x02\n" +
+	"settlement\"\xdf\x02\n" +
 	"\n" +
 	"Settlement\x12\x12\n" +
 	"\x04cost\x18\x01 \x01(\x03R\x04cost\x12\x1a\n" +
@@ -2333,7 +2342,10 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\vactual_cost\x18\n" +
 	" \x01(\x12R\n" +
 	"actualCost\x12!\n" +
-	"\factual_costs\x18\v \x01(\tR\vactualCosts\"\xfc\x01\n" +
+	"\factual_costs\x18\v \x01(\tR\vactualCosts\x12\x1e\n" +
+	"\n" +
+	"unrefunded\x18\f \x01(\tR\n" +
+	"unrefunded\"\xfc\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

@@ -1408,6 +1408,13 @@ func (m *Settlement) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.Unrefunded) > 0 {
+		i -= len(m.Unrefunded)
+		copy(dAtA[i:], m.Unrefunded)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Unrefunded)))
+		i--
+		dAtA[i] = 0x62
+	}
 	if len(m.ActualCosts) > 0 {
 		i -= len(m.ActualCosts)
 		copy(dAtA[i:], m.ActualCosts)
@@ -2404,6 +2411,10 @@ func (m *Settlement) SizeVT() (n int) {
 		n += 1 + protohelpers.SizeOfZigzag(uint64(m.ActualCost))
 	}
 	l = len(m.ActualCosts)
+	if l > 0 {
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	l = len(m.Unrefunded)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
@@ -6714,6 +6725,38 @@ func (m *Settlement) UnmarshalVT(dAtA []byte) error {
 				return io.ErrUnexpectedEOF
 			}
 			m.ActualCosts = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 12:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Unrefunded", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Unrefunded = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		default:
 			iNdEx = preIndex

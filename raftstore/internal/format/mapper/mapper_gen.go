@@ -2165,6 +2165,7 @@ func pAdmissionSettlementToPStoragev1Settlement(source *admission.Settlement) *v
 		storagev1Settlement.TenantOnly = (*source).TenantOnly
 		storagev1Settlement.ActualCost = (*source).ActualCost
 		storagev1Settlement.ActualCosts = packedAmountsToString((*source).ActualCosts)
+		storagev1Settlement.Unrefunded = packedAmountsToString((*source).Unrefunded)
 		pStoragev1Settlement = &storagev1Settlement
 	}
 	return pStoragev1Settlement
@@ -2650,6 +2651,7 @@ func pStoragev1SettlementToPAdmissionSettlement(source *v1.Settlement) *admissio
 		admissionSettlement.TenantOnly = (*source).TenantOnly
 		admissionSettlement.ActualCost = (*source).ActualCost
 		admissionSettlement.ActualCosts = admission.Amounts((*source).ActualCosts)
+		admissionSettlement.Unrefunded = admission.Amounts((*source).Unrefunded)
 		pAdmissionSettlement = &admissionSettlement
 	}
 	return pAdmissionSettlement
