@@ -14,6 +14,9 @@ import (
 
 // charge reports what the last attempt under a permit has cost, and whether it was late.
 func (x *exchange) charge(p *client.Permit, a *attempt) {
+	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
+		p = new(client.Permit) // a rate-only grant has no release, and would warn of its costs
+	}
 	if a.outcome == cancelled || a.outcome == withdrawn {
 		x.checkFirstByte(p, a, time.Time{}, x.api.Expected())
 	}

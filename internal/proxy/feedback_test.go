@@ -100,3 +100,43 @@ func TestHeadersLowerASharedBucketOnlyForItsOneModel(t *testing.T) {
 		r.wantUsed("a", "", map[string]int64{"b": c.used})
 	}
 }
+
+func TestARefusalSparesHigherLanes(t *testing.T) {
+	t.Parallel()
+	const (
+		lanes  = "lanes: [{name: high}, {name: low}], categories: {U: high, B: low}, tenants: {overrides: [{id: v, lane: high}]}"
+		bucket = ", buckets: [{name: b, scope: POOL, capacity: 99, refill: 99, period: 1s}]"
+		// A call is a tenant's letter and its category, if it has one.
+		all = "aU aB a cU cB c v"
+	)
+	for name, c := range map[string]struct{ remaining, refused, held string }{
+		"one tenant":       {"5", "aB", "aB a"},
+		"two tenants":      {"5", "aB bB", "aB a cB c"},
+		"one urgent call":  {"5", "aU", "aU aB a"},
+		"two urgent calls": {"5", "aU v", all},
+		"a spent limit":    {"0", "aB", all},
+	} {
+		for where, pool := range map[string]string{"proxy": lanes, "cluster": lanes + bucket} {
+			t.Run(name+" in the "+where, func(t *testing.T) {
+				t.Parallel()
+				refusal := reply(429, "", "", "Retry-After: 600", "x-ratelimit-remaining-requests: "+c.remaining)
+				r := newRig(t, pool, refusing(refusal)).start("category_header: X-Category\nmax_wait: 0s")
+				for call := range strings.FieldsSeq(c.refused) {
+					r.post(call[:1], "/?refuse", "", "X-Category: "+call[1:])
+					r.await(0, 0)
+				}
+				var held []string
+				for call := range strings.FieldsSeq(all) {
+					got := r.post(call[:1], "/", "", "X-Category: "+call[1:])
+					if got.status != http.StatusOK {
+						r.want(got, http.StatusTooManyRequests, "PROVIDER_PAUSED")
+						held = append(held, call)
+					}
+				}
+				if strings.Join(held, " ") != c.held {
+					t.Errorf("%q are held, want %q", held, c.held)
+				}
+			})
+		}
+	}
+}

@@ -30,6 +30,7 @@ const (
 // pool is what the proxy needs of a pool's policy. A change replaces it.
 type pool struct {
 	revision int64
+	lanes    []*admitv1.Lane
 	// limits are by category, with "" for work that has none.
 	limits  map[string]*limits
 	pacers  pacers
@@ -54,13 +55,18 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	}
 	p.ledger = resp.GetPool().GetUsage()
 	p.limits = map[string]*limits{"": p.limitsOf(buckets, "")}
-	lanes := resp.GetPool().GetLanes()
-	p.limits[""].lane = max(len(lanes)-1, 0)
+	p.lanes = resp.GetPool().GetLanes()
+	p.limits[""].lane = max(len(p.lanes)-1, 0)
 	for category, lane := range resp.GetPool().GetCategories() {
 		p.limits[category] = p.limitsOf(buckets, category)
-		p.limits[category].lane = max(slices.IndexFunc(lanes, func(l *admitv1.Lane) bool { return l.GetName() == lane }), 0)
+		p.limits[category].lane = max(p.rankOf(lane), 0)
 	}
 	return p
+}
+
+// rankOf returns 0 for the highest lane, and -1 for an unknown one.
+func (p *pool) rankOf(lane string) int {
+	return slices.IndexFunc(p.lanes, func(l *admitv1.Lane) bool { return l.GetName() == lane })
 }
 
 // categoryOf returns the category with a model's name in any of its spellings, or else the longest that is a prefix of one

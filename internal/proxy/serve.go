@@ -65,6 +65,10 @@ func (h *handler) newExchange(w http.ResponseWriter, c *call, p *plan, body []by
 func (x *exchange) follow(p *plan) {
 	x.turn.end()
 	x.plan, x.search.Scope, x.search.Lane = p, p.scope, p.limits.lane
+	x.search.BackoffLane = p.limits.lane
+	if p.category == "" { // its tenant's default lane may be the highest
+		x.search.BackoffLane = 0
+	}
 	x.search.Restart()
 	x.reserveFor(x.search.Likely())
 }
@@ -132,6 +136,9 @@ func (x *exchange) takeTurn(first bool) (then step) {
 			return client.NotStarted{}
 		}
 		then, release = x.usePermit(ctx, p)
+		if release == nil && p != nil { // a call that was cut off returns an error
+			p.SetDone()
+		}
 		return release
 	})
 	if granted {
@@ -155,8 +162,11 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 		x.lateGrants++
 		return askAgain, client.NotStarted{}
 	}
-	p.SetDone() // a call that was cut off returns an error, so nil always means that it was served
-	if x.search.HeldFor() > 0 { // by a refusal while it was queued
+	x.search.BackoffLane = x.plan.policy.rankOf(p.Lane)
+	if x.search.BackoffLane < 0 { // it has no permit, or the policy has just changed
+		x.search.BackoffLane = x.plan.limits.lane
+	}
+	if x.search.HeldFor() > 0 { // by a refusal while it was queued, or one of the lane that it has just learned
 		return askAgain, client.NotStarted{}
 	}
 	x.search.Restart()

@@ -22,12 +22,18 @@ const (
 type Scope struct{ Endpoint, Model, Tier string }
 
 // backoffs decides whom a refusal slows. That is its tenant's calls in its scope, and everyone's if the limit is
-// spent or two tenants are refused with no success between.
+// spent or two tenants are refused with no success between. Higher lanes are spared, unless the limit is spent.
 type backoffs struct {
 	mu      sync.Mutex
-	scopes  map[Scope]*refusedScope
+	scopes  map[laneScope]*refusedScope
 	room    *fairlimit.Limit
 	sweptAt time.Time
+}
+
+// laneScope is the calls of a scope in one lane and those below it. With lane 0 it is the whole scope.
+type laneScope struct {
+	Scope
+	lane int
 }
 
 type refusedScope struct {
@@ -35,8 +41,9 @@ type refusedScope struct {
 	// last is the tenant that was refused last, unless a call has succeeded since.
 	last   string
 	shared backoff
-	// inCluster means that paused buckets enforce shared, so calls wait in their queue.
-	inCluster bool
+	// inCluster means that paused buckets enforce shared for pausedLane and below, so those calls wait in their queue.
+	inCluster  bool
+	pausedLane int
 }
 
 type backoff struct {
@@ -45,7 +52,7 @@ type backoff struct {
 }
 
 func newBackoffs() *backoffs {
-	return &backoffs{scopes: map[Scope]*refusedScope{}, room: fairlimit.New(maxBackoffs)}
+	return &backoffs{scopes: map[laneScope]*refusedScope{}, room: fairlimit.New(maxBackoffs)}
 }
 
 // extend does not double for the calls that were in flight when it began.
@@ -60,18 +67,20 @@ func (b *backoff) extend(now time.Time, wait, longest time.Duration) {
 func (b *backoff) forgotten(now time.Time) bool { return now.Sub(b.until) > longestBackoff }
 
 // until returns the time before which a tenant must not call.
-func (b *backoffs) until(at Scope, tenant string) (until time.Time) {
+func (b *backoffs) until(at Scope, lane int, tenant string) (until time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := b.scopes[at]
-	if s == nil {
-		return until
-	}
-	if !s.inCluster {
-		until = s.shared.until
-	}
-	if own := s.tenants[tenant]; own != nil {
-		until = latest(until, own.until)
+	for refused := range lane + 1 {
+		s := b.scopes[laneScope{at, refused}]
+		if s == nil {
+			continue
+		}
+		if !s.inCluster || lane < s.pausedLane {
+			until = latest(until, s.shared.until)
+		}
+		if own := s.tenants[tenant]; own != nil {
+			until = latest(until, own.until)
+		}
 	}
 	return until
 }
@@ -80,6 +89,7 @@ func (b *backoffs) until(at Scope, tenant string) (until time.Time) {
 type refusedCall struct {
 	provider.Refusal
 	scope  Scope
+	lane   int
 	tenant string
 	// canPause means that its permit can pause buckets that stand for the scope.
 	canPause bool
@@ -91,7 +101,11 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.sweep(now)
-	s := b.scopes[c.scope]
+	held := laneScope{c.scope, c.lane}
+	if c.LimitSpent {
+		held.lane = 0
+	}
+	s := b.scopes[held]
 	if s == nil {
 		s = &refusedScope{tenants: map[string]*backoff{}}
 	}
@@ -99,7 +113,7 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 		if !b.room.Take(c.tenant, 1) {
 			return 0
 		}
-		b.scopes[c.scope], s.tenants[c.tenant] = s, new(backoff)
+		b.scopes[held], s.tenants[c.tenant] = s, new(backoff)
 	}
 	everyone := c.LimitSpent || s.last != c.tenant && s.tenants[s.last] != nil
 	s.last = c.tenant
@@ -107,7 +121,8 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 		return 0
 	}
 	s.shared.extend(now, c.Wait, c.maxPause)
-	if s.inCluster = c.canPause; !c.canPause {
+	s.inCluster, s.pausedLane = c.canPause, c.lane
+	if !c.canPause {
 		return 0
 	}
 	for _, own := range s.tenants {
@@ -118,12 +133,17 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 	return s.shared.until.Sub(now)
 }
 
-// succeeded ends the doubling.
-func (b *backoffs) succeeded(at Scope, tenant string) {
+// succeeded ends the doubling of the backoffs that apply to a call.
+func (b *backoffs) succeeded(at Scope, lane int, tenant string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s := b.scopes[at]; s != nil {
-		if s.last, s.shared.step = "", 0; s.tenants[tenant] != nil {
+	for refused := range lane + 1 {
+		s := b.scopes[laneScope{at, refused}]
+		if s == nil {
+			continue
+		}
+		s.last, s.shared.step = "", 0
+		if s.tenants[tenant] != nil {
 			s.tenants[tenant].step = 0
 		}
 	}

@@ -20,7 +20,7 @@ func TestASuccessEndsTheDoubling(t *testing.T) {
 	for i, seconds := range []time.Duration{1, 2, 4, 8, 8} {
 		refuse(strconv.Itoa(i%2), seconds*time.Second)
 	}
-	b.succeeded(Scope{}, "c")
+	b.succeeded(Scope{}, 0, "c")
 	refuse("a", 0)
 	refuse("b", time.Second)
 	now = now.Add(time.Minute)
@@ -33,8 +33,8 @@ func TestOneTenantCannotFillTheBackoffs(t *testing.T) {
 		b.refused(refusedCall{tenant: "a", scope: Scope{Model: strconv.Itoa(i)}, maxPause: time.Hour}, now)
 	}
 	b.refused(refusedCall{tenant: "b", maxPause: time.Hour}, now)
-	if len(b.scopes) > maxBackoffs || !b.until(Scope{}, "b").After(now) {
-		t.Errorf("with %d scopes, another tenant is held until %v", len(b.scopes), b.until(Scope{}, "b"))
+	if len(b.scopes) > maxBackoffs || !b.until(Scope{}, 0, "b").After(now) {
+		t.Errorf("with %d scopes, another tenant is held until %v", len(b.scopes), b.until(Scope{}, 0, "b"))
 	}
 	if b.sweep(now.Add(time.Minute)); len(b.scopes) > 0 {
 		t.Errorf("%d scopes are left", len(b.scopes))

@@ -70,7 +70,7 @@ func (s *Search) best(now time.Time, fits func(int) bool) (best *target) {
 		if s.visits[t.index].tried || now.Before(t.down.until) || now.Before(s.heldAt(t, now)) {
 			continue
 		}
-		failed := now.Before(t.failures.until(s.Scope, s.tenant))
+		failed := now.Before(t.failures.until(s.Scope, 0, s.tenant))
 		own := tier{rank(t.full()), rank(failed), t.Priority, rank(!fits(t.index))}
 		switch order := slices.Compare(own[:], first[:]); {
 		case len(peers) == 0 || order < 0:

@@ -21,6 +21,8 @@ type Search struct {
 	Affinity Affinity
 	// Lane 0 is the most urgent.
 	Lane int
+	// BackoffLane is the lane of its permit. Until it has had one, it is the highest lane that it may get.
+	BackoffLane int
 
 	set    *Set
 	tenant string
@@ -131,7 +133,7 @@ func (s *Search) Exhausted() bool {
 
 // heldAt returns the time before which the call must not go to a target. It needs the lock.
 func (s *Search) heldAt(t *target, now time.Time) time.Time {
-	held := latest(s.visits[t.index].notBefore, t.refusals.until(s.Scope, s.tenant))
+	held := latest(s.visits[t.index].notBefore, t.refusals.until(s.Scope, s.BackoffLane, s.tenant))
 	couldServe := func(o *target) bool { return !o.silence.excludes() && o.down.step == 0 && !s.visits[o.index].ruledOut }
 	if t.silence.excludes() && slices.ContainsFunc(s.set.all, couldServe) {
 		return latest(held, now.Add(silentRecheck))
@@ -142,8 +144,8 @@ func (s *Search) heldAt(t *target, now time.Time) time.Time {
 // Accepted is for a target that has begun the work.
 func (s *Search) Accepted(target int) {
 	t := s.set.all[target]
-	t.refusals.succeeded(s.Scope, s.tenant)
-	t.failures.succeeded(s.Scope, s.tenant)
+	t.refusals.succeeded(s.Scope, s.BackoffLane, s.tenant)
+	t.failures.succeeded(s.Scope, 0, s.tenant)
 }
 
 // Avoid is for a failure. A target that fails fast has the fewest calls in flight, and would attract them all.
@@ -177,7 +179,7 @@ func (s *Search) Delay(target int) {
 func (s *Search) Refused(target int, r provider.Refusal, canPause bool, maxPause time.Duration) (pause time.Duration) {
 	now, v := time.Now(), &s.visits[target]
 	pause = s.set.all[target].refusals.refused(refusedCall{
-		Refusal: r, scope: s.Scope, tenant: s.tenant, maxPause: maxPause, canPause: canPause && len(s.visits) == 1,
+		Refusal: r, scope: s.Scope, lane: s.BackoffLane, tenant: s.tenant, maxPause: maxPause, canPause: canPause && len(s.visits) == 1,
 	}, now)
 	if canPause && len(s.visits) > 1 {
 		pause = s.set.freeAt(s.heldForAll).Sub(now)
@@ -190,4 +192,6 @@ func (s *Search) Refused(target int, r provider.Refusal, canPause bool, maxPause
 	return pause
 }
 
-func (s *Search) heldForAll(t *target) time.Time { return t.refusals.until(s.Scope, anyTenant) }
+func (s *Search) heldForAll(t *target) time.Time {
+	return t.refusals.until(s.Scope, s.BackoffLane, anyTenant)
+}
