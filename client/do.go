@@ -67,6 +67,9 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Dura
 		if released == nil && !p.stopped(err) || errors.Is(err, cause) || errors.Is(released, cause) {
 			cause = nil
 		}
+		if err == nil && p.stopped(nil) {
+			cause = errors.Join(cause, errNotMarkedDone)
+		}
 		err = errors.Join(err, cause, released)
 	}()
 	return fn(held, p)

@@ -43,7 +43,8 @@ func ExampleClient_Do() {
 			seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
 			return client.Throttled{RetryAfter: time.Duration(seconds) * time.Second}
 		}
-		return nil // DONE
+		p.SetDone() // DONE, even if ctx has ended meanwhile
+		return nil
 	})
 	var shed *client.ShedError
 	if errors.As(err, &shed) {
@@ -75,6 +76,7 @@ func ExampleWorker() {
 			case resp.StatusCode >= 400:
 				return client.Dead{Err: errors.New(resp.Status)}
 			}
+			claim.SetDone()
 			return nil
 		},
 	}

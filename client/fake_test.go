@@ -46,6 +46,8 @@ type fake struct {
 	onRelease func(n int, r *admitv1.ReleaseRequest) (admitv1.LeaseResult, error)
 	onNextDue func(ctx context.Context, n int, r *admitv1.NextDueRequest) ([]*admitv1.Claim, error)
 	onReport  func(n int) error
+	// bucketIgnored is reported for late costs, with onRelease.
+	bucketIgnored bool
 	// source is who Acquire says that decided.
 	source admitv1.DecisionSource
 	// leader is what Acquire says of where the leader is, if anything.
@@ -107,7 +109,7 @@ func (f *fake) Release(_ context.Context, r *admitv1.ReleaseRequest) (*admitv1.R
 		return &admitv1.ReleaseResponse{Result: admitv1.LeaseResult_LEASE_RESULT_RELEASED}, nil
 	}
 	result, err := f.onRelease(n, r)
-	return &admitv1.ReleaseResponse{Result: result}, err
+	return &admitv1.ReleaseResponse{Result: result, BucketIgnored: f.bucketIgnored && r.GetAmend()}, err
 }
 
 func (f *fake) NextDue(ctx context.Context, r *admitv1.NextDueRequest) (*admitv1.NextDueResponse, error) {

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 const (
@@ -61,6 +63,10 @@ func (p *Permit) FlushCosts(ctx context.Context) error {
 
 // amend sends the permit's costs if it has been released.
 func (p *Permit) amend() {
+	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
+		warnSpent(p.Pool)
+		return
+	}
 	s := p.settlement.Load()
 	if s == nil {
 		return
@@ -76,6 +82,16 @@ func (p *Permit) amend() {
 		s.sent = make(chan struct{})
 		s.client.amending.Add(1)
 		go s.send(p)
+	}
+}
+
+// warnedSpent has the pools for which warnSpent has logged.
+var warnedSpent sync.Map
+
+func warnSpent(pool string) {
+	_, warned := warnedSpent.LoadOrStore(pool, true)
+	if !warned {
+		slog.Warn("admit did not charge an actual cost, because a rate-only grant has no release; set Work.Settle", "pool", pool)
 	}
 }
 

@@ -173,11 +173,14 @@ func (e ending) stopReason() admitv1.StopReason {
 	return admitv1.StopReason_STOP_REASON_UNCONFIRMED
 }
 
+// errNotMarkedDone explains why a handler that returned nil is not DONE.
+var errNotMarkedDone = errors.New("the work returned after a request to stop, so it counts as unfinished; call SetDone when it has finished")
+
 // stopped reports whether a handler that returned err may have left work undone because it was asked to stop.
 func (p *Permit) stopped(err error) bool {
-	if p.ending.cause == nil || !p.ending.seen {
+	if p.ending.cause == nil || !p.ending.seen || p.done.Load() {
 		return false
 	}
 	outcome := releaseOf(err).Outcome
-	return outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DONE && !p.done.Load()
+	return outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DONE
 }

@@ -66,8 +66,8 @@ func (p *Permit) live() bool { return p != nil && p.State == admitv1.PermitState
 // usable reports whether work can start under the permit now.
 func (p *Permit) usable() bool { return p.live() && !time.Now().After(p.StopBy()) }
 
-// SetDone records that the work is finished, so that a handler that returns nil is DONE even if it has
-// seen a request to stop.
+// SetDone records that the work is finished. The permit is then released as DONE, even if the handler
+// has seen a request to stop or returns an error.
 func (p *Permit) SetDone() { p.done.Store(true) }
 
 // SetActualCost replaces an estimated cost with the actual one, 0 to 2^53. Do and

@@ -2,7 +2,9 @@ package client_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"log"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -50,7 +52,7 @@ func TestOnlyAHandlerThatSawTheRequestHasStopped(t *testing.T) {
 				return nil
 			}
 			err := c.Do(t.Context(), work, handler)
-			if errors.Is(err, client.ErrMaxHold) != tc.stopped || (err != nil) != tc.stopped {
+			if errors.Is(err, client.ErrMaxHold) != tc.stopped || (err != nil) != tc.stopped || tc.stopped && !strings.Contains(err.Error(), "SetDone") {
 				t.Errorf("%s: got %v", name, err)
 			}
 			err = middleware.NewLimiter(c, middleware.WithFailOpen()).Do(t.Context(), work, handler)
@@ -144,4 +146,47 @@ func TestALateCostOutlastsAnOutageOrIsReported(t *testing.T) {
 			t.Errorf("the last release is %v", last)
 		}
 	})
+}
+
+func TestMiddlewareDoesNotMarkAFailureAsDone(t *testing.T) {
+	f := &fake{}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		err := middleware.NewLimiter(c, middleware.WithFailOpen()).Do(t.Context(), work, func(context.Context, *client.Permit) error { return client.Throttled{} })
+		if got := noted(f, &f.releases)[0].req; err != nil || got.GetOutcome() != admitv1.Outcome_OUTCOME_THROTTLED {
+			t.Errorf("got %v, and released %v", err, got)
+		}
+	})
+}
+
+func TestACostWithoutEffectWarnsOnce(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	for warning, state := range map[string]admitv1.PermitState{
+		"a rate-only grant": admitv1.PermitState_PERMIT_STATE_SPENT,
+		"ignored a meter":   admitv1.PermitState_PERMIT_STATE_LIVE,
+	} {
+		f := &fake{bucketIgnored: true}
+		f.onAcquire = func(int, *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+			p := permit("p", time.Minute)
+			p.Pool, p.State = rand.Text(), state
+			return granted(p), nil
+		}
+		f.onRelease = func(int, *admitv1.ReleaseRequest) (admitv1.LeaseResult, error) {
+			return admitv1.LeaseResult_LEASE_RESULT_RELEASED, nil
+		}
+		inBubble(t, f, func(t *testing.T, c *client.Client) {
+			var logged strings.Builder
+			log.SetOutput(&logged)
+			var p *client.Permit
+			_ = c.Do(t.Context(), work, func(_ context.Context, granted *client.Permit) error {
+				p = granted
+				return nil
+			})
+			p.SetActualCost(500)
+			p.SetActualCosts(client.Amounts{"typo": 1})
+			err := p.FlushCosts(t.Context())
+			if err != nil || strings.Count(logged.String(), warning) != 1 {
+				t.Errorf("got %v and the log %q, want %q once", err, &logged, warning)
+			}
+		})
+	}
 }

@@ -53,6 +53,9 @@ func (c *Client) finishWithin(ctx context.Context, p *Permit, err error, timeout
 
 // finish gives a permit back with the outcome that err means.
 func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
+	if p.done.Load() && releaseOf(err).Outcome != admitv1.Outcome_OUTCOME_DONE {
+		err = nil
+	}
 	r := report{Release: releaseOf(err)}
 	if p.stopped(err) {
 		r = report{Release: Release{Outcome: admitv1.Outcome_OUTCOME_FAILED}, stop: p.ending.stopReason()}
@@ -119,6 +122,9 @@ func (c *Client) settle(ctx context.Context, p *Permit, r report) error {
 	late := lost || r.amend && resp.GetResult() == admitv1.LeaseResult_LEASE_RESULT_ALREADY_RELEASED
 	if late && r.hasCost() && !resp.GetSettledLate() {
 		p.reportUncharged(errForgotten)
+	}
+	if resp.GetBucketIgnored() && (r.amend || lost) {
+		c.warnIgnored()
 	}
 	switch {
 	case r.amend:

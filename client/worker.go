@@ -281,7 +281,7 @@ func (r *run) work(ctx context.Context, batch []*Claim, vacate func()) {
 // report releases a claim and logs failures.
 func (r *run) report(ctx context.Context, c *Claim, err error) {
 	if c.stopped(err) {
-		r.log.Warn("work stopped", "pool", r.Pool, "attempt", c.Attempt, "cause", c.ending.cause, "error", err)
+		r.log.Warn("work stopped", "pool", r.Pool, "attempt", c.Attempt, "cause", c.ending.cause, "error", cmp.Or(err, errNotMarkedDone))
 	} else if o := releaseOf(err).Outcome; o == admitv1.Outcome_OUTCOME_FAILED || o == admitv1.Outcome_OUTCOME_DEAD {
 		r.log.Warn("work failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,20 +12,16 @@ import (
 )
 
 // BatchError is the error a BatchHandler returns to give claims different outcomes. It
-// maps a claim's Key to its error. Claims without an error are DONE, so a handler that stops early
-// must list those that it has not finished.
+// maps a claim's Key to its error. Claims without an error are DONE, unless the handler has seen a
+// request to stop: then only those marked with [Permit.SetDone] are.
 type BatchError map[string]error
 
 // Error implements the error interface.
 func (e BatchError) Error() string { return fmt.Sprintf("batch errors: %v", map[string]error(e)) }
 
-// outcomeFor returns the part of a handler's error that applies to one claim. A BatchError that
-// lists only other claims reports this one as finished.
+// outcomeFor returns the part of a handler's error that applies to one claim.
 func outcomeFor(c *Claim, err error) error {
 	if byKey, ok := errors.AsType[BatchError](err); ok {
-		if len(byKey) > 0 {
-			c.SetDone()
-		}
 		return byKey[c.Key]
 	}
 	return err
@@ -53,8 +50,9 @@ func (r *run) handle(batch []*Claim, vacate func()) error {
 	startGrace, returned := r.watch(batch[0], vacate)
 	defer returned()
 	cancelled := map[*Claim]bool{} // the keeper's lock guards it
-	for _, c := range batch {
-		l := r.Client.keeper.hold(c.Permit, func(cause error) {
+	leases := make([]*lease, len(batch))
+	for i, c := range batch {
+		leases[i] = r.Client.keeper.hold(c.Permit, func(cause error) {
 			if errors.Is(cause, ErrMaxHold) || errors.Is(cause, ErrRevoked) { // after any other cause it is probably healthy
 				startGrace(cause)
 			}
@@ -65,13 +63,23 @@ func (r *run) handle(batch []*Claim, vacate func()) error {
 				cancel(cause)
 			}
 		})
-		defer func() {
-			c.ending = r.Client.keeper.letGo(l, ctx.Seen())
-			c.ending.cause = context.Cause(signal) // also the drain, or another claim's
-		}()
 	}
+	defer func() { r.letGo(batch, leases, ctx.Seen(), context.Cause(signal)) }()
 	if r.BatchHandler != nil {
 		return r.BatchHandler(ctx, slices.Clone(batch))
 	}
 	return r.Handler(ctx, batch[0])
+}
+
+// letGo ends a batch's renewals. A request to stop that the handler has seen, in its context or on one claim, applies to all.
+func (r *run) letGo(batch []*Claim, leases []*lease, seen bool, cause error) {
+	for i, c := range batch {
+		c.ending = r.Client.keeper.letGo(leases[i], seen)
+		if c.ending.seen {
+			seen, cause = true, cmp.Or(cause, c.ending.cause)
+		}
+	}
+	for _, c := range batch {
+		c.ending.seen, c.ending.cause = seen, cause
+	}
 }

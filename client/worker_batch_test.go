@@ -3,8 +3,10 @@ package client_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,6 +51,7 @@ func TestBatchHandler(t *testing.T) {
 					if cause := context.Cause(ctx); len(batch) != 2 || !errors.Is(cause, tc.cause) {
 						t.Errorf("got %d claims and cause %v, want 2 and %v", len(batch), cause, tc.cause)
 					}
+					batch[0].SetDone()
 					return client.BatchError{"b": client.Dead{}}
 				}}
 				if err := w.Run(ctx); err != nil {
@@ -62,6 +65,53 @@ func TestBatchHandler(t *testing.T) {
 					t.Errorf("released %v, want %v", got, want)
 				}
 			})
+		})
+	}
+}
+
+func TestAStoppedBatchKeepsOnlyItsUnmarkedClaims(t *testing.T) {
+	for name, tc := range map[string]struct {
+		stop admitv1.StopReason
+		err  error
+	}{
+		"returns":           {admitv1.StopReason_STOP_REASON_MAX_HOLD, nil},
+		"fails":             {admitv1.StopReason_STOP_REASON_MAX_HOLD, context.Canceled},
+		"lists one failure": {admitv1.StopReason_STOP_REASON_MAX_HOLD, client.BatchError{"b": errors.New("bounced")}},
+		"sees one cancel":   {admitv1.StopReason_STOP_REASON_CANCELLED, nil},
+	} {
+		f := keeping(tc.stop)
+		f.onNextDue = func(context.Context, int, *admitv1.NextDueRequest) (batch []*admitv1.Claim, _ error) {
+			for _, key := range []string{"a", "b", "c"} {
+				batch = append(batch, &admitv1.Claim{Key: key, Batch: 1, Permit: permit(key, time.Minute)})
+			}
+			return batch, nil
+		}
+		inBubble(t, f, func(t *testing.T, c *client.Client) {
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			var log strings.Builder
+			w := client.Worker{Client: c, Pool: "p", Concurrency: 3, Log: slog.New(slog.NewTextHandler(&log, nil))}
+			w.BatchHandler = func(ctx context.Context, batch []*client.Claim) error {
+				stop()
+				batch[0].SetDone()
+				if tc.stop == admitv1.StopReason_STOP_REASON_CANCELLED {
+					_ = c.LowerCosts(ctx, batch[1].Token, 1, nil) // only this shows the cancel of a single claim
+				} else {
+					<-ctx.Done()
+				}
+				return tc.err
+			}
+			err := w.Run(ctx)
+			sent := noted(f, &f.releases)
+			if err != nil || len(sent) != 3 || tc.err == nil && !strings.Contains(log.String(), "SetDone") {
+				t.Errorf("%s: got %v after %d releases, and logged %s", name, err, len(sent), &log)
+			}
+			for _, r := range sent {
+				marked := r.req.GetToken() == "a"
+				if (r.req.GetOutcome() == admitv1.Outcome_OUTCOME_DONE) != marked || (r.req.GetStopReason() == tc.stop) == marked {
+					t.Errorf("%s: released %v", name, r.req)
+				}
+			}
 		})
 	}
 }

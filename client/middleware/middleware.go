@@ -108,9 +108,7 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 		l.breaker.granted()
 		l.refusals.Forget(requestOf(&w))
 		if l.failOpen && p.State == admitv1.PermitState_PERMIT_STATE_LIVE {
-			var stop func()
-			held, stop = l.surviveOutage(ctx, held, w, p)
-			defer stop()
+			return l.surviveOutage(ctx, held, w, p, handler)
 		}
 		return handler(held, p)
 	})

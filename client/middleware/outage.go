@@ -63,24 +63,27 @@ func (l *limiter) responds(w client.Work) bool {
 	return err == nil || rejectionFor(err).code != codes.Unavailable || busy(&w, err)
 }
 
-// surviveOutage returns a context that ends with the request or its permit, unless the permit is lost while admit
-// is unavailable.
-func (l *limiter) surviveOutage(request, held context.Context, w client.Work, p *client.Permit) (_ context.Context, stop func()) {
+// surviveOutage runs a handler with a context that ends with the request or its permit, unless the permit is lost
+// while admit is unavailable.
+func (l *limiter) surviveOutage(request, held context.Context, w client.Work, p *client.Permit, handler func(context.Context, *client.Permit) error) error {
 	signal, cancel := context.WithCancelCause(request)
 	ctx := stopctx.New(signal)
+	defer ctx.End(cancel)
 	stopWatching := context.AfterFunc(held, func() {
 		if request.Err() == nil && l.responds(w) {
 			cancel(context.Cause(held))
 		}
 	})
-	return ctx, func() {
-		stopWatching()
+	defer stopWatching()
+	err := handler(ctx, p)
+	if err == nil {
 		doneUnlessSeen(ctx, p)
-		ctx.End(cancel)
 	}
+	return err
 }
 
-// doneUnlessSeen is for a handler to which the middleware relays requests to stop. Only what the handler itself has seen counts.
+// doneUnlessSeen is for a handler that has succeeded. The middleware relays requests to stop, and only what the handler
+// itself has seen counts.
 func doneUnlessSeen(relayed *stopctx.Context, p *client.Permit) {
 	if p != nil && !relayed.Seen() {
 		p.SetDone()

@@ -29,7 +29,7 @@ func withCharge(ctx context.Context, target string, w *client.Work) (context.Con
 	return context.WithValue(ctx, chargeKey{target}, c), c
 }
 
-func (c *charge) refunded() bool { return c.refund.Load() && !c.ran.Load() }
+func (c *charge) refunded() bool { return c != nil && c.refund.Load() && !c.ran.Load() }
 
 // end tells the earlier limits whether this one refused the request.
 func (c *charge) end(refused bool) {

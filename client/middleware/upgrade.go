@@ -29,9 +29,12 @@ func (l *limiter) serveUpgrade(request context.Context, c *charge, w client.Work
 	go func() {
 		served <- l.serveRefundable(request, c, w, func(held context.Context, p *client.Permit) error {
 			defer context.AfterFunc(held, func() { cancel(context.Cause(held)) })()
-			defer doneUnlessSeen(ctx, p)
 			granted <- p
-			return <-outcome
+			err := <-outcome
+			if err == nil && !c.refunded() {
+				doneUnlessSeen(ctx, p)
+			}
+			return err
 		})
 	}()
 	select {

@@ -1,16 +1,21 @@
 """What e2e/conformance cannot show of docs/reference/permits.md."""
 
+import asyncio
+import runpy
 import threading
 import time
+from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 
 import pytest
-from programs import entries
+from programs import entries, save_examples
 
 import admit
+from admit._late_costs import LateCosts
 from admit._outcome import left_to_expire, outcome_fields
 from admit.testing import make_claim
 from admit.v1 import permit_pb2 as pb
-from admit.v1.admission_service_pb2 import RenewResult
+from admit.v1.admission_service_pb2 import BatchReleaseResponse, ReleaseResponse, RenewResult
 
 
 def test_a_block_that_finishes_after_max_hold_raises_nothing(client: admit.Client) -> None:
@@ -59,3 +64,81 @@ def test_only_the_late_costs_that_fail_are_reported(client: admit.Client, caplog
     permit._released_at -= 601
     with pytest.raises(admit.AdmitError, match="set it within 600 s"):
         permit.set_actual_cost(8)
+
+
+@pytest.mark.parametrize("raises", [False, True])
+def test_seeing_one_cancel_keeps_the_unmarked_claims(
+    client: admit.Client, caplog: pytest.LogCaptureFixture, raises: bool
+) -> None:
+    stop = threading.Event()
+
+    def handler(claims: list[admit.Claim]) -> None:
+        stop.set()
+        claims[0].set_done()
+        client.unschedule("batches", "acme", "b")
+        claims[1].lost.wait(60)
+        if raises:
+            claims[1].check()
+
+    client.schedule_many("batches", [{"tenant": "acme", "key": key} for key in "abc"])
+    client.work_batches("batches", handler, stop=stop, ttl=6)
+    assert set(entries("due", "batches")) == {"c"}
+    assert ("has called set_done()" in caplog.text) != raises
+
+
+def test_a_cancelled_task_keeps_only_the_unmarked_claims(client: admit.Client) -> None:
+    stop = threading.Event()
+
+    async def handler(claims: list[admit.Claim]) -> None:
+        stop.set()
+        claims[0].set_done()
+        await asyncio.sleep(60)
+
+    async def main() -> None:
+        async with admit.AsyncClient() as worker:
+            await worker.work_batches("batches", handler, stop=stop, drain_timeout=0)
+
+    client.schedule_many("batches", [{"tenant": "acme", "key": key} for key in "abc"])
+    asyncio.run(main())
+    assert set(entries("due", "batches")) == {"b", "c"}
+
+
+def test_a_block_that_counts_as_stopped_is_told_of_set_done(client: admit.Client) -> None:
+    with pytest.raises(admit.LeaseLost, match="set_done"), client.permit("jobs", "acme", max_hold=2) as permit:
+        permit.lost.wait(60)
+
+
+def test_the_thread_recipe_holds_its_claim(client: admit.Client, tmp_path: Path) -> None:
+    stop, states = threading.Event(), []
+
+    def charge(claim: admit.Claim) -> None:
+        stop.set()
+        claim.lost.wait(60)
+        time.sleep(1)  # for a release that must not come
+        states.append(client.job("jobs", "acme", "order").state)
+
+    async def main() -> None:
+        recipe = runpy.run_path(str(tmp_path / "threaded.py"), {"charge": charge})
+        async with admit.AsyncClient() as worker:
+            await worker.work("jobs", recipe["handle"], stop=stop, drain_timeout=0)
+
+    save_examples("docs/reference/permits.md", tmp_path)
+    client.schedule("jobs", "acme", "order")
+    asyncio.run(main())
+    assert (states, entries("due", "jobs")) == (["RUNNING"], {})
+
+
+def test_a_cost_after_take_warns_once_for_each_pool(client: admit.Client, caplog: pytest.LogCaptureFixture) -> None:
+    for pool in ("tokens", "tokens", "jobs"):
+        client.take(pool, "acme").set_actual_cost(500)
+    assert caplog.text.count("a rate-only grant") == 2
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_late_cost_with_a_wrong_meter_warns(caplog: pytest.LogCaptureFixture, count: int) -> None:
+    ignored = ReleaseResponse(settled_late=True, bucket_ignored=True)
+    response = ignored if count == 1 else BatchReleaseResponse(results=[{"response": ignored}] * count)
+    claim = make_claim("job")
+    claim.set_actual_costs({"typo": 1})
+    asyncio.run(LateCosts(Mock(call=AsyncMock(return_value=(response, 0))))._send([claim] * count))
+    assert caplog.text.count("cannot affect one of ['typo']") == count

@@ -173,7 +173,7 @@ export class Client {
     await this.runWorker(pool, ([claim]) => handler(claim), options);
   }
 
-  /** Like `work`, for lanes with `batch`. The claims of one call share a permit and an outcome. */
+  /** Like `work`, for lanes with `batch`. The claims of one call share a permit, and an outcome unless they are marked with `setDone`. */
   async workBatches(pool: string, handler: (claims: Claim[]) => unknown, options: WorkOptions | number): Promise<void> {
     check('handler', handler, is.work);
     await this.runWorker(pool, (claims) => handler(claims), options, true);
@@ -196,6 +196,5 @@ export class Client {
     await Promise.all([...this.watches].map((watch) => watch.close()));
     await Promise.all([this.acquirer.close(), this.keeper.lateCosts.flush()]);
     this.keeper.close();
-    this.keeper.cluster.close();
   }
 }

@@ -2,8 +2,8 @@ import type { Cluster } from './cluster';
 import { ATTEMPT_MS } from './connection';
 import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled } from './errors';
 import { typeName, validCode } from './failure';
-import type { LeaseResult, ReleaseRequest, StopReason } from './generated';
-import { LateCosts } from './late-costs';
+import type { LeaseResult, ReleaseRequest } from './generated';
+import { LateCosts, wrongName } from './late-costs';
 import type { Lease, Outcome } from './lease';
 import { List } from './list';
 import { Retries } from './retries';
@@ -27,14 +27,26 @@ export function outcomeOf(error: unknown): Outcome {
 
 const renewalOf = (leases: Lease[]) => ({ tokens: leases.map((lease) => lease.permit.token), untilReleased: true });
 
-/** A cancel concerns one claim. Any other request to stop concerns all that share its permit. */
-const concernsBatch = (reason?: StopReason) => reason !== undefined && reason !== 'CANCELLED';
+/** Whether it was released as stopped. A job that stopped for its own cancel has nothing left to do. */
+function isUnfinished({ released, stopped }: Lease): boolean {
+  const reason = released?.outcome.stopReason;
+  return reason === 'CANCELLED' ? !(stopped instanceof LeaseLost && stopped.cancelled) : reason !== undefined;
+}
+
+/** Changes the error itself, because callers compare it with their signal's reason. */
+function adviseSetDone(cause: Error): Error {
+  cause.message += '; work that returns after a request to stop counts as unfinished unless it has called setDone()';
+  Error.captureStackTrace(cause); // the stack repeats the message
+  return cause;
+}
 
 /** Renews and releases leases. */
 export class Keeper {
   /** Not a Map, whose discarded tables would keep released leases in memory until a full garbage collection. */
   private readonly tracked = new List<Lease>();
   private readonly due: Lease[] = [];
+  /** Each resolves when an abandoned handler has returned, and its leases are released. */
+  private readonly abandoned = new Set<Promise<void>>();
   readonly retries: Retries;
   readonly lateCosts: LateCosts;
 
@@ -73,8 +85,8 @@ export class Keeper {
       return { value, results: [] };
     }
     const results = await release({ outcome: 'DONE' });
-    const unfinished = leases.some(({ released }) => concernsBatch(released?.outcome.stopReason));
-    if (unfinished || results.includes('LEASE_LOST')) {
+    if (leases.some(isUnfinished)) throw adviseSetDone(leases.find(({ seenStop }) => seenStop)!.stopped!);
+    if (results.includes('LEASE_LOST')) {
       throw leases.find(({ stopped }) => stopped && !(stopped as LeaseLost).cancelled)?.stopped ?? new LeaseLost();
     }
     return { value, results };
@@ -82,10 +94,10 @@ export class Keeper {
 
   /** Releases leases that share a permit. Work that has seen a request to stop may have left something undone. */
   private releaseAll(leases: Lease[], outcome: Outcome): Promise<(LeaseResult | undefined)[]> {
-    const shared = leases.find(({ seenStop }) => concernsBatch(seenStop));
+    const stopReason = leases.find(({ seenStop }) => seenStop)?.seenStop;
+    const stopped = stopReason && (outcome.outcome === 'FAILED' || outcome.outcome === 'DONE');
     return Promise.all(leases.map((lease) => {
-      const stopReason = (shared ?? lease).seenStop;
-      const stopped = stopReason && (outcome.outcome === 'FAILED' || (outcome.outcome === 'DONE' && !lease.done));
+      if (lease.done) return this.release(lease, { outcome: 'DONE', result: outcome.result });
       return this.release(lease, stopped ? { outcome: 'FAILED', failureCode: outcome.failureCode, stopReason } : outcome);
     }));
   }
@@ -99,14 +111,9 @@ export class Keeper {
     // Below feature level 6 only the expiry records admit.max_hold, and a release could overtake it.
     if (lease.expiresAtHold && outcome.outcome === 'FAILED' && (lease.pastHold || outcome.stopReason === 'MAX_HOLD')) return 'LEASE_LOST';
     const names = Object.keys({ ...request.actualCosts, ...request.observed });
-    const wrongBucket = () => {
-      const suspects = JSON.stringify(outcome.bucket ? [outcome.bucket, ...names] : names);
-      this.report(`a release in pool "${lease.permit.pool}" cannot affect one of ${suspects}; correct or omit that name`);
-    };
     try {
       const [response] = await this.cluster.call('Release', request);
       this.lateCosts.check(lease, request, response);
-      if (response.bucketIgnored) wrongBucket();
       if (response.result === 'LEASE_LOST') lease.lose(new LeaseLost(false, response.lossReason));
       return response.result;
     } catch (error) {
@@ -121,7 +128,7 @@ export class Keeper {
         return this.release(lease, outcome);
       }
       if (outcome.outcome === 'THROTTLED' && error instanceof RpcError && error.code === 'INVALID_ARGUMENT') {
-        if (outcome.bucket) wrongBucket();
+        if (outcome.bucket) this.onError(wrongName(lease, request));
         else this.report('no bucket could be paused; releasing as FAILED', error); // feature level 1
         return this.release(lease, outcome.bucket ? { ...outcome, bucket: undefined } : { outcome: 'FAILED' });
       }
@@ -139,11 +146,27 @@ export class Keeper {
     });
   }
 
+  /** Renews leases until they are released, even after `close`, but no longer keeps the process alive for them. */
+  abandon(leases: Lease[], released: Promise<void>): void {
+    for (const lease of leases) {
+      lease.abandoned = true;
+      lease.tracked?.timer?.unref();
+    }
+    this.abandoned.add(released);
+    void released.finally(() => this.abandoned.delete(released));
+  }
+
+  /** Node runs on while an abandoned handler does, so the connections stay open until the last has returned. */
   close(): void {
+    const kept = [];
     for (let lease = this.tracked.first; lease; lease = this.tracked.first) {
       this.untrack(lease);
-      lease.lose(new LeaseLost());
+      if (lease.abandoned) kept.push(lease);
+      else lease.lose(new LeaseLost());
     }
+    kept.forEach((lease) => this.track(lease, lease.renewInMs));
+    if (this.abandoned.size === 0) this.cluster.close();
+    else void Promise.allSettled(this.abandoned).then(() => this.cluster.close());
   }
 
   /** Sets one timer, for the renewal or the request to stop, whichever comes first. */
@@ -153,6 +176,7 @@ export class Keeper {
     const inMs = Math.min(renewInMs, lease.stopInMs);
     const delayMs = Math.min(inMs, MAX_TIMER_MS);
     const timer = inMs === Infinity ? undefined : setTimeout(() => this.wake(lease, renewInMs - delayMs), delayMs);
+    if (lease.abandoned) timer?.unref();
     lease.tracked = { link: this.tracked.push(lease), timer };
   }
 

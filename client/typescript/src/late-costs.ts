@@ -8,10 +8,18 @@ import { now, sleep } from './time';
 /** How long late costs may delay closing the client. */
 const FLUSH_WITHIN_MS = 3000;
 
+export function wrongName(lease: Lease, { bucket, actualCosts, observed }: Partial<ReleaseRequest>): AdmitError {
+  const names = Object.keys({ ...actualCosts, ...observed });
+  const suspects = JSON.stringify(bucket ? [bucket, ...names] : names);
+  return new AdmitError(`a release in pool "${lease.permit.pool}" cannot affect one of ${suspects}; correct or omit that name`);
+}
+
 /** Sends a release again when a cost is set after it. A permit has one call at a time, so no cost overtakes a later one. */
 export class LateCosts {
   /** The changes of each are counted, to notice one that comes during a call. */
   private readonly unsent = new Map<Lease, number>();
+  /** The pools for which a cost on a rate-only grant was reported. */
+  private readonly warnedSpent = new Set<string>();
 
   constructor(private readonly cluster: Cluster, private readonly retries: Retries, private readonly onError: (error: Error) => void) {}
 
@@ -25,8 +33,19 @@ export class LateCosts {
     });
   }
 
-  /** Reports a release whose costs came too late. */
-  check(lease: Lease, request: Partial<ReleaseRequest>, { result, settledLate }: ReleaseResponse): void {
+  /** Makes a grant without a release report the costs that are set on it, once for each pool. */
+  markSpent(lease: Lease): Lease {
+    lease.onUnchargedCost = () => {
+      if (this.warnedSpent.has(lease.permit.pool)) return;
+      this.warnedSpent.add(lease.permit.pool);
+      this.report(lease, 'a rate-only grant has no release; use permit(), or middleware without rateOnly');
+    };
+    return lease;
+  }
+
+  /** Reports the parts of a release that had no effect: a wrong name, or costs that came too late. */
+  check(lease: Lease, request: Partial<ReleaseRequest>, { result, settledLate, bucketIgnored }: ReleaseResponse): void {
+    if (bucketIgnored) this.onError(wrongName(lease, request));
     const late = result === 'LEASE_LOST' || (request.amend && result === 'ALREADY_RELEASED');
     if (late && !settledLate && (request.actualCost !== undefined || request.actualCosts || request.unbilled)) {
       this.report(lease, 'the cluster has forgotten the permit, or is below feature level 6; set the cost before the permit ends');

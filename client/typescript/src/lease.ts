@@ -23,7 +23,7 @@ export interface Permit extends Grant {
   readonly token: string;
   /** Aborts when the work must stop. Its reason is a LeaseLost or Drained. */
   readonly signal: AbortSignal;
-  /** Reports that the work is finished, so that a normal return is DONE even after seeing `signal` abort. */
+  /** Reports that the work is finished. It is then DONE, even if `signal` aborts or the work throws. */
   setDone(): void;
   /** Replaces the estimated cost when the permit is released. */
   setActualCost(cost: number): void;
@@ -94,11 +94,15 @@ export class Lease {
   released?: { at: number; outcome: Outcome; lateCosts: { add(lease: Lease): void } };
   /** Called when a release that was repeated in the background has succeeded. */
   onLateRelease?: () => void;
+  /** Set if it has no release that could carry a cost. */
+  onUnchargedCost?: () => void;
   /** Set while the keeper holds it. */
   tracked?: { link: Link<Lease>; timer?: NodeJS.Timeout };
   failureCode = '';
   ttlMs = 0;
   done = false;
+  /** Whether its handler has outlived its worker. */
+  abandoned = false;
   pastHold = false;
   /** Whether the permit ends at its max_hold, as it does below feature level 6. */
   expiresAtHold = false;
@@ -221,6 +225,7 @@ export class Lease {
     if (this.released && now() - this.released.at > LATE_COSTS_FOR_MS) {
       throw new AdmitError(`${JSON.stringify(cost)} was not charged in pool "${this.permit.pool}"; set it within 10 minutes of the release`);
     }
+    this.onUnchargedCost?.();
     Object.assign(this.usage, cost);
     this.released?.lateCosts.add(this);
   }

@@ -69,6 +69,8 @@ export class Worker {
   private readonly held = new Set<Lease>();
   /** Abandoned handlers that still run. */
   private readonly hung = new Set<Batch>();
+  /** The batches that are not released yet, hung or not. */
+  private readonly handling = new Map<Batch, Promise<void>>();
   private failure?: AdmitError;
   /** The poll that has had no response. Repeating it recovers the claims that it may have made. */
   private unanswered?: { maxItems: number; requestId: string };
@@ -107,7 +109,7 @@ export class Worker {
         this.keeper.report(`claiming work from pool "${this.options.pool}" failed`, error);
         return [];
       });
-      for (const batch of batches) void this.handle(batch);
+      for (const batch of batches) this.handling.set(batch, this.handle(batch));
       if (batches.length === 0 && now() - started < CALL_MS / 2) await sleep(POLL_PAUSE_MS, signal);
     }
     if (this.failure) throw this.failure;
@@ -151,6 +153,7 @@ export class Worker {
       const { outcome } = outcomeOf(error);
       if (outcome === 'FAILED' || outcome === 'DEAD') this.keeper.report(`attempt ${attempt} of "${key}" failed`, error);
     } finally {
+      this.handling.delete(batch);
       this.vacate(batch);
     }
   }
@@ -201,6 +204,7 @@ export class Worker {
     if (this.failure) timers.push(setTimeout(interrupt, HUNG_DRAIN_MS), setTimeout(leave, HUNG_DRAIN_MS + GRACE_MS));
     while (this.held.size > 0) await this.released();
     timers.forEach(clearTimeout);
+    this.handling.forEach((released, batch) => this.keeper.abandon(batch.map(({ lease }) => lease), released));
     await this.awaitReleases();
   }
 

@@ -22,7 +22,8 @@ async function handle({ key, signal, setDone }) {
   note('done');
 }
 
-// The client stays open, so that it renews for abandoned handlers until they return.
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
-await new Client().work(pool, handle, { concurrency: 32, drainTimeoutMs: 1000, signal: stop.signal });
+const client = new Client();
+await client.work(pool, handle, { concurrency: 32, drainTimeoutMs: 1000, signal: stop.signal });
+await client.close();

@@ -1,5 +1,6 @@
 // Locks, order, max_hold, revocation, catch_up and failure codes.
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,7 +13,7 @@ import { startNode, until } from './servers.mjs';
 
 const retry = { max_attempts: 1, base: '0.1s' };
 const node = await startNode([
-  ...['recurring', 'codes', 'permits', 'slow', 'hung', 'stuck', 'long', 'outage'].map((name) => ({ name, retry, events: {} })),
+  ...['recurring', 'codes', 'permits', 'slow', 'hung', 'stuck', 'long', 'outage', 'closed', 'exits'].map((name) => ({ name, retry, events: {} })),
   { name: 'order', retry, buckets: [{ name: 'per-user', scope: 'KEY', key: 'user', capacity: 1, refill: 1, period: '10h' }] },
   { name: 'full', lanes: [{ name: 'high' }, { name: 'low' }], categories: { urgent: 'high' }, limits: { entries_per_tenant: 100 } },
   { name: 'batches', retry, lanes: [{ name: 'bulk', batch: { size: 3 } }] },
@@ -119,6 +120,32 @@ test('a hung handler keeps its lock and is reported', async (t) => {
   await until(() => errors.length > 0);
   assert.equal(errors[0], 'attempt 1 of "hung" still runs after a request to stop (MAX_HOLD)');
   assert.deepEqual(await node.failureCodes('hung'), {});
+});
+
+test('an abandoned handler is renewed and released after close', async (t) => {
+  const client = connect(t);
+  await client.schedule('closed', { tenant, key: 'slow' });
+  await client.work('closed', async () => {
+    await client.close();
+    await sleep(7000);
+  }, { ttlMs: 6000, maxHoldMs: 2000 });
+  await drained('closed');
+  assert.deepEqual(await node.failureCodes('closed'), {});
+  await until(() => client.keeper.cluster.closed);
+});
+
+test('renewing for an abandoned handler does not keep the process alive', async (t) => {
+  await connect(t).schedule('exits', { tenant, key: 'hung' });
+  const program = `const client = new (require('@admitd/client').Client)('${node.address}');
+    client.work('exits', () => new Promise(() => client.close()), { maxHoldMs: 2000 });`;
+  await promisify(execFile)(process.execPath, ['-e', program], { timeout: 60_000 });
+});
+
+test('a cost after take is reported once for each pool', async (t) => {
+  const errors = [];
+  const client = connect(t, (error) => errors.push(error.message));
+  for (const pool of ['permits', 'permits', 'codes']) (await client.take(pool, { tenant })).setActualCost(500);
+  assert.equal(errors.filter((message) => message.includes('a rate-only grant')).length, 2);
 });
 
 test('hung handlers make room until the worker stops', { timeout: 60_000 }, async (t) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { Drained } from '../dist/errors.js';
+import { Drained, LeaseLost } from '../dist/errors.js';
 import { Keeper } from '../dist/keeper.js';
 import { Lease } from '../dist/lease.js';
 import { now } from '../dist/time.js';
@@ -59,4 +59,30 @@ test('a late cost that is not charged is reported', async () => {
   assert.deepEqual([releases[1].amend, releases[1].outcome, errors.length], [true, 'DONE', 1]);
   lease.released.at -= 601_000;
   assert.throws(() => lease.permit.setActualCost(8), /within 10 minutes/);
+});
+
+for (const [reason, cause] of [['CANCELLED', () => new LeaseLost(true)], ['SHUTDOWN', () => new Drained()]]) {
+  for (const look of [(signal) => signal.aborted, (signal) => signal.throwIfAborted()]) {
+    test(`a batch keeps only its unmarked claims after ${reason}: ${look}`, async () => {
+      const { keeper, releases } = setUp();
+      const leases = ['a', 'b', 'c'].map((token) => new Lease({ token, expiresInMs: 60_000 }, now()));
+      let returned = false;
+      const error = await keeper.hold(leases, () => {
+        leases[0].permit.setDone();
+        leases[1].stop(cause());
+        returned = look(leases[1].signal);
+      }).catch((error) => error);
+      assert.deepEqual(releases.map((r) => [r.outcome, r.stopReason]), [['DONE', undefined], ['FAILED', reason], ['FAILED', reason]]);
+      assert.equal(error.stack.includes('setDone()'), returned);
+    });
+  }
+}
+
+test('a late cost with a wrong meter is reported', async () => {
+  const { keeper, lease, errors } = setUp();
+  await keeper.hold([lease], () => {});
+  keeper.cluster.call = async () => [{ result: 'ALREADY_RELEASED', settledLate: true, bucketIgnored: true }];
+  lease.permit.setActualCosts({ typo: 1 });
+  await keeper.lateCosts.flush();
+  assert.match(errors.join(), /cannot affect one of \["typo"\]/);
 });

@@ -32,6 +32,12 @@ class LateCosts:
         self._closed = threading.Event()
         self._changes: dict[Permit, int] = {}  # counted, to notice one that comes during a call
         self._running: Callable[[], bool] = lambda: False
+        self._warned_spent: set[str] = set()  # pools
+
+    def warn_spent(self, pool: str) -> None:
+        if pool not in self._warned_spent:
+            self._warned_spent.add(pool)
+            _warn(f"a rate-only grant of pool {pool} has no release; use permit(), or middleware without rate_only")
 
     def add(self, permit: Permit) -> None:
         with self._lock:
@@ -72,7 +78,7 @@ class LateCosts:
                     return
                 batch = dict(islice(self._changes.items(), MAX_BATCH))
             try:
-                await self._send([permit._release_request(amend=True) for permit in batch])
+                await self._send(list(batch))
             except AdmitError:
                 self._closed.wait(_PAUSE)
                 continue
@@ -81,23 +87,31 @@ class LateCosts:
                     if self._changes[permit] == changes:
                         del self._changes[permit]
 
-    async def _send(self, requests: list[ReleaseRequest]) -> None:
+    async def _send(self, permits: list[Permit]) -> None:
         """Raise if they should be sent again. What fails in a batch is repeated alone, so it cannot fail the others."""
-        alone = requests if len(requests) > 1 else []
+        requests = [permit._release_request(amend=True) for permit in permits]
+        alone = permits if len(permits) > 1 else []
         try:
             if alone:
                 batch, _ = await self._rpc.call(BatchReleaseRequest(requests=requests), retry=False)
-                alone = [r for r, got in zip(requests, batch.results, strict=True) if not got.response.settled_late]
+                alone = []
+                for permit, request, result in zip(permits, requests, batch.results, strict=True):
+                    if not result.response.settled_late:
+                        alone.append(permit)
+                    elif result.response.bucket_ignored:
+                        warn_ignored(permit, request)
             else:
                 response, _ = await self._rpc.call(requests[0], retry=False)
                 warn_if_uncharged(requests[0], response)
+                if response.bucket_ignored:
+                    warn_ignored(permits[0], requests[0])
         except RpcError as error:
             if error.transient:
                 raise
             if not alone:
                 _warn(error)
-        for request in alone:
-            await self._send([request])
+        for permit in alone:
+            await self._send([permit])
 
 
 def warn_if_uncharged(request: ReleaseRequest, response: ReleaseResponse) -> None:
@@ -107,6 +121,11 @@ def warn_if_uncharged(request: ReleaseRequest, response: ReleaseResponse) -> Non
         return
     if request.HasField("actual_cost") or request.actual_costs or request.unbilled:
         _warn(_FORGOTTEN)
+
+
+def warn_ignored(permit: Permit, request: ReleaseRequest) -> None:
+    names = sorted({request.bucket, *request.actual_costs, *request.observed} - {""})
+    log.warning("a release in pool %s cannot affect one of %s; correct or omit that name", permit.pool, names)
 
 
 def _warn(cause: object) -> None:

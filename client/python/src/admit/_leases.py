@@ -9,7 +9,7 @@ from typing import Any
 
 from ._acquisition import Acquisition, Acquisitions
 from ._errors import AdmitError, LeaseLost, NotStarted, RpcError
-from ._late_costs import LateCosts, warn_if_uncharged
+from ._late_costs import LateCosts, warn_if_uncharged, warn_ignored
 from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit
 from ._options import check_tokens, check_type, for_proto, named
@@ -62,6 +62,8 @@ class Leases:
                     permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
                 if permit._live:
                     await self.hold([permit], within)
+                else:
+                    permit._warn_spent = self._late_costs.warn_spent
             if permit._usable():
                 return permit
             await self.finish(permit, NotStarted())
@@ -110,9 +112,9 @@ class Leases:
             if permit._stop_reason != "CLOSED":
                 log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
             if error is None:
-                raise LeaseLost(permit._stop_reason) from failure
+                raise permit._interruption() from failure
         if error is None and permit._interrupted():
-            raise LeaseLost(permit._stop_reason)
+            raise permit._interruption()
 
     async def release(self, permits: Sequence[Permit], error: BaseException | None, on_late: OnReleased = None) -> None:
         """If admit is unavailable, this raises and goes on in the background, which calls `on_late` on success."""
@@ -139,7 +141,7 @@ class Leases:
             response, _ = await self.rpc.call(BatchReleaseRequest(requests=[request for _, request in pending]))
             for (permit, request), result in zip(pending, response.results, strict=True):
                 if result.response.bucket_ignored:
-                    _warn_ignored(permit, request)
+                    warn_ignored(permit, request)
             pending = [
                 item
                 for item, result in zip(pending, response.results, strict=True)
@@ -174,7 +176,7 @@ class Leases:
             await self._release_one(permit, request)
             return
         if response.bucket_ignored:
-            _warn_ignored(permit, request)
+            warn_ignored(permit, request)
         if response.result in (pb.LEASE_RESULT_LEASE_LOST, pb.LEASE_RESULT_CANCELLED):
             warn_if_uncharged(request, response)
             permit._ended(response)
@@ -182,8 +184,3 @@ class Leases:
 
 def _needs_cluster(request: AcquireRequest) -> bool:
     return bool(request.report_limits or request.keys or request.costs)
-
-
-def _warn_ignored(permit: Permit, request: ReleaseRequest) -> None:
-    names = sorted({request.bucket, *request.actual_costs, *request.observed} - {""})
-    log.warning("a release in pool %s cannot affect one of %s; correct or omit that name", permit.pool, names)

@@ -12,10 +12,10 @@ from .v1 import permit_pb2 as pb
 
 
 def shared_stop(batch: Sequence[Permit]) -> pb.StopReason | None:
-    """A request to stop that a handler saw on one claim concerns its whole batch, unless it is a cancel."""
+    """A request to stop that a handler saw on one claim concerns its whole batch."""
     for permit in batch:
         stop = permit._seen_stop()
-        if stop and stop != pb.STOP_REASON_CANCELLED:
+        if stop:
             return stop
     return None
 
@@ -23,6 +23,8 @@ def shared_stop(batch: Sequence[Permit]) -> pb.StopReason | None:
 def outcome_fields(permit: Permit, error: BaseException | None, batch_stop: pb.StopReason | None) -> dict[str, Any]:
     """Return the fields of the ReleaseRequest after work that raised `error`."""
     error, stop = permit._failure or error, batch_stop or permit._seen_stop()
+    if permit._done and not isinstance(error, NothingFound):
+        error = None
     finished = permit._done or not stop
     fields: dict[str, Any] = {"outcome": pb.OUTCOME_FAILED}
     match error:

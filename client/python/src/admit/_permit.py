@@ -16,6 +16,7 @@ from .v1.admission_service_pb2 import ReleaseRequest
 from .v1.shedding_pb2 import Shedding
 
 _LATE_COSTS_FOR = 600.0  # how long the cluster remembers a permit that has ended
+_NOT_MARKED_DONE = "; work that returns after a request to stop counts as unfinished unless it has called set_done()"
 
 
 class Permit(Lease):
@@ -29,6 +30,7 @@ class Permit(Lease):
     # Defaults, because most permits never change them.
     _owner: int | None = None  # the process that renews and releases the permit
     _done = False
+    _warn_spent: Callable[[str], None] | None = None  # set if it has no release that could carry a cost
     # The release sets these three.
     _outcome: Mapping[str, Any] = {}
     _released_at = math.inf
@@ -69,7 +71,7 @@ class Permit(Lease):
             raise LeaseLost(self._stop_reason)
 
     def set_done(self) -> None:
-        """Report that the work is finished, so that a normal return is DONE even after seeing a request to stop."""
+        """Report that the work is finished. It is then DONE, even after a request to stop or an exception."""
         self._done = True
 
     def set_actual_cost(self, cost: int) -> None:
@@ -99,6 +101,8 @@ class Permit(Lease):
         self._failure_code = code
 
     def _set_cost(self, field: str, value: object) -> None:
+        if self._warn_spent:
+            self._warn_spent(self.pool)
         age = time.monotonic() - self._released_at
         if age > _LATE_COSTS_FOR:
             raise AdmitError(
@@ -115,6 +119,15 @@ class Permit(Lease):
     def _interrupted(self) -> bool:
         """After the release: whether the work stopped early or the permit was lost."""
         return bool(self._loss_reason) or "stop_reason" in self._outcome
+
+    def _advice(self) -> str:
+        """After the release: why work that returned normally is not DONE, if it can change that."""
+        return _NOT_MARKED_DONE if "stop_reason" in self._outcome else ""
+
+    def _interruption(self) -> LeaseLost:
+        error = LeaseLost(self._stop_reason)
+        error._advice = self._advice()
+        return error
 
 
 class Claim(Permit):

@@ -185,7 +185,8 @@ class Worker(ABC):
             log.warning("releasing claims of pool %s failed: %s", self._request.pool, failure)
         for claim in claims:
             if claim._interrupted() and claim._owner and error is None:
-                log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, claim._stop_reason)
+                reason = (claim._stop_reason or "another job of its batch was asked to stop") + claim._advice()
+                log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, reason)
 
     async def _drain(self) -> None:
         limit = time.monotonic() + (_HUNG_DRAIN if len(self._hung) >= self._hung_limit else math.inf)

@@ -111,7 +111,7 @@ export class Acquisition {
       }
       if (decision?.permit) {
         const lease = new Lease(decision.permit, sent, shedding, limits);
-        if (this.tokensOnly || decision.permit.state === 'SPENT') return lease;
+        if (this.tokensOnly || decision.permit.state === 'SPENT') return this.shared.keeper.lateCosts.markSpent(lease);
         await this.shared.keeper.confirm([lease], this.patience.withinMs);
         if (decision.permit.state === 'LIVE' && lease.usable) return lease;
         if (++expired > MAX_EXPIRED_IN_TRANSIT) throw new LeaseLost();

@@ -95,7 +95,7 @@ class Attempt:
     def _complete(self, error: Ignore | None) -> Exception | None:
         released = self._release(None, lambda: self._swap(self._done, None))
         if self.permit._interrupted() or self._cancelled():
-            return self._not_over(LeaseLost(self.permit._stop_reason))
+            return self._not_over(self.permit._interruption())
         self._swap(self._payload, None if released else self._done)
         return error
 
