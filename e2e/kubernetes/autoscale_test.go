@@ -172,7 +172,8 @@ func replicas(o operator) int {
 
 func awaitReplicas(o operator, want int) {
 	o.t.Helper()
-	if !harness.Eventually(patience, func() bool { return replicas(o) == want }) {
+	const gaugeLag = time.Minute // for which it stays at 1 after the last claim
+	if !harness.Eventually(patience+gaugeLag, func() bool { return replicas(o) == want }) {
 		o.t.Fatalf("%d replicas, want %d:\n%s", replicas(o), want, o.run("kubectl -n prod describe hpa"))
 	}
 	o.t.Logf("%s %d replicas", time.Now().Format(time.TimeOnly), want)
