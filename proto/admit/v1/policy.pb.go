@@ -511,8 +511,8 @@ type Pool struct {
 	Fairness *Fairness `protobuf:"bytes,17,opt,name=fairness,proto3" json:"fairness,omitempty"`
 	// Keep a durable stream of the pool's events. Unset means none. Requires feature level 2.
 	Events *Events `protobuf:"bytes,18,opt,name=events,proto3" json:"events,omitempty"`
-	// The longest that a permit can be held, 1 s to 366 d. It then expires although it is
-	// renewed. A change applies to new permits. Unset means no limit. Requires feature level 3.
+	// How long work may run before it is asked to stop, 1 s to 366 d. Its permit then expires, unless it is renewed with
+	// until_released, as the SDKs do. A change applies to new permits. Unset means no limit. Requires feature level 3.
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// Keep a ledger of daily usage. Unset means none. Requires feature level 4.
 	Usage *UsageLedger `protobuf:"bytes,20,opt,name=usage,proto3" json:"usage,omitempty"`
