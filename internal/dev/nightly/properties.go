@@ -53,7 +53,7 @@ var properties = []property{
 	{"TestHistories", byLaws, 95, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
 	{"TestQuotaLaws", byLaws, 80, "meters, categories, keys, windows, deadlines and fairness together"},
 	{"TestQuotaLawsWithLongPermits", byLaws, 29, "the same, where large work waits behind long permits"},
-	{"TestAgree", byNaive, 140, "accounting, by a second implementation"},
+	{"TestAgree", byNaive, 130, "accounting, by a second implementation"},
 	{"TestEntryKeysInAnyHistory", byTest, 20, "I4 I13, with the locks, keys and order of due entries"},
 	{"TestCorrectionInAnyHistory", byTest, 10, "due times return after a wrong clock"},
 	{"TestMovesInAnyHistory", byLaws, 5, "a pool that moves arrives whole, and its old cluster grants nothing more"},
