@@ -62,6 +62,9 @@ func (s *State) replayAcquire(a *pendingAcquire, now Instant) bool {
 	}
 	a.result.Decision.Replayed = true
 	a.result.Decision.Permit, a.result.Decision.Borrowed = s.replayedPermit(seen, f, now)
+	if v := &a.result.Decision.Permit; v.State != PermitLive && s.permits.stillSpent(v.Token, a.op) {
+		v.State = PermitSpent
+	}
 	return true
 }
 
@@ -144,7 +147,7 @@ func (s *State) grantAcquire(a *pendingAcquire) {
 func (s *State) recordGrant(p *permitRow, id string, digest uint64, to *Decision) {
 	t := p.flow.tenant
 	if id != "" {
-		r := grantRecord{fence: p.fence}
+		r := grantRecord{fence: p.fence, spent: p.spent}
 		if p.token != (Token{}) {
 			r.tokens = []Token{p.token}
 		}
@@ -160,7 +163,7 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	f, op := a.flow, a.op
 	a.result.Decision.WouldShed = shed
 	if op.RateOnly || !f.tenant.mayRegister(f.lane, s.t) {
-		f.tenant.pool.recordSpent(op.Tenant, new(op.usage()))
+		f.tenant.pool.recordSpent(op.Tenant, new(op.usage()), false)
 		a.result.Decision.Permit = Permit{
 			Pool: op.Pool, Tenant: op.Tenant, Lane: f.lane.name, State: PermitSpent,
 		}

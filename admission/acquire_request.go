@@ -44,7 +44,9 @@ func (s *State) notePoll(p *pool, op *NextDue, claims []Token) {
 func (s *State) noteGrant(p *pool, r idempotency.Request, granted grantRecord) {
 	live := make([]idempotency.Permit, 0, usualClaims)
 	for _, token := range granted.tokens {
-		live = append(live, token.held())
+		if !granted.spent {
+			live = append(live, token.held())
+		}
 	}
 	r.Result = string(granted.pack(make([]byte, 0, 64)))
 	s.storeRequest(p, p.seen.Grants, &r, live)
@@ -124,7 +126,7 @@ func (s *State) forgetOld(p *pool) {
 	}
 	past := s.t.Add(-idempotency.Window)
 	for n := 0; n < forgetBatch && p.ended.Len() > 0 && p.ended.Front().at <= past; n++ {
-		s.permits.forgetEnded(p)
+		s.forgetEnded(p.ended.Pop())
 	}
 }
 

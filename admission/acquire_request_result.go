@@ -10,6 +10,8 @@ import (
 type grantRecord struct {
 	tokens []Token
 	fence  int64 // of an Acquire
+	// spent means that the tokens name no live permit. It is not packed.
+	spent bool
 }
 
 // pack appends the record as an idempotency.Request.Result. The encoding exists only in memory.

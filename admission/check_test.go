@@ -370,12 +370,15 @@ func (c *census) checkLingering() {
 	}
 }
 
-// checkLayers checks that every refund layer belongs to a live permit and an existing bucket,
+// checkLayers checks that every refund layer belongs to a releasable grant and an existing bucket,
 // which bounds their number, and lets the buckets check their own invariants.
 func (c *census) checkLayers() {
 	live := map[int64]bool{}
 	for _, p := range c.permits.live.Items() {
 		live[p.row.fence] = true
+	}
+	for _, e := range c.permits.ended.Items() {
+		live[e.row.settlement.OpenFence] = true
 	}
 	for _, p := range c.pools.list {
 		found, stored := 0, 0

@@ -120,6 +120,8 @@ type Acquire struct {
 	Nonce uint64
 	// MaxHold, if set, is when the permit expires although it is renewed, unless the pool's is shorter. It needs Level3.
 	MaxHold time.Duration
+	// ReleaseOptional, with Settle, asks for a spent grant that can still be released. It needs Level6; see DropHints.
+	ReleaseOptional bool
 }
 
 // WaiterKey identifies a waiter by the log position of its Acquire. The zero key means no waiter.

@@ -50,6 +50,8 @@ func (l FeatureLevel) DropHints(op Op) {
 		if l < Level6 {
 			op.Stopped, op.Amend = 0, false
 		}
+	case *Acquire:
+		op.ReleaseOptional = op.ReleaseOptional && l >= Level6
 	case *Renew:
 		op.UntilReleased = op.UntilReleased && l >= Level6
 		if l < Level5 { // the permit keeps its reservation
@@ -119,6 +121,8 @@ func (op *UpdateTenant) requiredLevel() (FeatureLevel, string) {
 
 func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 	switch {
+	case a.ReleaseOptional:
+		return Level6, "release_optional"
 	case a.MaxHold != 0:
 		return Level3, "max_hold"
 	case a.Costs != "":

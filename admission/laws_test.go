@@ -195,7 +195,7 @@ func (h *history) checkDecision(op *Acquire, r *AcquireResult) {
 	case d.Replayed:
 		want(h, "state of a replayed permit is known", d.Permit.State != 0, true)
 	case d.Permit.State == PermitSpent:
-		want(h, "there is nothing to give back", op.RateOnly && !op.Settle || d.WouldShed != nil, true)
+		want(h, "there is nothing to give back", op.RateOnly && !op.Settle || op.ReleaseOptional || d.WouldShed != nil, true)
 	default:
 		h.checkGranted(d.Permit)
 		want(h, "permit is the tenant's", d.Permit.Tenant, op.Tenant)

@@ -37,7 +37,7 @@ func (s *State) deleteTenants(p *pool) bool {
 			break
 		}
 		if t.entries == 0 && t.reports == 0 {
-			s.removeTenant(t)
+			budget = max(s.evict(t, budget+1)-1, 0)
 			continue
 		}
 		for _, f := range t.flows {
@@ -59,7 +59,7 @@ func (s *State) deleteRecords(p *pool) bool {
 		case len(p.runtimeOverrides) > 0:
 			s.removeOverride(firstFrom(s.overrides, &overrideRow{pool: p}))
 		case p.ended.Len() > 0:
-			s.permits.forgetEnded(p)
+			s.forgetEnded(p.ended.Pop())
 		case p.dones.Len() > 0:
 			s.dropDone(p.dones.Pop())
 		default:

@@ -47,6 +47,8 @@ type permitRow struct {
 	overdue, exclusive bool
 	// lostSlot means that it is Slotless only because it is overdue.
 	lostSlot bool
+	// spent means that it ended at its grant, and is not in permitTable.live.
+	spent bool
 	// generation identifies the buckets that charged the permit.
 	generation limit.Generation
 	token      Token
@@ -184,7 +186,7 @@ func (pt *permitTable) view(p *permitRow, now Instant) Permit {
 		Pool:      p.flow.tenant.pool.name, Tenant: p.flow.tenant.id, Lane: p.flow.lane.name,
 	}
 	switch {
-	case p.token == Token{}:
+	case p.spent:
 		v.State, v.ExpiresIn = PermitSpent, 0
 	case p.cancelled:
 		v.State = PermitCancelled

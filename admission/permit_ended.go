@@ -21,31 +21,42 @@ type endedItem struct {
 
 func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
-// remember records a permit that has just ended, within limits.ended_permits. op is nil if it has expired.
-func (pt *permitTable) remember(ref permitRef, category string, op *Release, why LossReason) {
-	pt.seq++
-	t := ref.permit.flow.tenant
-	pool := t.pool
-	pt.insertEnded(&endedRow{
-		token: ref.token(), pool: pool, tenant: t.id, at: pt.t, seq: pt.seq,
-		expired: op == nil, loss: why, settlement: pt.settlementOf(ref.permit, category, op),
+// remember records a permit that has just ended. op is nil if it has expired.
+func (s *State) remember(ref permitRef, category string, op *Release, why LossReason) {
+	s.addEnded(ref.permit.flow.tenant, endedRow{
+		token: ref.token(), expired: op == nil, loss: why, settlement: s.settlementOf(ref.permit, category, op),
 	})
-	for int64(pool.ended.Len()) > pool.limits.EndedPermits {
-		if pt.featureLevel.has(settleLate) {
-			pt.ended.Delete(endedItem{permitKey: pool.ended.PopFromLargest().token.key()})
+}
+
+// addEnded stores a row as of now, within limits.ended_permits.
+func (s *State) addEnded(t *tenant, e endedRow) {
+	s.seq++
+	e.pool, e.tenant, e.at, e.seq = t.pool, t.id, s.t, s.seq
+	s.permits.insertEnded(&e)
+	for queue := &t.pool.ended; int64(queue.Len()) > t.pool.limits.EndedPermits; {
+		if s.featureLevel.has(settleLate) {
+			s.forgetEnded(queue.PopFromLargest())
 		} else {
-			pt.forgetEnded(pool)
+			s.forgetEnded(queue.Pop())
 		}
 	}
 }
 
-func (pt *permitTable) insertEnded(e *endedRow) {
-	stored := e.pool.ended.Push(e.tenant, *e)
-	pt.ended.Set(endedItem{e.token.key(), stored})
+// forgetEnded deletes a row that has left its pool's queue.
+func (s *State) forgetEnded(queued *endedRow) {
+	current, _ := s.permits.ended.Delete(endedItem{permitKey: queued.token.key()})
+	s.closeSpent(current.row)
 }
 
-func (pt *permitTable) forgetEnded(p *pool) {
-	pt.ended.Delete(endedItem{permitKey: p.ended.Pop().token.key()})
+// resettle replaces a row's settlement in a copy, since a snapshot may hold the row.
+func (pt *permitTable) resettle(e endedRow, to Settlement) {
+	e.settlement = to
+	pt.ended.Set(endedItem{e.token.key(), &e})
+}
+
+func (pt *permitTable) insertEnded(e *endedRow) {
+	stored := e.pool.ended.Push(e.tenant, *e)
+	pt.ended.Load(endedItem{e.token.key(), stored})
 }
 
 // released returns the released permit that the token names, or nil.

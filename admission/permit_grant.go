@@ -18,10 +18,12 @@ type requestTerms struct {
 	lockKey, dedupeKey string
 	// settle stores a Slotless permit, so that its cost can be settled later.
 	settle bool
+	// releaseOptional stores it as a spent grant instead; see permit_spent.go.
+	releaseOptional bool
 }
 
 func (a *Acquire) terms() requestTerms {
-	return requestTerms{a.usage(), a.TTL, a.MaxHold, a.Nonce, a.WorkerID, a.LockKey, a.DedupeKey, a.Settle}
+	return requestTerms{a.usage(), a.TTL, a.MaxHold, a.Nonce, a.WorkerID, a.LockKey, a.DedupeKey, a.Settle, a.releaseOptional()}
 }
 
 // grantSpec describes the permit to grant. Only a claim has more than the terms.
@@ -39,9 +41,9 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	s.registerFlow(f)
 	kind := f.kind()
 	amount := f.amountOf(&spec.Usage, kind)
-	spent := spec.Slotless && !spec.settle
+	spent := spec.Slotless && !spec.settle || spec.releaseOptional
 	if spent {
-		f.tenant.pool.recordSpent(f.tenant.id, &spec.Usage)
+		f.tenant.pool.recordSpent(f.tenant.id, &spec.Usage, spec.releaseOptional)
 		defer s.emitBudgets(s.watchBudgets(f.tenant, spec.Category))
 	}
 	s.takeTokens(f, &spec.Usage)
@@ -56,7 +58,12 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	}
 	p.generation, p.borrowed = f.tenant.pool.buckets.Generation(), kind == borrowing
 	if spent {
-		p.token = Token{}
+		p.spent = true
+		if spec.releaseOptional {
+			s.rememberSpent(p)
+		} else {
+			p.token = Token{}
+		}
 		s.noteIdle(f.tenant)
 		return p
 	}

@@ -27,6 +27,9 @@ type Settlement struct {
 
 	// Unrefunded is what lower late costs have not returned to rates, by bucket. A higher one is paid from that first.
 	Unrefunded Amounts
+	// OpenFence is the fence of a spent grant that no release has settled, or 0. Borrowed is as in its Decision.
+	OpenFence int64
+	Borrowed  bool
 }
 
 // settlementOf returns zero if the permit takes no late cost. op is nil for an expiry.
@@ -44,10 +47,13 @@ func (c *counters) settlementOf(p *permitRow, category string, op *Release) Sett
 	}
 }
 
+func (t *Settlement) usage() limit.Usage {
+	return limit.Usage{Cost: t.Cost, Category: t.Category, Costs: t.Costs, Keys: t.Keys, Slotless: true}
+}
+
 // unpack is the inverse of settlementOf. The permit has only what pricing reads.
 func (t *Settlement) unpack() (*permitRow, *Release) {
-	u := limit.Usage{Cost: t.Cost, Category: t.Category, Costs: t.Costs, Keys: t.Keys, Slotless: true}
-	return &permitRow{Usage: u, generation: t.Generation}, &Release{
+	return &permitRow{Usage: t.usage(), generation: t.Generation}, &Release{
 		Outcome: t.Outcome, Unbilled: t.Unbilled, Estimated: t.Estimated, TenantOnly: t.TenantOnly,
 		ActualCost: t.ActualCost, ActualCosts: t.ActualCosts,
 	}
@@ -82,9 +88,8 @@ func (s *State) settleEnded(op *Release) bool {
 		change.SubtractCosts(&was)
 		t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &change)
 	}
-	row := *e // a snapshot may hold e
-	row.settlement = next
-	s.permits.ended.Set(endedItem{e.token.key(), &row})
+	s.closeSpent(e)
+	s.permits.resettle(*e, next)
 	return true
 }
 

@@ -69,6 +69,9 @@ func (s *State) release(op *Release) *ReleaseResult {
 	res := &ReleaseResult{Result: LeaseLost}
 	res.Pool, res.Tenant = s.permits.ownerOf(p, op.Token)
 	if p == nil {
+		if e := s.permits.endedPermit(op.Token); e.releasable(s.t) {
+			return s.releaseSpent(e, op)
+		}
 		if res.Loss = s.permits.lossOf(op.Token); s.permits.released(op.Token) != nil {
 			res.Result = LeaseAlreadyReleased
 		}
@@ -100,7 +103,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	}
 	s.endAttempt(ref, op, keyOverloaded)
 	s.endRef(ref, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
-	s.permits.remember(ref, category, op, 0)
+	s.remember(ref, category, op, 0)
 	return res
 }
 
@@ -173,7 +176,7 @@ func (s *State) expirePermit(p *permitRow, why LossReason) int {
 		}
 		s.endRef(ref, false)
 		if s.featureLevel.has(rememberExpiredPermits) {
-			s.permits.remember(ref, category, nil, why)
+			s.remember(ref, category, nil, why)
 		}
 		if s.permits.get(p.token.key()) == nil {
 			return n + 1

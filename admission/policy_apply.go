@@ -241,7 +241,7 @@ func (s *State) dropPool(p *pool) {
 		s.removeTenant(t)
 	}
 	for p.ended.Len() > 0 {
-		s.permits.forgetEnded(p)
+		s.forgetEnded(p.ended.Pop())
 	}
 	for p.dones.Len() > 0 {
 		s.dropDone(p.dones.Pop())

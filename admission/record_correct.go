@@ -83,7 +83,7 @@ func (op *CorrectUsage) check(ledger *usage.Ledger, rows []*usage.Row) *Error {
 // to track the tenant.
 func (s *State) adjustBuckets(t *tenant, category string, keys Keys, change func(limit.Scopes)) {
 	scopes := limit.PoolScope
-	if t.resident() || t.refused() == nil && t.mayRegister(t.config.lane, s.t) {
+	if t.trackable(s.t) {
 		scopes = limit.AllScopes
 		s.register(t)
 	}

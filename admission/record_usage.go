@@ -26,10 +26,13 @@ func (p *pool) record(k usage.Key, used *usage.Totals) {
 	p.usage.Record(k, used, tenants)
 }
 
-// recordSpent records a grant that has no permit to end.
-func (p *pool) recordSpent(tenant string, u *limit.Usage) {
+// recordSpent records a grant that has no permit to end. One that can be released counts as done until it is.
+func (p *pool) recordSpent(tenant string, u *limit.Usage, releasable bool) {
 	if p.usage.Enabled() {
 		used := usage.Totals{Grants: 1, Cost: u.Cost, Meters: appendMeters(make([]usage.Meter, 0, usualMeters), u.Costs)}
+		if releasable {
+			used.Done = 1
+		}
 		p.record(usage.Key{Tenant: tenant, Category: u.Category, Keys: u.Keys}, &used)
 	}
 }
@@ -76,21 +79,40 @@ func (s *State) recordRelease(ref permitRef, op *Release) {
 	}
 	used := s.costsOf(p, op, make([]usage.Meter, 0, usualMeters))
 	used.Grants = 1
-	switch {
-	case p.shareAsked > 0:
+	if p.shareAsked > 0 {
 		used.Grants = op.ShareGrants
-	case op.Outcome == OutcomeDone:
-		used.Done = 1
-	case op.Outcome == OutcomeThrottled:
-		used.Throttled = 1
-	case op.Outcome == OutcomeNotStarted:
-		used.NotStarted = 1
-	default:
-		used.Failed = 1
+	} else {
+		countOutcome(&used, op.Outcome)
 	}
 	if used.Grants > 0 || used.Cost > 0 { // not an unused token share
 		s.recordEnd(ref, &used)
 	}
+}
+
+func countOutcome(used *usage.Totals, outcome Outcome) {
+	switch outcome {
+	case OutcomeDone:
+		used.Done++
+	case OutcomeThrottled:
+		used.Throttled++
+	case OutcomeNotStarted:
+		used.NotStarted++
+	default:
+		used.Failed++
+	}
+}
+
+// recordSpentRelease replaces what recordSpent has recorded, which was as for the release assumed.
+func (s *State) recordSpentRelease(p *permitRow, assumed, op *Release) {
+	t := p.flow.tenant
+	if !t.pool.usage.Enabled() {
+		return
+	}
+	change := s.costsOf(p, op, nil)
+	change.SubtractCosts(new(s.costsOf(p, assumed, nil)))
+	change.Done--
+	countOutcome(&change, op.Outcome)
+	t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &change)
 }
 
 // recordExpiry records a permit, or a part of a batch, that ends without a release.

@@ -64,7 +64,7 @@ const (
 	PermitReleased
 	PermitLost
 	PermitCancelled
-	// PermitSpent is the state of a rate-only grant that took tokens and has nothing to release.
+	// PermitSpent is the state of a rate-only grant that took tokens and needs no release.
 	PermitSpent
 )
 

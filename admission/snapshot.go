@@ -252,6 +252,7 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, strings.Replace(text, " Repeated:false", "", 1))
 		case QueueRow, WaiterRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Value: ReviewAt:0}", "}", 1)
+			text = strings.Replace(text, " ReleaseOptional:false}", "}", 1)
 			text = strings.Replace(text, " Since:0}", "}", 1)
 			text = strings.Replace(text, " FreedAt:0}", "}", 1)
 			if _, ok := row.(WaiterRow); ok {

@@ -151,7 +151,7 @@ func (r *waiterRow) export() WaiterRow {
 		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.Slotless,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
 		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
-		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt, Since: r.since,
+		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt, Since: r.since, ReleaseOptional: r.releaseOptional,
 	}
 }
 

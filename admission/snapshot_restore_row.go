@@ -237,7 +237,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey),
 		requestTerms: requestTerms{
 			limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Slotless: row.RateOnly},
-			row.TTL, row.MaxHold, row.Nonce, row.Worker, row.LockKey, row.DedupeKey, row.Settle,
+			row.TTL, row.MaxHold, row.Nonce, row.Worker, row.LockKey, row.DedupeKey, row.Settle, row.ReleaseOptional,
 		},
 	}
 	r.s.insertWaiter(w, &waiterRow{
@@ -276,7 +276,7 @@ func (r *restorer) addRequest(row RequestRow) error {
 		}
 	}
 	p.seen.Grants.Add(&idempotency.Request{
-		Tenant: row.Tenant, ID: row.ID, Owner: row.Owner, Digest: row.Digest, Result: string(grantRecord{row.Tokens, row.Fence}.pack(nil)),
+		Tenant: row.Tenant, ID: row.ID, Owner: row.Owner, Digest: row.Digest, Result: string(grantRecord{tokens: row.Tokens, fence: row.Fence}.pack(nil)),
 		At: row.At, Seq: row.Seq, RetryFor: row.RetryFor,
 	}, live...)
 	return nil

@@ -398,7 +398,8 @@ type WaiterRow struct {
 	// FreedAt is when a key or a lock last stopped holding it, or 0.
 	FreedAt Instant
 	// Since is when it began to wait, or 0 below Level5.
-	Since Instant
+	Since           Instant
+	ReleaseOptional bool
 }
 
 // DoneRow is a dedupe key whose job is done.

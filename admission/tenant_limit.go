@@ -67,6 +67,11 @@ func (t *tenant) returnsAt(l *lane, at Instant) Instant {
 // mayRegister reports whether the pool's tenant limits admit the tenant.
 func (t *tenant) mayRegister(l *lane, now Instant) bool { return len(t.fullLimits(l, now)) == 0 }
 
+// trackable reports whether the tenant's own buckets can be charged, which may need it to be registered again.
+func (t *tenant) trackable(now Instant) bool {
+	return t.resident() || t.refused() == nil && t.mayRegister(t.config.lane, now)
+}
+
 // mayEnter reports whether a log entry at that instant might admit the tenant. Unlike mayRegister, it
 // allows for the room that forgetIdle would make first.
 func (t *tenant) mayEnter(l *lane, at Instant) bool {
@@ -156,9 +161,10 @@ func (t *tenant) indexIdle() {
 // buckets, and no tag that keeps them. It evicts those with an override immediately, because they never
 // count as new. The others would count as new on their return, so they stay evictable for evictableFor.
 func (s *State) forgetIdle(p *pool) {
+	layers := forgetLimit
 	for range forgetLimit {
 		next, ok := p.idle.Min()
-		if !ok || next.at > s.t {
+		if !ok || layers == 0 || next.at > s.t {
 			break
 		}
 		switch t := next.tenant; {
@@ -169,27 +175,28 @@ func (s *State) forgetIdle(p *pool) {
 		case t.unconfigured():
 			s.setIdle(t, next.at, true)
 		default:
-			s.removeTenant(t)
+			layers = s.evict(t, layers)
 		}
 	}
 	for range forgetLimit {
 		next, ok := p.evictable.Min()
-		if !ok || s.t.Sub(next.at) < evictableFor {
+		if !ok || layers == 0 || s.t.Sub(next.at) < evictableFor {
 			return
 		}
-		s.removeTenant(next.tenant)
+		layers = s.evict(next.tenant, layers)
 	}
 }
 
 // evictExcess evicts the longest-evictable tenants while the pool has more than limits.tenants. It runs
 // last in a log entry, when no operation refers to them any more.
 func (s *State) evictExcess(p *pool) {
+	layers := forgetLimit
 	for range forgetLimit {
 		longest, ok := p.evictable.Min()
-		if !ok || p.unconfigured+int64(p.evictable.Len()) <= p.limits.Tenants {
+		if !ok || layers == 0 || p.unconfigured+int64(p.evictable.Len()) <= p.limits.Tenants {
 			return
 		}
-		s.removeTenant(longest.tenant)
+		layers = s.evict(longest.tenant, layers)
 	}
 }
 
@@ -201,6 +208,16 @@ func (t *tenant) keepsTurn() bool {
 		return t.legacyKeepsTurn()
 	}
 	return !t.unconfigured() && (t.awaitsTurn() || t.leads())
+}
+
+// evict removes an idle tenant, once it has dropped the refund layers of its spent grants. It drops at most that many
+// layers, and returns how many more it could have.
+func (s *State) evict(t *tenant, layers int) int {
+	layers -= s.writeBuckets(t).DropTenantLayers(layers)
+	if layers > 0 {
+		s.removeTenant(t)
+	}
+	return layers
 }
 
 func (s *State) removeTenant(t *tenant) {

@@ -138,3 +138,23 @@ func (w *wholeSchedule) fillErrors() {
 	}
 	w.result.Err = nil
 }
+
+// limitsQuery says when the answer to an Acquire has its limits. The zero query never does.
+type limitsQuery struct {
+	op                *admission.Acquire
+	ifGranted, ifShed bool
+}
+
+func (r Request) limitsOf() limitsQuery {
+	op, _ := r.Op.(*admission.Acquire)
+	return limitsQuery{op, r.ReportLimits, r.ExplainDenial}
+}
+
+// setLimits sets Limits and Explained.
+func (a *Answer) setLimits(st *admission.State, at admission.Instant, q limitsQuery) {
+	res, ok := a.Result.(*admission.AcquireResult)
+	a.Explained = q.ifShed && ok && res.Decision.Shed != nil
+	if a.Explained || q.ifGranted && ok && granted(*a) {
+		a.Limits = st.GrantLevels(at, q.op)
+	}
+}

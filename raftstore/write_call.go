@@ -27,20 +27,14 @@ type Request struct {
 	DryRun bool
 	// ReportLimits asks for Answer.Limits if an Acquire is granted.
 	ReportLimits bool
+	// ExplainDenial asks for them if it is shed.
+	ExplainDenial bool
 	// CallWait, if set, ends the call of a queued Acquire before its MaxWait does; see Answer.Queued.
 	// The Acquire must have a request ID.
 	CallWait time.Duration
 	// Span is the span of the enclosing call, or nil if that is not traced. The request's time in the
 	// log and in the queue is recorded in child spans.
 	Span trace.Span
-}
-
-// limitsOf returns the Acquire whose grant is to report limits, or nil.
-func (r Request) limitsOf() *admission.Acquire {
-	if a, ok := r.Op.(*admission.Acquire); ok && r.ReportLimits {
-		return a
-	}
-	return nil
 }
 
 // Answer is what was decided, and the state right after. What it points to may
@@ -69,9 +63,11 @@ type Answer struct {
 	Elapsed time.Duration
 	// Levels are how the buckets of each part of a Take stand.
 	Levels [][]admission.TakeLevel
-	// Limits are how the buckets of a granted Acquire stand after its log entry, if the
+	// Limits are how the buckets of an Acquire stand after its log entry, if the
 	// request asked. A dry run charges nothing, so it shows them as they are. A LeaseShare always has them.
 	Limits []admission.TakeLevel
+	// Explained means that the Acquire was shed, and asked for ExplainDenial.
+	Explained bool
 }
 
 // setElapsed sets Elapsed for a call that arrived in the term that decided it.
@@ -79,13 +75,6 @@ type Answer struct {
 func (a *Answer) setElapsed(arrived admission.Instant) {
 	if a.Shedding != nil {
 		a.Elapsed = max(a.Shedding.At.Sub(arrived), 0)
-	}
-}
-
-// setLimits sets Limits if the answer grants op, which is nil unless they were asked for.
-func (a *Answer) setLimits(st *admission.State, at admission.Instant, op *admission.Acquire) {
-	if op != nil && granted(*a) {
-		a.Limits = st.GrantLevels(at, op)
 	}
 }
 
@@ -160,8 +149,7 @@ type item struct {
 	// place is the answer's place in the call.
 	place    int
 	heldRows int
-	// limitsOf is the Acquire, if its grant is to report limits.
-	limitsOf *admission.Acquire
+	limitsOf limitsQuery
 	// whole is set for a part of a Schedule, whose entries begin at offset.
 	whole  *wholeSchedule
 	offset int

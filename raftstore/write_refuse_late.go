@@ -25,7 +25,8 @@ func (t *term) winnow(items []*item) []*item {
 
 // refuseLate answers the sealed items that the state refuses at that time, and returns the others.
 func (t *term) refuseLate(items []*item, when moment) []*item {
-	t.refuse(when, len(items), func(i int) Request { return Request{Op: items[i].refusable} }, func(i int, a Answer) {
+	request := func(i int) Request { return Request{Op: items[i].refusable, ExplainDenial: items[i].limitsOf.ifShed} }
+	t.refuse(when, len(items), request, func(i int, a Answer) {
 		it := items[i]
 		items[i] = nil
 		it.call.answers[it.place] = a

@@ -97,6 +97,9 @@ func (t *Refusals) Recall(r Request) *admitv1.Shed {
 	for _, l := range shed.GetBlocking() {
 		l.RetryAfter = less(l.RetryAfter, age)
 	}
+	if shed.Denial != nil {
+		shed.Denial.ResetsIn = less(shed.Denial.ResetsIn, age)
+	}
 	return shed
 }
 

@@ -34,7 +34,8 @@ var (
 // Eligible reports whether a request may be granted from a share: it takes only tokens, and asks
 // for nothing else that the cluster would note or check. Its report_limits gets estimates.
 func Eligible(r *admitv1.AcquireRequest) bool {
-	return r.GetRateOnly() && !r.GetSettle() && !r.GetDryRun() && r.GetRequestId() == "" && r.GetBacklog() == 0 &&
+	needsNoRecord := r.GetRequestId() == "" && (!r.GetSettle() || r.GetReleaseOptional()) || r.GetReleaseOptional() && r.GetMaxWait().AsDuration() == 0
+	return r.GetRateOnly() && needsNoRecord && !r.GetDryRun() && r.GetBacklog() == 0 &&
 		r.GetLockKey() == "" && r.GetDedupeKey() == "" && r.Ttl == nil && r.MaxHold == nil && r.IssuedAt == nil && r.TotalWait == nil &&
 		len(r.GetCosts()) == 0 && len(r.GetKeys()) == 0 &&
 		len(r.GetWorkerId()) <= maxNameBytes && costOf(r) >= 1 && costOf(r) <= maxShareTokens &&

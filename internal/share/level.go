@@ -51,6 +51,7 @@ func withLimits(grant *admitv1.AcquireResponse, levels []Level) *admitv1.Acquire
 	for _, l := range levels {
 		out.Limits = append(out.Limits, &admitv1.BucketLimit{
 			Bucket: l.GetBucket(), Scope: l.GetScope(), Capacity: l.GetCapacity(), Remaining: l.Left, FullIn: durationpb.New(l.FullIn()),
+			Kind: admitv1.LimitKind_LIMIT_KIND_RATE, Window: durationpb.New(Level{ShareBucket: l.ShareBucket}.FullIn()),
 		})
 	}
 	return out

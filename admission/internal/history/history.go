@@ -53,6 +53,7 @@ const (
 	EarlierLevels   // a history that begins below the latest feature level, and is upgraded
 	ClockJumps      // the wall clock jumps far and returns, and windows change their time zone
 	Moves           // MovePool, at level 5
+	SpentGrants     // grants with an optional release, at level 6
 
 	// All is every feature.
 	All Features = 1<<iota - 1
@@ -208,7 +209,7 @@ func (g *Generator) observeAcquire(r *admission.AcquireResult) {
 	case r.Err != nil:
 	case d.Waiter != admission.WaiterKey{}:
 		g.waiters = append(g.waiters, d.Waiter)
-	case d.Granted() && d.Permit.State != admission.PermitSpent:
+	case d.Granted() && d.Permit.Token != admission.Token{}:
 		g.tokens = append(g.tokens, d.Permit.Token)
 	}
 }

@@ -23,6 +23,9 @@ func (g *Generator) acquire() *admission.Acquire {
 		Backlog: rarely[int64](g, 4, "backlog", 1, 2, 3, 4, 5, admission.Absent, admission.Absent),
 	}
 	op.Category, op.Settle = g.category(op.Pool), op.RateOnly && g.oneIn(2, "settle")
+	if g.Uses(SpentGrants) && g.s.FeatureLevel() >= admission.Level6 && g.oneIn(5, "release_optional") {
+		op.RateOnly, op.Settle, op.ReleaseOptional = true, true, true
+	}
 	if g.oneIn(2, "waits") {
 		op.MaxWait = g.maxWait()
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// A bucket's deficit is kept as a stack of layers, one for each live permit, in grant order.
+// A bucket's deficit is kept as a stack of layers, one for each grant that can be released, in grant order.
 // Refill removes tokens from the top, so the layers up to a permit's add up to the lowest
 // deficit since its grant. That is the most it may get back; admission/DESIGN.md has the proof.
 // Charges that cannot be refunded join the next layer above them.
@@ -62,6 +62,9 @@ func (v View) CloseRefund(u *Usage, g Generation, fence int64) {
 		}
 	}
 	for _, i := range sel.tenant {
+		if v.account == nil { // its layers went with it
+			break
+		}
 		if s, st := v.numbers.specs[i], &v.account.states[i]; st.hadLayers {
 			st.layered = s.mergeLayer(bucketID{v.account.num, s.name}, st.layered, fence)
 		}
@@ -73,6 +76,23 @@ func (v View) CloseRefund(u *Usage, g Generation, fence int64) {
 			s.keys.setLayered(name, s.mergeLayer(s.keyID(name), s.keys.layered.Get(name), fence))
 		}
 	}
+}
+
+// DropTenantLayers deletes up to n layers of the TENANT buckets, which are about to be dropped, and returns how many.
+func (v View) DropTenantLayers(n int) (dropped int) {
+	for i, s := range v.numbers.specs {
+		st := &v.account.states[i]
+		if !st.hadLayers {
+			continue
+		}
+		layers := stack{s, bucketID{v.account.num, s.name}, st.layered}
+		for l, ok := layers.above(0); ok && dropped < n; l, ok = layers.above(l.fence) {
+			layers.delete(l.fence)
+			dropped++
+		}
+		st.layered = layers.sum
+	}
+	return dropped
 }
 
 // amount is an exact number of tokens: whole + fraction/period, with the bucket's period in nanoseconds.

@@ -62,6 +62,9 @@ func shrinkAcquire(item *admitv1.BatchAcquireResult, limit int) {
 	// All or none: a caller would take the tightest of a partial list for the real limit.
 	if item.SizeVT() > limit {
 		resp.Limits = nil
+		if denial := resp.GetDecision().GetShed().GetDenial(); denial != nil {
+			denial.Buckets = nil
+		}
 	}
 }
 

@@ -84,81 +84,77 @@ func (DecisionSource) EnumDescriptor() ([]byte, []int) {
 // AcquireRequest asks for one permit.
 type AcquireRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`. An unknown pool is
-	// NOT_FOUND.
+	// The pool. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`. An unknown pool is NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and, from
-	// feature level 2, `@ + | =` and non-ASCII letters, marks and digits.
+	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and, from feature level 2, `@ + | =` and non-ASCII
+	// letters, marks and digits.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The type of work, which the policy maps to a lane. Up to 128 bytes.
-	// Empty means the tenant's default lane. An unmapped category is
-	// INVALID_ARGUMENT (UNKNOWN_CATEGORY).
+	// The type of work, which the policy maps to a lane. Up to 128 bytes. Empty means the tenant's default lane. An
+	// unmapped category is INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// Tokens to take from each bucket that charges COST. Defaults to 1. From 1 to
-	// 2^53, with dry_run also 0; anything else is INVALID_ARGUMENT.
+	// Tokens to take from each bucket that charges COST. Defaults to 1. From 1 to 2^53, with dry_run also 0; anything
+	// else is INVALID_ARGUMENT.
 	Cost *int64 `protobuf:"varint,4,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
 	// Time to live of the permit, 1 s to 24 h. Defaults to the pool's permit_ttl.
 	Ttl *durationpb.Duration `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// How long to queue if the request cannot be granted now, 0 to 60 s. Defaults
-	// to 0 (no wait). The wait ends 200 ms before the call's deadline.
+	// How long to queue if the request cannot be granted now, 0 to 60 s. Defaults to 0 (no wait). The wait ends 200 ms
+	// before the call's deadline.
 	MaxWait *durationpb.Duration `protobuf:"bytes,6,opt,name=max_wait,json=maxWait,proto3" json:"max_wait,omitempty"`
-	// A lock that at most lock_max_active of the tenant's permits can hold
-	// concurrently. Same format as `tenant`. Empty means no lock.
+	// A lock that at most lock_max_active of the tenant's permits can hold concurrently. Same format as `tenant`. Empty
+	// means no lock.
 	LockKey string `protobuf:"bytes,7,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
-	// Identifies the job across callers. The tenant gets at most one live permit
-	// for it, and none for the pool's done_retention after a Release with DONE.
-	// Same format as `tenant`. Empty disables deduplication.
+	// Identifies the job across callers. The tenant gets at most one live permit for it, and none for the pool's
+	// done_retention after a Release with DONE. Same format as `tenant`. Empty disables deduplication.
 	DedupeKey string `protobuf:"bytes,8,opt,name=dedupe_key,json=dedupeKey,proto3" json:"dedupe_key,omitempty"`
-	// Idempotency key. Up to 256 bytes, unique within the tenant for 10 minutes
-	// of cluster time. If empty, a retry is a new call. Reusing the ID with
-	// different fields (other than max_wait, total_wait, issued_at and backlog)
-	// is FAILED_PRECONDITION (REQUEST_MISMATCH).
+	// Idempotency key. Up to 256 bytes, unique within the tenant for 10 minutes of cluster time. If empty, a retry is a
+	// new call. Reusing the ID with different fields (other than max_wait, total_wait, issued_at and backlog) is
+	// FAILED_PRECONDITION (REQUEST_MISMATCH).
 	//
-	// Once the permit has ended, a pool at limits.request_ids may forget the ID
-	// sooner. An ID that begins with "admit-retry-30s-", for any number of seconds,
-	// is forgotten when the permit ends or after that time. A retry with a
+	// Once the permit has ended, a pool at limits.request_ids may forget the ID sooner. An ID that begins with
+	// "admit-retry-30s-", for any number of seconds, is forgotten when the permit ends or after that time. A retry with a
 	// forgotten ID is a new call.
 	RequestId string `protobuf:"bytes,9,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// When the call was first sent, by the caller's clock; keep it across
-	// retries. Request IDs are retained for at most 10 minutes, so an older request
-	// is FAILED_PRECONDITION (STALE_REQUEST) instead of being granted twice. Unset
-	// skips this check.
+	// When the call was first sent, by the caller's clock; keep it across retries. Request IDs are retained for at most
+	// 10 minutes, so an older request is FAILED_PRECONDITION (STALE_REQUEST) instead of being granted twice. Unset skips
+	// this check.
 	IssuedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=issued_at,json=issuedAt,proto3" json:"issued_at,omitempty"`
-	// Take bucket tokens but no slot. Unless `settle` is set, the permit is SPENT
-	// and needs no Release, and lock_key and dedupe_key are INVALID_ARGUMENT.
+	// Take bucket tokens but no slot. Unless `settle` is set, the permit is SPENT and needs no Release, and lock_key and
+	// dedupe_key are INVALID_ARGUMENT.
 	RateOnly bool `protobuf:"varint,11,opt,name=rate_only,json=rateOnly,proto3" json:"rate_only,omitempty"`
-	// Keep a rate_only permit live for its ttl, so that Release can report
-	// actual_cost. It holds no slot. INVALID_ARGUMENT without rate_only.
+	// Keep a rate_only permit live for its ttl, so that Release can report actual_cost. It holds no slot.
+	// INVALID_ARGUMENT without rate_only.
 	Settle bool `protobuf:"varint,12,opt,name=settle,proto3" json:"settle,omitempty"`
-	// The backlog behind this request in the caller's queue, up to 2^53. Acts as
-	// a ReportDemand regardless of the decision. 0 means not reported.
+	// The backlog behind this request in the caller's queue, up to 2^53. Acts as a ReportDemand regardless of the
+	// decision. 0 means not reported.
 	Backlog int64 `protobuf:"varint,13,opt,name=backlog,proto3" json:"backlog,omitempty"`
 	// Identifies the worker to operators. Optional; up to 128 bytes.
 	WorkerId string `protobuf:"bytes,14,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// Evaluate the request without changing state or waiting. A grant is returned
-	// as `would_grant`.
+	// Evaluate the request without changing state or waiting. A grant is returned as `would_grant`.
 	DryRun bool `protobuf:"varint,15,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// Costs by meter, each 0 to 2^53; at most 32. A bucket with a `meter` charges
-	// its entry, or `cost` if there is none. A meter that no bucket of the pool has
-	// is INVALID_ARGUMENT. Requires feature level 2.
+	// Costs by meter, each 0 to 2^53; at most 32. A bucket with a `meter` charges its entry, or `cost` if there is none.
+	// A meter that no bucket of the pool has is INVALID_ARGUMENT. Requires feature level 2.
 	Costs map[string]int64 `protobuf:"bytes,16,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Values for the pool's KEY buckets, each 1 to 256 bytes of UTF-8; at most 32.
-	// A KEY bucket whose key is missing is not charged, and a key that no bucket
-	// has is ignored. Requires feature level 2.
+	// Values for the pool's KEY buckets, each 1 to 256 bytes of UTF-8; at most 32. A KEY bucket whose key is missing is
+	// not charged, and a key that no bucket has is ignored. Requires feature level 2.
 	Keys map[string]string `protobuf:"bytes,17,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Return `limits` with a grant.
 	ReportLimits bool `protobuf:"varint,18,opt,name=report_limits,json=reportLimits,proto3" json:"report_limits,omitempty"`
-	// The longest that the permit can be held, 1 s to 366 d. It then expires although it
-	// is renewed, except with RenewRequest.until_released. If the pool has a max_hold too, the shorter one applies. Requires feature
-	// level 3.
+	// The longest that the permit can be held, 1 s to 366 d. It then expires although it is renewed, except with
+	// RenewRequest.until_released. If the pool has a max_hold too, the shorter one applies. Requires feature level 3.
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
-	// How long to stay queued over several calls, from now, up to 366 d. It needs a
-	// request_id, and has no effect unless it exceeds max_wait. This call still
-	// returns after max_wait, with `shed.queued` set. Send the request again at once,
-	// with what is left of total_wait: it keeps its position, its age and what was set
-	// aside for it. For 2 s it can be granted without a call, and the next call then
-	// gets the permit as a replay. After that it counts as disconnected.
-	TotalWait     *durationpb.Duration `protobuf:"bytes,20,opt,name=total_wait,json=totalWait,proto3" json:"total_wait,omitempty"`
+	// How long to stay queued over several calls, from now, up to 366 d. It needs a request_id, and has no effect unless
+	// it exceeds max_wait. This call still returns after max_wait, with `shed.queued` set. Send the request again at
+	// once, with what is left of total_wait: it keeps its position, its age and what was set aside for it. For 2 s it can
+	// be granted without a call, and the next call then gets the permit as a replay. After that it counts as
+	// disconnected.
+	TotalWait *durationpb.Duration `protobuf:"bytes,20,opt,name=total_wait,json=totalWait,proto3" json:"total_wait,omitempty"`
+	// With rate_only: the caller needs no live permit. With `settle`, the grant is then SPENT and counts as DONE, but has
+	// a token, by which one Release can still refund it or correct its cost while it is known (see
+	// ReleaseResponse.shedding). It is LIVE below feature level 6, or with a lock_key or dedupe_key. A sidecar may grant
+	// a request that does not wait from leased tokens, whatever its request_id. That grant has no token.
+	ReleaseOptional bool `protobuf:"varint,21,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
+	// Return Shed.denial with a denial.
+	ExplainDenial bool `protobuf:"varint,22,opt,name=explain_denial,json=explainDenial,proto3" json:"explain_denial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -331,6 +327,20 @@ func (x *AcquireRequest) GetTotalWait() *durationpb.Duration {
 		return x.TotalWait
 	}
 	return nil
+}
+
+func (x *AcquireRequest) GetReleaseOptional() bool {
+	if x != nil {
+		return x.ReleaseOptional
+	}
+	return false
+}
+
+func (x *AcquireRequest) GetExplainDenial() bool {
+	if x != nil {
+		return x.ExplainDenial
+	}
+	return false
 }
 
 // AcquireResponse is the result of one AcquireRequest.
@@ -1816,7 +1826,7 @@ var File_admit_v1_admission_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
-	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xef\x06\n" +
+	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\a\n" +
 	"\x0eAcquireRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1841,7 +1851,9 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\rreport_limits\x18\x12 \x01(\bR\freportLimits\x124\n" +
 	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x128\n" +
 	"\n" +
-	"total_wait\x18\x14 \x01(\v2\x19.google.protobuf.DurationR\ttotalWait\x1a8\n" +
+	"total_wait\x18\x14 \x01(\v2\x19.google.protobuf.DurationR\ttotalWait\x12)\n" +
+	"\x10release_optional\x18\x15 \x01(\bR\x0freleaseOptional\x12%\n" +
+	"\x0eexplain_denial\x18\x16 \x01(\bR\rexplainDenial\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -22,6 +22,63 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// LimitKind is what a limit restricts.
+type LimitKind int32
+
+const (
+	// Anything else, such as a pause, a blocked bucket or a full table.
+	LimitKind_LIMIT_KIND_UNSPECIFIED LimitKind = 0
+	// A refilling or sliding bucket, or a MINUTE window.
+	LimitKind_LIMIT_KIND_RATE LimitKind = 1
+	// A one_shot bucket, or a window of an hour or more.
+	LimitKind_LIMIT_KIND_QUOTA LimitKind = 2
+	// A cap on slots, a lock or a concurrent bucket.
+	LimitKind_LIMIT_KIND_CONCURRENCY LimitKind = 3
+)
+
+// Enum value maps for LimitKind.
+var (
+	LimitKind_name = map[int32]string{
+		0: "LIMIT_KIND_UNSPECIFIED",
+		1: "LIMIT_KIND_RATE",
+		2: "LIMIT_KIND_QUOTA",
+		3: "LIMIT_KIND_CONCURRENCY",
+	}
+	LimitKind_value = map[string]int32{
+		"LIMIT_KIND_UNSPECIFIED": 0,
+		"LIMIT_KIND_RATE":        1,
+		"LIMIT_KIND_QUOTA":       2,
+		"LIMIT_KIND_CONCURRENCY": 3,
+	}
+)
+
+func (x LimitKind) Enum() *LimitKind {
+	p := new(LimitKind)
+	*p = x
+	return p
+}
+
+func (x LimitKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LimitKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_admit_v1_decision_proto_enumTypes[0].Descriptor()
+}
+
+func (LimitKind) Type() protoreflect.EnumType {
+	return &file_admit_v1_decision_proto_enumTypes[0]
+}
+
+func (x LimitKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LimitKind.Descriptor instead.
+func (LimitKind) EnumDescriptor() ([]byte, []int) {
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{0}
+}
+
 // The scope of the limit.
 type Limit_Scope int32
 
@@ -67,11 +124,11 @@ func (x Limit_Scope) String() string {
 }
 
 func (Limit_Scope) Descriptor() protoreflect.EnumDescriptor {
-	return file_admit_v1_decision_proto_enumTypes[0].Descriptor()
+	return file_admit_v1_decision_proto_enumTypes[1].Descriptor()
 }
 
 func (Limit_Scope) Type() protoreflect.EnumType {
-	return &file_admit_v1_decision_proto_enumTypes[0]
+	return &file_admit_v1_decision_proto_enumTypes[1]
 }
 
 func (x Limit_Scope) Number() protoreflect.EnumNumber {
@@ -80,7 +137,7 @@ func (x Limit_Scope) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Limit_Scope.Descriptor instead.
 func (Limit_Scope) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_decision_proto_rawDescGZIP(), []int{4, 0}
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{5, 0}
 }
 
 // Decision is the result of one Acquire: granted or shed (denied). A queued
@@ -294,7 +351,9 @@ type Shed struct {
 	Truncated bool `protobuf:"varint,8,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	// The call has ended, but the request is still queued; see
 	// AcquireRequest.total_wait. Send it again at once, whatever retry_after says.
-	Queued        bool `protobuf:"varint,9,opt,name=queued,proto3" json:"queued,omitempty"`
+	Queued bool `protobuf:"varint,9,opt,name=queued,proto3" json:"queued,omitempty"`
+	// With AcquireRequest.explain_denial: what to tell the tenant. A node of release 0.2.0 or older omits it.
+	Denial        *Denial `protobuf:"bytes,10,opt,name=denial,proto3" json:"denial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -392,6 +451,96 @@ func (x *Shed) GetQueued() bool {
 	return false
 }
 
+func (x *Shed) GetDenial() *Denial {
+	if x != nil {
+		return x.Denial
+	}
+	return nil
+}
+
+// Denial names the one limit that explains a denial best. A pause or a block comes first, then a quota, a rate and a
+// concurrency. Within a kind, the tenant's own limits come before shared ones, and then the one that blocks longest.
+type Denial struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The limit's name, as in Limit.
+	Limit string `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	// What it limits.
+	Kind LimitKind `protobuf:"varint,2,opt,name=kind,proto3,enum=admit.v1.LimitKind" json:"kind,omitempty"`
+	// Whose limit it is.
+	Scope Limit_Scope `protobuf:"varint,3,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`
+	// Time until this limit allows the request. Unset if time alone does not help.
+	ResetsIn *durationpb.Duration `protobuf:"bytes,4,opt,name=resets_in,json=resetsIn,proto3" json:"resets_in,omitempty"`
+	// Every bucket that applies to the request, as in AcquireResponse.limits.
+	Buckets       []*BucketLimit `protobuf:"bytes,5,rep,name=buckets,proto3" json:"buckets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Denial) Reset() {
+	*x = Denial{}
+	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Denial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Denial) ProtoMessage() {}
+
+func (x *Denial) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Denial.ProtoReflect.Descriptor instead.
+func (*Denial) Descriptor() ([]byte, []int) {
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Denial) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *Denial) GetKind() LimitKind {
+	if x != nil {
+		return x.Kind
+	}
+	return LimitKind_LIMIT_KIND_UNSPECIFIED
+}
+
+func (x *Denial) GetScope() Limit_Scope {
+	if x != nil {
+		return x.Scope
+	}
+	return Limit_SCOPE_UNSPECIFIED
+}
+
+func (x *Denial) GetResetsIn() *durationpb.Duration {
+	if x != nil {
+		return x.ResetsIn
+	}
+	return nil
+}
+
+func (x *Denial) GetBuckets() []*BucketLimit {
+	if x != nil {
+		return x.Buckets
+	}
+	return nil
+}
+
 // BucketLimit is what is left in a bucket after a grant, as RateLimit headers
 // need it.
 type BucketLimit struct {
@@ -410,14 +559,19 @@ type BucketLimit struct {
 	Money bool `protobuf:"varint,6,opt,name=money,proto3" json:"money,omitempty"`
 	// In a window or one_shot bucket: how much more would remain if all live permits, including
 	// this one, were refunded.
-	Refundable    int64 `protobuf:"varint,7,opt,name=refundable,proto3" json:"refundable,omitempty"`
+	Refundable int64 `protobuf:"varint,7,opt,name=refundable,proto3" json:"refundable,omitempty"`
+	// What the bucket limits.
+	Kind LimitKind `protobuf:"varint,8,opt,name=kind,proto3,enum=admit.v1.LimitKind" json:"kind,omitempty"`
+	// The time in which the bucket gives its capacity. A month counts as 30 days. Unset for a one_shot, concurrent or
+	// blocked bucket.
+	Window        *durationpb.Duration `protobuf:"bytes,9,opt,name=window,proto3" json:"window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BucketLimit) Reset() {
 	*x = BucketLimit{}
-	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	mi := &file_admit_v1_decision_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -429,7 +583,7 @@ func (x *BucketLimit) String() string {
 func (*BucketLimit) ProtoMessage() {}
 
 func (x *BucketLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	mi := &file_admit_v1_decision_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -442,7 +596,7 @@ func (x *BucketLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketLimit.ProtoReflect.Descriptor instead.
 func (*BucketLimit) Descriptor() ([]byte, []int) {
-	return file_admit_v1_decision_proto_rawDescGZIP(), []int{3}
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *BucketLimit) GetBucket() string {
@@ -494,6 +648,20 @@ func (x *BucketLimit) GetRefundable() int64 {
 	return 0
 }
 
+func (x *BucketLimit) GetKind() LimitKind {
+	if x != nil {
+		return x.Kind
+	}
+	return LimitKind_LIMIT_KIND_UNSPECIFIED
+}
+
+func (x *BucketLimit) GetWindow() *durationpb.Duration {
+	if x != nil {
+		return x.Window
+	}
+	return nil
+}
+
 // Limit describes a limit that blocks a request.
 type Limit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -537,7 +705,7 @@ type Limit struct {
 
 func (x *Limit) Reset() {
 	*x = Limit{}
-	mi := &file_admit_v1_decision_proto_msgTypes[4]
+	mi := &file_admit_v1_decision_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -549,7 +717,7 @@ func (x *Limit) String() string {
 func (*Limit) ProtoMessage() {}
 
 func (x *Limit) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_decision_proto_msgTypes[4]
+	mi := &file_admit_v1_decision_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -562,7 +730,7 @@ func (x *Limit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limit.ProtoReflect.Descriptor instead.
 func (*Limit) Descriptor() ([]byte, []int) {
-	return file_admit_v1_decision_proto_rawDescGZIP(), []int{4}
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Limit) GetName() string {
@@ -650,7 +818,7 @@ type ItemError struct {
 
 func (x *ItemError) Reset() {
 	*x = ItemError{}
-	mi := &file_admit_v1_decision_proto_msgTypes[5]
+	mi := &file_admit_v1_decision_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -662,7 +830,7 @@ func (x *ItemError) String() string {
 func (*ItemError) ProtoMessage() {}
 
 func (x *ItemError) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_decision_proto_msgTypes[5]
+	mi := &file_admit_v1_decision_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -675,7 +843,7 @@ func (x *ItemError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemError.ProtoReflect.Descriptor instead.
 func (*ItemError) Descriptor() ([]byte, []int) {
-	return file_admit_v1_decision_proto_rawDescGZIP(), []int{5}
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ItemError) GetReason() string {
@@ -716,7 +884,7 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\aoutcome\" \n" +
 	"\n" +
 	"WouldGrant\x12\x12\n" +
-	"\x04lane\x18\x01 \x01(\tR\x04lane\"\x9d\x03\n" +
+	"\x04lane\x18\x01 \x01(\tR\x04lane\"\xc7\x03\n" +
 	"\x04Shed\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12+\n" +
 	"\bblocking\x18\x02 \x03(\v2\x0f.admit.v1.LimitR\bblocking\x12:\n" +
@@ -728,8 +896,16 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\rmax_grantable\x18\x06 \x01(\x03H\x00R\fmaxGrantable\x88\x01\x01\x12\x12\n" +
 	"\x04lane\x18\a \x01(\tR\x04lane\x12\x1c\n" +
 	"\ttruncated\x18\b \x01(\bR\ttruncated\x12\x16\n" +
-	"\x06queued\x18\t \x01(\bR\x06queuedB\x10\n" +
-	"\x0e_max_grantable\"\xf6\x01\n" +
+	"\x06queued\x18\t \x01(\bR\x06queued\x12(\n" +
+	"\x06denial\x18\n" +
+	" \x01(\v2\x10.admit.v1.DenialR\x06denialB\x10\n" +
+	"\x0e_max_grantable\"\xdd\x01\n" +
+	"\x06Denial\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12'\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x13.admit.v1.LimitKindR\x04kind\x12+\n" +
+	"\x05scope\x18\x03 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x126\n" +
+	"\tresets_in\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bresetsIn\x12/\n" +
+	"\abuckets\x18\x05 \x03(\v2\x15.admit.v1.BucketLimitR\abuckets\"\xd2\x02\n" +
 	"\vBucketLimit\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -739,7 +915,9 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\x05money\x18\x06 \x01(\bR\x05money\x12\x1e\n" +
 	"\n" +
 	"refundable\x18\a \x01(\x03R\n" +
-	"refundable\"\x95\x03\n" +
+	"refundable\x12'\n" +
+	"\x04kind\x18\b \x01(\x0e2\x13.admit.v1.LimitKindR\x04kind\x121\n" +
+	"\x06window\x18\t \x01(\v2\x19.google.protobuf.DurationR\x06window\"\x95\x03\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -766,7 +944,12 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\tItemError\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
-	"\x05field\x18\x03 \x01(\tR\x05fieldB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x05field\x18\x03 \x01(\tR\x05field*n\n" +
+	"\tLimitKind\x12\x1a\n" +
+	"\x16LIMIT_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x0fLIMIT_KIND_RATE\x10\x01\x12\x14\n" +
+	"\x10LIMIT_KIND_QUOTA\x10\x02\x12\x1a\n" +
+	"\x16LIMIT_KIND_CONCURRENCY\x10\x03B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_decision_proto_rawDescOnce sync.Once
@@ -780,39 +963,48 @@ func file_admit_v1_decision_proto_rawDescGZIP() []byte {
 	return file_admit_v1_decision_proto_rawDescData
 }
 
-var file_admit_v1_decision_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_decision_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_admit_v1_decision_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_admit_v1_decision_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_admit_v1_decision_proto_goTypes = []any{
-	(Limit_Scope)(0),            // 0: admit.v1.Limit.Scope
-	(*Decision)(nil),            // 1: admit.v1.Decision
-	(*WouldGrant)(nil),          // 2: admit.v1.WouldGrant
-	(*Shed)(nil),                // 3: admit.v1.Shed
-	(*BucketLimit)(nil),         // 4: admit.v1.BucketLimit
-	(*Limit)(nil),               // 5: admit.v1.Limit
-	(*ItemError)(nil),           // 6: admit.v1.ItemError
-	(*Permit)(nil),              // 7: admit.v1.Permit
-	(Reason)(0),                 // 8: admit.v1.Reason
-	(*durationpb.Duration)(nil), // 9: google.protobuf.Duration
+	(LimitKind)(0),              // 0: admit.v1.LimitKind
+	(Limit_Scope)(0),            // 1: admit.v1.Limit.Scope
+	(*Decision)(nil),            // 2: admit.v1.Decision
+	(*WouldGrant)(nil),          // 3: admit.v1.WouldGrant
+	(*Shed)(nil),                // 4: admit.v1.Shed
+	(*Denial)(nil),              // 5: admit.v1.Denial
+	(*BucketLimit)(nil),         // 6: admit.v1.BucketLimit
+	(*Limit)(nil),               // 7: admit.v1.Limit
+	(*ItemError)(nil),           // 8: admit.v1.ItemError
+	(*Permit)(nil),              // 9: admit.v1.Permit
+	(Reason)(0),                 // 10: admit.v1.Reason
+	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
 }
 var file_admit_v1_decision_proto_depIdxs = []int32{
-	7,  // 0: admit.v1.Decision.permit:type_name -> admit.v1.Permit
-	3,  // 1: admit.v1.Decision.shed:type_name -> admit.v1.Shed
-	2,  // 2: admit.v1.Decision.would_grant:type_name -> admit.v1.WouldGrant
-	3,  // 3: admit.v1.Decision.would_shed:type_name -> admit.v1.Shed
-	8,  // 4: admit.v1.Shed.reason:type_name -> admit.v1.Reason
-	5,  // 5: admit.v1.Shed.blocking:type_name -> admit.v1.Limit
-	9,  // 6: admit.v1.Shed.retry_after:type_name -> google.protobuf.Duration
-	9,  // 7: admit.v1.Shed.poll_after:type_name -> google.protobuf.Duration
-	9,  // 8: admit.v1.Shed.earliest_expiry:type_name -> google.protobuf.Duration
-	0,  // 9: admit.v1.BucketLimit.scope:type_name -> admit.v1.Limit.Scope
-	9,  // 10: admit.v1.BucketLimit.full_in:type_name -> google.protobuf.Duration
-	0,  // 11: admit.v1.Limit.scope:type_name -> admit.v1.Limit.Scope
-	9,  // 12: admit.v1.Limit.retry_after:type_name -> google.protobuf.Duration
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	9,  // 0: admit.v1.Decision.permit:type_name -> admit.v1.Permit
+	4,  // 1: admit.v1.Decision.shed:type_name -> admit.v1.Shed
+	3,  // 2: admit.v1.Decision.would_grant:type_name -> admit.v1.WouldGrant
+	4,  // 3: admit.v1.Decision.would_shed:type_name -> admit.v1.Shed
+	10, // 4: admit.v1.Shed.reason:type_name -> admit.v1.Reason
+	7,  // 5: admit.v1.Shed.blocking:type_name -> admit.v1.Limit
+	11, // 6: admit.v1.Shed.retry_after:type_name -> google.protobuf.Duration
+	11, // 7: admit.v1.Shed.poll_after:type_name -> google.protobuf.Duration
+	11, // 8: admit.v1.Shed.earliest_expiry:type_name -> google.protobuf.Duration
+	5,  // 9: admit.v1.Shed.denial:type_name -> admit.v1.Denial
+	0,  // 10: admit.v1.Denial.kind:type_name -> admit.v1.LimitKind
+	1,  // 11: admit.v1.Denial.scope:type_name -> admit.v1.Limit.Scope
+	11, // 12: admit.v1.Denial.resets_in:type_name -> google.protobuf.Duration
+	6,  // 13: admit.v1.Denial.buckets:type_name -> admit.v1.BucketLimit
+	1,  // 14: admit.v1.BucketLimit.scope:type_name -> admit.v1.Limit.Scope
+	11, // 15: admit.v1.BucketLimit.full_in:type_name -> google.protobuf.Duration
+	0,  // 16: admit.v1.BucketLimit.kind:type_name -> admit.v1.LimitKind
+	11, // 17: admit.v1.BucketLimit.window:type_name -> google.protobuf.Duration
+	1,  // 18: admit.v1.Limit.scope:type_name -> admit.v1.Limit.Scope
+	11, // 19: admit.v1.Limit.retry_after:type_name -> google.protobuf.Duration
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_decision_proto_init() }
@@ -833,8 +1025,8 @@ func file_admit_v1_decision_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_decision_proto_rawDesc), len(file_admit_v1_decision_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   6,
+			NumEnums:      2,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -36,7 +36,7 @@ const (
 	PermitState_PERMIT_STATE_LOST PermitState = 3
 	// Its entry is gone; it holds its slot until released or expired.
 	PermitState_PERMIT_STATE_CANCELLED PermitState = 4
-	// It took bucket tokens but no slot, and needs no Release.
+	// It took bucket tokens but no slot, and needs no Release. See AcquireRequest.release_optional.
 	PermitState_PERMIT_STATE_SPENT PermitState = 5
 )
 

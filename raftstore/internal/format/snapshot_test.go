@@ -256,7 +256,7 @@ func everyRow() []admission.Row {
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
 		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true, Loss: admission.LossRevoked, Settlement: &admission.Settlement{
 			Cost: 1, Category: "c", Costs: "in=2,", Keys: "user=2:u7,", Generation: 3, Outcome: admission.OutcomeExpired,
-			Unbilled: true, Estimated: true, TenantOnly: true, ActualCost: admission.Absent, ActualCosts: "in=4,", Unrefunded: "b=5,",
+			Unbilled: true, Estimated: true, TenantOnly: true, ActualCost: admission.Absent, ActualCosts: "in=4,", Unrefunded: "b=5,", OpenFence: 6, Borrowed: true,
 		}},
 		admission.RequestRow{
 			Pool: "p", Tenant: "t", ID: "r", Digest: 1 << 63, Tokens: []admission.Token{token}, Fence: 1, At: 2, Seq: 3, Owner: "o", RetryFor: 4,

@@ -105,7 +105,9 @@ func (f *Store) apply(r raftstore.Request) raftstore.Answer {
 	switch op := r.Op.(type) {
 	case *admission.Acquire:
 		q.Pool, q.Tenant = op.Pool, op.Tenant
-		if res := results[0].(*admission.AcquireResult); r.ReportLimits && res.Err == nil && res.Decision.Shed == nil {
+		res := results[0].(*admission.AcquireResult)
+		a.Explained = r.ExplainDenial && res.Decision.Shed != nil
+		if a.Explained || r.ReportLimits && res.Err == nil && res.Decision.Shed == nil {
 			a.Limits = f.State.GrantLevels(f.at, op)
 		}
 	case *admission.NextDue:

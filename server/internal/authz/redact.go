@@ -50,7 +50,10 @@ func (v tenantView) response(resp any) {
 			v.shedding(&r.Shedding)
 			hideUsage(r.GetDecision().GetShed())
 			hideUsage(r.GetDecision().GetWouldShed())
-			r.Limits = slices.DeleteFunc(r.Limits, func(l *admitv1.BucketLimit) bool { return l.GetScope() == admitv1.Limit_SCOPE_POOL })
+			r.Limits = ownBuckets(r.Limits)
+			if denial := r.GetDecision().GetShed().GetDenial(); denial != nil {
+				denial.Buckets = ownBuckets(denial.Buckets)
+			}
 		}
 	case *admitv1.BatchAcquireResponse:
 		for _, item := range r.GetResults() {
@@ -190,4 +193,8 @@ func hideUsage(shed *admitv1.Shed) {
 
 func shared(l *admitv1.Limit) bool {
 	return l.GetScope() == admitv1.Limit_SCOPE_POOL || l.GetScope() == admitv1.Limit_SCOPE_LANE
+}
+
+func ownBuckets(all []*admitv1.BucketLimit) []*admitv1.BucketLimit {
+	return slices.DeleteFunc(all, func(l *admitv1.BucketLimit) bool { return l.GetScope() == admitv1.Limit_SCOPE_POOL })
 }

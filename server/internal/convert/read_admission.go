@@ -19,7 +19,7 @@ func ReadAcquire(in *admitv1.AcquireRequest) (raftstore.Request, error) {
 
 func (c Checker) acquireRequest(in *admitv1.AcquireRequest) raftstore.Request {
 	op := c.acquire(in)
-	req := raftstore.Request{Op: op, DryRun: in.GetDryRun(), ReportLimits: in.GetReportLimits()}
+	req := raftstore.Request{Op: op, DryRun: in.GetDryRun(), ReportLimits: in.GetReportLimits(), ExplainDenial: in.GetExplainDenial()}
 	if total := c.duration("total_wait", in.GetTotalWait(), 0, MaxDelay, 0); total > max(op.MaxWait, 0) {
 		if op.RequestID == "" {
 			c.Fail("total_wait", "requires request_id, by which the next call finds the request; set request_id or omit total_wait")
@@ -48,6 +48,10 @@ func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 		Settle:    in.GetSettle(),
 		Backlog:   c.Between("backlog", in.GetBacklog(), 0, MaxCost),
 		WorkerID:  c.text("worker_id", in.GetWorkerId(), maxLabelBytes),
+	}
+	op.ReleaseOptional = in.GetReleaseOptional() && op.Settle
+	if in.GetReleaseOptional() && !op.RateOnly {
+		c.Fail("release_optional", "requires rate_only; set rate_only or omit release_optional")
 	}
 	c.lease(op)
 	return op

@@ -49,11 +49,10 @@ func WriteAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.Acqui
 	if a.Queued {
 		out.GetDecision().GetShed().Queued = true
 	}
-	for _, l := range a.Limits {
-		out.Limits = append(out.Limits, &admitv1.BucketLimit{
-			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn), Money: l.Money,
-			Refundable: l.Refundable,
-		})
+	if a.Explained {
+		out.GetDecision().GetShed().Denial = writeDenial(r.Decision.Shed, a.Limits)
+	} else {
+		out.Limits = writeBucketLimits(a.Limits)
 	}
 	return out
 }
@@ -91,7 +90,7 @@ func writePermit(p admission.Permit) *admitv1.Permit {
 		State:     permitStates[p.State],
 		AtMaxHold: p.AtMaxHold,
 	}
-	if p.State != admission.PermitSpent {
+	if p.State != admission.PermitSpent || p.Token != (admission.Token{}) {
 		out.Token = p.Token.String()
 	}
 	return out

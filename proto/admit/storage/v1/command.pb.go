@@ -1304,9 +1304,11 @@ type Acquire struct {
 	// The values for KEY buckets, as packed admission.Keys. Level 2.
 	Keys string `protobuf:"bytes,17,opt,name=keys,proto3" json:"keys,omitempty"`
 	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
-	MaxHold       int64 `protobuf:"varint,18,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	MaxHold int64 `protobuf:"varint,18,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// With settle: the grant is spent at once, and can still be released. Level 6.
+	ReleaseOptional bool `protobuf:"varint,19,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Acquire) Reset() {
@@ -1463,6 +1465,13 @@ func (x *Acquire) GetMaxHold() int64 {
 		return x.MaxHold
 	}
 	return 0
+}
+
+func (x *Acquire) GetReleaseOptional() bool {
+	if x != nil {
+		return x.ReleaseOptional
+	}
+	return false
 }
 
 // WaiterKey is where a request began to wait.
@@ -2677,7 +2686,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\bR\x06resume\x12\x16\n" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x14\n" +
-	"\x05value\x18\x06 \x01(\tR\x05value\"\xcf\x03\n" +
+	"\x05value\x18\x06 \x01(\tR\x05value\"\xfa\x03\n" +
 	"\aAcquire\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -2699,7 +2708,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\abacklog\x18\x0f \x01(\x03R\abacklog\x12\x14\n" +
 	"\x05costs\x18\x10 \x01(\tR\x05costs\x12\x12\n" +
 	"\x04keys\x18\x11 \x01(\tR\x04keys\x12\x19\n" +
-	"\bmax_hold\x18\x12 \x01(\x03R\amaxHold\"=\n" +
+	"\bmax_hold\x18\x12 \x01(\x03R\amaxHold\x12)\n" +
+	"\x10release_optional\x18\x13 \x01(\bR\x0freleaseOptional\"=\n" +
 	"\tWaiterKey\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\rR\bposition\"=\n" +

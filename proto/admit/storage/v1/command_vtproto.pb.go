@@ -1379,6 +1379,18 @@ func (m *Acquire) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ReleaseOptional {
+		i--
+		if m.ReleaseOptional {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x98
+	}
 	if m.MaxHold != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.MaxHold))
 		i--
@@ -3151,6 +3163,9 @@ func (m *Acquire) SizeVT() (n int) {
 	}
 	if m.MaxHold != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.MaxHold))
+	}
+	if m.ReleaseOptional {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -6690,6 +6705,26 @@ func (m *Acquire) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 19:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReleaseOptional", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ReleaseOptional = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1073,9 +1073,11 @@ type WaiterRow struct {
 	// When a key or a lock last stopped holding it, in cluster time, or 0. Level 4.
 	FreedAt int64 `protobuf:"varint,33,opt,name=freed_at,json=freedAt,proto3" json:"freed_at,omitempty"`
 	// When it began to wait, in cluster time. Level 5.
-	Since         int64 `protobuf:"varint,34,opt,name=since,proto3" json:"since,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Since int64 `protobuf:"varint,34,opt,name=since,proto3" json:"since,omitempty"`
+	// As in Acquire. Level 6.
+	ReleaseOptional bool `protobuf:"varint,35,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WaiterRow) Reset() {
@@ -1295,6 +1297,13 @@ func (x *WaiterRow) GetSince() int64 {
 		return x.Since
 	}
 	return 0
+}
+
+func (x *WaiterRow) GetReleaseOptional() bool {
+	if x != nil {
+		return x.ReleaseOptional
+	}
+	return false
 }
 
 // DoneRow is a job that is done.
@@ -1632,7 +1641,11 @@ type Settlement struct {
 	// As in Release.
 	ActualCosts string `protobuf:"bytes,11,opt,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty"`
 	// What lower late costs could not refund, by bucket, as packed admission.Amounts.
-	Unrefunded    string `protobuf:"bytes,12,opt,name=unrefunded,proto3" json:"unrefunded,omitempty"`
+	Unrefunded string `protobuf:"bytes,12,opt,name=unrefunded,proto3" json:"unrefunded,omitempty"`
+	// The fence of a spent grant that can still be released, or 0.
+	OpenFence int64 `protobuf:"varint,13,opt,name=open_fence,json=openFence,proto3" json:"open_fence,omitempty"`
+	// With open_fence: as in PermitRow.
+	Borrowed      bool `protobuf:"varint,14,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1749,6 +1762,20 @@ func (x *Settlement) GetUnrefunded() string {
 		return x.Unrefunded
 	}
 	return ""
+}
+
+func (x *Settlement) GetOpenFence() int64 {
+	if x != nil {
+		return x.OpenFence
+	}
+	return 0
+}
+
+func (x *Settlement) GetBorrowed() bool {
+	if x != nil {
+		return x.Borrowed
+	}
+	return false
 }
 
 // RequestRow is a request id with what it was granted.
@@ -2265,7 +2292,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xea\x05\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\x95\x06\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2296,7 +2323,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\bmax_hold\x18\x1f \x01(\x03R\amaxHold\x12\x1b\n" +
 	"\tparked_on\x18  \x01(\tR\bparkedOn\x12\x19\n" +
 	"\bfreed_at\x18! \x01(\x03R\afreedAt\x12\x14\n" +
-	"\x05since\x18\" \x01(\x03R\x05since\"i\n" +
+	"\x05since\x18\" \x01(\x03R\x05since\x12)\n" +
+	"\x10release_optional\x18# \x01(\bR\x0freleaseOptional\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -2324,7 +2352,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x04loss\x18\a \x01(\rR\x04loss\x12<\n" +
 	"\n" +
 	"settlement\x18\b \x01(\v2\x1c.admit.storage.v1.SettlementR\n" +
-	"settlement\"\xdf\x02\n" +
+	"settlement\"\x9a\x03\n" +
 	"\n" +
 	"Settlement\x12\x12\n" +
 	"\x04cost\x18\x01 \x01(\x03R\x04cost\x12\x1a\n" +
@@ -2345,7 +2373,10 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\factual_costs\x18\v \x01(\tR\vactualCosts\x12\x1e\n" +
 	"\n" +
 	"unrefunded\x18\f \x01(\tR\n" +
-	"unrefunded\"\xfc\x01\n" +
+	"unrefunded\x12\x1d\n" +
+	"\n" +
+	"open_fence\x18\r \x01(\x03R\topenFence\x12\x1a\n" +
+	"\bborrowed\x18\x0e \x01(\bR\bborrowed\"\xfc\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

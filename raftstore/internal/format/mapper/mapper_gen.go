@@ -113,6 +113,7 @@ func AcquireFromStorage(source *v1.Acquire) *admission.Acquire {
 		admissionAcquire.WorkerID = (*source).WorkerId
 		admissionAcquire.Nonce = (*source).Nonce
 		admissionAcquire.MaxHold = time.Duration((*source).MaxHold)
+		admissionAcquire.ReleaseOptional = (*source).ReleaseOptional
 		pAdmissionAcquire = &admissionAcquire
 	}
 	return pAdmissionAcquire
@@ -139,6 +140,7 @@ func AcquireToStorage(source *admission.Acquire) *v1.Acquire {
 		storagev1Acquire.Costs = packedAmountsToString((*source).Costs)
 		storagev1Acquire.Keys = packedKeysToString((*source).Keys)
 		storagev1Acquire.MaxHold = timeDurationToInt64((*source).MaxHold)
+		storagev1Acquire.ReleaseOptional = (*source).ReleaseOptional
 		pStoragev1Acquire = &storagev1Acquire
 	}
 	return pStoragev1Acquire
@@ -1916,6 +1918,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.ParkedOn = (*source).ParkedOn
 		admissionWaiterRow.FreedAt = admission.Instant((*source).FreedAt)
 		admissionWaiterRow.Since = admission.Instant((*source).Since)
+		admissionWaiterRow.ReleaseOptional = (*source).ReleaseOptional
 	}
 	return admissionWaiterRow
 }
@@ -1948,6 +1951,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.ParkedOn = source.ParkedOn
 	storagev1WaiterRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
 	storagev1WaiterRow.Since = logtimeInstantToInt64(source.Since)
+	storagev1WaiterRow.ReleaseOptional = source.ReleaseOptional
 	return &storagev1WaiterRow
 }
 func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.SignalRunRow {
@@ -2166,6 +2170,8 @@ func pAdmissionSettlementToPStoragev1Settlement(source *admission.Settlement) *v
 		storagev1Settlement.ActualCost = (*source).ActualCost
 		storagev1Settlement.ActualCosts = packedAmountsToString((*source).ActualCosts)
 		storagev1Settlement.Unrefunded = packedAmountsToString((*source).Unrefunded)
+		storagev1Settlement.OpenFence = (*source).OpenFence
+		storagev1Settlement.Borrowed = (*source).Borrowed
 		pStoragev1Settlement = &storagev1Settlement
 	}
 	return pStoragev1Settlement
@@ -2652,6 +2658,8 @@ func pStoragev1SettlementToPAdmissionSettlement(source *v1.Settlement) *admissio
 		admissionSettlement.ActualCost = (*source).ActualCost
 		admissionSettlement.ActualCosts = admission.Amounts((*source).ActualCosts)
 		admissionSettlement.Unrefunded = admission.Amounts((*source).Unrefunded)
+		admissionSettlement.OpenFence = (*source).OpenFence
+		admissionSettlement.Borrowed = (*source).Borrowed
 		pAdmissionSettlement = &admissionSettlement
 	}
 	return pAdmissionSettlement

@@ -28,7 +28,7 @@ DECISION_SOURCE_SHARE: DecisionSource
 DECISION_SOURCE_FALLBACK: DecisionSource
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits", "max_hold", "total_wait")
+    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits", "max_hold", "total_wait", "release_optional", "explain_denial")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -63,6 +63,8 @@ class AcquireRequest(_message.Message):
     REPORT_LIMITS_FIELD_NUMBER: _ClassVar[int]
     MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
     TOTAL_WAIT_FIELD_NUMBER: _ClassVar[int]
+    RELEASE_OPTIONAL_FIELD_NUMBER: _ClassVar[int]
+    EXPLAIN_DENIAL_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     category: str
@@ -83,7 +85,9 @@ class AcquireRequest(_message.Message):
     report_limits: bool
     max_hold: _duration_pb2.Duration
     total_wait: _duration_pb2.Duration
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., total_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    release_optional: bool
+    explain_denial: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., total_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., release_optional: _Optional[bool] = ..., explain_denial: _Optional[bool] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
     __slots__ = ("decision", "shedding", "decided", "source", "limits", "warning")

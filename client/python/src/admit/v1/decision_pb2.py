@@ -18,7 +18,7 @@ from admit.v1 import shedding_pb2 as admit_dot_v1_dot_shedding__pb2
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/decision.proto\x12\x08\x61\x64mit.v1\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"\xce\x01\n\x08\x44\x65\x63ision\x12\"\n\x06permit\x18\x01 \x01(\x0b\x32\x10.admit.v1.PermitH\x00\x12\x1e\n\x04shed\x18\x02 \x01(\x0b\x32\x0e.admit.v1.ShedH\x00\x12+\n\x0bwould_grant\x18\x03 \x01(\x0b\x32\x14.admit.v1.WouldGrantH\x00\x12\x10\n\x08replayed\x18\x04 \x01(\x08\x12\x10\n\x08\x62orrowed\x18\x05 \x01(\x08\x12\"\n\nwould_shed\x18\x06 \x01(\x0b\x32\x0e.admit.v1.ShedB\t\n\x07outcome\"\x1a\n\nWouldGrant\x12\x0c\n\x04lane\x18\x01 \x01(\t\"\xbd\x02\n\x04Shed\x12 \n\x06reason\x18\x01 \x01(\x0e\x32\x10.admit.v1.Reason\x12!\n\x08\x62locking\x18\x02 \x03(\x0b\x32\x0f.admit.v1.Limit\x12.\n\x0bretry_after\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12-\n\npoll_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x32\n\x0f\x65\x61rliest_expiry\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x1a\n\rmax_grantable\x18\x06 \x01(\x03H\x00\x88\x01\x01\x12\x0c\n\x04lane\x18\x07 \x01(\t\x12\x11\n\ttruncated\x18\x08 \x01(\x08\x12\x0e\n\x06queued\x18\t \x01(\x08\x42\x10\n\x0e_max_grantable\"\xb7\x01\n\x0b\x42ucketLimit\x12\x0e\n\x06\x62ucket\x18\x01 \x01(\t\x12$\n\x05scope\x18\x02 \x01(\x0e\x32\x15.admit.v1.Limit.Scope\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\x11\n\tremaining\x18\x04 \x01(\x03\x12*\n\x07\x66ull_in\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05money\x18\x06 \x01(\x08\x12\x12\n\nrefundable\x18\x07 \x01(\x03\"\xc0\x02\n\x05Limit\x12\x0c\n\x04name\x18\x01 \x01(\t\x12$\n\x05scope\x18\x02 \x01(\x0e\x32\x15.admit.v1.Limit.Scope\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\x0c\n\x04used\x18\x04 \x01(\x03\x12\r\n\x05\x61sked\x18\x05 \x01(\x03\x12\x0f\n\x07reserve\x18\x06 \x01(\x03\x12.\n\x0bretry_after\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0f\n\x07holders\x18\x08 \x01(\x03\x12\x12\n\nrefundable\x18\t \x01(\x03\x12\r\n\x05money\x18\n \x01(\x08\"_\n\x05Scope\x12\x15\n\x11SCOPE_UNSPECIFIED\x10\x00\x12\x0e\n\nSCOPE_POOL\x10\x01\x12\x10\n\x0cSCOPE_TENANT\x10\x02\x12\x0e\n\nSCOPE_LANE\x10\x03\x12\r\n\tSCOPE_KEY\x10\x04\";\n\tItemError\x12\x0e\n\x06reason\x18\x01 \x01(\t\x12\x0f\n\x07message\x18\x02 \x01(\t\x12\r\n\x05\x66ield\x18\x03 \x01(\tB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/decision.proto\x12\x08\x61\x64mit.v1\x1a\x15\x61\x64mit/v1/permit.proto\x1a\x17\x61\x64mit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"\xce\x01\n\x08\x44\x65\x63ision\x12\"\n\x06permit\x18\x01 \x01(\x0b\x32\x10.admit.v1.PermitH\x00\x12\x1e\n\x04shed\x18\x02 \x01(\x0b\x32\x0e.admit.v1.ShedH\x00\x12+\n\x0bwould_grant\x18\x03 \x01(\x0b\x32\x14.admit.v1.WouldGrantH\x00\x12\x10\n\x08replayed\x18\x04 \x01(\x08\x12\x10\n\x08\x62orrowed\x18\x05 \x01(\x08\x12\"\n\nwould_shed\x18\x06 \x01(\x0b\x32\x0e.admit.v1.ShedB\t\n\x07outcome\"\x1a\n\nWouldGrant\x12\x0c\n\x04lane\x18\x01 \x01(\t\"\xdf\x02\n\x04Shed\x12 \n\x06reason\x18\x01 \x01(\x0e\x32\x10.admit.v1.Reason\x12!\n\x08\x62locking\x18\x02 \x03(\x0b\x32\x0f.admit.v1.Limit\x12.\n\x0bretry_after\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12-\n\npoll_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x32\n\x0f\x65\x61rliest_expiry\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x1a\n\rmax_grantable\x18\x06 \x01(\x03H\x00\x88\x01\x01\x12\x0c\n\x04lane\x18\x07 \x01(\t\x12\x11\n\ttruncated\x18\x08 \x01(\x08\x12\x0e\n\x06queued\x18\t \x01(\x08\x12 \n\x06\x64\x65nial\x18\n \x01(\x0b\x32\x10.admit.v1.DenialB\x10\n\x0e_max_grantable\"\xb6\x01\n\x06\x44\x65nial\x12\r\n\x05limit\x18\x01 \x01(\t\x12!\n\x04kind\x18\x02 \x01(\x0e\x32\x13.admit.v1.LimitKind\x12$\n\x05scope\x18\x03 \x01(\x0e\x32\x15.admit.v1.Limit.Scope\x12,\n\tresets_in\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12&\n\x07\x62uckets\x18\x05 \x03(\x0b\x32\x15.admit.v1.BucketLimit\"\x85\x02\n\x0b\x42ucketLimit\x12\x0e\n\x06\x62ucket\x18\x01 \x01(\t\x12$\n\x05scope\x18\x02 \x01(\x0e\x32\x15.admit.v1.Limit.Scope\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\x11\n\tremaining\x18\x04 \x01(\x03\x12*\n\x07\x66ull_in\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05money\x18\x06 \x01(\x08\x12\x12\n\nrefundable\x18\x07 \x01(\x03\x12!\n\x04kind\x18\x08 \x01(\x0e\x32\x13.admit.v1.LimitKind\x12)\n\x06window\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\"\xc0\x02\n\x05Limit\x12\x0c\n\x04name\x18\x01 \x01(\t\x12$\n\x05scope\x18\x02 \x01(\x0e\x32\x15.admit.v1.Limit.Scope\x12\x10\n\x08\x63\x61pacity\x18\x03 \x01(\x03\x12\x0c\n\x04used\x18\x04 \x01(\x03\x12\r\n\x05\x61sked\x18\x05 \x01(\x03\x12\x0f\n\x07reserve\x18\x06 \x01(\x03\x12.\n\x0bretry_after\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0f\n\x07holders\x18\x08 \x01(\x03\x12\x12\n\nrefundable\x18\t \x01(\x03\x12\r\n\x05money\x18\n \x01(\x08\"_\n\x05Scope\x12\x15\n\x11SCOPE_UNSPECIFIED\x10\x00\x12\x0e\n\nSCOPE_POOL\x10\x01\x12\x10\n\x0cSCOPE_TENANT\x10\x02\x12\x0e\n\nSCOPE_LANE\x10\x03\x12\r\n\tSCOPE_KEY\x10\x04\";\n\tItemError\x12\x0e\n\x06reason\x18\x01 \x01(\t\x12\x0f\n\x07message\x18\x02 \x01(\t\x12\r\n\x05\x66ield\x18\x03 \x01(\t*n\n\tLimitKind\x12\x1a\n\x16LIMIT_KIND_UNSPECIFIED\x10\x00\x12\x13\n\x0fLIMIT_KIND_RATE\x10\x01\x12\x14\n\x10LIMIT_KIND_QUOTA\x10\x02\x12\x1a\n\x16LIMIT_KIND_CONCURRENCY\x10\x03\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -26,18 +26,22 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.decision_pb2', _gl
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
+  _globals['_LIMITKIND']._serialized_start=1541
+  _globals['_LIMITKIND']._serialized_end=1651
   _globals['_DECISION']._serialized_start=118
   _globals['_DECISION']._serialized_end=324
   _globals['_WOULDGRANT']._serialized_start=326
   _globals['_WOULDGRANT']._serialized_end=352
   _globals['_SHED']._serialized_start=355
-  _globals['_SHED']._serialized_end=672
-  _globals['_BUCKETLIMIT']._serialized_start=675
-  _globals['_BUCKETLIMIT']._serialized_end=858
-  _globals['_LIMIT']._serialized_start=861
-  _globals['_LIMIT']._serialized_end=1181
-  _globals['_LIMIT_SCOPE']._serialized_start=1086
-  _globals['_LIMIT_SCOPE']._serialized_end=1181
-  _globals['_ITEMERROR']._serialized_start=1183
-  _globals['_ITEMERROR']._serialized_end=1242
+  _globals['_SHED']._serialized_end=706
+  _globals['_DENIAL']._serialized_start=709
+  _globals['_DENIAL']._serialized_end=891
+  _globals['_BUCKETLIMIT']._serialized_start=894
+  _globals['_BUCKETLIMIT']._serialized_end=1155
+  _globals['_LIMIT']._serialized_start=1158
+  _globals['_LIMIT']._serialized_end=1478
+  _globals['_LIMIT_SCOPE']._serialized_start=1383
+  _globals['_LIMIT_SCOPE']._serialized_end=1478
+  _globals['_ITEMERROR']._serialized_start=1480
+  _globals['_ITEMERROR']._serialized_end=1539
 # @@protoc_insertion_point(module_scope)

@@ -12,6 +12,17 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
+class LimitKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    LIMIT_KIND_UNSPECIFIED: _ClassVar[LimitKind]
+    LIMIT_KIND_RATE: _ClassVar[LimitKind]
+    LIMIT_KIND_QUOTA: _ClassVar[LimitKind]
+    LIMIT_KIND_CONCURRENCY: _ClassVar[LimitKind]
+LIMIT_KIND_UNSPECIFIED: LimitKind
+LIMIT_KIND_RATE: LimitKind
+LIMIT_KIND_QUOTA: LimitKind
+LIMIT_KIND_CONCURRENCY: LimitKind
+
 class Decision(_message.Message):
     __slots__ = ("permit", "shed", "would_grant", "replayed", "borrowed", "would_shed")
     PERMIT_FIELD_NUMBER: _ClassVar[int]
@@ -35,7 +46,7 @@ class WouldGrant(_message.Message):
     def __init__(self, lane: _Optional[str] = ...) -> None: ...
 
 class Shed(_message.Message):
-    __slots__ = ("reason", "blocking", "retry_after", "poll_after", "earliest_expiry", "max_grantable", "lane", "truncated", "queued")
+    __slots__ = ("reason", "blocking", "retry_after", "poll_after", "earliest_expiry", "max_grantable", "lane", "truncated", "queued", "denial")
     REASON_FIELD_NUMBER: _ClassVar[int]
     BLOCKING_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_FIELD_NUMBER: _ClassVar[int]
@@ -45,6 +56,7 @@ class Shed(_message.Message):
     LANE_FIELD_NUMBER: _ClassVar[int]
     TRUNCATED_FIELD_NUMBER: _ClassVar[int]
     QUEUED_FIELD_NUMBER: _ClassVar[int]
+    DENIAL_FIELD_NUMBER: _ClassVar[int]
     reason: _shedding_pb2.Reason
     blocking: _containers.RepeatedCompositeFieldContainer[Limit]
     retry_after: _duration_pb2.Duration
@@ -54,10 +66,25 @@ class Shed(_message.Message):
     lane: str
     truncated: bool
     queued: bool
-    def __init__(self, reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., blocking: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., poll_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., earliest_expiry: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_grantable: _Optional[int] = ..., lane: _Optional[str] = ..., truncated: _Optional[bool] = ..., queued: _Optional[bool] = ...) -> None: ...
+    denial: Denial
+    def __init__(self, reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., blocking: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., poll_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., earliest_expiry: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_grantable: _Optional[int] = ..., lane: _Optional[str] = ..., truncated: _Optional[bool] = ..., queued: _Optional[bool] = ..., denial: _Optional[_Union[Denial, _Mapping]] = ...) -> None: ...
+
+class Denial(_message.Message):
+    __slots__ = ("limit", "kind", "scope", "resets_in", "buckets")
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    SCOPE_FIELD_NUMBER: _ClassVar[int]
+    RESETS_IN_FIELD_NUMBER: _ClassVar[int]
+    BUCKETS_FIELD_NUMBER: _ClassVar[int]
+    limit: str
+    kind: LimitKind
+    scope: Limit.Scope
+    resets_in: _duration_pb2.Duration
+    buckets: _containers.RepeatedCompositeFieldContainer[BucketLimit]
+    def __init__(self, limit: _Optional[str] = ..., kind: _Optional[_Union[LimitKind, str]] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., resets_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., buckets: _Optional[_Iterable[_Union[BucketLimit, _Mapping]]] = ...) -> None: ...
 
 class BucketLimit(_message.Message):
-    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in", "money", "refundable")
+    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in", "money", "refundable", "kind", "window")
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
@@ -65,6 +92,8 @@ class BucketLimit(_message.Message):
     FULL_IN_FIELD_NUMBER: _ClassVar[int]
     MONEY_FIELD_NUMBER: _ClassVar[int]
     REFUNDABLE_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    WINDOW_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     scope: Limit.Scope
     capacity: int
@@ -72,7 +101,9 @@ class BucketLimit(_message.Message):
     full_in: _duration_pb2.Duration
     money: bool
     refundable: int
-    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., money: _Optional[bool] = ..., refundable: _Optional[int] = ...) -> None: ...
+    kind: LimitKind
+    window: _duration_pb2.Duration
+    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., money: _Optional[bool] = ..., refundable: _Optional[int] = ..., kind: _Optional[_Union[LimitKind, str]] = ..., window: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class Limit(_message.Message):
     __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders", "refundable", "money")

@@ -1,0 +1,107 @@
+package admission
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+func webRequest(tenant string) Acquire {
+	return Acquire{Pool: "p", Tenant: tenant, Cost: 1, RateOnly: true, Settle: true, ReleaseOptional: true}
+}
+
+func refunding(r *Release) { r.Outcome = OutcomeNotStarted }
+
+// One state has spent grants, and the other live permits. Both get the same requests, releases and restores.
+func TestASpentGrantIsSettledLikeALivePermit(t *testing.T) {
+	pool := PoolPolicy{PermitTTL: time.Hour, Buckets: []BucketPolicy{
+		{Name: "site", Scope: ScopePool, Capacity: 40, Refill: 7, Period: time.Second},
+		{Name: "requests", Scope: ScopeTenant, Capacity: 9, Refill: 1, Period: time.Second, PerPermit: true},
+		{Name: "sliding", Scope: ScopeTenant, Capacity: 30, Period: 5 * time.Second, Sliding: true},
+		{Name: "user", Scope: ScopeKey, Key: "user", Capacity: 20, Refill: 3, Period: time.Second},
+		{Name: "credit", Scope: ScopeTenant, Capacity: 500, OneShot: true},
+	}}
+	type left struct{ tokens, fullIn int64 }
+	run := func(seed uint64, optional bool) (seen []left) {
+		s, r := tell(t, pool), rand.New(rand.NewPCG(seed, 0))
+		var tokens []Token
+		for range 100 {
+			op := webRequest(string(rune('a' + r.IntN(2))))
+			op.Cost, op.Keys, op.ReleaseOptional = 1+r.Int64N(5), NewKeys(map[string]string{"user": "u"}), optional
+			s.wait(time.Duration(r.IntN(400)) * time.Millisecond)
+			switch step := r.IntN(10); {
+			case step < 5 || len(tokens) == 0:
+				tokens = append(tokens, s.acquire(op).Permit.Token)
+			case step < 7:
+				s.release(tokens[max(len(tokens)-1-r.IntN(6), 0)], refunding)
+			case step < 9:
+				s.release(tokens[r.IntN(len(tokens))], settledAt(r.Int64N(9)))
+			default:
+				s.State = restored(s, s.State)
+			}
+			for _, l := range s.GrantLevels(0, &op) {
+				seen = append(seen, left{l.Left, int64(l.FullIn)})
+			}
+		}
+		want(t, "no permit is live", s.permits.live.Len() == 0, optional)
+		return seen
+	}
+	for seed := range uint64(20) {
+		want(t, "levels", run(seed, true), run(seed, false))
+	}
+}
+
+func TestASpentGrantIsDoneUntilItIsReleased(t *testing.T) {
+	s := ledgerStory(t, moneyBudget())
+	op := spending("m", 100)
+	op.RateOnly, op.Settle, op.ReleaseOptional, op.RequestID = true, true, true, "r"
+	granted := s.acquire(op).Permit
+	s.wait(time.Minute)
+	want(t, "replay", s.acquire(op).Permit, granted)
+	s.wantBudget("granted", 100, 0)
+	s.wantUsage("a", UsageTotals{Grants: 1, Done: 1, Cost: 1, Meters: []MeterTotal{{Name: "money", Amount: 100}}})
+
+	want(t, "release", s.release(granted.Token, refunding).Result, LeaseReleased)
+	want(t, "second release", s.release(granted.Token, refunding).Result, LeaseAlreadyReleased)
+	want(t, "replay after the refund", s.acquire(op).Permit.State, PermitReleased)
+	s.wantUsage("a", UsageTotals{Grants: 1, NotStarted: 1, Meters: []MeterTotal{{Name: "money"}}})
+}
+
+func TestAnIdleTenantDropsItsRefundLayersOverSeveralLogEntries(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5000, Refill: 5000, Period: time.Second}}})
+	ops := make([]Op, 900)
+	for i := range ops {
+		ops[i] = new(webRequest("a"))
+	}
+	for range 3 {
+		s.do(ops...)
+	}
+	s.wait(5 * time.Minute)
+	for _, tenants := range []int{1, 0} {
+		s.do()
+		s.State = restored(s, s.State)
+		want(t, "tenants", s.tenants.Len(), tenants)
+	}
+}
+
+func TestADenialNamesTheLimitThatMatters(t *testing.T) {
+	rate := BucketPolicy{Name: "rate", Scope: ScopeTenant, Capacity: 1, Refill: 1, Period: time.Minute}
+	site := BucketPolicy{Name: "site", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Hour}
+	credit := BucketPolicy{Name: "credit", Scope: ScopeTenant, Capacity: 1, OneShot: true}
+	for name, tc := range map[string]struct {
+		buckets []BucketPolicy
+		kind    LimitKind
+	}{
+		"max_active": {nil, KindConcurrency},
+		"site":       {[]BucketPolicy{site}, KindRate},
+		"rate":       {[]BucketPolicy{site, rate}, KindRate},
+		"credit":     {[]BucketPolicy{site, rate, credit}, KindQuota},
+	} {
+		s := tell(t, PoolPolicy{MaxActive: 1, Buckets: tc.buckets})
+		s.granted("a")
+		op := Acquire{Pool: "p", Tenant: "a", Cost: 1}
+		cause, kind := s.acquire(op).Shed.Cause(s.GrantLevels(0, &op))
+		want(t, "cause", cause.Name, name)
+		want(t, "kind of "+name, kind, tc.kind)
+	}
+}

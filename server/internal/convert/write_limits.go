@@ -1,0 +1,36 @@
+package convert
+
+import (
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+var limitKinds = []admitv1.LimitKind{
+	admission.KindRate:        admitv1.LimitKind_LIMIT_KIND_RATE,
+	admission.KindQuota:       admitv1.LimitKind_LIMIT_KIND_QUOTA,
+	admission.KindConcurrency: admitv1.LimitKind_LIMIT_KIND_CONCURRENCY,
+}
+
+func writeBucketLimits(levels []admission.TakeLevel) (out []*admitv1.BucketLimit) {
+	for _, l := range levels {
+		b := &admitv1.BucketLimit{
+			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn), Money: l.Money,
+			Refundable: l.Refundable, Kind: limitKinds[l.Kind],
+		}
+		if l.Window > 0 {
+			b.Window = durationpb.New(l.Window)
+		}
+		out = append(out, b)
+	}
+	return out
+}
+
+func writeDenial(shed *admission.Shed, levels []admission.TakeLevel) *admitv1.Denial {
+	cause, kind := shed.Cause(levels)
+	return &admitv1.Denial{
+		Limit: cause.Name, Kind: limitKinds[kind], Scope: scopes[cause.Scope], ResetsIn: Given(cause.RetryAfter),
+		Buckets: writeBucketLimits(levels),
+	}
+}
