@@ -81,6 +81,12 @@ type Work struct {
 	// MaxHold is the longest that the permit can be held although it is renewed, 1 s to 366 d.
 	// The pool's max_hold applies if it is shorter, or if this is 0. Needs feature level 3.
 	MaxHold time.Duration
+	// ReleaseOptional, with Settle, saves the second call: Do releases the permit only if fn returns an error or sets a
+	// cost. The permit is PERMIT_STATE_SPENT, but live with a RequestID or below feature level 6. Leased tokens may grant such work, and
+	// are never refunded.
+	ReleaseOptional bool
+	// ExplainDenial requests the Denial of a Shed, which names the limit that matters most.
+	ExplainDenial bool
 }
 
 func (w *Work) request() *admitv1.AcquireRequest {
@@ -98,6 +104,7 @@ func (w *Work) fill(r *admitv1.AcquireRequest) {
 		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(min(w.MaxWait, 0)),
 		LockKey: w.LockKey, DedupeKey: w.DedupeKey, RateOnly: w.RateOnly, Settle: w.Settle, Backlog: w.Backlog,
 		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits, MaxHold: optionalDuration(w.MaxHold),
+		ReleaseOptional: w.ReleaseOptional && w.RequestID == "", ExplainDenial: w.ExplainDenial,
 	}
 	if !w.IssuedAt.IsZero() {
 		r.IssuedAt = timestamppb.New(w.IssuedAt)

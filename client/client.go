@@ -23,18 +23,17 @@ import (
 // Client is a connection to admit. It is safe for concurrent use; one is enough
 // for a process.
 type Client struct {
-	conn         *grpc.ClientConn
-	admission    admitv1.AdmissionServiceClient
-	dueWork      admitv1.DueWorkServiceClient
-	events       admitv1.EventServiceClient
-	usage        admitv1.UsageServiceClient
-	policy       admitv1.PolicyServiceClient
-	status       admitv1.StatusServiceClient
-	cluster      admitv1.ClusterServiceClient
-	nodes        *cluster      // nil unless the address lists nodes
-	addresses    *addressCheck // nil unless it lists several
-	retryFor     time.Duration
-	maybeSidecar bool
+	conn      *grpc.ClientConn
+	admission admitv1.AdmissionServiceClient
+	dueWork   admitv1.DueWorkServiceClient
+	events    admitv1.EventServiceClient
+	usage     admitv1.UsageServiceClient
+	policy    admitv1.PolicyServiceClient
+	status    admitv1.StatusServiceClient
+	cluster   admitv1.ClusterServiceClient
+	nodes     *cluster      // nil unless the address lists nodes
+	addresses *addressCheck // nil unless it lists several
+	retryFor  time.Duration
 	// permits are the stub, or sessions where that is not nil.
 	permits  PermitCalls
 	sessions *sessions
@@ -140,7 +139,6 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		addresses: addresses,
 		outage:    record,
 	}
-	c.maybeSidecar = isLocal(addr)
 	if addresses != nil {
 		addresses.stub = healthv1.NewHealthClient(conn)
 	}

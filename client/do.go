@@ -50,7 +50,7 @@ func (c *Client) tryDo(ctx context.Context, w *Work, d detail, fn func(context.C
 
 func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Duration, fn func(context.Context, *Permit) error) (err error) {
 	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
-		return fn(ctx, p)
+		return c.runSpent(ctx, p, timeout, fn)
 	}
 	signal, cancel := context.WithCancelCause(ctx)
 	held, l := stopctx.New(signal), c.keeper.hold(p, cancel)
@@ -73,6 +73,25 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Dura
 		err = errors.Join(err, cause, released)
 	}()
 	return fn(held, p)
+}
+
+// runSpent runs work whose grant already counts as DONE, and releases it only if that is not the whole story.
+func (c *Client) runSpent(ctx context.Context, p *Permit, timeout time.Duration, fn func(context.Context, *Permit) error) error {
+	err := fn(ctx, p)
+	if p.Token == "" {
+		return err
+	}
+	// As in finish, this comes before the costs are read.
+	p.settlement.Store(&settlement{client: c, ctx: context.WithoutCancel(ctx), at: time.Now()})
+	if err == nil && (report{}).withUsage(p) == (report{}) {
+		return nil
+	}
+	released := c.finishWithin(ctx, p, err, timeout)
+	if errors.Is(released, errBucketIgnored) {
+		c.warnIgnored()
+		return err
+	}
+	return errors.Join(err, released)
 }
 
 // tryAdmit returns a usable permit, or a ShedError if there is none after a wait. With any error it also returns the

@@ -63,7 +63,7 @@ func (p *Permit) FlushCosts(ctx context.Context) error {
 
 // amend sends the permit's costs if it has been released.
 func (p *Permit) amend() {
-	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
+	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT && p.Token == "" {
 		warnSpent(p.Pool)
 		return
 	}

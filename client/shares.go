@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"log/slog"
-	"net"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -20,26 +18,20 @@ import (
 // bucket, so the limit holds even if the process is killed. In an outage the client spends what it
 // holds, and then follows the bucket's on_loss. [Client.Close] returns the unspent tokens.
 //
-// Work with Settle, RequestID, Backlog, TTL, MaxHold, IssuedAt, LockKey, DedupeKey, Costs or Keys
+// Work with Settle but not ReleaseOptional, or with RequestID, Backlog, TTL, MaxHold, IssuedAt, LockKey, DedupeKey, Costs or Keys
 // always goes to the cluster. The Limits of a local grant are estimates, and its Shedding is
 // shared with other grants: do not modify it. The client must be connected to nodes, not to a sidecar.
 func WithShares() Option {
 	return func(c *config) { c.shares = true }
 }
 
-// MayGrantLocally is for admit's own middleware. It is not a stable API. It reports whether tokens that
-// this client or a sidecar has leased could grant the work.
+// MayGrantLocally reports whether tokens that this client has leased could grant the work.
+//
+// Deprecated: set [Work.ReleaseOptional], which works whoever grants it.
 func (c *Client) MayGrantLocally(w Work) bool {
 	var req admitv1.AcquireRequest
 	w.fill(&req)
-	return c.shares != nil && share.Eligible(&req) || c.maybeSidecar && w.spends() && share.EligibleExactly(&req)
-}
-
-// isLocal reports whether a sidecar could listen at a target's last address.
-func isLocal(target string) bool {
-	addr := target[strings.LastIndexAny(target, "/, ")+1:]
-	host, _, err := net.SplitHostPort(strings.ToLower(addr))
-	return strings.HasPrefix(target, "unix:") || err == nil && host == "" || strings.HasSuffix("."+host, ".localhost") || net.ParseIP(host).IsLoopback()
+	return c.shares != nil && share.Eligible(&req)
 }
 
 // returnWithin bounds how long Close tries to return leased tokens.

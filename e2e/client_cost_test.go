@@ -104,7 +104,7 @@ func BenchmarkRefundableRequests(b *testing.B) {
 		for _, settle := range []bool{false, true} {
 			began := time.Now()
 			fromManyCallers(b, 10_000, func(w client.Work) error {
-				w.RateOnly, w.ReportLimits, w.Settle = true, true, settle
+				w.RateOnly, w.ReportLimits, w.Settle, w.ReleaseOptional = true, true, settle, settle
 				return c.TryDo(b.Context(), w, func(context.Context, *client.Permit) error { return nil })
 			})
 			took[settle] += time.Since(began)

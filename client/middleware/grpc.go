@@ -23,10 +23,13 @@ func UnaryServerInterceptor(c *client.Client, work WorkFunc, opts ...Option) grp
 		ctx, charged := withCharge(ctx, info.FullMethod, &w)
 		rejected := l.serveRefundable(ctx, charged, w, func(ctx context.Context, _ *client.Permit) error {
 			resp, err = next(ctx, req)
+			if charged != nil && l.refundCode != nil {
+				charged.waived.Store(l.refundCode(status.Code(err)))
+			}
 			return err
 		})
 		if rejected != nil {
-			return nil, rejected.grpcError()
+			return nil, l.grpcError(ctx, rejected)
 		}
 		return resp, err
 	}
@@ -50,7 +53,12 @@ type contextStream struct {
 
 func (s contextStream) Context() context.Context { return s.ctx }
 
-func (r *rejection) grpcError() error {
+func (l *limiter) grpcError(ctx context.Context, r *rejection) error {
+	if r.shed != nil && l.refusalError != nil {
+		if err := l.refusalError(ctx, refusalOf(r.shed)); err != nil {
+			return err
+		}
+	}
 	st := status.New(r.code, r.message)
 	if r.retryAfter > 0 {
 		if detailed, err := st.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(r.retryAfter)}); err == nil {

@@ -15,56 +15,88 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// describeLimits writes the RateLimit headers of a request with these buckets, of which some may be blocking it.
+//
+// The policy lists the tenant's own buckets, or the shared ones if it has none, so it is the same in every response.
+// The other headers describe the listed bucket that blocks longest, or else the one with the smallest fraction left.
+func describeLimits(h http.Header, buckets []*admitv1.BucketLimit, blocking []*admitv1.Limit) {
+	own := slices.DeleteFunc(slices.Clone(buckets), func(b *admitv1.BucketLimit) bool { return shared(b.GetScope()) })
+	if len(own) > 0 {
+		buckets = own
+	}
+	if len(buckets) == 0 {
+		return
+	}
+	writePolicy(h, buckets)
+	blocking = slices.DeleteFunc(slices.Clone(blocking), func(l *admitv1.Limit) bool {
+		return !slices.ContainsFunc(buckets, func(b *admitv1.BucketLimit) bool { return b.GetBucket() == l.GetName() })
+	})
+	if len(blocking) > 0 {
+		l := slices.MaxFunc(blocking, func(a, b *admitv1.Limit) int { return cmp.Compare(blocksFor(a), blocksFor(b)) })
+		writeHeaders(h, l.GetName(), l.GetCapacity(), l.GetCapacity()-l.GetUsed()-l.GetReserve(), l.GetRetryAfter())
+		return
+	}
+	b := slices.MinFunc(buckets, func(a, b *admitv1.BucketLimit) int { return cmp.Compare(fractionLeft(a), fractionLeft(b)) })
+	writeHeaders(h, b.GetBucket(), b.GetCapacity(), b.GetRemaining(), b.GetFullIn())
+}
+
+func fractionLeft(b *admitv1.BucketLimit) float64 {
+	return float64(b.GetRemaining()) / float64(max(b.GetCapacity(), 1))
+}
+
+func blocksFor(l *admitv1.Limit) time.Duration {
+	if l.GetRetryAfter() == nil {
+		return math.MaxInt64
+	}
+	return l.GetRetryAfter().AsDuration()
+}
+
 // otherLimits are the limits of a denial that are not buckets, besides "limits.*".
 var otherLimits = []string{
 	"max_active", "lane_max_active", "preferred_active", "leave_slots",
 	"paused", "yield", "lock_key", "dedupe_key", "waiting",
 }
 
-// writeGrantHeaders describes the bucket with the smallest fraction left.
-func writeGrantHeaders(h http.Header, limits []*admitv1.BucketLimit) {
-	if len(limits) == 0 {
-		return
+// bucketsOf returns the buckets of a denied request. A node of release 0.2.0 or older reports only those that block it.
+func bucketsOf(shed *admitv1.Shed) (buckets []*admitv1.BucketLimit) {
+	if shed.GetDenial() != nil {
+		return shed.Denial.GetBuckets()
 	}
-	left := func(l *admitv1.BucketLimit) float64 {
-		return float64(l.GetRemaining()) / float64(max(l.GetCapacity(), 1))
+	for _, l := range shed.GetBlocking() {
+		if !slices.Contains(otherLimits, l.GetName()) && !strings.HasPrefix(l.GetName(), "limits.") {
+			buckets = append(buckets, &admitv1.BucketLimit{Bucket: l.GetName(), Scope: l.GetScope(), Capacity: l.GetCapacity()})
+		}
 	}
-	l := slices.MinFunc(limits, func(a, b *admitv1.BucketLimit) int { return cmp.Compare(left(a), left(b)) })
-	writeHeaders(h, l.GetBucket(), l.GetCapacity(), l.GetRemaining(), l.GetFullIn())
+	return buckets
 }
 
-// writeDenialHeaders describes the bucket that blocks the request longest, if any does.
-func writeDenialHeaders(h http.Header, blocking []*admitv1.Limit) {
-	buckets := slices.DeleteFunc(slices.Clone(blocking), func(l *admitv1.Limit) bool {
-		return slices.Contains(otherLimits, l.GetName()) || strings.HasPrefix(l.GetName(), "limits.")
-	})
-	if len(buckets) == 0 {
-		return
-	}
-	wait := func(l *admitv1.Limit) time.Duration {
-		if l.GetRetryAfter() == nil {
-			return math.MaxInt64
+func writePolicy(h http.Header, buckets []*admitv1.BucketLimit) {
+	items := make([]string, len(buckets))
+	for i, b := range buckets {
+		items[i] = fmt.Sprintf("%q;q=%d", b.GetBucket(), min(b.GetCapacity(), maxFieldInteger))
+		if b.GetKind() == admitv1.LimitKind_LIMIT_KIND_CONCURRENCY {
+			items[i] += `;qu="concurrent-requests"`
+		} else if b.GetWindow() != nil {
+			items[i] += ";w=" + wholeSeconds(b.GetWindow().AsDuration())
 		}
-		return l.GetRetryAfter().AsDuration()
 	}
-	l := slices.MaxFunc(buckets, func(a, b *admitv1.Limit) int { return cmp.Compare(wait(a), wait(b)) })
-	writeHeaders(h, l.GetName(), l.GetCapacity(), l.GetCapacity()-l.GetUsed()-l.GetReserve(), l.GetRetryAfter())
+	h.Set("RateLimit-Policy", strings.Join(items, ", "))
 }
 
 // maxFieldInteger is the largest integer in an HTTP structured field.
 const maxFieldInteger = 999_999_999_999_999
 
-// writeHeaders writes the current IETF fields, and the three of the earlier drafts. Bucket names are ASCII.
+// writeHeaders writes the current IETF field, and the three of the earlier drafts. Bucket names are ASCII.
 func writeHeaders(h http.Header, bucket string, limit, remaining int64, reset *durationpb.Duration) {
 	remaining = max(remaining, 0)
 	h.Set("RateLimit-Limit", strconv.FormatInt(limit, 10))
 	h.Set("RateLimit-Remaining", strconv.FormatInt(remaining, 10))
 	state := fmt.Sprintf("%q;r=%d", bucket, min(remaining, maxFieldInteger))
+	h.Del("RateLimit-Reset") // of an earlier limit
 	if reset != nil {
 		h.Set("RateLimit-Reset", wholeSeconds(reset.AsDuration()))
 		state += ";t=" + wholeSeconds(reset.AsDuration())
 	}
-	h.Set("RateLimit-Policy", fmt.Sprintf("%q;q=%d", bucket, min(limit, maxFieldInteger)))
 	h.Set("RateLimit", state)
 }
 

@@ -22,12 +22,12 @@ var httpStatus = map[codes.Code]int{
 // It is NOT_STARTED, which refunds it, if a later limit of the same pool and tenant refuses the request.
 //
 // The permit is held until the handler returns, even if the caller has left, or until it hijacks
-// the connection for an upgrade. A caller that leaves while it waits gives up its place. Over
+// the connection for an upgrade or writes the last of its Content-Length. The response ends only after
+// the release, so the caller's next request finds the slot free. A caller that leaves while it waits gives up its place. Over
 // HTTP/1 that needs a body of at most 64 KiB and of known length, which is read before the wait.
 //
 // Responses get RateLimit and RateLimit-Policy, and the older RateLimit-Limit, RateLimit-Remaining
-// and RateLimit-Reset, for the bucket with the smallest fraction left or, on a 429, for the bucket
-// that blocks the request longest. See [WithoutRateLimitHeaders].
+// and RateLimit-Reset, for the tenant's buckets. See [WithoutRateLimitHeaders], [WithRefusalHandler] and [WithRefundStatus].
 func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option) func(http.Handler) http.Handler {
 	l := newLimiter(c, opts)
 	return func(next http.Handler) http.Handler {
@@ -47,7 +47,11 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 				w.Header().Set("Retry-After", wholeSeconds(rejected.retryAfter))
 			}
 			if !l.noHeaders {
-				writeDenialHeaders(w.Header(), rejected.blocking)
+				describeLimits(w.Header(), bucketsOf(rejected.shed), rejected.shed.GetBlocking())
+			}
+			if rejected.shed != nil && l.refusalHandler != nil {
+				l.refusalHandler(w, r, refusalOf(rejected.shed))
+				return
 			}
 			http.Error(w, rejected.message, httpStatus[rejected.code])
 		})
@@ -57,18 +61,23 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 func (l *limiter) serveHTTP(w http.ResponseWriter, r *http.Request, job client.Work, next http.Handler) *rejection {
 	run := func(ctx context.Context, p *client.Permit, w http.ResponseWriter) {
 		if p != nil && !l.noHeaders {
-			writeGrantHeaders(w.Header(), p.Limits())
+			describeLimits(w.Header(), p.Limits(), nil)
 		}
 		next.ServeHTTP(w, r.WithContext(ctx))
 	}
 	ctx, charged := withCharge(r.Context(), r.RequestURI, &job)
-	if job != (client.Work{}) && mayUpgrade(r) {
-		return l.serveUpgrade(ctx, charged, job, func(ctx context.Context, p *client.Permit, release func()) {
-			run(ctx, p, upgradeWriter{w, release})
+	if charged == nil || onlyTakesTokens(&job) && l.refundStatus == nil { // its response changes nothing
+		return l.serveRefundable(ctx, charged, job, func(ctx context.Context, p *client.Permit) error {
+			run(ctx, p, w)
+			return nil
 		})
 	}
-	return l.serveRefundable(ctx, charged, job, func(ctx context.Context, p *client.Permit) error {
-		run(ctx, p, w)
-		return nil
+	return l.serveUntilReleased(ctx, charged, job, func(ctx context.Context, p *client.Permit, release func()) {
+		resp := &response{request: r, header: w.Header(), ending: release, started: func(status int) {
+			charged.waived.Store(l.refundStatus != nil && l.refundStatus(status))
+		}}
+		defer resp.start(http.StatusInternalServerError) // of a panic
+		run(ctx, p, resp.watch(w))
+		resp.start(http.StatusOK)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -63,8 +64,13 @@ type limiter struct {
 	stats     *Stats
 	refusals  *outage.Refusals
 	breaker   breaker
-	outageLog logLimiter
-	errorLog  logLimiter
+
+	servedLog, rejectedLog, errorLog failureLog
+
+	refusalHandler func(http.ResponseWriter, *http.Request, Refusal)
+	refusalError   func(context.Context, Refusal) error
+	refundStatus   func(int) bool
+	refundCode     func(codes.Code) bool
 }
 
 func newLimiter(c *client.Client, opts []Option) *limiter {
@@ -85,7 +91,7 @@ type rejection struct {
 	code       codes.Code
 	message    string
 	retryAfter time.Duration // 0 if waiting cannot help
-	blocking   []*admitv1.Limit
+	shed       *admitv1.Shed // nil unless admit denied it
 	cause      error
 }
 
@@ -119,8 +125,7 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 	switch {
 	case ended(ctx):
 	case r.code == codes.Unavailable && busy(&w, err):
-		l.logUndecided(ctx, w, err, false)
-		l.stats.failedClosed.Add(1)
+		l.countRejected(ctx, w, err)
 		r.retryAfter = busyRetryAfter
 	case r.code == codes.Unavailable:
 		l.breaker.failed(err, func() bool { return l.responds(w) })
@@ -130,9 +135,7 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 			l.refusals.Remember(requestOf(&w), shed.Shed)
 		}
 	default:
-		if n := l.errorLog.due(); n > 0 {
-			l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err), "requests", n)
-		}
+		l.errorLog.add(ctx, l.log, err, "pool", w.Pool)
 	}
 	return r
 }
@@ -172,7 +175,7 @@ func shorten(err error) string { return fmt.Sprintf("%.1000v", err) }
 func rejectionFor(err error) *rejection {
 	if shed, ok := errors.AsType[*client.ShedError](err); ok {
 		wait, _ := shed.RetryAfter()
-		return &rejection{codes.ResourceExhausted, "too many requests", wait, shed.Shed.GetBlocking(), err}
+		return &rejection{codes.ResourceExhausted, "too many requests", wait, shed.Shed, err}
 	}
 	st := status.Convert(err)
 	switch code := st.Code(); {

@@ -35,25 +35,24 @@ func requestOf(w *client.Work) outage.Request {
 
 // serveUndecided serves or rejects a request for which admit is unavailable.
 func (l *limiter) serveUndecided(ctx context.Context, w client.Work, err error, handler func(context.Context, *client.Permit) error) *rejection {
-	l.logUndecided(ctx, w, err, l.failOpen)
 	if !l.failOpen {
-		l.stats.failedClosed.Add(1)
+		l.countRejected(ctx, w, err)
 		return rejectionFor(err)
 	}
 	if shed := l.refusals.Recall(requestOf(&w)); shed != nil {
-		l.stats.failedClosed.Add(1)
+		l.countRejected(ctx, w, err)
 		r := rejectionFor(&client.ShedError{Shed: shed})
 		r.retryAfter = min(r.retryAfter, maxRememberedRetryAfter)
 		return r
 	}
 	l.stats.failedOpen.Add(1)
+	l.servedLog.add(ctx, l.log, err, "pool", w.Pool, "fail_open", true)
 	return l.serve(ctx, client.Work{}, handler)
 }
 
-func (l *limiter) logUndecided(ctx context.Context, w client.Work, err error, failOpen bool) {
-	if n := l.outageLog.due(); n > 0 {
-		l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err), "fail_open", failOpen, "requests", n)
-	}
+func (l *limiter) countRejected(ctx context.Context, w client.Work, err error) {
+	l.stats.failedClosed.Add(1)
+	l.rejectedLog.add(ctx, l.log, err, "pool", w.Pool, "fail_open", false)
 }
 
 // responds reports whether admit is up, by asking it about a request like w.

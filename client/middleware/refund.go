@@ -4,8 +4,21 @@ import (
 	"context"
 	"sync/atomic"
 
+	"google.golang.org/grpc/codes"
+
 	"github.com/admitd/admit/client"
 )
+
+// WithRefundStatus makes [HTTP] refund each request for whose response status refund returns true, such as a 5xx. A
+// panic counts as 500.
+func WithRefundStatus(refund func(status int) bool) Option {
+	return func(l *limiter) { l.refundStatus = refund }
+}
+
+// WithRefundCode is [WithRefundStatus] for the interceptors.
+func WithRefundCode(refund func(codes.Code) bool) Option {
+	return func(l *limiter) { l.refundCode = refund }
+}
 
 // charge is what one limit takes for a request. It is refunded if a later limit of the same pool and tenant
 // refuses the request. A limit of another pool or tenant may need to count refusals.
@@ -14,6 +27,8 @@ type charge struct {
 	pool, tenant string
 	// Later limits set these, possibly from other goroutines. ran means that one has let its handler run.
 	refused, refund, ran atomic.Bool
+	// waived means that the response has a status that this limit refunds.
+	waived atomic.Bool
 }
 
 // chargeKey has the request's URI or method, because a handler can pass its context to another request.
@@ -29,7 +44,9 @@ func withCharge(ctx context.Context, target string, w *client.Work) (context.Con
 	return context.WithValue(ctx, chargeKey{target}, c), c
 }
 
-func (c *charge) refunded() bool { return c != nil && c.refund.Load() && !c.ran.Load() }
+func (c *charge) refunded() bool {
+	return c != nil && (c.waived.Load() || c.refund.Load() && !c.ran.Load())
+}
 
 // end tells the earlier limits whether this one refused the request.
 func (c *charge) end(refused bool) {
@@ -49,37 +66,24 @@ func (l *limiter) serveRefundable(ctx context.Context, c *charge, w client.Work,
 		return l.serve(ctx, w, handler)
 	}
 	defer func() { c.end(r != nil) }()
-	if w.RateOnly && !w.Settle && w.RequestID == "" && !l.client.MayGrantLocally(w) {
-		return l.serveRateOnly(ctx, c, w, handler)
+	w.ExplainDenial = true
+	if onlyTakesTokens(&w) {
+		// Only a refund is worth a second call. The permit guards nothing, so its loss does not stop the handler.
+		w.Settle, w.ReleaseOptional = true, true
+		return l.serve(ctx, w, func(_ context.Context, p *client.Permit) error {
+			_ = handler(ctx, p)
+			return c.outcome(nil)
+		})
 	}
-	return l.serve(ctx, w, func(ctx context.Context, p *client.Permit) error {
-		if err := handler(ctx, p); !c.refunded() {
-			return err
-		}
-		return client.NotStarted{}
-	})
+	return l.serve(ctx, w, func(ctx context.Context, p *client.Permit) error { return c.outcome(handler(ctx, p)) })
 }
 
-// serveRateOnly takes the tokens with a live permit, since only a release refunds them. That permit guards
-// nothing, so its loss does not cancel the handler, and the response waits only for a refund.
-func (l *limiter) serveRateOnly(ctx context.Context, c *charge, w client.Work, handler func(context.Context, *client.Permit) error) *rejection {
-	w.Settle = true
-	granted, outcome, served := make(chan *client.Permit), make(chan error), make(chan *rejection, 1)
-	go func() {
-		served <- l.serve(ctx, w, func(_ context.Context, p *client.Permit) error {
-			granted <- p
-			return <-outcome
-		})
-	}()
-	select {
-	case rejected := <-served:
-		return rejected
-	case p := <-granted:
-		defer close(outcome)
-		if _ = handler(ctx, p); c.refunded() { // rate-only work has no outcome of its own
-			outcome <- client.NotStarted{}
-			<-served
-		}
-		return nil
+func onlyTakesTokens(w *client.Work) bool { return w.RateOnly && !w.Settle && w.RequestID == "" }
+
+// outcome returns the handler's error, unless the charge is refunded.
+func (c *charge) outcome(err error) error {
+	if c.refunded() {
+		return client.NotStarted{}
 	}
+	return err
 }

@@ -1,6 +1,8 @@
 package middleware
 
 import (
+	"context"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,20 +25,36 @@ func (s *Stats) FailedClosed() int64 { return s.failedClosed.Load() }
 // BreakerOpen reports whether requests pass or fail without a call to admit.
 func (s *Stats) BreakerOpen() bool { return s.openBreakers.Load() > 0 }
 
-// logLimiter limits the log to one line in logInterval.
-type logLimiter struct {
-	mu       sync.Mutex
-	next     time.Time
+// failureLog writes at most one line in logInterval, with the latest error. Every request is counted in some line.
+type failureLog struct {
+	mu sync.Mutex
+	// quiet is set for logInterval after each line.
+	quiet    bool
 	requests int
+	write    func(requests int)
 }
 
-// due counts a request. If a line is due, it returns the number of requests since the last one.
-func (o *logLimiter) due() (requests int) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.requests++; time.Now().Before(o.next) {
-		return 0
+func (f *failureLog) add(ctx context.Context, log *slog.Logger, err error, attrs ...any) {
+	f.mu.Lock()
+	f.requests++
+	f.write = func(requests int) {
+		log.WarnContext(ctx, "admission check failed", append(attrs, "requests", requests, "error", shorten(err))...)
 	}
-	requests, o.requests, o.next = o.requests, 0, time.Now().Add(logInterval)
-	return requests
+	first := !f.quiet
+	f.quiet = true
+	f.mu.Unlock()
+	if first {
+		f.flush()
+	}
+}
+
+func (f *failureLog) flush() {
+	f.mu.Lock()
+	requests, write := f.requests, f.write
+	f.requests, f.write, f.quiet = 0, nil, requests > 0
+	f.mu.Unlock()
+	if requests > 0 {
+		write(requests)
+		time.AfterFunc(logInterval, f.flush)
+	}
 }

@@ -21,6 +21,7 @@ var cases = []testCase{
 	{"headers-redirect", headersOn("/redirect", http.StatusFound)},
 	{"headers-own", headersOn("/own", http.StatusCreated)},
 	{"tenant-types", tenantTypes},
+	{"one-call", oneCallForEachRateOnlyRequest},
 	{"disconnect", heldAfterDisconnect},
 	{"stream", heldThroughStream},
 	{"stream-abort", releasedWhenStreamAborts},
@@ -31,8 +32,16 @@ var cases = []testCase{
 	{"waiting-post", waitingPostKeepsBody},
 	{"stacked", refusedBySecondLimit},
 	{"rate-timeout", rateOnlyTimesOut},
+	{"stacked-quiet", refundedWithoutHeaders},
+	{"refund-status", refundedByStatus},
+	{"one-at-a-time", oneAtATimeIsNeverRefused},
+	{"why-rate", explainsRate},
+	{"why-quota", explainsQuota},
+	{"why-concurrency", explainsConcurrency},
+	{"no-tenant", warnsOfNoTenant},
 	{"frozen", frozenNode},
 	{"killed", killedNode},
+	{"log", logCountsEveryFailedOpen},
 }
 
 func refusesOverTheLimit(f *fixture) {
@@ -46,7 +55,7 @@ func refusesOverTheLimit(f *fixture) {
 func (f *fixture) useUpLimit() {
 	f.t.Helper()
 	for left := limit - 1; left >= 0; left-- {
-		f.expect(f.fetch(request{path: "/ok", tenant: f.tenant, wait: "20"}), http.StatusOK, left) // for the last release
+		f.expect(f.get("/ok"), http.StatusOK, left)
 	}
 	f.awaitSlotFree()
 	refused := f.get("/ok")

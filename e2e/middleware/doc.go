@@ -18,13 +18,16 @@
 // Every route is behind the middleware, which uses the pool "api", takes a slot and fails open. Request headers
 // describe the work:
 //
-//	X-Tenant       the tenant; without it the request is exempt
-//	X-Tenant-Type  if present, the type to convert the tenant to: int, uuid, float or bool
+//	X-Tenant       the tenant; without it the request is exempt, by the explicit value
+//	X-Tenant-Type  if present, the type to convert the tenant to: int, uuid, float, bool, or none for None or undefined
 //	X-User         if present, the key "user"
 //	X-Wait         if present, the seconds that the request may wait
+//	X-Explain      if present, the refusal hook responds with 402 and the body "KIND LIMIT SECONDS". SECONDS is the
+//	               time until the limit resets as an integer, or 0
 //
 // Before it comes a second limit with the same client and settings, which is rate-only. Its tenant is the header
-// X-Rate-Tenant, without which the request is exempt.
+// X-Rate-Tenant, without which the request is exempt. Before that comes a third, which also has no RateLimit headers,
+// for X-Quiet-Tenant. All three refund a response with the status 503, and log to standard error.
 //
 // To hold is to create the file HOLD_DIR/ID, where ID is the header X-Hold, and to look every 10 ms until the test has
 // removed it. That is how the test sees that a handler runs, and ends it. Only /stream stops holding when its caller leaves.
@@ -34,6 +37,10 @@
 //	GET /crash           an exception that the handler does not catch, which becomes 500
 //	GET /redirect        302 to /ok
 //	GET /own             201, in a response object that the handler builds itself
+//	GET /unavailable     503
+//	GET /large           200 with a Content-Length and a body of 256 KiB
+//	GET /chunks          200 with a streamed body of two chunks
+//	GET /empty           204
 //	POST /echo           200 with the request's body
 //	GET, POST /hold      holds, then responds with 200
 //	GET /stream          200 with a streamed body: holds, sending "." each time that it looks, then sends "end"

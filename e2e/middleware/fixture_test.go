@@ -16,6 +16,9 @@ import (
 // settle is how long a case waits for something that must not happen, such as an early release.
 const settle = 200 * time.Millisecond
 
+// policyHeader lists the tenant's own buckets, whatever the response.
+const policyHeader = `"requests";q=20;w=144000, "credit";q=5000`
+
 // fixture is one case on one adapter. The case's name is its tenant.
 type fixture struct {
 	*servers
@@ -29,7 +32,7 @@ func (f *fixture) get(path string) response { return f.fetch(request{path: path,
 // expect checks the status of a response that admit decided, and the requests that the tenant has left.
 func (f *fixture) expect(r response, status, remaining int) {
 	f.t.Helper()
-	if r.status != status || !r.decided() || r.header.Get("RateLimit-Policy") == "" ||
+	if r.status != status || !r.decided() || r.header.Get("RateLimit-Policy") != policyHeader ||
 		r.header.Get("RateLimit-Limit") != strconv.Itoa(limit) || r.header.Get("RateLimit-Remaining") != strconv.Itoa(remaining) {
 		f.t.Errorf("got %v; want %d with RateLimit headers and %d of %d left", r, status, remaining, limit)
 	}
@@ -91,4 +94,12 @@ func (f *fixture) awaitWaiter() {
 		resp, err := f.admin.Status().Explain(f.t.Context(), &admitv1.ExplainRequest{Pool: "api", Tenant: f.tenant})
 		return err == nil && resp.GetExplanation().GetLine().GetOwn() > 0
 	})
+}
+
+// anotherApp starts a second application server, which reaches the node at that address.
+func (f *fixture) anotherApp(admitAddr string) *servers {
+	s := new(*f.servers)
+	s.addr = harness.FreeAddr(f.t)
+	s.startApp(f.t, admitAddr, filepath.Join(harness.Folder(f.t), "app.log"))
+	return s
 }

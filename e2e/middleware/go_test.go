@@ -8,7 +8,10 @@ import (
 
 func init() {
 	register("go", adapter{
-		command:       func(t *testing.T) []string { return []string{harness.Program(t, "e2e/middleware/goapp")} },
-		notApplicable: map[string]string{"tenant-types": "Work.Tenant is a string, which the compiler checks"},
+		command: func(t *testing.T) []string { return []string{harness.Program(t, "e2e/middleware/goapp")} },
+		notApplicable: map[string]string{
+			"tenant-types": "Work.Tenant is a string, which the compiler checks",
+			"no-tenant":    "only the zero Work is exempt, and an empty tenant is a 400",
+		},
 	})
 }

@@ -5,10 +5,11 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 )
 
-// startLink relays connections to a node. Its responses wait while delayed is locked.
-func startLink(t *testing.T, node string, delayed *sync.Mutex) (addr string) {
+// startLink relays connections to a node. Requests take the latency, and responses wait while delayed is locked.
+func startLink(t *testing.T, node string, latency time.Duration, delayed *sync.Mutex) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	t.Cleanup(func() { _ = l.Close() })
@@ -19,7 +20,7 @@ func startLink(t *testing.T, node string, delayed *sync.Mutex) (addr string) {
 	go func() {
 		for app, err := l.Accept(); err == nil; app, err = l.Accept() {
 			if up, err := net.Dial("tcp", node); err == nil {
-				go pipe(up, app)
+				go pipe(slowConn{up, latency}, app)
 				go pipe(delayedConn{app, delayed}, up)
 			}
 		}
@@ -35,5 +36,15 @@ type delayedConn struct {
 func (c delayedConn) Write(b []byte) (int, error) {
 	c.delayed.Lock()
 	defer c.delayed.Unlock()
+	return c.Conn.Write(b)
+}
+
+type slowConn struct {
+	net.Conn
+	latency time.Duration
+}
+
+func (c slowConn) Write(b []byte) (int, error) {
+	time.Sleep(c.latency)
 	return c.Conn.Write(b)
 }

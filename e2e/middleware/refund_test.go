@@ -2,7 +2,6 @@ package middleware
 
 import (
 	"net/http"
-	"path/filepath"
 	"sync"
 
 	"github.com/admitd/admit/client"
@@ -23,12 +22,25 @@ func refusedBySecondLimit(f *fixture) {
 	f.expect(f.fetch(request{path: "/ok", rateTenant: other}), http.StatusOK, limit-2)
 }
 
+func refundedWithoutHeaders(f *fixture) {
+	f.hold("/hold")
+	f.expect(f.fetch(request{path: "/ok", quietTenant: f.tenant, tenant: f.tenant}), http.StatusTooManyRequests, limit-2)
+	f.awaitTokens(limit - 1)
+}
+
+// Only the 404 stays charged.
+func refundedByStatus(f *fixture) {
+	f.expect(f.get("/error"), http.StatusNotFound, limit-1)
+	for _, r := range []request{{path: "/unavailable", tenant: f.tenant}, {path: "/unavailable", rateTenant: f.tenant}} {
+		f.expect(f.fetch(r), http.StatusServiceUnavailable, limit-2)
+		f.awaitTokens(limit - 1)
+	}
+}
+
 // The node grants a request, but its response is late. A frozen node would drop the request instead.
 func rateOnlyTimesOut(f *fixture) {
 	var delayed sync.Mutex
-	f.servers = new(*f.servers)
-	f.addr = harness.FreeAddr(f.t)
-	f.startApp(f.t, startLink(f.t, f.node.Addr(), &delayed), filepath.Join(harness.Folder(f.t), "app.log"))
+	f.servers = f.anotherApp(startLink(f.t, f.node.Addr(), 0, &delayed))
 	r := request{path: "/ok", rateTenant: f.tenant}
 	f.expect(f.fetch(r), http.StatusOK, limit-1)
 	delayed.Lock()

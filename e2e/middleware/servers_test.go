@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -24,10 +25,17 @@ var policy = fmt.Sprintf(`
 pools:
 - name: api
   permit_ttl: 1h
-  buckets: [{name: requests, scope: TENANT, capacity: %d, refill: 1, period: 2h}]
+  buckets:
+  - {name: site, scope: POOL, capacity: 10000, refill: 1, period: 2h}
+  - {name: requests, scope: TENANT, capacity: %d, refill: 1, period: 2h}
+  - {name: credit, scope: TENANT, capacity: 5000, one_shot: true}
   tenants:
     defaults: {max_active: 1}
-    overrides: [{id: burst, max_active: 10000}, {id: warm-burst, max_active: 10000}]
+    overrides:
+    - {id: burst, max_active: 10000}
+    - {id: warm-burst, max_active: 10000}
+    - {id: one-call, buckets: {requests: {capacity: 5000}}}
+    - {id: why-quota, buckets: {requests: {capacity: 1}, credit: {capacity: 1}}}
 `, limit)
 
 // servers are an application and its node.
@@ -38,6 +46,9 @@ type servers struct {
 	app     *exec.Cmd
 	addr    string
 	holdDir string
+	logFile string
+	// failedOpen counts the requests that the application has served without a decision.
+	failedOpen *atomic.Int64
 
 	command, env []string
 }
@@ -63,6 +74,7 @@ func startServers(t *testing.T, a adapter) *servers {
 func (s *servers) startApp(t *testing.T, admitAddr, logFile string) {
 	_, port, err := net.SplitHostPort(s.addr)
 	check(t, err)
+	s.logFile, s.failedOpen = logFile, new(atomic.Int64)
 	args := oneCore()
 	for _, arg := range s.command {
 		args = append(args, strings.ReplaceAll(arg, "$PORT", port))

@@ -3,11 +3,13 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/admitd/admit/client"
@@ -23,9 +25,14 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	limit := middleware.HTTP(c, work, middleware.WithFailOpen(), middleware.WithTimeout(timeout))
-	rate := middleware.HTTP(c, rateWork, middleware.WithFailOpen(), middleware.WithTimeout(timeout))
-	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), recovered(rate(limit(routes())))))
+	opts := []middleware.Option{
+		middleware.WithFailOpen(), middleware.WithTimeout(timeout), middleware.WithRefusalHandler(refuse),
+		middleware.WithRefundStatus(func(status int) bool { return status == http.StatusServiceUnavailable }),
+	}
+	limit := middleware.HTTP(c, work, opts...)
+	rate := middleware.HTTP(c, rateWork("X-Rate-Tenant"), opts...)
+	quiet := middleware.HTTP(c, rateWork("X-Quiet-Tenant"), append(opts, middleware.WithoutRateLimitHeaders())...)
+	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), recovered(quiet(rate(limit(routes()))))))
 }
 
 func work(r *http.Request) client.Work {
@@ -40,11 +47,21 @@ func work(r *http.Request) client.Work {
 	return w
 }
 
-func rateWork(r *http.Request) client.Work {
-	if tenant := r.Header.Get("X-Rate-Tenant"); tenant != "" {
-		return client.Work{Pool: "api", Tenant: tenant, RateOnly: true}
+func rateWork(header string) func(*http.Request) client.Work {
+	return func(r *http.Request) client.Work {
+		if tenant := r.Header.Get(header); tenant != "" {
+			return client.Work{Pool: "api", Tenant: tenant, RateOnly: true}
+		}
+		return client.Work{}
 	}
-	return client.Work{}
+}
+
+func refuse(w http.ResponseWriter, r *http.Request, why middleware.Refusal) {
+	status := http.StatusTooManyRequests
+	if r.Header.Get("X-Explain") != "" {
+		status = http.StatusPaymentRequired
+	}
+	http.Error(w, fmt.Sprintf("%s %s %.0f", why.Kind, why.Limit, why.ResetsIn.Seconds()), status)
 }
 
 func routes() http.Handler {
@@ -54,6 +71,22 @@ func routes() http.Handler {
 	mux.HandleFunc("/crash", func(http.ResponseWriter, *http.Request) { panic("crash") })
 	mux.Handle("/redirect", http.RedirectHandler("/ok", http.StatusFound))
 	mux.HandleFunc("/own", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusCreated) })
+	mux.HandleFunc("/unavailable", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	mux.HandleFunc("/large", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", strconv.Itoa(256<<10))
+		_, _ = io.WriteString(w, string(make([]byte, 256<<10)))
+		w.(http.Flusher).Flush()
+	})
+	mux.HandleFunc("/chunks", func(w http.ResponseWriter, _ *http.Request) {
+		for range 2 {
+			_, _ = io.WriteString(w, ".")
+			w.(http.Flusher).Flush()
+		}
+	})
+	mux.HandleFunc("/empty", func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusNoContent)
+		_ = http.NewResponseController(w).Flush()
+	})
 	mux.HandleFunc("/echo", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the test compares it
 		_, _ = w.Write(body)

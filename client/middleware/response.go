@@ -1,0 +1,129 @@
+package middleware
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+
+	"github.com/felixge/httpsnoop"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/client/internal/stopctx"
+)
+
+var errPanicked = errors.New("the handler panicked")
+
+// serveUntilReleased is serve for a handler that may end its permit early, by calling release, which waits for that. A goroutine holds the permit,
+// so that the handler and its panics stay on the server's.
+func (l *limiter) serveUntilReleased(request context.Context, c *charge, w client.Work, handler func(ctx context.Context, p *client.Permit, release func())) *rejection {
+	signal, cancel := context.WithCancelCause(request)
+	ctx := stopctx.New(signal)
+	defer ctx.End(cancel)
+	granted, outcome, served := make(chan *client.Permit), make(chan error, 1), make(chan *rejection)
+	go func() {
+		served <- l.serveRefundable(request, c, w, func(held context.Context, p *client.Permit) error {
+			defer context.AfterFunc(held, func() { cancel(context.Cause(held)) })()
+			granted <- p
+			err := <-outcome
+			if err == nil && !c.refunded() {
+				doneUnlessSeen(ctx, p)
+			}
+			return err
+		})
+	}()
+	select {
+	case rejected := <-served:
+		return rejected
+	case p := <-granted:
+		var once sync.Once
+		end := func(err error) {
+			once.Do(func() {
+				outcome <- err
+				<-served
+			})
+		}
+		defer end(errPanicked)
+		handler(ctx, p, func() { end(nil) })
+		end(nil)
+		return nil
+	}
+}
+
+// response follows what a handler writes. Most responses end when their handler returns, but one with a Content-Length
+// or without a body is complete sooner.
+type response struct {
+	request *http.Request
+	header  http.Header
+	// started gets the status. ending is called before the last byte can be sent, possibly several times.
+	started func(status int)
+	ending  func()
+
+	hasStatus, hasLength bool
+	unwritten            int64
+}
+
+// start notes the status, unless there is one already.
+func (r *response) start(status int) {
+	if r.hasStatus || status < http.StatusOK && status != http.StatusSwitchingProtocols {
+		return
+	}
+	length, err := strconv.ParseInt(r.header.Get("Content-Length"), 10, 64)
+	r.hasStatus, r.hasLength, r.unwritten = true, err == nil, length
+	if r.request.Method == http.MethodHead || status == http.StatusNoContent || status == http.StatusNotModified {
+		r.hasLength, r.unwritten = true, 0
+	}
+	r.started(status)
+}
+
+// beforeWrite precedes a write of n bytes, or a flush.
+func (r *response) beforeWrite(n int) {
+	r.start(http.StatusOK)
+	r.unwritten -= int64(n)
+	if r.hasLength && r.unwritten <= 0 {
+		r.ending()
+	}
+}
+
+// watch returns a writer with the same optional interfaces as w.
+func (r *response) watch(w http.ResponseWriter) (watched http.ResponseWriter) {
+	if mayUpgrade(r.request) {
+		w = upgradeWriter{w, r.ending}
+	}
+	return httpsnoop.Wrap(w, httpsnoop.Hooks{
+		WriteHeader: func(next httpsnoop.WriteHeaderFunc) httpsnoop.WriteHeaderFunc {
+			return func(status int) {
+				r.start(status)
+				next(status)
+			}
+		},
+		Write: func(next httpsnoop.WriteFunc) httpsnoop.WriteFunc {
+			return func(b []byte) (int, error) {
+				// A slow reader must hold the permit for all but the last byte.
+				r.start(http.StatusOK)
+				if !r.hasLength || int64(len(b)) != r.unwritten || len(b) < 2 {
+					r.beforeWrite(len(b))
+					return next(b)
+				}
+				n, err := next(b[:len(b)-1])
+				if err != nil {
+					return n, err
+				}
+				r.beforeWrite(len(b))
+				last, err := next(b[n:])
+				return n + last, err
+			}
+		},
+		Flush: func(next httpsnoop.FlushFunc) httpsnoop.FlushFunc {
+			return func() {
+				r.beforeWrite(0)
+				next()
+			}
+		},
+		ReadFrom: func(httpsnoop.ReadFromFunc) httpsnoop.ReadFromFunc {
+			return func(src io.Reader) (int64, error) { return io.Copy(struct{ io.Writer }{watched}, src) }
+		},
+	})
+}

@@ -1,0 +1,82 @@
+package middleware
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+var (
+	callMetrics = regexp.MustCompile(`(?m)^(?:admit_session_calls_total\{|grpc_server_handled_total\{.*AdmissionService).* (\d+)$`)
+	servedLines = regexp.MustCompile(`(?:served |fail_open=true requests=)(\d+)`)
+)
+
+// sum adds up the numbers that a pattern captures.
+func sum(pattern *regexp.Regexp, text []byte) (total int64) {
+	for _, match := range pattern.FindAllSubmatch(text, -1) {
+		n, _ := strconv.ParseInt(string(match[1]), 10, 64) // they are digits
+		total += n
+	}
+	return total
+}
+
+// calls returns how many calls the node has had, once those in flight have ended.
+func (f *fixture) calls() int64 {
+	time.Sleep(settle)
+	defer http.DefaultClient.CloseIdleConnections()
+	resp, err := http.Get("http://" + f.node.HTTPAddr() + "/metrics")
+	check(f.t, err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	check(f.t, err)
+	return sum(callMetrics, text)
+}
+
+func (f *fixture) log() []byte {
+	text, err := os.ReadFile(f.logFile)
+	check(f.t, err)
+	return text
+}
+
+func oneCallForEachRateOnlyRequest(f *fixture) {
+	const requests = 1000
+	before := f.calls()
+	for i := range requests {
+		path := "/ok"
+		if i%100 == 0 {
+			path = "/error"
+		}
+		if r := f.fetch(request{path: path, rateTenant: f.tenant}); !r.decided() || r.status == http.StatusTooManyRequests {
+			f.t.Fatalf("got %v; want it served", r)
+		}
+	}
+	if got := f.calls() - before; got != requests {
+		f.t.Errorf("the node had %d calls for %d requests", got, requests)
+	}
+}
+
+func warnsOfNoTenant(f *fixture) {
+	warned := func() bool { return bytes.Contains(f.log(), []byte("no tenant")) }
+	if warned() {
+		f.t.Errorf("the log warns of requests that are explicitly exempt:\n%s", f.log())
+	}
+	if r := f.fetch(request{path: "/ok", tenant: f.tenant, tenantType: "none"}); r.status != http.StatusOK || r.decided() {
+		f.t.Errorf("got %v; want 200 without RateLimit headers", r)
+	}
+	harness.WaitFor(f.t, hangLimit, "a warning in "+f.logFile, warned)
+}
+
+// It follows the outages, whose last requests no later failure reports.
+func logCountsEveryFailedOpen(f *fixture) {
+	want := f.failedOpen.Load()
+	harness.WaitFor(f.t, hangLimit, "all requests in "+f.logFile, func() bool { return sum(servedLines, f.log()) >= want })
+	if got := sum(servedLines, f.log()); got != want {
+		f.t.Errorf("the log counts %d of %d requests that failed open", got, want)
+	}
+}
