@@ -128,6 +128,8 @@ func TestAcquireDigestCoversEveryField(t *testing.T) {
 		"Backlog":   "changes between retries",
 		"IssuedAt":  "only decides whether a retry is too old",
 		"Nonce":     "is generated for each attempt",
+
+		"ReleaseOptional": "is dropped below level 6, which can be raised between two attempts",
 	}
 	base := Acquire{RequestID: "id"}
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(base)) {

@@ -26,6 +26,7 @@ type leaseHistory struct {
 	ended     LeaseResult // 0 while it lives
 	cancelled bool
 	share     bool // never renewed
+	spent     bool // has ended, but may take one release
 }
 
 // term is what the parts of a batch have in common.
@@ -58,6 +59,9 @@ func (l *leases) see(h *history, e Entry, results []Result) {
 	var last *term
 	for _, g := range h.grants {
 		if !g.lasting() {
+			if g.Token != (Token{}) {
+				l.held[g.Token] = &leaseHistory{ended: LeaseReleased, spent: true}
+			}
 			continue
 		}
 		if !g.shared {
@@ -92,9 +96,11 @@ func (l *leases) release(h *history, op *Release, got *ReleaseResult) {
 	p := l.held[op.Token]
 	switch {
 	case got.Err != nil:
-		want(h, "only a live permit can name a wrong bucket", p != nil && p.ended == 0, true)
+		want(h, "only a live permit can name a wrong bucket", p != nil && (p.ended == 0 || p.spent), true)
 	case p == nil:
 		want(h, "releasing what was never granted", got.Result, LeaseLost)
+	case p.spent && got.Result == LeaseReleased:
+		p.spent = false
 	case p.ended != 0:
 		l.checkOver(h, "releasing", op.Token, p, got.Result)
 	default:

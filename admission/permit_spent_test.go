@@ -1,13 +1,14 @@
 package admission
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
 )
 
-func webRequest(tenant string) Acquire {
-	return Acquire{Pool: "p", Tenant: tenant, Cost: 1, RateOnly: true, Settle: true, ReleaseOptional: true}
+func webRequest(tenant string) *Acquire {
+	return &Acquire{Pool: "p", Tenant: tenant, Cost: 1, RateOnly: true, Settle: true, ReleaseOptional: true}
 }
 
 func refunding(r *Release) { r.Outcome = OutcomeNotStarted }
@@ -39,7 +40,7 @@ func TestASpentGrantIsSettledLikeALivePermit(t *testing.T) {
 			default:
 				s.State = restored(s, s.State)
 			}
-			for _, l := range s.GrantLevels(0, &op) {
+			for _, l := range s.GrantLevels(0, op) {
 				seen = append(seen, left{l.Left, int64(l.FullIn)})
 			}
 		}
@@ -47,7 +48,7 @@ func TestASpentGrantIsSettledLikeALivePermit(t *testing.T) {
 		return seen
 	}
 	for seed := range uint64(20) {
-		want(t, "levels", run(seed, true), run(seed, false))
+		want(t, "levels", fmt.Sprint(run(seed, true)), fmt.Sprint(run(seed, false)))
 	}
 }
 
@@ -71,14 +72,13 @@ func TestAnIdleTenantDropsItsRefundLayersOverSeveralLogEntries(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5000, Refill: 5000, Period: time.Second}}})
 	ops := make([]Op, 900)
 	for i := range ops {
-		ops[i] = new(webRequest("a"))
+		ops[i] = webRequest("a")
 	}
 	for range 3 {
 		s.do(ops...)
 	}
-	s.wait(5 * time.Minute)
 	for _, tenants := range []int{1, 0} {
-		s.do()
+		s.wait(2 * time.Minute)
 		s.State = restored(s, s.State)
 		want(t, "tenants", s.tenants.Len(), tenants)
 	}
@@ -99,8 +99,8 @@ func TestADenialNamesTheLimitThatMatters(t *testing.T) {
 	} {
 		s := tell(t, PoolPolicy{MaxActive: 1, Buckets: tc.buckets})
 		s.granted("a")
-		op := Acquire{Pool: "p", Tenant: "a", Cost: 1}
-		cause, kind := s.acquire(op).Shed.Cause(s.GrantLevels(0, &op))
+		op := &Acquire{Pool: "p", Tenant: "a", Cost: 1}
+		cause, kind := s.acquire(op).Shed.Cause(s.GrantLevels(0, op))
 		want(t, "cause", cause.Name, name)
 		want(t, "kind of "+name, kind, tc.kind)
 	}

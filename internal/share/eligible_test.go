@@ -39,6 +39,12 @@ func TestEligibleCoversEveryAcquireField(t *testing.T) {
 		"costs":         {forwarded: &request{Costs: map[string]int64{"input": 0}}},
 		"keys":          {forwarded: &request{Keys: map[string]string{"user": "u7"}}},
 		"report_limits": {forwarded: &request{ReportLimits: true}},
+
+		"explain_denial": {local: &request{ExplainDenial: true}},
+		"release_optional": {
+			&request{ReleaseOptional: true, Settle: true, RequestId: "r"},
+			&request{ReleaseOptional: true, RequestId: "r", MaxWait: durationpb.New(time.Second)},
+		},
 	}
 	if EligibleExactly(&request{}) {
 		t.Error("a request without rate_only may be granted from a share")

@@ -1,7 +1,9 @@
 package reference
 
 import (
+	"math/big"
 	"slices"
+	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -214,6 +216,22 @@ func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission
 	}
 	if terms.sliding {
 		level.Refill = terms.capacity
+	}
+	switch window := policy.Calendar.Window; {
+	case terms.blocked:
+	case policy.Concurrent:
+		level.Kind = admission.KindConcurrency
+	case window == admission.WindowMinute:
+		level.Kind, level.Window = admission.KindRate, time.Minute
+	case window != 0 || policy.OneShot:
+		level.Kind, level.Window = admission.KindQuota, []time.Duration{0, 1, 24, 7 * 24, 30 * 24}[window]*time.Hour
+	default:
+		nanos := new(big.Int).Mul(big.NewInt(int64(terms.period)), big.NewInt(terms.capacity))
+		nanos.Div(nanos, big.NewInt(level.Refill))
+		level.Kind, level.Window = admission.KindRate, 100*365*24*time.Hour
+		if nanos.IsInt64() {
+			level.Window = min(level.Window, time.Duration(nanos.Int64()))
+		}
 	}
 	leave := int64(0)
 	if level.Scope == admission.ScopePool {

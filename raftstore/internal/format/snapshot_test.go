@@ -230,7 +230,7 @@ func everyRow() []admission.Row {
 		admission.LayerRow{Pool: "p", Tenant: 1, Bucket: "b", Fence: 2, Tokens: 3, Fraction: 4, KeyTenant: "t", KeyValue: "v"},
 		admission.WaiterRow{
 			Key: admission.WaiterKey{Index: 1, Position: 2}, Seq: 3, Tenant: 4, Lane: "l", Cost: 5, TTL: 6, LockKey: "k",
-			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
+			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, ReleaseOptional: true, Worker: "w", Nonce: 1 << 63,
 			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10, ParkedOn: "user",
 			Parking: parking, FreedAt: 40, Since: 41, MaxHold: 11,
 		},
