@@ -33,13 +33,6 @@ func (s *State) Fork(minFence int64) ForkSummary {
 		res.Permits++
 		res.Requeued += s.dropPermit(item.row)
 	}
-	for _, item := range s.permits.ended.Items() {
-		if closed := item.row.settlement; closed.OpenFence != 0 {
-			closed.OpenFence, closed.Borrowed = 0, false
-			s.closeSpent(item.row)
-			s.permits.resettle(*item.row, closed)
-		}
-	}
 	s.finishWaking()
 	s.fair.requeueDirty()
 	s.fair.endRounds()

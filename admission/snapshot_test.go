@@ -87,7 +87,7 @@ func TestForkOfAnyState(t *testing.T) {
 		check(t, s)
 		for row := range s.Snapshot().Rows() {
 			switch row.(type) {
-			case PermitRow, PartRow, LayerRow, WaiterRow:
+			case PermitRow, PartRow, WaiterRow: // check allows only the refund layers of spent grants
 				t.Fatalf("the fork kept %T %+v", row, row)
 			}
 		}

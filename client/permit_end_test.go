@@ -168,6 +168,9 @@ func TestACostWithoutEffectWarnsOnce(t *testing.T) {
 		f.onAcquire = func(int, *admitv1.AcquireRequest) (*admitv1.Decision, error) {
 			p := permit("p", time.Minute)
 			p.Pool, p.State = rand.Text(), state
+			if state == admitv1.PermitState_PERMIT_STATE_SPENT {
+				p.Token = ""
+			}
 			return granted(p), nil
 		}
 		f.onRelease = func(int, *admitv1.ReleaseRequest) (admitv1.LeaseResult, error) {

@@ -143,3 +143,32 @@ func TestGoGRPCInterceptors(t *testing.T) {
 	closeStreams()
 	harness.WaitFor(t, hangLimit, "the stream's slot", func() bool { return call("") == nil })
 }
+
+func TestGoInterceptorsRefundAndExplain(t *testing.T) {
+	t.Parallel()
+	d := singleNode(t)
+	d.applyPolicy(t, "name: api, buckets: [{name: credit, scope: TENANT, capacity: 1, one_shot: true}]")
+	var why middleware.Refusal
+	limit := middleware.UnaryServerInterceptor(d.admin,
+		func(context.Context, string, any) client.Work {
+			return client.Work{Pool: "api", Tenant: "acme", RateOnly: true}
+		},
+		middleware.WithRefundCode(func(c codes.Code) bool { return c == codes.Internal }),
+		middleware.WithRefusalError(func(_ context.Context, r middleware.Refusal) error {
+			why = r
+			return status.Error(codes.PermissionDenied, "upgrade your plan")
+		}))
+	for _, step := range []struct{ handler, want codes.Code }{
+		{codes.Internal, codes.Internal}, {codes.NotFound, codes.NotFound}, {codes.OK, codes.PermissionDenied},
+	} {
+		_, err := limit(t.Context(), nil, &grpc.UnaryServerInfo{}, func(context.Context, any) (any, error) {
+			return nil, status.Error(step.handler, "")
+		})
+		if status.Code(err) != step.want {
+			t.Errorf("got %v, want %v", err, step.want)
+		}
+	}
+	if want := (middleware.Refusal{Limit: "credit", Kind: middleware.Quota}); why != want {
+		t.Errorf("got %+v, want %+v", why, want)
+	}
+}
