@@ -5,7 +5,7 @@ import "testing"
 // TestDistPythonTabs follows the FastAPI page with each of its other tabs.
 func TestDistPythonTabs(t *testing.T) {
 	t.Parallel()
-	for _, tab := range []string{"Flask", "Django"} {
+	for _, tab := range []string{"Flask", "Django", "Django REST framework"} {
 		t.Run(tab, func(t *testing.T) {
 			t.Parallel()
 			task := newTask(t, newNewcomer(t))

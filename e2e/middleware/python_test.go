@@ -13,6 +13,7 @@ func init() {
 	register("python-wsgi", gunicorn("wsgi_app:app", "--threads=8"))
 	register("python-flask", gunicorn("flask_app:app", "--threads=8", "--preload"))
 	register("python-django", gunicorn("django_app:app", "--threads=8"))
+	register("python-rest-framework", gunicorn("rest_framework_app:app", "--threads=8"))
 	if os.Getenv("ADMIT_NIGHTLY") != "" {
 		register("python-flask-sync", syncWorkers("flask_app:app"))
 		register("python-django-sync", syncWorkers("django_app:app", "--preload"))

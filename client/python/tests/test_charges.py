@@ -60,11 +60,8 @@ def test_a_dependency_refunds_middleware_and_earlier_dependencies(admit_node):
     assert (asyncio.run(get()), charged(node.client)) == (429, 0)
 
 
-@pytest.mark.parametrize(
-    ("address", "report_limits", "has_id"),
-    [("127.0.0.1:1", True, True), ("admit.invalid:1", False, True), ("127.0.0.1:1", False, False)],
-)
-def test_take_has_an_id_unless_a_sidecar_could_grant_it(monkeypatch, address, report_limits, has_id):
+@pytest.mark.parametrize("address", ["127.0.0.1:1", "admit.invalid:1"])
+def test_take_has_an_id_and_lets_a_sidecar_grant_it(monkeypatch, address):
     requests: list[AcquireRequest] = []
 
     async def call(request, **_):
@@ -73,8 +70,8 @@ def test_take_has_an_id_unless_a_sidecar_could_grant_it(monkeypatch, address, re
 
     with admit.Client(address) as client, suppress(admit.AdmitError):
         monkeypatch.setattr(client._connection.blocking.rpc, "call", call)
-        client.take("api", "acme", wait=0, report_limits=report_limits)
-    assert [bool(request.request_id) for request in requests] == [has_id]
+        client.take("api", "acme", wait=0)
+    assert [(bool(r.request_id), r.release_optional, r.settle) for r in requests] == [(True, True, False)]
 
 
 def test_a_release_outlasts_an_outage(admit_node, monkeypatch):

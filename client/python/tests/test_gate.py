@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import signal
 import time
 from contextlib import asynccontextmanager
@@ -13,8 +14,10 @@ from concurrency import eventually, in_event_loop
 import admit
 from admit import _refusals, asgi, wsgi
 from admit._async_transport import AsyncTransport
+from admit._limits import denial_headers
 from admit._transport import BlockingTransport
 from admit.v1.admission_service_pb2 import AcquireRequest, BatchAcquireRequest
+from admit.v1.decision_pb2 import Shed
 
 POLICY = """
 pools:
@@ -215,3 +218,24 @@ async def test_a_tenant_of_another_type_is_a_clear_error(admit_node, blocking):
     async with limited(admit_node(POLICY), blocking) as (_, get, _):
         with pytest.raises(TypeError, match="tenant must be str, int or UUID, got float"):
             await get(float("nan"))
+
+
+@both_adapters
+@in_event_loop
+async def test_an_outage_keeps_the_reason_and_the_counts(admit_node, caplog, blocking):
+    node, seen = admit_node(POLICY), []
+    async with limited(node, blocking, cost=2, on_refusal=lambda _, refusal: seen.append(refusal)) as (stats, get, _):
+        assert [(await get(who))[0] for who in ("acme", "acme", None, admit.EXEMPT)] == [200, 429, 200, 200]
+        node.stop()
+        assert [(await get(who))[0] for who in ("acme", *"abc")] == [429, 200, 200, 200]
+    assert [(refusal.limit, refusal.kind, refusal.shared) for refusal in seen] == [("hourly", "rate", False)] * 2
+    assert seen[0].resets_in > seen[1].resets_in > 3600
+    logged = [sum(map(int, re.findall(rf"{word} (\d+)", caplog.text))) for word in ("served", "rejected", "None for")]
+    assert logged == [stats.failed_open, stats.failed_closed, stats.no_tenant] == [3, 1, 1]
+
+
+def test_a_denial_of_an_older_node():
+    blocking = [{"name": "site", "scope": "SCOPE_POOL", "capacity": 5}, {"name": "max_active", "scope": "SCOPE_TENANT"}]
+    shed = Shed(blocking=blocking, retry_after={"seconds": 2})
+    assert admit.Refusal._decode(shed) == admit.Refusal("site", "other", True, 2)
+    assert dict(denial_headers(shed))["ratelimit-policy"] == '"site";q=5'

@@ -25,7 +25,7 @@ def gunicorn(spawn, tmp_path, free_port):
 
     def get(path, key):
         connection = HTTPConnection("127.0.0.1", free_port, timeout=60)
-        connection.request("GET", path, headers={"X-API-Key": key})
+        connection.request("GET", path, headers={"X-API-Key": key, "Authorization": f"Token {key}"})
         return connection.getresponse().status
 
     def start(source, *flags):
@@ -48,11 +48,19 @@ def tab(name):
     return re.search(rf"### {name}\n\n```python\n(.*?)```", page, re.S)[1]
 
 
-@pytest.mark.parametrize(("name", "unknown_key"), [("Flask", 401), ("Django", 403)])
+@pytest.mark.parametrize(("name", "unknown_key"), [("Flask", 401), ("Django", 403), ("Django REST framework", 401)])
 def test_task_page(api_node, gunicorn, name, unknown_key):
     get = gunicorn(tab(name))
     requests = [("/export", "key-1"), ("/search", "key-1"), ("/search", "key-1"), ("/search", "key-2"), ("/search", "")]
     assert [get(*request) for request in requests] == [200, 200, 429, 200, unknown_key]
+
+
+def test_task_page_explains_a_spent_quota(start_node, gunicorn, tmp_path):
+    (tmp_path / "policy.yaml").write_text(POLICY.replace("refill: 1, period: 1h", "one_shot: true"))
+    start_node("--policy-file", "policy.yaml")
+    example = re.search(r"## Refusals.*?```python\n(.*?)```", (ROOT / "docs/start/fastapi.md").read_text(), re.S)[1]
+    get = gunicorn(f"{tab('Flask')}\n{example}")
+    assert [get("/report", key) for key in ["key-1"] * 4 + ["key-2"] * 4] == [200, 200, 200, 402] + [200] * 4
 
 
 def test_sync_worker_forked_from_a_used_client_meets_an_outage(api_node, gunicorn):

@@ -168,8 +168,8 @@ def test_rate_limit_headers(client, rate_only):
     assert get("ada") == (200, 2, 0, hours(2))
     assert get("ada") == (429, 2, 0, hours(1))
     assert get("ada", rate_limit_headers=False) == (429,)
-    assert get("bob", costs={"input": 898}) == (200, 1000, 100, hours(900))  # fewer are left of per-user
-    assert get("ada", costs={"input": 105}) == (429, 1000, 100, hours(5))  # per-user blocks too, for less long
+    assert get("bob", costs={"input": 898}) == (200, 2, 1, hours(1))  # input has less left, but is shared
+    assert get("ada", costs={"input": 105}) == (429, 2, 0, hours(1))
     assert get("eve", rate_limit_headers=False, report_limits=True) == (200,)
     assert get("eve", own=[(b"ratelimit-limit", b"7")]) == (200, 7)
     assert get("x" * 257) == (400,)

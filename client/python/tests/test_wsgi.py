@@ -73,12 +73,14 @@ def test_flask_websocket_holds_no_slot(admit_node):
     assert app.test_client().get("/", base_url="ws://localhost").json == [True]
 
 
-limited = admit.django.limit(CLIENT, "api", tenant=lambda request: "acme")
+limited = admit.django.limit(CLIENT, "api", tenant=lambda request: "acme", refund_status=lambda status: status == 500)
 
 
 def page(request, name):
     if name == "missing":
         raise Http404
+    if name == "crash":
+        raise RuntimeError
     return SimpleTemplateResponse(engines["django"].from_string("{{ free }}"), {"free": slot_is_free})
 
 
@@ -109,6 +111,8 @@ def test_django_templates_and_middleware(admit_node, prefix, middleware, missing
         rendered, error = (DjangoClient().get(f"{prefix}/{name}") for name in ("page", "missing"))
     assert (rendered.content, rendered["RateLimit-Remaining"]) == (b"False", "2")
     assert (error.status_code, error["RateLimit-Remaining"], slot_is_free()) == (missing, "1", True)
+    assert DjangoClient(raise_request_exception=False).get("/limited/crash").status_code == 500
+    assert CLIENT.quota("api", "acme").buckets["hourly"].remaining == 1
 
 
 def test_slips():

@@ -8,14 +8,29 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID
 
-OPTIONS: dict[str, Any] = {"pool": "api", "fail_open": True, "timeout": int(os.environ["TIMEOUT_MS"]) / 1000}
+import admit
+
+OPTIONS: dict[str, Any] = {
+    "pool": "api",
+    "fail_open": True,
+    "timeout": int(os.environ["TIMEOUT_MS"]) / 1000,
+    "refund_status": lambda status: status == 503,
+}
 RATE_OPTIONS: dict[str, Any] = {**OPTIONS, "rate_only": True}
-_TYPES = {"str": str, "int": int, "uuid": UUID, "float": float, "bool": bool}
+QUIET_OPTIONS: dict[str, Any] = {**RATE_OPTIONS, "rate_limit_headers": False}
+LARGE = b"." * (256 << 10)
+CHUNKS = (b"one", b"two")
+_TYPES = {"str": str, "int": int, "uuid": UUID, "float": float, "bool": bool, "none": lambda _: None}
 
 
 def tenant(headers: Any) -> Any:
     name = headers.get("x-tenant")
-    return None if name is None else _TYPES[headers.get("x-tenant-type", "str")](name)
+    return admit.EXEMPT if name is None else _TYPES[headers.get("x-tenant-type", "str")](name)
+
+
+def explain(headers: Any, refusal: admit.Refusal, response: Any, status_argument: str = "status") -> Any:
+    text = f"{refusal.kind} {refusal.limit} {int(refusal.resets_in or 0)}"
+    return response(text, **{status_argument: 402}) if "x-explain" in headers else None
 
 
 def request_options(headers: Any) -> Any:

@@ -25,11 +25,13 @@ def run_background_task(**_: object) -> None:
         contract.hold(headers)
 
 
-@limit(client, tenant=lambda request: request.headers.get("x-rate-tenant"), **contract.RATE_OPTIONS)
+@limit(client, tenant=lambda request: request.headers.get("x-quiet-tenant", admit.EXEMPT), **contract.QUIET_OPTIONS)
+@limit(client, tenant=lambda request: request.headers.get("x-rate-tenant", admit.EXEMPT), **contract.RATE_OPTIONS)
 @limit(
     client,
     tenant=lambda request: contract.tenant(request.headers),
     request_options=lambda request: contract.request_options(request.headers),
+    on_refusal=lambda request, refusal: contract.explain(request.headers, refusal, HttpResponse),
     **contract.OPTIONS,
 )
 def handle(request: HttpRequest, name: str) -> Any:
@@ -42,6 +44,14 @@ def handle(request: HttpRequest, name: str) -> Any:
             return HttpResponseRedirect("/ok")
         case "own":
             return HttpResponse(status=201)
+        case "unavailable":
+            return HttpResponse(status=503)
+        case "large":
+            return HttpResponse(contract.LARGE, headers={"content-length": len(contract.LARGE)})
+        case "chunks":
+            return StreamingHttpResponse(contract.CHUNKS)
+        case "empty":
+            return HttpResponse(status=204)
         case "echo":
             return HttpResponse(request.body)
         case "hold":

@@ -19,14 +19,23 @@ async def request_options(connection: HTTPConnection) -> Any:
     return contract.request_options(connection.headers)
 
 
-async def rate_tenant(connection: HTTPConnection) -> str | None:
-    return connection.headers.get("x-rate-tenant")
+async def rate_tenant(connection: HTTPConnection) -> str | admit.Exempt:
+    return connection.headers.get("x-rate-tenant", admit.EXEMPT)
+
+
+async def quiet_tenant(connection: HTTPConnection) -> str | admit.Exempt:
+    return connection.headers.get("x-quiet-tenant", admit.EXEMPT)
+
+
+async def explain(request: Request, refusal: admit.Refusal) -> Any:
+    return contract.explain(request.headers, refusal, Response, "status_code")
 
 
 client = admit.AsyncClient()
+quiet = limit(client, tenant=quiet_tenant, **contract.QUIET_OPTIONS)
 rate = limit(client, tenant=rate_tenant, **contract.RATE_OPTIONS)
-limited = limit(client, tenant=tenant, request_options=request_options, **contract.OPTIONS)
-router = APIRouter(dependencies=[Depends(rate), Depends(limited)])
+limited = limit(client, tenant=tenant, request_options=request_options, on_refusal=explain, **contract.OPTIONS)
+router = APIRouter(dependencies=[Depends(quiet), Depends(rate), Depends(limited)])
 
 
 @router.get("/ok", response_class=PlainTextResponse)
@@ -52,6 +61,26 @@ async def redirect() -> Response:
 @router.get("/own")
 async def own() -> Response:
     return Response(status_code=201)
+
+
+@router.get("/unavailable")
+async def unavailable() -> Response:
+    return Response(status_code=503)
+
+
+@router.get("/large")
+async def large() -> Response:
+    return Response(contract.LARGE)
+
+
+@router.get("/chunks")
+async def chunks() -> Response:
+    return StreamingResponse(contract.CHUNKS)
+
+
+@router.get("/empty")
+async def empty() -> Response:
+    return Response(status_code=204)
 
 
 @router.post("/echo")

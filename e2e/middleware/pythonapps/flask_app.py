@@ -1,18 +1,20 @@
 """admit.flask.limit on every route."""
 
 import contract
-from flask import request
+from flask import Response, request
 from flask_routes import app
 
 import admit
 from admit.flask import limit
 
 client = admit.Client()
-rate = limit(client, tenant=lambda: request.headers.get("x-rate-tenant"), **contract.RATE_OPTIONS)
+quiet = limit(client, tenant=lambda: request.headers.get("x-quiet-tenant", admit.EXEMPT), **contract.QUIET_OPTIONS)
+rate = limit(client, tenant=lambda: request.headers.get("x-rate-tenant", admit.EXEMPT), **contract.RATE_OPTIONS)
 limited = limit(
     client,
     tenant=lambda: contract.tenant(request.headers),
     request_options=lambda: contract.request_options(request.headers),
+    on_refusal=lambda refusal: contract.explain(request.headers, refusal, Response),
     **contract.OPTIONS,
 )
-app.dispatch_request = rate(limited(app.dispatch_request))
+app.dispatch_request = quiet(rate(limited(app.dispatch_request)))

@@ -20,6 +20,14 @@ def handle(name: str) -> ResponseReturnValue:
             return redirect("/ok")
         case "own":
             return Response(status=201)
+        case "unavailable":
+            return Response(status=503)
+        case "large":
+            return Response(iter([contract.LARGE]), headers={"content-length": len(contract.LARGE)})
+        case "chunks":
+            return iter(contract.CHUNKS)
+        case "empty":
+            return Response(status=204)
         case "echo":
             return request.get_data()
         case "hold":

@@ -24,6 +24,14 @@ async def handle(request: Request) -> Response:
             return RedirectResponse("/ok", 302)
         case "/own":
             return Response(status_code=201)
+        case "/unavailable":
+            return Response(status_code=503)
+        case "/large":
+            return Response(contract.LARGE)
+        case "/chunks":
+            return StreamingResponse(contract.CHUNKS)
+        case "/empty":
+            return Response(status_code=204)
         case "/echo":
             return Response(await request.body())
         case "/hold":
@@ -47,11 +55,18 @@ app.add_middleware(
     client=client,
     tenant=lambda scope: contract.tenant(Headers(scope=scope)),
     request_options=lambda scope: contract.request_options(Headers(scope=scope)),
+    on_refusal=lambda scope, refusal: contract.explain(Headers(scope=scope), refusal, Response, "status_code"),
     **contract.OPTIONS,
 )
 app.add_middleware(
     AdmitMiddleware,
     client=client,
-    tenant=lambda scope: Headers(scope=scope).get("x-rate-tenant"),
+    tenant=lambda scope: Headers(scope=scope).get("x-rate-tenant", admit.EXEMPT),
     **contract.RATE_OPTIONS,
+)
+app.add_middleware(
+    AdmitMiddleware,
+    client=client,
+    tenant=lambda scope: Headers(scope=scope).get("x-quiet-tenant", admit.EXEMPT),
+    **contract.QUIET_OPTIONS,
 )

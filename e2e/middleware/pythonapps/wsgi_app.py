@@ -2,6 +2,7 @@
 
 import contract
 import flask_routes
+from werkzeug import Response
 from werkzeug.datastructures import EnvironHeaders
 
 import admit
@@ -13,6 +14,12 @@ app = AdmitMiddleware(
     client=client,
     tenant=lambda environ: contract.tenant(EnvironHeaders(environ)),
     request_options=lambda environ: contract.request_options(EnvironHeaders(environ)),
+    on_refusal=lambda environ, refusal: contract.explain(EnvironHeaders(environ), refusal, Response),
     **contract.OPTIONS,
 )
-app = AdmitMiddleware(app, client=client, tenant=lambda env: env.get("HTTP_X_RATE_TENANT"), **contract.RATE_OPTIONS)
+app = AdmitMiddleware(
+    app, client=client, tenant=lambda env: env.get("HTTP_X_RATE_TENANT", admit.EXEMPT), **contract.RATE_OPTIONS
+)
+app = AdmitMiddleware(
+    app, client=client, tenant=lambda env: env.get("HTTP_X_QUIET_TENANT", admit.EXEMPT), **contract.QUIET_OPTIONS
+)

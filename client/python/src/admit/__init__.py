@@ -19,9 +19,12 @@ from ._limits import BucketLimit
 from ._options import Entry, EventSpec
 from ._permit import Claim, Permit
 from ._quota import BucketQuota, BucketSettings, Quota
+from ._rejection import Refusal
+from ._tenant import EXEMPT, Exempt
 from ._usage import Usage, money
 
 __all__ = [
+    "EXEMPT",
     "AdmitError",
     "AsyncClient",
     "BucketLimit",
@@ -34,12 +37,14 @@ __all__ = [
     "Event",
     "EventSpec",
     "EventsExpired",
+    "Exempt",
     "Job",
     "LeaseLost",
     "NotStarted",
     "NothingFound",
     "Permit",
     "Quota",
+    "Refusal",
     "RpcError",
     "ShedError",
     "Throttled",

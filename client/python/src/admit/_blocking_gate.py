@@ -6,18 +6,15 @@ import sys
 import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator, MutableMapping
-from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 
-from ._gate import Gate, release
-from ._leases import Leases
+from ._charge import LARGE_CHUNK, Charge, body_length
+from ._gate import Gate
 from ._limits import Headers
 from ._options import PermitOptions
 from ._permit import Permit
 from ._stacked import Stacked
 from ._transport import run_blocking
-
-T = TypeVar("T")
 
 
 class Hold:
@@ -25,45 +22,72 @@ class Hold:
 
     def __init__(self, gate: Gate, permit: Permit) -> None:
         self.headers: Headers = gate.headers(permit)
-        self._leases, self._permit, self._timeout = gate.leases, permit, gate.timeout
-        self._rate_only = gate.rate_only
-        self._unreleased = weakref.finalize(self, _release_dropped, self._leases, permit) if permit.token else None
+        self.unsent = math.inf  # bytes of the body
+        self._charge, self._timeout = gate.charge(permit), gate.timeout
+        self._error: BaseException | None = None  # not in the charge, where its traceback would keep this alive
+        self._unreleased = weakref.finalize(self, _release_dropped, self._charge) if permit.token else None
         if self._unreleased:
             self._unreleased.atexit = False
 
-    def end(self, error: BaseException | None = None) -> None:
+    def start_response(self, method: str | None, status: int, content_length: str | None) -> None:
+        self._charge.status, self.unsent = status, body_length(method, status, content_length)
+
+    def pieces(self, chunk: bytes) -> Iterator[bytes]:
+        """Yield a chunk of the body. If it completes the response, end before its last byte."""
+        self.unsent -= len(chunk)
+        if self.unsent == 0 and len(chunk) > LARGE_CHUNK and self._charge.delays_response:
+            yield chunk[:-1]
+            chunk = chunk[-1:]
+        if self.unsent <= 0:
+            self.end()
+        yield chunk
+
+    def fail(self, error: BaseException) -> None:
+        """End after an exception, unless a refund depends on the status that the framework will give it."""
+        if self._charge.refund_status and isinstance(error, Exception):
+            self._error = error
+        else:
+            self.end(error)
+
+    def end(self, error: BaseException | None = None, status: int | None = None) -> None:
         """Release the permit, once. After the gate's timeout, that goes on in the background."""
+        charge = self._charge
         if not (self._unreleased and self._unreleased.detach()):
             return
-        if self._rate_only and not self._permit._failure:  # no slot or refund that the next request could need
-            self._leases.rpc.transport.spawn(partial(release, self._leases, self._permit, None))
+        charge.error, charge.status = self._error or error, status or charge.status
+        if not charge.conclude():
             return
-        if self._timeout == math.inf and not self._permit._stop_reason:
-            run_blocking(release(self._leases, self._permit, error))
+        if charge.delays_response and self._timeout == math.inf:
+            run_blocking(charge.release())
             return
         released = threading.Event()
 
         async def job() -> None:
-            await release(self._leases, self._permit, error)
+            await charge.release()
             released.set()
 
-        self._leases.rpc.transport.spawn(job)
-        if not self._permit._stop_reason:  # otherwise admit may be down
+        charge.leases.rpc.transport.spawn(job)
+        if charge.delays_response:
             released.wait(self._timeout)
 
 
-class Body(Generic[T]):
-    """A response body that ends its hold after the last chunk, or when the server closes it."""
+class Body:
+    """A response body that ends its hold before the response's last byte, or when the server closes it."""
 
-    def __init__(self, chunks: Iterable[T], hold: Hold) -> None:
+    def __init__(self, chunks: Iterable[Any], hold: Hold) -> None:
         self._chunks, self._hold = chunks, hold
 
-    def __iter__(self) -> Iterator[T]:
+    def __iter__(self) -> Iterator[bytes]:
+        started = False
         try:
-            for chunk in self._chunks:  # noqa: UP028  # `yield from` would close the chunks a second time
-                yield chunk
+            for chunk in self._chunks:
+                started = True
+                if self._hold.unsent == math.inf:
+                    yield chunk
+                else:
+                    yield from self._hold.pieces(chunk.encode() if isinstance(chunk, str) else chunk)
         except Exception as error:
-            self._hold.end(error)
+            self._hold.end(error, None if started else 500)
             raise
         self._hold.end()  # before close, in which frameworks run what comes after the response
 
@@ -86,9 +110,13 @@ def admit(
     return Hold(gate, permit)
 
 
-def _release_dropped(leases: Leases, permit: Permit) -> None:
+def _release_dropped(charge: Charge) -> None:
+    async def job() -> None:
+        if charge.conclude():
+            await charge.release()
+
     # In a thread, because the garbage collector can run while this one holds a lock of the client.
-    leases.rpc.transport.spawn(partial(release, leases, permit, None))
+    charge.leases.rpc.transport.spawn(job)
 
 
 def _hang_up_check(environ: MutableMapping[str, Any]) -> Callable[[], bool] | None:

@@ -14,6 +14,7 @@ from ._events import Watch
 from ._late_costs import FLUSH_WITHIN, LateCosts
 from ._late_releases import LateReleases
 from ._leases import Leases
+from ._limited_log import flush_logs
 from ._nodes import HealthChecker, Nodes
 from ._options import ClientOptions
 from ._orphans import TICK, Orphans
@@ -69,6 +70,7 @@ class Connection:
         self._orphans.flush()
 
     def _close_blocking(self) -> None:
+        flush_logs()
         self.blocking.acquisitions.close()
         self._renewer.close()
         self._late_releases.close()

@@ -7,6 +7,7 @@ from .v1.decision_pb2 import Shed
 from .v1.shedding_pb2 import Reason, Shedding
 
 MAX_RETRY_AFTER = timedelta(days=366).total_seconds()
+_REASONS = {number: name.removeprefix("REASON_") for name, number in Reason.items()}
 
 
 class AdmitError(Exception):
@@ -53,8 +54,7 @@ class ShedError(AdmitError):
     def __init__(self, shed: Shed, shedding: Shedding) -> None:
         super().__init__(shed, shedding)
         self.shed, self.shedding = shed, shedding
-        known = shed.reason in Reason.values()  # a newer server may have more reasons
-        self.reason: str = Reason.Name(shed.reason).removeprefix("REASON_") if known else str(shed.reason)
+        self.reason: str = _REASONS.get(shed.reason) or str(shed.reason)  # a newer server may have more reasons
         self.limits = list(shed.blocking)
         self.retry_after: float | None = None
         if shed.HasField("retry_after"):

@@ -1,8 +1,11 @@
 """One ASGI request: its messages, and the permits that it holds."""
 
 import asyncio
+import inspect
 import logging
 import math
+import sys
+import time
 import traceback
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator, MutableMapping
@@ -13,15 +16,20 @@ from http import HTTPStatus
 from typing import Any
 
 from ._cancel import CancelWhenLost
+from ._charge import LARGE_CHUNK, body_length
 from ._errors import LeaseLost
-from ._gate import Gate, Rejected, release
-from ._limits import Headers, has_own
+from ._gate import Gate
+from ._limited_log import flush_logs
+from ._limits import Headers, missing_headers
 from ._permit import Permit
+from ._rejection import Refusal, Rejected
 
 Message = MutableMapping[str, Any]
 Scope = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]
+App = Callable[[Scope, Receive, Send], Awaitable[None]]
+OnRefusal = Callable[[Any, Refusal], App | Awaitable[App | None] | None]
 
 _MAX_READ_AHEAD = 64 << 10  # of a waiting request's body; a disconnect behind more than this is not seen
 _THREAD_POLL = 0.02
@@ -31,57 +39,65 @@ _releases: set[asyncio.Task[None]] = set()  # the event loop keeps only weak ref
 
 
 class Hold:
-    """A live permit, from its grant until `end`."""
+    """A permit, from its grant until `end`."""
 
     def __init__(self, gate: Gate, permit: Permit) -> None:
-        self._leases, self._permit, self._timeout = gate.leases, permit, gate.timeout
-        # When failing open, a permit that expires in an outage does not end its request.
-        responds = partial(self._leases.responds, permit.pool, permit.tenant, gate.timeout)
-        self._cancel = CancelWhenLost([permit], responds if gate.fail_open else None)
-        self._error: BaseException | None = None
+        self.charge, self._gate = gate.charge(permit), gate
+        self._cancel: CancelWhenLost | None = None
+        self._ended, self._wait_until = False, math.inf
         self._threads: list[Context] = []
         self._release: asyncio.Task[None] | None = None
 
     @contextmanager
     def working(self) -> Iterator[None]:
         """Record the block's outcome. If the permit is lost before `end`, cancel the block and raise LeaseLost."""
+        permit = self.charge.permit
+        # When failing open, a permit that expires in an outage does not end its request.
+        responds = partial(self.charge.leases.responds, permit.pool, permit.tenant, self._gate.timeout)
+        self._cancel = CancelWhenLost([permit], responds if self._gate.fail_open else None)
         try:
             with self._cancel:
                 yield
         except BaseException as error:
-            self._error = error
+            self.charge.error = error
             if isinstance(error, asyncio.CancelledError):
                 self._threads = _thread_contexts(error)
             raise
 
-    def end(self) -> asyncio.Task[None]:
-        """Release the permit in the loop's next turn, so an error that is raised right after its 500 still counts."""
-        if not self._release:
+    def end(self) -> None:
+        """Start the release, if the permit needs one."""
+        if self._ended:
+            return
+        self._ended, self._wait_until = True, time.monotonic() + self._gate.timeout
+        if self._cancel:
             self._cancel.stop()
+        if self.charge.conclude():
             self._release = asyncio.create_task(self._release_after_threads())
             _releases.add(self._release)
             self._release.add_done_callback(_releases.discard)
-        return self._release
 
     async def close(self) -> None:
-        task = self.end()
+        """End, and wait for the release. After the gate's timeout, that goes on in the background."""
+        self.end()
         # With a lost permit admit may be down, and the caller is waiting for its 503.
-        if not (task.done() or self._threads or self._permit._stop_reason):
-            await asyncio.wait([task], timeout=self._timeout if self._timeout < math.inf else None)
+        if self._release and not (self._release.done() or self._threads or self.charge.permit._stop_reason):
+            left = self._wait_until - time.monotonic()
+            await asyncio.wait([self._release], timeout=left if left < math.inf else None)
 
     async def _release_after_threads(self) -> None:
         while any(map(_is_entered, self._threads)):
             await asyncio.sleep(_THREAD_POLL)
-        await release(self._leases, self._permit, self._error)
+        await self.charge.release()
 
 
 class Exchange:
-    """The application uses its `receive` and `send`. They add `headers`, and end the holds with the response."""
+    """The application uses its `receive` and `send`. They add `headers`, and end the holds before the last byte."""
 
-    def __init__(self, receive: Receive, send: Send) -> None:
+    def __init__(self, scope: Scope, receive: Receive, send: Send) -> None:
         self.headers: Headers = []
         self.responding = False
         self._receive, self._send = receive, send
+        self._method, self._unsent = scope.get("method"), math.inf
         self._holds: list[Hold] = []
         self._unread: deque[Message] = deque()
         self._reading: asyncio.Task[None] | None = None
@@ -107,16 +123,45 @@ class Exchange:
 
     async def send(self, message: Message) -> None:
         kind = message["type"]
-        if kind == "http.response.start":
-            self.responding = True
-            if self.headers:
-                own = list(message.get("headers", ()))
-                added = [] if has_own(name.decode("latin-1") for name, _ in own) else encode(self.headers)
-                message = {**message, "headers": own + added}
-        await self._send(message)
-        if kind == "http.response.pathsend" or (kind == "http.response.body" and not message.get("more_body")):
+        if kind in ("http.response.start", "websocket.http.response.start"):
+            message = self._start_response(message)
+        elif kind == "http.response.pathsend":
+            self._unsent = 0
+        elif kind in ("http.response.body", "http.response.zerocopysend"):
+            size = len(message.get("body", b""))
+            self._unsent = self._unsent - size if message.get("more_body") else 0
+            if self._unsent == 0 and size > LARGE_CHUNK and any(hold.charge.delays_response for hold in self._holds):
+                message = await self._send_all_but_last_byte(message)
+        if self._unsent <= 0:
             for hold in self._holds:
                 hold.end()
+            for hold in self._holds:
+                if hold.charge.delays_response:
+                    await hold.close()
+        await self._send(message)
+
+    def set_status(self, status: int) -> None:
+        """Record the response's status, unless it has one."""
+        for hold in self._holds:
+            hold.charge.status = hold.charge.status or status
+            if status == 500:  # a framework sends it while it handles the exception, which it raises only afterwards
+                hold.charge.error = hold.charge.error or sys.exception()
+
+    def _start_response(self, message: Message) -> Message:
+        self.responding = True
+        if not (self.headers or self._holds):
+            return message
+        own = list(message.get("headers", ()))
+        by_name = {name.decode("latin-1").lower(): value for name, value in own}
+        self.set_status(message["status"])
+        self._unsent = body_length(self._method, message["status"], by_name.get("content-length"))
+        return {**message, "headers": own + encode(missing_headers(self.headers, by_name))}
+
+    async def _send_all_but_last_byte(self, message: Message) -> Message:
+        body = message["body"]
+        for part in (body[:-1], b""):  # a server waits for a slow reader before a write, and not after it
+            await self._send({**message, "body": part, "more_body": True})
+        return {**message, "body": body[-1:]}
 
     async def close(self) -> None:
         """End what the response has not ended, once the application has returned."""
@@ -134,8 +179,29 @@ class Exchange:
         self._reading = None  # after an error it stays, so that `receive` raises that
 
 
+async def hook_response(on_refusal: OnRefusal | None, request: object, rejected: Rejected) -> App | None:
+    """Return the application's own response to a refusal, if it has one, with the refusal's headers."""
+    result = on_refusal(request, rejected.refusal) if on_refusal and rejected.refusal else None
+    response = await result if inspect.isawaitable(result) else result
+    if response is None:
+        return None
+
+    async def respond(scope: Scope, receive: Receive, send: Send) -> None:
+        exchange = Exchange(scope, receive, send)
+        exchange.headers = rejected.headers
+        await response(scope, receive, exchange.send)
+
+    return respond
+
+
 def encode(headers: Headers) -> list[tuple[bytes, bytes]]:
     return [(name.encode(), value.encode()) for name, value in headers]
+
+
+def flush_after_lifespan(scope: Scope) -> None:
+    """Uvicorn ends by a signal, so atexit does not run."""
+    if scope["type"] == "lifespan":
+        flush_logs()
 
 
 def lost(permit: Permit, cause: LeaseLost) -> Rejected:

@@ -7,49 +7,44 @@ import logging
 import math
 import re
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import partial
 from http import HTTPStatus
 from typing import Any
 
 from ._async_client import AsyncClient
+from ._charge import Charge, RefundStatus
 from ._client import Client
 from ._connection import Connection
-from ._errors import AdmitError, NotStarted, RpcError, ShedError
+from ._errors import AdmitError, RpcError, ShedError
 from ._leases import Leases
-from ._limits import Headers, denial_headers, grant_headers
+from ._limited_log import LimitedLog
+from ._limits import Headers, denial_headers
 from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
-from ._outage import Breaker, LimitedLog, Stats
+from ._outage import Breaker, Stats
 from ._permit import Permit
+from ._rejection import Refusal, Rejected, retry_after
 from ._stacked import Stacked
-from ._tenant import TenantId, tenant_name
+from ._tenant import EXEMPT, Exempt, TenantId, tenant_name
 from ._waiting_threads import WaitingThreads
 from ._watchdog import TICK, Ended, Verdict, Waiter, Watchdog
 
-Tenant = TenantId | None
-"""What a tenant function returns. None exempts the request."""
+Tenant = TenantId | Exempt | None
+"""What a tenant function returns. None exempts the request like EXEMPT, but is counted and logged."""
 
 _FAIL_OPEN_TIMEOUT = 0.25
 _MAX_REMEMBERED_DELAY = 60.0  # the limit may have been raised since the refusal
 _MAX_TEXT = 1024  # more than admit accepts in any field
 # The rule and not the name, which may be an API key.
 _TENANT_RULE = ": the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | ="
+_NO_TENANT = (
+    "requests of pool %s have no tenant and so no limit: the tenant function returned None for %d; "
+    "authenticate before the limit, or return admit.EXEMPT"
+)
 _SURROGATE = re.compile("[\ud800-\udfff]")
 
 log = logging.getLogger("admit")
 _waiting_threads = WaitingThreads()  # for all routes, since they share the server's threads
-
-
-class Rejected(Exception):
-    """The response to a request that is not served."""
-
-    def __init__(self, status: HTTPStatus, headers: Iterable[tuple[str, str]] = (), detail: str = "") -> None:
-        self.status, self.headers, self.text = status, list(headers), status.phrase + detail
-
-    def plain(self) -> tuple[Headers, bytes]:
-        """Return the headers and the body of a text response."""
-        body = f"{self.text}\n".encode()
-        return [("content-type", "text/plain; charset=utf-8"), ("content-length", str(len(body))), *self.headers], body
 
 
 class _Down(Exception):
@@ -69,6 +64,7 @@ class Gate:
         rate_limit_headers: bool,
         timeout: Duration | None,
         stats: Stats | None,
+        refund_status: RefundStatus | None,
         options: PermitOptions,
     ) -> None:
         check_type("client", client, kind)
@@ -76,6 +72,7 @@ class Gate:
         check_type("fail_open", fail_open, bool)
         check_type("rate_limit_headers", rate_limit_headers, bool)
         check_type("stats", stats, Stats, type(None))
+        check_optional("of the status", refund_status=refund_status)
         default_timeout = _FAIL_OPEN_TIMEOUT if fail_open else math.inf
         self.timeout = default_timeout if timeout is None else seconds("timeout", timeout)
         if not self.timeout:
@@ -84,23 +81,33 @@ class Gate:
         self._options = parse(self._schema, {"wait": 0, **options})
         check_type("pool", pool, str)
         self._client, self._pool, self._headers = client, pool, rate_limit_headers
-        self.rate_only, self.fail_open = rate_only, fail_open
+        self.rate_only, self.fail_open, self._refund_status = rate_only, fail_open, refund_status
         self.stats = stats or Stats()
         self._breaker = Breaker(self.stats)
-        self._outage_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; %s %d without a decision")
+        self._served_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; served %d without a decision")
+        self._rejected_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; rejected %d without a decision")
+        self._no_tenant_log = LimitedLog(logging.WARNING, _NO_TENANT)
         self._invalid_log = LimitedLog(logging.WARNING, "a request is invalid: %.300s; rejected %d")
 
-    @property
-    def leases(self) -> Leases:
-        return self._watchdog(self._client._connection).leases
+    def applies_to(self, tenant: object) -> bool:
+        """Whether the request has a limit. This counts one without a tenant."""
+        if tenant is None:
+            self.stats.no_tenant += 1
+            self._no_tenant_log.add(self._pool)
+        return tenant is not None and tenant is not EXEMPT
+
+    def charge(self, permit: Permit) -> Charge:
+        return Charge(self._watchdog(self._client._connection).leases, permit, self.rate_only, self._refund_status)
 
     async def admit(
         self, tenant: object, options: PermitOptions, caller_left: Callable[[], bool] | None, stacked: Stacked
     ) -> Permit | None:
         """Return a permit, or None to fail open. Raises Rejected. `caller_left` is polled if the request may wait."""
-        merged = {**self._options, **options, **({"report_limits": True} if self._headers else {})}
-        name = tenant_name(tenant, "; return an ID, or None to exempt")
-        fields = parse(self._schema, merged, pool=self._pool, tenant=name)
+        name = tenant_name(tenant, "; return an ID, or admit.EXEMPT")
+        parsed = self._options if options == {} else parse(self._schema, {**self._options, **options})
+        fields = {**parsed, "pool": self._pool, "tenant": name}
+        if self._headers:
+            fields["report_limits"] = True
         try:
             permit = await self._admit_in_turn(fields, caller_left)
         except Rejected:
@@ -121,20 +128,23 @@ class Gate:
         try:
             permit = await self._decide(self._watchdog(connection), fields, caller_left if may_wait else None)
         except _Down as down:
-            self._without_decision(down.args[0], connection.refusals.remaining(fields))
+            self._without_decision(
+                down.args[0], connection.refusals.remaining(fields), connection.refusals.cause(fields)
+            )
             return None
         except ShedError as shed:
+            refusal = Refusal._decode(shed.shed)
             if self.fail_open:
-                connection.refusals.remember(fields, shed.retry_after)
-            headers = denial_headers(shed.limits) if self._headers else []
-            raise Rejected(HTTPStatus.TOO_MANY_REQUESTS, headers + _retry_after(shed.retry_after)) from None
+                connection.refusals.remember(fields, shed.retry_after, refusal)
+            headers = (denial_headers(shed.shed) if self._headers else []) + retry_after(shed.retry_after)
+            raise Rejected(HTTPStatus.TOO_MANY_REQUESTS, headers, refusal=refusal) from None
         except AdmitError as error:
             raise self._failure(error, fields["tenant"]) from None
         connection.refusals.forget(fields)
         return permit
 
     def headers(self, permit: Permit) -> Headers:
-        return grant_headers(permit.limits) if self._headers else []
+        return list(permit._headers) if self._headers else []
 
     def _watchdog(self, connection: Connection) -> Watchdog:
         return connection.aio_watchdog if isinstance(self._client, AsyncClient) else connection.blocking_watchdog
@@ -179,7 +189,8 @@ class Gate:
         else:
             return await self._ask(leases, fields)
         if caller_left and permit.token and caller_left():  # it left since the last tick
-            leases.rpc.transport.spawn(partial(release, leases, permit, NotStarted()))
+            permit._refund()
+            leases.rpc.transport.spawn(self.charge(permit).release)
             raise Ended(Verdict.LEFT)
         return permit
 
@@ -188,7 +199,7 @@ class Gate:
         pulse = leases.rpc.pulse
         beats = pulse.beats
         try:
-            return await leases.acquire(fields, rate_only=self.rate_only, refundable=True, within=self.timeout)
+            return await leases.acquire(fields, rate_only=self.rate_only, middleware=True, within=self.timeout)
         except RpcError as error:
             if error.transient and pulse.beats == beats:
                 raise _Down(error) from None
@@ -198,32 +209,32 @@ class Gate:
         """Acquire when failing open. The client gives up by the wall clock, so only the watchdog ends this."""
         while True:
             try:
-                return await leases.acquire(fields, rate_only=self.rate_only, refundable=True)
+                return await leases.acquire(fields, rate_only=self.rate_only, middleware=True)
             except RpcError as error:
                 if not error.transient or error.reason == "OVERLOADED":
                     raise
             await leases.rpc.transport.sleep(TICK)
             fields = {**fields, "wait": max(wait_until - time.monotonic(), 0)}
 
-    def _without_decision(self, cause: AdmitError, refused_for: float) -> None:
+    def _without_decision(self, cause: AdmitError, refused_for: float, refusal: Refusal | None) -> None:
         """Count a request while admit is down, and raise Rejected unless it fails open."""
-        if self.fail_open and refused_for:
-            self.stats.failed_closed += 1
-            raise Rejected(
-                HTTPStatus.TOO_MANY_REQUESTS, _retry_after(min(refused_for, _MAX_REMEMBERED_DELAY))
-            ) from None
-        self._outage_log.add(cause, "served" if self.fail_open else "rejected")
+        if self.fail_open and not refused_for:
+            self.stats.failed_open += 1
+            self._served_log.add(cause)
+            return
+        self.stats.failed_closed += 1
+        self._rejected_log.add(cause)
         if not self.fail_open:
-            self.stats.failed_closed += 1
             raise Rejected(HTTPStatus.SERVICE_UNAVAILABLE) from None
-        self.stats.failed_open += 1
+        headers = retry_after(min(refused_for, _MAX_REMEMBERED_DELAY))
+        raise Rejected(HTTPStatus.TOO_MANY_REQUESTS, headers, refusal=refusal) from None
 
     def _failure(self, error: AdmitError, tenant: str) -> Rejected:
         match error:
             case RpcError(transient=True):
-                self._outage_log.add(error, "rejected")
+                self._rejected_log.add(error)
                 self.stats.failed_closed += 1
-                return Rejected(HTTPStatus.SERVICE_UNAVAILABLE, _retry_after(error.retry_after))
+                return Rejected(HTTPStatus.SERVICE_UNAVAILABLE, retry_after(error.retry_after))
             case RpcError(reason="UNKNOWN_TENANT"):
                 return Rejected(HTTPStatus.FORBIDDEN)
             case RpcError(reason="INVALID_FIELD") if "tenant" in error.message or "keys" in error.message:
@@ -234,23 +245,17 @@ class Gate:
         return Rejected(HTTPStatus.INTERNAL_SERVER_ERROR)
 
 
-def check_functions(of: str, tenant: object, request_options: object) -> None:
-    if not (request_options is None or callable(request_options)):
-        raise TypeError(f"request_options must be a function {of}, got {request_options!r}")
+def check_optional(of: str, **functions: object) -> None:
+    for name, function in functions.items():
+        if not (function is None or callable(function)):
+            raise TypeError(f"{name} must be a function {of}, got {function!r}")
+
+
+def check_functions(of: str, tenant: object, request_options: object, on_refusal: object) -> None:
+    check_optional(of, request_options=request_options)
+    check_optional("that returns a response", on_refusal=on_refusal)
     if not callable(tenant):
         raise TypeError(f"tenant must be a function {of}, got {tenant!r}")
-
-
-async def release(leases: Leases, permit: Permit, error: BaseException | None) -> None:
-    try:
-        await leases.release([permit], error)
-    except AdmitError as failure:  # it must not fail finished work
-        if permit._stop_reason != "CLOSED":
-            log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
-
-
-def _retry_after(delay: float | None) -> Headers:
-    return [] if delay is None else [("retry-after", str(max(math.ceil(delay), 1)))]
 
 
 def _can_send(fields: dict[str, Any]) -> bool:

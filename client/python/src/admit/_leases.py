@@ -11,12 +11,11 @@ from ._acquisition import Acquisition, Acquisitions
 from ._errors import AdmitError, LeaseLost, NotStarted, RpcError
 from ._late_costs import LateCosts, warn_if_uncharged, warn_ignored
 from ._late_releases import LateReleases, OnReleased
-from ._limits import BucketLimit
+from ._limits import BucketLimit, limit_headers
 from ._options import check_tokens, check_type, for_proto, named
 from ._outcome import left_to_expire, outcome_fields, shared_stop
 from ._permit import Permit
 from ._renewer import Renewer
-from ._transport import is_local
 from ._wait import MAX_WAIT
 from .v1 import permit_pb2 as pb
 from .v1.admission_service_pb2 import AcquireRequest, BatchReleaseRequest, ReleaseRequest, RenewRequest
@@ -34,11 +33,11 @@ class Leases:
         self._warned: set[str] = set()  # pools
 
     async def acquire(
-        self, fields: dict[str, Any], *, rate_only: bool = False, refundable: bool = False, within: float = math.inf
+        self, fields: dict[str, Any], *, rate_only: bool = False, middleware: bool = False, within: float = math.inf
     ) -> Permit:
         """Return a permit that is being renewed. Each call may take `within` longer than its wait.
 
-        With `refundable`, a rate-only permit needs a release too, unless a sidecar could have granted it.
+        With `middleware`, a denial is explained, and a rate-only grant that has a token can still be released.
         """
         wait = math.inf
         if len(fields) > 2:  # more than the pool and the tenant
@@ -47,11 +46,11 @@ class Leases:
         deadline = time.monotonic() + wait
         for _ in range(1 + _MAX_EXPIRED):
             request = AcquireRequest(**fields)
-            request.rate_only = rate_only
-            # Without an ID a retry is charged again, so omit it only where that lets a sidecar grant locally.
-            if wait or not rate_only or _needs_cluster(request) or not is_local(self.rpc.nodes.current):
-                request.settle = rate_only and refundable
-                request.request_id = self.rpc.ids.for_retries(wait if wait < MAX_WAIT else MAX_WAIT)
+            request.request_id = self.rpc.ids.for_retries(wait if wait < MAX_WAIT else MAX_WAIT)
+            if rate_only:
+                request.rate_only = request.release_optional = True
+            if middleware:
+                request.settle, request.explain_denial = rate_only, True
             with Acquisition(self.acquisitions, request, within) as acquisition:
                 response, sent = await acquisition.grant(fields, deadline)
                 permit = Permit(response.decision.permit, response.shedding, sent)
@@ -59,9 +58,14 @@ class Leases:
                     self._warned.add(request.pool)
                     log.warning("%s", response.warning)
                 if fields.get("report_limits"):
-                    permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
+                    limits = response.limits[:]
+                    permit.limits = [BucketLimit._decode(limit) for limit in limits]
+                    if middleware:
+                        permit._headers = limit_headers(limits)
                 if permit._live:
                     await self.hold([permit], within)
+                elif request.settle and permit.token:
+                    permit._owner = os.getpid()
                 else:
                     permit._warn_spent = self._late_costs.warn_spent
             if permit._usable():
@@ -115,6 +119,11 @@ class Leases:
                 raise permit._interruption() from failure
         if error is None and permit._interrupted():
             raise permit._interruption()
+
+    def end_spent(self, permit: Permit) -> None:
+        """End a grant that the cluster already counts as DONE, without a call. Later costs are sent as they are set."""
+        permit._outcome, permit._released_at = {"outcome": pb.OUTCOME_DONE}, time.monotonic()
+        permit._send_late_cost = self._late_costs.add
 
     async def release(self, permits: Sequence[Permit], error: BaseException | None, on_late: OnReleased = None) -> None:
         """If admit is unavailable, this raises and goes on in the background, which calls `on_late` on success."""
@@ -180,7 +189,3 @@ class Leases:
         if response.result in (pb.LEASE_RESULT_LEASE_LOST, pb.LEASE_RESULT_CANCELLED):
             warn_if_uncharged(request, response)
             permit._ended(response)
-
-
-def _needs_cluster(request: AcquireRequest) -> bool:
-    return bool(request.report_limits or request.keys or request.costs)

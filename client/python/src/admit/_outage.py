@@ -13,17 +13,20 @@ from ._leases import Leases
 
 _FAILURES_TO_OPEN = 3
 _PROBE_INTERVAL = 0.5
-_LOG_INTERVAL = 10.0
 
 log = logging.getLogger("admit")
 
 
 @dataclass
 class Stats:
-    """Counts the requests that were served (`failed_open`) or rejected (`failed_closed`) without a decision."""
+    """Counts the requests that were served (`failed_open`) or rejected (`failed_closed`) without a decision.
+
+    `no_tenant` counts those that had no limit because their tenant was None.
+    """
 
     failed_open: int = 0
     failed_closed: int = 0
+    no_tenant: int = 0
     _open_breakers: int = field(default=0, init=False, repr=False)
 
     @property
@@ -95,17 +98,3 @@ class _Outage:
                     return
         finally:  # also if its event loop ends
             self.close()
-
-
-class LimitedLog:
-    """Logs at most one line in ten seconds. Its last argument is the number of requests since the line before."""
-
-    def __init__(self, level: int, message: str) -> None:
-        self._level, self._message = level, message
-        self._log_at, self._requests = 0.0, 0
-
-    def add(self, *arguments: object) -> None:
-        self._requests += 1
-        if (now := time.monotonic()) >= self._log_at:
-            log.log(self._level, self._message, *arguments, self._requests)
-            self._log_at, self._requests = now + _LOG_INTERVAL, 0

@@ -25,6 +25,8 @@ def outcome_fields(permit: Permit, error: BaseException | None, batch_stop: pb.S
     error, stop = permit._failure or error, batch_stop or permit._seen_stop()
     if permit._done and not isinstance(error, NothingFound):
         error = None
+    if permit._refunded:
+        error = NotStarted()
     finished = permit._done or not stop
     fields: dict[str, Any] = {"outcome": pb.OUTCOME_FAILED}
     match error:

@@ -3,7 +3,7 @@
 import math
 import os
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any
 
@@ -29,7 +29,8 @@ class Permit(Lease):
 
     # Defaults, because most permits never change them.
     _owner: int | None = None  # the process that renews and releases the permit
-    _done = False
+    _done = _refunded = False
+    _headers: Sequence[tuple[str, str]] = ()  # the RateLimit headers, in middleware
     _warn_spent: Callable[[str], None] | None = None  # set if it has no release that could carry a cost
     # The release sets these three.
     _outcome: Mapping[str, Any] = {}
@@ -100,7 +101,15 @@ class Permit(Lease):
         check_type("code", code, str)
         self._failure_code = code
 
+    def _refund(self) -> None:
+        """Have it released as NOT_STARTED and without a cost, whatever the work reports."""
+        self._refunded = True
+        for field in ("actual_cost", "actual_costs", "unbilled"):
+            self._report.pop(field, None)
+
     def _set_cost(self, field: str, value: object) -> None:
+        if self._refunded:
+            return
         if self._warn_spent:
             self._warn_spent(self.pool)
         age = time.monotonic() - self._released_at

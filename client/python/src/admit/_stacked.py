@@ -4,7 +4,6 @@ import inspect
 from collections.abc import Callable, MutableMapping
 from typing import Any
 
-from ._errors import NotStarted
 from ._permit import Permit
 
 _KEY = "admit.stacked"
@@ -27,7 +26,7 @@ class Stacked:
         """Have the permits released as NOT_STARTED. A limit of another pool or tenant may need to count refusals."""
         for permit in self._permits:
             if (permit.pool, permit.tenant) == (pool, tenant):
-                permit._failure = NotStarted()
+                permit._refund()
 
 
 def decorates(wrapper: object, view: Callable[..., Any] | None) -> bool:

@@ -8,7 +8,7 @@ import functools
 import sys
 from typing import Any
 
-from ._exchange import Exchange, Receive, Scope, Send
+from ._exchange import Exchange, Receive, Scope, Send, flush_after_lifespan
 
 # The scope's keys for the request as the application and as its route see it. Middleware runs between the two.
 IN_APP, IN_ROUTE = "admit.exchange.app", "admit.exchange.route"
@@ -28,10 +28,14 @@ def observe(owner: type, method: str, key: str) -> None:
     async def observed(self: Any, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] != "http":
             await handle(self, scope, receive, send)
+            flush_after_lifespan(scope)
             return
-        exchange = scope[key] = Exchange(receive, send)
+        exchange = scope[key] = Exchange(scope, receive, send)
         try:
             await handle(self, scope, exchange.receive, exchange.send)
+        except Exception:
+            exchange.set_status(500)
+            raise
         finally:
             scope.pop(key, None)
             await exchange.close()

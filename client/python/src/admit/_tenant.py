@@ -1,8 +1,19 @@
 """The spelling of a tenant that the application identifies by an integer or a UUID."""
 
+from enum import Enum
+from typing import Final
 from uuid import UUID
 
 TenantId = str | int | UUID
+
+
+class Exempt(Enum):
+    """The type of `admit.EXEMPT`, which a tenant function returns for a request that has no limit."""
+
+    EXEMPT = "EXEMPT"
+
+
+EXEMPT: Final = Exempt.EXEMPT
 
 
 def tenant_name(tenant: object, advice: str = "") -> str:

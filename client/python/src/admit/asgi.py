@@ -6,12 +6,14 @@ from typing import Any, Unpack
 
 from ._async_client import AsyncClient
 from ._errors import LeaseLost
-from ._exchange import Exchange, encode, lost
-from ._gate import Gate, Rejected, Tenant, check_functions
+from ._exchange import Exchange, OnRefusal, encode, flush_after_lifespan, hook_response, lost
+from ._gate import Gate, Tenant, check_functions
 from ._options import Duration, PermitOptions
 from ._outage import Stats as Stats
+from ._rejection import Rejected
 from ._stacked import Stacked
 from ._starlette import IN_APP, observe_applications
+from ._tenant import EXEMPT
 
 Scope = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[MutableMapping[str, Any]]]
@@ -23,10 +25,14 @@ log = logging.getLogger("admit")  # unused here, but a released name
 class AdmitMiddleware:
     """Holds a permit until each response ends, or responds with 429 and Retry-After.
 
-    `tenant` returns the request's tenant as a string, an integer or a UUID, or None to exempt it.
+    `tenant` returns the request's tenant as a string, an integer or a UUID, or `admit.EXEMPT`. None exempts the
+    request too, but is counted in `stats` and logged.
     `request_options` returns options that depend on the request, such as `keys`.
     With `rate_only`, a request takes tokens but no slot.
     `rate_limit_headers` adds the RateLimit headers to responses, unless the application sets its own.
+    `on_refusal` gets the scope and an `admit.Refusal`, and may be async. It returns an ASGI application, such as a
+    Starlette response, or None for the default 429. That response also gets Retry-After and the RateLimit headers.
+    `refund_status` returns whether to refund a request whose response has that status. An uncaught exception is 500.
     The permit is `scope["admit.permit"]`. WebSockets pass through.
 
     With `fail_open`, a request is served once admit has been silent for `timeout` (0.25 s) beyond `wait`, unless its
@@ -48,25 +54,40 @@ class AdmitMiddleware:
         rate_limit_headers: bool = True,
         timeout: Duration | None = None,
         stats: Stats | None = None,
+        on_refusal: OnRefusal | None = None,
+        refund_status: Callable[[int], bool] | None = None,
         **options: Unpack[PermitOptions],
     ) -> None:
-        check_functions("of the ASGI scope", tenant, request_options)
+        check_functions("of the ASGI scope", tenant, request_options, on_refusal)
         self._app, self._tenant, self._request_options = app, tenant, request_options
-        self._gate = Gate(AsyncClient, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
+        self._gate = Gate(
+            AsyncClient, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options
+        )
+        self._on_refusal = on_refusal
         self.stats = self._gate.stats
         observe_applications()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] != "http" or (tenant := self._tenant(scope)) is None:
+        tenant = self._tenant(scope) if scope["type"] == "http" else EXEMPT
+        if not self._gate.applies_to(tenant):
             await self._app(scope, receive, send)
+            flush_after_lifespan(scope)
             return
-        exchange = Exchange(receive, send)
+        exchange = Exchange(scope, receive, send)
         try:
             await self._serve(tenant, scope, exchange)
         except Rejected as rejected:
+            exchange.set_status(rejected.status)
+            response = await hook_response(self._on_refusal, scope, rejected)
+            if response:
+                await response(scope, exchange.receive, send)
+                return
             headers, body = rejected.plain()
             await send({"type": "http.response.start", "status": rejected.status.value, "headers": encode(headers)})
             await send({"type": "http.response.body", "body": body})
+        except Exception:
+            exchange.set_status(500)
+            raise
         finally:
             await exchange.close()
 

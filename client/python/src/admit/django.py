@@ -1,19 +1,20 @@
 """A decorator that limits a Django view, and also works as middleware."""
 
 import functools
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from typing import Any, Unpack
 
-from asgiref.sync import iscoroutinefunction
+from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.core.handlers import base, exception
 from django.http import HttpRequest, HttpResponse
 
 from ._blocking_gate import Body, Hold, admit
 from ._client import Client
-from ._gate import Gate, Rejected, Tenant, check_functions
-from ._limits import has_own
+from ._gate import Gate, Tenant, check_functions
+from ._limits import Headers, missing_headers
 from ._options import Duration, PermitOptions
 from ._outage import Stats
+from ._rejection import Refusal, Rejected
 from ._stacked import decorates
 
 
@@ -28,6 +29,8 @@ def limit(
     rate_limit_headers: bool = True,
     timeout: Duration | None = None,
     stats: Stats | None = None,
+    on_refusal: Callable[[HttpRequest, Refusal], HttpResponse | None] | None = None,
+    refund_status: Callable[[int], bool] | None = None,
     **options: Unpack[PermitOptions],
 ) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     """Return a decorator that holds a permit during a view and its streamed response, or responds with 429.
@@ -35,13 +38,24 @@ def limit(
     Put it below your authentication, or use `method_decorator` in a class. `tenant` and `request_options` are
     functions of the request, so they can use `request.user`. The other arguments are those of
     `admit.asgi.AdmitMiddleware`, which is also the way to limit async views.
+    `on_refusal` gets the request and an `admit.Refusal`, and returns a response or None.
     The permit is `request.META["admit.permit"]`.
 
     To limit every route, assign the decorator to a name, and list that in `MIDDLEWARE` after your authentication.
+    Django REST framework authenticates later than that, so put the decorator below `@api_view` or on a handler method.
     """
-    check_functions("of the request", tenant, request_options)
-    gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
+    check_functions("of the request", tenant, request_options, on_refusal)
+    gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options)
     _observe_errors()
+
+    def reject(request: HttpRequest, rejected: Rejected) -> HttpResponse:
+        request.META["admit.refusal_headers"] = rejected.headers  # for a hook that raises
+        response = on_refusal(request, rejected.refusal) if on_refusal and rejected.refusal else None
+        if response is None:
+            headers, body = rejected.plain()
+            return HttpResponse(body, status=rejected.status.value, headers=dict(headers))
+        _add_headers(response, rejected.headers)
+        return response
 
     def decorator(view: Callable[..., Any]) -> Callable[..., Any]:
         if iscoroutinefunction(view):
@@ -50,16 +64,19 @@ def limit(
         @functools.wraps(view)
         def limited(request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
             hold, call = None, functools.partial(view, request, *args, **kwargs)
-            if (name := tenant(request)) is not None:
+            name = tenant(request)
+            if gate.applies_to(name):
+                api_view = getattr(request, "parser_context", {}).get("view")
+                if api_view:
+                    _observe_api_errors()
                 route = request.resolver_match  # None in middleware
-                before_view = route is None or decorates(limited, route.func)
+                before_view = route is None or decorates(limited, _handler(api_view) if api_view else route.func)
                 try:
                     hold = admit(
                         gate, request.META, name, request_options(request) if request_options else {}, before_view
                     )
                 except Rejected as rejected:
-                    headers, body = rejected.plain()
-                    return HttpResponse(body, status=rejected.status.value, headers=dict(headers))
+                    return reject(request, rejected)
             return _serve(hold, request, call) if hold else call()
 
         return limited
@@ -71,25 +88,82 @@ def _serve(hold: Hold, request: HttpRequest, view: Callable[[], Any]) -> Any:
     request.META.setdefault("admit.holds", []).append(hold)
     try:
         response = view()
-        _add_headers(response, hold)
+        _add_headers(response, hold.headers)
     except BaseException as error:
-        hold.end(error)
+        hold.fail(error)
+        _end_at_close(getattr(request, "_request", request), hold)
         raise
+    if response is None:  # Django reports that mistake
+        hold.end(status=500)
+        return None
+    hold.start_response(request.method, response.status_code, response.headers.get("content-length"))
     if not getattr(response, "is_rendered", True):  # a template, or Django REST framework's data
         response.add_post_render_callback(lambda _: hold.end())
     elif not getattr(response, "streaming", False):
         hold.end()
     elif response.is_async:
+        response.streaming_content = _async_body(response.streaming_content, hold)
         response._resource_closers.append(hold.end)
     else:
         response.streaming_content = Body(response.streaming_content, hold)
     return response
 
 
-def _add_headers(response: Any, hold: Hold) -> None:
-    if response is not None and not has_own(response.headers):
-        for name, value in hold.headers:
+async def _async_body(chunks: AsyncIterator[bytes], hold: Hold) -> AsyncIterator[bytes]:
+    async for chunk in chunks:
+        hold.unsent -= len(chunk)
+        if hold.unsent <= 0:
+            await sync_to_async(hold.end)()
+        yield chunk
+    await sync_to_async(hold.end)()
+
+
+def _end_at_close(request: HttpRequest, hold: Hold) -> None:
+    """An outer decorator can catch the view's exception, and Django's error handling then never sees it."""
+    close = request.close
+
+    def end_and_close() -> None:
+        hold.end()
+        close()
+
+    request.close = end_and_close
+
+
+def _add_headers(response: Any, headers: Headers) -> None:
+    if response is not None:
+        for name, value in missing_headers(headers, response.headers):
             response.headers[name] = value
+
+
+def _handler(api_view: Any) -> Any:
+    """Return the method that a view of REST framework calls, or the function below `@api_view`."""
+    handler: Any = getattr(api_view, api_view.request.method.lower(), None)
+    if getattr(handler, "__module__", "") == "rest_framework.decorators" and handler.__closure__:
+        return handler.__closure__[0].cell_contents
+    return handler
+
+
+def _end_with_error(request: HttpRequest, response: Any, error: BaseException) -> None:
+    _add_headers(response, request.META.get("admit.refusal_headers", []))
+    for hold in reversed(request.META.get("admit.holds", ())):
+        _add_headers(response, hold.headers)
+        hold.end(error, getattr(response, "status_code", 500))
+
+
+@functools.cache
+def _observe_api_errors() -> None:
+    """REST framework makes responses of its exceptions before Django sees them."""
+    from rest_framework.views import APIView
+
+    handle = APIView.handle_exception
+
+    @functools.wraps(handle)
+    def observed(view: Any, exc: Exception) -> Any:
+        response = handle(view, exc)
+        _end_with_error(view.request, response, exc)
+        return response
+
+    APIView.handle_exception = observed
 
 
 @functools.cache
@@ -102,11 +176,15 @@ def _observe_errors() -> None:
     def observed(respond: Callable[..., Any]) -> Callable[..., Any]:
         @functools.wraps(respond)
         def wrapper(*args: Any) -> Any:
-            response, error = respond(*args), next(arg for arg in args if isinstance(arg, BaseException))
-            for request in (arg for arg in args if isinstance(arg, HttpRequest)):
-                for hold in reversed(request.META.get("admit.holds", ())):
-                    _add_headers(response, hold)
-                    hold.end(error)
+            request = next(arg for arg in args if hasattr(arg, "META"))
+            error = next(arg for arg in args if isinstance(arg, BaseException))
+            try:
+                response = respond(*args)
+            except BaseException:
+                _end_with_error(request, None, error)
+                raise
+            if response is not None:
+                _end_with_error(request, response, error)
             return response
 
         return wrapper

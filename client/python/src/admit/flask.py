@@ -4,15 +4,17 @@ import functools
 from collections.abc import Callable
 from typing import Any, Unpack
 
-from flask import Response, after_this_request, current_app, request
+from flask import Response, abort, after_this_request, current_app, request, request_tearing_down
+from flask.typing import ResponseReturnValue
 from werkzeug.exceptions import default_exceptions
 
 from ._blocking_gate import Body, Hold, admit
 from ._client import Client
-from ._gate import Gate, Rejected, Tenant, check_functions
-from ._limits import Headers, has_own
+from ._gate import Gate, Tenant, check_functions
+from ._limits import Headers, missing_headers
 from ._options import Duration, PermitOptions
 from ._outage import Stats
+from ._rejection import Refusal, Rejected
 from ._stacked import decorates
 
 
@@ -27,22 +29,28 @@ def limit(
     rate_limit_headers: bool = True,
     timeout: Duration | None = None,
     stats: Stats | None = None,
+    on_refusal: Callable[[Refusal], ResponseReturnValue | None] | None = None,
+    refund_status: Callable[[int], bool] | None = None,
     **options: Unpack[PermitOptions],
 ) -> Callable[[Callable[..., Any]], Callable[..., Response]]:
     """Return a decorator that holds a permit during a view and its streamed response, or aborts with 429.
 
     Put it below `@app.route` and your authentication. `tenant` and `request_options` take no arguments, and can use
     `request` and `g`. The other arguments are those of `admit.asgi.AdmitMiddleware`.
-    The permit is `request.environ["admit.permit"]`. Your error handlers can format a refusal.
+    The permit is `request.environ["admit.permit"]`.
+    `on_refusal` gets an `admit.Refusal`. It returns what a view can, or None to leave the 429 to your error handlers.
 
     To limit every route, after the `before_request` functions:
     `app.dispatch_request = limit(...)(app.dispatch_request)`.
     """
-    check_functions("without arguments", tenant, request_options)
-    gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, options)
+    check_functions("without arguments", tenant, request_options, on_refusal)
+    gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options)
+    if refund_status:
+        request_tearing_down.connect(_end_unhandled)
 
     def enter(wrapper: object) -> Hold | None:
-        if (name := tenant()) is None:
+        name = tenant()
+        if not gate.applies_to(name):
             return None
         views = current_app.dispatch_request, current_app.view_functions.get(request.endpoint or "")
         before_view = any(decorates(wrapper, view) for view in views)
@@ -50,6 +58,10 @@ def limit(
             return admit(gate, request.environ, name, request_options() if request_options else {}, before_view)
         except Rejected as rejected:
             _add_later(rejected.headers)
+            if on_refusal and rejected.refusal:
+                response = current_app.ensure_sync(on_refusal)(rejected.refusal)
+                if response is not None:
+                    abort(current_app.make_response(response))
             headers, body = rejected.plain()
             raise default_exceptions[rejected.status](rejected.text, Response(body, rejected.status, headers)) from None
 
@@ -72,24 +84,37 @@ def _serve(hold: Hold, view: Callable[[], Any]) -> Any:
     try:
         response = current_app.make_response(view())
     except BaseException as error:
-        hold.end(error)
+        hold.fail(error)
+        request.environ.setdefault("admit.failed", []).append(hold)
+        after_this_request(_end_handled)
         raise
-    if response.is_streamed:
-        response.response = Body[Any](response.response, hold)
-    else:
+    if not response.is_streamed:
+        hold.end(status=response.status_code)
+        return response
+    hold.start_response(request.method, response.status_code, response.headers.get("content-length"))
+    if hold.unsent:
+        response.response = Body(response.response, hold)
+    else:  # Flask may never read the body
         hold.end()
     return response
+
+
+def _end_handled(response: Response) -> Response:
+    for hold in request.environ.pop("admit.failed", ()):
+        hold.end(status=response.status_code)
+    return response
+
+
+def _end_unhandled(_app: object, **_: object) -> None:
+    for hold in request.environ.pop("admit.failed", ()):
+        hold.end(status=500)
 
 
 def _add_later(headers: Headers) -> None:
     """Add headers to the request's response, which may come from an error handler. The last limit's are used."""
 
     def add(response: Response) -> Response:
-        latest = request.environ["admit.headers"]
-        own = has_own(response.headers.keys())
-        for name, value in latest:
-            if not own or name == "retry-after":
-                response.headers.setdefault(name, value)
+        response.headers.extend(missing_headers(request.environ["admit.headers"], response.headers.keys()))
         return response
 
     if headers:

@@ -1,0 +1,28 @@
+"""One FastAPI route under each limiter. Both send rate limit headers."""
+
+import os
+
+from fastapi import Depends, FastAPI, Request, Response
+from slowapi import Limiter
+
+import admit
+from admit.fastapi import limit
+
+app, client = FastAPI(), admit.AsyncClient()
+limiter = Limiter(
+    lambda request: request.headers["x-tenant"], storage_uri=os.environ["REDIS_URL"], headers_enabled=True
+)
+
+
+async def tenant(request: Request) -> str:
+    return request.headers["x-tenant"]
+
+
+async def ok(request: Request) -> Response:
+    return Response("ok")
+
+
+app.get("/none")(ok)
+app.get("/redis")(limiter.limit("1000000/minute")(ok))
+app.get("/rate", dependencies=[Depends(limit(client, "api", tenant=tenant, rate_only=True))])(ok)
+app.get("/slot", dependencies=[Depends(limit(client, "api", tenant=tenant))])(ok)

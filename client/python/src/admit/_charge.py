@@ -1,0 +1,61 @@
+"""What an admitted HTTP request pays, and when its response ends."""
+
+import logging
+import math
+from collections.abc import Callable
+
+from ._errors import AdmitError
+from ._leases import Leases
+from ._permit import Permit
+
+# A last chunk above this size is sent before the release, except for one byte, so that a slow reader holds its slot.
+# A smaller one fits the socket's buffer.
+LARGE_CHUNK = 64 << 10
+
+RefundStatus = Callable[[int], bool]
+
+log = logging.getLogger("admit")
+
+
+class Charge:
+    """One limit's permit for a request. The adapter sets the response's `status` and the handler's `error`."""
+
+    def __init__(self, leases: Leases, permit: Permit, rate_only: bool, refund_status: RefundStatus | None) -> None:
+        self.leases, self.permit, self.refund_status = leases, permit, refund_status
+        self._rate_only = rate_only
+        self.status: int | None = None
+        self.error: BaseException | None = None
+
+    @property
+    def delays_response(self) -> bool:
+        """Whether the caller's next request could need the slot or the refund. With a lost permit admit may be down."""
+        return (self.permit._refunded or not self._rate_only) and not self.permit._stop_reason
+
+    def conclude(self) -> bool:
+        """Decide on a refund, and return whether the permit needs a release."""
+        try:
+            if self.refund_status and self.status and self.refund_status(self.status):
+                self.permit._refund()
+        except Exception:  # it must not keep the slot
+            log.exception("refund_status failed for the status %s, so the request is charged", self.status)
+        if self.permit._live or self.permit._refunded:
+            return True
+        self.leases.end_spent(self.permit)
+        return bool(self.permit._report)
+
+    async def release(self) -> None:
+        try:
+            await self.leases.release([self.permit], None if self._rate_only else self.error)
+        except AdmitError as failure:  # it must not fail finished work
+            if self.permit._stop_reason != "CLOSED":
+                log.warning("releasing a permit of pool %s failed: %s", self.permit.pool, failure)
+
+
+def body_length(method: str | None, status: int, content_length: str | bytes | None) -> float:
+    """Return after how many bytes of the body the caller has the whole response. That is infinite for a stream."""
+    if method == "HEAD" or status in (204, 304):
+        return 0
+    try:
+        return int(content_length) if content_length else math.inf
+    except ValueError:
+        return math.inf
