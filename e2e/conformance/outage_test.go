@@ -17,7 +17,7 @@ func middlewareOutage(failOpen bool) func(*fixture) {
 			undecided, counts = " 200", "failed_open=4 failed_closed=0"
 		}
 		f.do(command{Op: "middleware", FailOpen: failOpen, Timeout: patientTimeout})
-		f.do(command{Op: "request", ID: "first"}, `first 200 "provider";q=2 "provider";r=1;t=2h`)
+		f.do(command{Op: "request", ID: "first"}, `first 200 "provider";q=2;w=14400 "provider";r=1;t=2h`)
 
 		f.proxy.blocked.Store("Acquire", true)
 		f.proxy.blocked.Store("DryRun", true)
@@ -35,8 +35,8 @@ func middlewareOutage(failOpen bool) func(*fixture) {
 
 		f.proxy.blocked.Clear()
 		f.do(command{Op: "stats", ID: "stats", Wait: 60}, "stats "+counts+" breaker=closed")
-		f.do(command{Op: "request", ID: "second"}, `second 200 "provider";q=2 "provider";r=0;t=4h`)
-		f.do(command{Op: "request", ID: "third"}, `third 429 "provider";q=2 "provider";r=0;t=2h`)
+		f.do(command{Op: "request", ID: "second"}, `second 200 "provider";q=2;w=14400 "provider";r=0;t=4h`)
+		f.do(command{Op: "request", ID: "third"}, `third 429 "provider";q=2;w=14400 "provider";r=0;t=2h`)
 	}
 }
 
