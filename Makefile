@@ -159,7 +159,7 @@ conformance = $(GO_TEST) -run '^TestConformance$$//^($(SDKS))$$|^TestMiddleware$
 
 # QUICK_E2E are the end-to-end tests of `make test`, and MAIN_E2E the others of .ci/run. The rest run nightly.
 QUICK_E2E := DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9
-MAIN_E2E  := Conformance|PermitEnds|Middleware|DocsCluster|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|WorkersBehindASidecar
+MAIN_E2E  := Conformance|PermitEnds|Middleware|DocsCluster|DocsGateways|Envoy|EventsSurviveFailoverAndRestore|HelmManifests|OutboxThroughKills|WorkersBehindASidecar
 MAIN_E2E  := $(MAIN_E2E)|EmbeddedProxy.*|ProxyMisbehavingProvider|ProxyStarts.*|TheLedgerEqualsTheProvidersBill
 MAIN_E2E  := $(MAIN_E2E)|AgentTrafficIsBilledAsTheProviderBills|ConversationsSurviveTheFaultsOfAnAccount|DocsWebhooks|WebhookSimulationStart
 

@@ -44,7 +44,7 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	if rows := q.FromShares(ctx, s.shares, rules.revision); rows != nil {
 		s.metrics.decided(q, rows)
 		s.metrics.local.Inc()
-		return ratelimit.WriteRateLimit(rows, q.OmitHeaders), nil
+		return writeRateLimit(in, rows, q.OmitHeaders), nil
 	}
 	answer, res, err := do[*admission.TakeResult](ctx, s.store, q.Op)
 	if err != nil {
@@ -65,7 +65,7 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	if !q.Known {
 		s.warnUnknown(q.Domain)
 	}
-	return ratelimit.WriteRateLimit(rows, q.OmitHeaders), nil
+	return writeRateLimit(in, rows, q.OmitHeaders), nil
 }
 
 func invalidRateLimit(problems []ratelimit.Problem) error {

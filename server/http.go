@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"path"
+	"strings"
 	"time"
 
 	"connectrpc.com/connect"
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/admitd/admit/internal/envoy/forwardauth"
 	"github.com/admitd/admit/internal/saturation"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -120,12 +122,18 @@ func (h *httpAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			mediaType = "application/json"
 		}
 	}
+	forwardAuth := strings.HasPrefix(method, forwardauth.Prefix)
+	if forwardAuth {
+		method = ratelimitv3.RateLimitService_ShouldRateLimit_FullMethodName
+	}
 	switch {
 	case h.routes[method] == nil && method != permissionsPath:
 		http.NotFound(w, r)
 	case !h.serves(method):
 		http.Error(w, path.Base(method)+" is not served: HTTP is read-only with http_read_only, and through a proxy "+
 			"unless the node requires authentication", http.StatusNotFound)
+	case forwardAuth:
+		h.serveForwardAuth(w, r)
 	case r.Method != http.MethodPost || mediaType != "application/json":
 		// This also rejects every request that a browser sends to another site without a preflight.
 		http.Error(w, "POST a request as application/json", http.StatusUnsupportedMediaType)
@@ -163,14 +171,14 @@ func (h *httpAPI) serve(w http.ResponseWriter, r *http.Request, method string) e
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Del("Content-Encoding")
 	if r.URL.Path == envoyJSONPath {
-		return h.serveEnvoyJSON(w, r, method)
+		return h.serveEnvoyJSON(w, r)
 	}
 	h.routes[method].ServeHTTP(capture, r)
 	return capture.err()
 }
 
 func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte, error) {
-	resp, err := h.invoke(ctx, method, body)
+	resp, err := h.invoke(ctx, method, func(into proto.Message) error { return decodeJSON(body, into) })
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +186,7 @@ func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte,
 }
 
 // invoke runs after the body has been read, so slow senders do not count against the limits.
-func (h *httpAPI) invoke(ctx context.Context, method string, body []byte) (any, error) {
+func (h *httpAPI) invoke(ctx context.Context, method string, decode func(proto.Message) error) (any, error) {
 	if waitingMethods[method] {
 		select {
 		case h.waiting <- struct{}{}:
@@ -196,7 +204,7 @@ func (h *httpAPI) invoke(ctx context.Context, method string, body []byte) (any, 
 	defer limiter.Leave(ctx)
 	return h.server.httpInFlight.run(context.WithValue(peer.NewContext(ctx, from), httpMethodKey{}, method), func(ctx context.Context) (any, error) {
 		m := h.server.api.methods[method]
-		return m.Handler(m.service, ctx, func(v any) error { return decodeJSON(body, v.(proto.Message)) }, h.interceptor)
+		return m.Handler(m.service, ctx, func(v any) error { return decode(v.(proto.Message)) }, h.interceptor)
 	})
 }
 

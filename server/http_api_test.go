@@ -78,6 +78,8 @@ func TestHTTPOverloadSparesReleases(t *testing.T) {
 		t.Errorf("Retry-After is %q, want 1", got)
 	}
 	apitest.WantHTTP(t, apitest.Post(api, apitest.ReleasePath, `{"token": "`+apitest.GoodToken+`"}`), 200, "LEASE_LOST")
+	// A gateway would fail open on a 503.
+	apitest.WantHTTP(t, apitest.Post(api, "/forward-auth/d/k=value:v", "", "X-Forwarded-Method", "GET"), 429, "overloaded")
 	if got := h.Gauge(t, "admit_calls_open"); got != limiter.MaxStreams {
 		t.Errorf("%v calls are open, want %d", got, limiter.MaxStreams)
 	}

@@ -293,3 +293,25 @@ func logLevel(code codes.Code) logging.Level {
 		return logging.LevelInfo
 	}
 }
+
+// writeForwardAuthError writes a status error for a gateway, which may show it to its client.
+// Gateways fail open on 503, so nothing that a client can cause has that status, not even overload.
+func writeForwardAuthError(w http.ResponseWriter, err error, badHeader bool) {
+	s := status.Convert(err)
+	code, text := http.StatusInternalServerError, "the rate limiter failed; see its log"
+	switch s.Code() {
+	case codes.InvalidArgument:
+		text = s.Message()
+		if badHeader {
+			code = http.StatusBadRequest
+		}
+	case codes.Unauthenticated, codes.PermissionDenied: // a 401 would blame the client's credential
+		text = "the rate limiter refused the gateway's credential; use one with role dispatcher for this pool"
+	case codes.ResourceExhausted:
+		w.Header().Set("Retry-After", "1")
+		code, text = http.StatusTooManyRequests, "the rate limiter is overloaded"
+	case codes.Unavailable, codes.Aborted, codes.DeadlineExceeded:
+		code, text = http.StatusServiceUnavailable, "the rate limiter is unavailable"
+	}
+	http.Error(w, text, code)
+}

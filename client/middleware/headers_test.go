@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/rpc/limitheaders"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -30,7 +31,7 @@ func TestDenialHeaders(t *testing.T) {
 		"debt":         {[]*admitv1.Limit{bucket(10, 15, 0, time.Second)}, [3]string{"10", "0", "1"}},
 	} {
 		h := http.Header{}
-		describeLimits(h, bucketsOf(&admitv1.Shed{Blocking: tc.blocking}), tc.blocking)
+		limitheaders.Describe(h, bucketsOf(&admitv1.Shed{Blocking: tc.blocking}), tc.blocking)
 		if got := [3]string{h.Get("RateLimit-Limit"), h.Get("RateLimit-Remaining"), h.Get("RateLimit-Reset")}; got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/rpc/limitheaders"
 )
 
 var httpStatus = map[codes.Code]int{
@@ -44,10 +45,10 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 				return
 			}
 			if rejected.retryAfter > 0 {
-				w.Header().Set("Retry-After", wholeSeconds(rejected.retryAfter))
+				w.Header().Set("Retry-After", limitheaders.WholeSeconds(rejected.retryAfter))
 			}
 			if !l.noHeaders {
-				describeLimits(w.Header(), bucketsOf(rejected.shed), rejected.shed.GetBlocking())
+				limitheaders.Describe(w.Header(), bucketsOf(rejected.shed), rejected.shed.GetBlocking())
 			}
 			if rejected.shed != nil && l.refusalHandler != nil {
 				l.refusalHandler(w, r, refusalOf(rejected.shed))
@@ -61,7 +62,7 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 func (l *limiter) serveHTTP(w http.ResponseWriter, r *http.Request, job client.Work, next http.Handler) *rejection {
 	run := func(ctx context.Context, p *client.Permit, w http.ResponseWriter) {
 		if p != nil && !l.noHeaders {
-			describeLimits(w.Header(), p.Limits(), nil)
+			limitheaders.Describe(w.Header(), p.Limits(), nil)
 		}
 		next.ServeHTTP(w, r.WithContext(ctx))
 	}

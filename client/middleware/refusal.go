@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/admitd/admit/internal/rpc/limitheaders"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -49,7 +50,7 @@ func refusalOf(shed *admitv1.Shed) Refusal {
 	if d == nil && len(shed.GetBlocking()) > 0 {
 		d = &admitv1.Denial{Limit: shed.Blocking[0].GetName(), Scope: shed.Blocking[0].GetScope(), ResetsIn: shed.GetRetryAfter()}
 	}
-	r := Refusal{Limit: d.GetLimit(), Kind: Other, Shared: shared(d.GetScope()), ResetsIn: d.GetResetsIn().AsDuration()}
+	r := Refusal{Limit: d.GetLimit(), Kind: Other, Shared: limitheaders.Shared(d.GetScope()), ResetsIn: d.GetResetsIn().AsDuration()}
 	switch d.GetKind() {
 	case admitv1.LimitKind_LIMIT_KIND_RATE:
 		r.Kind = Rate
@@ -59,8 +60,4 @@ func refusalOf(shed *admitv1.Shed) Refusal {
 		r.Kind = Concurrency
 	}
 	return r
-}
-
-func shared(s admitv1.Limit_Scope) bool {
-	return s == admitv1.Limit_SCOPE_POOL || s == admitv1.Limit_SCOPE_LANE
 }

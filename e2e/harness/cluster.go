@@ -41,6 +41,11 @@ func With(settings ...string) ClusterOption {
 	return func(n *Node) { n.settings = append(n.settings, settings...) }
 }
 
+// WithCredentials lets the harness await members that require TLS or authentication, and find their leader.
+func WithCredentials(opts ...client.Option) ClusterOption {
+	return func(n *Node) { n.credentials = opts }
+}
+
 // StartCluster starts so many members, whose data and logs are in dir, and waits
 // until all of them serve.
 func StartCluster(t testing.TB, dir string, members int, opts ...ClusterOption) *Cluster {
@@ -156,7 +161,7 @@ func (c *Cluster) Leader() int {
 func (c *Cluster) leaderSeenBy(i int) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	conn, err := client.Dial(c.Nodes[i].Addr())
+	conn, err := client.Dial(c.Nodes[i].Addr(), c.Nodes[i].credentials...)
 	if err != nil {
 		return ""
 	}

@@ -36,6 +36,8 @@ type Node struct {
 	grpcAddr string
 	process  *Process
 	logged   int64 // the log's size when the process was started
+	// credentials are those of the harness's own calls.
+	credentials []client.Option
 
 	mu   sync.Mutex
 	addr string
@@ -118,7 +120,7 @@ func (n *Node) Restart() {
 // AwaitReady waits until the launched node serves.
 func (n *Node) AwaitReady(limit time.Duration) {
 	n.t.Helper()
-	n.AwaitReadyWith(limit)
+	n.AwaitReadyWith(limit, n.credentials...)
 }
 
 // AwaitReadyWith is AwaitReady for a node that needs client options, such as TLS.

@@ -26,6 +26,7 @@ import (
 //     it drains,
 //   - /, the web UI, which holds no data,
 //   - /api/, the JSON API, with the same authentication as gRPC,
+//   - /forward-auth/: ShouldRateLimit for nginx, Caddy and Traefik,
 //   - /json and /healthcheck: ShouldRateLimit and /readyz as envoyproxy/ratelimit serves them.
 func (n *Node) serveHTTP(context.Context) error {
 	mux := http.NewServeMux()
@@ -40,6 +41,7 @@ func (n *Node) serveHTTP(context.Context) error {
 	mux.HandleFunc("GET /readyz", n.readyz)
 	mux.HandleFunc("GET /healthcheck", n.healthcheck)
 	mux.HandleFunc("/json", n.serveAPI)
+	mux.HandleFunc("/forward-auth/", n.serveForwardAuth)
 	mux.Handle("/", page.Handler())
 	mux.Handle("/api/", http.StripPrefix("/api", http.HandlerFunc(n.serveAPI)))
 	srv := &http.Server{
@@ -116,6 +118,15 @@ func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	api.ServeHTTP(w, r)
+}
+
+// serveForwardAuth also requires the first policy, without which every request would pass. nginx has no health check to notice that.
+func (n *Node) serveForwardAuth(w http.ResponseWriter, r *http.Request) {
+	if !n.started.Load() {
+		say(w, http.StatusServiceUnavailable, "the node is starting")
+		return
+	}
+	n.serveAPI(w, r)
 }
 
 // guarded lets only known callers through whose permissions are allowed; roles names those.

@@ -34,7 +34,7 @@ var rules = []rule{
 	{paths: []string{"internal/proxy/"}, e2e: []string{"Proxy", "EmbeddedProxy", "TheLedgerEquals"}},
 	{paths: []string{"internal/sidecar/"}, e2e: []string{".*Sidecar"}},
 	{paths: []string{"internal/outbox/"}, e2e: []string{".*Outbox"}},
-	{paths: []string{"internal/envoy/"}, e2e: []string{".*Envoy"}},
+	{paths: []string{"internal/envoy/"}, e2e: []string{".*Envoy", "DocsGateways"}},
 	{paths: []string{"internal/node/page/"}, targets: []string{"lint-typescript"}, e2e: []string{"Page"}},
 	{paths: []string{"e2e/python/"}, targets: []string{"lint-python", "test-main-e2e"}, e2e: []string{"Page"}},
 	{paths: []string{"e2e/"}, targets: []string{"test-main-e2e"}},

@@ -71,6 +71,8 @@ var layers = []layer{
 		may: []string{"./internal/agenda", "./internal/outage", "./internal/rpc/errinfo", "./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/envoy/ratelimit", why: "nodes and sidecars share it, so it needs no store",
 		may: []string{"./admission", "./internal/envoy/descriptor", "./internal/policy", "./internal/share", "./proto/admit/v1"}},
+	{pkg: "./internal/envoy/forwardauth", why: "it turns a gateway's request into Envoy's, and no more", may: []string{"./internal/rpc/codec"}},
+	{pkg: "./internal/rpc/limitheaders", why: "clients and nodes share it, so it depends only on the API", may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/rpc/localaddr", why: leafWhy},
 	{pkg: "./internal/rpc/hangup", why: leafWhy},
 	{pkg: "./internal/rpc/sockopt/...", why: leafWhy},
@@ -112,7 +114,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "the server calls the store, never the other way round", deep: true},
 		}},
 	{pkg: "./client/...", why: clientWhy,
-		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit"},
+		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/limitheaders", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit"},
 		never: []ban{
 			{pkg: "github.com/hashicorp/...", why: clientWhy, deep: true},
 			{pkg: "./raftstore/...", why: clientWhy, deep: true},
@@ -133,7 +135,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may:   []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/ratelimit", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
+		may:   []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/forwardauth", "./internal/envoy/ratelimit", "./internal/rpc/limitheaders", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{"./internal/dev/sample"},
 		never: []ban{
 			{pkg: "./server/internal/apitest", why: "the fake store must not ship", tests: true},

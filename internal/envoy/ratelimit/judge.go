@@ -21,6 +21,8 @@ type JudgedDescriptor struct {
 	// level is the state of the deciding bucket: the one that refuses the descriptor, or else the
 	// one with the fewest tokens left. It is nil if no limit applies.
 	level *admission.TakeLevel
+	// buckets are the levels of all its buckets.
+	buckets []admission.TakeLevel
 	// left are the hits that may follow.
 	left int64
 	// reset is when the limit is as if nothing had been taken or, where it is held, when
@@ -43,6 +45,7 @@ func (q *RateLimitQuery) Judged(res *admission.TakeResult, levels [][]admission.
 		d.shadow = q.shadow || rule.Shadow
 		d.Held = res.Held[part]
 		if part < len(levels) {
+			d.buckets = levels[part]
 			d.level = q.withWindow(decisive(levels[part], d.Held))
 			d.NoRoom = slices.ContainsFunc(levels[part], func(l admission.TakeLevel) bool { return l.NoRoom })
 		}

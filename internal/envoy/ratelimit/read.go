@@ -110,6 +110,7 @@ type RateLimitQuery struct {
 	OmitHeaders bool
 	windows     map[string]admission.Window
 	shared      map[string]string
+	scopes      map[string]admission.Scope
 	// rules are by descriptor; nil is none.
 	rules []*descriptor.Rule
 	// Op is the combined charge of all descriptors. A request that takes nothing still has an
@@ -125,7 +126,7 @@ func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
 	q := &RateLimitQuery{rateLimitRequest: r, rules: make([]*descriptor.Rule, n), parts: make([]int, n), Op: &admission.Take{Pool: r.Domain}}
 	if domain != nil {
 		q.Known, q.shadow, q.windows, q.shared = true, domain.Shadow, domain.windows, domain.shared
-		q.Op.Pool, q.OmitHeaders = domain.pool, domain.options.OmitHeaders
+		q.Op.Pool, q.OmitHeaders, q.scopes = domain.pool, domain.options.OmitHeaders, domain.scopes
 		for i := range r.Descriptors {
 			q.rules[i] = domain.ruleFor(&r.Descriptors[i])
 		}
@@ -185,12 +186,16 @@ type Domain struct {
 	windows map[string]admission.Window
 	// shared has the share.Key.Buckets of the rules that leased tokens can grant, by rule name.
 	shared map[string]string
+	// scopes are those of the buckets, by name. A lease does not report them.
+	scopes map[string]admission.Scope
 }
 
 // NewDomain compiles the rules of a valid pool.
 func NewDomain(p *admission.PoolPolicy) *Domain {
 	d := &Domain{Rules: descriptor.Compile(p), pool: p.Name, options: p.EnvoyOptions, Shadow: p.Shadow, windows: map[string]admission.Window{}}
+	d.scopes = make(map[string]admission.Scope, len(p.Buckets))
 	for _, b := range p.Buckets {
+		d.scopes[b.Name] = b.Scope
 		if b.Calendar.Window != 0 {
 			d.windows[b.Name] = b.Calendar.Window
 		}

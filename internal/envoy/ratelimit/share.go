@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -62,10 +63,17 @@ func (q *RateLimitQuery) FromShares(ctx context.Context, cache *share.Cache, rev
 		for _, l := range taken[i] {
 			levels[i] = append(levels[i], admission.TakeLevel{
 				Bucket: l.GetBucket(), Capacity: l.GetCapacity(), Refill: l.GetRefill(), Period: l.GetPeriod().AsDuration(), Left: l.Left, FullIn: l.FullIn(),
+				Scope: q.scopes[l.GetBucket()], Kind: admission.KindRate, Window: rateWindow(l.GetCapacity(), l.GetRefill(), l.GetPeriod().AsDuration()),
 			})
 		}
 	}
 	return q.Judged(&admission.TakeResult{Held: make([]*admission.Shed, len(charges))}, levels)
+}
+
+// rateWindow returns the TakeLevel.Window that the leader reports for such a bucket.
+func rateWindow(capacity, refill int64, period time.Duration) time.Duration {
+	const longest = 100 * 365 * 24 * time.Hour
+	return time.Duration(min(float64(period)*float64(capacity)/float64(max(refill, 1)), float64(longest))).Round(time.Microsecond)
 }
 
 // charges returns one charge for each part, or nil if a part is the cluster's to decide. So is a request

@@ -1,9 +1,13 @@
 package convert
 
 import (
+	"net/http"
+	"time"
+
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/limitheaders"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -33,4 +37,18 @@ func writeDenial(shed *admission.Shed, levels []admission.TakeLevel) *admitv1.De
 		Limit: cause.Name, Kind: limitKinds[kind], Scope: scopes[cause.Scope], ResetsIn: Given(cause.RetryAfter),
 		Buckets: writeBucketLimits(levels),
 	}
+}
+
+// WriteLimitHeaders returns the RateLimit headers of a request, and Retry-After unless retryAfter is 0.
+func WriteLimitHeaders(levels []admission.TakeLevel, blocking []admission.Limit, retryAfter time.Duration) http.Header {
+	limits := make([]*admitv1.Limit, len(blocking))
+	for i, l := range blocking {
+		limits[i] = writeLimit(l)
+	}
+	h := http.Header{}
+	limitheaders.Describe(h, writeBucketLimits(levels), limits)
+	if retryAfter > 0 {
+		h.Set("Retry-After", limitheaders.WholeSeconds(retryAfter))
+	}
+	return h
 }

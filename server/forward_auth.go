@@ -1,0 +1,76 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/internal/envoy/forwardauth"
+	"github.com/admitd/admit/internal/envoy/ratelimit"
+	"github.com/admitd/admit/server/internal/convert"
+)
+
+// forwardAuthTimeout is for a gateway that has no timeout of its own.
+const forwardAuthTimeout = 10 * time.Second
+
+// forwardAuthMark is an unknown field that asks ShouldRateLimit for the middleware's RateLimit headers, which need
+// the leader's bucket levels. Envoy's message has no field for that. An older leader ignores it, and returns Envoy's headers.
+var forwardAuthMark = protowire.AppendVarint(protowire.AppendTag(nil, brokenField-1, protowire.VarintType), 1)
+
+// serveForwardAuth decides a request of nginx, Caddy or Traefik as a call of ShouldRateLimit.
+func (h *httpAPI) serveForwardAuth(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	req, err := forwardauth.Read(r)
+	badHeader := errors.As(err, new(*forwardauth.HeaderError))
+	if err != nil {
+		err = invalidRequest(err.Error())
+	} else {
+		err = h.decideForwardAuth(w, r, req)
+	}
+	err = statusError(err, false)
+	code, _ := ending(err)
+	h.server.httpCalls.WithLabelValues("ForwardAuth", code).Inc()
+	if err != nil {
+		writeForwardAuthError(w, err, badHeader)
+	}
+}
+
+// decideForwardAuth writes the decision, or returns an error and writes nothing.
+func (h *httpAPI) decideForwardAuth(w http.ResponseWriter, r *http.Request, req *ratelimitv3.RateLimitRequest) error {
+	ctx, cancel := context.WithTimeout(incoming(r), forwardAuthTimeout)
+	defer cancel()
+	req.ProtoReflect().SetUnknown(forwardAuthMark)
+	resp, err := h.shouldRateLimit(ctx, func(into proto.Message) error {
+		proto.Merge(into, req)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, header := range resp.GetResponseHeadersToAdd() {
+		w.Header().Set(header.GetKey(), header.GetValue())
+	}
+	if resp.GetOverallCode() != ratelimitv3.RateLimitResponse_OK {
+		http.Error(w, http.StatusText(http.StatusTooManyRequests), http.StatusTooManyRequests)
+	}
+	return nil
+}
+
+// writeRateLimit builds the response with the headers that the request asks for.
+func writeRateLimit(in *ratelimitv3.RateLimitRequest, rows []ratelimit.JudgedDescriptor, omitHeaders bool) *ratelimitv3.RateLimitResponse {
+	if omitHeaders || !bytes.Equal(in.ProtoReflect().GetUnknown(), forwardAuthMark) {
+		return ratelimit.WriteRateLimit(rows, omitHeaders)
+	}
+	out, limits := ratelimit.WriteRateLimit(rows, true), ratelimit.LimitsOf(rows)
+	for name, values := range convert.WriteLimitHeaders(limits.Buckets, limits.Blocking, limits.RetryAfter) {
+		out.ResponseHeadersToAdd = append(out.ResponseHeadersToAdd, &corev3.HeaderValue{Key: name, Value: values[0]})
+	}
+	return out
+}
