@@ -7,6 +7,7 @@ import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } f
 import { Gate } from './gate/gate';
 import type { MiddlewareOptions } from './gate/options';
 import { Refusals } from './gate/refusals';
+import { flushLogs } from './gate/request-log';
 import { Stacked } from './gate/stacked';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { getJob, type Job, type JobId, redrive, waitForJob } from './job';
@@ -22,7 +23,7 @@ import { type Claim, Worker, type WorkOptions, workRules } from './worker';
 export interface ClientOptions extends SecurityOptions {
   /** How long to retry transient failures, from the first in a row. Default: 15 s. */
   retryForMs?: number;
-  /** Whether concurrent `take` and `permit` calls, renewals and releases share a stream. Default: true. */
+  /** Whether `take` and `permit` calls, renewals and releases share a stream. Default: true. */
   session?: boolean;
   /** Receives errors that have no caller, such as those of handlers. Default: console.warn. */
   onError?: (error: Error) => void;
@@ -76,7 +77,7 @@ export class Client {
   async take(pool: string, options: TakeOptions): Promise<Grant> {
     check('pool', pool, is.string);
     checkOptions(options, takeRules);
-    return (await this.acquirer.acquire({ pool, rateOnly: true, ...options })).permit;
+    return (await this.acquirer.acquire({ pool, rateOnly: true, releaseOptional: true, ...options })).permit;
   }
 
   /** Adds or updates a job. Throws ShedError if the index is full. */
@@ -132,11 +133,17 @@ export class Client {
     check('permit.token', permit?.token, is.string);
     checkOptions(to, { cost: is.cost, costs: is.costs });
     const cost = to.cost === undefined ? undefined : Math.max(to.cost, 1);
+    const lease = leaseOf(permit);
+    if (lease?.spent) { // it has reserved nothing, so its cost is corrected instead
+      if (cost !== undefined) permit.setActualCost(cost);
+      if (to.costs) permit.setActualCosts({ ...lease.usage.actualCosts, ...to.costs });
+      return;
+    }
     const request = { tokens: [permit.token], cost, costs: to.costs, untilReleased: true };
     const [{ results: [renewal] }] = await this.keeper.cluster.call('Renew', request, {});
     const cause = stopCause(renewal);
     if (!cause) return;
-    leaseOf(permit)?.stop(cause);
+    lease?.stop(cause);
     void permit.signal?.aborted; // the work sees the request to stop in this error
     throw cause;
   }
@@ -196,5 +203,6 @@ export class Client {
     await Promise.all([...this.watches].map((watch) => watch.close()));
     await Promise.all([this.acquirer.close(), this.keeper.lateCosts.flush()]);
     this.keeper.close();
+    flushLogs(this.keeper);
   }
 }

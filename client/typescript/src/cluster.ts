@@ -62,8 +62,6 @@ export class Cluster {
   private current: Connection;
   private readonly health: HealthChecker;
   private readonly addressCheck?: AddressCheck;
-  /** The Acquire, Renew and Release calls in flight. */
-  private inFlight = 0;
   /** The failures of all calls since the last response. */
   private outage?: { since: number; until: number; error: RpcError };
   private waitsEnded = false;
@@ -122,16 +120,12 @@ export class Cluster {
       const timeoutMs = Math.min(maxWaitMs + attemptMs, deadline - sent);
       // The spread comes last: V8 gives `{ ...a, b }` a new shape each time, which slows down all code that reads it.
       const next = { stub, request: maxWaitMs ? { maxWaitMs, totalWaitMs, ...request } : request, sent, timeoutMs, signal };
-      // A lone call is unary, because it has nothing to share a message with.
-      const shared = shareable && (this.inFlight++ > 0 || node.sessions.resuming);
       try {
-        const response = await (shared ? node.sendShared(next) : node.send(next));
-        if (shareable) this.inFlight--;
+        const response = await (shareable ? node.sendShared(next) : node.send(next));
         this.outage = undefined;
         if (isSessionMethod(stub) && !decidedLocally(response)) this.signsOfLife++;
         return [response as Methods[M]['response'], sent];
       } catch (error) {
-        if (shareable) this.inFlight--;
         if (error instanceof RpcError && provesLife(error, stub)) this.signsOfLife++;
         signal?.throwIfAborted();
         if (wait && this.waitsEnded) throw closedError();

@@ -1,6 +1,6 @@
 import type { status } from '@grpc/grpc-js';
 import { checkOptions, is } from './check';
-import type { Limit, LossReason, PublishResult, Reason, ScheduleResult, Shed, Shedding } from './generated';
+import type { Denial, Limit, LossReason, PublishResult, Reason, ScheduleResult, Shed, Shedding } from './generated';
 
 /** The base class of the SDK's errors. */
 export class AdmitError extends Error {
@@ -59,6 +59,8 @@ export class ShedError extends AdmitError {
   readonly limits: Limit[];
   /** With NEVER_GRANTABLE, the greatest cost that could be granted. */
   readonly maxGrantable?: number;
+  /** @internal */
+  declare readonly denial?: Denial;
 
   constructor({ reason = 'UNSPECIFIED', blocking = [], ...shed }: Partial<Shed>, readonly shedding?: Shedding) {
     super(`not admitted: ${reason}${blocking.length ? ` (${blocking.map((limit) => limit.name).join(', ')})` : ''}`);
@@ -66,6 +68,7 @@ export class ShedError extends AdmitError {
     this.retryAfterMs = shed.retryAfterMs ?? shed.pollAfterMs;
     this.limits = blocking;
     this.maxGrantable = shed.maxGrantable;
+    if (shed.denial) this.denial = shed.denial;
   }
 }
 

@@ -1,13 +1,24 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { check, is } from './check';
 import type { Client } from './client';
+import type { Refusal } from './gate/explain';
 import type { Verdict } from './gate/gate';
 import type { HeaderChanges } from './gate/headers';
+import { beforeLastByte } from './gate/last-byte';
 import { onHandled, whenClosed } from './gate/node-response';
 import type { Description, MiddlewareOptions, RequestOptions } from './gate/options';
 import type { Stats } from './gate/outage';
 
-export type { Description, MiddlewareOptions, RequestOptions, Stats };
+export { EXEMPT } from './gate/options';
+export type { Description, MiddlewareOptions, Refusal, RequestOptions, Stats };
+
+export interface ExpressOptions<Request, Response> extends MiddlewareOptions {
+  /**
+   * Responds to a denied request. The status 429, Retry-After and the RateLimit headers are already set.
+   * The default body follows, unless it has responded or returns the response, as it must after `sendFile` or `render`.
+   */
+  onRefusal?: (request: Request, response: Response, refusal: Refusal) => unknown;
+}
 
 function setHeaders(response: ServerResponse, headers: HeaderChanges = {}): void {
   for (const [name, value] of Object.entries(headers)) {
@@ -18,16 +29,16 @@ function setHeaders(response: ServerResponse, headers: HeaderChanges = {}): void
 
 /**
  * Returns middleware for Express 4 and 5 that holds a permit, `res.locals.permit`, or responds with 429.
- * `describe` returns the options for a request, or null to exempt it.
+ * `describe` returns the options for a request, or EXEMPT.
  *
- * The permit is held until the response has been sent. If the caller leaves before that, it is held until the handler
+ * The permit is released just before the response's last byte. If the caller leaves before that, it is held until the handler
  * begins to respond, for at most 60 s. The middleware's `stats` counts the requests that got no decision.
  */
-export function admission<Request extends IncomingMessage>(
+export function admission<Request extends IncomingMessage, Response extends ServerResponse = ServerResponse>(
   client: Client,
   pool: string,
   describe: (request: Request) => Description,
-  settings: MiddlewareOptions = {},
+  settings: ExpressOptions<Request, Response> = {},
 ) {
   const gate = client.gate(pool, settings);
   check('describe', describe, is.function);
@@ -44,6 +55,7 @@ export function admission<Request extends IncomingMessage>(
     if (verdict.action === 'serve') {
       const { hold, headers } = verdict;
       if (hold) onHandled(request, response, closed, () => hold.end(response.statusCode));
+      if (hold?.mayDelayResponse) beforeLastByte(request, response, () => hold.end(response.statusCode));
       if (hold) Object.assign(response.locals, { permit: hold.permit });
       if (!response.headersSent) setHeaders(response, headers);
       return next();
@@ -51,7 +63,18 @@ export function admission<Request extends IncomingMessage>(
     if (verdict.action === 'drop' || response.headersSent) return;
     if (verdict.action === 'reject') return next(verdict.error);
     setHeaders(response, verdict.headers);
+    if (verdict.refusal && settings.onRefusal) {
+      response.statusCode = verdict.status;
+      try {
+        const result = await settings.onRefusal(request, response as ServerResponse as Response, verdict.refusal);
+        if (result === response || response.headersSent) return;
+      } catch (error) {
+        response.statusCode = 500;
+        return next(error);
+      }
+    }
+    response.setHeader('Content-Type', 'application/json');
     response.writeHead(verdict.status).end(verdict.body);
   }
-  return Object.assign(middleware, { stats: gate.stats as Readonly<Stats> });
+  return Object.assign(middleware, { stats: gate.stats as Readonly<Required<Stats>> });
 }

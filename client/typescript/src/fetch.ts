@@ -1,6 +1,7 @@
 import { check, is } from './check';
 import type { Client } from './client';
 import { followBody } from './gate/fetch-body';
+import type { Refusal } from './gate/explain';
 import type { Verdict } from './gate/gate';
 import type { HeaderChanges } from './gate/headers';
 import type { Hold } from './gate/hold';
@@ -8,7 +9,18 @@ import type { Description, MiddlewareOptions, RequestOptions } from './gate/opti
 import type { Stats } from './gate/outage';
 import type { Permit } from './lease';
 
-export type { Description, MiddlewareOptions, RequestOptions, Stats };
+export { EXEMPT } from './gate/options';
+export type { Description, MiddlewareOptions, Refusal, RequestOptions, Stats };
+
+export interface FetchOptions<Subject> extends MiddlewareOptions {
+  /**
+   * Returns the response to a denied request, or nothing for the default 429. Retry-After and the RateLimit headers are added.
+   * In Hono it gets the context instead of the request.
+   */
+  onRefusal?: (request: Subject, refusal: Refusal) => Response | void | Promise<Response | void>;
+}
+
+const aResponse = { expected: 'a Response', test: (v: unknown) => (v as Response | undefined)?.headers !== undefined };
 
 /** nginx's status for a caller that has left. Only logs see it. */
 const CALLER_LEFT = 499;
@@ -31,18 +43,23 @@ function noteHeaders(key: object, verdict: Verdict): void {
   if ('headers' in verdict && verdict.headers?.RateLimit) limitHeaders.set(key, verdict.headers);
 }
 
-function refusal(verdict: Exclude<Verdict, { action: 'serve' }>): Response {
+async function refuse(verdict: Exclude<Verdict, { action: 'serve' }>, onRefusal: (refusal: Refusal) => Response | void | Promise<Response | void>): Promise<Response> {
   if (verdict.action === 'drop') return new Response(null, { status: CALLER_LEFT });
-  if (verdict.action === 'refuse') return new Response(verdict.body, { status: verdict.status, headers: withChanges(new Headers(), verdict.headers) });
-  const { status, reason, message } = verdict.error;
-  return Response.json({ reason, message }, { status });
+  if (verdict.action === 'reject') {
+    const { status, reason, message } = verdict.error;
+    return Response.json({ reason, message }, { status });
+  }
+  const own = verdict.refusal && (await onRefusal(verdict.refusal));
+  if (!own) return new Response(verdict.body, { status: verdict.status, headers: withChanges(new Headers({ 'Content-Type': 'application/json' }), verdict.headers) });
+  check('the result of onRefusal', own, aResponse);
+  return new Response(own.body, { status: own.status, statusText: own.statusText, headers: withChanges(new Headers(own.headers), verdict.headers) });
 }
 
 /** Returns a copy, because the headers of a redirect or a fetched response cannot change, and others may be shared. */
 async function finish(request: Request, response: Response, hold: Hold, changes?: HeaderChanges): Promise<Response> {
   // These cannot be copied: an upgrade, a network error, and Hono's mark for a response that was written directly.
   if (response.status < 200 || response.headers.has('x-hono-already-sent')) {
-    hold.end(response.status);
+    await hold.end(response.status);
     return response;
   }
   const body = await followBody(request, response, hold);
@@ -60,7 +77,7 @@ export function permitOf(request: Request): Permit | undefined {
 /**
  * Returns a function that wraps handlers from Request to Response, such as Next.js route handlers. A wrapped handler runs
  * with a permit, or the response is 429. `describe` gets the handler's arguments, and returns the options for a request,
- * or null to exempt it.
+ * or EXEMPT.
  *
  * The permit is held until the handler has returned and its body has been read or cancelled. So that the response has
  * RateLimit headers, an Error that the handler throws becomes a 500 and goes to the client's `onError`.
@@ -70,7 +87,7 @@ export function admission<R extends Request = Request, Described extends unknown
   client: Client,
   pool: string,
   describe: (request: R, ...rest: Described) => Description,
-  settings: MiddlewareOptions = {},
+  settings: FetchOptions<R> = {},
 ) {
   const gate = client.gate(pool, settings);
   check('describe', describe, is.function);
@@ -79,11 +96,10 @@ export function admission<R extends Request = Request, Described extends unknown
     permits.set(request, hold.permit);
     try {
       const response = await handle();
-      check('the result of the handler', response, { expected: 'a Response', test: (v) => (v as Response | undefined)?.headers !== undefined });
+      check('the result of the handler', response, aResponse);
       return await finish(request, response, hold, limitHeaders.get(request));
     } catch (error) {
-      if (isControlFlow(error)) hold.end(200);
-      else hold.fail(error);
+      await (isControlFlow(error) ? hold.end(200) : hold.fail(error, 500));
       if (isControlFlow(error) || !limitHeaders.has(request)) throw error;
       client.keeper.report('a handler failed', error);
       return new Response('Internal Server Error', { status: 500, headers: withChanges(new Headers(), limitHeaders.get(request)) });
@@ -97,14 +113,14 @@ export function admission<R extends Request = Request, Described extends unknown
     const limited = async (request: Req, ...rest: Rest) => {
       const verdict = await gate.decide(request, () => describe(request, ...(rest as unknown as Described)), request.signal);
       noteHeaders(request, verdict);
-      if (verdict.action !== 'serve') return refusal(verdict);
+      if (verdict.action !== 'serve') return await refuse(verdict, (refusal) => settings.onRefusal?.(request, refusal));
       if (!limitedHandlers.has(handler)) gate.stacked.started(request);
       return await (verdict.hold ? serve(request, verdict.hold, () => handler(request, ...rest)) : handler(request, ...rest));
     };
     limitedHandlers.add(limited);
     return limited;
   }
-  return Object.assign(limit, { stats: gate.stats as Readonly<Stats> });
+  return Object.assign(limit, { stats: gate.stats as Readonly<Required<Stats>> });
 }
 
 /** The part of Hono's Context that the middleware uses. */
@@ -120,12 +136,12 @@ export interface HonoContext {
 export interface HonoMiddleware<Context> {
   (c: Omit<Context, 'req'> & HonoContext, next: () => Promise<void>): Promise<void>;
   /** Counts the requests that got no decision. */
-  readonly stats: Readonly<Stats>;
+  readonly stats: Readonly<Required<Stats>>;
 }
 
 /**
  * Returns Hono middleware that holds a permit, `c.get('permit')`, or responds with 429. `describe` gets the context,
- * and returns the options for a request, or null to exempt it. Declare its parameter as `Context<Env>` to read variables.
+ * and returns the options for a request, or EXEMPT. Declare its parameter as `Context<Env>` to read variables.
  *
  * The permit is held until the handler has returned and its body has been read or cancelled.
  */
@@ -133,7 +149,7 @@ export function honoAdmission<Context extends HonoContext>(
   client: Client,
   pool: string,
   describe: (c: Context) => Description,
-  settings: MiddlewareOptions = {},
+  settings: FetchOptions<Context> = {},
 ): HonoMiddleware<Context> {
   const gate = client.gate(pool, settings);
   check('describe', describe, is.function);
@@ -144,7 +160,7 @@ export function honoAdmission<Context extends HonoContext>(
     noteHeaders(c, verdict);
     if (verdict.action !== 'serve') {
       void c.res; // Hono then keeps the headers that earlier middleware has set
-      c.res = refusal(verdict);
+      c.res = await refuse(verdict, (refusal) => settings.onRefusal?.(c as Context, refusal));
       return;
     }
     const { hold } = verdict;
@@ -152,12 +168,12 @@ export function honoAdmission<Context extends HonoContext>(
     c.set('permit' as never, hold.permit as never);
     try {
       await next();
-      if (!c.finalized) return hold.end(500); // Hono reports the missing response
+      if (!c.finalized) return await hold.end(500); // Hono reports the missing response
       const response = await finish(request, c.res, hold, limitHeaders.get(c));
       c.res = undefined; // or Hono would copy the old headers over the new ones
       c.res = response;
     } catch (error) {
-      hold.fail(error);
+      await hold.fail(error, 500);
       throw error;
     }
   }

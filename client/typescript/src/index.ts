@@ -4,6 +4,8 @@ export {
   AdmitError, Dead, Drained, EventsExpired, LeaseLost, NothingFound, NotStarted, PublishError, RpcError, ScheduleError, ShedError, Throttled,
 } from './errors';
 export type { AdmitEvent, EventsOptions, EventSpec } from './events';
+export type { Refusal } from './gate/explain';
+export { EXEMPT } from './gate/options';
 export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
 export type { Job, JobId } from './job';
 export type { Grant, Permit } from './lease';

@@ -70,7 +70,7 @@ export class Keeper {
   /** Renews the leases while `work` runs, then releases them with its outcome. */
   async hold<T>(leases: Lease[], work: () => T): Promise<{ value: Awaited<T>; results: (LeaseResult | undefined)[] }> {
     const release = (outcome: Outcome) => this.releaseAll(leases, outcome);
-    leases.forEach((lease) => this.track(lease, lease.renewInMs));
+    for (const lease of leases) if (!lease.spent) this.track(lease, lease.renewInMs);
     let value;
     try {
       value = await work();
@@ -136,6 +136,11 @@ export class Keeper {
       if (!this.cluster.closed) this.report(`releasing a permit failed; it will ${retried ? 'be retried' : 'expire'}`, error);
       return lease.lost ? 'LEASE_LOST' : undefined;
     }
+  }
+
+  /** Ends a spent grant without a call, since it already counts as DONE. What is reported later is still sent. */
+  skipRelease(lease: Lease): void {
+    lease.released = { at: now(), outcome: { outcome: 'DONE' }, lateCosts: this.lateCosts };
   }
 
   private releaseLater(lease: Lease, request: Partial<ReleaseRequest>): boolean {

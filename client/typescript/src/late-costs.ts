@@ -34,7 +34,7 @@ export class LateCosts {
   }
 
   /** Makes a grant without a release report the costs that are set on it, once for each pool. */
-  markSpent(lease: Lease): Lease {
+  markFinal(lease: Lease): Lease {
     lease.onUnchargedCost = () => {
       if (this.warnedSpent.has(lease.permit.pool)) return;
       this.warnedSpent.add(lease.permit.pool);

@@ -101,11 +101,14 @@ export class Lease {
   failureCode = '';
   ttlMs = 0;
   done = false;
+  /** It needs no renewal or release. With a token, a release can still refund it or correct its cost. */
+  spent = false;
   /** Whether its handler has outlived its worker. */
   abandoned = false;
   pastHold = false;
   /** Whether the permit ends at its max_hold, as it does below feature level 6. */
   expiresAtHold = false;
+  private waived = false;
   private start = 0;
   /** The work is asked to stop at each of these two times. */
   private confirmBy = Infinity;
@@ -130,13 +133,13 @@ export class Lease {
       },
       setObserved: (remaining) => {
         check('remaining', remaining, is.costs);
-        this.usage.observed = { ...remaining };
+        this.setFeedback({ observed: { ...remaining } });
       },
       setUnbilled: () => {
         this.setCost({ unbilled: true });
       },
       setOverloaded: () => {
-        this.usage.overloaded = true;
+        this.setFeedback({ overloaded: true });
       },
       setFailureCode: (code) => {
         check('code', code, is.string);
@@ -221,7 +224,20 @@ export class Lease {
     this.stopSignal?.abort(cause);
   }
 
+  /** Drops what would keep a refund from being complete, including costs that are set later. */
+  waive(): void {
+    this.waived = true;
+    this.done = false;
+    this.usage.actualCost = this.usage.actualCosts = undefined;
+  }
+
+  private setFeedback(feedback: Lease['usage']): void {
+    Object.assign(this.usage, feedback);
+    if (this.spent) this.released?.lateCosts.add(this);
+  }
+
   private setCost(cost: Lease['usage']): void {
+    if (this.waived) return;
     if (this.released && now() - this.released.at > LATE_COSTS_FOR_MS) {
       throw new AdmitError(`${JSON.stringify(cost)} was not charged in pool "${this.permit.pool}"; set it within 10 minutes of the release`);
     }

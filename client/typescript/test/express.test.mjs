@@ -46,7 +46,7 @@ test('Express middleware', async (t) => {
       const response = await get(`/?lock=${'a'.repeat(length)}`);
       assert.deepEqual([response.status, (await response.text()).includes('the tenant must')], [400, false]);
     }
-    assert.deepEqual(errors.map(({ cause }) => cause.reason), ['INVALID_FIELD']);
+    assert.deepEqual(errors.map(({ cause, message }) => cause?.reason ?? /no tenant/.exec(message)[0]), ['no tenant', 'INVALID_FIELD']);
   });
   await t.test('responds with 503 when admit is down', async () => {
     await until(async () => (await get('/stream')).ok);
@@ -70,7 +70,7 @@ test('fail-open has a default timeout, and reports an outage once', async (t) =>
 
   await node.stop();
   for (let i = 0; i < 5; i++) assert.equal(await get(), 'none');
-  assert.deepEqual({ ...limit.stats }, { failedOpen: 5, failedClosed: 0, breakerOpen: true });
+  assert.deepEqual({ ...limit.stats }, { failedOpen: 5, failedClosed: 0, noTenant: 0, breakerOpen: true });
   assert.deepEqual(errors, ['admit is unavailable; served 1 without a decision']);
   const huge = await fetch(`http://127.0.0.1:${server.address().port}`, { headers: { 'X-Tenant': 'a'.repeat(2000) } });
   assert.equal(huge.status, 400);

@@ -105,7 +105,7 @@ test('an exception becomes a 500 with headers, but what a framework throws passe
 test('bad tenants', async () => {
   const respond = (options) => admission(client, 'api', () => options)(() => assert.fail())(new Request('http://x/'));
   for (const tenant of [true, 1.5, NaN, 2 ** 53, undefined, {}]) await assert.rejects(respond({ tenant }), /^TypeError: tenant must be a string or an integer, got/);
-  await assert.rejects(respond(undefined), /or null to exempt the request, got undefined/);
+  await assert.rejects(respond(undefined), /or EXEMPT to exempt the request, got undefined/);
   const invalid = await respond({ tenant: 'Acme Inc' });
   assert.equal(invalid.status, 400);
   assert.match((await invalid.json()).message, /the tenant must be 1 to 128 bytes/);

@@ -38,7 +38,7 @@ test('meters are charged, settled and lowered', async (t) => {
   const client = connect(t);
   await client.permit('meters', { tenant, costs: { input: 300, output: 50 }, reportLimits: true }, (permit) => {
     const { fullInMs, ...input } = permit.limits.find(({ bucket }) => bucket === 'input');
-    assert.deepEqual([input, hours(fullInMs / 1000)], [{ bucket: 'input', scope: 'POOL', capacity: 1000, remaining: 700, money: false, refundable: 0 }, 300]);
+    assert.deepEqual([input, hours(fullInMs / 1000)], [{ bucket: 'input', scope: 'POOL', kind: 'RATE', windowMs: 3_600_000_000, capacity: 1000, remaining: 700, money: false, refundable: 0 }, 300]);
     permit.setActualCosts({ output: 10 });
     permit.setObserved({ input: 200 });
   });
@@ -156,8 +156,8 @@ test('Express writes RateLimit headers', async (t) => {
   assert.equal(await get('/on?user=ada'), '200 1/2 1h');
   assert.equal(await get('/on?user=ada'), '200 0/2 2h');
   assert.equal(await get('/on?user=ada'), '429 0/2 1h');
-  assert.equal(await get('/on?user=bob&input=898'), '200 100/1000 900h'); // fewer are left of per-user
-  assert.equal(await get('/on?user=ada&input=105'), '429 100/1000 5h'); // per-user blocks too, for less long
+  assert.equal(await get('/on?user=bob&input=898'), '200 1/2 1h'); // less is left of input, but that is shared
+  assert.equal(await get('/on?user=ada&input=105'), '429 0/2 1h'); // input blocks for longer
   assert.deepEqual([await get('/off?user=ada'), await get('/off?user=eve')], ['429', '200']);
   assert.equal(await get(`/on?user=${'x'.repeat(257)}`), '400');
   await client.permit('single', { tenant }, async () => assert.equal(await get('/single'), '429'));

@@ -16,7 +16,7 @@ test('more than 1 MB of calls pass through nginx with default limits', { skip: n
   const keys = Object.fromEntries(Array.from({ length: 32 }, (_, i) => [`key${i}`, 'v'.repeat(100)]));
   const before = await sessionCalls(node);
   await times(1001, () => client.take('open', { tenant, keys }));
-  assert.equal((await sessionCalls(node)) - before, 1000);
+  assert.equal((await sessionCalls(node)) - before, 1001);
   await until(() => nginx.sessions().length >= 6);
   assert.deepEqual(new Set(nginx.sessions()), new Set(['200']));
 });

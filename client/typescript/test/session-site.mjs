@@ -21,7 +21,7 @@ export async function useSession(client, node) {
   return client;
 }
 
-/** Starts a call while another is in flight, so that it is not a lone call. */
+/** Starts a call while another is in flight. */
 export function concurrently(client, call) {
   client.take('open', { tenant }).catch(() => {});
   return call();

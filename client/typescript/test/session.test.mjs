@@ -16,11 +16,11 @@ const node = await startNode([{ name: 'open' }, { name: 'locks' }, ...many]);
 const connected = (t, options) => useSession(connect(t, node.address, options), node);
 const waiting = (count) => until(async () => (await node.metric('admit_acquires_open')) === count);
 
-test('lone calls are unary, even after a session', async (t) => {
+test('lone calls use the session', async (t) => {
   const client = await connected(t);
-  const before = [await sessionCalls(node), await streams(node)];
+  const before = await sessionCalls(node);
   for (let i = 0; i < 10; i++) await burst(client, 1);
-  assert.deepEqual([await sessionCalls(node), await streams(node)], before);
+  assert.equal(await sessionCalls(node), before + 20);
 });
 
 test('concurrent calls share messages, and each gets its own response', async (t) => {
@@ -28,19 +28,9 @@ test('concurrent calls share messages, and each gets its own response', async (t
   const messages = () => node.metric('grpc_server_msg_received_total', 'grpc_method="Session"');
   const before = [await sessionCalls(node), await messages()];
   await times(1501, async (i) => assert.equal((await client.take('open', { tenant: `t${i % 50}` })).tenant, `t${i % 50}`));
-  assert.equal((await sessionCalls(node)) - before[0], 1500);
+  assert.equal((await sessionCalls(node)) - before[0], 1501);
   assert.equal((await messages()) - before[1], 2);
   await until(async () => (await node.metric('admit_sessions_open')) === 0);
-});
-
-test('callers that resume together stay on the session', async (t) => {
-  const client = await connected(t);
-  const { sessions } = client.keeper.cluster.current;
-  const before = await sessionCalls(node);
-  sessions.onResponse(undefined, { answers: [{}, {}] }); // a real node may split its responses
-  await times(2, () => client.take('open', { tenant }));
-  assert.equal((await sessionCalls(node)) - before, 2);
-  await until(() => sessions.streams.size === 0);
 });
 
 test('half of a large response resumes first, and the rest even if the stream ends', async () => {
@@ -102,7 +92,7 @@ test('a failed call throws what the unary call throws, and affects no other', as
   const outcomes = (client) => Promise.all(requests.map((request) => client.take(...request).catch((error) => [error.message, { ...error }])));
   const before = await sessionCalls(node);
   const [errors] = await concurrently(client, () => Promise.all([outcomes(client), client.take('open', { tenant })]));
-  assert.equal((await sessionCalls(node)) - before, 3);
+  assert.equal((await sessionCalls(node)) - before, 4);
   assert.equal(errors[0][1].reason, 'POOL_NOT_FOUND');
   assert.deepEqual(errors, await outcomes(unary));
 });
@@ -153,7 +143,7 @@ test('a full stream is followed by another, and close() ends all waiters', async
   await holdAll(async () => {
     const waiters = times(3100, (i) => client.permit(many[i % 10].name, lock, assert.fail).catch((error) => error.message));
     await waiting(3100);
-    await until(async () => (await node.metric('admit_session_calls_open')) >= 3099); // the first is a lone call
+    await until(async () => (await node.metric('admit_session_calls_open')) >= 3100);
     assert((await node.metric('admit_sessions_open')) > 1);
     await client.close();
     assert.deepEqual(new Set(await waiters), new Set(['the client is closed']));

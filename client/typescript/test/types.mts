@@ -1,6 +1,8 @@
-// `make lint` compiles this, to check that the fetch adapter's types fit the frameworks.
-import { Client, type Permit } from '@admitd/client';
+// `make lint` compiles this, to check that the adapters' types fit the frameworks.
+import { Client, EXEMPT, type Permit } from '@admitd/client';
+import { admission as expressAdmission } from '@admitd/client/express';
 import { admission, honoAdmission } from '@admitd/client/fetch';
+import express from 'express';
 import { type Context, Hono } from 'hono';
 
 const client = new Client();
@@ -13,6 +15,10 @@ new Hono<Env>()
   .get('/:id', perOrg, (c) => c.json([c.req.param('id').length, c.get('permit')?.fence, perOrg.stats.failedOpen]));
 // @ts-expect-error A tenant is a string or an integer.
 honoAdmission(client, 'api', () => ({ tenant: true }));
+
+const describe = (req: express.Request) => (req.path === '/health' ? EXEMPT : { tenant: 1 });
+express().use(expressAdmission(client, 'api', describe, { onRefusal: (req, res: express.Response, { limit }) => res.status(402).json([req.path, limit]) }));
+honoAdmission(client, 'api', (c: Context<Env>) => (c.get('org') ? { tenant: 1 } : EXEMPT), { onRefusal: (c, { kind }) => (kind === 'quota' ? c.text('upgrade', 402) : undefined) });
 
 type NextRequest = Request & { nextUrl: URL };
 type Route = { params: Promise<{ org: string }> };

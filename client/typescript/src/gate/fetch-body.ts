@@ -7,18 +7,18 @@ type Reader = ReadableStreamDefaultReader<Uint8Array>;
 type Read = ReturnType<Reader['read']>;
 
 /** Returns a body with the same bytes, and ends the hold when that is complete, fails, is cancelled or is not read. */
-export async function followBody(request: Request, { body, status }: Response, hold: Hold): Promise<Uint8Array | ReadableStream | null> {
+export async function followBody(request: Request, { body, status, headers }: Response, hold: Hold): Promise<Uint8Array | ReadableStream | null> {
   if (!body) {
-    hold.end(status);
+    await hold.end(status);
     return null;
   }
   const reader: Reader = body.getReader();
   const reads: Read[] = [];
   const whole = await readIfComplete(reader, reads);
   const unwanted = request.method === 'HEAD' || request.signal.aborted;
-  if (!whole && !unwanted) return relay(request, reader, reads, status, hold);
+  if (!whole && !unwanted) return relay(request, reader, reads, status, Number(headers.get('Content-Length') ?? Infinity), hold);
   reader.cancel().catch(() => {});
-  hold.end(status);
+  await hold.end(status);
   return whole ?? null;
 }
 
@@ -35,33 +35,35 @@ async function readIfComplete(reader: Reader, reads: Read[]): Promise<Uint8Array
   return first.value instanceof Uint8Array && (await read())?.done ? first.value : undefined;
 }
 
-function relay(request: Request, reader: Reader, reads: Read[], status: number, hold: Hold): ReadableStream {
+/** `unsent` is the Content-Length, with which the caller knows the last chunk before the stream ends. */
+function relay(request: Request, reader: Reader, reads: Read[], status: number, unsent: number, hold: Hold): ReadableStream {
   let reading = false;
   // Other middleware can drop a response without cancelling its body.
   const unread = setTimeout(() => reading || end(), ABANDONED_MS).unref();
   const end = () => {
     clearTimeout(unread);
     offAbort(request.signal, cancel);
-    hold.end(status);
+    return hold.end(status);
   };
   const cancel = (reason: unknown = request.signal.reason) => {
-    end();
+    void end();
     reader.cancel(reason).catch(() => {});
   };
   onAbort(request.signal, cancel);
   return new ReadableStream({
     async pull(controller) {
       reading = true;
-      const chunk = await (reads.shift() ?? reader.read()).catch((error) => {
-        hold.fail(error);
-        end();
+      const chunk = await (reads.shift() ?? reader.read()).catch(async (error) => {
+        void hold.fail(error, status);
+        await end();
         throw error;
       });
       reading = false;
       unread.refresh();
-      if (!chunk.done) return controller.enqueue(chunk.value);
-      end();
-      controller.close();
+      unsent -= chunk.value?.length ?? 0;
+      if (chunk.done || unsent <= 0) await end();
+      if (chunk.done) controller.close();
+      else controller.enqueue(chunk.value);
     },
     cancel,
   }, { highWaterMark: 0 });

@@ -8,11 +8,13 @@ import type { Keeper } from '../keeper';
 import type { Lease } from '../lease';
 import type { Acquirer } from '../wait/acquirer';
 import type { Options } from '../wait/acquisition';
-import { denialHeaders, grantHeaders, type HeaderChanges } from './headers';
-import { Hold } from './hold';
-import { checkSettings, type Description, type MiddlewareOptions, toPermitOptions } from './options';
-import { Breaker, OutageLog, type Stats } from './outage';
-import type { Refusal, Refusals } from './refusals';
+import { type Denied, explain, type Refusal } from './explain';
+import { denialHeaders, describeLimits, type HeaderChanges } from './headers';
+import { Hold, type HoldSettings } from './hold';
+import { checkSettings, type Description, EXEMPT, type MiddlewareOptions, type RequestOptions, toPermitOptions } from './options';
+import { Breaker, type Stats } from './outage';
+import type { Refusals } from './refusals';
+import { RequestLog } from './request-log';
 import { Silence, SilenceWatch } from './silence';
 import type { Stacked } from './stacked';
 
@@ -24,7 +26,8 @@ const TENANT_RULE = ': the tenant must be 1 to 128 bytes of letters, digits and 
 export type Verdict =
   /** Without a hold, the request is exempt or fails open. */
   | { action: 'serve'; hold?: Hold; headers?: HeaderChanges }
-  | { action: 'refuse'; status: number; headers: HeaderChanges; body: string }
+  /** The body is JSON. Without a refusal, admit is unavailable. */
+  | { action: 'refuse'; status: number; headers: HeaderChanges; body: string; refusal?: Refusal }
   /** The request names a tenant or key that admit does not accept. */
   | { action: 'reject'; error: RpcError & { status: number } }
   /** The caller has left. */
@@ -32,10 +35,9 @@ export type Verdict =
 
 const isTransient = (error: unknown): error is RpcError => error instanceof RpcError && error.transient;
 
-function refuse(status: number, reason: string, retryAfterMs?: number, limits?: HeaderChanges): Verdict {
-  const headers: HeaderChanges = { 'Content-Type': 'application/json', ...limits };
+function refuse(status: number, reason: string, retryAfterMs?: number, headers: HeaderChanges = {}, refusal?: Refusal): Verdict {
   if (retryAfterMs !== undefined) headers['Retry-After'] = String(Math.max(Math.ceil(retryAfterMs / 1000), 1));
-  return { action: 'refuse', status, headers, body: JSON.stringify({ reason }) };
+  return { action: 'refuse', status, headers, body: JSON.stringify({ reason }), refusal };
 }
 
 const unavailable = ({ retryAfterMs = 1000 }: Partial<RpcError>) => refuse(503, 'UNAVAILABLE', retryAfterMs);
@@ -48,13 +50,14 @@ function badRequest(error: RpcError): Verdict {
 
 /** Decides the requests of one middleware. */
 export class Gate {
-  readonly stats: Stats;
+  readonly stats: Required<Stats>;
   private readonly rateLimitHeaders: boolean;
   private readonly timeoutMs?: number;
   /** Set when failing open. */
   private readonly watch?: SilenceWatch;
   private readonly breaker: Breaker;
-  private readonly logs = { served: new OutageLog(), rejected: new OutageLog(), invalid: new OutageLog() };
+  private readonly holdSettings: HoldSettings;
+  private readonly logs: Record<'served' | 'rejected' | 'invalid' | 'noTenant', RequestLog>;
 
   constructor(
     private readonly keeper: Keeper,
@@ -69,10 +72,18 @@ export class Gate {
     this.rateLimitHeaders = settings.rateLimitHeaders ?? true;
     this.timeoutMs = settings.timeoutMs ?? (settings.failOpen ? FAIL_OPEN_TIMEOUT_MS : undefined);
     if (settings.failOpen) this.watch = new SilenceWatch(keeper.cluster, this.timeoutMs!);
+    this.holdSettings = { keeper, releaseWithinMs: this.timeoutMs ?? ATTEMPT_MS, refundStatus: settings.refundStatus };
+    this.logs = {
+      served: new RequestLog(keeper, (n) => `admit is unavailable; served ${n} without a decision`),
+      rejected: new RequestLog(keeper, (n) => `admit is unavailable; rejected ${n} without a decision`),
+      invalid: new RequestLog(keeper, (n) => `rejected ${n} with an invalid tenant, key or cost for pool "${pool}"`),
+      noTenant: new RequestLog(keeper, (n) => `exempted ${n} with no tenant from pool "${pool}", because describe returned null; authenticate before the limit, or return EXEMPT`),
+    };
     const breaker = (this.breaker = new Breaker(keeper.cluster));
     this.stats = {
       failedOpen: 0,
       failedClosed: 0,
+      noTenant: 0,
       get breakerOpen() {
         return breaker.cause !== undefined;
       },
@@ -83,9 +94,13 @@ export class Gate {
   async decide(request: object, describe: () => Description, left: AbortSignal): Promise<Verdict> {
     try {
       const described = await describe();
-      if (described === null) return { action: 'serve' };
+      if (described === null) {
+        this.stats.noTenant++;
+        this.logs.noTenant.add();
+      }
+      if (described === null || described === EXEMPT) return { action: 'serve' };
       left.throwIfAborted();
-      return await this.admitStacked(request, toPermitOptions(described), left);
+      return await this.admitStacked(request, toPermitOptions(described as RequestOptions), left);
     } catch (error) {
       if (left.aborted) return { action: 'drop' };
       if (error instanceof ShedError) return this.deny(error);
@@ -93,8 +108,7 @@ export class Gate {
       if (error.transient) return unavailable(error); // from `describe`
       if (error.reason === 'UNKNOWN_TENANT') return { action: 'reject', error: Object.assign(error, { status: 403 }) };
       if (error.reason !== 'INVALID_FIELD') throw error;
-      const requests = this.logs.invalid.due();
-      if (requests) this.keeper.report(`rejected ${requests} with an invalid tenant, key or cost for pool "${this.pool}"`, error);
+      this.logs.invalid.add(error);
       return badRequest(error);
     }
   }
@@ -128,13 +142,16 @@ export class Gate {
       this.giveBack(lease);
       return { action: 'drop' };
     }
-    return { action: 'serve', hold: new Hold(this.keeper, lease, left), headers: this.rateLimitHeaders ? grantHeaders(lease.permit.limits) : undefined };
+    const exclusive = !options.rateOnly || !!options.lockKey || !!options.dedupeKey;
+    const headers = this.rateLimitHeaders ? describeLimits(lease.permit.limits) : undefined;
+    return { action: 'serve', hold: new Hold(this.holdSettings, lease, exclusive, left), headers };
   }
 
   private async acquire(options: PermitOptions, left: AbortSignal): Promise<Lease> {
     const { maxWaitMs = 0, rateOnly: settle } = options;
     const reportLimits = this.rateLimitHeaders || options.reportLimits;
-    const request = (signal: AbortSignal): Options => ({ ...options, pool: this.pool, settle, reportLimits, maxWaitMs, signal });
+    const request = (signal: AbortSignal): Options =>
+      Object.assign({ pool: this.pool, settle, releaseOptional: settle, explainDenial: true }, options, { reportLimits, maxWaitMs, signal });
     if (!this.watch) return await this.acquirer.acquire(request(left), { withinMs: this.timeoutMs });
 
     const asking = new AbortController();
@@ -157,8 +174,8 @@ export class Gate {
     if (lease.permit.token) void this.keeper.release(lease, { outcome: 'NOT_STARTED' });
   }
 
-  private deny({ reason, retryAfterMs, limits }: Refusal): Verdict {
-    return refuse(429, reason, retryAfterMs, this.rateLimitHeaders ? denialHeaders(limits) : undefined);
+  private deny(denied: Denied): Verdict {
+    return refuse(429, denied.reason, denied.retryAfterMs, this.rateLimitHeaders ? denialHeaders(denied) : undefined, explain(denied));
   }
 
   private whileDown(options: PermitOptions, cause: Error): Verdict {
@@ -169,8 +186,7 @@ export class Gate {
 
   /** Counts and logs a request that got no decision. */
   private undecided(outcome: 'served' | 'rejected', cause: Error, verdict: Verdict): Verdict {
-    const requests = this.logs[outcome].due();
-    if (requests) this.keeper.report(`admit is unavailable; ${outcome} ${requests} without a decision`, cause);
+    this.logs[outcome].add(cause);
     this.stats[outcome === 'served' ? 'failedOpen' : 'failedClosed']++;
     return verdict;
   }

@@ -1,6 +1,6 @@
 import { offAbort, onAbort } from '../abort';
-import { AdmitError } from '../errors';
-import type { Keeper } from '../keeper';
+import { AdmitError, NotStarted } from '../errors';
+import { type Keeper, outcomeOf } from '../keeper';
 import type { Lease, Permit } from '../lease';
 
 /** How long a permit is kept for a response that nobody waits for. */
@@ -8,41 +8,108 @@ export const ABANDONED_MS = 60_000;
 
 const failure = (name: string, message: string) => Object.assign(new AdmitError(message), { name });
 
-/** The permit of one HTTP request, renewed until the first call of `end` or `fail`. */
+/** How one middleware ends its permits. */
+export interface HoldSettings {
+  readonly keeper: Keeper;
+  /** The longest that a response waits for its release. */
+  readonly releaseWithinMs: number;
+  readonly refundStatus?: (status: number) => boolean;
+}
+
+/**
+ * The permit of one HTTP request, until the first call of `end` or `fail`. A live permit is renewed and released.
+ * A spent one is released only if there is something to report.
+ *
+ * Both methods return what the response's last byte must wait for, if anything. That never rejects.
+ */
 export class Hold {
   readonly permit: Permit;
-  private resolve!: () => void;
-  private reject!: (error: unknown) => void;
+  private ended = false;
+  private waiting?: Promise<void>;
+  private timer?: NodeJS.Timeout;
+  /** Set once the keeper holds the lease. */
+  private work?: { resolve(): void; reject(error: unknown): void; released: Promise<unknown> };
 
-  /** @param left Aborts when the caller leaves. A handler that never responds then loses the permit after ABANDONED_MS. */
-  constructor(keeper: Keeper, lease: Lease, left: AbortSignal) {
+  /**
+   * @param exclusive It has a slot or a lock, which the caller's next request may need.
+   * @param left Aborts when the caller leaves. A handler that never responds then loses the permit after ABANDONED_MS.
+   */
+  constructor(private readonly settings: HoldSettings, private readonly lease: Lease, private readonly exclusive: boolean, private readonly left: AbortSignal) {
     this.permit = lease.permit;
-    const work = new Promise<void>((resolve, reject) => ([this.resolve, this.reject] = [resolve, reject]));
-    let timer: NodeJS.Timeout | undefined;
-    const abandon = () => {
-      const error = failure('CALLER_LEFT', `the handler did not respond within ${ABANDONED_MS / 1000} s after its caller left`);
-      lease.stop(error);
-      this.fail(error);
-    };
-    const startTimer = () => (timer = setTimeout(abandon, ABANDONED_MS).unref());
-    const stopTimer = () => {
-      offAbort(left, startTimer);
-      clearTimeout(timer);
-    };
-    onAbort(left, startTimer);
-    work.then(stopTimer, stopTimer);
+    onAbort(left, this.startTimer);
+    if (!lease.spent) this.keep();
+  }
+
+  get mayDelayResponse(): boolean {
+    return this.exclusive || this.settings.refundStatus !== undefined;
+  }
+
+  /** Ends the permit, as FAILED for a 5xx status. */
+  end(status: number): Promise<void> | undefined {
+    return status >= 500 ? this.fail(failure(`HTTP_${status}`, 'the request failed'), status) : this.finish(status);
+  }
+
+  /** Ends the permit with the outcome that the error selects, unless the response's status is refunded. */
+  fail(error: unknown, status?: number): Promise<void> | undefined {
+    return this.finish(status, { error });
+  }
+
+  private finish(status?: number, failed?: { error: unknown }): Promise<void> | undefined {
+    if (this.ended) return this.waiting;
+    this.ended = true;
+    offAbort(this.left, this.startTimer);
+    clearTimeout(this.timer);
+    if (!this.permit.token) return undefined; // leased tokens cannot be refunded
+
+    const refunded = status !== undefined && this.refunds(status);
+    if (refunded) {
+      this.lease.waive();
+      failed = { error: new NotStarted() };
+    }
+    const ordinary = !failed || outcomeOf(failed.error).outcome === 'FAILED';
+    if (this.lease.spent && ordinary && Object.keys(this.lease.usage).length === 0) {
+      this.settings.keeper.skipRelease(this.lease);
+      return undefined;
+    }
+    const work = this.work ?? this.keep();
+    if (failed) work.reject(failed.error);
+    else work.resolve();
+    if (this.exclusive || refunded) this.waiting = atMost(this.settings.releaseWithinMs, work.released);
+    return this.waiting;
+  }
+
+  private keep(): NonNullable<Hold['work']> {
+    let resolve!: () => void, reject!: (error: unknown) => void;
+    const ended = new Promise<void>((...settlers) => ([resolve, reject] = settlers));
     // The response is on its way, so nobody is left to tell of a failure or a lost lease.
-    if (lease.permit.token) keeper.hold([lease], () => work).catch(() => {});
+    this.work = { resolve, reject, released: this.settings.keeper.hold([this.lease], () => ended).catch(() => {}) };
+    return this.work;
   }
 
-  /** Releases the permit, as FAILED for a 5xx status. */
-  end(status: number): void {
-    if (status >= 500) this.fail(failure(`HTTP_${status}`, 'the request failed'));
-    else this.resolve();
+  private refunds(status: number): boolean {
+    try {
+      return this.settings.refundStatus?.(status) ?? false;
+    } catch (error) {
+      this.settings.keeper.report(`refundStatus failed for the status ${status}; the request stays charged`, error);
+      return false;
+    }
   }
 
-  /** Releases the permit with the outcome that the error selects. */
-  fail(error: unknown): void {
-    this.reject(error);
-  }
+  private readonly startTimer = (): void => {
+    this.timer = setTimeout(() => {
+      const error = failure('CALLER_LEFT', `the handler did not respond within ${ABANDONED_MS / 1000} s after its caller left`);
+      this.lease.stop(error);
+      void this.fail(error);
+    }, ABANDONED_MS).unref();
+  };
+}
+
+function atMost(ms: number, done: Promise<unknown>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms);
+    void done.then(() => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
 }

@@ -12,8 +12,11 @@ export interface MiddlewareOptions {
   /**
    * With failOpen, how long admit must be silent to count as down. Default: 250.
    * Otherwise, how long a decision may take beyond maxWaitMs. Default: the client's retries.
+   * It also limits how long the end of a response waits for its release, which is 3 s without a timeout.
    */
   timeoutMs?: number;
+  /** Refunds a request if this returns true for the status of its response. An uncaught exception counts as 500. */
+  refundStatus?: (status: number) => boolean;
 }
 
 /** What one HTTP request asks for. */
@@ -24,18 +27,21 @@ export interface RequestOptions extends Omit<PermitOptions, 'tenant' | 'maxWaitM
   maxWaitMs?: number;
 }
 
-/** The options for a request, or null to exempt it. */
-export type Description = RequestOptions | null | Promise<RequestOptions | null>;
+/** Return this from `describe` to serve a request without a limit. */
+export const EXEMPT = Symbol.for('admit.exempt') as symbol & { readonly exempt: true };
+
+/** The options for a request, or EXEMPT. null also exempts it, but is counted and logged as a likely mistake. */
+export type Description = RequestOptions | typeof EXEMPT | null | Promise<RequestOptions | typeof EXEMPT | null>;
 
 /** More than admit accepts in any field. */
 const MAX_TEXT = 1024;
 
 const timeout = { expected: '1 to 2147483647 milliseconds', test: (v: unknown) => is.timeout.test(v) && Number(v) >= 1 };
-const description = { expected: 'an object with a tenant, or null to exempt the request', test: is.object.test };
+const description = { expected: 'an object with a tenant, or EXEMPT to exempt the request', test: is.object.test };
 const requestRules = { ...permitRules, tenant: required(tenantId) };
 
-export function checkSettings(settings: MiddlewareOptions): void {
-  checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout });
+export function checkSettings(settings: MiddlewareOptions & { onRefusal?: unknown }): void {
+  checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout, refundStatus: is.function, onRefusal: is.function });
 }
 
 /** Also rejects a huge request, which could time out and so fail open. */

@@ -1,17 +1,17 @@
 // What middleware does while admit is unavailable.
 import type { Cluster } from '../cluster';
-import { now } from '../time';
 
 const FAILURES_TO_OPEN = 3;
 const PROBE_INTERVAL_MS = 500;
-const LOG_INTERVAL_MS = 10_000;
 
-/** The requests that got no decision because admit was unavailable. */
+/** The requests that got no decision. */
 export interface Stats {
-  /** How many were served. */
+  /** How many were served because admit was unavailable. */
   failedOpen: number;
-  /** How many were rejected. */
+  /** How many were rejected because admit was unavailable. */
   failedClosed: number;
+  /** How many were served because `describe` returned null instead of EXEMPT. Always set. */
+  noTenant?: number;
   /** Requests pass or fail without a call to admit. */
   breakerOpen: boolean;
 }
@@ -45,19 +45,5 @@ export class Breaker {
 
   private reset(): void {
     this.run = { signsOfLife: this.cluster.signsOfLife, failures: 0, cause: undefined };
-  }
-}
-
-/** Limits the log to one line in ten seconds. */
-export class OutageLog {
-  private logAt = 0;
-  private requests = 0;
-
-  /** Counts a request. If a line is due, returns the number of requests since the last one, and otherwise 0. */
-  due(): number {
-    const requests = ++this.requests;
-    if (now() < this.logAt) return 0;
-    [this.logAt, this.requests] = [now() + LOG_INTERVAL_MS, 0];
-    return requests;
   }
 }

@@ -1,7 +1,7 @@
 import type { PermitOptions } from '../acquire';
-import type { ShedError } from '../errors';
 import { type Link, List } from '../list';
 import { now } from '../time';
+import type { Denied } from './explain';
 
 const MAX_REFUSALS = 10_000;
 const MAX_PER_TENANT = 16;
@@ -10,9 +10,7 @@ const DEFAULT_MS = 60_000;
 /** The longest delay to ask for, since the limit may have been raised after the refusal. */
 const MAX_RETRY_AFTER_MS = 60_000;
 
-export type Refusal = Pick<ShedError, 'reason' | 'retryAfterMs' | 'limits'>;
-
-interface Row extends Refusal {
+interface Row extends Denied {
   readonly tenant: string;
   readonly key: string;
   readonly at: number;
@@ -28,11 +26,11 @@ export class Refusals {
   private readonly tenants = new Map<string, Map<string, Link<Row>>>();
   private size = 0;
 
-  remember(pool: string, options: PermitOptions, { reason, retryAfterMs, limits }: Refusal): void {
+  remember(pool: string, options: PermitOptions, { reason, retryAfterMs, limits, denial }: Denied): void {
     const [{ tenant }, key] = [options, keyOf(pool, options)];
     this.drop(tenant, key);
     const rows = this.tenants.get(tenant) ?? new Map<string, Link<Row>>();
-    this.tenants.set(tenant, rows.set(key, this.byAge.push({ tenant, key, at: now(), reason, retryAfterMs, limits })));
+    this.tenants.set(tenant, rows.set(key, this.byAge.push({ tenant, key, at: now(), reason, retryAfterMs, limits, denial })));
     this.size++;
     if (rows.size > MAX_PER_TENANT) this.drop(tenant, rows.keys().next().value!);
     if (this.size > MAX_REFUSALS) this.drop(this.byAge.first!.tenant, this.byAge.first!.key);
@@ -43,14 +41,19 @@ export class Refusals {
   }
 
   /** Returns the refusal that still stands, with its times counted from now. */
-  find(pool: string, options: PermitOptions): Refusal | undefined {
+  find(pool: string, options: PermitOptions): Denied | undefined {
     const row = this.tenants.get(options.tenant)?.get(keyOf(pool, options))?.value;
     if (!row) return undefined;
     const left = (ms: number) => Math.max(row.at + ms - now(), 0);
     const retryAfterMs = left(row.retryAfterMs ?? DEFAULT_MS);
     if (retryAfterMs === 0) return undefined;
     const limits = row.limits.map((limit) => ({ ...limit, retryAfterMs: limit.retryAfterMs && left(limit.retryAfterMs) }));
-    return { reason: row.reason, retryAfterMs: Math.min(retryAfterMs, MAX_RETRY_AFTER_MS), limits };
+    const denied: Denied = { reason: row.reason, retryAfterMs: Math.min(retryAfterMs, MAX_RETRY_AFTER_MS), limits };
+    if (row.denial) {
+      const buckets = row.denial.buckets.map((bucket) => ({ ...bucket, fullInMs: bucket.fullInMs && left(bucket.fullInMs) }));
+      denied.denial = { ...row.denial, buckets, resetsInMs: row.denial.resetsInMs && left(row.denial.resetsInMs) };
+    }
+    return denied;
   }
 
   private drop(tenant: string, key: string): void {

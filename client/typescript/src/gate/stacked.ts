@@ -17,7 +17,7 @@ export class Stacked {
   /** Releases the permits as NOT_STARTED. A limit of another pool or tenant may need to count refusals. */
   refund(request: object, pool: string, tenant: string): void {
     for (const hold of this.holds.get(request) ?? []) {
-      if (hold.permit.pool === pool && hold.permit.tenant === tenant) hold.fail(new NotStarted());
+      if (hold.permit.pool === pool && hold.permit.tenant === tenant) void hold.fail(new NotStarted());
     }
   }
 }

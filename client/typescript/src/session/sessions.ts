@@ -33,8 +33,6 @@ export class Sessions implements StreamListener {
   support: 'yes' | 'no' | 'unknown' = 'unknown';
   /** The current stream, and retired ones that have not ended. */
   readonly streams = new Set<SessionStream>();
-  /** Several calls got their responses in this turn of the event loop, so several more are likely to start in it. */
-  resuming = false;
   private current?: SessionStream;
   private pingAt = 0;
   private pingTimer?: NodeJS.Timeout;
@@ -60,12 +58,8 @@ export class Sessions implements StreamListener {
     return body && stream.start(attempt, body);
   }
 
-  onResponse(stream: SessionStream, { answers, leaderAddr }: SessionResponse): void {
+  onResponse(stream: SessionStream, { leaderAddr }: SessionResponse): void {
     if (leaderAddr) this.host.onLeader(leaderAddr);
-    if (answers.length > 1 && !this.resuming) {
-      this.resuming = true;
-      setImmediate(() => (this.resuming = false));
-    }
     if (stream !== this.current || this.confirmed) return;
     this.setSupport('yes');
     clearInterval(this.pingTimer);

@@ -95,13 +95,13 @@ export class Acquisition {
 
   private async decide(): Promise<Lease> {
     const { wait, request } = this;
-    // A sidecar grants tokens locally only to a request with no ID and no wait, so try that first.
+    // A sidecar grants tokens locally only to a request that does not wait, so try that first.
     for (let local = this.tokensOnly && this.cluster.viaSidecar, expired = 0; ; local = false) {
       while (!this.cancelled && !this.mayAsk()) await this.pause(wait.leftMs || Infinity);
       this.signal?.throwIfAborted();
       if (this.cancelled) throw closedError();
       const waits = !local && !this.granted && !!this.ticket?.placed && wait.leftMs > 0;
-      if (!local) request.requestId ??= this.cluster.retryId(Math.min(wait.leftMs, ROUND_MS));
+      request.requestId ??= this.cluster.retryId(Math.min(wait.leftMs, ROUND_MS));
       const reply = await this.ask(waits);
       if (!reply) continue;
       const [{ decision, shedding, limits, warning }, sent] = reply;
@@ -111,7 +111,8 @@ export class Acquisition {
       }
       if (decision?.permit) {
         const lease = new Lease(decision.permit, sent, shedding, limits);
-        if (this.tokensOnly || decision.permit.state === 'SPENT') return this.shared.keeper.lateCosts.markSpent(lease);
+        lease.spent = this.tokensOnly || decision.permit.state === 'SPENT';
+        if (lease.spent) return request.settle && lease.permit.token ? lease : this.shared.keeper.lateCosts.markFinal(lease);
         await this.shared.keeper.confirm([lease], this.patience.withinMs);
         if (decision.permit.state === 'LIVE' && lease.usable) return lease;
         if (++expired > MAX_EXPIRED_IN_TRANSIT) throw new LeaseLost();

@@ -6,12 +6,14 @@ import { Hono } from 'hono';
 import { HTTPException } from 'hono/http-exception';
 import { stream } from 'hono/streaming';
 import { WebSocketServer } from 'ws';
-import { address, describe, describeRate, dots, hold, settings } from './contract.mjs';
+import { address, describe, describeRate, dots, explanation, hold, large, settings, twoChunks } from './contract.mjs';
 
 const client = new Client();
+const onRefusal = (c, refusal) => c.req.header('X-Explain') && c.text(explanation(refusal), 402);
 const app = new Hono()
-  .use(honoAdmission(client, 'api', (c) => describeRate(c.req.header('X-Rate-Tenant')), settings))
-  .use(honoAdmission(client, 'api', (c) => describe((name) => c.req.header(name)), settings))
+  .use(honoAdmission(client, 'api', (c) => describeRate(c.req.header('X-Quiet-Tenant')), { ...settings, rateLimitHeaders: false }))
+  .use(honoAdmission(client, 'api', (c) => describeRate(c.req.header('X-Rate-Tenant')), { ...settings, onRefusal }))
+  .use(honoAdmission(client, 'api', (c) => describe((name) => c.req.header(name)), { ...settings, onRefusal }))
   .get('/ok', (c) => c.text('ok'))
   .get('/error', () => {
     throw new HTTPException(404);
@@ -21,6 +23,10 @@ const app = new Hono()
   })
   .get('/redirect', (c) => c.redirect('/ok'))
   .get('/own', () => new Response('own', { status: 201 }))
+  .get('/unavailable', (c) => c.text('unavailable', 503))
+  .get('/large', (c) => c.text(large))
+  .get('/chunks', (c) => c.body(ReadableStream.from(twoChunks())))
+  .get('/empty', (c) => c.body(null, 204))
   .post('/echo', async (c) => c.body(await c.req.arrayBuffer()))
   .all('/hold', (c) => hold(c.req.header('X-Hold')).then(() => c.text('ok')))
   .get('/stream', (c) => stream(c, async (body) => {

@@ -2,7 +2,7 @@
 import { Client } from '@admitd/client';
 import { admission } from '@admitd/client/fetch';
 import { after } from 'next/server';
-import { describe, describeRate, dots, hold, settings } from '../../contract.mjs';
+import { describe, describeRate, dots, explanation, hold, large, settings, twoChunks } from '../../contract.mjs';
 
 const routes = {
   ok: () => new Response('ok'),
@@ -12,6 +12,10 @@ const routes = {
   },
   redirect: (request) => Response.redirect(new URL('/ok', request.url)),
   own: () => new Response('own', { status: 201 }),
+  unavailable: () => new Response('unavailable', { status: 503 }),
+  large: () => new Response(large, { headers: { 'Content-Length': large.length } }),
+  chunks: () => new Response(ReadableStream.from(twoChunks())),
+  empty: () => new Response(null, { status: 204 }),
   echo: async (request) => new Response(await request.arrayBuffer()),
   hold: (request) => hold(request.headers.get('X-Hold')).then(() => new Response('ok')),
   stream: (request) => new Response(ReadableStream.from(dots(request.headers.get('X-Hold')))),
@@ -22,8 +26,10 @@ const routes = {
 };
 
 const client = new Client();
-const rate = admission(client, 'api', (request) => describeRate(request.headers.get('X-Rate-Tenant')), settings);
-const limit = admission(client, 'api', (request) => describe((name) => request.headers.get(name)), settings);
+const onRefusal = (request, refusal) => request.headers.get('X-Explain') && new Response(explanation(refusal), { status: 402 });
+const quiet = admission(client, 'api', (request) => describeRate(request.headers.get('X-Quiet-Tenant')), { ...settings, rateLimitHeaders: false });
+const rate = admission(client, 'api', (request) => describeRate(request.headers.get('X-Rate-Tenant')), { ...settings, onRefusal });
+const limit = admission(client, 'api', (request) => describe((name) => request.headers.get(name)), { ...settings, onRefusal });
 
-export const GET = rate(limit(async (request, { params }) => routes[(await params).name](request)));
+export const GET = quiet(rate(limit(async (request, { params }) => routes[(await params).name](request))));
 export const POST = GET;

@@ -1,0 +1,44 @@
+import type { Keeper } from '../keeper';
+
+const LOG_INTERVAL_MS = 10_000;
+
+/** The logs with requests that no line has counted yet. They share one exit listener. */
+const unwritten = new Set<RequestLog>();
+const flushAll = () => unwritten.forEach((log) => log.flush());
+
+/** Writes the last lines of a client that closes. */
+export function flushLogs(keeper: Keeper): void {
+  for (const log of unwritten) if (log.keeper === keeper) log.flush();
+}
+
+/** Writes at most one line in ten seconds, with the latest cause. Every request is counted in some line. */
+export class RequestLog {
+  private requests = 0;
+  private cause?: Error;
+  private quiet = false;
+
+  constructor(readonly keeper: Pick<Keeper, 'report'>, private readonly message: (requests: number) => string) {}
+
+  add(cause?: Error): void {
+    this.requests++;
+    this.cause = cause;
+    if (!this.quiet) return this.startInterval();
+    if (unwritten.size === 0) process.on('exit', flushAll);
+    unwritten.add(this);
+  }
+
+  flush(): void {
+    const { requests } = this;
+    this.requests = 0;
+    unwritten.delete(this);
+    if (unwritten.size === 0) process.off('exit', flushAll);
+    this.keeper.report(this.message(requests), this.cause);
+  }
+
+  private startInterval(): void {
+    this.quiet = this.requests > 0;
+    if (!this.quiet) return;
+    setTimeout(() => this.startInterval(), LOG_INTERVAL_MS).unref();
+    this.flush();
+  }
+}
