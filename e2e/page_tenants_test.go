@@ -45,6 +45,7 @@ pools:
 - name: closed
   tenants: {unknown: REFUSE, plans: {basic: {max_active: 2}}}
 - name: crowd
+  buckets: [{name: trial, scope: TENANT, capacity: 100, one_shot: true}]
   tenants: {default_plan: free, plans: {free: {max_active: 1}, pro: {max_active: 9}}}
 `
 

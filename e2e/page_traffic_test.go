@@ -25,6 +25,12 @@ pools:
   buckets:
   - {name: monthly, scope: POOL, capacity: 1000000, window: MONTH, time_zone: Europe/Berlin}
   - {name: credit, scope: TENANT, capacity: 1000, one_shot: true}
+- name: plans
+  buckets:
+  - {name: monthly, scope: TENANT, capacity: 100, window: MONTH}
+  - {name: trial, scope: TENANT, capacity: 100, one_shot: true}
+  tenants:
+    overrides: [{id: free, buckets: {monthly: {capacity: 1}}}, {id: guest, buckets: {trial: {capacity: 1}}}]
 - name: crowd
   limits: {new_tenants_per_second: 10000}
 `
@@ -63,6 +69,13 @@ func TestPageTraffic(t *testing.T) {
 			event := &admitv1.EventSpec{Id: "1", Type: "order.paid", Tenant: "shop", Key: `<img src=icon.svg> & "more"`}
 			if _, err := c.Publish(ctx, &admitv1.PublishRequest{Pool: "api", Events: []*admitv1.EventSpec{event}}); err != nil {
 				t.Fatal(err)
+			}
+		},
+		"spend": func() {
+			call("plans", "heavy", 1, 20, true)
+			for tenant, refused := range map[string]int{"free": 3, "guest": 1} {
+				call("plans", tenant, 1, 1, true)
+				call("plans", tenant, 1, refused, false)
 			}
 		},
 		"crowd": func() { // more tenants than the leader tracks

@@ -89,7 +89,7 @@ def refreshed(page: Page, method: str) -> None:
 
 def lists(page: Page) -> None:
     page.get_by_role("link", name="Tenants", exact=True).click()
-    expect(names(page)).to_have_text(["acme", "bad-actor", "billing+eu@globex.example", "hooli", "initech"])
+    expect(names(page)).to_have_text(["initech", "acme", "hooli", "bad-actor", "billing+eu@globex.example"])
     expect(row(page, "acme").locator("[data-label=plan]")).to_have_text("pro")
     expect(row(page, "acme").locator("[data-label=permits]")).to_have_text("1 of 80 own")
     quotas = ["requests1 of 600", "monthly85,000 of 100,000", "credit150.00 of 200.00"]
@@ -102,6 +102,36 @@ def lists(page: Page) -> None:
     expect(page.locator(".filters label")).to_have_text(["ID contains"])
     names(page).click()
     expect(page.locator(".settings tbody th")).to_have_text(["permit limit", "entitled permits", "weight"])
+
+
+def ranks_a_crowd(page: Page) -> None:
+    nearest = [f"t{99_999 - 1000 * i}" for i in range(51)] + ["t00001"]
+    for i, tenant in enumerate(nearest):
+        api.call("AdmissionService/Acquire", "crowd", tenant=tenant, cost=100 - i, rate_only=True)
+    page.goto(url + "#crowd/tenants")
+    expect(names(page)).to_have_text(nearest[:50])
+    page.get_by_role("link", name="Next").click()
+    expect(names(page)).to_have_text(nearest[50:] + [f"t{i:05}" for i in range(50) if i != 1])
+    page.get_by_role("link", name="Next").click()
+    expect(names(page)).to_have_text([f"t{i:05}" for i in range(50, 100)])
+
+
+def shows_job_tabs_once_a_worker_polls(page: Page) -> None:
+    page.goto(url + "#plain")
+    expect(page.locator(".tabs a")).to_have_text(["Overview", "Tenants", "Permits", "Usage"])
+    expect(page.get_by_label("Find a job by key")).to_have_count(0)
+    api.call("AdmissionService/NextDue", "plain", worker_id="idle")
+    expect(page.locator(".tabs a")).to_have_count(9)
+
+
+def says_that_a_tenant_is_loading(page: Page) -> None:
+    held: list[Route] = []
+    page.route("**/GetTenant", lambda route: held.append(route))
+    page.goto(url + "#plain?show=solo")
+    expect(page.locator("#tenant")).to_contain_text("Loading…")
+    page.unroute("**/GetTenant")
+    expect(page.locator("#tenant .standing")).to_be_visible()
+    expect(page.locator("#tenant")).not_to_contain_text("Loading…")
 
 
 def searches_a_crowd(page: Page) -> None:
@@ -138,12 +168,12 @@ def refresh_keeps_the_text_and_the_focus(page: Page) -> None:
     page.goto(url + "#api/tenants")
     page.get_by_label("ID contains").fill("half-typ")
     api.call("PolicyService/PutTenants", "api", rows=[{"tenant": {"id": "aaa"}}])
-    expect(names(page).first).to_have_text("aaa")
+    expect(names(page).nth(3)).to_have_text("aaa")
     expect(page.get_by_label("ID contains")).to_be_focused()
-    row(page, "acme").get_by_role("link").focus()
+    row(page, "bad-actor").get_by_role("link").focus()
     api.call("PolicyService/PutTenants", "api", rows=[{"tenant": {"id": "aaa"}, "remove": True}])
-    expect(names(page).first).to_have_text("acme")
-    expect(names(page).first).to_be_focused()
+    expect(names(page).nth(3)).to_have_text("bad-actor")
+    expect(names(page).nth(3)).to_be_focused()
     expect(page.get_by_label("ID contains")).to_have_value("half-typ")
 
 
@@ -283,8 +313,11 @@ def look(page: Page) -> None:
     page.on("console", lambda line: wrong.append(line.text) if "Content Security Policy" in line.text else None)
     sign_in(page, "olivia", "#api")
     lists(page)
+    shows_job_tabs_once_a_worker_polls(page)
+    says_that_a_tenant_is_loading(page)
     searches_a_crowd(page)
     drops_a_stale_search(page)
+    ranks_a_crowd(page)
     refresh_keeps_the_text_and_the_focus(page)
     changes_limits(page)
     changes_every_kind_of_limit(page)

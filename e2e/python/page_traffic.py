@@ -49,7 +49,7 @@ def shows_the_noisy_neighbour(page: Page) -> None:
     expect(summary).to_contain_text("below their fair share: quiet (99% of its calls), shop (100% of its calls).")
     expect(page.locator(".traffic [data-field]")).to_have_text(["181", "425"])
     expect(page.locator(".held")).to_contain_text("calls were refused: 425")
-    expect(page.locator(".buckets [data-key=provider] .n")).to_have_text("0 of 181")
+    expect(page.locator(".buckets [data-key=provider] .n")).to_have_text("181 of 181")
     expect(page.locator(".note")).not_to_contain_text("approximate")
 
 
@@ -115,16 +115,27 @@ def divides_cost(page: Page) -> None:
     expect(page.locator(".shares thead")).to_contain_text("share of cost")
     expect(page.locator(".shares .bar.over")).to_have_count(0)  # nobody goes short
     expect(page.locator(".buckets [data-key=monthly]")).to_contain_text("resets on the 1st (Europe/Berlin)")
-    expect(page.locator(".buckets [data-key='long credit'] .n")).to_have_text("100 of 1,000")
+    expect(page.locator(".buckets [data-key='long credit'] .n")).to_have_text("900 of 1,000")
     expect(page.locator(".events")).to_contain_text("Add events: {} to the pool\u2019s policy")
     with page.expect_request(lambda r: r.url.endswith("/TopShed") and '"short"' in (r.post_data or "")) as asked:
         page.locator(".shares [data-tenant=short]").press("Enter")
     query = asked.value.post_data_json or {}
     assert query.get("long_window"), f"{query} does not find a tenant that has been idle for a minute"
     dialog = page.get_by_role("dialog", name="short")
-    expect(dialog.locator("[data-key='short credit']")).to_contain_text("900 of 1,000")
+    expect(dialog.locator("[data-key='short credit']")).to_contain_text("100 of 1,000")
     expect(dialog.locator("[data-key=last_15_minutes] td")).to_have_text(["10", "0", "\u2013"])
     page.keyboard.press("Escape")
+
+
+def blames_nobody_for_a_spent_quota(page: Page) -> None:
+    step("spend")
+    page.locator("[data-pool=plans] .card-head a").click()
+    summary = page.locator(".summary.refusing")
+    expect(summary).to_contain_text("free (75% of its calls, by its own spent quota “monthly”)")
+    expect(summary).to_contain_text("guest (50% of its calls, by its own spent quota)")
+    expect(summary).not_to_contain_text("heavy")
+    expect(page.locator(".shares .bar.over")).to_have_count(0)
+    page.screenshot(path=f"{folder}/spent.png")
 
 
 def admits_approximation(page: Page) -> None:
@@ -165,6 +176,7 @@ def look(page: Page) -> None:
     search_keeps_the_focus(page)
     fits_a_phone(page)
     divides_cost(page)
+    blames_nobody_for_a_spent_quota(page)
     admits_approximation(page)
     page.reload()  # forget the traffic of the first pool
     card_warns(page)

@@ -87,7 +87,7 @@ export async function readList(route, _before, wanted) {
 export function listView(pool, { route, found, policies }, act) {
   const list = lists.get(route.view), filtered = list.filters.some((name) => route[name]);
   const none = route.page ? "This page is empty now." : `No ${list.title.toLowerCase()}${filtered ? " match" : ""}.`;
-  return part("list", list.title, found?.at && `${list.order}, as of ${clock(found.at)}`,
+  return part("list", list.title, found?.at && `${found.order || list.order}, as of ${clock(found.at)}`,
     h("div", { class: "toolbar" }, list.filters.length > 0 && filters(pool, policies?.get(pool.pool), route, list.filters, act),
       h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButtons(pool.pool, deadFilter(route), found.entries, Boolean(route.page || found.next_page_token)),
         h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),

@@ -1,4 +1,4 @@
-// What is left in a pool's and its tenants' buckets.
+// What is used of a pool's and its tenants' buckets.
 
 import { h, part, bar } from "./dom.js";
 import { amount, count, moment, number, period, span } from "./words.js";
@@ -27,13 +27,18 @@ const left = (b) => number(b.capacity) > 0 ? number(b.level) / number(b.capacity
 
 export const pausedTag = (b) => b.paused && h("span", { class: "tag bad" }, b.blocked ? "blocked" : b.paused_for === undefined ? "paused" : "paused for " + span(b.paused_for));
 
+// usedOf is a bucket's figure and bar. Every bar in the UI fills as its limit is used.
+export function usedOf(b) {
+  const capacity = number(b.capacity), used = capacity - number(b.level), words = [amount(b, used), " of " + amount(b, capacity)];
+  return !b.blocked && [h("span", { class: "n" }, words[0], h("small", {}, words[1])),
+    bar(used, capacity, words.join("") + " used", undefined, used >= capacity ? "bad" : used >= capacity * 0.8 ? "over" : "")];
+}
+
 // gauge shows a bucket of the pool with its `button` and its limit's `samples`, or one of `tenant` with `owner` before its name.
 export function gauge(b, policy, { tenant, owner, button, samples }) {
-  const low = b.paused || left(b) < 0.1;
   return h("li", { "data-key": tenant ? `${tenant.share.id} ${b.bucket}` : b.bucket },
     h("span", {}, owner && [owner, " "], b.bucket, pausedTag(b), button),
-    h("span", { class: "n" }, h("b", { class: low ? "bad" : null }, amount(b, b.level)), h("small", {}, " of " + amount(b, b.capacity))),
-    bar(number(b.level), number(b.capacity), `${amount(b, b.level)} of ${amount(b, b.capacity)}${b.money ? "" : " tokens"}`, undefined, low ? "bad" : ""),
+    usedOf(b),
     h("small", { class: "rule" }, b.concurrent && !b.blocked ? inUse(b) : rule(policy, b, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`,
       !owner && b.resets_at && left(b) < 1 && h("time", { datetime: b.resets_at }, "full again at ", moment(b.resets_at))),
     b.adaptive && [adaptiveRule(b.adaptive), samples && limitChart(b.bucket, samples)]);
@@ -42,11 +47,11 @@ export function gauge(b, policy, { tenant, owner, button, samples }) {
 export function quota(pool, policy, seen) {
   const lowest = (seen.tenants?.tenants ?? []).flatMap((tenant) => (tenant.buckets ?? []).map((b) => ({ tenant, b })))
     .filter(({ b }) => left(b) < 1).sort((x, y) => left(x.b) - left(y.b)).slice(0, 2);
-  return part("buckets", "Quota left", "tokens or money",
+  return part("buckets", "Quota used", "tokens or money",
     pool.buckets ? h("ul", { class: "gauges" }, pool.buckets.map((b) => gauge(b, policy, {
       button: !b.blocked && pauseButton(pool.pool, { bucket: b.bucket }, b.paused),
       samples: b.adaptive && pastLimits(pool.pool, b.bucket, seen.period.seconds),
     }))) : h("p", { class: "none" }, "No pool-level buckets."),
-    lowest.length > 0 && [h("h4", {}, "Lowest tenant quotas", seen.tenants.next_page_token && " of the first 1,000 tenants"),
+    lowest.length > 0 && [h("h4", {}, "Most used tenant quotas", seen.tenants.next_page_token && " of the first 1,000 tenants"),
       h("ul", { class: "gauges" }, lowest.map(({ tenant, b }) => gauge(b, policy, { tenant, owner: tenantLink(tenant.share.id) })))]);
 }

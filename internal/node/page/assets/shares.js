@@ -4,6 +4,7 @@ import { h, part, table, bar } from "./dom.js";
 import { because, count, number, percent, reason, span, tenantName } from "./words.js";
 import { counts, during, periods } from "./traffic.js";
 import { here } from "./route.js";
+import { ownCause, sharedIn } from "./cause.js";
 
 export const mostTenants = 100; // that TopShed returns by usage
 const mostRows = 12;
@@ -14,12 +15,10 @@ const units = {
   TIME: { name: "slot time", format: (ms) => ms ? span(ms / 1000) : "0" },
 };
 
-// Other tenants' usage can cause these refusals.
-const sharedReasons = new Set(["POOL_RATE", "POOL_CAP", "EXHAUSTED", "PROVIDER_PAUSED", "RECLAIM_WAIT"]);
-
 // compare works out each tenant's share of the pool's usage, and its weight's share among
 // the tenants that wanted something.
-export function compare(seen) {
+export function compare(pool, seen) {
+  const isShared = sharedIn(pool, seen.policies?.get(pool.pool));
   const traffic = seen.traffic.get(seen.pool), total = counts(traffic, seen.period);
   const listed = new Map((seen.tenants?.tenants ?? []).map((t) => [t.share.id, t]));
   const counted = new Map((traffic?.tenants ?? []).map((t) => [t.tenant ?? "", t]));
@@ -28,6 +27,7 @@ export function compare(seen) {
     const c = counts(counted.get(id), seen.period), status = listed.get(id);
     return {
       ...c, id, status, counted: counted.has(id), weight: number(counted.get(id)?.weight ?? status?.share.weight),
+      byOthers: c.refusals.length > 0 && isShared(c.refusals[0]),
       share: total.usage > 0 ? Math.min(1, c.usage / total.usage) : 0, competes: c.calls > 0 || c.usage > 0 || waiting.has(id),
     };
   }).sort((a, b) => b.usage - a.usage || b.refused - a.refused || number(b.status?.active) - number(a.status?.active) || (a.id < b.id ? -1 : 1));
@@ -38,7 +38,7 @@ export function compare(seen) {
   const divided = partial && sum(tenants, "share") || 1;
   const competing = traffic ? tenants.filter((t) => t.competes) : [], weights = sum(competing, "weight");
   for (const t of competing) if (t.weight) t.fair = divided * t.weight / weights;
-  const crowdedOut = competing.filter((t) => t.share < t.fair * 0.8 && t.refusals.some((r) => sharedReasons.has(reason(r.reason))));
+  const crowdedOut = competing.filter((t) => t.share < t.fair * 0.8 && t.byOthers);
   // Using spare capacity is fine, so a tenant is marked only while others go short.
   for (const t of competing) t.over = crowdedOut.length > 0 && t.share > t.fair * 1.25;
   return { traffic, total, tenants, partial, crowdedOut, period: seen.period, unit: units[traffic?.unit] ?? units.GRANT };
@@ -58,12 +58,16 @@ export function summary({ traffic, total, tenants, partial, crowdedOut, period, 
   const used = top?.usage > 0 && [name(top), ` accounts for ${percent(top.share)} of the ${unit.name}`, !partial && top.fair < 1 && `, with ${percent(top.fair)} of the weight`, ". "];
   if (!total.refused) return say("", used, `No calls were refused ${during(total, period)}.`, before);
 
-  const refused = (crowdedOut.length ? crowdedOut : tenants.filter((t) => t.refused)).toSorted((a, b) => b.refused - a.refused);
-  return say("refusing", used, h("b", {}, `${count(total.refused)} of ${count(total.calls)} calls`),
+  const mostRefused = (label, some) => some.length > 0 && [label,
+    some.toSorted((a, b) => b.refused - a.refused).slice(0, 3).map((t, i) =>
+      [i > 0 && ", ", name(t), ` (${percent(t.refused / t.calls)} of its calls${t.byOthers ? "" : ", by " + ownCause(t)})`]),
+    some.length > 3 && " and others", ". "];
+  const byOthers = tenants.filter((t) => t.byOthers);
+  // The heaviest tenant is named only if its usage can be the cause.
+  return say("refusing", byOthers.length > 0 && used, h("b", {}, `${count(total.refused)} of ${count(total.calls)} calls`),
     ` ${total.refused === 1 ? "was" : "were"} refused ${during(total, period)}. `,
-    refused.length > 0 && [crowdedOut.length ? "Refused while below their fair share: " : "Most refused: ",
-      refused.slice(0, 3).map((t, i) => [i > 0 && ", ", name(t), ` (${percent(t.refused / t.calls)} of its calls)`]),
-      refused.length > 3 && " and others", "."]);
+    mostRefused("Refused while below their fair share: ", crowdedOut) || mostRefused("Refused by a shared limit: ", byOthers),
+    mostRefused(byOthers.length ? "Also refused: " : "Most refused: ", tenants.filter((t) => t.refusals.length > 0 && !t.byOthers)));
 }
 
 // pick keeps the heaviest users and the most refused, in the order of usage.

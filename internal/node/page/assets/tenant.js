@@ -63,6 +63,7 @@ function show() {
     h("div", { class: "dialog-head" }, h("h2", { id: "tenant-name" }, open.name, h("small", {}, " in " + open.pool)),
       h("button", { type: "button", class: "chip", "aria-label": "Close", onclick: () => dialog.close() }, "Close")),
     open.failure && h("p", { class: "trouble", role: "alert" }, open.failure),
+    !open.status && !open.failure && h("p", { class: "none", role: "status", "data-key": "loading" }, "Loading…"),
     open.refused && h("div", { class: "buttons why", "data-key": "enrol" }, enrolButton(open.pool, open.name, open.policy)),
     // The API describes any name, as a new tenant would start.
     open.status && !open.refused && (open.status.unknown && !open.traffic?.tenants ? unknown() : known())));
@@ -80,7 +81,7 @@ const unknown = () => [
 const known = () => [
   standing(open.status),
   open.status.paused_groups && pausedGroups(open.status),
-  open.status.buckets && h("section", { "data-key": "quota", class: "why" }, h("h3", {}, "Quota left", h("small", {}, "tokens or money")),
+  open.status.buckets && h("section", { "data-key": "quota", class: "why" }, h("h3", {}, "Quota used", h("small", {}, "tokens or money")),
     h("ul", { class: "gauges" }, open.status.buckets.map((b) => gauge(b, open.policy, { tenant: open.status, button: creditButton(open.pool, open.name, b) })))),
   settings(),
   open.traffic && recent(open.traffic.tenants?.[0]),
@@ -97,7 +98,7 @@ function standing(t) {
       h("div", {}, h("dt", {}, "jobs"), h("dd", {}, count(t.entries))),
       number(t.debt) > 0 && h("div", {}, h("dt", {}, "over cap by"), h("dd", { class: "bad" }, count(t.debt)))),
     h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Settings come from ", s.plan && ["plan ", h("b", {}, s.plan), " and "], source[short(t.source, "SOURCE_")] ?? "an unknown source", "."),
-    h("div", { class: "buttons" }, ["queued", "running", "dead"].map((view) => h("a", { class: "chip", href: inPool(view, { tenant: open.name }) }, view, " jobs")),
+    h("div", { class: "buttons" }, number(t.entries) > 0 && ["queued", "running", "dead"].map((view) => h("a", { class: "chip", href: inPool(view, { tenant: open.name }) }, view, " jobs")),
       pauseButton(open.pool, { tenant: open.name }, t.paused)));
 }
 

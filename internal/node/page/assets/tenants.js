@@ -1,25 +1,53 @@
 // The list of a pool's tenants, with each one's plan, limits, use and waiting work.
 
-import { read } from "./api.js";
-import { bar, h, table } from "./dom.js";
-import { amount, count, number } from "./words.js";
+import { may, read } from "./api.js";
+import { h, table } from "./dom.js";
+import { count, number } from "./words.js";
 import { here, inPool } from "./route.js";
 import { permits, tenantLink } from "./shares.js";
-import { pausedTag } from "./quota.js";
+import { pausedTag, usedOf } from "./quota.js";
 import { ownNumbers, ownTag } from "./settings.js";
 
-// readTenants fills a page. A filtered call examines 10,000 tenants at most, so this goes on while the search is `wanted`.
-// A page that took one call is cheap enough to be `live`.
-export async function readTenants({ pool, search, plan, page }, size, wanted) {
-  const tenants = [];
-  let page_token = page, calls = 0;
+const mostBudgets = 1000; // that ListBudgets returns
+const callsAtOnce = 4;
+const rankPrefix = "rank:"; // of a page token that is a position among the ranked tenants
+
+// rank returns the IDs of the tenants that are nearest to a quota, out of all tenants.
+async function rank(pool) {
+  const { budgets = [], total } = await read("UsageService/ListBudgets", { pool, limit: mostBudgets });
+  const used = (b) => (number(b.spent) + number(b.reserved)) / number(b.capacity); // as the bars show it
+  const ids = [...new Set(budgets.filter((b) => b.tenant).sort((a, b) => used(b) - used(a)).map((b) => b.tenant))];
+  const which = number(total) > budgets.length ? `the ${count(ids.length)} nearest` : "nearest";
+  return { ids, order: ids.length > 0 && which + " to a quota first, then by ID" };
+}
+
+async function readEach(pool, ids, wanted) {
+  const readOne = (tenant) => read("StatusService/GetTenant", { pool, tenant }).catch((failure) => {
+    if (failure.reason !== "UNKNOWN_TENANT") throw failure;
+  });
+  const responses = [];
+  for (let i = 0; i < ids.length && wanted(); i += callsAtOnce) responses.push(...await Promise.all(ids.slice(i, i + callsAtOnce).map(readOne)));
+  return responses.flatMap((r) => r?.tenant ?? []);
+}
+
+// readTenants fills a page: first with the ranked tenants unless there is a filter, and then with the others by ID.
+// A filtered call examines 10,000 tenants at most, so this goes on while the search is `wanted`.
+// Ranking scans all tenants, so only a short list is `live`, or a filtered page that took one call.
+export async function readTenants({ pool, search, plan, page = "" }, size, wanted) {
+  const ranks = !search && !plan && may("UsageService/ListBudgets");
+  const { ids, order } = ranks ? await rank(pool) : { ids: [] };
+  let page_token = page.startsWith(rankPrefix) ? "" : page, calls = 0;
+  const from = page_token ? ids.length : number(page.slice(rankPrefix.length));
+  const tenants = await readEach(pool, ids.slice(from, from + size), wanted);
+  if (from + size <= ids.length) return { tenants, order, next_page_token: rankPrefix + (from + size) };
   do {
-    const response = await read("StatusService/ListTenants", { pool, search, plan, page_size: size - tenants.length, page_token });
-    tenants.push(...response.tenants ?? []);
+    // Smaller calls would take too long to skip the ranked tenants, so such a page can be longer.
+    const response = await read("StatusService/ListTenants", { pool, search, plan, page_size: ids.length ? size : size - tenants.length, page_token });
+    tenants.push(...(response.tenants ?? []).filter((t) => !ids.includes(t.share.id)));
     page_token = response.next_page_token;
     calls++;
   } while (page_token && tenants.length < size && wanted());
-  return { tenants, next_page_token: page_token, live: calls === 1 };
+  return { tenants, order, next_page_token: page_token, live: calls === 1 && !(ranks && (page || page_token)) };
 }
 
 export function tenantTable({ tenants }, { search, page }, none) {
@@ -46,9 +74,7 @@ const otherOwn = ({ own }) => Object.entries({ weight: "weight", preferred_activ
   .map(([key, label]) => own?.[key] !== undefined && ownTag(" " + label));
 
 function used(b, own) {
-  const capacity = number(b.capacity), spent = capacity - number(b.level), words = [amount(b, spent), " of " + amount(b, capacity)];
   return h("li", { "data-key": b.bucket },
     h("span", {}, b.bucket, ownNumbers(own, b.bucket).length > 0 && ownTag(), pausedTag(b)),
-    !b.blocked && [h("span", { class: "n" }, words[0], h("small", {}, words[1])),
-      bar(spent, capacity, words.join("") + " used", undefined, spent >= capacity ? "bad" : spent >= capacity * 0.8 ? "over" : "")]);
+    usedOf(b));
 }

@@ -10,7 +10,7 @@ import { lists, listView } from "./lists.js";
 import { jobView } from "./job.js";
 import { usageView } from "./usage.js";
 import { permitTable } from "./rows.js";
-import { stalled } from "./workers.js";
+import { stalled, usesJobs } from "./workers.js";
 
 // view is the whole page: the pools, and one of them closely.
 export function view(seen, act) {
@@ -23,15 +23,17 @@ export function view(seen, act) {
 }
 
 const tabs = [["", "Overview"], ["tenants", "Tenants"], ["queued", "Queued"], ["running", "Running"], ["dead", "Dead"], ["finished", "Finished"], ["workers", "Workers"], ["permits", "Permits"], ["usage", "Usage"]];
+const jobViews = new Set(["queued", "running", "dead", "finished", "workers", "job", "search"]);
 
 function poolView(pool, seen, act) {
   const { view } = seen.route, detail = view === "job" ? jobView : view === "usage" ? usageView : lists.has(view) && listView;
+  const jobs = usesJobs(pool, seen.policies?.get(pool.pool)) || jobViews.has(view);
   return [
     h("div", { class: "pool-head", "data-key": "name" },
       h("h2", {}, pool.pool, pool.draining && h("span", { class: "tag warn" }, "draining")),
-      h("nav", { class: "tabs", "aria-label": "Views" }, tabs.map(([name, label]) =>
+      h("nav", { class: "tabs", "aria-label": "Views" }, tabs.filter(([name]) => jobs || !jobViews.has(name)).map(([name, label]) =>
         h("a", { href: inPool(name), "aria-current": name === (detail ? view : "") && "page" }, label))),
-      h("form", { role: "search", onsubmit: findJob }, h("input", {
+      jobs && h("form", { role: "search", onsubmit: findJob }, h("input", {
         type: "search", name: "key", "aria-label": "Find a job by key", placeholder: "Find a job by key", autocomplete: "off", spellcheck: "false", required: true,
       })),
       !detail && h("div", { class: "periods", role: "group", "aria-label": "Period" }, Object.entries(periods).map(([name, p]) =>
@@ -48,7 +50,7 @@ function findJob(event) {
 }
 
 function overview(pool, seen, act) {
-  const usage = compare(seen);
+  const usage = compare(pool, seen);
   return [
     summary(usage, waits(pool, seen)),
     h("div", { class: "grid", "data-key": "pool " + pool.pool },

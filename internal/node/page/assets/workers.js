@@ -10,10 +10,21 @@ const method = "DueWorkService/ListWorkers";
 
 export const readWorkers = async ({ pool }) => ({ ...await read(method, { pool, limit: 1000 }), live: true });
 
+// A pool stays in this set, so that its tabs do not come and go with its jobs.
+const jobPools = new Set();
+
+// usesJobs says whether a pool keeps finished jobs, or has had a job or a worker since the page was opened.
+export function usesJobs(pool, policy) {
+  if (number(pool.entries) + number(pool.dead) > 0 || policy?.finished_jobs) jobPools.add(pool.pool);
+  return jobPools.has(pool.pool);
+}
+
 // readUnpolled returns nothing without a leader that knows, because the rest of the page works without it.
 export async function readUnpolled(pool) {
-  if (!may(method) || !pool.lanes?.some((l) => number(l.startable_jobs) > 0)) return [];
-  return (await read(method, { pool: pool.pool, limit: 1 }).catch(() => ({}))).unpolled ?? [];
+  if (!may(method) || usesJobs(pool) && !pool.lanes?.some((l) => number(l.startable_jobs) > 0)) return [];
+  const found = await read(method, { pool: pool.pool, limit: 1 }).catch(() => ({}));
+  if (found.workers?.some((w) => w.last_poll !== undefined)) jobPools.add(pool.pool);
+  return found.unpolled ?? [];
 }
 
 function stillRunning(pool, permit) {

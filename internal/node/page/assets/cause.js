@@ -1,0 +1,26 @@
+// Whose limit refused a call: the tenant's own, or one that all tenants share.
+
+import { number, reason } from "./words.js";
+
+const sharedReasons = new Set(["POOL_RATE", "POOL_CAP", "RECLAIM_WAIT"]);
+
+// sharedIn returns a test for the refusals that other tenants' usage can cause. Two reasons have the same name for a
+// pool's bucket and a tenant's, so the pool's buckets decide.
+export function sharedIn(pool, policy) {
+  const oneShot = (scope) => policy?.buckets?.filter((b) => b.one_shot && b.scope === scope).map((b) => b.name);
+  const spent = (b) => number(b.level) <= 0 && (oneShot("POOL")?.includes(b.bucket) ?? true);
+  const ambiguous = { EXHAUSTED: oneShot("TENANT")?.length === 0 || pool.buckets?.some(spent), PROVIDER_PAUSED: pool.buckets };
+  return (refusal) => sharedReasons.has(reason(refusal.reason)) || Boolean(ambiguous[reason(refusal.reason)]);
+}
+
+const ownLimits = {
+  EXHAUSTED: "its own spent quota", TENANT_RATE: "its own rate limit or quota",
+  TENANT_CAP: "its own concurrency limit", LANE_CAP: "its own concurrency limit",
+};
+
+// ownCause names the main reason for a tenant's refusals, which must not be a shared one.
+export function ownCause({ refusals: [main], status }) {
+  const name = reason(main.reason);
+  const spent = name === "TENANT_RATE" && status?.buckets?.find((b) => b.window && b.window !== "MINUTE" && number(b.level) <= 0);
+  return spent ? `its own spent quota “${spent.bucket}”` : ownLimits[name] ?? name;
+}
