@@ -129,6 +129,8 @@ def says_that_a_tenant_is_loading(page: Page) -> None:
     page.route("**/GetTenant", lambda route: held.append(route))
     page.goto(url + "#plain?show=solo")
     expect(page.locator("#tenant")).to_contain_text("Loading…")
+    while held:
+        held.pop().continue_()
     page.unroute("**/GetTenant")
     expect(page.locator("#tenant .standing")).to_be_visible()
     expect(page.locator("#tenant")).not_to_contain_text("Loading…")

@@ -28,7 +28,7 @@ export interface RequestOptions extends Omit<PermitOptions, 'tenant' | 'maxWaitM
 }
 
 /** Return this from `describe` to serve a request without a limit. */
-export const EXEMPT = Symbol.for('admit.exempt') as symbol & { readonly exempt: true };
+export const EXEMPT: symbol = Symbol.for('admit.exempt');
 
 /** The options for a request, or EXEMPT. null also exempts it, but is counted and logged as a likely mistake. */
 export type Description = RequestOptions | typeof EXEMPT | null | Promise<RequestOptions | typeof EXEMPT | null>;
