@@ -162,11 +162,12 @@ func (wl *waitList) unparkRefunded(t *tenant, keys Keys) {
 // A request for more than a one_shot bucket has unspent is shed on arrival. A waiter is shed as soon as the
 // same becomes true of it, so that it blocks no other request.
 
-// waiterCost is a key in pool.waiterCosts. Each waiter has two: one under its lane for
+// waiterCost is a key in pool.waiterCosts. Each waiter has two for each of pool.oneShotMeters: one under its lane for
 // the POOL buckets, and one under its tenant for the TENANT buckets.
 type waiterCost struct {
 	lane   string
 	tenant uint64
+	meter  string
 	cost   int64
 	seq    uint64
 	waiter *waiter
@@ -174,7 +175,8 @@ type waiterCost struct {
 
 func waiterCostLess(a, b waiterCost) bool {
 	return cmp.Or(
-		cmp.Compare(a.lane, b.lane), cmp.Compare(a.tenant, b.tenant), cmp.Compare(a.cost, b.cost), cmp.Compare(a.seq, b.seq),
+		cmp.Compare(a.lane, b.lane), cmp.Compare(a.tenant, b.tenant), cmp.Compare(a.meter, b.meter),
+		cmp.Compare(a.cost, b.cost), cmp.Compare(a.seq, b.seq),
 	) < 0
 }
 
@@ -185,22 +187,23 @@ func (w *waiter) indexCost(add bool) {
 	if index == nil {
 		return
 	}
-	for _, key := range []waiterCost{{f.lane.name, 0, w.Cost, w.seq, w}, {"", f.tenant.num, w.Cost, w.seq, w}} {
-		if add {
-			index.Set(key)
-		} else {
-			index.Delete(key)
+	for _, meter := range f.tenant.pool.oneShotMeters {
+		cost, ok := w.Costs.Get(meter)
+		if !ok {
+			cost = w.Cost
 		}
+		setOrDelete(index, waiterCost{f.lane.name, 0, meter, cost, w.seq, w}, add)
+		setOrDelete(index, waiterCost{"", f.tenant.num, meter, cost, w.seq, w}, add)
 	}
 }
 
 // indexWaiterCosts rebuilds pool.waiterCosts after the policy or the level has changed.
 func (s *State) indexWaiterCosts(p *pool) {
-	p.waiterCosts, p.charged = nil, nil
+	p.waiterCosts, p.oneShotMeters, p.charged = nil, nil, nil
 	if !p.buckets.Exhaustible() || !s.featureLevel.has(shedExhaustedWaiters) {
 		return
 	}
-	p.waiterCosts = collection.NewTree(waiterCostLess)
+	p.waiterCosts, p.oneShotMeters = collection.NewTree(waiterCostLess), p.buckets.OneShotMeters()
 	collection.Scan(p.deadlines, func(d deadline) bool {
 		d.waiter.indexCost(true)
 		d.waiter.flow.tenant.markCharged()
@@ -244,9 +247,12 @@ func (p *pool) appendExhausted(to []*waiter, of waiterCost, b *limit.Bucket, lea
 	if !ok {
 		return to
 	}
-	of.cost = most + 1
+	of.meter, of.cost = b.Meter(), most+1
+	if of.meter != "" {
+		of.cost = max(of.cost, 1) // a charge of 0 skips the bucket, even in debt
+	}
 	collection.Ascend(p.waiterCosts, of, func(c waiterCost) bool {
-		if c.lane != of.lane || c.tenant != of.tenant {
+		if c.lane != of.lane || c.tenant != of.tenant || c.meter != of.meter {
 			return false
 		}
 		to = append(to, c.waiter)

@@ -101,6 +101,8 @@ func (s *State) applyAdminOp(op Op) Result {
 		return s.putTenants(op)
 	case *UpdateTenant:
 		return s.updateTenant(op)
+	case *SetBillingPeriod:
+		return s.setBillingPeriod(op)
 	case *CreditBucket:
 		return s.creditBucket(op)
 	case *CorrectUsage:

@@ -205,7 +205,7 @@ func (c *census) checkTenants(p *pool) {
 		where := "tenant " + p.name + "/" + id
 		found, ok := c.tenants.Get(tenantItem{num: t.num})
 		c.equal(where+" is known", ok && found.row == t.row && t.id == id && t.pool == p, true)
-		c.equal(where+" config", *t.config, *p.configOf(id))
+		c.equal(where+" config", *t.config, *p.configWithTopUps(id, t.row.periods))
 		named, ok := p.named.Get(t)
 		c.equal(where+" is named", ok && named == t, true)
 		c.equal(where+" buckets", len(t.row.account.Rows()), p.buckets.Len(ScopeTenant))
@@ -262,7 +262,7 @@ func (c *census) checkTenants(p *pool) {
 // before its buckets are full. An evictable tenant must be equivalent to a new one.
 func (c *census) checkIdle(where string, t *tenant) {
 	full := t.row.account.FullAt(t.config.numbers)
-	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || full == logtime.Never
+	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || len(t.row.periods) > 0 || full == logtime.Never
 	c.equal(where+" will be forgotten", t.row.idleAt != 0, !kept)
 	if kept {
 		c.equal(where+" is evictable", t.row.evictable, false)

@@ -78,7 +78,7 @@ func (c *census) checkWaiters() {
 		c.equal("pool "+p.name+" waiters by key", p.keyWaiters.Len(), keys[p])
 		c.equal("pool "+p.name+" unchecked charges", len(p.charged), 0)
 		if p.waiterCosts != nil {
-			c.equal("pool "+p.name+" waiter costs", int64(p.waiterCosts.Len()), 2*pools[p])
+			c.equal("pool "+p.name+" waiter costs", int64(p.waiterCosts.Len()), 2*pools[p]*int64(len(p.oneShotMeters)))
 		}
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" waiters", l.waiters, lanes[l])

@@ -74,6 +74,9 @@ func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
 }
 
 func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
+	if policy.HasMeteredOneShot(op.Policy) {
+		return ruleLevels[meteredOneShots], "one_shot with a meter"
+	}
 	if field := policy.Level5Field(op.Policy); field != "" {
 		return Level5, field
 	}

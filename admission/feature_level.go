@@ -186,6 +186,10 @@ const (
 	settleLate
 	// pauseByLane: a 429 does not pause a POOL bucket for the lanes above its own.
 	pauseByLane
+	// boundPlanDebt: a change of plan leaves at most one period's debt in a refilling bucket.
+	boundPlanDebt
+	// meteredOneShots: a one_shot bucket may have a meter.
+	meteredOneShots
 
 	ruleCount
 )
@@ -265,6 +269,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	tenantPlans:            Level5,
 
 	cancelledClaimsKeepOrder: Level6,
+	boundPlanDebt:            Level6,
+	meteredOneShots:          Level6,
 	pauseByLane:              Level6,
 	settleLate:               Level6,
 }

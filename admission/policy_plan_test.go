@@ -70,10 +70,10 @@ func (s *story) restoreFromSnapshot() {
 	s.State = restored
 }
 
-func TestSwitchingPlansGainsNothing(t *testing.T) {
+func TestSwitchingPlansGainsNothingAtLevel5(t *testing.T) {
 	for _, detour := range [][]string{{"free"}, {"team", "free"}, {"free", "team"}} {
 		for _, every := range []time.Duration{0, time.Second, 20 * time.Second, 61 * time.Second} {
-			s := tell(t, poolWithPlans())
+			s := tellAt(t, Level5, poolWithPlans())
 			var switching, staying int64
 			s.moveTo("stays", "pro")
 			for range 10 {
@@ -94,8 +94,8 @@ func TestSwitchingPlansGainsNothing(t *testing.T) {
 	}
 }
 
-func TestADowngradeLeavesADebtThatAResetForgives(t *testing.T) {
-	s := tell(t, poolWithPlans())
+func TestADowngradeLeavesADebtThatAResetForgivesAtLevel5(t *testing.T) {
+	s := tellAt(t, Level5, poolWithPlans())
 	s.moveTo("a", "team")
 	s.drainRate("a")
 	s.moveTo("a", "free")
@@ -104,11 +104,24 @@ func TestADowngradeLeavesADebtThatAResetForgives(t *testing.T) {
 	want(t, "tokens after a reset", s.drainRate("a"), 10)
 }
 
-func TestACostSettlesAlikeAfterADetour(t *testing.T) {
+func TestADowngradeLeavesAtMostOnePeriodsDebt(t *testing.T) {
+	for _, c := range []struct{ reserved, actual, level int64 }{{1000, 1000, -10}, {5, 900, -10}, {15, 15, -5}, {1000, 0, 10}} {
+		s := tell(t, poolWithPlans())
+		s.moveTo("a", "pro")
+		token := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: c.reserved}).Permit.Token
+		s.moveTo("a", "free")
+		s.restoreFromSnapshot()
+		s.release(token, func(r *Release) { r.ActualCost = c.actual })
+		want(t, fmt.Sprint("the rate after ", c), s.rateOf("a").Level, c.level)
+		s.wantQuota(1e6 - c.actual)
+	}
+}
+
+func TestACostSettlesAlikeAfterADetourAtLevel5(t *testing.T) {
 	blocked := TenantPolicy{Buckets: map[string]BucketOverride{"rate": {Blocked: true}}}
 	for _, detour := range []string{"free", "blocked"} {
 		for _, c := range []struct{ reserved, actual int64 }{{1000, 0}, {1000, 1000}, {5, 900}, {500, 900}} {
-			s := tell(t, withPlan(poolWithPlans(), "blocked", blocked))
+			s := tellAt(t, Level5, withPlan(poolWithPlans(), "blocked", blocked))
 			s.moveTo("a", "pro")
 			token := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: c.reserved}).Permit.Token
 			s.moveTo("a", detour)

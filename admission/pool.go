@@ -147,6 +147,8 @@ type poolWaiters struct {
 	// the tenants that endExhausted has yet to check.
 	waiterCosts collection.Tree[waiterCost]
 	charged     []*tenant
+	// oneShotMeters are the meters by which waiterCosts has each waiter.
+	oneShotMeters []string
 }
 
 // poolEntries indexes and counts a pool's due entries.

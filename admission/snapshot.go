@@ -261,6 +261,8 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, text)
 		case PoolRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " RolloutFrom: BusyPeriods:[] SealedAt:0}", "}", 1))
+		case TenantRow:
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Periods:[]}", "}", 1))
 		case PermitRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Overdue:false Exclusive:false LostSlot:false}", "}", 1))
 		case EndedRow:

@@ -61,7 +61,7 @@ func exportLease(l reserve.Lease) PollLeaseRow {
 
 func (i tenantItem) export() TenantRow {
 	t := i.row
-	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable, Buckets: t.account.Rows()}
+	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable, Buckets: t.account.Rows(), Periods: t.periods}
 }
 
 func (i flowItem) export() FlowRow {

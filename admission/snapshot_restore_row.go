@@ -54,8 +54,8 @@ func (r *restorer) addTenant(row TenantRow) error {
 	if err != nil {
 		return fmt.Errorf("tenant %q: %w", row.ID, err)
 	}
-	t := p.tenant(row.ID)
-	r.s.insertTenant(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, evictable: row.Spare, account: account}, row.Num)
+	t := &tenant{pool: p, id: row.ID, config: p.configWithTopUps(row.ID, row.Periods)}
+	r.s.insertTenant(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, evictable: row.Spare, account: account, periods: row.Periods}, row.Num)
 	t.indexIdle()
 	r.tenants[row.Num] = t
 	return nil

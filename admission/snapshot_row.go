@@ -136,6 +136,7 @@ type TenantRow struct {
 	// Spare means that it is evictable: equal to a new tenant, except that it does not count as new.
 	Spare   bool
 	Buckets []BucketRow
+	Periods []BillingPeriod
 }
 
 // KeyRow is the state of the KEY bucket of one tenant and value.

@@ -48,6 +48,8 @@ type tenantRow struct {
 	evictable bool
 	*tenant
 	account limit.Account
+	// periods is replaced, never modified, because snapshots share it.
+	periods []BillingPeriod
 	// idleAt is its key in pool.idle or pool.evictable, or 0 if it is in neither.
 	idleAt Instant
 }

@@ -141,6 +141,7 @@ func (s *State) reconfigureTenants(p *pool) {
 	//unordered: each tenant changes independently, and requeueDirty sorts the flows
 	for _, t := range p.tenants.Unordered() {
 		s.dropLanes(t)
+		s.dropRemovedPeriods(t)
 		s.fair.dropMarks(t)
 		s.reconfigureTenant(t)
 		s.due.reviewSizes(t)
@@ -155,12 +156,13 @@ func (s *State) reconfigureTenant(t *tenant) {
 	s.setIdle(t, 0, false)
 	t.pool.countUnconfigured(t, -1)
 	t.countAsHolder(-1)
-	t.config = t.pool.configOf(t.id)
+	t.config = t.pool.configWithTopUps(t.id, t.row.periods)
 	t.countAsHolder(1)
 	t.pool.countUnconfigured(t, 1)
 	t.pool.debt += t.debt() - debt
 	s.writeTenant(t).account.Migrate(was.numbers, t.config.numbers, s.t, limit.Migration{
 		KeepUsage: s.featureLevel.has(keepFixedUsage), HasPlans: len(t.pool.configs.policy.Plans) > 0, NewPlan: was.plan != t.config.plan,
+		BoundDebt: s.featureLevel.has(boundPlanDebt),
 	})
 	t.markCharged()
 	if (t.config.lane != was.lane || refused) && t.entries > 0 {

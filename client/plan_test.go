@@ -6,19 +6,22 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/client"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // fakePlans returns its errors before it stores a plan. If it is old, it acts as the releases without plans do.
 type fakePlans struct {
 	admitv1.UnimplementedPolicyServiceServer
-	errs []error
-	old  bool
-	plan string
+	errs   []error
+	old    bool
+	plan   string
+	period client.BillingPeriod
 }
 
 func (f *fakePlans) UpdateTenant(_ context.Context, r *admitv1.UpdateTenantRequest) (_ *admitv1.UpdateTenantResponse, err error) {
@@ -62,4 +65,31 @@ func TestSetPlan(t *testing.T) {
 			})
 		})
 	}
+}
+
+func (f *fakePlans) SetBillingPeriod(_ context.Context, r *admitv1.SetBillingPeriodRequest) (_ *admitv1.SetBillingPeriodResponse, err error) {
+	f.period = client.BillingPeriod{Bucket: r.GetBucket(), Start: r.GetStart().AsTime(), TopUp: r.GetTopUp()}
+	err, f.errs = f.errs[0], f.errs[1:]
+	return &admitv1.SetBillingPeriodResponse{}, err
+}
+
+func TestSetBillingPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode()
+		fake := &fakePlans{errs: []error{refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0), nil, status.Error(codes.Unimplemented, "")}}
+		admitv1.RegisterPolicyServiceServer(n.server, fake)
+		n.start()
+		defer n.stop()
+		c := dialled(t, "node:1", map[string]*fakeNode{"node:1": n})
+		defer c.Close()
+		period := client.BillingPeriod{Bucket: "monthly", Start: time.Unix(1e9, 0).UTC(), TopUp: 5}
+		err := c.SetBillingPeriod(t.Context(), "api", "acme", period)
+		if err != nil || fake.period != period {
+			t.Errorf("after a lost response: got %v and %v, want %v", err, fake.period, period)
+		}
+		err = c.SetBillingPeriod(t.Context(), "api", "acme", period)
+		if err == nil || !strings.Contains(err.Error(), "feature level 6") {
+			t.Errorf("with an old node: got %v", err)
+		}
+	})
 }

@@ -28,3 +28,21 @@ func (s *policyService) UpdateTenant(ctx context.Context, in *admitv1.UpdateTena
 	}
 	return &admitv1.UpdateTenantResponse{Changed: res.Changed > 0, Decided: convert.WritePlace(answer.Place)}, nil
 }
+
+func (s *policyService) SetBillingPeriod(ctx context.Context, in *admitv1.SetBillingPeriodRequest) (*admitv1.SetBillingPeriodResponse, error) {
+	op, err := convert.ReadBillingPeriod(in)
+	if err != nil {
+		return nil, err
+	}
+	answer, res, err := do[*admission.PutTenantsResult](ctx, s.store, op)
+	if err != nil {
+		return nil, err
+	}
+	if res.Err != nil {
+		return nil, res.Err
+	}
+	if res.Changed > 0 {
+		s.log.InfoContext(ctx, "set a billing period", "pool", op.Pool, "bucket", op.Period.Bucket, "top_up", op.Period.TopUp)
+	}
+	return &admitv1.SetBillingPeriodResponse{Changed: res.Changed > 0, Decided: convert.WritePlace(answer.Place)}, nil
+}

@@ -43,7 +43,7 @@ var kinds = func() map[string]reflect.Type {
 		admission.TermStart{}, admission.ApplyPolicy{}, &admission.PutTenants{}, admission.Pause{},
 		&admission.Acquire{}, &admission.Take{}, &admission.LeaseShare{}, admission.Detach{}, &admission.ReportDemand{}, &admission.NextDue{},
 		&admission.Renew{}, &admission.Release{}, &admission.Schedule{}, admission.Unschedule{},
-		&admission.Redrive{}, &admission.PurgeDead{}, &admission.UpdateTenant{}, admission.Upgrade{},
+		&admission.Redrive{}, &admission.PurgeDead{}, &admission.UpdateTenant{}, &admission.SetBillingPeriod{}, admission.Upgrade{},
 		&admission.Publish{}, &admission.CommitOffset{}, &admission.DeleteConsumer{}, &admission.CreditBucket{}, &admission.Revoke{},
 		&admission.CorrectUsage{}, &admission.CancelEntries{}, &admission.MovePool{},
 	} {

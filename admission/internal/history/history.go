@@ -45,7 +45,7 @@ const (
 	ScheduleOptions // request IDs, dedupe and rerun in a Schedule
 	Updates         // UpdateTenant
 	TenantOnly      // releases that must not affect other tenants
-	Credits         // CreditBucket
+	Credits         // CreditBucket, and SetBillingPeriod at level 6
 	InvalidPolicies // policy changes that fail validation
 	LargePools      // pools of more than five slots
 	LingerRewind    // the wall clock steps back while a lane may wait for a full batch, or by a whole window

@@ -46,6 +46,11 @@ func (g *Generator) op() admission.Op {
 	if (kind == "Release" || kind == "Pause") && g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Credits, 6, "credit") {
 		kind = "CreditBucket"
 	}
+	if (kind == "Release" || kind == "PutTenants") && g.s.FeatureLevel() >= admission.Level6 && g.sometimes(Credits, 4, "billing") {
+		if op := g.billingPeriod(); op != nil {
+			return op
+		}
+	}
 	if kind == "Renew" && g.sometimes(Holds, 4, "revoke") {
 		kind = "Revoke"
 	}

@@ -203,3 +203,24 @@ func (g *Generator) credit() *admission.CreditBucket {
 	}
 	return op
 }
+
+// billingPeriod draws a SetBillingPeriod. It mostly returns nil for a pool without a bucket that takes one.
+func (g *Generator) billingPeriod() *admission.SetBillingPeriod {
+	pool := g.pool()
+	var names []string
+	for _, b := range g.policyOf(pool).Buckets {
+		if b.OneShot && b.Scope == admission.ScopeTenant {
+			names = append(names, b.Name)
+		}
+	}
+	if g.oneIn(10, "any bucket") {
+		names = append(names, g.bucketName(pool))
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return &admission.SetBillingPeriod{Pool: pool, Tenant: pick(g, "tenant", "a", g.tenant()), Period: admission.BillingPeriod{
+		Bucket: pick(g, "bucket", names...), Start: pick(g, "start", 1, 2, 2, 3, g.wall, g.wall.Add(48*time.Hour)),
+		TopUp: pick[int64](g, "top_up", 0, 0, 1, 3, 40),
+	}}
+}

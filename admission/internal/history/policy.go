@@ -181,6 +181,9 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 		b.Capacity, b.Refill, b.Period, b.Blocked = 0, 0, 0, true
 	case g.oneIn(10, "one_shot") || g.sometimes(Allowances, 6, "one_shot"):
 		b.Refill, b.Period, b.OneShot = 0, 0, true
+		if g.level >= admission.Level6 && g.Uses(Meters) && !b.PerPermit {
+			b.Meter = pick(g, "meter", "", "in", "out")
+		}
 		return b
 	}
 	if !b.Blocked && g.sometimes(Windows, 2, "calendar") {

@@ -44,8 +44,10 @@ func (a *Account) Clone() Account { return Account{a.num, slices.Clone(a.states)
 type Migration struct {
 	// KeepUsage is as in Configure.
 	KeepUsage bool
-	// In a pool that HasPlans, only a lower capacity without a NewPlan forgives usage, so switching plans gains nothing.
+	// In a pool that HasPlans, only a lower capacity without a NewPlan forgives usage.
 	HasPlans, NewPlan bool
+	// With BoundDebt, a NewPlan also forgives a refilling bucket's debt beyond one period.
+	BoundDebt bool
 }
 
 // Migrate carries the buckets over from one set of numbers to the next, by name.
@@ -60,12 +62,26 @@ func (a *Account) Migrate(from, to Numbers, now logtime.Instant, m Migration) {
 			b := Bucket{spec: was, now: now, account: a.num}
 			b.load(&a.states[i])
 			b.reshape(next, m.KeepUsage, m.NewPlan || m.HasPlans && next.capacity >= was.capacity)
+			if m.NewPlan && m.BoundDebt && next.refill > 0 {
+				b.boundDebt()
+			}
 			states[next.index] = b.state
 		} else {
 			was.dropLayers(a.num)
 		}
 	}
 	a.states = states
+}
+
+// boundDebt cuts the debt to what one period refills, within the usual debt limit. That limit also applies to
+// overspends that are reported later.
+func (b *Bucket) boundDebt() {
+	s, st := b.spec, &b.state
+	st.usedLimit = 0
+	if most := max(s.capacity+min(s.refill, s.capacity), st.lent); st.used > most {
+		st.used, st.rem = most, 0
+		b.trimLayers()
+	}
 }
 
 // FullAt returns when the account will be equal to a new one if nothing happens, or Never.

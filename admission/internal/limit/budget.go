@@ -17,6 +17,16 @@ func (s *spec) isBudget() bool {
 // HasTenantBudget reports whether a TENANT bucket is a budget.
 func (s *Set) HasTenantBudget() bool { return slices.ContainsFunc(s.tenant, (*spec).isBudget) }
 
+// OneShotMeters returns the distinct meters of the one_shot buckets, with "" for those that have none.
+func (s *Set) OneShotMeters() (meters []string) {
+	for _, b := range slices.Concat(s.pool, s.tenant) {
+		if b.oneShot && !slices.Contains(meters, b.meter) {
+			meters = append(meters, b.meter)
+		}
+	}
+	return meters
+}
+
 // Spent returns the part of a budget that no release can refund.
 func (b *Bucket) Spent() int64 { return b.Capacity() - b.Unspent() + b.Excess() }
 

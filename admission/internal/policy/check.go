@@ -47,7 +47,9 @@ type checker struct {
 	causesOnly bool
 	// fewBuckets applies the limits of feature levels 1 and 2; see ManyBuckets.
 	fewBuckets bool
-	found      []Violation
+	// plainOneShots refuses a meter on a one_shot bucket, as feature levels below 6 do.
+	plainOneShots bool
+	found         []Violation
 }
 
 // Validate returns every rule that the policy breaks, each with the path of the
@@ -61,8 +63,8 @@ func (p Policy) Validate() []Violation {
 }
 
 // Check is Validate in the frozen wording that results use; see Reworded.
-func Check(p Policy, extendedIDs, manyBuckets bool) []Violation {
-	return (&checker{extendedIDs: extendedIDs, fewBuckets: !manyBuckets}).policy(p)
+func Check(p Policy, extendedIDs, manyBuckets, meteredOneShots bool) []Violation {
+	return (&checker{extendedIDs: extendedIDs, fewBuckets: !manyBuckets, plainOneShots: !meteredOneShots}).policy(p)
 }
 
 // CheckOverride checks one tenant's settings against a pool, in the frozen wording. Its paths

@@ -5,6 +5,13 @@ import (
 	"slices"
 )
 
+// HasMeteredOneShot reports whether a one_shot bucket has a meter.
+func HasMeteredOneShot(p Policy) bool {
+	return slices.ContainsFunc(p.Pools, func(pool Pool) bool {
+		return slices.ContainsFunc(pool.Buckets, func(b Bucket) bool { return b.OneShot && b.Meter != "" })
+	})
+}
+
 // Level5Field returns the first field in use that needs feature level 5, or "".
 func Level5Field(p Policy) string {
 	hasPlan := func(t Tenant) bool { return t.Plan != "" }

@@ -42,6 +42,8 @@ func Reworded(message string) string {
 		return "expected no leave_slots unless the pool sets max_active"
 	case "expected none: there is no lane above this one":
 		return "expected no yield on the highest-priority lane"
+	case "expected no one_shot with a meter, categories or scope KEY; use a window instead":
+		return "expected no one_shot with categories or scope KEY; use a window instead"
 	case "expected POOL or TENANT":
 		return "expected POOL, TENANT or KEY"
 	case "expected HOUR, DAY, WEEK or MONTH":

@@ -66,12 +66,15 @@ func (p *naivePool) bucketTerms(i int, tenant string) naiveTerms {
 	}
 	o, ok := p.terms(tenant).Buckets[b.Name]
 	if !ok || p.misfit(b.Name, o) != fits {
-		return terms
+		o = admission.BucketOverride{}
 	}
 	terms.capacity = orElse(o.Capacity, terms.capacity)
 	terms.refill = orElse(o.Refill, terms.refill)
 	terms.period = orElse(o.Period, terms.period)
 	terms.blocked = o.Blocked || b.Blocked && o.Capacity == 0
+	if b.OneShot && !terms.blocked {
+		terms.capacity += p.period(tenant, b.Name).TopUp
+	}
 	return terms
 }
 
@@ -246,6 +249,12 @@ func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant, keepDebt
 	} else {
 		b.missing = whole
 	}
+}
+
+// boundDebt leaves a debt of one period's refill at most.
+func (b *naiveBucket) boundDebt(terms naiveTerms) {
+	b.mostUsed = 0
+	b.missing = lesser(b.missing, rat(max(min(terms.capacity+terms.refill, 2*terms.capacity)-b.lent, 0)))
 }
 
 func (b *naiveBucket) paused(at admission.Instant) bool { return b.byHand || b.pausedUntil > at }

@@ -108,6 +108,7 @@ func (n *naive) adopt(before []*naivePool, policy admission.PoolPolicy) *naivePo
 func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	old := *p
 	p.policy, p.lanes, p.buckets = policy, nil, nil
+	p.periods = deleteIf(p.periods, p.lacksBucketOf)
 	n.adoptCalendars(p)
 	n.noteNewBuckets(&old, p)
 	n.changeKeys(&old, p)
@@ -163,6 +164,9 @@ func (n *naive) changeBucket(
 			keepDebt := b.Scope == admission.ScopeTenant &&
 				(old.terms(tenant).Plan != now.terms(tenant).Plan || len(now.policy.Plans) > 0 && to.capacity >= from.capacity)
 			had[j].change(from, to, n.t, keepDebt)
+			if keepDebt && to.refill > 0 && old.terms(tenant).Plan != now.terms(tenant).Plan {
+				had[j].boundDebt(to)
+			}
 			return had[j]
 		}
 	}

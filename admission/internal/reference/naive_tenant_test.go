@@ -78,7 +78,7 @@ func (p *naivePool) newcomerTerms() naiveTerms {
 // happened to it: not in this very entry.
 func (n *naive) touch(p *naivePool, t *naiveTenant) {
 	t.idleAt, t.spare = 0, false
-	if t.paused || slices.ContainsFunc(n.permits, func(permit *naivePermit) bool {
+	if t.paused || p.hasPeriod(t.id) || slices.ContainsFunc(n.permits, func(permit *naivePermit) bool {
 		return permit.pool == p && permit.tenant == t.id
 	}) {
 		return

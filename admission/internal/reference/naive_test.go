@@ -52,6 +52,7 @@ type naivePool struct {
 	policy  admission.PoolPolicy // with the defaults filled in
 	written admission.PoolPolicy // without them
 	puts    []admission.TenantPolicy
+	periods []admission.SetBillingPeriod // all that took effect, oldest first
 	lanes   []*naiveLane
 	buckets []*naiveBucket
 	// grantsBefore counts, by bucket, the grants before it existed.
@@ -131,6 +132,8 @@ func (n *naive) apply(e admission.Entry, given choices) []admission.Result {
 			results[i] = n.putTenants(op)
 		case *admission.UpdateTenant:
 			results[i] = n.updateTenant(op)
+		case *admission.SetBillingPeriod:
+			results[i] = n.setBillingPeriod(op)
 		case *admission.CreditBucket:
 			results[i] = n.credit(op, given.results[i].(*admission.CreditResult))
 		case *admission.Revoke:

@@ -14,3 +14,5 @@ pools:
   finished_jobs: {}
   stop_at_dead_letter: true
 - name: unrecorded
+- name: prepaid
+  buckets: [{name: credit, scope: TENANT, one_shot: true, meter: money, money: "2.00"}]

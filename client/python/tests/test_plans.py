@@ -36,6 +36,22 @@ def test_quota(client):
     assert (overdrawn.paused, overdrawn.buckets["requests"].remaining) == (True, 0)
 
 
+def test_billing_period(client):
+    def spend_in(month, top_up=0):
+        start = datetime(2025, month, 17, tzinfo=UTC)
+        client.set_billing_period("prepaid", 42, bucket="credit", start=start, top_up=admit.money(top_up))
+        client.take("prepaid", "42", costs={"money": admit.money(1)})
+        credit = client.quota("prepaid", 42).buckets["credit"]
+        assert credit.money
+        return credit.remaining / 1e6
+
+    assert [spend_in(3), spend_in(3, 5), spend_in(3), spend_in(4), spend_in(3, 5)] == [1, 5, 4, 1, 0]
+    client.set_quota("prepaid", 42, buckets={"credit": {"capacity": admit.money(10)}})
+    assert spend_in(4, 1) == 8
+    with pytest.raises(ValueError, match="no time zone"):
+        client.set_billing_period("prepaid", 42, bucket="credit", start=datetime.fromisoformat("2025-05-17"))
+
+
 def test_plan_and_own_limits(client):
     def limits():
         quota = client.quota("api", "acme")

@@ -6,7 +6,7 @@ const services = {
   AdmissionService: ['Acquire', 'Renew', 'Release', 'NextDue'],
   DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead', 'ListFinished', 'Redrive'],
   EventService: ['Publish', 'WatchEvents', 'CommitOffset'],
-  PolicyService: ['UpdateTenant'],
+  PolicyService: ['UpdateTenant', 'SetBillingPeriod'],
   SessionService: ['Session'],
   StatusService: ['GetTenant'],
   UsageService: ['GetUsage'],

@@ -13,7 +13,7 @@ import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { getJob, type Job, type JobId, redrive, waitForJob } from './job';
 import { Keeper } from './keeper';
 import { type Grant, leaseOf, type Permit, stopCause } from './lease';
-import { getQuota, type Quota, type QuotaOptions, setQuota } from './quota';
+import { type BillingPeriod, getQuota, type Quota, type QuotaOptions, setBillingPeriod, setQuota } from './quota';
 import { type TenantId, type WithTenantId, withTenantName } from './tenant';
 import { type Entry, schedule } from './schedule';
 import { usage, type UsageOptions } from './usage';
@@ -126,6 +126,11 @@ export class Client {
   /** Sets a tenant's plan or own limits, all or nothing, and keeps its other settings. Needs the admin role. */
   setQuota(pool: string, tenant: TenantId, options: QuotaOptions): Promise<void> {
     return setQuota(this.keeper.cluster, pool, tenant, options);
+  }
+
+  /** Renews a one_shot bucket if the period is new, and tops it up. A repeated or outdated call changes nothing. Needs the admin role. */
+  setBillingPeriod(pool: string, tenant: TenantId, period: BillingPeriod): Promise<void> {
+    return setBillingPeriod(this.keeper.cluster, pool, tenant, period);
   }
 
   /** Lowers what a live permit has reserved. The buckets get the difference back at once. */

@@ -15,11 +15,12 @@ export interface Methods {
   WatchEvents: { request: WatchEventsRequest; response: WatchEventsResponse };
   CommitOffset: { request: CommitOffsetRequest; response: CommitOffsetResponse };
   UpdateTenant: { request: UpdateTenantRequest; response: UpdateTenantResponse };
+  SetBillingPeriod: { request: SetBillingPeriodRequest; response: SetBillingPeriodResponse };
   Session: { request: SessionRequest; response: SessionResponse };
   GetTenant: { request: GetTenantRequest; response: GetTenantResponse };
   GetUsage: { request: GetUsageRequest; response: GetUsageResponse };
 }
-export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","ListFinished":"/admit.v1.DueWorkService/ListFinished","Redrive":"/admit.v1.DueWorkService/Redrive","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset","UpdateTenant":"/admit.v1.PolicyService/UpdateTenant","Session":"/admit.v1.SessionService/Session","GetTenant":"/admit.v1.StatusService/GetTenant","GetUsage":"/admit.v1.UsageService/GetUsage"};
+export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","ListFinished":"/admit.v1.DueWorkService/ListFinished","Redrive":"/admit.v1.DueWorkService/Redrive","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset","UpdateTenant":"/admit.v1.PolicyService/UpdateTenant","SetBillingPeriod":"/admit.v1.PolicyService/SetBillingPeriod","Session":"/admit.v1.SessionService/Session","GetTenant":"/admit.v1.StatusService/GetTenant","GetUsage":"/admit.v1.UsageService/GetUsage"};
 export interface AcquireRequest { pool: string; tenant: string; category: string; cost?: number; ttlMs?: number; maxWaitMs?: number; lockKey: string; dedupeKey: string; requestId: string; issuedAt?: Date; rateOnly: boolean; settle: boolean; backlog: number; workerId: string; dryRun: boolean; costs: Record<string, number>; keys: Record<string, string>; reportLimits: boolean; maxHoldMs?: number; totalWaitMs?: number; releaseOptional: boolean; explainDenial: boolean }
 export interface AcquireResponse { decision?: Decision; shedding?: Shedding; decided?: LogPosition; source: DecisionSource; limits: BucketLimit[]; warning: string }
 export interface RenewRequest { tokens: string[]; ttlMs?: number; cost: number; costs: Record<string, number>; untilReleased: boolean }
@@ -48,6 +49,8 @@ export interface CommitOffsetRequest { pool: string; consumer: string; tenant: s
 export interface CommitOffsetResponse { offset: number }
 export interface UpdateTenantRequest { pool: string; tenant?: Tenant; clear: string[] }
 export interface UpdateTenantResponse { changed: boolean; decided?: LogPosition }
+export interface SetBillingPeriodRequest { pool: string; tenant: string; bucket: string; start?: Date; topUp: number }
+export interface SetBillingPeriodResponse { changed: boolean; decided?: LogPosition }
 export interface SessionRequest { calls: SessionCall[]; abandoned: number[] }
 export interface SessionResponse { answers: SessionAnswer[]; leaderAddr: string }
 export interface GetTenantRequest { pool: string; tenant: string; stale: boolean }
@@ -141,6 +144,8 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"CommitOffsetResponse":{"fields":{"offset":{"type":"uint64","id":1}}}}],
   ["admit.v1",{"UpdateTenantRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"Tenant","id":2},"clear":{"rule":"repeated","type":"string","id":3}}}}],
   ["admit.v1",{"UpdateTenantResponse":{"fields":{"changed":{"type":"bool","id":1},"decided":{"type":"LogPosition","id":2}}}}],
+  ["admit.v1",{"SetBillingPeriodRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"bucket":{"type":"string","id":3},"start":{"type":"google.protobuf.Timestamp","id":4},"topUp":{"type":"int64","id":5}}}}],
+  ["admit.v1",{"SetBillingPeriodResponse":{"fields":{"changed":{"type":"bool","id":1},"decided":{"type":"LogPosition","id":2}}}}],
   ["admit.v1",{"SessionRequest":{"fields":{"calls":{"rule":"repeated","type":"SessionCall","id":1},"abandoned":{"rule":"repeated","type":"uint64","id":2}}}}],
   ["admit.v1",{"SessionResponse":{"fields":{"answers":{"rule":"repeated","type":"SessionAnswer","id":1},"leaderAddr":{"type":"string","id":2}}}}],
   ["admit.v1",{"GetTenantRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"stale":{"type":"bool","id":3}}}}],

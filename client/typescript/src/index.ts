@@ -9,7 +9,7 @@ export { EXEMPT } from './gate/options';
 export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
 export type { Job, JobId } from './job';
 export type { Grant, Permit } from './lease';
-export type { BucketQuota, BucketSettings, Quota, QuotaOptions } from './quota';
+export type { BillingPeriod, BucketQuota, BucketSettings, Quota, QuotaOptions } from './quota';
 export type { TenantId } from './tenant';
 export type { Entry } from './schedule';
 export { money, type UsageOptions } from './usage';

@@ -1,4 +1,4 @@
-import { check, checkOptions, is, type Rule } from './check';
+import { check, checkOptions, is, required, type Rule } from './check';
 import type { Cluster } from './cluster';
 import { RpcError, upgradeRequired } from './errors';
 import type { BucketHealth, BucketOverride, Tenant } from './generated';
@@ -52,6 +52,15 @@ export interface QuotaOptions {
   clear?: ('plan' | 'maxActive' | `buckets.${string}`)[];
 }
 
+/** A tenant's billing period in a one_shot TENANT bucket. */
+export interface BillingPeriod {
+  bucket: string;
+  /** When the period began, exactly the same in every call for it. */
+  start: Date;
+  /** The total of the period's top-ups. For an amount of money, use `money()`. */
+  topUp?: number;
+}
+
 const planName: Rule = { expected: "a plan's name; for the default plan, pass clear: ['plan']", test: (v) => typeof v === 'string' && v !== '' };
 const settingNames: Rule = {
   expected: "an array of 'plan', 'maxActive' or 'buckets.NAME'",
@@ -87,6 +96,16 @@ export async function setQuota(cluster: Cluster, pool: string, tenant: TenantId,
   const settings = { id: String(tenant), plan, maxActive, buckets } as Tenant;
   await cluster.call('UpdateTenant', { pool, tenant: settings, clear }).catch((error) => {
     throw error instanceof RpcError ? explain(error, plan) : error;
+  });
+}
+
+export async function setBillingPeriod(cluster: Cluster, pool: string, tenant: TenantId, period: BillingPeriod): Promise<void> {
+  check('pool', pool, is.string);
+  check('tenant', tenant, tenantId);
+  checkOptions(period, { bucket: required(is.string), start: required(is.date), topUp: is.cost });
+  await cluster.call('SetBillingPeriod', { pool, tenant: String(tenant), ...period }).catch((error) => {
+    if (!(error instanceof RpcError) || error.code !== 'UNIMPLEMENTED') throw error;
+    throw new RpcError(error.code, 'a sidecar, or a node without feature level 6, cannot set a billing period; connect to upgraded nodes');
   });
 }
 

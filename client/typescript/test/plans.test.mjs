@@ -13,6 +13,9 @@ const node = await startNode([{
     { name: 'shared', scope: 'POOL', capacity: 1000, refill: 1000, period: '1s' },
   ],
   tenants: { default_plan: 'free', plans: { free: { max_active: 2 }, pro: { buckets: { monthly: { capacity: 5000 } } } } },
+}, {
+  name: 'prepaid',
+  buckets: [{ name: 'credit', scope: 'TENANT', one_shot: true, meter: 'money', money: '2.00' }],
 }]);
 
 function connect(t, address = node.address) {
@@ -36,6 +39,17 @@ test('a quota is plain values', async (t) => {
   assert.match(resetsAt.toISOString(), /-01T00:00:00/);
   assert.deepEqual([spend.money, spend.capacity, spend.refill], [true, 2_000_000, 250_000]);
   assert.equal((await client.quota('api', 'shown')).buckets.requests.remaining, 0, 'it is overdrawn');
+});
+
+test('a billing period renews once, and its top-up ends with it', async (t) => {
+  const client = connect(t);
+  for (const [month, topUp, left] of [[3, undefined, 1], [3, money(5), 5], [3, 0, 4], [4, 0, 1], [3, money(5), 0]]) {
+    await client.setBillingPeriod('prepaid', 42, { bucket: 'credit', start: new Date(2025, month, 17), topUp });
+    await client.take('prepaid', { tenant: '42', costs: { money: money(1) } });
+    const { credit } = (await client.quota('prepaid', 42)).buckets;
+    assert.deepEqual([credit.money, credit.remaining], [true, money(left)]);
+  }
+  await assert.rejects(client.setBillingPeriod('prepaid', 42, { bucket: 'credit', start: 1742203800 }), /start must be a valid Date/);
 });
 
 test('a plan and own limits are set and cleared', async (t) => {

@@ -35,7 +35,7 @@ tests:
   - {acquire: {pool: api, tenant: a}, expect: {shed: 1, reason: BLOCKED}}
   - {restore: {}}
   - {update_tenant: {pool: api, tenant: a, plan: pro}}
-  - {state: {pool: api}, expect: {tenant_buckets: {a: {rate: 0, monthly: 40}}}}
+  - {state: {pool: api}, expect: {tenant_buckets: {a: {rate: 58, monthly: 40}}}}  # the rate kept one period's debt
 
 - name: a tenant's own settings win, field by field
   steps:

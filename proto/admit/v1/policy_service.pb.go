@@ -1141,6 +1141,144 @@ func (x *PolicyRevision) GetAppliedBy() string {
 	return ""
 }
 
+// SetBillingPeriodRequest states a tenant's billing period in one bucket.
+type SetBillingPeriodRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant. Required.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// A `one_shot` TENANT bucket. Required.
+	Bucket string `protobuf:"bytes,3,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// When the period began, exactly the same in every call for it. Required; at most 24 hours ahead.
+	Start *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=start,proto3" json:"start,omitempty"`
+	// The total of the period's top-ups, 0 to 2^53, in tokens or in millionths of
+	// a currency unit. It adds to the tenant's capacity until the next period.
+	TopUp         int64 `protobuf:"varint,5,opt,name=top_up,json=topUp,proto3" json:"top_up,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetBillingPeriodRequest) Reset() {
+	*x = SetBillingPeriodRequest{}
+	mi := &file_admit_v1_policy_service_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetBillingPeriodRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetBillingPeriodRequest) ProtoMessage() {}
+
+func (x *SetBillingPeriodRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_service_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetBillingPeriodRequest.ProtoReflect.Descriptor instead.
+func (*SetBillingPeriodRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *SetBillingPeriodRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *SetBillingPeriodRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *SetBillingPeriodRequest) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *SetBillingPeriodRequest) GetStart() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *SetBillingPeriodRequest) GetTopUp() int64 {
+	if x != nil {
+		return x.TopUp
+	}
+	return 0
+}
+
+// SetBillingPeriodResponse reports the effect.
+type SetBillingPeriodResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether a period began or its top-up rose.
+	Changed bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
+	// The log position of the decision.
+	Decided       *LogPosition `protobuf:"bytes,2,opt,name=decided,proto3" json:"decided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetBillingPeriodResponse) Reset() {
+	*x = SetBillingPeriodResponse{}
+	mi := &file_admit_v1_policy_service_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetBillingPeriodResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetBillingPeriodResponse) ProtoMessage() {}
+
+func (x *SetBillingPeriodResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_service_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetBillingPeriodResponse.ProtoReflect.Descriptor instead.
+func (*SetBillingPeriodResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *SetBillingPeriodResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+func (x *SetBillingPeriodResponse) GetDecided() *LogPosition {
+	if x != nil {
+		return x.Decided
+	}
+	return nil
+}
+
 // ResetBucketRequest selects one bucket.
 type ResetBucketRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1158,7 +1296,7 @@ type ResetBucketRequest struct {
 
 func (x *ResetBucketRequest) Reset() {
 	*x = ResetBucketRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[16]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1308,7 @@ func (x *ResetBucketRequest) String() string {
 func (*ResetBucketRequest) ProtoMessage() {}
 
 func (x *ResetBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[16]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1321,7 @@ func (x *ResetBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetBucketRequest.ProtoReflect.Descriptor instead.
 func (*ResetBucketRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{16}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ResetBucketRequest) GetPool() string {
@@ -1233,7 +1371,7 @@ type ResetBucketResponse struct {
 
 func (x *ResetBucketResponse) Reset() {
 	*x = ResetBucketResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[17]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1245,7 +1383,7 @@ func (x *ResetBucketResponse) String() string {
 func (*ResetBucketResponse) ProtoMessage() {}
 
 func (x *ResetBucketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[17]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1258,7 +1396,7 @@ func (x *ResetBucketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetBucketResponse.ProtoReflect.Descriptor instead.
 func (*ResetBucketResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{17}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ResetBucketResponse) GetReturned() int64 {
@@ -1315,7 +1453,7 @@ type CreditBucketRequest struct {
 
 func (x *CreditBucketRequest) Reset() {
 	*x = CreditBucketRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[18]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1327,7 +1465,7 @@ func (x *CreditBucketRequest) String() string {
 func (*CreditBucketRequest) ProtoMessage() {}
 
 func (x *CreditBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[18]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1340,7 +1478,7 @@ func (x *CreditBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreditBucketRequest.ProtoReflect.Descriptor instead.
 func (*CreditBucketRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{18}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CreditBucketRequest) GetPool() string {
@@ -1397,7 +1535,7 @@ type CreditBucketResponse struct {
 
 func (x *CreditBucketResponse) Reset() {
 	*x = CreditBucketResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[19]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1409,7 +1547,7 @@ func (x *CreditBucketResponse) String() string {
 func (*CreditBucketResponse) ProtoMessage() {}
 
 func (x *CreditBucketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[19]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1422,7 +1560,7 @@ func (x *CreditBucketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreditBucketResponse.ProtoReflect.Descriptor instead.
 func (*CreditBucketResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{19}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CreditBucketResponse) GetReturned() int64 {
@@ -1480,7 +1618,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[20]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1492,7 +1630,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[20]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1505,7 +1643,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{20}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PauseRequest) GetPool() string {
@@ -1603,7 +1741,7 @@ type GroupTarget struct {
 
 func (x *GroupTarget) Reset() {
 	*x = GroupTarget{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[21]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1615,7 +1753,7 @@ func (x *GroupTarget) String() string {
 func (*GroupTarget) ProtoMessage() {}
 
 func (x *GroupTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[21]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1628,7 +1766,7 @@ func (x *GroupTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTarget.ProtoReflect.Descriptor instead.
 func (*GroupTarget) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{21}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GroupTarget) GetTenant() string {
@@ -1656,7 +1794,7 @@ type PauseResponse struct {
 
 func (x *PauseResponse) Reset() {
 	*x = PauseResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[22]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1806,7 @@ func (x *PauseResponse) String() string {
 func (*PauseResponse) ProtoMessage() {}
 
 func (x *PauseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[22]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1819,7 @@ func (x *PauseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseResponse.ProtoReflect.Descriptor instead.
 func (*PauseResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{22}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PauseResponse) GetDecided() *LogPosition {
@@ -1712,7 +1850,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[23]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1724,7 +1862,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[23]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1737,7 +1875,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{23}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ResumeRequest) GetPool() string {
@@ -1849,7 +1987,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[24]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +1999,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[24]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1874,7 +2012,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{24}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ResumeResponse) GetDecided() *LogPosition {
@@ -1902,7 +2040,7 @@ type RevokePermitsRequest struct {
 
 func (x *RevokePermitsRequest) Reset() {
 	*x = RevokePermitsRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[25]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1914,7 +2052,7 @@ func (x *RevokePermitsRequest) String() string {
 func (*RevokePermitsRequest) ProtoMessage() {}
 
 func (x *RevokePermitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[25]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1927,7 +2065,7 @@ func (x *RevokePermitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitsRequest.ProtoReflect.Descriptor instead.
 func (*RevokePermitsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{25}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RevokePermitsRequest) GetPool() string {
@@ -1995,7 +2133,7 @@ type RevokePermitsResponse struct {
 
 func (x *RevokePermitsResponse) Reset() {
 	*x = RevokePermitsResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[26]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2007,7 +2145,7 @@ func (x *RevokePermitsResponse) String() string {
 func (*RevokePermitsResponse) ProtoMessage() {}
 
 func (x *RevokePermitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[26]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2020,7 +2158,7 @@ func (x *RevokePermitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitsResponse.ProtoReflect.Descriptor instead.
 func (*RevokePermitsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{26}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RevokePermitsResponse) GetRevoked() int32 {
@@ -2124,7 +2262,16 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"applied_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\tappliedAt\x12#\n" +
 	"\rchanged_pools\x18\x03 \x03(\tR\fchangedPools\x12\x1d\n" +
 	"\n" +
-	"applied_by\x18\x04 \x01(\tR\tappliedBy\"j\n" +
+	"applied_by\x18\x04 \x01(\tR\tappliedBy\"\xa6\x01\n" +
+	"\x17SetBillingPeriodRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x16\n" +
+	"\x06bucket\x18\x03 \x01(\tR\x06bucket\x120\n" +
+	"\x05start\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05start\x12\x15\n" +
+	"\x06top_up\x18\x05 \x01(\x03R\x05topUp\"e\n" +
+	"\x18SetBillingPeriodResponse\x12\x18\n" +
+	"\achanged\x18\x01 \x01(\bR\achanged\x12/\n" +
+	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"j\n" +
 	"\x12ResetBucketRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
@@ -2178,7 +2325,7 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x15RevokePermitsResponse\x12\x18\n" +
 	"\arevoked\x18\x01 \x01(\x05R\arevoked\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xc7\a\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xa2\b\n" +
 	"\rPolicyService\x12J\n" +
 	"\vApplyPolicy\x12\x1c.admit.v1.ApplyPolicyRequest\x1a\x1d.admit.v1.ApplyPolicyResponse\x12D\n" +
 	"\tGetPolicy\x12\x1a.admit.v1.GetPolicyRequest\x1a\x1b.admit.v1.GetPolicyResponse\x12>\n" +
@@ -2187,7 +2334,8 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\bMovePool\x12\x19.admit.v1.MovePoolRequest\x1a\x1a.admit.v1.MovePoolResponse\x12G\n" +
 	"\n" +
 	"PutTenants\x12\x1b.admit.v1.PutTenantsRequest\x1a\x1c.admit.v1.PutTenantsResponse\x12M\n" +
-	"\fUpdateTenant\x12\x1d.admit.v1.UpdateTenantRequest\x1a\x1e.admit.v1.UpdateTenantResponse\x12J\n" +
+	"\fUpdateTenant\x12\x1d.admit.v1.UpdateTenantRequest\x1a\x1e.admit.v1.UpdateTenantResponse\x12Y\n" +
+	"\x10SetBillingPeriod\x12!.admit.v1.SetBillingPeriodRequest\x1a\".admit.v1.SetBillingPeriodResponse\x12J\n" +
 	"\vResetBucket\x12\x1c.admit.v1.ResetBucketRequest\x1a\x1d.admit.v1.ResetBucketResponse\x12M\n" +
 	"\fCreditBucket\x12\x1d.admit.v1.CreditBucketRequest\x1a\x1e.admit.v1.CreditBucketResponse\x128\n" +
 	"\x05Pause\x12\x16.admit.v1.PauseRequest\x1a\x17.admit.v1.PauseResponse\x12;\n" +
@@ -2207,107 +2355,113 @@ func file_admit_v1_policy_service_proto_rawDescGZIP() []byte {
 	return file_admit_v1_policy_service_proto_rawDescData
 }
 
-var file_admit_v1_policy_service_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_admit_v1_policy_service_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_admit_v1_policy_service_proto_goTypes = []any{
-	(*ApplyPolicyRequest)(nil),     // 0: admit.v1.ApplyPolicyRequest
-	(*ApplyPolicyResponse)(nil),    // 1: admit.v1.ApplyPolicyResponse
-	(*ErasedUsage)(nil),            // 2: admit.v1.ErasedUsage
-	(*Draining)(nil),               // 3: admit.v1.Draining
-	(*PutTenantsRequest)(nil),      // 4: admit.v1.PutTenantsRequest
-	(*TenantPut)(nil),              // 5: admit.v1.TenantPut
-	(*PutTenantsResponse)(nil),     // 6: admit.v1.PutTenantsResponse
-	(*UpdateTenantRequest)(nil),    // 7: admit.v1.UpdateTenantRequest
-	(*UpdateTenantResponse)(nil),   // 8: admit.v1.UpdateTenantResponse
-	(*GetPolicyRequest)(nil),       // 9: admit.v1.GetPolicyRequest
-	(*GetPolicyResponse)(nil),      // 10: admit.v1.GetPolicyResponse
-	(*GetPoolRequest)(nil),         // 11: admit.v1.GetPoolRequest
-	(*GetPoolResponse)(nil),        // 12: admit.v1.GetPoolResponse
-	(*ListRevisionsRequest)(nil),   // 13: admit.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil),  // 14: admit.v1.ListRevisionsResponse
-	(*PolicyRevision)(nil),         // 15: admit.v1.PolicyRevision
-	(*ResetBucketRequest)(nil),     // 16: admit.v1.ResetBucketRequest
-	(*ResetBucketResponse)(nil),    // 17: admit.v1.ResetBucketResponse
-	(*CreditBucketRequest)(nil),    // 18: admit.v1.CreditBucketRequest
-	(*CreditBucketResponse)(nil),   // 19: admit.v1.CreditBucketResponse
-	(*PauseRequest)(nil),           // 20: admit.v1.PauseRequest
-	(*GroupTarget)(nil),            // 21: admit.v1.GroupTarget
-	(*PauseResponse)(nil),          // 22: admit.v1.PauseResponse
-	(*ResumeRequest)(nil),          // 23: admit.v1.ResumeRequest
-	(*ResumeResponse)(nil),         // 24: admit.v1.ResumeResponse
-	(*RevokePermitsRequest)(nil),   // 25: admit.v1.RevokePermitsRequest
-	(*RevokePermitsResponse)(nil),  // 26: admit.v1.RevokePermitsResponse
-	(*Policy)(nil),                 // 27: admit.v1.Policy
-	(*LogPosition)(nil),            // 28: admit.v1.LogPosition
-	(Bucket_Scope)(0),              // 29: admit.v1.Bucket.Scope
-	(*timestamppb.Timestamp)(nil),  // 30: google.protobuf.Timestamp
-	(*Tenant)(nil),                 // 31: admit.v1.Tenant
-	(*durationpb.Duration)(nil),    // 32: google.protobuf.Duration
-	(*Pool)(nil),                   // 33: admit.v1.Pool
-	(*KeyTarget)(nil),              // 34: admit.v1.KeyTarget
-	(*MovePoolRequest)(nil),        // 35: admit.v1.MovePoolRequest
-	(*ListPausedKeysRequest)(nil),  // 36: admit.v1.ListPausedKeysRequest
-	(*MovePoolResponse)(nil),       // 37: admit.v1.MovePoolResponse
-	(*ListPausedKeysResponse)(nil), // 38: admit.v1.ListPausedKeysResponse
+	(*ApplyPolicyRequest)(nil),       // 0: admit.v1.ApplyPolicyRequest
+	(*ApplyPolicyResponse)(nil),      // 1: admit.v1.ApplyPolicyResponse
+	(*ErasedUsage)(nil),              // 2: admit.v1.ErasedUsage
+	(*Draining)(nil),                 // 3: admit.v1.Draining
+	(*PutTenantsRequest)(nil),        // 4: admit.v1.PutTenantsRequest
+	(*TenantPut)(nil),                // 5: admit.v1.TenantPut
+	(*PutTenantsResponse)(nil),       // 6: admit.v1.PutTenantsResponse
+	(*UpdateTenantRequest)(nil),      // 7: admit.v1.UpdateTenantRequest
+	(*UpdateTenantResponse)(nil),     // 8: admit.v1.UpdateTenantResponse
+	(*GetPolicyRequest)(nil),         // 9: admit.v1.GetPolicyRequest
+	(*GetPolicyResponse)(nil),        // 10: admit.v1.GetPolicyResponse
+	(*GetPoolRequest)(nil),           // 11: admit.v1.GetPoolRequest
+	(*GetPoolResponse)(nil),          // 12: admit.v1.GetPoolResponse
+	(*ListRevisionsRequest)(nil),     // 13: admit.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil),    // 14: admit.v1.ListRevisionsResponse
+	(*PolicyRevision)(nil),           // 15: admit.v1.PolicyRevision
+	(*SetBillingPeriodRequest)(nil),  // 16: admit.v1.SetBillingPeriodRequest
+	(*SetBillingPeriodResponse)(nil), // 17: admit.v1.SetBillingPeriodResponse
+	(*ResetBucketRequest)(nil),       // 18: admit.v1.ResetBucketRequest
+	(*ResetBucketResponse)(nil),      // 19: admit.v1.ResetBucketResponse
+	(*CreditBucketRequest)(nil),      // 20: admit.v1.CreditBucketRequest
+	(*CreditBucketResponse)(nil),     // 21: admit.v1.CreditBucketResponse
+	(*PauseRequest)(nil),             // 22: admit.v1.PauseRequest
+	(*GroupTarget)(nil),              // 23: admit.v1.GroupTarget
+	(*PauseResponse)(nil),            // 24: admit.v1.PauseResponse
+	(*ResumeRequest)(nil),            // 25: admit.v1.ResumeRequest
+	(*ResumeResponse)(nil),           // 26: admit.v1.ResumeResponse
+	(*RevokePermitsRequest)(nil),     // 27: admit.v1.RevokePermitsRequest
+	(*RevokePermitsResponse)(nil),    // 28: admit.v1.RevokePermitsResponse
+	(*Policy)(nil),                   // 29: admit.v1.Policy
+	(*LogPosition)(nil),              // 30: admit.v1.LogPosition
+	(Bucket_Scope)(0),                // 31: admit.v1.Bucket.Scope
+	(*timestamppb.Timestamp)(nil),    // 32: google.protobuf.Timestamp
+	(*Tenant)(nil),                   // 33: admit.v1.Tenant
+	(*durationpb.Duration)(nil),      // 34: google.protobuf.Duration
+	(*Pool)(nil),                     // 35: admit.v1.Pool
+	(*KeyTarget)(nil),                // 36: admit.v1.KeyTarget
+	(*MovePoolRequest)(nil),          // 37: admit.v1.MovePoolRequest
+	(*ListPausedKeysRequest)(nil),    // 38: admit.v1.ListPausedKeysRequest
+	(*MovePoolResponse)(nil),         // 39: admit.v1.MovePoolResponse
+	(*ListPausedKeysResponse)(nil),   // 40: admit.v1.ListPausedKeysResponse
 }
 var file_admit_v1_policy_service_proto_depIdxs = []int32{
-	27, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
+	29, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
 	3,  // 1: admit.v1.ApplyPolicyResponse.draining:type_name -> admit.v1.Draining
-	28, // 2: admit.v1.ApplyPolicyResponse.decided:type_name -> admit.v1.LogPosition
+	30, // 2: admit.v1.ApplyPolicyResponse.decided:type_name -> admit.v1.LogPosition
 	2,  // 3: admit.v1.ApplyPolicyResponse.erased:type_name -> admit.v1.ErasedUsage
-	29, // 4: admit.v1.ErasedUsage.scope:type_name -> admit.v1.Bucket.Scope
-	30, // 5: admit.v1.ErasedUsage.until:type_name -> google.protobuf.Timestamp
+	31, // 4: admit.v1.ErasedUsage.scope:type_name -> admit.v1.Bucket.Scope
+	32, // 5: admit.v1.ErasedUsage.until:type_name -> google.protobuf.Timestamp
 	5,  // 6: admit.v1.PutTenantsRequest.rows:type_name -> admit.v1.TenantPut
-	31, // 7: admit.v1.TenantPut.tenant:type_name -> admit.v1.Tenant
-	28, // 8: admit.v1.PutTenantsResponse.decided:type_name -> admit.v1.LogPosition
-	31, // 9: admit.v1.UpdateTenantRequest.tenant:type_name -> admit.v1.Tenant
-	28, // 10: admit.v1.UpdateTenantResponse.decided:type_name -> admit.v1.LogPosition
-	27, // 11: admit.v1.GetPolicyResponse.policy:type_name -> admit.v1.Policy
-	30, // 12: admit.v1.GetPolicyResponse.applied_at:type_name -> google.protobuf.Timestamp
-	32, // 13: admit.v1.GetPolicyResponse.age:type_name -> google.protobuf.Duration
-	33, // 14: admit.v1.GetPoolResponse.pool:type_name -> admit.v1.Pool
-	32, // 15: admit.v1.GetPoolResponse.age:type_name -> google.protobuf.Duration
+	33, // 7: admit.v1.TenantPut.tenant:type_name -> admit.v1.Tenant
+	30, // 8: admit.v1.PutTenantsResponse.decided:type_name -> admit.v1.LogPosition
+	33, // 9: admit.v1.UpdateTenantRequest.tenant:type_name -> admit.v1.Tenant
+	30, // 10: admit.v1.UpdateTenantResponse.decided:type_name -> admit.v1.LogPosition
+	29, // 11: admit.v1.GetPolicyResponse.policy:type_name -> admit.v1.Policy
+	32, // 12: admit.v1.GetPolicyResponse.applied_at:type_name -> google.protobuf.Timestamp
+	34, // 13: admit.v1.GetPolicyResponse.age:type_name -> google.protobuf.Duration
+	35, // 14: admit.v1.GetPoolResponse.pool:type_name -> admit.v1.Pool
+	34, // 15: admit.v1.GetPoolResponse.age:type_name -> google.protobuf.Duration
 	15, // 16: admit.v1.ListRevisionsResponse.revisions:type_name -> admit.v1.PolicyRevision
-	32, // 17: admit.v1.ListRevisionsResponse.age:type_name -> google.protobuf.Duration
-	30, // 18: admit.v1.PolicyRevision.applied_at:type_name -> google.protobuf.Timestamp
-	28, // 19: admit.v1.ResetBucketResponse.decided:type_name -> admit.v1.LogPosition
-	28, // 20: admit.v1.CreditBucketResponse.decided:type_name -> admit.v1.LogPosition
-	21, // 21: admit.v1.PauseRequest.group:type_name -> admit.v1.GroupTarget
-	28, // 22: admit.v1.PauseResponse.decided:type_name -> admit.v1.LogPosition
-	21, // 23: admit.v1.ResumeRequest.group:type_name -> admit.v1.GroupTarget
-	34, // 24: admit.v1.ResumeRequest.key:type_name -> admit.v1.KeyTarget
-	28, // 25: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
-	28, // 26: admit.v1.RevokePermitsResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 27: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
-	9,  // 28: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
-	11, // 29: admit.v1.PolicyService.GetPool:input_type -> admit.v1.GetPoolRequest
-	13, // 30: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
-	35, // 31: admit.v1.PolicyService.MovePool:input_type -> admit.v1.MovePoolRequest
-	4,  // 32: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
-	7,  // 33: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
-	16, // 34: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
-	18, // 35: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
-	20, // 36: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
-	23, // 37: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
-	36, // 38: admit.v1.PolicyService.ListPausedKeys:input_type -> admit.v1.ListPausedKeysRequest
-	25, // 39: admit.v1.PolicyService.RevokePermits:input_type -> admit.v1.RevokePermitsRequest
-	1,  // 40: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
-	10, // 41: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
-	12, // 42: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
-	14, // 43: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
-	37, // 44: admit.v1.PolicyService.MovePool:output_type -> admit.v1.MovePoolResponse
-	6,  // 45: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
-	8,  // 46: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
-	17, // 47: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
-	19, // 48: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
-	22, // 49: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
-	24, // 50: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
-	38, // 51: admit.v1.PolicyService.ListPausedKeys:output_type -> admit.v1.ListPausedKeysResponse
-	26, // 52: admit.v1.PolicyService.RevokePermits:output_type -> admit.v1.RevokePermitsResponse
-	40, // [40:53] is the sub-list for method output_type
-	27, // [27:40] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	34, // 17: admit.v1.ListRevisionsResponse.age:type_name -> google.protobuf.Duration
+	32, // 18: admit.v1.PolicyRevision.applied_at:type_name -> google.protobuf.Timestamp
+	32, // 19: admit.v1.SetBillingPeriodRequest.start:type_name -> google.protobuf.Timestamp
+	30, // 20: admit.v1.SetBillingPeriodResponse.decided:type_name -> admit.v1.LogPosition
+	30, // 21: admit.v1.ResetBucketResponse.decided:type_name -> admit.v1.LogPosition
+	30, // 22: admit.v1.CreditBucketResponse.decided:type_name -> admit.v1.LogPosition
+	23, // 23: admit.v1.PauseRequest.group:type_name -> admit.v1.GroupTarget
+	30, // 24: admit.v1.PauseResponse.decided:type_name -> admit.v1.LogPosition
+	23, // 25: admit.v1.ResumeRequest.group:type_name -> admit.v1.GroupTarget
+	36, // 26: admit.v1.ResumeRequest.key:type_name -> admit.v1.KeyTarget
+	30, // 27: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
+	30, // 28: admit.v1.RevokePermitsResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 29: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
+	9,  // 30: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
+	11, // 31: admit.v1.PolicyService.GetPool:input_type -> admit.v1.GetPoolRequest
+	13, // 32: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
+	37, // 33: admit.v1.PolicyService.MovePool:input_type -> admit.v1.MovePoolRequest
+	4,  // 34: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
+	7,  // 35: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
+	16, // 36: admit.v1.PolicyService.SetBillingPeriod:input_type -> admit.v1.SetBillingPeriodRequest
+	18, // 37: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
+	20, // 38: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
+	22, // 39: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
+	25, // 40: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
+	38, // 41: admit.v1.PolicyService.ListPausedKeys:input_type -> admit.v1.ListPausedKeysRequest
+	27, // 42: admit.v1.PolicyService.RevokePermits:input_type -> admit.v1.RevokePermitsRequest
+	1,  // 43: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
+	10, // 44: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
+	12, // 45: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
+	14, // 46: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
+	39, // 47: admit.v1.PolicyService.MovePool:output_type -> admit.v1.MovePoolResponse
+	6,  // 48: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
+	8,  // 49: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
+	17, // 50: admit.v1.PolicyService.SetBillingPeriod:output_type -> admit.v1.SetBillingPeriodResponse
+	19, // 51: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
+	21, // 52: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
+	24, // 53: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
+	26, // 54: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
+	40, // 55: admit.v1.PolicyService.ListPausedKeys:output_type -> admit.v1.ListPausedKeysResponse
+	28, // 56: admit.v1.PolicyService.RevokePermits:output_type -> admit.v1.RevokePermitsResponse
+	43, // [43:57] is the sub-list for method output_type
+	29, // [29:43] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_service_proto_init() }
@@ -2320,20 +2474,20 @@ func file_admit_v1_policy_service_proto_init() {
 	file_admit_v1_paused_key_proto_init()
 	file_admit_v1_policy_proto_init()
 	file_admit_v1_policy_service_proto_msgTypes[0].OneofWrappers = []any{}
-	file_admit_v1_policy_service_proto_msgTypes[20].OneofWrappers = []any{
+	file_admit_v1_policy_service_proto_msgTypes[22].OneofWrappers = []any{
 		(*PauseRequest_Tenant)(nil),
 		(*PauseRequest_Lane)(nil),
 		(*PauseRequest_Bucket)(nil),
 		(*PauseRequest_Group)(nil),
 	}
-	file_admit_v1_policy_service_proto_msgTypes[23].OneofWrappers = []any{
+	file_admit_v1_policy_service_proto_msgTypes[25].OneofWrappers = []any{
 		(*ResumeRequest_Tenant)(nil),
 		(*ResumeRequest_Lane)(nil),
 		(*ResumeRequest_Bucket)(nil),
 		(*ResumeRequest_Group)(nil),
 		(*ResumeRequest_Key)(nil),
 	}
-	file_admit_v1_policy_service_proto_msgTypes[25].OneofWrappers = []any{
+	file_admit_v1_policy_service_proto_msgTypes[27].OneofWrappers = []any{
 		(*RevokePermitsRequest_Fence)(nil),
 		(*RevokePermitsRequest_WorkerId)(nil),
 	}
@@ -2343,7 +2497,7 @@ func file_admit_v1_policy_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_policy_service_proto_rawDesc), len(file_admit_v1_policy_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

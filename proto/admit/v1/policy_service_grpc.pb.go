@@ -19,19 +19,20 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	PolicyService_ApplyPolicy_FullMethodName    = "/admit.v1.PolicyService/ApplyPolicy"
-	PolicyService_GetPolicy_FullMethodName      = "/admit.v1.PolicyService/GetPolicy"
-	PolicyService_GetPool_FullMethodName        = "/admit.v1.PolicyService/GetPool"
-	PolicyService_ListRevisions_FullMethodName  = "/admit.v1.PolicyService/ListRevisions"
-	PolicyService_MovePool_FullMethodName       = "/admit.v1.PolicyService/MovePool"
-	PolicyService_PutTenants_FullMethodName     = "/admit.v1.PolicyService/PutTenants"
-	PolicyService_UpdateTenant_FullMethodName   = "/admit.v1.PolicyService/UpdateTenant"
-	PolicyService_ResetBucket_FullMethodName    = "/admit.v1.PolicyService/ResetBucket"
-	PolicyService_CreditBucket_FullMethodName   = "/admit.v1.PolicyService/CreditBucket"
-	PolicyService_Pause_FullMethodName          = "/admit.v1.PolicyService/Pause"
-	PolicyService_Resume_FullMethodName         = "/admit.v1.PolicyService/Resume"
-	PolicyService_ListPausedKeys_FullMethodName = "/admit.v1.PolicyService/ListPausedKeys"
-	PolicyService_RevokePermits_FullMethodName  = "/admit.v1.PolicyService/RevokePermits"
+	PolicyService_ApplyPolicy_FullMethodName      = "/admit.v1.PolicyService/ApplyPolicy"
+	PolicyService_GetPolicy_FullMethodName        = "/admit.v1.PolicyService/GetPolicy"
+	PolicyService_GetPool_FullMethodName          = "/admit.v1.PolicyService/GetPool"
+	PolicyService_ListRevisions_FullMethodName    = "/admit.v1.PolicyService/ListRevisions"
+	PolicyService_MovePool_FullMethodName         = "/admit.v1.PolicyService/MovePool"
+	PolicyService_PutTenants_FullMethodName       = "/admit.v1.PolicyService/PutTenants"
+	PolicyService_UpdateTenant_FullMethodName     = "/admit.v1.PolicyService/UpdateTenant"
+	PolicyService_SetBillingPeriod_FullMethodName = "/admit.v1.PolicyService/SetBillingPeriod"
+	PolicyService_ResetBucket_FullMethodName      = "/admit.v1.PolicyService/ResetBucket"
+	PolicyService_CreditBucket_FullMethodName     = "/admit.v1.PolicyService/CreditBucket"
+	PolicyService_Pause_FullMethodName            = "/admit.v1.PolicyService/Pause"
+	PolicyService_Resume_FullMethodName           = "/admit.v1.PolicyService/Resume"
+	PolicyService_ListPausedKeys_FullMethodName   = "/admit.v1.PolicyService/ListPausedKeys"
+	PolicyService_RevokePermits_FullMethodName    = "/admit.v1.PolicyService/RevokePermits"
 )
 
 // PolicyServiceClient is the client API for PolicyService service.
@@ -108,6 +109,14 @@ type PolicyServiceClient interface {
 	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;
 	// LIMIT_REACHED: limits.tenant_rows).
 	UpdateTenant(ctx context.Context, in *UpdateTenantRequest, opts ...grpc.CallOption) (*UpdateTenantResponse, error)
+	// SetBillingPeriod renews or tops up a tenant's one_shot bucket. The first
+	// `start`, and each later one, clears the usage and replaces the top-up. The
+	// same `start` can only raise the top-up, and an earlier one changes nothing.
+	// So calls may repeat, in any order. Requires feature level 6.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT),
+	// FAILED_PRECONDITION (UPGRADE_REQUIRED; LIMIT_REACHED for a new tenant).
+	SetBillingPeriod(ctx context.Context, in *SetBillingPeriodRequest, opts ...grpc.CallOption) (*SetBillingPeriodResponse, error)
 	// ResetBucket makes a bucket full: it clears usage and debt. A pause stays, and
 	// so do tokens that sidecars have leased. Permits from before get no refund.
 	// Not idempotent: a second call also clears what was used in between, so an
@@ -222,6 +231,16 @@ func (c *policyServiceClient) UpdateTenant(ctx context.Context, in *UpdateTenant
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpdateTenantResponse)
 	err := c.cc.Invoke(ctx, PolicyService_UpdateTenant_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *policyServiceClient) SetBillingPeriod(ctx context.Context, in *SetBillingPeriodRequest, opts ...grpc.CallOption) (*SetBillingPeriodResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetBillingPeriodResponse)
+	err := c.cc.Invoke(ctx, PolicyService_SetBillingPeriod_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -362,6 +381,14 @@ type PolicyServiceServer interface {
 	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;
 	// LIMIT_REACHED: limits.tenant_rows).
 	UpdateTenant(context.Context, *UpdateTenantRequest) (*UpdateTenantResponse, error)
+	// SetBillingPeriod renews or tops up a tenant's one_shot bucket. The first
+	// `start`, and each later one, clears the usage and replaces the top-up. The
+	// same `start` can only raise the top-up, and an earlier one changes nothing.
+	// So calls may repeat, in any order. Requires feature level 6.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT),
+	// FAILED_PRECONDITION (UPGRADE_REQUIRED; LIMIT_REACHED for a new tenant).
+	SetBillingPeriod(context.Context, *SetBillingPeriodRequest) (*SetBillingPeriodResponse, error)
 	// ResetBucket makes a bucket full: it clears usage and debt. A pause stays, and
 	// so do tokens that sidecars have leased. Permits from before get no refund.
 	// Not idempotent: a second call also clears what was used in between, so an
@@ -432,6 +459,9 @@ func (UnimplementedPolicyServiceServer) PutTenants(context.Context, *PutTenantsR
 }
 func (UnimplementedPolicyServiceServer) UpdateTenant(context.Context, *UpdateTenantRequest) (*UpdateTenantResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateTenant not implemented")
+}
+func (UnimplementedPolicyServiceServer) SetBillingPeriod(context.Context, *SetBillingPeriodRequest) (*SetBillingPeriodResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetBillingPeriod not implemented")
 }
 func (UnimplementedPolicyServiceServer) ResetBucket(context.Context, *ResetBucketRequest) (*ResetBucketResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResetBucket not implemented")
@@ -598,6 +628,24 @@ func _PolicyService_UpdateTenant_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PolicyService_SetBillingPeriod_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetBillingPeriodRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PolicyServiceServer).SetBillingPeriod(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PolicyService_SetBillingPeriod_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PolicyServiceServer).SetBillingPeriod(ctx, req.(*SetBillingPeriodRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PolicyService_ResetBucket_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ResetBucketRequest)
 	if err := dec(in); err != nil {
@@ -740,6 +788,10 @@ var PolicyService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdateTenant",
 			Handler:    _PolicyService_UpdateTenant_Handler,
+		},
+		{
+			MethodName: "SetBillingPeriod",
+			Handler:    _PolicyService_SetBillingPeriod_Handler,
 		},
 		{
 			MethodName: "ResetBucket",

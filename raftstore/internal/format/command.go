@@ -142,6 +142,8 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_UpdateTenant{UpdateTenant: mapper.UpdateTenantToStorage(op)}}, nil
 	case *admission.Revoke:
 		return &storagev1.Op{Kind: &storagev1.Op_Revoke{Revoke: mapper.RevokeToStorage(op)}}, nil
+	case *admission.SetBillingPeriod:
+		return &storagev1.Op{Kind: &storagev1.Op_SetBillingPeriod{SetBillingPeriod: mapper.SetBillingPeriodToStorage(op)}}, nil
 	case *admission.CreditBucket:
 		return &storagev1.Op{Kind: &storagev1.Op_CreditBucket{CreditBucket: mapper.CreditBucketToStorage(op)}}, nil
 	case *admission.MovePool:
@@ -200,6 +202,8 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		return mapper.UpdateTenantFromStorage(k.UpdateTenant), nil
 	case *storagev1.Op_Revoke:
 		return mapper.RevokeFromStorage(k.Revoke), nil
+	case *storagev1.Op_SetBillingPeriod:
+		return mapper.SetBillingPeriodFromStorage(k.SetBillingPeriod), nil
 	case *storagev1.Op_CreditBucket:
 		return mapper.CreditBucketFromStorage(k.CreditBucket), nil
 	case *storagev1.Op_MovePool:

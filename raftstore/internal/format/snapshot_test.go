@@ -195,7 +195,10 @@ func everyRow() []admission.Row {
 			Calendars:   []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3, Bucket: "b", OriginalEnd: 4}},
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
-		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
+		admission.TenantRow{
+			Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket},
+			Periods: []admission.BillingPeriod{{Bucket: "b", Start: 1, TopUp: 2}},
+		},
 		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4, Log: "\xff\x01", PausedUntil: 5, Throttles: 6, Adaptive: learned, Excess: 7},
 		admission.FlowRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,

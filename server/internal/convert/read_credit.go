@@ -30,6 +30,19 @@ func ReadCreditBucket(in *admitv1.CreditBucketRequest) (*admission.CreditBucket,
 	return op, c.Err()
 }
 
+// ReadBillingPeriod leaves the bucket's kind to the core, because it depends on the policy.
+func ReadBillingPeriod(in *admitv1.SetBillingPeriodRequest) (*admission.SetBillingPeriod, error) {
+	c := NewChecker()
+	op := &admission.SetBillingPeriod{Pool: c.name("pool", in.GetPool()), Tenant: c.identity("tenant", in.GetTenant())}
+	op.Period = admission.BillingPeriod{Bucket: c.name("bucket", in.GetBucket()), TopUp: c.Between("top_up", in.GetTopUp(), 0, MaxCost)}
+	if in.GetStart() == nil {
+		c.Fail("start", "is required; pass the time at which the billing period began")
+	} else {
+		op.Period.Start = c.wall("start", in.GetStart())
+	}
+	return op, c.Err()
+}
+
 func (c Checker) bucketTarget(in bucketTarget) *admission.CreditBucket {
 	if n := len(in.GetKey()); n > maxKeyValue {
 		c.Fail("key", "has %d bytes, at most %d are allowed", n, maxKeyValue)

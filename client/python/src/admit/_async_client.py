@@ -4,6 +4,7 @@ import asyncio
 import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, suppress
+from datetime import datetime
 from typing import Any, Self, Unpack
 
 from . import _events, _job, _quota, _schedule, _usage
@@ -102,6 +103,15 @@ class AsyncClient(BaseClient):
     async def set_quota(self, pool: str, tenant: TenantId, **options: Unpack[_quota.QuotaOptions]) -> None:
         """Set a tenant's plan or own limits, all or nothing, and keep its other settings. Needs the admin role."""
         await _quota.update(self._connection.aio.rpc, pool, tenant, options)
+
+    async def set_billing_period(
+        self, pool: str, tenant: TenantId, *, bucket: str, start: datetime, top_up: int = 0
+    ) -> None:
+        """Renew a one_shot bucket if `start` is a new period. `top_up` is the total bought in that period.
+
+        A repeated or outdated call changes nothing. Needs the admin role.
+        """
+        await _quota.set_billing_period(self._connection.aio.rpc, pool, tenant, bucket, start, top_up)
 
     async def usage(self, pool: str, **options: Unpack[_usage.UsageOptions]) -> list[_usage.Usage]:
         """Add up the pool's usage ledger, by default for this month, in one row for each group in `by`."""

@@ -6,6 +6,7 @@ import inspect
 import os
 from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from concurrent import futures
+from datetime import datetime
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
 from . import _events, _job, _quota, _schedule, _usage
@@ -88,6 +89,13 @@ class Client(BaseClient):
     def set_quota(self, pool: str, tenant: TenantId, **options: Unpack[_quota.QuotaOptions]) -> None:
         """Set a tenant's plan or own limits, all or nothing, and keep its other settings. Needs the admin role."""
         run_blocking(_quota.update(self._connection.blocking.rpc, pool, tenant, options))
+
+    def set_billing_period(self, pool: str, tenant: TenantId, *, bucket: str, start: datetime, top_up: int = 0) -> None:
+        """Renew a one_shot bucket if `start` is a new period. `top_up` is the total bought in that period.
+
+        A repeated or outdated call changes nothing. Needs the admin role.
+        """
+        run_blocking(_quota.set_billing_period(self._connection.blocking.rpc, pool, tenant, bucket, start, top_up))
 
     def usage(self, pool: str, **options: Unpack[_usage.UsageOptions]) -> list[_usage.Usage]:
         """Add up the pool's usage ledger, by default for this month, in one row for each group in `by`."""

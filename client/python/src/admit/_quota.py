@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, TypedDict
 
 from ._errors import RpcError, upgrade_required
-from ._options import Duration, check_type, for_proto, parse
+from ._options import Duration, check_tokens, check_type, for_proto, parse
 from ._rpc import Rpc
 from ._tenant import TenantId, tenant_name
 
@@ -108,6 +108,26 @@ async def update(rpc: Rpc, pool: str, tenant: TenantId, options: Mapping[str, An
         # A node with plans enrols an unknown tenant that is given one.
         if (plan and error.reason == "UNKNOWN_TENANT") or ("clear" in error._fields and 'got "plan"' in error.message):
             raise upgrade_required("a plan", 5) from error
+        raise
+
+
+async def set_billing_period(rpc: Rpc, pool: str, tenant: TenantId, bucket: str, start: datetime, top_up: int) -> None:
+    from .v1.policy_service_pb2 import SetBillingPeriodRequest
+
+    check_type("pool", pool, str)
+    check_type("bucket", bucket, str)
+    check_type("start", start, datetime)
+    check_tokens("top_up", top_up)
+    if start.utcoffset() is None:
+        raise ValueError(f"start {start} has no time zone; set tzinfo, or call astimezone() for local time")
+    request = SetBillingPeriodRequest(pool=pool, tenant=tenant_name(tenant), bucket=bucket, top_up=top_up)
+    request.start.FromDatetime(start)
+    try:
+        await rpc.call(request)
+    except RpcError as error:
+        if error.code == "UNIMPLEMENTED":
+            message = "a sidecar, or a node without feature level 6, cannot set a billing period"
+            raise RpcError(error.code, error.reason, f"{message}; connect to upgraded nodes") from error
         raise
 
 

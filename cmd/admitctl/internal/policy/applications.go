@@ -24,6 +24,11 @@ type applicationLimit struct {
 	help     string
 }
 
+// apiRecords are the first fields of an API's pool.
+const apiRecords = `  usage: {}  # for admitctl usage
+  events: {}  # for quotas that are nearly or wholly spent
+`
+
 var applications = []application{{
 	name:   "api",
 	plans:  true,
@@ -31,7 +36,7 @@ var applications = []application{{
 	long:   "Print a policy for HTTP middleware. Each tenant, such as the owner of an API key,\nhas its own rate and number of requests in flight.\n\nRepeat --plan to give tenants different limits. The first is the default plan.\nMove a tenant with \"admitctl tenant update POOL TENANT --plan NAME\".",
 	limits: []applicationLimit{{"rpm", 100, "requests per minute for each tenant"}, {"concurrency", 20, "requests in flight for each tenant"}},
 	pool: func(n map[string]int64) string {
-		return fmt.Sprintf(`  buckets:
+		return apiRecords + fmt.Sprintf(`  buckets:
   # For each tenant: a burst of capacity requests, then refill in each period.
   - {name: requests, scope: TENANT, capacity: %d, refill: %[1]d, period: 1m}
   tenants:
@@ -88,8 +93,10 @@ func (a *app) applicationInitCommand(kind application) *cobra.Command {
 	}
 	pool := cmd.Flags().String("pool", kind.name, "name of the pool")
 	var plans, names []string
+	var subscriptions bool
 	if kind.plans {
 		cmd.Flags().StringArrayVar(&plans, "plan", nil, "a plan's limits, as `NAME:rpm=N,monthly=N,concurrency=N`; repeatable")
+		cmd.Flags().BoolVar(&subscriptions, "subscriptions", false, "let your billing webhook renew the monthly quota, instead of the calendar")
 		cmd.Example += "\n  admitctl policy init api --plan free:rpm=60,monthly=1000 --plan pro:rpm=600,monthly=100000,concurrency=50"
 	}
 	for _, l := range kind.limits {
@@ -105,8 +112,8 @@ func (a *app) applicationInitCommand(kind application) *cobra.Command {
 			limits[l.flag] = cmp.Or(limits[l.flag], l.fallback)
 		}
 		fields := kind.pool(limits)
-		if len(plans) > 0 {
-			if fields, err = planPool(plans, limits); err != nil {
+		if len(plans) > 0 || subscriptions {
+			if fields, err = planPool(plans, limits, subscriptions); err != nil {
 				return err
 			}
 		}

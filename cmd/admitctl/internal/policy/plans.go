@@ -58,19 +58,27 @@ func parsePlans(texts []string, flags map[string]int64) (plans []apiPlan, _ erro
 }
 
 // planPool returns the fields of an API's pool with plans.
-func planPool(texts []string, flags map[string]int64) (string, error) {
+func planPool(texts []string, flags map[string]int64, subscriptions bool) (string, error) {
 	plans, err := parsePlans(texts, flags)
 	if err != nil {
 		return "", err
 	}
+	renewal := "window: MONTH"
+	if subscriptions {
+		if len(plans) == 0 || plans[0].limits["monthly"] == 0 {
+			return "", &cli.UsageError{Problem: "--subscriptions needs plans with a quota, such as --plan pro:monthly=1000"}
+		}
+		renewal = "one_shot: true"
+	}
 	var b strings.Builder
+	b.WriteString(apiRecords)
 	first := plans[0]
 	fmt.Fprintf(&b, `  buckets:  # each plan replaces these numbers
   # For each tenant: a burst of capacity requests, then refill in each period.
   - {name: requests, scope: TENANT, capacity: %d, refill: %[1]d, period: 1m}
 `, first.limits["rpm"])
 	if n := first.limits["monthly"]; n > 0 {
-		fmt.Fprintf(&b, "  - {name: monthly, scope: TENANT, capacity: %d, window: MONTH}\n", n)
+		fmt.Fprintf(&b, "  - {name: monthly, scope: TENANT, capacity: %d, %s}\n", n, renewal)
 	}
 	fmt.Fprintf(&b, "  tenants:\n    default_plan: %s\n    plans:\n", yamlName(first.name))
 	for _, p := range plans {

@@ -24,7 +24,7 @@ with "admitctl explain" before you repeat it.`
 func (a *app) bucketCommand() *cobra.Command {
 	cmd := a.pausableCommand("bucket", "BUCKET", "provider")
 	cmd.Short = "Pause, resume, reset and credit a bucket, and list paused keys"
-	cmd.AddCommand(a.bucketResetCommand(), a.bucketCreditCommand(), a.pausedKeysCommand())
+	cmd.AddCommand(a.bucketResetCommand(), a.bucketCreditCommand(), a.billingPeriodCommand(), a.pausedKeysCommand())
 	return cmd
 }
 

@@ -404,6 +404,70 @@ func (x *EditRow) GetCategories() string {
 	return ""
 }
 
+// BillingPeriod is the current billing period of a tenant's one_shot bucket. Level 6.
+type BillingPeriod struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bucket's name.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// When it began, on the wall clock.
+	Start int64 `protobuf:"varint,2,opt,name=start,proto3" json:"start,omitempty"`
+	// What it adds to the capacity.
+	TopUp         int64 `protobuf:"varint,3,opt,name=top_up,json=topUp,proto3" json:"top_up,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BillingPeriod) Reset() {
+	*x = BillingPeriod{}
+	mi := &file_admit_storage_v1_bucket_rows_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BillingPeriod) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BillingPeriod) ProtoMessage() {}
+
+func (x *BillingPeriod) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_bucket_rows_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BillingPeriod.ProtoReflect.Descriptor instead.
+func (*BillingPeriod) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_bucket_rows_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *BillingPeriod) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *BillingPeriod) GetStart() int64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
+func (x *BillingPeriod) GetTopUp() int64 {
+	if x != nil {
+		return x.TopUp
+	}
+	return 0
+}
+
 var File_admit_storage_v1_bucket_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_bucket_rows_proto_rawDesc = "" +
@@ -445,7 +509,11 @@ const file_admit_storage_v1_bucket_rows_proto_rawDesc = "" +
 	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
 	"\n" +
 	"categories\x18\x03 \x01(\tR\n" +
-	"categoriesB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"categories\"T\n" +
+	"\rBillingPeriod\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
+	"\x05start\x18\x02 \x01(\x03R\x05start\x12\x15\n" +
+	"\x06top_up\x18\x03 \x01(\x03R\x05topUpB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_bucket_rows_proto_rawDescOnce sync.Once
@@ -459,21 +527,22 @@ func file_admit_storage_v1_bucket_rows_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_bucket_rows_proto_rawDescData
 }
 
-var file_admit_storage_v1_bucket_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_admit_storage_v1_bucket_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_admit_storage_v1_bucket_rows_proto_goTypes = []any{
-	(*BucketRow)(nil),    // 0: admit.storage.v1.BucketRow
-	(*LanePauseRow)(nil), // 1: admit.storage.v1.LanePauseRow
-	(*ChargeRow)(nil),    // 2: admit.storage.v1.ChargeRow
-	(*EditRow)(nil),      // 3: admit.storage.v1.EditRow
-	(*AdaptiveRow)(nil),  // 4: admit.storage.v1.AdaptiveRow
-	(*Calendar)(nil),     // 5: admit.storage.v1.Calendar
+	(*BucketRow)(nil),     // 0: admit.storage.v1.BucketRow
+	(*LanePauseRow)(nil),  // 1: admit.storage.v1.LanePauseRow
+	(*ChargeRow)(nil),     // 2: admit.storage.v1.ChargeRow
+	(*EditRow)(nil),       // 3: admit.storage.v1.EditRow
+	(*BillingPeriod)(nil), // 4: admit.storage.v1.BillingPeriod
+	(*AdaptiveRow)(nil),   // 5: admit.storage.v1.AdaptiveRow
+	(*Calendar)(nil),      // 6: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_bucket_rows_proto_depIdxs = []int32{
 	2, // 0: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	4, // 1: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
+	5, // 1: admit.storage.v1.BucketRow.adaptive:type_name -> admit.storage.v1.AdaptiveRow
 	1, // 2: admit.storage.v1.BucketRow.lane_pauses:type_name -> admit.storage.v1.LanePauseRow
 	3, // 3: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	5, // 4: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	6, // 4: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
 	5, // [5:5] is the sub-list for method output_type
 	5, // [5:5] is the sub-list for method input_type
 	5, // [5:5] is the sub-list for extension type_name
@@ -494,7 +563,7 @@ func file_admit_storage_v1_bucket_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_bucket_rows_proto_rawDesc), len(file_admit_storage_v1_bucket_rows_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -209,6 +209,7 @@ type Op struct {
 	//	*Op_CorrectUsage
 	//	*Op_CancelEntries
 	//	*Op_MovePool
+	//	*Op_SetBillingPeriod
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -485,6 +486,15 @@ func (x *Op) GetMovePool() *MovePool {
 	return nil
 }
 
+func (x *Op) GetSetBillingPeriod() *SetBillingPeriod {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_SetBillingPeriod); ok {
+			return x.SetBillingPeriod
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -619,6 +629,11 @@ type Op_MovePool struct {
 	MovePool *MovePool `protobuf:"bytes,33,opt,name=move_pool,json=movePool,proto3,oneof"`
 }
 
+type Op_SetBillingPeriod struct {
+	// Level 6.
+	SetBillingPeriod *SetBillingPeriod `protobuf:"bytes,34,opt,name=set_billing_period,json=setBillingPeriod,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -670,6 +685,8 @@ func (*Op_CorrectUsage) isOp_Kind() {}
 func (*Op_CancelEntries) isOp_Kind() {}
 
 func (*Op_MovePool) isOp_Kind() {}
+
+func (*Op_SetBillingPeriod) isOp_Kind() {}
 
 // Revoke makes permits expire for an operator.
 type Revoke struct {
@@ -735,6 +752,70 @@ func (x *Revoke) GetWorkerId() string {
 	return ""
 }
 
+// SetBillingPeriod starts a billing period or raises its top-up.
+type SetBillingPeriod struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The period.
+	Period        *BillingPeriod `protobuf:"bytes,3,opt,name=period,proto3" json:"period,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetBillingPeriod) Reset() {
+	*x = SetBillingPeriod{}
+	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetBillingPeriod) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetBillingPeriod) ProtoMessage() {}
+
+func (x *SetBillingPeriod) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetBillingPeriod.ProtoReflect.Descriptor instead.
+func (*SetBillingPeriod) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *SetBillingPeriod) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *SetBillingPeriod) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *SetBillingPeriod) GetPeriod() *BillingPeriod {
+	if x != nil {
+		return x.Period
+	}
+	return nil
+}
+
 // CreditBucket returns tokens to a bucket for an operator.
 type CreditBucket struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -756,7 +837,7 @@ type CreditBucket struct {
 
 func (x *CreditBucket) Reset() {
 	*x = CreditBucket{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -768,7 +849,7 @@ func (x *CreditBucket) String() string {
 func (*CreditBucket) ProtoMessage() {}
 
 func (x *CreditBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -781,7 +862,7 @@ func (x *CreditBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreditBucket.ProtoReflect.Descriptor instead.
 func (*CreditBucket) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreditBucket) GetPool() string {
@@ -837,7 +918,7 @@ type Upgrade struct {
 
 func (x *Upgrade) Reset() {
 	*x = Upgrade{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +930,7 @@ func (x *Upgrade) String() string {
 func (*Upgrade) ProtoMessage() {}
 
 func (x *Upgrade) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +943,7 @@ func (x *Upgrade) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upgrade.ProtoReflect.Descriptor instead.
 func (*Upgrade) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Upgrade) GetLevel() uint32 {
@@ -884,7 +965,7 @@ type TermStart struct {
 
 func (x *TermStart) Reset() {
 	*x = TermStart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -896,7 +977,7 @@ func (x *TermStart) String() string {
 func (*TermStart) ProtoMessage() {}
 
 func (x *TermStart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -909,7 +990,7 @@ func (x *TermStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermStart.ProtoReflect.Descriptor instead.
 func (*TermStart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TermStart) GetGap() int64 {
@@ -938,7 +1019,7 @@ type ApplyPolicy struct {
 
 func (x *ApplyPolicy) Reset() {
 	*x = ApplyPolicy{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -950,7 +1031,7 @@ func (x *ApplyPolicy) String() string {
 func (*ApplyPolicy) ProtoMessage() {}
 
 func (x *ApplyPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -963,7 +1044,7 @@ func (x *ApplyPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPolicy.ProtoReflect.Descriptor instead.
 func (*ApplyPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ApplyPolicy) GetPolicy() *Policy {
@@ -1014,7 +1095,7 @@ type PutTenants struct {
 
 func (x *PutTenants) Reset() {
 	*x = PutTenants{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1107,7 @@ func (x *PutTenants) String() string {
 func (*PutTenants) ProtoMessage() {}
 
 func (x *PutTenants) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1120,7 @@ func (x *PutTenants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTenants.ProtoReflect.Descriptor instead.
 func (*PutTenants) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PutTenants) GetPool() string {
@@ -1071,7 +1152,7 @@ type UpdateTenant struct {
 
 func (x *UpdateTenant) Reset() {
 	*x = UpdateTenant{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1164,7 @@ func (x *UpdateTenant) String() string {
 func (*UpdateTenant) ProtoMessage() {}
 
 func (x *UpdateTenant) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1177,7 @@ func (x *UpdateTenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTenant.ProtoReflect.Descriptor instead.
 func (*UpdateTenant) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdateTenant) GetPool() string {
@@ -1133,7 +1214,7 @@ type TenantPut struct {
 
 func (x *TenantPut) Reset() {
 	*x = TenantPut{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1145,7 +1226,7 @@ func (x *TenantPut) String() string {
 func (*TenantPut) ProtoMessage() {}
 
 func (x *TenantPut) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1158,7 +1239,7 @@ func (x *TenantPut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPut.ProtoReflect.Descriptor instead.
 func (*TenantPut) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TenantPut) GetTenant() *TenantPolicy {
@@ -1196,7 +1277,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1208,7 +1289,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1221,7 +1302,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Pause) GetKind() uint32 {
@@ -1313,7 +1394,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1325,7 +1406,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1338,7 +1419,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Acquire) GetPool() string {
@@ -1487,7 +1568,7 @@ type WaiterKey struct {
 
 func (x *WaiterKey) Reset() {
 	*x = WaiterKey{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1499,7 +1580,7 @@ func (x *WaiterKey) String() string {
 func (*WaiterKey) ProtoMessage() {}
 
 func (x *WaiterKey) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1512,7 +1593,7 @@ func (x *WaiterKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaiterKey.ProtoReflect.Descriptor instead.
 func (*WaiterKey) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WaiterKey) GetIndex() uint64 {
@@ -1540,7 +1621,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1633,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1646,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Detach) GetWaiter() *WaiterKey {
@@ -1594,7 +1675,7 @@ type ReportDemand struct {
 
 func (x *ReportDemand) Reset() {
 	*x = ReportDemand{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1606,7 +1687,7 @@ func (x *ReportDemand) String() string {
 func (*ReportDemand) ProtoMessage() {}
 
 func (x *ReportDemand) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1619,7 +1700,7 @@ func (x *ReportDemand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportDemand.ProtoReflect.Descriptor instead.
 func (*ReportDemand) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReportDemand) GetPool() string {
@@ -1690,7 +1771,7 @@ type NextDue struct {
 
 func (x *NextDue) Reset() {
 	*x = NextDue{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1702,7 +1783,7 @@ func (x *NextDue) String() string {
 func (*NextDue) ProtoMessage() {}
 
 func (x *NextDue) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1715,7 +1796,7 @@ func (x *NextDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextDue.ProtoReflect.Descriptor instead.
 func (*NextDue) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *NextDue) GetPool() string {
@@ -1817,7 +1898,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1910,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1923,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Node) GetId() string {
@@ -1885,7 +1966,7 @@ type Renew struct {
 
 func (x *Renew) Reset() {
 	*x = Renew{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1897,7 +1978,7 @@ func (x *Renew) String() string {
 func (*Renew) ProtoMessage() {}
 
 func (x *Renew) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1910,7 +1991,7 @@ func (x *Renew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Renew.ProtoReflect.Descriptor instead.
 func (*Renew) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Renew) GetTokens() []*Token {
@@ -1990,7 +2071,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2002,7 +2083,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2015,7 +2096,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Release) GetToken() *Token {
@@ -2147,7 +2228,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2159,7 +2240,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2172,7 +2253,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Token) GetEpoch() uint32 {
@@ -2216,7 +2297,7 @@ type Take struct {
 
 func (x *Take) Reset() {
 	*x = Take{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2309,7 @@ func (x *Take) String() string {
 func (*Take) ProtoMessage() {}
 
 func (x *Take) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2322,7 @@ func (x *Take) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Take.ProtoReflect.Descriptor instead.
 func (*Take) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Take) GetPool() string {
@@ -2283,7 +2364,7 @@ type TakePart struct {
 
 func (x *TakePart) Reset() {
 	*x = TakePart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2295,7 +2376,7 @@ func (x *TakePart) String() string {
 func (*TakePart) ProtoMessage() {}
 
 func (x *TakePart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2308,7 +2389,7 @@ func (x *TakePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakePart.ProtoReflect.Descriptor instead.
 func (*TakePart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TakePart) GetTenant() string {
@@ -2390,7 +2471,7 @@ type LeaseShare struct {
 
 func (x *LeaseShare) Reset() {
 	*x = LeaseShare{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2402,7 +2483,7 @@ func (x *LeaseShare) String() string {
 func (*LeaseShare) ProtoMessage() {}
 
 func (x *LeaseShare) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2415,7 +2496,7 @@ func (x *LeaseShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseShare.ProtoReflect.Descriptor instead.
 func (*LeaseShare) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LeaseShare) GetPool() string {
@@ -2480,7 +2561,7 @@ type Boundary struct {
 
 func (x *Boundary) Reset() {
 	*x = Boundary{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2492,7 +2573,7 @@ func (x *Boundary) String() string {
 func (*Boundary) ProtoMessage() {}
 
 func (x *Boundary) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,7 +2586,7 @@ func (x *Boundary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boundary.ProtoReflect.Descriptor instead.
 func (*Boundary) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Boundary) GetCalendar() *Calendar {
@@ -2539,7 +2620,7 @@ type MovePool struct {
 
 func (x *MovePool) Reset() {
 	*x = MovePool{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2632,7 @@ func (x *MovePool) String() string {
 func (*MovePool) ProtoMessage() {}
 
 func (x *MovePool) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2564,7 +2645,7 @@ func (x *MovePool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovePool.ProtoReflect.Descriptor instead.
 func (*MovePool) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *MovePool) GetPool() string {
@@ -2599,7 +2680,7 @@ var File_admit_storage_v1_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\"\xd4\x01\n" +
+	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\"admit/storage/v1/bucket_rows.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a\x1eadmit/storage/v1/records.proto\"\xd4\x01\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposal\x18\x01 \x01(\x06R\bproposal\x12\f\n" +
 	"\x01t\x18\x02 \x01(\x03R\x01t\x12\f\n" +
@@ -2611,7 +2692,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xc0\f\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\x94\r\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2645,12 +2726,17 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x06revoke\x18\x1e \x01(\v2\x18.admit.storage.v1.RevokeH\x00R\x06revoke\x12E\n" +
 	"\rcorrect_usage\x18\x1f \x01(\v2\x1e.admit.storage.v1.CorrectUsageH\x00R\fcorrectUsage\x12H\n" +
 	"\x0ecancel_entries\x18  \x01(\v2\x1f.admit.storage.v1.CancelEntriesH\x00R\rcancelEntries\x129\n" +
-	"\tmove_pool\x18! \x01(\v2\x1a.admit.storage.v1.MovePoolH\x00R\bmovePoolB\x06\n" +
+	"\tmove_pool\x18! \x01(\v2\x1a.admit.storage.v1.MovePoolH\x00R\bmovePool\x12R\n" +
+	"\x12set_billing_period\x18\" \x01(\v2\".admit.storage.v1.SetBillingPeriodH\x00R\x10setBillingPeriodB\x06\n" +
 	"\x04kind\"O\n" +
 	"\x06Revoke\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x1b\n" +
-	"\tworker_id\x18\x03 \x01(\tR\bworkerId\"\x90\x01\n" +
+	"\tworker_id\x18\x03 \x01(\tR\bworkerId\"w\n" +
+	"\x10SetBillingPeriod\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x127\n" +
+	"\x06period\x18\x03 \x01(\v2\x1f.admit.storage.v1.BillingPeriodR\x06period\"\x90\x01\n" +
 	"\fCreditBucket\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
@@ -2820,95 +2906,99 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_admit_storage_v1_command_proto_goTypes = []any{
-	(*Command)(nil),        // 0: admit.storage.v1.Command
-	(*Check)(nil),          // 1: admit.storage.v1.Check
-	(*Op)(nil),             // 2: admit.storage.v1.Op
-	(*Revoke)(nil),         // 3: admit.storage.v1.Revoke
-	(*CreditBucket)(nil),   // 4: admit.storage.v1.CreditBucket
-	(*Upgrade)(nil),        // 5: admit.storage.v1.Upgrade
-	(*TermStart)(nil),      // 6: admit.storage.v1.TermStart
-	(*ApplyPolicy)(nil),    // 7: admit.storage.v1.ApplyPolicy
-	(*PutTenants)(nil),     // 8: admit.storage.v1.PutTenants
-	(*UpdateTenant)(nil),   // 9: admit.storage.v1.UpdateTenant
-	(*TenantPut)(nil),      // 10: admit.storage.v1.TenantPut
-	(*Pause)(nil),          // 11: admit.storage.v1.Pause
-	(*Acquire)(nil),        // 12: admit.storage.v1.Acquire
-	(*WaiterKey)(nil),      // 13: admit.storage.v1.WaiterKey
-	(*Detach)(nil),         // 14: admit.storage.v1.Detach
-	(*ReportDemand)(nil),   // 15: admit.storage.v1.ReportDemand
-	(*NextDue)(nil),        // 16: admit.storage.v1.NextDue
-	(*Node)(nil),           // 17: admit.storage.v1.Node
-	(*Renew)(nil),          // 18: admit.storage.v1.Renew
-	(*Release)(nil),        // 19: admit.storage.v1.Release
-	(*Token)(nil),          // 20: admit.storage.v1.Token
-	(*Take)(nil),           // 21: admit.storage.v1.Take
-	(*TakePart)(nil),       // 22: admit.storage.v1.TakePart
-	(*LeaseShare)(nil),     // 23: admit.storage.v1.LeaseShare
-	(*Boundary)(nil),       // 24: admit.storage.v1.Boundary
-	(*MovePool)(nil),       // 25: admit.storage.v1.MovePool
-	nil,                    // 26: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Schedule)(nil),       // 27: admit.storage.v1.Schedule
-	(*Unschedule)(nil),     // 28: admit.storage.v1.Unschedule
-	(*Redrive)(nil),        // 29: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),      // 30: admit.storage.v1.PurgeDead
-	(*Publish)(nil),        // 31: admit.storage.v1.Publish
-	(*CommitOffset)(nil),   // 32: admit.storage.v1.CommitOffset
-	(*DeleteConsumer)(nil), // 33: admit.storage.v1.DeleteConsumer
-	(*CorrectUsage)(nil),   // 34: admit.storage.v1.CorrectUsage
-	(*CancelEntries)(nil),  // 35: admit.storage.v1.CancelEntries
-	(*Policy)(nil),         // 36: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 37: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 38: admit.storage.v1.Calendar
+	(*Command)(nil),          // 0: admit.storage.v1.Command
+	(*Check)(nil),            // 1: admit.storage.v1.Check
+	(*Op)(nil),               // 2: admit.storage.v1.Op
+	(*Revoke)(nil),           // 3: admit.storage.v1.Revoke
+	(*SetBillingPeriod)(nil), // 4: admit.storage.v1.SetBillingPeriod
+	(*CreditBucket)(nil),     // 5: admit.storage.v1.CreditBucket
+	(*Upgrade)(nil),          // 6: admit.storage.v1.Upgrade
+	(*TermStart)(nil),        // 7: admit.storage.v1.TermStart
+	(*ApplyPolicy)(nil),      // 8: admit.storage.v1.ApplyPolicy
+	(*PutTenants)(nil),       // 9: admit.storage.v1.PutTenants
+	(*UpdateTenant)(nil),     // 10: admit.storage.v1.UpdateTenant
+	(*TenantPut)(nil),        // 11: admit.storage.v1.TenantPut
+	(*Pause)(nil),            // 12: admit.storage.v1.Pause
+	(*Acquire)(nil),          // 13: admit.storage.v1.Acquire
+	(*WaiterKey)(nil),        // 14: admit.storage.v1.WaiterKey
+	(*Detach)(nil),           // 15: admit.storage.v1.Detach
+	(*ReportDemand)(nil),     // 16: admit.storage.v1.ReportDemand
+	(*NextDue)(nil),          // 17: admit.storage.v1.NextDue
+	(*Node)(nil),             // 18: admit.storage.v1.Node
+	(*Renew)(nil),            // 19: admit.storage.v1.Renew
+	(*Release)(nil),          // 20: admit.storage.v1.Release
+	(*Token)(nil),            // 21: admit.storage.v1.Token
+	(*Take)(nil),             // 22: admit.storage.v1.Take
+	(*TakePart)(nil),         // 23: admit.storage.v1.TakePart
+	(*LeaseShare)(nil),       // 24: admit.storage.v1.LeaseShare
+	(*Boundary)(nil),         // 25: admit.storage.v1.Boundary
+	(*MovePool)(nil),         // 26: admit.storage.v1.MovePool
+	nil,                      // 27: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Schedule)(nil),         // 28: admit.storage.v1.Schedule
+	(*Unschedule)(nil),       // 29: admit.storage.v1.Unschedule
+	(*Redrive)(nil),          // 30: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),        // 31: admit.storage.v1.PurgeDead
+	(*Publish)(nil),          // 32: admit.storage.v1.Publish
+	(*CommitOffset)(nil),     // 33: admit.storage.v1.CommitOffset
+	(*DeleteConsumer)(nil),   // 34: admit.storage.v1.DeleteConsumer
+	(*CorrectUsage)(nil),     // 35: admit.storage.v1.CorrectUsage
+	(*CancelEntries)(nil),    // 36: admit.storage.v1.CancelEntries
+	(*BillingPeriod)(nil),    // 37: admit.storage.v1.BillingPeriod
+	(*Policy)(nil),           // 38: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),     // 39: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),         // 40: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
 	1,  // 1: admit.storage.v1.Command.check:type_name -> admit.storage.v1.Check
-	24, // 2: admit.storage.v1.Command.boundaries:type_name -> admit.storage.v1.Boundary
-	6,  // 3: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
-	7,  // 4: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
-	11, // 5: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
-	12, // 6: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
-	16, // 7: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
-	18, // 8: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
-	19, // 9: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
-	27, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
-	28, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
-	14, // 12: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
-	15, // 13: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
-	29, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
-	30, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
-	21, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
-	23, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
-	8,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
-	9,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
-	5,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
-	31, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
-	32, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
-	33, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
-	4,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
+	25, // 2: admit.storage.v1.Command.boundaries:type_name -> admit.storage.v1.Boundary
+	7,  // 3: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
+	8,  // 4: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
+	12, // 5: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
+	13, // 6: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
+	17, // 7: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
+	19, // 8: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
+	20, // 9: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
+	28, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
+	29, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
+	15, // 12: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
+	16, // 13: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
+	30, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
+	31, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
+	22, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
+	24, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
+	9,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
+	10, // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
+	6,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
+	32, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
+	33, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
+	34, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
+	5,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
 	3,  // 25: admit.storage.v1.Op.revoke:type_name -> admit.storage.v1.Revoke
-	34, // 26: admit.storage.v1.Op.correct_usage:type_name -> admit.storage.v1.CorrectUsage
-	35, // 27: admit.storage.v1.Op.cancel_entries:type_name -> admit.storage.v1.CancelEntries
-	25, // 28: admit.storage.v1.Op.move_pool:type_name -> admit.storage.v1.MovePool
-	36, // 29: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	10, // 30: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	37, // 31: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	37, // 32: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	13, // 33: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	26, // 34: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	17, // 35: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	20, // 36: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	20, // 37: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	22, // 38: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	17, // 39: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	38, // 40: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	41, // [41:41] is the sub-list for method output_type
-	41, // [41:41] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	35, // 26: admit.storage.v1.Op.correct_usage:type_name -> admit.storage.v1.CorrectUsage
+	36, // 27: admit.storage.v1.Op.cancel_entries:type_name -> admit.storage.v1.CancelEntries
+	26, // 28: admit.storage.v1.Op.move_pool:type_name -> admit.storage.v1.MovePool
+	4,  // 29: admit.storage.v1.Op.set_billing_period:type_name -> admit.storage.v1.SetBillingPeriod
+	37, // 30: admit.storage.v1.SetBillingPeriod.period:type_name -> admit.storage.v1.BillingPeriod
+	38, // 31: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	11, // 32: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	39, // 33: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	39, // 34: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	14, // 35: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	27, // 36: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	18, // 37: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	21, // 38: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	21, // 39: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	23, // 40: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	18, // 41: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	40, // 42: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	43, // [43:43] is the sub-list for method output_type
+	43, // [43:43] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -2916,6 +3006,7 @@ func file_admit_storage_v1_command_proto_init() {
 	if File_admit_storage_v1_command_proto != nil {
 		return
 	}
+	file_admit_storage_v1_bucket_rows_proto_init()
 	file_admit_storage_v1_due_command_proto_init()
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
@@ -2947,6 +3038,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_CorrectUsage)(nil),
 		(*Op_CancelEntries)(nil),
 		(*Op_MovePool)(nil),
+		(*Op_SetBillingPeriod)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2954,7 +3046,7 @@ func file_admit_storage_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_command_proto_rawDesc), len(file_admit_storage_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1547,7 +1547,9 @@ type TenantRow struct {
 	// From when on it has nothing that is its own, in cluster time; 0 while it has.
 	IdleAt int64 `protobuf:"varint,6,opt,name=idle_at,json=idleAt,proto3" json:"idle_at,omitempty"`
 	// Whether nothing tells it from a new tenant but that it was here.
-	Spare         bool `protobuf:"varint,7,opt,name=spare,proto3" json:"spare,omitempty"`
+	Spare bool `protobuf:"varint,7,opt,name=spare,proto3" json:"spare,omitempty"`
+	// Its billing periods. Level 6.
+	Periods       []*BillingPeriod `protobuf:"bytes,8,rep,name=periods,proto3" json:"periods,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1629,6 +1631,13 @@ func (x *TenantRow) GetSpare() bool {
 		return x.Spare
 	}
 	return false
+}
+
+func (x *TenantRow) GetPeriods() []*BillingPeriod {
+	if x != nil {
+		return x.Periods
+	}
+	return nil
 }
 
 // DemandRow is what a tenant wants in a lane.
@@ -2588,7 +2597,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xbf\x01\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xfa\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -2596,7 +2605,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\"\xa8\x05\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\x129\n" +
+	"\aperiods\x18\b \x03(\v2\x1f.admit.storage.v1.BillingPeriodR\aperiods\"\xa8\x05\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -2735,8 +2745,9 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*BucketRow)(nil),      // 40: admit.storage.v1.BucketRow
 	(*ChargeRow)(nil),      // 41: admit.storage.v1.ChargeRow
 	(*SweepRow)(nil),       // 42: admit.storage.v1.SweepRow
-	(*ParkingRow)(nil),     // 43: admit.storage.v1.ParkingRow
-	(*Calendar)(nil),       // 44: admit.storage.v1.Calendar
+	(*BillingPeriod)(nil),  // 43: admit.storage.v1.BillingPeriod
+	(*ParkingRow)(nil),     // 44: admit.storage.v1.ParkingRow
+	(*Calendar)(nil),       // 45: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	19, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
@@ -2784,15 +2795,16 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	8,  // 42: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
 	9,  // 43: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
 	40, // 44: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	13, // 45: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	9,  // 46: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	43, // 47: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	44, // 48: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	49, // [49:49] is the sub-list for method output_type
-	49, // [49:49] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	43, // 45: admit.storage.v1.TenantRow.periods:type_name -> admit.storage.v1.BillingPeriod
+	13, // 46: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 47: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	44, // 48: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	45, // 49: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }

@@ -63,6 +63,8 @@ type Mappers interface {
 	TermStartFromStorage(*storagev1.TermStart) admission.TermStart
 	ApplyPolicyToStorage(admission.ApplyPolicy) *storagev1.ApplyPolicy
 	ApplyPolicyFromStorage(*storagev1.ApplyPolicy) admission.ApplyPolicy
+	SetBillingPeriodToStorage(*admission.SetBillingPeriod) *storagev1.SetBillingPeriod
+	SetBillingPeriodFromStorage(*storagev1.SetBillingPeriod) *admission.SetBillingPeriod
 	CreditBucketToStorage(*admission.CreditBucket) *storagev1.CreditBucket
 	CreditBucketFromStorage(*storagev1.CreditBucket) *admission.CreditBucket
 	CorrectUsageToStorage(*admission.CorrectUsage) *storagev1.CorrectUsage

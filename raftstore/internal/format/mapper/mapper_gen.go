@@ -1706,6 +1706,28 @@ func SeatRowToStorage(source admission.QueueStateRow) *v1.SeatRow {
 	storagev1SeatRow.Key = source.Key
 	return &storagev1SeatRow
 }
+func SetBillingPeriodFromStorage(source *v1.SetBillingPeriod) *admission.SetBillingPeriod {
+	var pAdmissionSetBillingPeriod *admission.SetBillingPeriod
+	if source != nil {
+		var admissionSetBillingPeriod admission.SetBillingPeriod
+		admissionSetBillingPeriod.Pool = (*source).Pool
+		admissionSetBillingPeriod.Tenant = (*source).Tenant
+		admissionSetBillingPeriod.Period = pStoragev1BillingPeriodToAdmissionBillingPeriod((*source).Period)
+		pAdmissionSetBillingPeriod = &admissionSetBillingPeriod
+	}
+	return pAdmissionSetBillingPeriod
+}
+func SetBillingPeriodToStorage(source *admission.SetBillingPeriod) *v1.SetBillingPeriod {
+	var pStoragev1SetBillingPeriod *v1.SetBillingPeriod
+	if source != nil {
+		var storagev1SetBillingPeriod v1.SetBillingPeriod
+		storagev1SetBillingPeriod.Pool = (*source).Pool
+		storagev1SetBillingPeriod.Tenant = (*source).Tenant
+		storagev1SetBillingPeriod.Period = admissionBillingPeriodToPStoragev1BillingPeriod((*source).Period)
+		pStoragev1SetBillingPeriod = &storagev1SetBillingPeriod
+	}
+	return pStoragev1SetBillingPeriod
+}
 func StreamRowFromStorage(source *v1.StreamRow) admission.StreamRow {
 	var admissionStreamRow admission.StreamRow
 	if source != nil {
@@ -1763,6 +1785,12 @@ func TenantRowFromStorage(source *v1.TenantRow) admission.TenantRow {
 				admissionTenantRow.Buckets[i] = pStoragev1BucketRowToLimitBucketRow((*source).Buckets[i])
 			}
 		}
+		if (*source).Periods != nil {
+			admissionTenantRow.Periods = make([]admission.BillingPeriod, len((*source).Periods))
+			for j := 0; j < len((*source).Periods); j++ {
+				admissionTenantRow.Periods[j] = pStoragev1BillingPeriodToAdmissionBillingPeriod((*source).Periods[j])
+			}
+		}
 	}
 	return admissionTenantRow
 }
@@ -1780,6 +1808,12 @@ func TenantRowToStorage(source admission.TenantRow) *v1.TenantRow {
 	}
 	storagev1TenantRow.IdleAt = logtimeInstantToInt64(source.IdleAt)
 	storagev1TenantRow.Spare = source.Spare
+	if source.Periods != nil {
+		storagev1TenantRow.Periods = make([]*v1.BillingPeriod, len(source.Periods))
+		for j := 0; j < len(source.Periods); j++ {
+			storagev1TenantRow.Periods[j] = admissionBillingPeriodToPStoragev1BillingPeriod(source.Periods[j])
+		}
+	}
 	return &storagev1TenantRow
 }
 func TermStartFromStorage(source *v1.TermStart) admission.TermStart {
@@ -1960,6 +1994,13 @@ func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.Sign
 	storagev1SignalRunRow.Signals = source.Signals
 	storagev1SignalRunRow.Since = source.Since
 	return &storagev1SignalRunRow
+}
+func admissionBillingPeriodToPStoragev1BillingPeriod(source admission.BillingPeriod) *v1.BillingPeriod {
+	var storagev1BillingPeriod v1.BillingPeriod
+	storagev1BillingPeriod.Bucket = source.Bucket
+	storagev1BillingPeriod.Start = logtimeWallToInt64(source.Start)
+	storagev1BillingPeriod.TopUp = source.TopUp
+	return &storagev1BillingPeriod
 }
 func admissionBusyPeriodRowToPStoragev1BusyPeriodRow(source admission.BusyPeriodRow) *v1.BusyPeriodRow {
 	var storagev1BusyPeriodRow v1.BusyPeriodRow
@@ -2237,6 +2278,15 @@ func pStoragev1BatchPolicyToPolicyBatch(source *v1.BatchPolicy) admission.BatchP
 		policyBatch.Linger = time.Duration((*source).Linger)
 	}
 	return policyBatch
+}
+func pStoragev1BillingPeriodToAdmissionBillingPeriod(source *v1.BillingPeriod) admission.BillingPeriod {
+	var admissionBillingPeriod admission.BillingPeriod
+	if source != nil {
+		admissionBillingPeriod.Bucket = (*source).Bucket
+		admissionBillingPeriod.Start = admission.Wall((*source).Start)
+		admissionBillingPeriod.TopUp = (*source).TopUp
+	}
+	return admissionBillingPeriod
 }
 func pStoragev1BlameRowToAdaptiveBlame(source *v1.BlameRow) admission.BlameRow {
 	var adaptiveBlame admission.BlameRow

@@ -1,0 +1,128 @@
+package admission
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// This file renews a tenant's one_shot bucket on its own billing day, and adds what it has bought on top.
+//
+// Billing webhooks repeat for days and arrive in any order. So a call states a fact, "the period that began on
+// 17 March has 500 extra tokens", and the tenant keeps the greatest one: by start, then by top-up. Whichever call first
+// names a period clears the usage, even if that is a top-up that has overtaken its renewal.
+//
+// The period is in the tenant's row, not in its override, which an operator may replace or remove. The price is that
+// such a tenant is never evicted.
+
+// BillingPeriod is the current billing period of one of a tenant's one_shot buckets.
+type BillingPeriod struct {
+	Bucket string
+	Start  Wall
+	// TopUp is the total that is added to the tenant's capacity until the next period.
+	TopUp int64
+}
+
+// SetBillingPeriod starts a later billing period, or raises the top-up of the current one. Otherwise it changes
+// nothing. It needs Level6, and its result is a *PutTenantsResult.
+type SetBillingPeriod struct {
+	Pool, Tenant string
+	Period       BillingPeriod
+}
+
+func (*SetBillingPeriod) isOp() {}
+
+func (*SetBillingPeriod) requiredLevel() (FeatureLevel, string) { return Level6, "SetBillingPeriod" }
+
+// maxPeriodLead is how far ahead a period may start. A start that is wrong by more, such as the period's end, would
+// suppress the renewals before it.
+const maxPeriodLead = 24 * time.Hour
+
+func (s *State) setBillingPeriod(op *SetBillingPeriod) *PutTenantsResult {
+	p := s.pools.open(op.Pool)
+	if p == nil {
+		return &PutTenantsResult{Err: s.moves.notServed(op.Pool)}
+	}
+	t, next := p.tenant(op.Tenant), op.Period
+	if err := next.check(t, s.w); err != nil {
+		return &PutTenantsResult{Err: err}
+	}
+	err := s.ensureRegistered(t)
+	if err != nil {
+		return &PutTenantsResult{Err: err}
+	}
+	periods := slices.Clone(t.row.periods)
+	i := slices.IndexFunc(periods, func(b BillingPeriod) bool { return b.Bucket == next.Bucket })
+	renews := i < 0 || next.Start > periods[i].Start
+	switch {
+	case i < 0:
+		periods = append(periods, next)
+	case renews || next.Start == periods[i].Start && next.TopUp > periods[i].TopUp:
+		periods[i] = next
+	default:
+		return &PutTenantsResult{}
+	}
+	s.writeTenant(t).periods = periods
+	if renews { // first, or the end of a top-up would shed waiters that fit the new period
+		s.creditBucket(&CreditBucket{Pool: op.Pool, Tenant: op.Tenant, Bucket: next.Bucket, Fill: true})
+	}
+	s.changeSettings(p, []*tenant{t})
+	return &PutTenantsResult{Changed: 1}
+}
+
+func (b BillingPeriod) check(t *tenant, now Wall) *Error {
+	if _, ok := t.pool.oneShotUnder(t.config, b.Bucket); !ok {
+		return &Error{Reason: InvalidField, Field: "bucket", Message: fmt.Sprintf(
+			"expected a bucket of this pool with scope TENANT and one_shot, got %q", b.Bucket)}
+	}
+	if b.Start > now.Add(maxPeriodLead) {
+		return &Error{Reason: InvalidField, Field: "start", Message: fmt.Sprintf(
+			"is %d hours ahead, at most 24 are allowed; pass the start of the current period, not its end", b.Start.Sub(now)/time.Hour)}
+	}
+	return nil
+}
+
+// oneShotUnder returns the numbers that some settings give a one_shot TENANT bucket, if the pool has it.
+func (p *pool) oneShotUnder(cfg *tenantConfig, name string) (BucketOverride, bool) {
+	for b := range p.buckets.TenantView("", cfg.numbers, nil, 0).OneShots(limit.TenantScope) {
+		if b.Name() == name {
+			return b.Numbers(), true
+		}
+	}
+	return BucketOverride{}, false
+}
+
+// configWithTopUps returns the settings in force for a tenant with these periods. A top-up lifts no block.
+func (p *pool) configWithTopUps(id string, periods []BillingPeriod) *tenantConfig {
+	cfg := p.configOf(id)
+	for _, period := range periods {
+		base, ok := p.oneShotUnder(cfg, period.Bucket)
+		if !ok || base.Blocked || period.TopUp == 0 {
+			continue
+		}
+		raised := *cfg
+		raised.buckets = map[string]BucketOverride{}
+		maps.Copy(raised.buckets, cfg.buckets)
+		raised.buckets[period.Bucket] = BucketOverride{Capacity: min(base.Capacity+period.TopUp, policy.MaxTokens)}
+		raised.numbers = p.buckets.TenantNumbers(raised.buckets)
+		cfg = &raised
+	}
+	return cfg
+}
+
+// dropRemovedPeriods forgets the periods of buckets that the pool no longer has.
+func (s *State) dropRemovedPeriods(t *tenant) {
+	var kept []BillingPeriod
+	for _, period := range t.row.periods {
+		if t.pool.buckets.Has(ScopeTenant, period.Bucket) {
+			kept = append(kept, period)
+		}
+	}
+	if len(kept) < len(t.row.periods) {
+		s.writeTenant(t).periods = kept
+	}
+}

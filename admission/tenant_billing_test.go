@@ -1,0 +1,134 @@
+package admission
+
+import (
+	"testing"
+	"time"
+)
+
+// billingPeriod is for the bucket "quota" of tenant a, in one of the first 12 months.
+func billingPeriod(month int, topUp int64) *SetBillingPeriod {
+	start := Wall(birth).Add(time.Duration(month-12) * 30 * 24 * time.Hour)
+	return &SetBillingPeriod{Pool: "p", Tenant: "a", Period: BillingPeriod{"quota", start, topUp}}
+}
+
+func (s *story) bill(op *SetBillingPeriod) (changed bool) {
+	s.Helper()
+	res := s.do(op)[0].(*PutTenantsResult)
+	if res.Err != nil {
+		s.Fatal(res.Err)
+	}
+	return res.Changed > 0
+}
+
+func (s *story) wantQuota(left int64) {
+	s.Helper()
+	want(s, "the quota left", s.Tenant(s.t, "p", "a").Levels[1].Level, left)
+}
+
+func TestBillingCallsInAnyOrderRenewOnce(t *testing.T) {
+	calls := []*SetBillingPeriod{billingPeriod(1, 900), billingPeriod(2, 0), billingPeriod(2, 50), billingPeriod(2, 70)}
+	for order := range 256 { // every sequence of four, with repeats
+		s := tell(t, poolWithPlans())
+		s.bill(calls[0])
+		s.granted("a")
+		used, newest := int64(1), 0
+		for step := range 4 {
+			i := order >> (2 * step) & 3
+			want(t, "changed", s.bill(calls[i]), i > newest)
+			if newest == 0 && i > 0 {
+				used = 0
+			}
+			newest = max(newest, i)
+			s.granted("a")
+			used++
+			s.wantQuota(1e6 + calls[newest].Period.TopUp - used)
+		}
+	}
+}
+
+func TestABillingPeriodLasts(t *testing.T) {
+	for name, event := range map[string]func(*story){
+		"idleness": func(s *story) {
+			for range 3 {
+				s.wait(time.Hour)
+				s.do()
+			}
+		},
+		"a plan and its removal": func(s *story) {
+			s.moveTo("a", "pro")
+			s.wantQuota(3e6 + 50)
+			s.do(&PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: TenantPolicy{ID: "a"}, Remove: true}}})
+		},
+		"a block": func(s *story) {
+			s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a", Buckets: map[string]BucketOverride{"quota": {Blocked: true}}}})
+			want(s, "refused", s.acquireOne("a").Shed != nil, true)
+			s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a"}, Clear: []string{"buckets.quota"}})
+		},
+		"policy edits": func(s *story) {
+			s.put(withPlan(poolWithPlans(), "free", perMinute(10, 7)))
+			s.wantQuota(57)
+			p := poolWithPlans()
+			p.MaxActive = 9
+			s.put(p)
+		},
+		"a restore": (*story).restoreFromSnapshot,
+		"a move": func(s *story) {
+			for phase := MovePhase(1); phase <= MoveSealed; phase++ {
+				s.move(phase)
+			}
+			want(s, "refused while sealed", s.do(billingPeriod(2, 0))[0].(*PutTenantsResult).Err != nil, true)
+			moved, err := s.Snapshot().Extract([]string{"p"})
+			if err != nil {
+				s.Fatal(err)
+			}
+			s.State = moved
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := tell(t, poolWithPlans())
+			s.bill(billingPeriod(1, 50))
+			event(s)
+			s.granted("a")
+			want(t, "a repeat changes it", s.bill(billingPeriod(1, 50)), false)
+			s.wantQuota(1e6 + 49)
+		})
+	}
+}
+
+func TestARefundDoesNotReachTheNextBillingPeriod(t *testing.T) {
+	s := tell(t, poolWithPlans())
+	old := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5}).Permit.Token
+	s.bill(billingPeriod(1, 0))
+	s.granted("a")
+	s.release(old, func(r *Release) { r.ActualCost = 0 })
+	s.wantQuota(1e6 - 1)
+}
+
+func TestRefusedBillingPeriods(t *testing.T) {
+	p := poolWithPlans()
+	p.Limits.Tenants = 1
+	s := tell(t, p)
+	s.bill(billingPeriod(1, 0))
+	rate, other := billingPeriod(2, 0), billingPeriod(2, 0)
+	rate.Period.Bucket, other.Tenant = "rate", "b"
+	for op, reason := range map[*SetBillingPeriod]ErrorReason{rate: InvalidField, billingPeriod(13, 0): InvalidField, other: LimitReached} {
+		if err := s.do(op)[0].(*PutTenantsResult).Err; err == nil || err.Reason != reason {
+			t.Errorf("%+v: got %v, want %v", op, err, reason)
+		}
+	}
+	want(t, "refused at level 5", Level5.Check(other) != nil, true)
+}
+
+func TestAOneShotBucketShedsWaitersByItsMeter(t *testing.T) {
+	p := PoolPolicy{MaxActive: 1, Buckets: []BucketPolicy{{Name: "quota", Scope: ScopeTenant, Capacity: 100, OneShot: true, Meter: "money"}}}
+	want(t, "refused at level 5", Level5.Check(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}}) != nil, true)
+	s := tell(t, p)
+	s.granted("holds-the-slot")
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, Costs: "money=60,", MaxWait: time.Minute})
+	for range 2 {
+		s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 500, Costs: "money=5,", MaxWait: time.Minute})
+	}
+	want(t, "waiters", s.pool().waiting, 3)
+	s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a", Buckets: map[string]BucketOverride{"quota": {Capacity: 50}}}})
+	want(t, "waiters that still fit", s.pool().waiting, 2)
+}
