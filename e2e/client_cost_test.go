@@ -96,19 +96,28 @@ func BenchmarkTheGoClientsCPU(b *testing.B) {
 	}
 }
 
-// BenchmarkRefundableRequests compares rate-only work that is released, as in the middleware, with work that is not.
+// BenchmarkRefundableRequests compares the throughput of the middleware's rate-only request with the alternatives.
 func BenchmarkRefundableRequests(b *testing.B) {
 	_, c := dialOpenPool(b)
-	took := map[bool]time.Duration{}
+	kinds := map[string]func(*client.Work){
+		"middleware":   func(w *client.Work) { w.Settle, w.ReleaseOptional = true, true },
+		"two-calls":    func(w *client.Work) { w.Settle = true },
+		"take":         func(*client.Work) {},
+		"take-with-id": func(w *client.Work) { w.RequestID = c.NewRetryID(0) },
+	}
+	took := map[string]time.Duration{}
 	for b.Loop() {
-		for _, settle := range []bool{false, true} {
+		for name, set := range kinds {
 			began := time.Now()
 			fromManyCallers(b, 10_000, func(w client.Work) error {
-				w.RateOnly, w.ReportLimits, w.Settle, w.ReleaseOptional = true, true, settle, settle
+				w.RateOnly, w.ReportLimits = true, true
+				set(&w)
 				return c.TryDo(b.Context(), w, func(context.Context, *client.Permit) error { return nil })
 			})
-			took[settle] += time.Since(began)
+			took[name] += time.Since(began)
 		}
 	}
-	b.ReportMetric(took[false].Seconds()/took[true].Seconds(), "throughput-ratio")
+	for _, name := range []string{"two-calls", "take", "take-with-id"} {
+		b.ReportMetric(took[name].Seconds()/took["middleware"].Seconds(), "ratio-to-"+name)
+	}
 }
