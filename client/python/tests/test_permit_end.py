@@ -12,6 +12,7 @@ from programs import entries, save_examples
 
 import admit
 from admit._late_costs import LateCosts
+from admit._limited_log import flush_logs
 from admit._outcome import left_to_expire, outcome_fields
 from admit.testing import make_claim
 from admit.v1 import permit_pb2 as pb
@@ -60,6 +61,7 @@ def test_only_the_late_costs_that_fail_are_reported(client: admit.Client, caplog
     for permit in permits:
         permit.set_actual_cost(7)
     client.close()
+    flush_logs()
     assert caplog.text.count("was not charged") == 1
     permit._released_at -= 601
     with pytest.raises(admit.AdmitError, match="set it within 600 s"):

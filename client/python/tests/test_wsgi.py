@@ -98,14 +98,36 @@ class Recover:
 urlpatterns = [path("limited/<name>", limited(page)), path("<name>", page)]
 
 
-@pytest.mark.parametrize(
-    ("prefix", "middleware", "missing"), [("/limited", "Recover", 410), ("", "limited", 404)], ids=["view", "all"]
-)
-def test_django_templates_and_middleware(admit_node, prefix, middleware, missing):
+@pytest.fixture
+def django_site():
     if not settings.configured:
         templates = [{"BACKEND": "django.template.backends.django.DjangoTemplates"}]
         settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["testserver"], TEMPLATES=templates)
         django.setup()
+
+
+def replace_status(get_response):
+    def middleware(request):
+        get_response(request)
+        return HttpResponse(status=int(request.GET["status"]))
+
+    return middleware
+
+
+@pytest.mark.usefixtures("django_site")
+def test_django_middleware_refunds_by_the_final_status(admit_node):
+    admit_node(POLICY)
+    with override_settings(MIDDLEWARE=[f"{__name__}.limited", f"{__name__}.replace_status"]):
+        for url, remaining in (("/page?status=500", 3), ("/missing?status=500", 3), ("/crash?status=400", 2)):
+            DjangoClient(raise_request_exception=False).get(url)
+            assert CLIENT.quota("api", "acme").buckets["hourly"].remaining == remaining, url
+
+
+@pytest.mark.usefixtures("django_site")
+@pytest.mark.parametrize(
+    ("prefix", "middleware", "missing"), [("/limited", "Recover", 410), ("", "limited", 404)], ids=["view", "all"]
+)
+def test_django_templates_and_middleware(admit_node, prefix, middleware, missing):
     admit_node(POLICY)
     with override_settings(MIDDLEWARE=[f"{__name__}.{middleware}"]):
         rendered, error = (DjangoClient().get(f"{prefix}/{name}") for name in ("page", "missing"))

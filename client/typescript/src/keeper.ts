@@ -52,7 +52,7 @@ export class Keeper {
 
   constructor(readonly cluster: Cluster, private readonly onError: (error: Error) => void) {
     this.retries = new Retries(cluster, (error) => this.report('releasing a permit after an outage failed', error));
-    this.lateCosts = new LateCosts(cluster, this.retries, onError);
+    this.lateCosts = new LateCosts(cluster, this.retries, this, onError);
   }
 
   report(message: string, cause?: unknown): void {

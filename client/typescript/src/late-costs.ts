@@ -1,5 +1,6 @@
 import type { Cluster } from './cluster';
 import { AdmitError, RpcError } from './errors';
+import { RequestLog } from './gate/request-log';
 import type { ReleaseRequest, ReleaseResponse } from './generated';
 import type { Lease } from './lease';
 import type { Retries } from './retries';
@@ -7,6 +8,8 @@ import { now, sleep } from './time';
 
 /** How long late costs may delay closing the client. */
 const FLUSH_WITHIN_MS = 3000;
+const FORGOTTEN = 'the cluster has forgotten the permit';
+const ADVICE = "raise the pool's limits.ended_permits, or give rateOnly middleware settle: true";
 
 export function wrongName(lease: Lease, { bucket, actualCosts, observed }: Partial<ReleaseRequest>): AdmitError {
   const names = Object.keys({ ...actualCosts, ...observed });
@@ -20,8 +23,15 @@ export class LateCosts {
   private readonly unsent = new Map<Lease, number>();
   /** The pools for which a cost on a rate-only grant was reported. */
   private readonly warnedSpent = new Set<string>();
+  /** By message, of which a pool has two. */
+  private readonly lossLogs = new Map<string, RequestLog>();
 
-  constructor(private readonly cluster: Cluster, private readonly retries: Retries, private readonly onError: (error: Error) => void) {}
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly retries: Retries,
+    private readonly keeper: RequestLog['keeper'],
+    private readonly onError: (error: Error) => void,
+  ) {}
 
   add(lease: Lease): void {
     const changes = this.unsent.get(lease) ?? 0;
@@ -43,13 +53,23 @@ export class LateCosts {
     return lease;
   }
 
-  /** Reports the parts of a release that had no effect: a wrong name, or costs that came too late. */
+  /** Reports the parts of a release that had no effect: a wrong name, or a refund or costs that came too late. */
   check(lease: Lease, request: Partial<ReleaseRequest>, { result, settledLate, bucketIgnored }: ReleaseResponse): void {
     if (bucketIgnored) this.onError(wrongName(lease, request));
     const late = result === 'LEASE_LOST' || (request.amend && result === 'ALREADY_RELEASED');
-    if (late && !settledLate && (request.actualCost !== undefined || request.actualCosts || request.unbilled)) {
-      this.report(lease, 'the cluster has forgotten the permit, or is below feature level 6; set the cost before the permit ends');
+    if (!late || settledLate) return;
+    const { pool } = lease.permit;
+    if (lease.spent && request.outcome === 'NOT_STARTED' && !request.amend) {
+      this.logLoss(`a request in pool "${pool}" was not refunded: ${FORGOTTEN}; ${ADVICE}`);
+    } else if (request.actualCost !== undefined || request.actualCosts || request.unbilled) {
+      this.logLoss(`an actual cost in pool "${pool}" was not charged: ${FORGOTTEN}, or is below feature level 6; set the cost before the permit ends, ${ADVICE}`);
     }
+  }
+
+  private logLoss(message: string): void {
+    const log = this.lossLogs.get(message) ?? new RequestLog(this.keeper, (n) => `${message}; lost ${n}`);
+    this.lossLogs.set(message, log);
+    log.add();
   }
 
   async flush(): Promise<void> {

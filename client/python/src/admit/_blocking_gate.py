@@ -23,7 +23,8 @@ class Hold:
     def __init__(self, gate: Gate, permit: Permit) -> None:
         self.headers: Headers = gate.headers(permit)
         self.unsent = math.inf  # bytes of the body
-        self._charge, self._timeout = gate.charge(permit), gate.timeout
+        self._charge, self._gate = gate.charge(permit), gate
+        self.needs_status = self._charge.refund_status is not None
         self._error: BaseException | None = None  # not in the charge, where its traceback would keep this alive
         self._unreleased = weakref.finalize(self, _release_dropped, self._charge) if permit.token else None
         if self._unreleased:
@@ -44,21 +45,21 @@ class Hold:
 
     def fail(self, error: BaseException) -> None:
         """End after an exception, unless a refund depends on the status that the framework will give it."""
-        if self._charge.refund_status and isinstance(error, Exception):
+        if self.needs_status and isinstance(error, Exception):
             self._error = error
         else:
             self.end(error)
 
     def end(self, error: BaseException | None = None, status: int | None = None) -> None:
-        """Release the permit, once. After the gate's timeout, that goes on in the background."""
+        """Release the permit, once. After the gate's `release_within`, that goes on in the background."""
         charge = self._charge
         if not (self._unreleased and self._unreleased.detach()):
             return
         charge.error, charge.status = self._error or error, status or charge.status
         if not charge.conclude():
             return
-        if charge.delays_response and self._timeout == math.inf:
-            run_blocking(charge.release())
+        if charge.delays_response and self._gate.timeout == math.inf:  # a whole attempt fits, so it needs no thread
+            run_blocking(charge.release(self._gate.release_within))
             return
         released = threading.Event()
 
@@ -68,7 +69,7 @@ class Hold:
 
         charge.leases.rpc.transport.spawn(job)
         if charge.delays_response:
-            released.wait(self._timeout)
+            released.wait(self._gate.release_within)
 
 
 class Body:

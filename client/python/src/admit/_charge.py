@@ -43,9 +43,9 @@ class Charge:
         self.leases.end_spent(self.permit)
         return bool(self.permit._report)
 
-    async def release(self) -> None:
+    async def release(self, within: float = math.inf) -> None:
         try:
-            await self.leases.release([self.permit], None if self._rate_only else self.error)
+            await self.leases.release([self.permit], None if self._rate_only else self.error, within=within)
         except AdmitError as failure:  # it must not fail finished work
             if self.permit._stop_reason != "CLOSED":
                 log.warning("releasing a permit of pool %s failed: %s", self.permit.pool, failure)

@@ -39,10 +39,11 @@ _releases: set[asyncio.Task[None]] = set()  # the event loop keeps only weak ref
 
 
 class Hold:
-    """A permit, from its grant until `end`."""
+    """A permit, from its grant until `end`. With `awaits_status`, its release also needs `set_final_status`."""
 
     def __init__(self, gate: Gate, permit: Permit) -> None:
         self.charge, self._gate = gate.charge(permit), gate
+        self.awaits_status = False
         self._cancel: CancelWhenLost | None = None
         self._ended, self._wait_until = False, math.inf
         self._threads: list[Context] = []
@@ -68,21 +69,34 @@ class Hold:
         """Start the release, if the permit needs one."""
         if self._ended:
             return
-        self._ended, self._wait_until = True, time.monotonic() + self._gate.timeout
+        self._ended = True
         if self._cancel:
             self._cancel.stop()
+        if not self.awaits_status:
+            self._conclude()
+
+    def set_final_status(self, status: int | None) -> None:
+        if self.awaits_status:
+            self.awaits_status, self.charge.status = False, status
+            if self._ended:
+                self._conclude()
+
+    def _conclude(self) -> None:
         if self.charge.conclude():
+            self._wait_until = time.monotonic() + self._gate.release_within
             self._release = asyncio.create_task(self._release_after_threads())
             _releases.add(self._release)
             self._release.add_done_callback(_releases.discard)
 
     async def close(self) -> None:
-        """End, and wait for the release. After the gate's timeout, that goes on in the background."""
         self.end()
+        await self.released()
+
+    async def released(self) -> None:
+        """Wait for a release that has started. After the gate's `release_within`, it goes on in the background."""
         # With a lost permit admit may be down, and the caller is waiting for its 503.
         if self._release and not (self._release.done() or self._threads or self.charge.permit._stop_reason):
-            left = self._wait_until - time.monotonic()
-            await asyncio.wait([self._release], timeout=left if left < math.inf else None)
+            await asyncio.wait([self._release], timeout=self._wait_until - time.monotonic())
 
     async def _release_after_threads(self) -> None:
         while any(map(_is_entered, self._threads)):
@@ -91,9 +105,18 @@ class Hold:
 
 
 class Exchange:
-    """The application uses its `receive` and `send`. They add `headers`, and end the holds before the last byte."""
+    """The application uses its `receive` and `send`. They add `headers`, and end the holds before the last byte.
 
-    def __init__(self, scope: Scope, receive: Receive, send: Send) -> None:
+    Middleware between this exchange and an `outer` one can replace the response. So this one knows when the work
+    ends, but only the outermost knows the status that the caller gets. A refund by status needs both.
+    """
+
+    def __init__(self, scope: Scope, receive: Receive, send: Send, outer: "Exchange | None" = None) -> None:
+        self.path = scope.get("path")
+        self._outermost: Exchange | None = (outer._outermost or outer) if outer else None
+        self._inner_holds: list[Hold] = []  # those that take their status from this exchange
+        self._status: int | None = None
+        self._closed = False
         self.headers: Headers = []
         self.responding = False
         self._receive, self._send = receive, send
@@ -108,7 +131,15 @@ class Exchange:
         if not permit.token:
             return nullcontext()
         self._holds.append(hold := Hold(gate, permit))
+        if self._outermost and hold.charge.refund_status:
+            self._outermost._report_status_to(hold)
         return nullcontext() if gate.rate_only else hold.working()
+
+    def _report_status_to(self, hold: Hold) -> None:
+        hold.awaits_status = True
+        self._inner_holds.append(hold)
+        if self._status or self._closed:
+            hold.set_final_status(self._status)
 
     def caller_left(self) -> bool:
         """Whether the caller has disconnected. That message comes behind the body, so this reads ahead."""
@@ -125,6 +156,7 @@ class Exchange:
         kind = message["type"]
         if kind in ("http.response.start", "websocket.http.response.start"):
             message = self._start_response(message)
+            await _await_releases(self._inner_holds)
         elif kind == "http.response.pathsend":
             self._unsent = 0
         elif kind in ("http.response.body", "http.response.zerocopysend"):
@@ -135,13 +167,14 @@ class Exchange:
         if self._unsent <= 0:
             for hold in self._holds:
                 hold.end()
-            for hold in self._holds:
-                if hold.charge.delays_response:
-                    await hold.close()
+            await _await_releases(self._holds + self._inner_holds)
         await self._send(message)
 
     def set_status(self, status: int) -> None:
         """Record the response's status, unless it has one."""
+        self._status = self._status or status
+        for hold in self._inner_holds:
+            hold.set_final_status(status)
         for hold in self._holds:
             hold.charge.status = hold.charge.status or status
             if status == 500:  # a framework sends it while it handles the exception, which it raises only afterwards
@@ -149,11 +182,11 @@ class Exchange:
 
     def _start_response(self, message: Message) -> Message:
         self.responding = True
-        if not (self.headers or self._holds):
+        self.set_status(message["status"])
+        if not (self.headers or self._holds or self._inner_holds):
             return message
         own = list(message.get("headers", ()))
         by_name = {name.decode("latin-1").lower(): value for name, value in own}
-        self.set_status(message["status"])
         self._unsent = body_length(self._method, message["status"], by_name.get("content-length"))
         return {**message, "headers": own + encode(missing_headers(self.headers, by_name))}
 
@@ -169,14 +202,23 @@ class Exchange:
             self._reading.exception()  # or asyncio would log it as never retrieved
         for hold in self._holds:
             hold.end()  # all of them first, because a wait can be cancelled
-        for hold in self._holds:
-            await hold.close()
+        self._closed = True
+        for hold in self._inner_holds:
+            hold.set_final_status(self._status)
+        for hold in self._holds + self._inner_holds:
+            await hold.released()
 
     async def _read(self) -> None:
         self._unread.append(message := await self._receive())
         self._read_ahead += len(message.get("body", b""))
         self._disconnected = message["type"] == "http.disconnect"
         self._reading = None  # after an error it stays, so that `receive` raises that
+
+
+async def _await_releases(holds: list[Hold]) -> None:
+    for hold in holds:
+        if hold.charge.delays_response:
+            await hold.released()
 
 
 async def hook_response(on_refusal: OnRefusal | None, request: object, rejected: Rejected) -> App | None:

@@ -24,6 +24,7 @@ from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, s
 from ._outage import Breaker, Stats
 from ._permit import Permit
 from ._rejection import Refusal, Rejected, retry_after
+from ._rpc import ATTEMPT_TIMEOUT
 from ._stacked import Stacked
 from ._tenant import EXEMPT, Exempt, TenantId, tenant_name
 from ._waiting_threads import WaitingThreads
@@ -60,6 +61,7 @@ class Gate:
         client: Client | AsyncClient,
         pool: str,
         rate_only: bool,
+        settle: bool,
         fail_open: bool,
         rate_limit_headers: bool,
         timeout: Duration | None,
@@ -69,6 +71,7 @@ class Gate:
     ) -> None:
         check_type("client", client, kind)
         check_type("rate_only", rate_only, bool)
+        check_type("settle", settle, bool)
         check_type("fail_open", fail_open, bool)
         check_type("rate_limit_headers", rate_limit_headers, bool)
         check_type("stats", stats, Stats, type(None))
@@ -77,11 +80,15 @@ class Gate:
         self.timeout = default_timeout if timeout is None else seconds("timeout", timeout)
         if not self.timeout:
             raise ValueError(f"timeout must be more than 0 seconds, got {timeout!r}")
+        self.release_within = self.timeout if self.timeout < math.inf else ATTEMPT_TIMEOUT
         self._schema = TakeOptions if rate_only else PermitOptions
         self._options = parse(self._schema, {"wait": 0, **options})
         check_type("pool", pool, str)
         self._client, self._pool, self._headers = client, pool, rate_limit_headers
         self.rate_only, self.fail_open, self._refund_status = rate_only, fail_open, refund_status
+        self._settle = settle
+        # With report_limits a sidecar asks the cluster. Its own grants cannot be refunded.
+        self._report_limits = rate_limit_headers or (rate_only and refund_status is not None)
         self.stats = stats or Stats()
         self._breaker = Breaker(self.stats)
         self._served_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; served %d without a decision")
@@ -106,7 +113,7 @@ class Gate:
         name = tenant_name(tenant, "; return an ID, or admit.EXEMPT")
         parsed = self._options if options == {} else parse(self._schema, {**self._options, **options})
         fields = {**parsed, "pool": self._pool, "tenant": name}
-        if self._headers:
+        if self._report_limits:
             fields["report_limits"] = True
         try:
             permit = await self._admit_in_turn(fields, caller_left)
@@ -199,7 +206,9 @@ class Gate:
         pulse = leases.rpc.pulse
         beats = pulse.beats
         try:
-            return await leases.acquire(fields, rate_only=self.rate_only, middleware=True, within=self.timeout)
+            return await leases.acquire(
+                fields, rate_only=self.rate_only, settle=self._settle, middleware=True, within=self.timeout
+            )
         except RpcError as error:
             if error.transient and pulse.beats == beats:
                 raise _Down(error) from None
@@ -209,7 +218,7 @@ class Gate:
         """Acquire when failing open. The client gives up by the wall clock, so only the watchdog ends this."""
         while True:
             try:
-                return await leases.acquire(fields, rate_only=self.rate_only, middleware=True)
+                return await leases.acquire(fields, rate_only=self.rate_only, settle=self._settle, middleware=True)
             except RpcError as error:
                 if not error.transient or error.reason == "OVERLOADED":
                     raise

@@ -9,18 +9,27 @@ from collections.abc import Callable
 from itertools import islice
 
 from ._errors import AdmitError, RpcError
+from ._limited_log import LimitedLog
 from ._permit import Permit
 from ._renewer import MAX_BATCH
 from ._rpc import Rpc
 from .v1.admission_service_pb2 import BatchReleaseRequest, ReleaseRequest, ReleaseResponse
-from .v1.permit_pb2 import LEASE_RESULT_ALREADY_RELEASED, LEASE_RESULT_LEASE_LOST
+from .v1.permit_pb2 import LEASE_RESULT_ALREADY_RELEASED, LEASE_RESULT_LEASE_LOST, OUTCOME_NOT_STARTED
 
 FLUSH_WITHIN = 3.0  # how long they may delay closing the client
 _MAX_PERMITS = 10_000
 _PAUSE = 0.5
-_FORGOTTEN = "the cluster has forgotten the permit, or is below feature level 6; set the cost before the permit ends"
+_ADVICE = "raise the pool's limits.ended_permits, or give rate-only middleware settle=True"
 
 log = logging.getLogger("admit")
+_lost_refunds = LimitedLog(
+    logging.WARNING, f"a request was not refunded: the cluster has forgotten the permit; {_ADVICE}; lost %d"
+)
+_lost_costs = LimitedLog(
+    logging.WARNING,
+    "a permit's actual cost was not charged: the cluster has forgotten the permit, or is below feature level 6; "
+    f"set the cost before the permit ends, {_ADVICE}; lost %d",
+)
 
 
 class LateCosts:
@@ -102,7 +111,7 @@ class LateCosts:
                         warn_ignored(permit, request)
             else:
                 response, _ = await self._rpc.call(requests[0], retry=False)
-                warn_if_uncharged(requests[0], response)
+                warn_if_forgotten(requests[0], response)
                 if response.bucket_ignored:
                     warn_ignored(permits[0], requests[0])
         except RpcError as error:
@@ -114,13 +123,15 @@ class LateCosts:
             await self._send([permit])
 
 
-def warn_if_uncharged(request: ReleaseRequest, response: ReleaseResponse) -> None:
+def warn_if_forgotten(request: ReleaseRequest, response: ReleaseResponse) -> None:
     result = response.result
     late = result == LEASE_RESULT_LEASE_LOST or (result == LEASE_RESULT_ALREADY_RELEASED and request.amend)
     if not late or response.settled_late:
         return
     if request.HasField("actual_cost") or request.actual_costs or request.unbilled:
-        _warn(_FORGOTTEN)
+        _lost_costs.add()
+    elif request.outcome == OUTCOME_NOT_STARTED and not response.HasField("shedding"):  # a known permit has it
+        _lost_refunds.add()
 
 
 def warn_ignored(permit: Permit, request: ReleaseRequest) -> None:

@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 
 from ._errors import AdmitError, RpcError
-from ._late_costs import warn_if_uncharged
+from ._late_costs import warn_if_forgotten
 from ._rpc import Rpc
 from .v1.admission_service_pb2 import ReleaseRequest
 from .v1.permit_pb2 import LEASE_RESULT_ALREADY_RELEASED, LEASE_RESULT_RELEASED
@@ -68,7 +68,7 @@ class LateReleases:
                 return False
             log.warning("releasing a permit after an outage failed: %s", error)
         else:
-            warn_if_uncharged(request, response)
+            warn_if_forgotten(request, response)
             if on_released and response.result in (LEASE_RESULT_RELEASED, LEASE_RESULT_ALREADY_RELEASED):
                 on_released()
         return True

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._acquisition import Acquisition, Acquisitions
 from ._errors import AdmitError, LeaseLost, NotStarted, RpcError
-from ._late_costs import LateCosts, warn_if_uncharged, warn_ignored
+from ._late_costs import LateCosts, warn_if_forgotten, warn_ignored
 from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit, limit_headers
 from ._options import check_tokens, check_type, for_proto, named
@@ -33,11 +33,18 @@ class Leases:
         self._warned: set[str] = set()  # pools
 
     async def acquire(
-        self, fields: dict[str, Any], *, rate_only: bool = False, middleware: bool = False, within: float = math.inf
+        self,
+        fields: dict[str, Any],
+        *,
+        rate_only: bool = False,
+        settle: bool = False,
+        middleware: bool = False,
+        within: float = math.inf,
     ) -> Permit:
         """Return a permit that is being renewed. Each call may take `within` longer than its wait.
 
         With `middleware`, a denial is explained, and a rate-only grant that has a token can still be released.
+        With `settle` too, that grant is a live permit.
         """
         wait = math.inf
         if len(fields) > 2:  # more than the pool and the tenant
@@ -48,7 +55,7 @@ class Leases:
             request = AcquireRequest(**fields)
             request.request_id = self.rpc.ids.for_retries(wait if wait < MAX_WAIT else MAX_WAIT)
             if rate_only:
-                request.rate_only = request.release_optional = True
+                request.rate_only, request.release_optional = True, not settle
             if middleware:
                 request.settle, request.explain_denial = rate_only, True
             with Acquisition(self.acquisitions, request, within) as acquisition:
@@ -125,7 +132,13 @@ class Leases:
         permit._outcome, permit._released_at = {"outcome": pb.OUTCOME_DONE}, time.monotonic()
         permit._send_late_cost = self._late_costs.add
 
-    async def release(self, permits: Sequence[Permit], error: BaseException | None, on_late: OnReleased = None) -> None:
+    async def release(
+        self,
+        permits: Sequence[Permit],
+        error: BaseException | None,
+        on_late: OnReleased = None,
+        within: float = math.inf,
+    ) -> None:
         """If admit is unavailable, this raises and goes on in the background, which calls `on_late` on success."""
         self._renewer.remove(permits)
         pending, stop = [], shared_stop(permits)
@@ -138,16 +151,18 @@ class Leases:
             if not left_to_expire(permit):
                 pending.append((permit, permit._release_request()))
         try:
-            await self._release_all(pending)
+            await self._release_all(pending, within)
         except RpcError as failure:
             if failure.transient:
                 self.late.add((request for _, request in pending), on_late)
             raise
 
-    async def _release_all(self, pending: list[tuple[Permit, ReleaseRequest]]) -> None:
+    async def _release_all(self, pending: list[tuple[Permit, ReleaseRequest]], within: float) -> None:
         # Requests that name a bucket may need the correction in _release_one.
         if len(pending) > 1 and not any(request.bucket for _, request in pending):
-            response, _ = await self.rpc.call(BatchReleaseRequest(requests=[request for _, request in pending]))
+            response, _ = await self.rpc.call(
+                BatchReleaseRequest(requests=[request for _, request in pending]), within=within
+            )
             for (permit, request), result in zip(pending, response.results, strict=True):
                 if result.response.bucket_ignored:
                     warn_ignored(permit, request)
@@ -157,22 +172,22 @@ class Leases:
                 if result.response.result != pb.LEASE_RESULT_RELEASED
             ]
         for permit, request in pending:
-            await self._release_one(permit, request)
+            await self._release_one(permit, request, within)
 
-    async def _release_one(self, permit: Permit, request: ReleaseRequest) -> None:
+    async def _release_one(self, permit: Permit, request: ReleaseRequest, within: float) -> None:
         try:
-            response, _ = await self.rpc.call(request)
+            response, _ = await self.rpc.call(request, within=within)
         except RpcError as error:
             if error.reason == "UPGRADE_REQUIRED" and request.unbilled:
                 log.warning("releasing a permit of pool %s without unbilled: %s", permit.pool, error)
                 request.unbilled = False
-                await self._release_one(permit, request)
+                await self._release_one(permit, request, within)
                 return
             if error.reason == "UPGRADE_REQUIRED" and (request.actual_costs or request.observed):
                 log.warning("releasing a permit of pool %s without actual costs or observed: %s", permit.pool, error)
                 request.actual_costs.clear()
                 request.observed.clear()
-                await self._release_one(permit, request)
+                await self._release_one(permit, request, within)
                 return
             if error.code != "INVALID_ARGUMENT" or request.outcome != pb.OUTCOME_THROTTLED:
                 raise
@@ -182,10 +197,10 @@ class Leases:
                 request.outcome = pb.OUTCOME_FAILED
                 request.ClearField("retry_after")
             request.bucket = ""
-            await self._release_one(permit, request)
+            await self._release_one(permit, request, within)
             return
         if response.bucket_ignored:
             warn_ignored(permit, request)
         if response.result in (pb.LEASE_RESULT_LEASE_LOST, pb.LEASE_RESULT_CANCELLED):
-            warn_if_uncharged(request, response)
+            warn_if_forgotten(request, response)
             permit._ended(response)

@@ -30,7 +30,10 @@ def observe(owner: type, method: str, key: str) -> None:
             await handle(self, scope, receive, send)
             flush_after_lifespan(scope)
             return
-        exchange = scope[key] = Exchange(scope, receive, send)
+        outer = scope.get(IN_APP)
+        if outer and key == IN_APP and outer.path != scope.get("path"):
+            outer = None  # not a mounted application: a handler has copied its request to call another route
+        exchange = scope[key] = Exchange(scope, receive, send, outer)
         try:
             await handle(self, scope, exchange.receive, exchange.send)
         except Exception:

@@ -28,7 +28,8 @@ class AdmitMiddleware:
     `tenant` returns the request's tenant as a string, an integer or a UUID, or `admit.EXEMPT`. None exempts the
     request too, but is counted in `stats` and logged.
     `request_options` returns options that depend on the request, such as `keys`.
-    With `rate_only`, a request takes tokens but no slot.
+    With `rate_only`, a request takes tokens but no slot. With `settle` too, it keeps a live permit and makes a
+    second call, so that even a slow request can be refunded or have its cost corrected.
     `rate_limit_headers` adds the RateLimit headers to responses, unless the application sets its own.
     `on_refusal` gets the scope and an `admit.Refusal`, and may be async. It returns an ASGI application, such as a
     Starlette response, or None for the default 429. That response also gets Retry-After and the RateLimit headers.
@@ -50,6 +51,7 @@ class AdmitMiddleware:
         tenant: Callable[[Scope], Tenant],
         request_options: Callable[[Scope], PermitOptions] | None = None,
         rate_only: bool = False,
+        settle: bool = False,
         fail_open: bool = False,
         rate_limit_headers: bool = True,
         timeout: Duration | None = None,
@@ -61,7 +63,17 @@ class AdmitMiddleware:
         check_functions("of the ASGI scope", tenant, request_options, on_refusal)
         self._app, self._tenant, self._request_options = app, tenant, request_options
         self._gate = Gate(
-            AsyncClient, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options
+            AsyncClient,
+            client,
+            pool,
+            rate_only,
+            settle,
+            fail_open,
+            rate_limit_headers,
+            timeout,
+            stats,
+            refund_status,
+            options,
         )
         self._on_refusal = on_refusal
         self.stats = self._gate.stats
@@ -73,7 +85,7 @@ class AdmitMiddleware:
             await self._app(scope, receive, send)
             flush_after_lifespan(scope)
             return
-        exchange = Exchange(scope, receive, send)
+        exchange = Exchange(scope, receive, send, scope.get(IN_APP))
         try:
             await self._serve(tenant, scope, exchange)
         except Rejected as rejected:

@@ -25,6 +25,7 @@ def limit(
     tenant: Callable[[HttpRequest], Tenant],
     request_options: Callable[[HttpRequest], PermitOptions] | None = None,
     rate_only: bool = False,
+    settle: bool = False,
     fail_open: bool = False,
     rate_limit_headers: bool = True,
     timeout: Duration | None = None,
@@ -43,9 +44,13 @@ def limit(
 
     To limit every route, assign the decorator to a name, and list that in `MIDDLEWARE` after your authentication.
     Django REST framework authenticates later than that, so put the decorator below `@api_view` or on a handler method.
+    On a view, `refund_status` cannot see what happens later, such as a failed commit of ATOMIC_REQUESTS. As middleware
+    it can.
     """
     check_functions("of the request", tenant, request_options, on_refusal)
-    gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options)
+    gate = Gate(
+        Client, client, pool, rate_only, settle, fail_open, rate_limit_headers, timeout, stats, refund_status, options
+    )
     _observe_errors()
 
     def reject(request: HttpRequest, rejected: Rejected) -> HttpResponse:
@@ -86,6 +91,8 @@ def limit(
 
 def _serve(hold: Hold, request: HttpRequest, view: Callable[[], Any]) -> Any:
     request.META.setdefault("admit.holds", []).append(hold)
+    running = request.META.setdefault("admit.running", set())
+    running.add(hold)
     try:
         response = view()
         _add_headers(response, hold.headers)
@@ -93,6 +100,8 @@ def _serve(hold: Hold, request: HttpRequest, view: Callable[[], Any]) -> Any:
         hold.fail(error)
         _end_at_close(getattr(request, "_request", request), hold)
         raise
+    finally:
+        running.remove(hold)
     if response is None:  # Django reports that mistake
         hold.end(status=500)
         return None
@@ -147,7 +156,10 @@ def _end_with_error(request: HttpRequest, response: Any, error: BaseException) -
     _add_headers(response, request.META.get("admit.refusal_headers", []))
     for hold in reversed(request.META.get("admit.holds", ())):
         _add_headers(response, hold.headers)
-        hold.end(error, getattr(response, "status_code", 500))
+        if response is not None and hold in request.META["admit.running"]:
+            hold.fail(error)  # this response can still be replaced on its way to the limit
+        else:
+            hold.end(error, getattr(response, "status_code", 500))
 
 
 @functools.cache

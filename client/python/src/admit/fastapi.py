@@ -28,6 +28,7 @@ def limit(
     tenant: Callable[..., object],
     request_options: Callable[..., object] | None = None,
     rate_only: bool = False,
+    settle: bool = False,
     fail_open: bool = False,
     rate_limit_headers: bool = True,
     timeout: Duration | None = None,
@@ -49,7 +50,17 @@ def limit(
         raise TypeError(f"tenant must be a function that returns the tenant, without Depends(), got {tenant!r}")
     check_optional("that returns a response", on_refusal=on_refusal)
     gate = Gate(
-        AsyncClient, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options
+        AsyncClient,
+        client,
+        pool,
+        rate_only,
+        settle,
+        fail_open,
+        rate_limit_headers,
+        timeout,
+        stats,
+        refund_status,
+        options,
     )
     observe_applications()
     observe(APIRoute, "handle", IN_ROUTE)

@@ -4,7 +4,7 @@ import functools
 from collections.abc import Callable
 from typing import Any, Unpack
 
-from flask import Response, abort, after_this_request, current_app, request, request_tearing_down
+from flask import Response, abort, after_this_request, current_app, request, request_finished, request_tearing_down
 from flask.typing import ResponseReturnValue
 from werkzeug.exceptions import default_exceptions
 
@@ -25,6 +25,7 @@ def limit(
     tenant: Callable[[], Tenant],
     request_options: Callable[[], PermitOptions] | None = None,
     rate_only: bool = False,
+    settle: bool = False,
     fail_open: bool = False,
     rate_limit_headers: bool = True,
     timeout: Duration | None = None,
@@ -44,8 +45,11 @@ def limit(
     `app.dispatch_request = limit(...)(app.dispatch_request)`.
     """
     check_functions("without arguments", tenant, request_options, on_refusal)
-    gate = Gate(Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options)
+    gate = Gate(
+        Client, client, pool, rate_only, settle, fail_open, rate_limit_headers, timeout, stats, refund_status, options
+    )
     if refund_status:
+        request_finished.connect(_end_finished)
         request_tearing_down.connect(_end_unhandled)
 
     def enter(wrapper: object) -> Hold | None:
@@ -85,29 +89,40 @@ def _serve(hold: Hold, view: Callable[[], Any]) -> Any:
         response = current_app.make_response(view())
     except BaseException as error:
         hold.fail(error)
-        request.environ.setdefault("admit.failed", []).append(hold)
-        after_this_request(_end_handled)
+        if hold.needs_status:
+            _await_final_response(hold, streamed=False)
         raise
-    if not response.is_streamed:
+    if hold.needs_status:
+        _await_final_response(hold, response.is_streamed)
+    else:
+        _end_with(hold, response, response.is_streamed)
+    return response
+
+
+def _end_with(hold: Hold, response: Response, streamed: bool) -> None:
+    if not streamed:
         hold.end(status=response.status_code)
-        return response
+        return
     hold.start_response(request.method, response.status_code, response.headers.get("content-length"))
     if hold.unsent:
         response.response = Body(response.response, hold)
     else:  # Flask may never read the body
         hold.end()
-    return response
 
 
-def _end_handled(response: Response) -> Response:
-    for hold in request.environ.pop("admit.failed", ()):
-        hold.end(status=response.status_code)
-    return response
+def _await_final_response(hold: Hold, streamed: bool) -> None:
+    """Error handlers and `after_request` functions can still change the status."""
+    request.environ.setdefault("admit.pending", []).append((hold, streamed))
 
 
-def _end_unhandled(_app: object, **_: object) -> None:
-    for hold in request.environ.pop("admit.failed", ()):
-        hold.end(status=500)
+def _end_finished(_app: object, response: Response, **_: object) -> None:
+    for hold, streamed in request.environ.pop("admit.pending", ()):
+        _end_with(hold, response, streamed and response.is_streamed)
+
+
+def _end_unhandled(_app: object, exc: BaseException | None = None, **_: object) -> None:
+    for hold, _streamed in request.environ.pop("admit.pending", ()):
+        hold.end(status=500 if exc else None)
 
 
 def _add_later(headers: Headers) -> None:

@@ -30,6 +30,7 @@ class AdmitMiddleware:
         tenant: Callable[[WSGIEnvironment], Tenant],
         request_options: Callable[[WSGIEnvironment], PermitOptions] | None = None,
         rate_only: bool = False,
+        settle: bool = False,
         fail_open: bool = False,
         rate_limit_headers: bool = True,
         timeout: Duration | None = None,
@@ -41,7 +42,17 @@ class AdmitMiddleware:
         check_functions("of the WSGI environment", tenant, request_options, on_refusal)
         self._app, self._tenant, self._request_options = app, tenant, request_options
         self._gate = Gate(
-            Client, client, pool, rate_only, fail_open, rate_limit_headers, timeout, stats, refund_status, options
+            Client,
+            client,
+            pool,
+            rate_only,
+            settle,
+            fail_open,
+            rate_limit_headers,
+            timeout,
+            stats,
+            refund_status,
+            options,
         )
         self._on_refusal = on_refusal
         self.stats = self._gate.stats

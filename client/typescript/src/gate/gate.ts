@@ -52,6 +52,7 @@ function badRequest(error: RpcError): Verdict {
 export class Gate {
   readonly stats: Required<Stats>;
   private readonly rateLimitHeaders: boolean;
+  private readonly settle: boolean;
   private readonly timeoutMs?: number;
   /** Set when failing open. */
   private readonly watch?: SilenceWatch;
@@ -70,6 +71,7 @@ export class Gate {
     check('pool', pool, is.string);
     checkSettings(settings);
     this.rateLimitHeaders = settings.rateLimitHeaders ?? true;
+    this.settle = settings.settle ?? false;
     this.timeoutMs = settings.timeoutMs ?? (settings.failOpen ? FAIL_OPEN_TIMEOUT_MS : undefined);
     if (settings.failOpen) this.watch = new SilenceWatch(keeper.cluster, this.timeoutMs!);
     this.holdSettings = { keeper, releaseWithinMs: this.timeoutMs ?? ATTEMPT_MS, refundStatus: settings.refundStatus };
@@ -148,10 +150,12 @@ export class Gate {
   }
 
   private async acquire(options: PermitOptions, left: AbortSignal): Promise<Lease> {
-    const { maxWaitMs = 0, rateOnly: settle } = options;
-    const reportLimits = this.rateLimitHeaders || options.reportLimits;
+    const { maxWaitMs = 0, rateOnly } = options;
+    const releaseOptional = rateOnly && !this.settle;
+    // With reportLimits a sidecar asks the cluster. Its own grants cannot be refunded or corrected.
+    const reportLimits = this.rateLimitHeaders || rateOnly || options.reportLimits;
     const request = (signal: AbortSignal): Options =>
-      Object.assign({ pool: this.pool, settle, releaseOptional: settle, explainDenial: true }, options, { reportLimits, maxWaitMs, signal });
+      Object.assign({ pool: this.pool, settle: rateOnly, releaseOptional, explainDenial: true }, options, { reportLimits, maxWaitMs, signal });
     if (!this.watch) return await this.acquirer.acquire(request(left), { withinMs: this.timeoutMs });
 
     const asking = new AbortController();

@@ -17,6 +17,8 @@ export interface MiddlewareOptions {
   timeoutMs?: number;
   /** Refunds a request if this returns true for the status of its response. An uncaught exception counts as 500. */
   refundStatus?: (status: number) => boolean;
+  /** Keeps a live permit for a rateOnly request, so that even a slow one can be refunded or corrected. It costs a second call. Default: false. */
+  settle?: boolean;
 }
 
 /** What one HTTP request asks for. */
@@ -41,7 +43,7 @@ const description = { expected: 'an object with a tenant, or EXEMPT to exempt th
 const requestRules = { ...permitRules, tenant: required(tenantId) };
 
 export function checkSettings(settings: MiddlewareOptions & { onRefusal?: unknown }): void {
-  checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout, refundStatus: is.function, onRefusal: is.function });
+  checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout, refundStatus: is.function, settle: is.boolean, onRefusal: is.function });
 }
 
 /** Also rejects a huge request, which could time out and so fail open. */
