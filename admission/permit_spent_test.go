@@ -95,6 +95,7 @@ func TestADenialNamesTheLimitThatMatters(t *testing.T) {
 		"max_active": {nil, KindConcurrency},
 		"site":       {[]BucketPolicy{site}, KindRate},
 		"rate":       {[]BucketPolicy{site, rate}, KindRate},
+		"day":        {[]BucketPolicy{rate, {Name: "day", Scope: ScopeTenant, Capacity: 1, Period: 24 * time.Hour, Sliding: true}}, KindQuota},
 		"credit":     {[]BucketPolicy{site, rate, credit}, KindQuota},
 	} {
 		s := tell(t, PoolPolicy{MaxActive: 1, Buckets: tc.buckets})

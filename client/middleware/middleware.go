@@ -119,6 +119,9 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 		return handler(held, p)
 	})
 	if served {
+		if w.ReleaseOptional && errors.Is(err, client.ErrPermitLost) {
+			l.errorLog.add(ctx, l.log, errNotRefunded, "pool", w.Pool)
+		}
 		return nil // a failed release must not fail finished work; the permit expires
 	}
 	r := rejectionFor(err)

@@ -2,6 +2,7 @@ package middleware
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
@@ -10,7 +11,7 @@ import (
 )
 
 // WithRefundStatus makes [HTTP] refund each request for whose response status refund returns true, such as a 5xx. A
-// panic counts as 500.
+// panic counts as 500. A grant from [client.WithShares] is never refunded.
 func WithRefundStatus(refund func(status int) bool) Option {
 	return func(l *limiter) { l.refundStatus = refund }
 }
@@ -19,6 +20,8 @@ func WithRefundStatus(refund func(status int) bool) Option {
 func WithRefundCode(refund func(codes.Code) bool) Option {
 	return func(l *limiter) { l.refundCode = refund }
 }
+
+var errNotRefunded = errors.New("a request was not refunded, because the cluster had forgotten it; raise limits.ended_permits, or set Work.Settle")
 
 // charge is what one limit takes for a request. It is refunded if a later limit of the same pool and tenant
 // refuses the request. A limit of another pool or tenant may need to count refusals.
@@ -70,6 +73,7 @@ func (l *limiter) serveRefundable(ctx context.Context, c *charge, w client.Work,
 	if onlyTakesTokens(&w) {
 		// Only a refund is worth a second call. The permit guards nothing, so its loss does not stop the handler.
 		w.Settle, w.ReleaseOptional = true, true
+		w.ReportLimits = w.ReportLimits || l.refundStatus != nil || l.refundCode != nil // so that a sidecar asks the cluster
 		return l.serve(ctx, w, func(_ context.Context, p *client.Permit) error {
 			_ = handler(ctx, p)
 			return c.outcome(nil)

@@ -14,9 +14,9 @@ type Kind string
 
 // The kinds of limits.
 const (
-	// Rate is a refilling or sliding bucket, or a MINUTE window.
+	// Rate is a refilling bucket, or a window of less than an hour.
 	Rate Kind = "rate"
-	// Quota is a one_shot bucket, or a window of an hour or more.
+	// Quota is a one_shot bucket, or a calendar or sliding window of an hour or more.
 	Quota Kind = "quota"
 	// Concurrency is a cap on slots, a lock or a concurrent bucket.
 	Concurrency Kind = "concurrency"

@@ -225,6 +225,8 @@ func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission
 		level.Kind, level.Window = admission.KindRate, time.Minute
 	case window != 0 || policy.OneShot:
 		level.Kind, level.Window = admission.KindQuota, []time.Duration{0, 1, 24, 7 * 24, 30 * 24}[window]*time.Hour
+	case terms.sliding && terms.period >= time.Hour:
+		level.Kind, level.Window = admission.KindQuota, terms.period
 	default:
 		nanos := new(big.Int).Mul(big.NewInt(int64(terms.period)), big.NewInt(terms.capacity))
 		nanos.Div(nanos, big.NewInt(level.Refill))
