@@ -130,6 +130,7 @@ func TestAcquireDigestCoversEveryField(t *testing.T) {
 		"Nonce":     "is generated for each attempt",
 
 		"ReleaseOptional": "is dropped below level 6, which can be raised between two attempts",
+		"RatePercent":     "is dropped likewise",
 	}
 	base := Acquire{RequestID: "id"}
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(base)) {

@@ -122,6 +122,8 @@ type Acquire struct {
 	MaxHold time.Duration
 	// ReleaseOptional, with Settle, asks for a spent grant that can still be released. It needs Level6; see DropHints.
 	ReleaseOptional bool
+	// RatePercent, unless 0, scales what it takes from POOL rates. It needs Level6; see DropHints.
+	RatePercent int32
 }
 
 // WaiterKey identifies a waiter by the log position of its Acquire. The zero key means no waiter.

@@ -51,7 +51,9 @@ func (l FeatureLevel) DropHints(op Op) {
 			op.Stopped, op.Amend = 0, false
 		}
 	case *Acquire:
-		op.ReleaseOptional = op.ReleaseOptional && l >= Level6
+		if l < Level6 {
+			op.ReleaseOptional, op.RatePercent = false, 0
+		}
 	case *Renew:
 		op.UntilReleased = op.UntilReleased && l >= Level6
 		if l < Level5 { // the permit keeps its reservation
@@ -126,6 +128,8 @@ func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 	switch {
 	case a.ReleaseOptional:
 		return Level6, "release_optional"
+	case a.RatePercent != 0:
+		return Level6, "rate_percent"
 	case a.MaxHold != 0:
 		return Level3, "max_hold"
 	case a.Costs != "":

@@ -14,11 +14,12 @@ import (
 // Settlement is what an ended permit was granted, and the fields of the Release that settled it last. Outcome is
 // OutcomeExpired if none has.
 type Settlement struct {
-	Cost       int64
-	Category   string
-	Costs      Amounts
-	Keys       Keys
-	Generation uint32
+	Cost        int64
+	Category    string
+	Costs       Amounts
+	Keys        Keys
+	Generation  uint32
+	RatePercent int32
 
 	Outcome                         Outcome
 	Unbilled, Estimated, TenantOnly bool
@@ -41,14 +42,14 @@ func (c *counters) settlementOf(p *permitRow, category string, op *Release) Sett
 		op = &Release{Outcome: OutcomeExpired, ActualCost: Absent}
 	}
 	return Settlement{
-		Cost: p.Cost, Category: category, Costs: p.Costs, Keys: p.Keys, Generation: p.generation,
+		Cost: p.Cost, Category: category, Costs: p.Costs, Keys: p.Keys, Generation: p.generation, RatePercent: p.RatePercent,
 		Outcome: op.Outcome, Unbilled: op.Unbilled, Estimated: op.Estimated, TenantOnly: op.TenantOnly,
 		ActualCost: op.ActualCost, ActualCosts: op.ActualCosts,
 	}
 }
 
 func (t *Settlement) usage() limit.Usage {
-	return limit.Usage{Cost: t.Cost, Category: t.Category, Costs: t.Costs, Keys: t.Keys, Slotless: true}
+	return limit.Usage{Cost: t.Cost, Category: t.Category, Costs: t.Costs, Keys: t.Keys, Slotless: true, RatePercent: t.RatePercent}
 }
 
 // unpack is the inverse of settlementOf. The permit has only what pricing reads.

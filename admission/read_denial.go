@@ -43,7 +43,7 @@ func kindOf(b *limit.Bucket) (LimitKind, time.Duration) {
 		return KindRate, time.Minute
 	case b.Fixed():
 		return KindQuota, windowLengths[calendar.Window]
-	case n.Refill == 0 && n.Period >= time.Hour: // a sliding window
+	case !b.IsRate(): // a long sliding window
 		return KindQuota, n.Period
 	default:
 		return KindRate, time.Duration(mulDiv(int64(n.Period), n.Capacity, max(b.Rate(), 1), int64(longest)))

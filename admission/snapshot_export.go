@@ -134,7 +134,7 @@ func (i permitItem) export() PermitRow {
 		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
 		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.Slotless, Borrowed: p.borrowed, Batch: p.batch,
-		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys, Only: p.Only,
+		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys, Only: p.Only, RatePercent: p.RatePercent,
 		Billed: p.billed, BilledIn: p.billedUnit, HoldUntil: p.holdUntil, Overdue: p.overdue, Exclusive: p.exclusive, LostSlot: p.lostSlot,
 	}
 }
@@ -151,7 +151,7 @@ func (r *waiterRow) export() WaiterRow {
 		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.Slotless,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
 		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
-		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt, Since: r.since, ReleaseOptional: r.releaseOptional,
+		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt, Since: r.since, ReleaseOptional: r.releaseOptional, RatePercent: r.RatePercent,
 	}
 }
 

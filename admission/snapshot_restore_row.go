@@ -201,7 +201,7 @@ func (r *restorer) addPermit(row PermitRow) error {
 		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, flow: f,
 		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
 		lock: row.LockKey, dedupeKey: row.DedupeKey, borrowed: row.Borrowed, batch: row.Batch,
-		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Only: row.Only, Slotless: row.Uncounted},
+		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Only: row.Only, Slotless: row.Uncounted, RatePercent: row.RatePercent},
 		billed: row.Billed, billedUnit: row.BilledIn, holdUntil: row.HoldUntil, overdue: row.Overdue, exclusive: row.Exclusive, lostSlot: row.LostSlot,
 	}
 	if p.entry != "" && !p.cancelled && r.s.due.claimed(permitRef{permit: p}) == nil {
@@ -236,7 +236,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		key: row.Key, seq: row.Seq, flow: f, requestID: row.RequestID, digest: row.Digest, askedAt: row.AskedAt,
 		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey),
 		requestTerms: requestTerms{
-			limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Slotless: row.RateOnly},
+			limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Slotless: row.RateOnly, RatePercent: row.RatePercent},
 			row.TTL, row.MaxHold, row.Nonce, row.Worker, row.LockKey, row.DedupeKey, row.Settle, row.ReleaseOptional,
 		},
 	}

@@ -352,7 +352,8 @@ type PermitRow struct {
 	// Overdue means that it has outlasted its max_hold and StopGrace, and Exclusive that it fills its lock.
 	Overdue, Exclusive bool
 	// LostSlot means that it is Uncounted only because it is overdue.
-	LostSlot bool
+	LostSlot    bool
+	RatePercent int32
 }
 
 // PartRow is one entry's part of a batch's permit. Permit is the permit's position
@@ -401,6 +402,7 @@ type WaiterRow struct {
 	// Since is when it began to wait, or 0 below Level5.
 	Since           Instant
 	ReleaseOptional bool
+	RatePercent     int32
 }
 
 // DoneRow is a dedupe key whose job is done.

@@ -87,6 +87,9 @@ type Work struct {
 	ReleaseOptional bool
 	// ExplainDenial requests the Denial of a Shed, which names the limit that matters most.
 	ExplainDenial bool
+	// RatePercent, 100 to 10,000, is how much of each cost the pool's shared rates take. Set it to 200 while one of the two
+	// accounts behind them is unavailable. Budgets and the usage ledger count the true costs. Ignored below feature level 6.
+	RatePercent int32
 }
 
 func (w *Work) request() *admitv1.AcquireRequest {
@@ -104,7 +107,7 @@ func (w *Work) fill(r *admitv1.AcquireRequest) {
 		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(min(w.MaxWait, 0)),
 		LockKey: w.LockKey, DedupeKey: w.DedupeKey, RateOnly: w.RateOnly, Settle: w.Settle, Backlog: w.Backlog,
 		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits, MaxHold: optionalDuration(w.MaxHold),
-		ReleaseOptional: w.ReleaseOptional && w.RequestID == "", ExplainDenial: w.ExplainDenial,
+		ReleaseOptional: w.ReleaseOptional && w.RequestID == "", ExplainDenial: w.ExplainDenial, RatePercent: w.RatePercent,
 	}
 	if !w.IssuedAt.IsZero() {
 		r.IssuedAt = timestamppb.New(w.IssuedAt)

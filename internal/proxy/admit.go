@@ -104,6 +104,7 @@ func (x *exchange) work() client.Work {
 	if w.RateOnly = x.readsStored() || x.keys == nil && x.route.usesShares(x.plan.limits, &x.api); x.handler.cfg.Embedded && !w.RateOnly {
 		w.WorkerID = embeddedWorker
 	}
+	w.RatePercent = x.ratePercent(&w)
 	return w
 }
 

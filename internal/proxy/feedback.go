@@ -40,6 +40,7 @@ func (x *exchange) learnOfResponse(p *client.Permit, a *attempt) {
 		x.observe(p, a.resp.Header)
 	}
 	unusable := a.body.usage.Verdict() == provider.Unusable || a.outcome == rejected && rejects(a.resp.StatusCode, provider.Uncounted)
+	x.noteAccount(a, unusable)
 	if x.metUnusable = x.metUnusable || unusable; unusable && x.route.unusable.due() {
 		x.route.log.Warn("the target's account has no money left, or its key is not valid", "target", a.to.index, "status", a.resp.StatusCode)
 	}
@@ -143,7 +144,10 @@ func (x *exchange) paidFallback(u *upstream) bool {
 }
 
 // bucketUsers tracks whether several models, or several scopes, use a bucket.
-type bucketUsers struct{ models, scopes recentUse }
+type bucketUsers struct {
+	models, scopes recentUse
+	accounts       accountLimits
+}
 
 type recentUse struct {
 	mu      sync.Mutex

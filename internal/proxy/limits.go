@@ -17,6 +17,8 @@ type limits struct {
 	meters *billing.Meters
 	// observed maps a limit that providers report to the buckets that stand for it.
 	observed map[string][]*admitv1.Bucket
+	// rates are the POOL buckets that Work.RatePercent scales.
+	rates []*admitv1.Bucket
 	// own is a POOL bucket of this category, which a 429 pauses instead of all. It may be empty.
 	own string
 	// pausable says that it has a POOL bucket for a 429 to pause.
@@ -59,6 +61,9 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 			l.pausable, l.common = true, cmp.Or(l.common, b.GetName())
 		}
 		l.addObserved(b)
+		if b.GetRefill() > 0 || perMinute(b) > 0 {
+			l.rates = append(l.rates, b)
+		}
 	}
 	l.meters, l.shared = billing.NewMeters(charged, p.ledger, p.refunds), leasable > 0 && others == 0
 	return l

@@ -40,6 +40,7 @@ func TestEligibleCoversEveryAcquireField(t *testing.T) {
 		"keys":          {forwarded: &request{Keys: map[string]string{"user": "u7"}}},
 		"report_limits": {forwarded: &request{ReportLimits: true}},
 
+		"rate_percent":   {forwarded: &request{RatePercent: 200}},
 		"explain_denial": {local: &request{ExplainDenial: true}},
 		"release_optional": {
 			&request{ReleaseOptional: true, Settle: true, RequestId: "r"},

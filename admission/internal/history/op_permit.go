@@ -38,6 +38,9 @@ func (g *Generator) acquire() *admission.Acquire {
 	}
 	if g.Uses(Meters) {
 		op.Costs = g.costs(op.Pool)
+		if g.s.FeatureLevel() >= admission.Level6 {
+			op.RatePercent = rarely[int32](g, 4, "rate_percent", 133, 150, 200)
+		}
 	}
 	if g.Uses(Keys) { // of few tenants, so that they collide
 		if op.Keys = g.keys(); !g.oneIn(3, "any tenant") {

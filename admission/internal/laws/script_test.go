@@ -48,9 +48,7 @@ func drawQuota(t *trial) *quota {
 	t.option("permits", 6, func(*rand.Rand) { b.PerPermit = b.Meter == "" })
 	q.bucket, q.pool.Buckets, q.pool.PermitTTL = b, []admission.BucketPolicy{b}, time.Hour
 	q.request = *s.request("")
-	t.option("rate only", 4, func(r *rand.Rand) {
-		q.request.RateOnly, q.request.Settle, q.request.ReleaseOptional = true, true, r.IntN(2) == 0
-	})
+	t.option("rate only", 4, func(*rand.Rand) { q.request.RateOnly, q.request.Settle = true, true })
 	t.option("unit", 3, func(r *rand.Rand) { addUnit(q.world, r) })
 	for _, limit := range idleLimits {
 		t.option(limit.name, 8, func(r *rand.Rand) { limit.add(r, &q.pool) })

@@ -20,6 +20,8 @@ type Usage struct {
 	Only packed.Names
 	// Slotless means that it takes no slot, and so skips concurrent buckets.
 	Slotless bool
+	// RatePercent, unless 0, scales its charges in the POOL buckets that are rates.
+	RatePercent int32
 }
 
 func (u *Usage) excludes(s *spec) bool {

@@ -60,10 +60,11 @@ type naiveWant struct {
 	costs    admission.Amounts
 	keys     admission.Keys
 	only     admission.Names
+	percent  int32
 }
 
 func wantOf(op *admission.Acquire) naiveWant {
-	return naiveWant{op.Cost, op.RateOnly, true, op.Category, op.Costs, op.Keys, ""}
+	return naiveWant{op.Cost, op.RateOnly, true, op.Category, op.Costs, op.Keys, "", op.RatePercent}
 }
 
 // limits are all that apply to a request of a tenant in a lane at an instant.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -23,9 +24,18 @@ func amounts(packed admission.Amounts) map[string]int64 {
 // tokens is what a grant takes of a bucket that it needs.
 func (w naiveWant) tokens(b admission.BucketPolicy) int64 {
 	if metered, ok := amounts(w.costs)[b.Meter]; ok {
-		return metered
+		return w.scaled(b, metered)
 	}
-	return costIn(b, w.cost)
+	return w.scaled(b, costIn(b, w.cost))
+}
+
+// scaled is what an amount counts as in a bucket.
+func (w naiveWant) scaled(b admission.BucketPolicy, n int64) int64 {
+	rate := b.Refill > 0 || b.Sliding && b.Period < time.Hour || b.Calendar.Window == admission.WindowMinute
+	if w.percent == 0 || b.Scope != admission.ScopePool || !rate {
+		return n
+	}
+	return (n*int64(w.percent) + 50) / 100
 }
 
 // needs reports whether a grant is charged to a bucket.
@@ -62,6 +72,16 @@ func (p *naivePermit) chargeIn(i int) (naiveCharge, bool) {
 		}
 	}
 	return naiveCharge{}, false
+}
+
+// scaled is what an amount counts as in a bucket that the permit has charged.
+func (p *naivePermit) scaled(c naiveCharge, n int64) int64 {
+	for i, b := range p.pool.policy.Buckets {
+		if b.Scope == admission.ScopePool && p.bucket(i) == c.bucket {
+			return p.want.scaled(b, n)
+		}
+	}
+	return n
 }
 
 // idle reports whether a release says that the provider did nothing, and names no cost against it.
@@ -103,6 +123,7 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 			actual = 0
 		case told:
 			delete(unused, c.meter)
+			actual = p.scaled(c, actual)
 		case unspent:
 			actual = 0
 		default:
@@ -145,6 +166,7 @@ func (n *naive) lower(p *naivePermit, op *admission.Renew) {
 		if !metered {
 			to = p.want.cost
 		}
+		to = p.scaled(c, to)
 		if !c.estimated || to >= c.amount {
 			continue
 		}

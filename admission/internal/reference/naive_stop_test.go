@@ -59,12 +59,13 @@ func (p *naivePermit) owed(bill naiveBill, c naiveCharge, terms naiveTerms) int6
 	owed, named := amounts(bill.costs)[c.meter]
 	switch {
 	case named:
+		owed = p.scaled(c, owed)
 	case idle && bill.outcome == admission.OutcomeNotStarted, terms.fixed() && (idle || bill.unbilled):
 		owed = 0
 	case bill == naiveBill{}, metered, bill.cost == admission.Absent:
 		owed = c.amount
 	default:
-		owed = bill.cost
+		owed = p.scaled(c, bill.cost)
 	}
 	if bill.tenantOnly && terms.shared {
 		return min(owed, c.amount)

@@ -155,6 +155,10 @@ type AcquireRequest struct {
 	ReleaseOptional bool `protobuf:"varint,21,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
 	// Return Shed.denial with a denial.
 	ExplainDenial bool `protobuf:"varint,22,opt,name=explain_denial,json=explainDenial,proto3" json:"explain_denial,omitempty"`
+	// Take this percentage of each charge from the POOL buckets of LIMIT_KIND_RATE, 100 to 10,000, rounded to the nearest
+	// token. Use it while a part of what they stand for is unavailable. It also applies to the actual costs. Other
+	// buckets, fairness and the usage ledger count the true amounts. 0 means 100. Ignored below feature level 6.
+	RatePercent   int32 `protobuf:"varint,23,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -341,6 +345,13 @@ func (x *AcquireRequest) GetExplainDenial() bool {
 		return x.ExplainDenial
 	}
 	return false
+}
+
+func (x *AcquireRequest) GetRatePercent() int32 {
+	if x != nil {
+		return x.RatePercent
+	}
+	return 0
 }
 
 // AcquireResponse is the result of one AcquireRequest.
@@ -1826,7 +1837,7 @@ var File_admit_v1_admission_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
-	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\a\n" +
+	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\a\n" +
 	"\x0eAcquireRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1853,7 +1864,8 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
 	"total_wait\x18\x14 \x01(\v2\x19.google.protobuf.DurationR\ttotalWait\x12)\n" +
 	"\x10release_optional\x18\x15 \x01(\bR\x0freleaseOptional\x12%\n" +
-	"\x0eexplain_denial\x18\x16 \x01(\bR\rexplainDenial\x1a8\n" +
+	"\x0eexplain_denial\x18\x16 \x01(\bR\rexplainDenial\x12!\n" +
+	"\frate_percent\x18\x17 \x01(\x05R\vratePercent\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

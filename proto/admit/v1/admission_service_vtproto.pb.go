@@ -52,6 +52,13 @@ func (m *AcquireRequest) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RatePercent != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RatePercent))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.ExplainDenial {
 		i--
 		if m.ExplainDenial {
@@ -1700,6 +1707,9 @@ func (m *AcquireRequest) SizeVT() (n int) {
 	if m.ExplainDenial {
 		n += 3
 	}
+	if m.RatePercent != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RatePercent))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3070,6 +3080,25 @@ func (m *AcquireRequest) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ExplainDenial = bool(v != 0)
+		case 23:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RatePercent", wireType)
+			}
+			m.RatePercent = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RatePercent |= int32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

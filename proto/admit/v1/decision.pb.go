@@ -28,9 +28,9 @@ type LimitKind int32
 const (
 	// Anything else, such as a pause, a blocked bucket or a full table.
 	LimitKind_LIMIT_KIND_UNSPECIFIED LimitKind = 0
-	// A refilling or sliding bucket, or a MINUTE window.
+	// A refilling bucket, or a window of less than an hour.
 	LimitKind_LIMIT_KIND_RATE LimitKind = 1
-	// A one_shot bucket, or a window of an hour or more.
+	// A one_shot bucket, or a calendar or sliding window of an hour or more.
 	LimitKind_LIMIT_KIND_QUOTA LimitKind = 2
 	// A cap on slots, a lock or a concurrent bucket.
 	LimitKind_LIMIT_KIND_CONCURRENCY LimitKind = 3

@@ -53,6 +53,9 @@ func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 	if in.GetReleaseOptional() && !op.RateOnly {
 		c.Fail("release_optional", "requires rate_only; set rate_only or omit release_optional")
 	}
+	if percent := in.GetRatePercent(); percent != 0 {
+		op.RatePercent = int32(c.Between("rate_percent", int64(percent), 100, 10_000))
+	}
 	c.lease(op)
 	return op
 }

@@ -1388,8 +1388,10 @@ type Acquire struct {
 	MaxHold int64 `protobuf:"varint,18,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// With settle: the grant is spent at once, and can still be released. Level 6.
 	ReleaseOptional bool `protobuf:"varint,19,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The percentage of each charge that POOL rates take, or 0 for 100. Level 6.
+	RatePercent   int32 `protobuf:"varint,20,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Acquire) Reset() {
@@ -1553,6 +1555,13 @@ func (x *Acquire) GetReleaseOptional() bool {
 		return x.ReleaseOptional
 	}
 	return false
+}
+
+func (x *Acquire) GetRatePercent() int32 {
+	if x != nil {
+		return x.RatePercent
+	}
+	return 0
 }
 
 // WaiterKey is where a request began to wait.
@@ -2772,7 +2781,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\bR\x06resume\x12\x16\n" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x14\n" +
-	"\x05value\x18\x06 \x01(\tR\x05value\"\xfa\x03\n" +
+	"\x05value\x18\x06 \x01(\tR\x05value\"\x9d\x04\n" +
 	"\aAcquire\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -2795,7 +2804,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05costs\x18\x10 \x01(\tR\x05costs\x12\x12\n" +
 	"\x04keys\x18\x11 \x01(\tR\x04keys\x12\x19\n" +
 	"\bmax_hold\x18\x12 \x01(\x03R\amaxHold\x12)\n" +
-	"\x10release_optional\x18\x13 \x01(\bR\x0freleaseOptional\"=\n" +
+	"\x10release_optional\x18\x13 \x01(\bR\x0freleaseOptional\x12!\n" +
+	"\frate_percent\x18\x14 \x01(\x05R\vratePercent\"=\n" +
 	"\tWaiterKey\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\rR\bposition\"=\n" +

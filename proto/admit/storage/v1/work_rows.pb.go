@@ -673,7 +673,9 @@ type PermitRow struct {
 	// Whether it fills its lock by itself. Level 6.
 	Exclusive bool `protobuf:"varint,30,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
 	// Whether it is uncounted only because it is overdue. Level 6.
-	LostSlot      bool `protobuf:"varint,31,opt,name=lost_slot,json=lostSlot,proto3" json:"lost_slot,omitempty"`
+	LostSlot bool `protobuf:"varint,31,opt,name=lost_slot,json=lostSlot,proto3" json:"lost_slot,omitempty"`
+	// As in Acquire. Level 6.
+	RatePercent   int32 `protobuf:"varint,32,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -925,6 +927,13 @@ func (x *PermitRow) GetLostSlot() bool {
 	return false
 }
 
+func (x *PermitRow) GetRatePercent() int32 {
+	if x != nil {
+		return x.RatePercent
+	}
+	return 0
+}
+
 // PartRow is one entry's part of a batch's permit.
 type PartRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1076,8 +1085,10 @@ type WaiterRow struct {
 	Since int64 `protobuf:"varint,34,opt,name=since,proto3" json:"since,omitempty"`
 	// As in Acquire. Level 6.
 	ReleaseOptional bool `protobuf:"varint,35,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// As in Acquire. Level 6.
+	RatePercent   int32 `protobuf:"varint,36,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WaiterRow) Reset() {
@@ -1304,6 +1315,13 @@ func (x *WaiterRow) GetReleaseOptional() bool {
 		return x.ReleaseOptional
 	}
 	return false
+}
+
+func (x *WaiterRow) GetRatePercent() int32 {
+	if x != nil {
+		return x.RatePercent
+	}
+	return 0
 }
 
 // DoneRow is a job that is done.
@@ -1645,7 +1663,9 @@ type Settlement struct {
 	// The fence of a spent grant that can still be released, or 0.
 	OpenFence int64 `protobuf:"varint,13,opt,name=open_fence,json=openFence,proto3" json:"open_fence,omitempty"`
 	// With open_fence: as in PermitRow.
-	Borrowed      bool `protobuf:"varint,14,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
+	Borrowed bool `protobuf:"varint,14,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
+	// As in Acquire. Level 6.
+	RatePercent   int32 `protobuf:"varint,15,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1776,6 +1796,13 @@ func (x *Settlement) GetBorrowed() bool {
 		return x.Borrowed
 	}
 	return false
+}
+
+func (x *Settlement) GetRatePercent() int32 {
+	if x != nil {
+		return x.RatePercent
+	}
+	return 0
 }
 
 // RequestRow is a request id with what it was granted.
@@ -2249,7 +2276,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xa8\x06\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xcb\x06\n" +
 	"\tPermitRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -2285,14 +2312,15 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x04only\x18\x1c \x01(\tR\x04only\x12\x18\n" +
 	"\aoverdue\x18\x1d \x01(\bR\aoverdue\x12\x1c\n" +
 	"\texclusive\x18\x1e \x01(\bR\texclusive\x12\x1b\n" +
-	"\tlost_slot\x18\x1f \x01(\bR\blostSlot\"\xb2\x01\n" +
+	"\tlost_slot\x18\x1f \x01(\bR\blostSlot\x12!\n" +
+	"\frate_percent\x18  \x01(\x05R\vratePercent\"\xb2\x01\n" +
 	"\aPartRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\x95\x06\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xb8\x06\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2324,7 +2352,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\tparked_on\x18  \x01(\tR\bparkedOn\x12\x19\n" +
 	"\bfreed_at\x18! \x01(\x03R\afreedAt\x12\x14\n" +
 	"\x05since\x18\" \x01(\x03R\x05since\x12)\n" +
-	"\x10release_optional\x18# \x01(\bR\x0freleaseOptional\"i\n" +
+	"\x10release_optional\x18# \x01(\bR\x0freleaseOptional\x12!\n" +
+	"\frate_percent\x18$ \x01(\x05R\vratePercent\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -2352,7 +2381,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x04loss\x18\a \x01(\rR\x04loss\x12<\n" +
 	"\n" +
 	"settlement\x18\b \x01(\v2\x1c.admit.storage.v1.SettlementR\n" +
-	"settlement\"\x9a\x03\n" +
+	"settlement\"\xbd\x03\n" +
 	"\n" +
 	"Settlement\x12\x12\n" +
 	"\x04cost\x18\x01 \x01(\x03R\x04cost\x12\x1a\n" +
@@ -2376,7 +2405,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"unrefunded\x12\x1d\n" +
 	"\n" +
 	"open_fence\x18\r \x01(\x03R\topenFence\x12\x1a\n" +
-	"\bborrowed\x18\x0e \x01(\bR\bborrowed\"\xfc\x01\n" +
+	"\bborrowed\x18\x0e \x01(\bR\bborrowed\x12!\n" +
+	"\frate_percent\x18\x0f \x01(\x05R\vratePercent\"\xfc\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

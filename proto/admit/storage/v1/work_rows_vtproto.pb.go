@@ -572,6 +572,13 @@ func (m *PermitRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RatePercent != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RatePercent))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.LostSlot {
 		i--
 		if m.LostSlot {
@@ -928,6 +935,13 @@ func (m *WaiterRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.RatePercent != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RatePercent))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xa0
 	}
 	if m.ReleaseOptional {
 		i--
@@ -1419,6 +1433,11 @@ func (m *Settlement) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.RatePercent != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RatePercent))
+		i--
+		dAtA[i] = 0x78
 	}
 	if m.Borrowed {
 		i--
@@ -2153,6 +2172,9 @@ func (m *PermitRow) SizeVT() (n int) {
 	if m.LostSlot {
 		n += 3
 	}
+	if m.RatePercent != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RatePercent))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2288,6 +2310,9 @@ func (m *WaiterRow) SizeVT() (n int) {
 	}
 	if m.ReleaseOptional {
 		n += 3
+	}
+	if m.RatePercent != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RatePercent))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2453,6 +2478,9 @@ func (m *Settlement) SizeVT() (n int) {
 	}
 	if m.Borrowed {
 		n += 2
+	}
+	if m.RatePercent != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.RatePercent))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4808,6 +4836,25 @@ func (m *PermitRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.LostSlot = bool(v != 0)
+		case 32:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RatePercent", wireType)
+			}
+			m.RatePercent = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RatePercent |= int32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -5736,6 +5783,25 @@ func (m *WaiterRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ReleaseOptional = bool(v != 0)
+		case 36:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RatePercent", wireType)
+			}
+			m.RatePercent = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RatePercent |= int32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -6853,6 +6919,25 @@ func (m *Settlement) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Borrowed = bool(v != 0)
+		case 15:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RatePercent", wireType)
+			}
+			m.RatePercent = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RatePercent |= int32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -114,6 +114,7 @@ func AcquireFromStorage(source *v1.Acquire) *admission.Acquire {
 		admissionAcquire.Nonce = (*source).Nonce
 		admissionAcquire.MaxHold = time.Duration((*source).MaxHold)
 		admissionAcquire.ReleaseOptional = (*source).ReleaseOptional
+		admissionAcquire.RatePercent = (*source).RatePercent
 		pAdmissionAcquire = &admissionAcquire
 	}
 	return pAdmissionAcquire
@@ -141,6 +142,7 @@ func AcquireToStorage(source *admission.Acquire) *v1.Acquire {
 		storagev1Acquire.Keys = packedKeysToString((*source).Keys)
 		storagev1Acquire.MaxHold = timeDurationToInt64((*source).MaxHold)
 		storagev1Acquire.ReleaseOptional = (*source).ReleaseOptional
+		storagev1Acquire.RatePercent = (*source).RatePercent
 		pStoragev1Acquire = &storagev1Acquire
 	}
 	return pStoragev1Acquire
@@ -959,6 +961,7 @@ func PermitRowFromStorage(source *v1.PermitRow) admission.PermitRow {
 		admissionPermitRow.Overdue = (*source).Overdue
 		admissionPermitRow.Exclusive = (*source).Exclusive
 		admissionPermitRow.LostSlot = (*source).LostSlot
+		admissionPermitRow.RatePercent = (*source).RatePercent
 	}
 	return admissionPermitRow
 }
@@ -995,6 +998,7 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Overdue = source.Overdue
 	storagev1PermitRow.Exclusive = source.Exclusive
 	storagev1PermitRow.LostSlot = source.LostSlot
+	storagev1PermitRow.RatePercent = source.RatePercent
 	return &storagev1PermitRow
 }
 func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
@@ -1953,6 +1957,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.FreedAt = admission.Instant((*source).FreedAt)
 		admissionWaiterRow.Since = admission.Instant((*source).Since)
 		admissionWaiterRow.ReleaseOptional = (*source).ReleaseOptional
+		admissionWaiterRow.RatePercent = (*source).RatePercent
 	}
 	return admissionWaiterRow
 }
@@ -1986,6 +1991,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
 	storagev1WaiterRow.Since = logtimeInstantToInt64(source.Since)
 	storagev1WaiterRow.ReleaseOptional = source.ReleaseOptional
+	storagev1WaiterRow.RatePercent = source.RatePercent
 	return &storagev1WaiterRow
 }
 func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.SignalRunRow {
@@ -2213,6 +2219,7 @@ func pAdmissionSettlementToPStoragev1Settlement(source *admission.Settlement) *v
 		storagev1Settlement.Unrefunded = packedAmountsToString((*source).Unrefunded)
 		storagev1Settlement.OpenFence = (*source).OpenFence
 		storagev1Settlement.Borrowed = (*source).Borrowed
+		storagev1Settlement.RatePercent = (*source).RatePercent
 		pStoragev1Settlement = &storagev1Settlement
 	}
 	return pStoragev1Settlement
@@ -2701,6 +2708,7 @@ func pStoragev1SettlementToPAdmissionSettlement(source *v1.Settlement) *admissio
 		admissionSettlement.Costs = admission.Amounts((*source).Costs)
 		admissionSettlement.Keys = admission.Keys((*source).Keys)
 		admissionSettlement.Generation = (*source).Generation
+		admissionSettlement.RatePercent = (*source).RatePercent
 		admissionSettlement.Outcome = admission.Outcome(narrowUint8((*source).Outcome))
 		admissionSettlement.Unbilled = (*source).Unbilled
 		admissionSettlement.Estimated = (*source).Estimated

@@ -28,7 +28,7 @@ DECISION_SOURCE_SHARE: DecisionSource
 DECISION_SOURCE_FALLBACK: DecisionSource
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits", "max_hold", "total_wait", "release_optional", "explain_denial")
+    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits", "max_hold", "total_wait", "release_optional", "explain_denial", "rate_percent")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -65,6 +65,7 @@ class AcquireRequest(_message.Message):
     TOTAL_WAIT_FIELD_NUMBER: _ClassVar[int]
     RELEASE_OPTIONAL_FIELD_NUMBER: _ClassVar[int]
     EXPLAIN_DENIAL_FIELD_NUMBER: _ClassVar[int]
+    RATE_PERCENT_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     category: str
@@ -87,7 +88,8 @@ class AcquireRequest(_message.Message):
     total_wait: _duration_pb2.Duration
     release_optional: bool
     explain_denial: bool
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., total_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., release_optional: _Optional[bool] = ..., explain_denial: _Optional[bool] = ...) -> None: ...
+    rate_percent: int
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., total_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., release_optional: _Optional[bool] = ..., explain_denial: _Optional[bool] = ..., rate_percent: _Optional[int] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
     __slots__ = ("decision", "shedding", "decided", "source", "limits", "warning")

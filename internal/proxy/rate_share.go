@@ -1,0 +1,119 @@
+package proxy
+
+import (
+	"math"
+	"net/http"
+	"sync"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// A POOL rate stands for the sum of a route's accounts. If it grants more than they accept, the provider's 429s decide
+// who is served, and short prompts win. So while k of n accounts are usable, a call takes n/k times its tokens.
+//
+// For example, two accounts allow 10,000 tokens a second each, and one runs out of credit. A call of 1,000 tokens then
+// takes 2,000 of the bucket's 20,000, and the fair queue hands out what the other account accepts. The factor belongs to
+// the call, so proxies need not agree, and there is nothing to undo when the account is back.
+
+// noteAccount records what a response says of the account behind its target. A caller's own key says nothing of that.
+func (x *exchange) noteAccount(a *attempt, unusable bool) {
+	if a.to.ProviderKeyFile == "" {
+		return
+	}
+	if unusable || a.outcome == served && x.api.Kind != provider.Free {
+		a.to.unusable.Store(unusable)
+	}
+	if x.standard() {
+		x.checkRates(a.to, a.resp.Header)
+	}
+}
+
+// usableAccounts counts a fallback as usable while a better target is, since no call would find that it has recovered.
+func (r *route) usableAccounts() (usable int) {
+	best := math.MaxInt
+	for _, u := range r.upstreams {
+		if !u.unusable.Load() {
+			best = min(best, u.Priority)
+		}
+	}
+	for _, u := range r.upstreams {
+		if !u.unusable.Load() || u.Priority > best {
+			usable++
+		}
+	}
+	return usable
+}
+
+// ratePercent returns n/k for Work.RatePercent, or less if the work would not fit a bucket.
+func (x *exchange) ratePercent(w *client.Work) int32 {
+	all, usable := len(x.route.upstreams), x.route.usableAccounts()
+	if usable == all || usable == 0 {
+		return 0
+	}
+	percent := int64(100 * all / usable)
+	for _, b := range x.plan.limits.rates {
+		room := b.GetCapacity()
+		if lanes := x.plan.policy.lanes; len(lanes) > 0 {
+			room -= lanes[x.plan.limits.lane].GetLeaveTokens()[b.GetName()]
+		}
+		percent = min(percent, 100*room/max(chargeOf(w, b), 1))
+	}
+	return int32(max(percent, 100))
+}
+
+func chargeOf(w *client.Work, b *admitv1.Bucket) int64 {
+	if b.GetCharge() == admitv1.Bucket_PERMIT {
+		return 1
+	}
+	if n, metered := w.Costs.Map()[b.GetMeter()]; metered {
+		return n
+	}
+	return w.Cost
+}
+
+// checkRates warns once for each policy of a bucket that allows more than the accounts' own headers do. It skips a
+// bucket that may stand for other routes' accounts too.
+func (x *exchange) checkRates(from *upstream, h http.Header) {
+	for meter, level := range x.route.provider.Remaining(h) {
+		for _, b := range x.plan.limits.observed[meter] {
+			if level.PerMinute <= 0 || !(x.plan.byModel && hasCategories(b)) && len(*x.route.pool.routes.Load()) > 1 {
+				continue
+			}
+			accounts := &x.plan.policy.users[b.GetName()].accounts
+			sum, complete := accounts.report(x.plan.scope.Model, from, level.PerMinute, x.route.upstreams)
+			if allowed := int64(perMinute(b)); complete && allowed > sum {
+				accounts.warned.Do(func() {
+					x.route.log.Warn("the bucket allows more than the accounts do, so short prompts will crowd out long ones; lower its rate",
+						"bucket", b.GetName(), "model", x.plan.scope.Model, "bucket_per_minute", allowed, "accounts_per_minute", sum)
+				})
+			}
+		}
+	}
+}
+
+// accountLimits are the limits that accounts have reported for the latest model to use a bucket.
+type accountLimits struct {
+	mu        sync.Mutex
+	model     string
+	perMinute map[string]int64
+	warned    sync.Once
+}
+
+// report notes one account's limit. It returns the sum of all, and whether all have reported.
+func (l *accountLimits) report(model string, from *upstream, perMinute int64, all []*upstream) (sum int64, complete bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.perMinute == nil || l.model != model {
+		l.model, l.perMinute = model, map[string]int64{}
+	}
+	l.perMinute[from.id] = perMinute
+	for _, u := range all {
+		if l.perMinute[u.id] == 0 {
+			return 0, false
+		}
+		sum += l.perMinute[u.id]
+	}
+	return sum, true
+}

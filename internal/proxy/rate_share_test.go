@@ -1,0 +1,55 @@
+package proxy_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+const shortChat = `{"model": "m", "max_tokens": 5, "messages": [{"role": "user", "content": "hi"}]}`
+
+func (r *rig) startAccounts(second http.HandlerFunc) {
+	r.startTargets("provider: openai", "[{url: %s, provider_key_file: %s}, {url: %s, provider_key_file: %s, priority: 1}]",
+		r.target.URL, r.file("first", "key-1"), r.serve(second).URL, r.file("second", "key-2"))
+}
+
+func TestACallTakesMoreOfASharedRateWhileAnAccountIsDry(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, `buckets: [{name: shared, scope: POOL, meter: tokens, capacity: 1000, refill: 1, period: 2h},
+  {name: own, scope: TENANT, meter: tokens, capacity: 1000, refill: 1, period: 2h}]`,
+		reply(429, "application/json", `{"error": {"code": "insufficient_quota"}}`))
+	r.startAccounts(tenTokens)
+	r.want(r.post("a", completions, shortChat), 200, "") // it finds the dry account
+	r.wantUsed("a", "", map[string]int64{"shared": 10, "own": 10})
+	r.want(r.post("a", completions, shortChat), 200, "")
+	r.wantUsed("a", "", map[string]int64{"shared": 30, "own": 20})
+}
+
+func TestACallThatFitsARateStillDoesWhileAnAccountIsDry(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, `buckets: [{name: shared, scope: POOL, meter: tokens, capacity: 1000, refill: 1000, period: 1s}]`,
+		reply(429, "application/json", `{"error": {"code": "insufficient_quota"}}`))
+	r.startAccounts(tenTokens)
+	for range 2 {
+		r.want(r.post("a", completions, strings.Replace(shortChat, "hi", strings.Repeat("word", 800), 1)), 200, "")
+	}
+}
+
+func TestTheProxyWarnsOfABucketAboveItsAccounts(t *testing.T) {
+	t.Parallel()
+	for limit, warnings := range map[string]int{"499": 1, "500": 0} {
+		account := func(w http.ResponseWriter, req *http.Request) {
+			w.Header().Set("X-Ratelimit-Limit-Tokens", limit)
+			w.Header().Set("X-Ratelimit-Remaining-Tokens", limit)
+			tenTokens(w, req)
+		}
+		r := newRig(t, `buckets: [{name: shared, scope: POOL, meter: tokens, capacity: 900, refill: 1000, period: 1m}]`, account)
+		r.startTargets("provider: openai\nprovider_key_file: "+r.file("key", "key"), "[{url: %s}, {url: %s}]", r.target.URL, r.serve(account).URL)
+		for _, tenant := range "abcdefghijklmnopqrstuvwxyz" { // so that both accounts get calls
+			r.want(r.post(string(tenant), completions, shortChat), 200, "")
+		}
+		if got := strings.Count(r.log.String(), "allows more than the accounts do"); got != warnings {
+			t.Errorf("two accounts of %s gave %d warnings, want %d", limit, got, warnings)
+		}
+	}
+}
