@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+// shortChat counts as 9 tokens, with its max_tokens.
 const shortChat = `{"model": "m", "max_tokens": 5, "messages": [{"role": "user", "content": "hi"}]}`
 
 func (r *rig) startAccounts(second http.HandlerFunc) {
@@ -20,9 +21,9 @@ func TestACallTakesMoreOfASharedRateWhileAnAccountIsDry(t *testing.T) {
 		reply(429, "application/json", `{"error": {"code": "insufficient_quota"}}`))
 	r.startAccounts(tenTokens)
 	r.want(r.post("a", completions, shortChat), 200, "") // it finds the dry account
-	r.wantUsed("a", "", map[string]int64{"shared": 10, "own": 10})
+	r.wantUsed("a", "", map[string]int64{"shared": 9, "own": 9})
 	r.want(r.post("a", completions, shortChat), 200, "")
-	r.wantUsed("a", "", map[string]int64{"shared": 30, "own": 20})
+	r.wantUsed("a", "", map[string]int64{"shared": 27, "own": 18})
 }
 
 func TestACallThatFitsARateStillDoesWhileAnAccountIsDry(t *testing.T) {
