@@ -71,9 +71,17 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 	if _, err := manageMemory(ctx, proxyTarget, nil, lookup); err != nil {
 		log.Warn("could not set the memory limit", "error", err)
 	}
+	served := cfg.Config
+	if cfg.PIDFile != "" {
+		restarter, stop, err := restartOnSIGUSR2(cfg.PIDFile, log)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		served.Restarter = restarter
+	}
 	// serve runs the proxy until ctx ends. n is the embedded node, or nil.
 	serve := func(ctx context.Context, n *node.Node) error {
-		served := cfg.Config
 		if n != nil {
 			served.Cluster, served.Embedded = []string{n.GRPCAddr()}, true
 		}

@@ -20,6 +20,9 @@ type Proxy struct {
 	// These are for the embedded node, which runs if Cluster is empty.
 	Data, PolicyFile, GRPCAddr, HTTPAddr string
 
+	// PIDFile, unless empty, turns on restarts by SIGUSR2.
+	PIDFile string
+
 	InsecurePlaintext   bool
 	LogLevel, LogFormat string
 }
@@ -80,13 +83,15 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	f.BoolVar(&c.LogCalls, "log-calls", c.LogCalls, "log a line for each call at level info, instead of debug")
 	f.StringVar(&c.TracesEndpoint, "traces-endpoint", c.TracesEndpoint, "OTLP/gRPC collector for a span of each call, http://host:port or https://host:port (default: no tracing)")
 	f.Float64Var(&c.TracesRatio, "traces-ratio", c.TracesRatio, "fraction of calls to trace when the caller made no sampling decision, 0 to 1")
-	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unready and refusing requests")
+	f.StringVar(&c.PIDFile, "pid-file", c.PIDFile, "file for the ID of the serving process; SIGUSR2 then restarts the proxy without refusing a call; needs --cluster")
+	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unready and refusing connections")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for responses to finish")
 
 	c.warnIfEmpty(f, "", emptyInRoute)
 	c.warnIfEmpty(f, "", map[string]string{
 		"token-file":      "no bearer token limits the proxy's role",
 		"metrics-addr":    "no metrics or health checks are served",
+		"pid-file":        "SIGUSR2 does not restart the proxy",
 		"traces-endpoint": "no traces are sent",
 	})
 	refuseEmpty(f, map[string]string{
@@ -179,6 +184,9 @@ func (c Proxy) checkAdmit(wrong *problems) {
 	if len(c.Cluster) == 0 {
 		if c.CACert+c.Cert+c.Key+c.TokenFile != "" {
 			wrong.add("cluster", "is required with ca_cert, cert, key or token_file")
+		}
+		if c.PIDFile != "" {
+			wrong.add("pid_file", "needs cluster, because two processes cannot share the embedded node during a restart; run admitd separately")
 		}
 		if c.Data == "" {
 			wrong.add("data", "is required without cluster")

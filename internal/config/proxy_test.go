@@ -132,7 +132,8 @@ func TestInvalidTargets(t *testing.T) {
 func TestInvalidProxyFiles(t *testing.T) {
 	const routes = "tenant_header: X-Tenant\nroutes:\n- {path: /a, target: 'http://127.0.0.1:1', pool: p}\n"
 	for file, want := range map[string]string{
-		"pool: p\ntenant: a": "target: is required",
+		"pool: p\ntenant: a":   "target: is required",
+		routes + "pid_file: p": "pid_file: needs cluster",
 		"target: 'https://u:secret@host'\npool: p\ntenant: a":                                    "target: must have no user name",
 		"target: api.example.com\npool: p\ntenant: a":                                            "target: must be a URL that begins with http",
 		"target: http://127.0.0.1:1\npool: p":                                                    "tenant_header: is required",

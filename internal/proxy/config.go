@@ -46,6 +46,8 @@ type Config struct {
 	TracesRatio    float64
 
 	DrainDelay, ShutdownTimeout time.Duration
+	// Restarter, unless nil, lets another process replace this one.
+	Restarter Restarter
 }
 
 // Authenticates reports whether callers need an API key or a JWT.

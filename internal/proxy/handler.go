@@ -35,7 +35,7 @@ type handler struct {
 	limits   *saturation.Monitor
 
 	requests, waiting, buffered, budgetReads *fairlimit.Limit
-	// draining ends when the proxy begins to stop, and cutOff when its responses have had their time.
+	// draining ends when the proxy stops admitting calls, and cutOff when its responses have had their time.
 	draining, cutOff context.Context
 	// exchanges outlive their requests by the release of a permit.
 	exchanges sync.WaitGroup

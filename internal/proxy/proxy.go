@@ -29,9 +29,7 @@ import (
 const (
 	headerTimeout = 10 * time.Second
 	// callerIdleTimeout is above the idle timeouts of usual clients and load balancers, so that they hang up first.
-	callerIdleTimeout = 2 * time.Minute
-	// releaseTimeout is how long a stop waits for the last permits, which otherwise expire.
-	releaseTimeout     = 5 * time.Second
+	callerIdleTimeout  = 2 * time.Minute
 	metricsConnections = 64
 )
 
@@ -45,7 +43,7 @@ type Proxy struct {
 	limits  *saturation.Monitor
 
 	listener, metricsListener net.Listener
-	server, metricsServer     *http.Server
+	server, metricsServer     *httpServer
 	failures                  chan error
 
 	stopping      atomic.Bool
@@ -89,6 +87,9 @@ func dial(cfg *Config) (*client.Client, error) {
 // Run starts a proxy, calls ready once it serves, and stops it in order when ctx ends. It starts
 // without a reachable cluster, but not with a pool or a credential that the cluster rejects.
 func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) (err error) {
+	if cfg.Restarter == nil {
+		cfg.Restarter = make(noRestart)
+	}
 	p := &Proxy{cfg: cfg, log: log, failures: make(chan error, 2)}
 	if p.client, err = dial(&cfg); err != nil {
 		return err
@@ -127,19 +128,31 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) 
 		}
 	}
 	p.startOIDC()
-	if err := p.serve(reg); err != nil {
+	err = p.checkReplacement(ctx)
+	if err != nil {
 		return err
 	}
+	err = p.listen()
+	if err != nil {
+		return err
+	}
+	p.serve(reg)
 	p.background.Go(func() { every(p.handler.draining, reloadInterval, p.Reload) })
 	p.background.Go(p.watchTargets)
 	log.Info("ready", "listen", p.Addr(), "metrics_addr", p.MetricsAddr())
 	ready(p)
+	stop := p.stop
 	select {
+	case <-cfg.Restarter.Exit():
+		log.Info("a new process has taken over; draining", "pid", os.Getpid())
+		stop = p.stopAfterRestart
 	case <-ctx.Done():
 		log.Info("stopping")
 	case err = <-p.failures:
 	}
-	p.stop()
+	began := time.Now()
+	stop()
+	log.Info("stopped", "took", time.Since(began))
 	return err
 }
 
@@ -192,42 +205,45 @@ func (p *Proxy) startTracing(reg prometheus.Registerer) (stop func(), err error)
 	}, nil
 }
 
-func (p *Proxy) serve(reg *prometheus.Registry) (err error) {
-	if p.listener, err = net.Listen("tcp", p.cfg.Listen); err != nil {
+// listen is the last step of a start that can fail, so a proxy that fails has accepted no connection.
+func (p *Proxy) listen() (err error) {
+	p.listener, err = p.cfg.Restarter.Listen("tcp", p.cfg.Listen)
+	if err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
 	if p.cfg.MetricsAddr != "" {
-		if p.metricsListener, err = net.Listen("tcp", p.cfg.MetricsAddr); err != nil {
+		p.metricsListener, err = p.cfg.Restarter.Listen("tcp", p.cfg.MetricsAddr)
+		if err != nil {
 			return errors.Join(fmt.Errorf("metrics_addr: %w", err), p.listener.Close())
 		}
-		p.metricsServer = p.newServer(p.monitoring(reg))
-		p.start(func() error {
-			return p.metricsServer.Serve(p.limits.Listener(p.metricsListener, saturation.HTTPConnections, metricsConnections))
-		})
 	}
-	p.server = p.newServer(p.handler)
-	callers := p.limits.Listener(p.listener, saturation.Connections, 2*p.cfg.MaxRequests+metricsConnections) // the rest are idle, or being refused
-	if p.cfg.TLSCert == "" {
-		p.start(func() error { return p.server.Serve(callers) })
-		return nil
+	err = p.cfg.Restarter.Ready()
+	if err != nil { // the Restarter has the sockets too, until the process exits
+		return fmt.Errorf("pid_file: %w; use a directory that the proxy can write to", err)
 	}
-	p.server.TLSConfig = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		return p.handler.credentials.Load().certificate, nil
-	}}
-	p.start(func() error { return p.server.ServeTLS(callers, "", "") })
 	return nil
 }
 
-func (p *Proxy) newServer(h http.Handler) *http.Server {
-	return &http.Server{
-		Handler: h, ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelWarn),
-		ReadHeaderTimeout: headerTimeout, ReadTimeout: callerTimeout, IdleTimeout: callerIdleTimeout, MaxHeaderBytes: maxHeaderBytes,
+func (p *Proxy) serve(reg *prometheus.Registry) {
+	if p.metricsListener != nil {
+		scrapers := p.limits.Listener(p.metricsListener, saturation.HTTPConnections, metricsConnections)
+		p.metricsServer = newHTTPServer(scrapers, p.monitoring(reg), p.log)
+		p.start(p.metricsServer)
 	}
+	callers := p.limits.Listener(p.listener, saturation.Connections, 2*p.cfg.MaxRequests+metricsConnections) // the rest are idle, or being refused
+	p.server = newHTTPServer(callers, p.handler, p.log)
+	if p.cfg.TLSCert != "" {
+		p.server.TLSConfig = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return p.handler.credentials.Load().certificate, nil
+		}}
+	}
+	p.start(p.server)
 }
 
-func (p *Proxy) start(serve func() error) {
+func (p *Proxy) start(s *httpServer) {
 	p.background.Go(func() {
-		if err := serve(); !errors.Is(err, http.ErrServerClosed) {
+		err := s.accept()
+		if err != nil {
 			p.failures <- fmt.Errorf("serve HTTP: %w", err)
 		}
 	})
@@ -248,31 +264,4 @@ func (p *Proxy) monitoring(reg *prometheus.Registry) http.Handler {
 		}
 	})
 	return mux
-}
-
-// stop refuses the waiting requests, lets the running ones finish and releases their permits.
-func (p *Proxy) stop() {
-	began := time.Now()
-	p.stopping.Store(true)
-	time.Sleep(p.cfg.DrainDelay)
-	p.drain()
-	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.ShutdownTimeout)
-	defer cancel()
-	if p.server.Shutdown(ctx) != nil {
-		p.log.Warn("cutting off the responses that outlasted shutdown_timeout")
-		_ = p.server.Close() // Shutdown has closed the listener
-	}
-	context.AfterFunc(ctx, p.cutOff) // for the calls that go on without their callers
-	deadline, _ := ctx.Deadline()
-	giveUp := time.AfterFunc(time.Until(deadline)+releaseTimeout, func() { _ = p.client.Close() })
-	p.handler.exchanges.Wait()
-	giveUp.Stop()
-	p.reloading.Lock() // so that no reload starts anything later
-	p.handler.routing.Load().retire(new(routing))
-	p.reloading.Unlock()
-	if p.metricsServer != nil {
-		_ = p.metricsServer.Close()
-	}
-	p.background.Wait()
-	p.log.Info("stopped", "took", time.Since(began))
 }

@@ -71,6 +71,7 @@ proxy:
   # Other settings (admitd proxy --help). A change replaces the pods too.
   config:
     log_format: json
+    # Keep it above 0, or a rolling update refuses calls.
     drain_delay: 5s
     # Responses that run for longer are cut off when their pod stops.
     shutdown_timeout: 10m

@@ -85,6 +85,15 @@ func (v *Verifier) publish(next *keySet) {
 	close(v.keys.Swap(next).replaced)
 }
 
+// AwaitKeys waits for the first fetch, and returns ErrUnavailable if no key is known.
+func (v *Verifier) AwaitKeys(ctx context.Context) error {
+	_, err := v.awaitKey(ctx, "")
+	if err != nil {
+		return ErrUnavailable
+	}
+	return nil
+}
+
 // awaitKey calls a key unknown only after a fetch that began later than the call. Otherwise a stream of made-up IDs,
 // which keeps Run pausing, would get a rotated key's tokens refused.
 func (v *Verifier) awaitKey(ctx context.Context, id string) ([]crypto.PublicKey, error) {

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strconv"
+	"syscall"
+
+	"github.com/cloudflare/tableflip"
+)
+
+// restartOnSIGUSR2 makes that signal run this command again, in a process that inherits the listening sockets.
+// Call stop when the proxy has stopped.
+func restartOnSIGUSR2(pidFile string, log *slog.Logger) (_ *tableflip.Upgrader, stop func(), _ error) {
+	if os.Getpid() == 1 {
+		return nil, nil, usageError{errors.New("pid_file: the proxy is process 1, so a restart would end its container; remove pid_file, and replace the container instead")}
+	}
+	upgrader, err := tableflip.New(tableflip.Options{PIDFile: pidFile})
+	if err != nil {
+		return nil, nil, fmt.Errorf("pid_file: %w", err)
+	}
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR2)
+	go func() {
+		for range signals {
+			log.Info("restarting")
+			err := upgrader.Upgrade()
+			if err != nil {
+				log.Error("restarting failed; keeping this process", "error", err)
+			}
+		}
+	}()
+	return upgrader, func() {
+		signal.Stop(signals)
+		close(signals)
+		removeOwnPIDFile(pidFile, log)
+	}, nil
+}
+
+// removeOwnPIDFile keeps a later signal from reaching an unrelated process. Another proxy's file stays.
+func removeOwnPIDFile(path string, log *slog.Logger) {
+	pid, err := os.ReadFile(path)
+	if err != nil || string(pid) != strconv.Itoa(os.Getpid()) {
+		return
+	}
+	err = os.Remove(path)
+	if err != nil {
+		log.Warn("could not remove pid_file", "error", err)
+	}
+}
