@@ -92,10 +92,10 @@ func TestGoRateLimitHeaders(t *testing.T) {
 		reset            time.Duration
 	}{
 		{"the key has the smallest fraction", "u1", 10, nil, http.StatusOK, "2", "1", time.Hour},
-		{"the meter has the smallest fraction", "u2", 590, nil, http.StatusOK, "1000", "400", 600 * time.Hour},
+		{"a shared bucket has the smallest fraction", "u2", 590, nil, http.StatusOK, "2", "1", time.Hour},
 		{"last token", "u1", 0, nil, http.StatusOK, "2", "0", 2 * time.Hour},
 		{"the key blocks", "u1", 0, nil, http.StatusTooManyRequests, "2", "0", time.Hour},
-		{"the meter blocks longer", "u1", 405, nil, http.StatusTooManyRequests, "1000", "400", 5 * time.Hour},
+		{"a shared bucket blocks longer", "u1", 405, nil, http.StatusTooManyRequests, "2", "0", time.Hour},
 		{"granted, headers off", "u3", 0, []middleware.Option{middleware.WithoutRateLimitHeaders()}, http.StatusOK, "", "", 0},
 		{"denied, headers off", "u1", 0, []middleware.Option{middleware.WithoutRateLimitHeaders()}, http.StatusTooManyRequests, "", "", 0},
 		{"empty key", "", 0, nil, http.StatusBadRequest, "", "", 0},
