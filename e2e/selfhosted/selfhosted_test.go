@@ -103,7 +103,7 @@ func startProxy(t testing.TB, servers []server, firstByte time.Duration, initArg
 	}
 	config := "provider: openai\npool: self-hosted\ntenant_header: X-Tenant\nmax_wait: 10m\ntargets:\n"
 	for _, s := range servers {
-		config += fmt.Sprintf("- {url: %q}\n", s.url)
+		config += fmt.Sprintf("- {url: %q, self_hosted: true, max_calls: 64, idle_timeout: 2m}\n", s.url)
 	}
 	dir, metrics := harness.Folder(t), harness.FreeAddr(t)
 	_, url := harness.StartProxy(t, filepath.Join(dir, "proxy.log"), "--first-byte-target", firstByte.String(),

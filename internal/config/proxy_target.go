@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
@@ -35,7 +36,12 @@ func (l *targetList) decode(node *yaml.Node) error {
 		input.EnumFlag(f.Lookup("on-disconnect"), disconnectModes...)
 		f.IntVar(&t.Priority, "priority", 0, "")
 		f.IntVar(&t.MaxCalls, "max-calls", 0, "")
-		refuseEmpty(f, map[string]string{"provider-key-file": "send the route's key to this target", "max-calls": "send it any number of calls"})
+		f.DurationVar(&t.IdleTimeout, "idle-timeout", 0, "")
+		f.BoolVar(&t.SelfHosted, "self-hosted", false, "")
+		refuseEmpty(f, map[string]string{
+			"provider-key-file": "send the route's key to this target", "max-calls": "send it any number of calls",
+			"idle-timeout": "let its calls hang until target_timeout",
+		})
 		return f
 	}, proxy.Target{})
 }
@@ -58,6 +64,7 @@ func checkTargets(wrong *problems, at string, r proxy.Route) {
 		checkDisconnect(wrong, key, t.OnDisconnect)
 		between(wrong, key+"priority", t.Priority, 0, 1000)
 		between(wrong, key+"max_calls", t.MaxCalls, 0, 1_000_000)
+		between(wrong, key+"idle_timeout", t.IdleTimeout, 0, 24*time.Hour)
 		checkHeaderName(wrong, key+"provider_key_header", t.ProviderKeyHeader)
 	}
 	if r.Provider == "generic" && (len(r.Models) > 0 || slices.ContainsFunc(r.AllTargets(), func(t proxy.Target) bool { return t.Model != "" })) {

@@ -74,7 +74,8 @@ func TestTheRoutingGuidesFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if all := cfg.Routes[0].AllTargets(); all[1].Model != "Llama-3.1-8B-Instruct" || all[1].ProviderKeyFile != "" || all[2].Model != "gpt-4o-mini" {
+	if all := cfg.Routes[0].AllTargets(); all[1].Model != "Llama-3.1-8B-Instruct" || all[1].ProviderKeyFile != "" || all[2].Model != "gpt-4o-mini" ||
+		!all[1].SelfHosted || all[1].IdleTimeout != 2*time.Minute || all[2].SelfHosted {
 		t.Errorf("the targets are %+v", all)
 	}
 }
@@ -117,6 +118,7 @@ func TestInvalidTargets(t *testing.T) {
 	for file, want := range map[string]string{
 		oneRoute + "targets: [{url: 'http://127.0.0.1:1'}]":                 "target: cannot be combined with targets",
 		oneRoute + "targets: [{url: gpu1}]":                                 "targets[0].url: must be a URL",
+		oneRoute + "targets: [{idle_timeout: 25h}]":                         "targets[0].idle_timeout: is 25h",
 		oneRoute + "targets: [{priority: -1}]":                              "targets[0].priority: is -1",
 		oneRoute + "targets: [gpu1]":                                        "expected a target such as {url:",
 		oneRoute + "models: [chat]":                                         "provider: is generic",

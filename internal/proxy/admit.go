@@ -96,7 +96,7 @@ func (x *exchange) unlessFree(refused *refusal) *refusal {
 
 func (x *exchange) work() client.Work {
 	w := client.Work{Pool: x.route.Pool, Tenant: x.caller.tenant, Category: x.plan.category, Keys: x.keys, MaxWait: max(x.waitLeft(), 0)}
-	w.ReportLimits = len(x.plan.limits.meters.Budgets) > 0
+	w.ReportLimits = len(x.plan.limits.meters.Budgets) > 0 || len(x.route.upstreams) > 1 && len(x.plan.limits.slotBuckets) > 0
 	cost, meters := x.turn.reservation().Split()
 	if w.Cost = cost; len(meters) > 0 {
 		w.Costs = (*client.Amounts)(&meters)

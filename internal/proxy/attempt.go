@@ -24,9 +24,9 @@ type attempt struct {
 	delivery   delivery
 	responded  atomic.Bool
 	inputKnown chan struct{}
-	// judged means that the target's health knows whether it has answered.
-	judged atomic.Bool
-	left   bool
+	// answered means that the response has begun. A stream begins with its first output or error.
+	answered atomic.Bool
+	left     bool
 	// stalled means that the proxy has cancelled it because its target sent nothing.
 	stalled atomic.Bool
 
@@ -93,15 +93,9 @@ func (a *attempt) open(resp *http.Response, cancel func()) {
 	if usage.HideUsage = a.edited; a.to.ProviderKeyFile != "" {
 		usage.OnError = hideAccount(resp.Header)
 	}
-	a.resp, a.body = resp, newResponseBody(usage, source, a.call.route.TargetTimeout, &a.stalled, cancel)
-	a.body.received = func() { a.call.route.targets.Received(a.to.index, a.showsWork()) }
-	switch {
-	case resp.StatusCode == http.StatusGatewayTimeout: // that is the gateway's answer
-	case usage.Stream(), a.call.api.Kind == provider.Counted && !usage.Failed(): // a server whose engine hangs still sends a 200
-		a.body.heard = a.heard
-	default:
-		a.heard()
-	}
+	a.resp, a.body = resp, newResponseBody(usage, source, a.to.timeout, &a.stalled, cancel)
+	a.body.received = a.received
+	a.answered.Store(!usage.Stream())
 	switch kind := a.call.api.Kind; {
 	case resp.StatusCode >= http.StatusBadRequest && kind != provider.Plain:
 		a.body.readStart()

@@ -21,10 +21,10 @@ func TestOutcomesOfErrors(t *testing.T) {
 		written, callerLeft bool
 		want                rule
 	}{
-		{other, false, false, rule{"unsendable", move, nobody, notStarted}},
-		{context.Canceled, false, false, rule{"withdrawn", answer, nobody, notStarted}},
-		{errNoConnection, false, true, rule{"withdrawn", answer, nobody, notStarted}},
-		{other, true, true, rule{"disconnected", answer, avoid, unknown}},
+		{other, false, false, rule{"unsendable", move, nobody, notStarted, failure}},
+		{context.Canceled, false, false, rule{"withdrawn", answer, overloadIfLate, notStarted, failure}},
+		{errNoConnection, false, true, rule{"withdrawn", answer, overloadIfLate, notStarted, failure}},
+		{other, true, true, rule{"disconnected", answer, avoid, unlessDropped, failure}},
 	} {
 		if got := rules[outcomeOfError(c.err, c.written, c.callerLeft)]; got != c.want {
 			t.Errorf("%+v: got %+v", c, got)

@@ -17,17 +17,17 @@ func (x *exchange) charge(p *client.Permit, a *attempt) {
 	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
 		p = new(client.Permit) // a rate-only grant has no release, and would warn of its costs
 	}
-	if a.outcome == cancelled || a.outcome == withdrawn {
+	if rules[a.outcome].blame&overloadIfLate != 0 {
 		x.checkFirstByte(p, a, time.Time{}, x.api.Expected())
 	}
 	switch rules[a.outcome].charge {
-	case asReported:
+	case asReported, onceBegun:
 		x.chargeResponse(p, a)
 	case unbilled:
 		x.waive(p)
 	case requestOnly:
 		x.refundTokens(p)
-	case unknown:
+	case unknown, unlessDropped:
 		x.chargeUnknown(p, a)
 	case notStarted:
 	}
@@ -37,7 +37,7 @@ func (x *exchange) charge(p *client.Permit, a *attempt) {
 const droppedWithin = time.Second
 
 func (x *exchange) chargeUnknown(p *client.Permit, a *attempt) {
-	if !x.api.Generates() && !a.callerHadLeft || a.outcome == disconnected && time.Since(a.sentAt) < droppedWithin {
+	if !x.api.Generates() && !a.callerHadLeft || rules[a.outcome].charge == unlessDropped && time.Since(a.sentAt) < droppedWithin {
 		x.waive(p)
 		return
 	}
@@ -47,7 +47,7 @@ func (x *exchange) chargeUnknown(p *client.Permit, a *attempt) {
 }
 
 func (x *exchange) chargeResponse(p *client.Permit, a *attempt) {
-	if a.outcome == busy && x.api.Kind == provider.Counted && a.resp.StatusCode < http.StatusBadRequest && !a.body.usage.Begun() {
+	if rules[a.outcome].charge == onceBegun && x.api.Kind == provider.Counted && a.resp.StatusCode < http.StatusBadRequest && !a.body.usage.Begun() {
 		x.refundTokens(p) // as if the refusal had come during the hold
 		return
 	}

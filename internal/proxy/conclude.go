@@ -11,18 +11,18 @@ import (
 
 // conclude ends a permit after its last attempt: it answers the caller unless the call can wait, and settles.
 func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (then step, release error) {
-	switch {
-	case rules[a.outcome].next&wait != 0 && x.canWait(a):
+	switch end := rules[a.outcome].ending; {
+	case x.canWait(a):
 		then = askAgain
-	case a.outcome == unreachable && (x.probesTargets() || x.routesLeft):
+	case end == noTarget && (x.probesTargets() || x.routesLeft):
 		then = x.fail(targetsDown(x.route.targets.DownFor()))
-	case a.outcome == missing && (!x.search.Exhausted() || x.skippedRoute || x.metUnusable):
+	case end == noObject && (!x.search.Exhausted() || x.skippedRoute || x.metUnusable):
 		then = x.fail(holderDown())
-	case a.outcome == missing && x.routesLeft:
+	case end == noObject && x.routesLeft:
 		then = x.fail(notOnThisRoute)
-	case a.outcome != served && x.seeksFurther():
+	case end != success && x.seeksFurther():
 		then = x.fail(holderDown())
-	case a.outcome == rejected && x.pricedOut != nil: // as if it had tried the free target first
+	case end == noService && x.pricedOut != nil: // as if it had tried the free target first
 		then = x.fail(x.pricedOut)
 	case a.err != nil:
 		then = x.fail(a.err)
@@ -40,15 +40,18 @@ func (x *exchange) conclude(p *client.Permit, a *attempt, pause time.Duration) (
 
 // canWait reports whether another attempt can follow in time.
 func (x *exchange) canWait(a *attempt) bool {
-	switch a.outcome {
-	case limited:
+	switch rules[a.outcome].next &^ move {
+	case waitForLimit:
 		return (a.resp.StatusCode == http.StatusTooManyRequests || x.api.Kind == provider.Counted) && x.search.HeldFor() < x.waitLeft() && !x.seeksFurther()
-	case rejected, missing: // another target may only be busy
+	case waitForOther:
 		return x.search.FreeWithin(x.waitLeft())
-	case unreachable:
+	case waitForConnection:
 		return x.probesTargets() && x.waitLeft() > 0 && !x.routesLeft
+	case repeat:
+		return true
+	default:
+		return false
 	}
-	return true
 }
 
 // relay passes a response to the caller, and returns when the caller has closed it.
@@ -87,7 +90,7 @@ func (x *exchange) release(a *attempt, pause time.Duration) error {
 		return client.NotStarted{Err: a.err}
 	case a.err != nil:
 		return a.err
-	case a.outcome != served || a.body.usage.Failed():
+	case rules[a.outcome].ending != success || a.body.usage.Failed():
 		return errTargetFailed
 	}
 	return nil

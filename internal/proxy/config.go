@@ -107,6 +107,11 @@ type Target struct {
 	Priority int
 	// MaxCalls, unless 0, is the most calls that this proxy has there at once.
 	MaxCalls int
+	// IdleTimeout, unless 0, replaces the route's TargetTimeout as the longest time that a call may get no data.
+	IdleTimeout time.Duration
+	// SelfHosted is the operator's statement that nobody bills its calls. A route has no default for it, which a paid
+	// fallback would inherit.
+	SelfHosted bool
 	// PricesPrefix is what the price file has before the names of its models, such as "groq/".
 	PricesPrefix string
 	// OnDisconnect says what becomes of a call whose caller has left.

@@ -32,7 +32,7 @@ const (
 func (a *attempt) linger(running, cutOff context.Context, free bool) {
 	thawed := time.Now()
 	frozen := func() bool { // such a target's calls would keep the pool's slots from its other targets
-		if !a.call.route.targets.Status(a.to.index).Frozen {
+		if !a.call.route.targets.Status(a.to.index).Health.Unresponsive() {
 			thawed = time.Now()
 			return false
 		}
@@ -61,7 +61,7 @@ func (a *attempt) linger(running, cutOff context.Context, free bool) {
 	switch mode := a.to.OnDisconnect; {
 	case c.api.Background: // its caller need not wait
 		wait(max(maxBackgroundTime, c.route.TargetTimeout), nil)
-	case mode == DisconnectCancel, mode == DisconnectAuto && free && a.to.url.Scheme == "http": // a server of one's own
+	case mode == DisconnectCancel, mode == DisconnectAuto && (a.to.SelfHosted || free && a.to.url.Scheme == "http"): // no bill to wait for
 	case mode == DisconnectAuto && c.api.Stops():
 		wait(min(time.Duration(c.api.Estimate.AllInput())*gracePerToken, c.route.TargetTimeout), a.inputKnown)
 	default:

@@ -9,7 +9,7 @@
 //   - outcome.go has the next step, the blame (feedback.go) and the charge (charge.go) for each outcome;
 //   - disconnect.go decides how long it outlives its caller, and record.go logs it.
 //
-// own_budget.go serves the one path that is not forwarded.
+// own_budget.go serves the one path that is not forwarded. health.go and probe.go watch the targets.
 //
-// docs/reference/proxy.md and billing.md have the rules as users see them.
+// DESIGN.md has the reasons. docs/reference/proxy.md and billing.md have the rules as users see them.
 package proxy

@@ -47,7 +47,7 @@ func (x *exchange) learnOfResponse(p *client.Permit, a *attempt) {
 	switch bit := uint64(1) << a.to.index; {
 	case a.resp.StatusCode == http.StatusTooManyRequests:
 		x.route.metrics.throttled.Inc()
-	case a.outcome == editRejected:
+	case rules[a.outcome].blame&dropEdit != 0:
 		x.unedited |= bit
 	case x.unedited&bit != 0 && a.resp.StatusCode == http.StatusOK:
 		a.to.streamOptions.reject(x.plan.scope.Model)
@@ -66,7 +66,8 @@ func (x *exchange) blame(p *client.Permit, a *attempt) (pause time.Duration) {
 	case b&backOff != 0:
 		return x.backOff(p, a)
 	case b&markDown != 0 && x.probesTargets():
-		if x.route.targets.SetDown(target, true); x.plan.limits.pausable && slices.Equal(*x.route.pool.routes.Load(), []*route{x.route}) {
+		x.route.targets.ConnectFailed(target)
+		if x.plan.limits.pausable && slices.Equal(*x.route.pool.routes.Load(), []*route{x.route}) {
 			return x.route.targets.DownFor()
 		}
 	}
@@ -79,7 +80,7 @@ func (x *exchange) probesTargets() bool { return len(x.route.upstreams) > 1 || x
 func (x *exchange) backOff(p *client.Permit, a *attempt) (pause time.Duration) {
 	now, l := time.Now(), x.plan.limits
 	x.route.throttledAt.Store(&now)
-	if l.adaptive && a.refusal == (provider.Refusal{}) { // the lower limit slows the other calls
+	if l.adaptive && a.refusal.Wait == 0 && !a.refusal.LimitSpent { // the lower limit slows the other calls
 		x.search.Delay(a.to.index)
 		return 0
 	}

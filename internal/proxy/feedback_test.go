@@ -26,6 +26,7 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 	t.Parallel()
 	const long = "Retry-After: 600"
 	limited := reply(429, "application/json", "{}", long)
+	spent := reply(429, "", "", long, "x-ratelimit-remaining-requests: 0")
 	inStream := reply(200, events, `data: {"type":"error","error":{"code":"rate_limit_exceeded","message":"Please try again in 9m30s."}}`+"\n\n")
 	for name, c := range map[string]struct {
 		pool, path, request string
@@ -34,21 +35,22 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 		refused, held string
 	}{
 		"one tenant":                 {bucketOfBig, completions, chat, limited, "a", "a"},
-		"two tenants":                {bucketOfBig, completions, chat, limited, "ab", "abc"},
-		"without a model's bucket":   {bucketOfAll, completions, chat, limited, "ab", "abc"},
-		"a spent limit":              {bucketOfBig, completions, chat, reply(429, "", "", long, "x-ratelimit-remaining-requests: 0"), "a", "abc"},
+		"two tenants":                {bucketOfBig, completions, chat, limited, "ab", "ab"},
+		"tokens are left":            {bucketOfAll, completions, chat, reply(429, "", "", long, "x-ratelimit-remaining-tokens: 20000"), "ab", "ab"},
+		"without a model's bucket":   {bucketOfAll, completions, chat, spent, "a", "abc"},
+		"a spent limit":              {bucketOfBig, completions, chat, spent, "a", "abc"},
 		"overload":                   {bucketOfBig, completions, chat, reply(529, "", "", long), "ab", "abc"},
 		"a 503":                      {bucketOfBig, completions, chat, reply(503, "", "", long), "a", "a"},
-		"in a stream":                {bucketOfBig, completions, chat, inStream, "ab", "abc"},
+		"in a stream":                {bucketOfBig, completions, chat, inStream, "ab", "ab"},
 		"no retry":                   {bucketOfBig, completions, chat, reply(429, "", "", "X-Should-Retry: false"), "ab", ""},
 		"a 400":                      {bucketOfBig, completions, chat, reply(400, "", `{"error": {"type": "invalid_request_error"}}`, long), "ab", ""},
-		"a 400 that says so":         {bucketOfBig, completions, chat, reply(400, "", `{"error": {"type": "rate_limit_error"}}`, long), "ab", "abc"},
-		"the model's other endpoint": {bucketOfBig, "/v1/responses", chat, limited, "ab", ""},
-		"another endpoint":           {bucketOfAll, "/v1/images/edits", chat, limited, "ab", ""},
-		"another tier":               {bucketOfBig, completions, `{"service_tier": "flex", ` + chat[1:], limited, "ab", ""},
-		"another model":              {bucketOfAll, completions, `{"model": "small"}`, limited, "ab", ""},
-		"a model with a name alike":  {bucketOfBig, completions, `{"model": "big-mini"}`, limited, "ab", ""},
-		"a fine-tuned model":         {bucketOfBig, completions, `{"model": "ft:big-2030:org::1"}`, limited, "ab", "abc"},
+		"a 400 that says so":         {bucketOfBig, completions, chat, reply(400, "", `{"error": {"type": "rate_limit_error"}}`, long), "ab", "ab"},
+		"the model's other endpoint": {bucketOfBig, "/v1/responses", chat, spent, "ab", ""},
+		"another endpoint":           {bucketOfAll, "/v1/images/edits", chat, spent, "ab", ""},
+		"another tier":               {bucketOfBig, completions, `{"service_tier": "flex", ` + chat[1:], spent, "ab", ""},
+		"another model":              {bucketOfAll, completions, `{"model": "small"}`, spent, "ab", ""},
+		"a model with a name alike":  {bucketOfBig, completions, `{"model": "big-mini"}`, spent, "ab", ""},
+		"a fine-tuned model":         {bucketOfBig, completions, `{"model": "ft:big-2030:org::1"}`, spent, "a", "abc"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -76,7 +78,7 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 
 func TestResumingABucketEndsASharedPause(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, bucketOfBig, refusing(reply(429, "", "", "Retry-After: 600"))).start("provider: openai")
+	r := newRig(t, bucketOfBig, refusing(reply(529, "", "", "Retry-After: 600"))).start("provider: openai")
 	r.post("a", completions+"?refuse", chat)
 	r.post("b", completions+"?refuse", chat)
 	r.await(0, 0)
@@ -109,17 +111,21 @@ func TestARefusalSparesHigherLanes(t *testing.T) {
 		// A call is a tenant's letter and its category, if it has one.
 		all = "aU aB a cU cB c v"
 	)
-	for name, c := range map[string]struct{ remaining, refused, held string }{
-		"one tenant":       {"5", "aB", "aB a"},
-		"two tenants":      {"5", "aB bB", "aB a cB c"},
-		"one urgent call":  {"5", "aU", "aU aB a"},
-		"two urgent calls": {"5", "aU v", all},
-		"a spent limit":    {"0", "aB", all},
+	for name, c := range map[string]struct {
+		status                   int
+		remaining, refused, held string
+	}{
+		"one tenant":       {429, "5", "aB", "aB a"},
+		"two tenants":      {429, "5", "aB bB", "aB a"},
+		"overload":         {503, "5", "aB bB", "aB a cB c"},
+		"one urgent call":  {429, "5", "aU", "aU aB a"},
+		"two urgent calls": {503, "5", "aU v", all},
+		"a spent limit":    {429, "0", "aB", all},
 	} {
 		for where, pool := range map[string]string{"proxy": lanes, "cluster": lanes + bucket} {
 			t.Run(name+" in the "+where, func(t *testing.T) {
 				t.Parallel()
-				refusal := reply(429, "", "", "Retry-After: 600", "x-ratelimit-remaining-requests: "+c.remaining)
+				refusal := reply(c.status, "", "", "Retry-After: 600", "x-ratelimit-remaining-requests: "+c.remaining)
 				r := newRig(t, pool, refusing(refusal)).start("category_header: X-Category\nmax_wait: 0s")
 				for call := range strings.FieldsSeq(c.refused) {
 					r.post(call[:1], "/?refuse", "", "X-Category: "+call[1:])

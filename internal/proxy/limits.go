@@ -28,6 +28,8 @@ type limits struct {
 	common   string
 	sliding  bool
 	pacers   []*pacer
+	// slotBuckets names those that limit the pool's calls in flight.
+	slotBuckets []string
 	// shared says that it has buckets, and that the proxy may lease tokens of all but the KEY buckets.
 	shared bool
 }
@@ -59,6 +61,9 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 		}
 		if own || !b.GetConcurrent() || b.GetAdaptive() != nil {
 			l.pausable, l.common = true, cmp.Or(l.common, b.GetName())
+		}
+		if countsSlots(b) {
+			l.slotBuckets = append(l.slotBuckets, b.GetName())
 		}
 		l.addObserved(b)
 		if b.GetRefill() > 0 || perMinute(b) > 0 {

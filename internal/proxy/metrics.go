@@ -10,6 +10,7 @@ import (
 
 	"github.com/admitd/admit/client/middleware"
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/targets"
 )
 
 // routeMetrics are the metrics of one route. None names a tenant: the cluster's do that.
@@ -86,7 +87,7 @@ func (c targetCollector) Collect(to chan<- prometheus.Metric) {
 	for _, r := range c.current.Load().routes {
 		for target := range r.upstreams {
 			status, down := r.targets.Status(target), 0.0
-			if status.Down || status.Silent {
+			if status.Health != targets.Healthy {
 				down = 1
 			}
 			to <- prometheus.MustNewConstMetric(targetRunning, prometheus.GaugeValue, float64(status.Running), r.name, strconv.Itoa(target))

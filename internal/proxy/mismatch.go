@@ -24,10 +24,11 @@ func (w *poolWatcher) warnOfMismatch() {
 		case len(prices.Tokens)+len(prices.File) > 0:
 			r.warnOfUnpricedTargets(prices)
 		}
+		r.warnOfBlockingReplicas(p)
 		switch adaptive := slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return b.GetAdaptive() != nil }); {
 		case adaptive && r.FirstByteTarget == 0 && !r.generic():
 			r.log.Warn("the pool's adaptive limit falls only when the target refuses calls; for a server that queues them, such as vLLM or llama.cpp, set first_byte_target")
-		case !adaptive && r.FirstByteTarget > 0 && len(r.upstreams) == 1 && p != unknownPool:
+		case !adaptive && r.FirstByteTarget > 0 && p != unknownPool:
 			r.log.Warn("first_byte_target has no effect, because the pool has no adaptive bucket")
 		}
 	}

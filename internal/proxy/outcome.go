@@ -12,7 +12,7 @@ const (
 	gatewayTimeout
 	// busy is a refusal after which the request may not be repeated: a 503 to an upload, or an error after the first output.
 	busy
-	// interrupted and stalled are responses that the target broke off, or left unfinished for target_timeout.
+	// interrupted and stalled are responses that the target broke off, or left unfinished for its idle timeout.
 	interrupted
 	stalled
 
@@ -49,6 +49,7 @@ type rule struct {
 	next   next
 	blame  blame
 	charge charge
+	ending ending
 }
 
 // next is where a call may go after an attempt. It moves if it can, waits if it cannot, and is otherwise answered.
@@ -57,7 +58,12 @@ type next uint8
 const (
 	answer next = 0
 	move   next = 1 << iota
-	wait
+	// waitForLimit, waitForOther and waitForConnection wait for the refusal to end, for a target that is only busy, and
+	// for one that is down. repeat needs no wait.
+	waitForLimit
+	waitForOther
+	waitForConnection
+	repeat
 )
 
 // blame is what an outcome says of the target.
@@ -73,6 +79,10 @@ const (
 	markDown
 	// overload lowers the adaptive buckets, unless the call moves.
 	overload
+	// overloadIfLate does so if the call has waited beyond first_byte_target.
+	overloadIfLate
+	// dropEdit sends this call to the target as its caller wrote it.
+	dropEdit
 )
 
 // charge is what an attempt costs.
@@ -81,6 +91,8 @@ type charge uint8
 const (
 	// asReported goes by the response. An error without usage or output is unbilled.
 	asReported charge = iota
+	// onceBegun is asReported, but requestOnly for a refusal inside a 200 before any output.
+	onceBegun
 	// unbilled counts against rate limits, but not against budgets.
 	unbilled
 	// requestOnly counts as a request, but its tokens count nowhere.
@@ -89,28 +101,44 @@ const (
 	notStarted
 	// unknown is for a call that the provider may bill.
 	unknown
+	// unlessDropped is unknown, but unbilled if the connection broke at once.
+	unlessDropped
+)
+
+// ending is what the caller gets when its call can neither move nor wait.
+type ending uint8
+
+const (
+	// success and failure pass on the attempt's response or error.
+	success ending = iota
+	failure
+	// The others are failures that the proxy may explain better: no target is up, another account may have the stored
+	// object, or the only target that would serve the call is beyond its budget.
+	noTarget
+	noObject
+	noService
 )
 
 var rules = [outcomes]rule{
-	served:         {"served", answer, nobody, asReported},
-	failed:         {"failed", answer, avoid, asReported},
-	gatewayTimeout: {"gateway_timeout", answer, avoid | overload, asReported},
-	busy:           {"busy", answer, backOff | overload, asReported},
-	interrupted:    {"interrupted", answer, avoid, asReported},
-	stalled:        {"stalled", answer, avoid | overload, asReported},
+	served:         {"served", answer, nobody, asReported, success},
+	failed:         {"failed", answer, avoid, asReported, failure},
+	gatewayTimeout: {"gateway_timeout", answer, avoid | overload, asReported, failure},
+	busy:           {"busy", answer, backOff | overload, onceBegun, failure},
+	interrupted:    {"interrupted", answer, avoid, asReported, failure},
+	stalled:        {"stalled", answer, avoid | overload, asReported, failure},
 
-	limited:      {"limited", move | wait, backOff | overload, requestOnly},
-	rejected:     {"rejected", move | wait, avoid | ruleOut, unbilled},
-	missing:      {"missing", move | wait, ruleOut, unbilled},
-	editRejected: {"edit_rejected", wait, nobody, asReported},
+	limited:      {"limited", move | waitForLimit, backOff | overload, requestOnly, failure},
+	rejected:     {"rejected", move | waitForOther, avoid | ruleOut, unbilled, noService},
+	missing:      {"missing", move | waitForOther, ruleOut, unbilled, noObject},
+	editRejected: {"edit_rejected", repeat, dropEdit, asReported, failure},
 
-	unreachable: {"unreachable", move | wait, markDown | overload, notStarted},
-	unsendable:  {"unsendable", move, nobody, notStarted},
-	withdrawn:   {"withdrawn", answer, nobody, notStarted},
+	unreachable: {"unreachable", move | waitForConnection, markDown | overload, notStarted, noTarget},
+	unsendable:  {"unsendable", move, nobody, notStarted, failure},
+	withdrawn:   {"withdrawn", answer, overloadIfLate, notStarted, failure},
 
-	disconnected: {"disconnected", answer, avoid, unknown},
-	timedOut:     {"timed_out", answer, avoid | overload, unknown},
-	cancelled:    {"cancelled", answer, nobody, unknown},
+	disconnected: {"disconnected", answer, avoid, unlessDropped, failure},
+	timedOut:     {"timed_out", answer, avoid | overload, unknown, failure},
+	cancelled:    {"cancelled", answer, overloadIfLate, unknown, failure},
 }
 
 func (o outcome) String() string { return rules[o].name }

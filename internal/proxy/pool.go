@@ -40,6 +40,8 @@ type pool struct {
 	refunds bool
 	// maxPause is the longest that a refusal holds other calls.
 	maxPause time.Duration
+	// maxActive is 0 for no limit.
+	maxActive int
 	// ledger is nil if the pool has none.
 	ledger *admitv1.UsageLedger
 }
@@ -52,6 +54,7 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	}
 	if resp.GetPool().GetEnforcement() != admitv1.Pool_SHADOW {
 		p.pacers, p.maxPause = newPacers(buckets, old), cmp.Or(resp.GetPool().GetMaxPause().AsDuration(), defaultMaxPause)
+		p.maxActive = int(resp.GetPool().GetMaxActive())
 	}
 	p.ledger = resp.GetPool().GetUsage()
 	p.limits = map[string]*limits{"": p.limitsOf(buckets, "")}

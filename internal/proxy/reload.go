@@ -153,6 +153,7 @@ func (p *Proxy) newRoute(r Route, in *routing, replaced *route) (*route, error) 
 		opts = append(opts, middleware.WithFailOpen())
 	}
 	served.limiter, served.terms = middleware.NewLimiter(p.client, opts...), served.termsWith(in.prices[r.PricesFile])
+	served.targets.OnChange = served.logHealth
 	served.warnOfAccess(p.cfg.Authenticates() || p.cfg.TenantHeader != "")
 	return served, nil
 }

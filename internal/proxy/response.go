@@ -22,8 +22,6 @@ type responseBody struct {
 	caller *http.ResponseController
 	// received is called for each piece.
 	received func()
-	// heard is called at the first output or error, or else at the end.
-	heard func()
 	// accepted is called once the provider has begun the work, at acceptedAt.
 	accepted   func()
 	acceptedAt time.Time
@@ -71,10 +69,6 @@ func (b *responseBody) readTarget(p []byte) (n int, err error) {
 func (b *responseBody) notify() {
 	if b.acceptedAt.IsZero() && b.usage.Accepted() {
 		b.acceptedAt = time.Now()
-	}
-	if b.heard != nil && (b.usage.Begun() || b.usage.Failed() || b.err == io.EOF) {
-		b.heard()
-		b.heard = nil
 	}
 	if b.accepted != nil && !b.acceptedAt.IsZero() {
 		b.accepted()

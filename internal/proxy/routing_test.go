@@ -108,7 +108,7 @@ routes:
 
 func TestASilentTargetLosesItsCallsAndGetsThemBack(t *testing.T) {
 	t.Parallel()
-	for name, probeHangs := range map[string]bool{"by its callers": false, "by a probe": true} {
+	for name, probeHangs := range map[string]bool{"it generates no token": false, "it lists no models": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var thawed atomic.Bool
@@ -123,7 +123,7 @@ func TestASilentTargetLosesItsCallsAndGetsThemBack(t *testing.T) {
 					streams(hangs)(w, req)
 				}
 			})
-			r.startTargets("provider: openai", "[{url: %s}, {url: %s, priority: 1}]", r.target.URL, r.serve(answersAs("fallback")).URL)
+			r.startTargets("provider: openai", "[{url: %s, self_hosted: true}, {url: %s, priority: 1}]", r.target.URL, r.serve(answersAs("fallback")).URL)
 			ctx, leave := context.WithCancel(t.Context())
 			var callers sync.WaitGroup
 			defer callers.Wait()
@@ -138,8 +138,8 @@ func TestASilentTargetLosesItsCallsAndGetsThemBack(t *testing.T) {
 			r.eventually("it is left out", func() bool {
 				return strings.Contains(r.monitoring("/metrics").body, `admit_proxy_target_down{route="/",target="0"} 1`)
 			})
-			thawed.Store(true)
 			r.want(r.post("b", completions, chat), 200, "fallback")
+			thawed.Store(true)
 			r.eventually("it is back", func() bool { return r.post("b", completions, chat).body == "done" })
 			if log := r.log.String(); !strings.Contains(log, "the target does not answer") || !strings.Contains(log, "the target answers again") {
 				t.Errorf("the log has\n%s", log)

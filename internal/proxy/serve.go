@@ -169,6 +169,7 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 	if x.search.HeldFor() > 0 { // by a refusal while it was queued, or one of the lane that it has just learned
 		return askAgain, client.NotStarted{}
 	}
+	x.search.Slots = x.plan.slotsOf(p)
 	x.search.Restart()
 	next := x.nextTarget(ctx, nil)
 	x.leavePlaceLine()
@@ -213,18 +214,18 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 
 // attempt calls a target that the search has returned. The caller must call end.
 func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end func()) {
-	to, bill := x.route.upstreams[target], x.plan.bill
-	a = newAttempt(x.call, to, x.api.OmitsUsage && x.unedited>>target&1 == 0 && to.streamOptions.usable(x.plan.scope.Model))
+	to, bill, scope := x.route.upstreams[target], x.plan.bill, x.plan.scope
+	a = newAttempt(x.call, to, x.api.OmitsUsage && x.unedited>>target&1 == 0 && to.streamOptions.usable(scope.Model))
 	ctx, cancel := context.WithCancel(context.WithoutCancel(permit))
 	stopWatching := context.AfterFunc(permit, func() {
-		a.giveUp()
+		a.steerAfterTimeout(scope)
 		a.linger(ctx, x.handler.cutOff, bill.Free(target))
 		cancel()
 	})
 	if held, policy := x.asked, x.plan.policy; len(x.route.upstreams) > 1 && held != nil && !held.RateOnly {
 		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, x.handler, cancel, held, policy) })
 	}
-	stopExpecting := x.expect(to)
+	to.rememberModel(&x.api)
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
 	if rules[a.outcome].next&move != 0 { // it must not keep its place here while it waits for one elsewhere
 		a.leaveTarget()
@@ -233,8 +234,6 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 		cancel()
 		a.close()
 		stopWatching()
-		a.giveUp()
-		stopExpecting()
 		a.leaveTarget()
 		x.record.attempted(a)
 	}

@@ -18,6 +18,7 @@ func TestSharesGrantWithoutASlotUntilA429(t *testing.T) {
 				<-leave
 			} else if throttle.Load() {
 				w.Header().Set("Retry-After", "300")
+				w.Header().Set("X-Ratelimit-Remaining", req.FormValue("left"))
 				http.Error(w, "slow down", http.StatusTooManyRequests)
 				return
 			}
@@ -32,8 +33,8 @@ func TestSharesGrantWithoutASlotUntilA429(t *testing.T) {
 	r.want(<-slow, http.StatusOK, "done")
 
 	throttle.Store(true)
-	r.want(r.post("a", "/", ""), http.StatusTooManyRequests, "slow down")
-	r.want(r.post("c", "/", ""), http.StatusTooManyRequests, "slow down")
+	r.want(r.post("a", "/?left=5", ""), http.StatusTooManyRequests, "slow down")
+	r.want(r.post("c", "/?left=0", ""), http.StatusTooManyRequests, "slow down")
 	r.await(0, 0)
 	r.want(r.post("b", "/", ""), http.StatusTooManyRequests, "PROVIDER_PAUSED (rate)")
 }

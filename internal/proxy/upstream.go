@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/http/httputil"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/targets"
@@ -28,6 +30,11 @@ type upstream struct {
 
 // link is what an upstream passes on to the one that replaces it.
 type link struct {
+	// timeout is the longest time that a call may get no data.
+	timeout time.Duration
+	// lastModel is the last one that a self-hosted target was asked to generate with, or nil.
+	lastModel atomic.Pointer[string]
+
 	transport     *http.Transport
 	streamOptions streamOptions
 	cacheHits     cacheHits
@@ -46,13 +53,15 @@ func newUpstreams(r *Route, replaced *route) (all []*upstream, specs []targets.S
 		for slices.ContainsFunc(all, same) {
 			u.id += "+"
 		}
-		if replaced != nil && replaced.TargetTimeout == r.TargetTimeout && slices.ContainsFunc(replaced.upstreams, same) {
+		timeout := cmp.Or(t.IdleTimeout, r.TargetTimeout)
+		reusable := func(old *upstream) bool { return same(old) && old.timeout == timeout }
+		if replaced != nil && slices.ContainsFunc(replaced.upstreams, reusable) {
 			u.link = replaced.upstreams[slices.IndexFunc(replaced.upstreams, same)].link
 		} else {
-			u.link = &link{transport: newTransport(u.url, r.TargetTimeout)}
+			u.link = &link{timeout: timeout, transport: newTransport(u.url, timeout)}
 		}
 		spec := targets.Spec{ID: u.id, Server: t.URL, Priority: t.Priority, MaxCalls: t.MaxCalls, Slack: serverSlack}
-		if t.ProviderKeyFile != "" {
+		if t.ProviderKeyFile != "" && !t.SelfHosted {
 			spec.Slack = accountSlack
 		}
 		all, specs = append(all, u), append(specs, spec)

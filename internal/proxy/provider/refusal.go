@@ -51,6 +51,8 @@ type Refusal struct {
 	Wait time.Duration
 	// LimitSpent means that the response shows a limit of the account at 0.
 	LimitSpent bool
+	// Overloaded means that the status reports a busy server, and not a rate limit.
+	Overloaded bool
 }
 
 // IsBusy reports whether a status stands for a rate limit or overload.
@@ -83,6 +85,7 @@ func (r *UsageReader) Refusal(now time.Time) (refusal Refusal, refused bool) {
 		return refusal, false
 	}
 	refusal.Wait = cmp.Or(RetryAfter(h, now), f.wait)
+	refusal.Overloaded = r.status == http.StatusServiceUnavailable || r.status == statusOverloaded
 	for name, values := range h {
 		refusal.LimitSpent = refusal.LimitSpent || values[0] == "0" && remainingHeader.MatchString(name)
 	}

@@ -22,7 +22,7 @@ const (
 type Scope struct{ Endpoint, Model, Tier string }
 
 // backoffs decides whom a refusal slows. That is its tenant's calls in its scope, and everyone's if the limit is
-// spent or two tenants are refused with no success between. Higher lanes are spared, unless the limit is spent.
+// spent or the server fails two tenants with no success between. Higher lanes are spared, unless the limit is spent.
 type backoffs struct {
 	mu      sync.Mutex
 	scopes  map[laneScope]*refusedScope
@@ -38,7 +38,7 @@ type laneScope struct {
 
 type refusedScope struct {
 	tenants map[string]*backoff
-	// last is the tenant that was refused last, unless a call has succeeded since.
+	// last is the tenant of the last refusal that spreads, unless a call has succeeded since.
 	last   string
 	shared backoff
 	// inCluster means that paused buckets enforce shared for pausedLane and below, so those calls wait in their queue.
@@ -91,6 +91,9 @@ type refusedCall struct {
 	scope  Scope
 	lane   int
 	tenant string
+	// spreads means that the server is at fault, so that a second tenant's refusal concerns everyone. A rate limit does
+	// not spread: an account that refuses two large prompts may still serve small ones.
+	spreads bool
 	// canPause means that its permit can pause buckets that stand for the scope.
 	canPause bool
 	maxPause time.Duration
@@ -115,9 +118,12 @@ func (b *backoffs) refused(c refusedCall, now time.Time) (pause time.Duration) {
 		}
 		b.scopes[held], s.tenants[c.tenant] = s, new(backoff)
 	}
-	everyone := c.LimitSpent || s.last != c.tenant && s.tenants[s.last] != nil
-	s.last = c.tenant
-	if s.tenants[c.tenant].extend(now, c.Wait, c.maxPause); !everyone {
+	everyone := c.LimitSpent || c.spreads && s.last != c.tenant && s.tenants[s.last] != nil
+	if c.spreads {
+		s.last = c.tenant
+	}
+	s.tenants[c.tenant].extend(now, c.Wait, c.maxPause)
+	if !everyone {
 		return 0
 	}
 	s.shared.extend(now, c.Wait, c.maxPause)

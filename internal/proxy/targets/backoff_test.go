@@ -10,7 +10,7 @@ func TestASuccessEndsTheDoubling(t *testing.T) {
 	b, now := newBackoffs(), time.Now()
 	refuse := func(tenant string, want time.Duration) {
 		t.Helper()
-		if got := b.refused(refusedCall{tenant: tenant, canPause: true, maxPause: time.Hour}, now); got != want {
+		if got := b.refused(refusedCall{tenant: tenant, spreads: true, canPause: true, maxPause: time.Hour}, now); got != want {
 			t.Errorf("a refusal of %s pauses for %v, want %v", tenant, got, want)
 		}
 		now = now.Add(want)

@@ -52,6 +52,12 @@ func (a Affinity) leaves(t *target, least int) bool {
 	return !a.pinned && t.running >= 2*least+max(t.Slack, 1)
 }
 
+// takesLastSlot reports whether the call would give a target all of the pool's slots, although a peer has fewer calls.
+// If that target hung, no call would get a permit to reach the peer.
+func (s *Search) takesLastSlot(t *target, least int) bool {
+	return s.Slots > 0 && t.running+1 >= s.Slots && t.running > least && !s.Affinity.pinned
+}
+
 // tier orders the targets that may get a call, the best first. The call's affinity chooses among those of the best tier.
 type tier [4]int
 
@@ -67,7 +73,7 @@ func (s *Search) best(now time.Time, fits func(int) bool) (best *target) {
 	var first tier
 	peers, least := make([]*target, 0, 8), 0
 	for _, t := range s.set.all {
-		if s.visits[t.index].tried || now.Before(t.down.until) || now.Before(s.heldAt(t, now)) {
+		if s.visits[t.index].tried || now.Before(t.redial.until) || now.Before(s.heldAt(t, now)) {
 			continue
 		}
 		failed := now.Before(t.failures.until(s.Scope, 0, s.tenant))
@@ -81,7 +87,7 @@ func (s *Search) best(now time.Time, fits func(int) bool) (best *target) {
 	}
 	var lowest [4]int64
 	for _, t := range peers {
-		crowded := s.Affinity.leaves(t, least)
+		crowded := s.Affinity.leaves(t, least) || s.takesLastSlot(t, least)
 		own := [...]int64{int64(rank(crowded)), -s.Affinity.score(t), int64(t.running), int64(t.turn)}
 		if best == nil || slices.Compare(own[:], lowest[:]) < 0 {
 			best, lowest = t, own

@@ -41,7 +41,7 @@ func (s *Set) keep(t *target) place {
 func (p place) vacate() bool {
 	kept := p.at != nil && p.expiry.Stop()
 	if kept {
-		p.at.leave()
+		p.at.running--
 	}
 	return kept
 }

@@ -23,6 +23,8 @@ type Search struct {
 	Lane int
 	// BackoffLane is the lane of its permit. Until it has had one, it is the highest lane that it may get.
 	BackoffLane int
+	// Slots is how many calls its pool runs at once, or 0 for any number.
+	Slots int
 
 	set    *Set
 	tenant string
@@ -120,7 +122,7 @@ func (s *Search) FreeWithin(d time.Duration) bool {
 	now := time.Now()
 	s.set.mu.Lock()
 	defer s.set.mu.Unlock()
-	return slices.ContainsFunc(s.set.all, func(t *target) bool { return t.down.step == 0 && max(s.heldAt(t, now).Sub(now), 0) < d })
+	return slices.ContainsFunc(s.set.all, func(t *target) bool { return t.redial.step == 0 && max(s.heldAt(t, now).Sub(now), 0) < d })
 }
 
 // RuledOut reports whether a target cannot serve the call, however long it waits.
@@ -134,8 +136,8 @@ func (s *Search) Exhausted() bool {
 // heldAt returns the time before which the call must not go to a target. It needs the lock.
 func (s *Search) heldAt(t *target, now time.Time) time.Time {
 	held := latest(s.visits[t.index].notBefore, t.refusals.until(s.Scope, s.BackoffLane, s.tenant))
-	couldServe := func(o *target) bool { return !o.silence.excludes() && o.down.step == 0 && !s.visits[o.index].ruledOut }
-	if t.silence.excludes() && slices.ContainsFunc(s.set.all, couldServe) {
+	couldServe := func(o *target) bool { return t.health.yieldsTo(o.health) && !s.visits[o.index].ruledOut }
+	if t.health.FailsProbes() && slices.ContainsFunc(s.set.all, couldServe) {
 		return latest(held, now.Add(silentRecheck))
 	}
 	return held
@@ -152,7 +154,14 @@ func (s *Search) Accepted(target int) {
 // The call may be at fault, so other tenants follow only once a second one has failed.
 func (s *Search) Avoid(target int) {
 	if len(s.visits) > 1 {
-		s.set.all[target].failures.refused(refusedCall{scope: s.Scope, tenant: s.tenant, maxPause: longestBackoff}, time.Now())
+		s.set.all[target].failures.refused(refusedCall{scope: s.Scope, tenant: s.tenant, spreads: true, maxPause: longestBackoff}, time.Now())
+	}
+}
+
+// Steer makes one tenant's calls in a scope prefer other targets. Unlike Avoid, it never affects another tenant.
+func (s *Set) Steer(target int, tenant string, scope Scope) {
+	if len(s.all) > 1 {
+		s.all[target].failures.refused(refusedCall{scope: scope, tenant: tenant, maxPause: longestBackoff}, time.Now())
 	}
 }
 
@@ -179,7 +188,8 @@ func (s *Search) Delay(target int) {
 func (s *Search) Refused(target int, r provider.Refusal, canPause bool, maxPause time.Duration) (pause time.Duration) {
 	now, v := time.Now(), &s.visits[target]
 	pause = s.set.all[target].refusals.refused(refusedCall{
-		Refusal: r, scope: s.Scope, lane: s.BackoffLane, tenant: s.tenant, maxPause: maxPause, canPause: canPause && len(s.visits) == 1,
+		Refusal: r, scope: s.Scope, lane: s.BackoffLane, tenant: s.tenant, spreads: r.Overloaded,
+		maxPause: maxPause, canPause: canPause && len(s.visits) == 1,
 	}, now)
 	if canPause && len(s.visits) > 1 {
 		pause = s.set.freeAt(s.heldForAll).Sub(now)

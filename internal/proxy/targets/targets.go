@@ -24,6 +24,9 @@ type Spec struct {
 
 // Set is the targets of one route, by position. It is safe for concurrent use.
 type Set struct {
+	// OnChange, unless nil, is called under the lock when a target's health changes. Set it before the first use.
+	OnChange func(target int, from, to Health)
+
 	all []*target
 	*shared
 }
@@ -45,25 +48,21 @@ type target struct {
 }
 
 // load is guarded by shared.mu.
-type load struct {
-	running  int
-	progress progress
-	// worked, which needs no lock, means that a call has got data since the last FindHung.
-	worked atomic.Bool
-}
+type load struct{ running int }
 
 type state struct {
 	// refusals hold calls back. failures only make them prefer another target.
 	refusals, failures *backoffs
-	// received means that a part of some response has come since the last Tick.
-	received atomic.Bool
+	// hasData and hasOutput are what Received has recorded since the last Tick.
+	hasData, hasOutput atomic.Bool
 
 	// shared.mu guards the rest.
 	// turn orders targets by when they were last picked.
-	turn int
-	// down is zero unless the last connection could not be made.
-	down    backoff
-	silence silence
+	turn   int
+	health Health
+	probe  probeSchedule
+	// redial spaces the attempts to connect. It is zero unless the last one failed.
+	redial backoff
 }
 
 // NewSet returns a set that goes on with the calls and the health of the same targets in replaced, which may be nil.
@@ -94,8 +93,9 @@ func (t *target) full() bool { return t.MaxCalls > 0 && t.running >= t.MaxCalls 
 func (s *Set) take(t *target, now time.Time) {
 	s.turns++
 	t.running, t.turn = t.running+1, s.turns
-	if t.silence.sent(now); t.down.step > 0 { // this call is the probe
-		t.down.extend(now, 0, longestBackoff)
+	t.probe.expectOutput(now)
+	if t.redial.step > 0 { // only this call tries to connect
+		t.redial.extend(now, 0, longestBackoff)
 	}
 }
 
@@ -103,34 +103,14 @@ func (s *Set) take(t *target, now time.Time) {
 func (s *Set) Done(target int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all[target].leave()
+	s.all[target].running--
 	s.wake(1)
-}
-
-func (t *target) leave() {
-	if t.running--; t.running == 0 {
-		t.silence.waitingSince = time.Time{}
-	}
-}
-
-// SetDown records whether a connection could not be made, and reports whether that is news.
-func (s *Set) SetDown(target int, down bool) (changed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t := s.all[target]
-	if changed = down != (t.down.step > 0); down {
-		t.down.extend(time.Now(), 0, longestBackoff)
-	} else {
-		t.down = backoff{}
-	}
-	return changed
 }
 
 // Status is a target's calls in flight, and its health.
 type Status struct {
 	Running int
-	// Down means that the last connection could not be made. A Silent target that is Frozen does not even answer probes.
-	Down, Silent, Frozen bool
+	Health  Health
 }
 
 // Status returns that of a target.
@@ -138,7 +118,7 @@ func (s *Set) Status(target int) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.all[target]
-	return Status{t.running, t.down.step > 0, t.silence.silent(), t.silence.frozen}
+	return Status{t.running, t.health}
 }
 
 // freeAt returns the first time at which some target is neither down nor held.
@@ -146,14 +126,14 @@ func (s *Set) freeAt(heldUntil func(*target) time.Time) (first time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, t := range s.all {
-		if at := latest(t.down.until, heldUntil(t)); i == 0 || at.Before(first) {
+		if at := latest(t.redial.until, heldUntil(t)); i == 0 || at.Before(first) {
 			first = at
 		}
 	}
 	return first
 }
 
-// DownFor returns the time until the next probe. It is positive only if every target is down.
+// DownFor returns the time until the next attempt to connect. It is positive only if every target is down.
 func (s *Set) DownFor() time.Duration {
 	return time.Until(s.freeAt(func(*target) time.Time { return time.Time{} }))
 }

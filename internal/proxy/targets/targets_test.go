@@ -93,66 +93,10 @@ func TestCallsOverflowAndThenWaitInOrder(t *testing.T) {
 	})
 }
 
-// The first target is frozen for ten minutes. A call comes each second, and is given up after ten.
-func TestAFrozenTargetFailsFewCalls(t *testing.T) {
-	for name, c := range map[string]struct {
-		answersProbes bool
-		failed        int
-		backWithin    time.Duration
-	}{"a stopped process": {false, 6, 9 * time.Second}, "an engine that hangs": {true, 23, 75 * time.Second}} {
-		synctest.Test(t, func(t *testing.T) {
-			s, thaws := NewSet([]Spec{{ID: "a"}, {ID: "b", Priority: 1}}, nil), time.Now().Add(10*time.Minute)
-			failed, hanging := 0, []time.Time(nil)
-			for ; ; time.Sleep(time.Second) {
-				now := time.Now()
-				for len(hanging) > 0 && now.Sub(hanging[0]) >= 10*time.Second {
-					s.Unanswered(0, hanging[0], 10*time.Second)
-					s.Done(0)
-					hanging = hanging[1:]
-				}
-				for _, target := range s.Tick() {
-					s.Probed(target, now, c.answersProbes || now.After(thaws))
-				}
-				target := next(t, s, Affinity{})
-				if target == 0 && !now.After(thaws) {
-					failed, hanging = failed+1, append(hanging, now)
-					continue
-				}
-				s.Heard(target, now)
-				if s.Done(target); target == 0 || now.Sub(thaws) > time.Hour {
-					break
-				}
-			}
-			if back := time.Since(thaws); failed > c.failed || back > c.backWithin || s.Status(0).Silent {
-				t.Errorf("%s: %d calls failed, and it was back after %v", name, failed, back)
-			}
-		})
-	}
-}
-
-func TestImpatientCallersDoNotSilenceATargetThatAnswersOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := NewSet(peers("a", "b"), nil)
-		for range 10 {
-			sentAt := time.Now()
-			time.Sleep(4 * time.Second)
-			s.Heard(0, sentAt)
-			for range 5 {
-				s.Unanswered(0, sentAt.Add(-time.Minute), time.Minute) // others were answered meanwhile
-				time.Sleep(3 * time.Second)
-				s.Unanswered(0, time.Now().Add(-2*time.Second), 2*time.Second) // no call is that fast
-			}
-			if s.Status(0).Silent {
-				t.Fatal("it is silent")
-			}
-		}
-	})
-}
-
 func TestASilentTargetIsTheLastResort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewSet(peers("a", "b"), nil)
-		s.Probed(0, time.Now(), false)
+		s.Probed(0, ProbeTimedOut)
 		search := s.Search("t", Scope{})
 		search.Refused(1, provider.Refusal{Wait: time.Second}, false, time.Minute)
 		if got := search.Next(t.Context(), 0, anyTarget); got.Target != None || search.HeldFor() != time.Second {
@@ -218,50 +162,10 @@ func TestAPlaceIsKeptOnlyBriefly(t *testing.T) {
 	})
 }
 
-// A stream has begun, and a later call may wait for its answer.
-func TestOnlyATargetThatSendsNothingIsLost(t *testing.T) {
-	for name, c := range map[string]struct{ answers, refuses, streams, alone, lost bool }{
-		"frozen": {lost: true}, "slow": {answers: true}, "stopping": {refuses: true}, "busy with a stream": {streams: true}, "the last one": {alone: true},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			s := NewSet([]Spec{{ID: "a"}, {ID: "b", Priority: 1}}, nil)
-			s.SetDown(1, c.alone)
-			if s.Heard(next(t, s, Affinity{}), time.Now()); c.streams {
-				next(t, s, Affinity{})
-			}
-			for range 60 {
-				if time.Sleep(time.Second); c.streams {
-					s.Received(0, true)
-				}
-				for _, target := range s.Tick() {
-					sentAt := time.Now()
-					if !c.refuses {
-						time.Sleep(shortestHang)
-					}
-					s.Probed(target, sentAt, c.answers)
-				}
-			}
-			if s.Lost(0, s) != c.lost {
-				t.Errorf("%s: lost is %t", name, !c.lost)
-			}
-		})
-	}
-}
-
-func TestAFrozenTargetsPeersAreProbed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := NewSet(append(peers("a", "b"), Spec{ID: "c", Priority: 1}), nil)
-		s.Probed(0, time.Now().Add(-shortestHang), false)
-		if got := s.Tick(); !slices.Equal(got, []int{1}) {
-			t.Errorf("%v are probed", got)
-		}
-	})
-}
-
 func TestAPricedOutCallWaitsForASilentTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewSet(peers("free", "paid"), nil)
-		s.Probed(0, time.Now(), false)
+		s.Probed(0, ProbeTimedOut)
 		search := s.Search("t", Scope{})
 		if search.PriceOut(1, time.Minute); search.HeldFor() != silentRecheck {
 			t.Errorf("it is held for %v", search.HeldFor())

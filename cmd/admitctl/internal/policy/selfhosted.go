@@ -19,7 +19,10 @@ func (a *app) selfHostedInitCommand() *cobra.Command {
 time. Requests with the category "batch" wait for the others.
 
 Without --slots, admit finds out how many calls the servers can run at once.
-Start the proxy with --first-byte-target, so that it sees when they queue.`,
+Start the proxy with --first-byte-target, so that it sees when they queue.
+
+In the proxy's targets, give each server self_hosted: true, max_calls and
+idle_timeout, so that one that hangs does not block the others.`,
 		Example: "  admitctl policy init self-hosted > models.yaml",
 		Args:    cobra.NoArgs,
 	}
@@ -44,6 +47,8 @@ func selfHostedPolicy(pool string, slots int64) string {
   - {name: slots, scope: POOL, concurrent: true, charge: PERMIT, capacity: 1000, adaptive: {min: 2}}`
 	}
 	return fmt.Sprintf(`# For admitd proxy --provider openai, in front of your own model servers.
+# So that one that hangs does not keep the slots, list each in the proxy's targets like this:
+# {url: "http://127.0.0.1:8080", self_hosted: true, max_calls: 64, idle_timeout: 2m}
 pools:
 - name: %s
   fairness: {unit: TIME}  # tenants share slot time, by weight

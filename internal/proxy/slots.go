@@ -1,0 +1,62 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/admitd/admit/client"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// This file finds how many calls a pool runs at once, so that one hung target does not get all of them.
+
+// countsSlots reports whether a bucket limits the calls in flight of all tenants together.
+func countsSlots(b *admitv1.Bucket) bool {
+	return b.GetConcurrent() && b.GetScope() == admitv1.Bucket_POOL && b.GetCharge() == admitv1.Bucket_PERMIT
+}
+
+// slotsOf returns how many calls like a permit's can run at once, or 0 for any number. Only the permit has the
+// current limit of an adaptive bucket.
+func (p *plan) slotsOf(permit *client.Permit) int {
+	slots := p.policy.maxActive
+	for _, l := range permit.Limits() {
+		if slices.Contains(p.limits.slotBuckets, l.GetBucket()) {
+			slots = lowerLimit(slots, int(l.GetCapacity()))
+		}
+	}
+	return slots
+}
+
+// fewestSlots returns the lowest that the pool's limit on calls in flight can fall to, or 0 if it has none.
+func (p *pool) fewestSlots() int {
+	slots := p.maxActive
+	for _, b := range p.buckets {
+		switch {
+		case !countsSlots(b):
+		case b.GetAdaptive() != nil:
+			slots = lowerLimit(slots, max(int(b.GetAdaptive().GetMin()), 1))
+		default:
+			slots = lowerLimit(slots, int(b.GetCapacity()))
+		}
+	}
+	return slots
+}
+
+// lowerLimit takes 0 for no limit.
+func lowerLimit(a, b int) int { return min(cmp.Or(a, b), cmp.Or(b, a)) }
+
+// warnOfBlockingReplicas logs each replica that could hold every slot until target_timeout. A warning costs nothing,
+// so any target without TLS counts as a replica here.
+func (r *route) warnOfBlockingReplicas(p *pool) {
+	slots := p.fewestSlots()
+	if slots == 0 || len(r.upstreams) == 1 {
+		return
+	}
+	for _, u := range r.upstreams {
+		replica := u.SelfHosted || u.url.Scheme == "http"
+		if replica && u.IdleTimeout == 0 && (u.MaxCalls == 0 || u.MaxCalls >= slots) {
+			r.log.Warn("if this target hangs, its calls can hold all of the pool's slots until target_timeout; give it an idle_timeout, or max_calls below the slots",
+				"target", u.index, "max_calls", u.MaxCalls, "slots", slots)
+		}
+	}
+}

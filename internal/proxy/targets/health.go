@@ -1,0 +1,119 @@
+package targets
+
+import "time"
+
+// Health is the state of a target. Only connections, probes and responses change it: how long a caller is willing to
+// wait says nothing about the target.
+type Health int
+
+const (
+	// Healthy is the state of a new target.
+	Healthy Health = iota
+	// Down could not be connected to. One call tries again after each backoff, and moves on unsent if that fails.
+	Down
+	// Stuck lists its models, but generates no token. It may only be full, so its calls go on.
+	Stuck
+	// Silent does not even list its models. Calls whose callers have left are cancelled.
+	Silent
+	// Lost has sent nothing during probesForLoss probes. Its calls are cut if others need their slots.
+	Lost
+
+	healthStates
+)
+
+func (h Health) String() string {
+	return [healthStates]string{"healthy", "down", "stuck", "silent", "lost"}[h]
+}
+
+// Unresponsive reports whether the target does not list its models.
+func (h Health) Unresponsive() bool { return h == Silent || h == Lost }
+
+// FailsProbes reports whether either part of the last probe failed.
+func (h Health) FailsProbes() bool { return h == Stuck || h.Unresponsive() }
+
+// yieldsTo reports whether a target gets no new calls while one in the other state could serve them.
+func (h Health) yieldsTo(other Health) bool {
+	return h.FailsProbes() && other == Healthy || h.Unresponsive() && other == Stuck
+}
+
+// Event is something that was observed of a target.
+type Event int
+
+const (
+	connected Event = iota
+	connectFailed
+	// gotOutput is a model's output. gotData is any part of a response, such as an error, which a hung server still sends.
+	gotOutput
+	gotData
+	// ProbePassed means that each request of a probe got a response.
+	ProbePassed
+	// ProbeGotNoToken means that only the request for the list of models did.
+	ProbeGotNoToken
+	// ProbeFailed means that this request failed early, as at a server that finishes its calls before it stops.
+	ProbeFailed
+	// ProbeTimedOut means that it hung.
+	ProbeTimedOut
+	// probesKeepTimingOut replaces ProbeTimedOut once there are probesForLoss in a row.
+	probesKeepTimingOut
+
+	events
+)
+
+const probesForLoss = 3
+
+// transitions has the state that follows each event. A state that a row omits stays as it is.
+var transitions = [events]map[Health]Health{
+	connected:           {Down: Healthy},
+	connectFailed:       {Healthy: Down, Stuck: Down},
+	gotOutput:           {Stuck: Healthy, Silent: Healthy, Lost: Healthy},
+	gotData:             {Lost: Silent},
+	ProbePassed:         {Down: Healthy, Stuck: Healthy, Silent: Healthy, Lost: Healthy},
+	ProbeGotNoToken:     {Healthy: Stuck, Down: Stuck, Silent: Stuck, Lost: Stuck},
+	ProbeFailed:         {Healthy: Silent, Stuck: Silent, Lost: Silent},
+	ProbeTimedOut:       {Healthy: Silent, Down: Silent, Stuck: Silent},
+	probesKeepTimingOut: {Silent: Lost},
+}
+
+// apply is the only writer of a target's health. It needs the lock.
+func (s *Set) apply(t *target, e Event) {
+	from := t.health
+	to, changes := transitions[e][from]
+	if !changes {
+		return
+	}
+	t.health = to
+	if to == Healthy || to == Stuck {
+		t.redial = backoff{}
+	}
+	if s.OnChange != nil {
+		s.OnChange(t.index, from, to)
+	}
+}
+
+// Connected records that a call has a connection to a target.
+func (s *Set) Connected(target int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all[target].redial = backoff{}
+	s.apply(s.all[target], connected)
+}
+
+// ConnectFailed records that a call got none, and delays the next try.
+func (s *Set) ConnectFailed(target int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all[target].redial.extend(time.Now(), 0, longestBackoff)
+	s.apply(s.all[target], connectFailed)
+}
+
+// HasHealthy reports whether any target is Healthy.
+func (s *Set) HasHealthy() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.all {
+		if t.health == Healthy {
+			return true
+		}
+	}
+	return false
+}
