@@ -62,6 +62,7 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 // queue asks the cluster. A caller that has its part of the tenant's queue there gets only a permit that needs no wait.
 func (x *exchange) queue(ctx context.Context, use func(context.Context, *client.Permit) error) error {
 	work := x.work()
+	x.search.CutsRates = work.RatePercent > 0
 	leaveQueue := func() {}
 	if x.personal {
 		place := x.claim(x.route.pool.queued)

@@ -127,7 +127,9 @@ func TestCallersTimeoutsMoveNoOtherTenant(t *testing.T) {
 		defer leave()
 		r.open(ctx, http.MethodPost, completions+"?slow", stream, "X-Tenant: "+tenant)
 	}
-	moved := func(tenant string) bool { return strings.Contains(r.post(tenant, completions, stream).body, "fallback") }
+	moved := func(tenant string) bool {
+		return strings.Contains(r.post(tenant, completions, stream).body, "fallback")
+	}
 	timeOut("a")
 	r.eventually("a tenant that has timed out moves", func() bool {
 		timeOut("b")

@@ -66,7 +66,8 @@ func (u *upstream) probeRequest(method, path string) *http.Request {
 	return req
 }
 
-// sendProbe accepts any response but a 504, which is a gateway's. A target that returns errors holds no slots.
+// sendProbe accepts any response but a gateway's 504, and a 5xx instead of a token. A server that only fails must not
+// look healthier than one that is full.
 func (u *upstream) sendProbe(ctx context.Context, req *http.Request, body []byte) targets.Event {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -80,7 +81,7 @@ func (u *upstream) sendProbe(ctx context.Context, req *http.Request, body []byte
 	switch {
 	case isTimeout(err):
 		return targets.ProbeTimedOut
-	case err != nil, resp.StatusCode == http.StatusGatewayTimeout:
+	case err != nil, resp.StatusCode == http.StatusGatewayTimeout, req.Method == http.MethodPost && resp.StatusCode >= http.StatusInternalServerError:
 		return targets.ProbeFailed
 	}
 	return targets.ProbePassed

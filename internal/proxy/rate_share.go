@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"math"
 	"net/http"
 	"sync"
 
@@ -23,33 +22,17 @@ func (x *exchange) noteAccount(a *attempt, unusable bool) {
 		return
 	}
 	if unusable || a.outcome == served && x.api.Kind != provider.Free {
-		a.to.unusable.Store(unusable)
+		x.route.targets.SetDry(a.to.index, unusable)
 	}
 	if x.standard() {
 		x.checkRates(a.to, a.resp.Header)
 	}
 }
 
-// usableAccounts counts a fallback as usable while a better target is, since no call would find that it has recovered.
-func (r *route) usableAccounts() (usable int) {
-	best := math.MaxInt
-	for _, u := range r.upstreams {
-		if !u.unusable.Load() {
-			best = min(best, u.Priority)
-		}
-	}
-	for _, u := range r.upstreams {
-		if !u.unusable.Load() || u.Priority > best {
-			usable++
-		}
-	}
-	return usable
-}
-
 // ratePercent returns n/k for Work.RatePercent, or less if the work would not fit a bucket.
 func (x *exchange) ratePercent(w *client.Work) int32 {
-	all, usable := len(x.route.upstreams), x.route.usableAccounts()
-	if usable == all || usable == 0 {
+	all, usable := len(x.route.upstreams), x.search.Usable()
+	if usable == all || usable == 0 || len(x.plan.limits.rates) == 0 {
 		return 0
 	}
 	percent := int64(100 * all / usable)

@@ -45,7 +45,7 @@ func (p *pool) fewestSlots() int {
 // lowerLimit takes 0 for no limit.
 func lowerLimit(a, b int) int { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
-// warnOfBlockingReplicas logs each replica that could hold every slot until target_timeout. A warning costs nothing,
+// warnOfBlockingReplicas logs each replica that could hold every slot. A warning costs nothing,
 // so any target without TLS counts as a replica here.
 func (r *route) warnOfBlockingReplicas(p *pool) {
 	slots := p.fewestSlots()
@@ -54,7 +54,13 @@ func (r *route) warnOfBlockingReplicas(p *pool) {
 	}
 	for _, u := range r.upstreams {
 		replica := u.SelfHosted || u.url.Scheme == "http"
-		if replica && u.IdleTimeout == 0 && (u.MaxCalls == 0 || u.MaxCalls >= slots) {
+		hasPeer := slices.ContainsFunc(r.upstreams, func(o *upstream) bool { return o != u && o.Priority == u.Priority })
+		switch {
+		case !replica || u.MaxCalls > 0 && u.MaxCalls < slots:
+		case u.IdleTimeout > 0 && !hasPeer:
+			r.log.Warn("a hang of this target keeps all calls from the others until its idle_timeout; set max_calls below the pool's slots",
+				"target", u.index, "max_calls", u.MaxCalls, "slots", slots)
+		case u.IdleTimeout == 0:
 			r.log.Warn("if this target hangs, its calls can hold all of the pool's slots until target_timeout; give it an idle_timeout, or max_calls below the slots",
 				"target", u.index, "max_calls", u.MaxCalls, "slots", slots)
 		}

@@ -38,8 +38,6 @@ type link struct {
 	transport     *http.Transport
 	streamOptions streamOptions
 	cacheHits     cacheHits
-	// unusable means that its account has no money or a bad key, and has served no call since it reported that.
-	unusable atomic.Bool
 }
 
 // newUpstreams keeps the links of the same targets in replaced, which may be nil.

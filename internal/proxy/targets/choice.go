@@ -76,6 +76,9 @@ func (s *Search) best(now time.Time, fits func(int) bool) (best *target) {
 		if s.visits[t.index].tried || now.Before(t.redial.until) || now.Before(s.heldAt(t, now)) {
 			continue
 		}
+		if s.rechecks(t, now) && fits(t.index) {
+			return t
+		}
 		failed := now.Before(t.failures.until(s.Scope, 0, s.tenant))
 		own := tier{rank(t.full()), rank(failed), t.Priority, rank(!fits(t.index))}
 		switch order := slices.Compare(own[:], first[:]); {

@@ -25,6 +25,8 @@ type Search struct {
 	BackoffLane int
 	// Slots is how many calls its pool runs at once, or 0 for any number.
 	Slots int
+	// CutsRates means that it takes more of the pool's rates, because some target is not Usable.
+	CutsRates bool
 
 	set    *Set
 	tenant string

@@ -63,6 +63,9 @@ type state struct {
 	probe  probeSchedule
 	// redial spaces the attempts to connect. It is zero unless the last one failed.
 	redial backoff
+	// dry is as in SetDry. recheckAt is the earliest time for Search.rechecks.
+	dry       bool
+	recheckAt time.Time
 }
 
 // NewSet returns a set that goes on with the calls and the health of the same targets in replaced, which may be nil.
@@ -94,6 +97,7 @@ func (s *Set) take(t *target, now time.Time) {
 	s.turns++
 	t.running, t.turn = t.running+1, s.turns
 	t.probe.expectOutput(now)
+	t.recheckAt = now.Add(longestBackoff)
 	if t.redial.step > 0 { // only this call tries to connect
 		t.redial.extend(now, 0, longestBackoff)
 	}
