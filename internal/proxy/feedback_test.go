@@ -26,7 +26,7 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 	t.Parallel()
 	const long = "Retry-After: 600"
 	limited := reply(429, "application/json", "{}", long)
-	spent := reply(429, "", "", long, "x-ratelimit-remaining-requests: 0")
+	spent := reply(429, "", "", long, "x-ratelimit-remaining-tokens: 0") // the buckets count requests, so this does not also empty them
 	inStream := reply(200, events, `data: {"type":"error","error":{"code":"rate_limit_exceeded","message":"Please try again in 9m30s."}}`+"\n\n")
 	for name, c := range map[string]struct {
 		pool, path, request string

@@ -247,3 +247,11 @@ func TestMaxWaitEndsTheSearchForATarget(t *testing.T) {
 		t.Errorf("%d connections were tried, want one to each target", connections.Load())
 	}
 }
+
+func TestAnErrorInsteadOfATokenFailsTheProbe(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "", reply(500, "text/plain", "broken"))
+	r.startTargets("provider: openai", "[{url: %s, self_hosted: true}, {url: %s, priority: 1}]", r.target.URL, r.serve(ok).URL)
+	r.want(r.post("a", completions, chat), 500, "broken")
+	r.eventually("the probe has failed", func() bool { return strings.Contains(r.log.String(), "health=stuck") })
+}
