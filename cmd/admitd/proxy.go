@@ -116,14 +116,14 @@ func reloadRoutes(ctx context.Context, p *proxy.Proxy, running config.Proxy, loa
 		err = next.Validate()
 	}
 	if err == nil {
-		err = p.SetRoutes(ctx, next.Routes)
+		err = p.Reconfigure(ctx, next.Routes, next.Issuers)
 	}
 	if err != nil {
 		log.Error("reloading the configuration failed; keeping the previous routes and prices", "error", err)
 		return
 	}
 	logWarnings(log, next.Warnings())
-	log.Info("reloaded the routes and prices")
+	log.Info("reloaded the routes and prices", "issuers", len(next.Issuers))
 	if needsRestart {
 		log.Warn("the configuration has other changes, which need a restart")
 	}

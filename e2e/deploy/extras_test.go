@@ -57,10 +57,14 @@ func TestHelmExtrasReachOnlyTheirPods(t *testing.T) {
 func TestHelmProxyWithOnlyOIDCNeedsNoKeys(t *testing.T) {
 	t.Parallel()
 	all := render(t, withProxy(t, "https://api.openai.com"), withValues(t, guideValues(t, "oidc-values.yaml")))
-	if config := all["ConfigMap/admit-proxy"].Data["proxy.yaml"]; strings.Contains(config, "keys_file") || !strings.Contains(config, "oidc_issuer") {
+	if config := all["ConfigMap/admit-proxy"].Data["proxy.yaml"]; strings.Contains(config, "keys_file") || !strings.Contains(config, "oidc_issuers") {
 		t.Errorf("want an issuer and no keys_file in:\n%s", config)
 	}
 	if pod := fmt.Sprint(all["Deployment/admit-proxy"].Spec.Template); strings.Contains(pod, "{keys ") {
 		t.Errorf("the pod has a volume or a mount of keys: %s", pod)
 	}
+	if config := all["ConfigMap/admit-proxy"].Data["proxy.yaml"]; !regexp.MustCompile(`(?s)Support.*Search Team`).MatchString(config) {
+		t.Errorf("the tenants lost their order in:\n%s", config)
+	}
+	render(t, withProxy(t, "https://api.openai.com"), "--set=proxy.keysSecret=,proxy.config.oidc_issuer=https://login.example.com")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/admitd/admit/internal/auth/oidc"
 	"github.com/admitd/admit/internal/proxy"
 )
 
@@ -16,6 +17,10 @@ type Proxy struct {
 	emptied
 	// route is the one that the top-level settings describe. LoadProxy makes it Routes if the file has none.
 	route proxy.Route
+	// issuer is the one that the top-level settings describe. LoadProxy makes it Issuers if the file has none.
+	issuer oidc.Config
+	// listsIssuers means that Issuers come from oidc_issuers.
+	listsIssuers bool
 
 	// These are for the embedded node, which runs if Cluster is empty.
 	Data, PolicyFile, GRPCAddr, HTTPAddr string
@@ -37,10 +42,9 @@ func DefaultProxy() Proxy {
 		Config: proxy.Config{
 			Listen: "127.0.0.1:7425", DecisionTimeout: 10 * time.Second, ShutdownTimeout: 25 * time.Second,
 			MaxBodyBytes: 32 << 20, MaxBufferBytes: 256 << 20, MaxRequests: 10_000, MaxWaiting: 3000, LogCalls: true, TracesRatio: 1,
-			OIDC: defaultOIDC(),
 		},
-		route: defaultRoute(),
-		Data:  node.Data + "-proxy", GRPCAddr: node.GRPCAddr, HTTPAddr: node.HTTPAddr,
+		route: defaultRoute(), issuer: defaultIssuer(),
+		Data: node.Data + "-proxy", GRPCAddr: node.GRPCAddr, HTTPAddr: node.HTTPAddr,
 		LogLevel: node.LogLevel, LogFormat: node.LogFormat,
 	}
 }
@@ -60,7 +64,7 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	f.StringVar(&c.TenantHeader, "tenant-header", c.TenantHeader, "request header that names the tenant")
 	f.BoolVar(&c.TrustTenantHeader, "trust-tenant-header", c.TrustTenantHeader, "serve callers without an API key beyond loopback; each can then act as any tenant")
 	f.StringVar(&c.KeysFile, "keys-file", c.KeysFile, "file of the callers' API keys and their tenants, made by admitctl token new")
-	bindOIDC(f, &c.OIDC)
+	bindOIDC(f, c)
 
 	f.Var((*addresses)(&c.Cluster), "cluster", "comma-separated node addresses (default: run an embedded node)")
 	f.StringVar(&c.CACert, "ca-cert", c.CACert, "CA file for verifying node certificates (default: plaintext)")
@@ -113,12 +117,17 @@ func LoadProxy(file string, lookup func(string) (string, bool), flags *pflag.Fla
 	if len(c.Routes) == 0 {
 		c.Routes, c.route = []proxy.Route{c.route}, defaultRoute()
 	}
+	c.adoptTopLevelIssuer()
 	return c, err
 }
 
 // WithRoutesOf returns the configuration that a running proxy has after a reload, and whether next has other changes too.
+// It takes the issuers as well, unless that would turn authentication on or off.
 func (c Proxy) WithRoutesOf(next Proxy) (_ Proxy, needsRestart bool) {
 	c.Routes, c.route, c.emptied = next.Routes, next.route, next.emptied
+	if c.KeysFile != "" || (len(c.Issuers) > 0) == (len(next.Issuers) > 0) {
+		c.Issuers, c.issuer, c.listsIssuers = next.Issuers, next.issuer, next.listsIssuers
+	}
 	return c, !reflect.DeepEqual(c, next)
 }
 

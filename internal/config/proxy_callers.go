@@ -4,45 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/spf13/pflag"
-
-	"github.com/admitd/admit/internal/auth/oidc"
 	"github.com/admitd/admit/internal/proxy"
 )
-
-func defaultOIDC() oidc.Config { return oidc.Config{UserClaim: "sub"} }
-
-func bindOIDC(f *pflag.FlagSet, c *oidc.Config) {
-	f.StringVar(&c.Issuer, "oidc-issuer", c.Issuer, "URL of an OpenID Connect issuer whose JWTs callers may send in place of an API key")
-	f.StringVar(&c.Audience, "oidc-audience", c.Audience, "value that a JWT's claim aud must have; required with --oidc-issuer")
-	f.StringVar(&c.TenantClaim, "oidc-tenant-claim", c.TenantClaim, "claim with a JWT's tenant, or a list of its tenants such as groups (default: the route's --tenant)")
-	f.StringVar(&c.UserClaim, "oidc-user-claim", c.UserClaim, "claim that names a JWT's user")
-	refuseEmpty(f, map[string]string{
-		"oidc-issuer":       "serve callers without a JWT",
-		"oidc-tenant-claim": "let every user act for the route's tenant",
-	})
-}
-
-func (c Proxy) checkOIDC(wrong *problems) {
-	if c.OIDC.Issuer == "" {
-		if c.OIDC != defaultOIDC() {
-			wrong.add("oidc_issuer", "is required with oidc_audience, oidc_tenant_claim or oidc_user_claim")
-		}
-		return
-	}
-	if err := oidc.CheckIssuer(c.OIDC.Issuer); err != nil {
-		wrong.add("oidc_issuer", "%w", err)
-	}
-	if c.OIDC.Audience == "" {
-		wrong.add("oidc_audience", "is required with oidc_issuer, or a token for any other application would pass; set it to the tokens' claim aud")
-	}
-	if c.OIDC.UserClaim == "" {
-		wrong.add("oidc_user_claim", "is empty, must be a claim such as sub or email")
-	}
-	if c.OIDC.TenantClaim == "" && c.hasRouteWithoutTenant() {
-		wrong.add("oidc_tenant_claim", "is required with oidc_issuer, such as groups, unless tenant is set")
-	}
-}
 
 func (c Proxy) hasRouteWithoutTenant() bool {
 	return slices.ContainsFunc(c.Routes, func(r proxy.Route) bool { return r.Tenant == "" })

@@ -2,6 +2,7 @@ package config
 
 import (
 	"os"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,8 +15,11 @@ const withOIDC = "target: http://127.0.0.1:1\npool: p\noidc_issuer: https://logi
 func TestOIDCSettings(t *testing.T) {
 	env := func(name string) (string, bool) { return "email", name == "ADMIT_PROXY_OIDC_USER_CLAIM" }
 	cfg, err := loadProxyText(t, withOIDC+"listen: 0.0.0.0:7425\ninsecure_plaintext: true", env, "--oidc-issuer", "http://[::1]:8080/realm")
-	if want := (oidc.Config{Issuer: "http://[::1]:8080/realm", Audience: "admit", TenantClaim: "groups", UserClaim: "email"}); err != nil || cfg.OIDC != want {
-		t.Errorf("got %+v, %v", cfg.OIDC, err)
+	if want := (oidc.Config{Issuer: "http://[::1]:8080/realm", Audience: "admit", TenantClaim: "groups", UserClaim: "email", AllowAnyToken: true}); err != nil || !reflect.DeepEqual(cfg.Issuers, []oidc.Config{want}) {
+		t.Errorf("got %+v, %v", cfg.Issuers, err)
+	}
+	if got := cfg.Warnings(); len(got) != 1 || !strings.Contains(got[0], "accepts any token") {
+		t.Errorf("the warnings are %q", got)
 	}
 }
 
@@ -24,9 +28,57 @@ func TestTheCallersGuidesFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := regexp.MustCompile("# proxy.yaml\n[^`]*").FindString(string(page)) + regexp.MustCompile("oidc_issuer: [^`]*").FindString(string(page))
-	if cfg, err := loadProxyText(t, file, noEnv); err != nil || !cfg.Routes[0].Keys[0].Caller || cfg.OIDC.Issuer == "" {
-		t.Errorf("got %+v, %v", cfg, err)
+	blocks := regexp.MustCompile("(# proxy.yaml|oidc_issuers:|- name: cluster)\n[^`]*").FindAllString(string(page), -1)
+	cfg, err := loadProxyText(t, strings.Join(blocks, ""), noEnv)
+	if err != nil || !cfg.Routes[0].Keys[0].Caller || len(cfg.Issuers) != 3 || len(cfg.Warnings()) > 0 {
+		t.Fatalf("got %+v, %v", cfg, err)
+	}
+	for model := range cfg.Routes[0].Prices {
+		if strings.Contains(model, "*") {
+			t.Errorf("%s also prices cheaper models", model)
+		}
+	}
+}
+
+const listedIssuer = oneRoute + "oidc_issuers:\n- issuer: https://login.example.com\n  audience: admit\n  tenant_claim: groups\n  "
+
+func TestInvalidIssuers(t *testing.T) {
+	for _, c := range [][2]string{
+		{"", "oidc_issuers[0].require: is missing"},
+		{"require:", "would accept any claims"},
+		{"require: {}", "at least one claim"},
+		{"require: [org]", "at least one claim"},
+		{"require: {org: }", `"org" needs a value`},
+		{"require: {org: []}", `"org" needs a value`},
+		{"require: {org: {id: 1}}", "nested claim"},
+		{"tenants: []", "tenants: expected a list"},
+		{"tenants: {a: b}", "tenants: expected a list"},
+		{"tenants: [{tenant: a}]", "tenants[0].value"},
+		{"tenants: [{value: a, tenant: A Team}]", "tenants[0].tenant"},
+		{"name: 'a:b'", "[0].name"},
+		{"jwks_url: http://keys.example.com", "jwks_url: must begin with https://"},
+		{"jwks_url: https://keys.example.com\n  jwks_file: keys", "remove one"},
+		{"\n- {issuer: 'https://other.example.com'}", "would share budgets"},
+		{"\n- {name: b, issuer: 'https://login.example.com'}", "repeats oidc_issuers[0]"},
+		{"\n- {name: b, tenants: [{value: a, tenant: a}]}", "tenant_claim: is required with tenants"},
+		{"\noidc_user_claim: email", "oidc_issuers: cannot be combined"},
+	} {
+		_, err := loadProxyText(t, listedIssuer+c[0], noEnv)
+		if err == nil || !strings.Contains(err.Error(), c[1]) {
+			t.Errorf("%s\ngot  %v\nwant %s", c[0], err, c[1])
+		}
+	}
+}
+
+func TestAReloadReplacesIssuersButKeepsAuthenticationOn(t *testing.T) {
+	running, _ := loadProxyText(t, listedIssuer+"allow_any_token: true", noEnv)
+	stricter, _ := loadProxyText(t, listedIssuer+"require: {org: acme}", noEnv)
+	if got, needsRestart := running.WithRoutesOf(stricter); needsRestart || len(got.Issuers[0].Require) != 1 {
+		t.Errorf("with a new rule: %+v, %v", got.Issuers, needsRestart)
+	}
+	open, _ := loadProxyText(t, oneRoute, noEnv)
+	if got, needsRestart := running.WithRoutesOf(open); !needsRestart || !got.Authenticates() {
+		t.Errorf("without issuers: %+v, %v", got.Issuers, needsRestart)
 	}
 }
 

@@ -23,13 +23,18 @@ type caller struct {
 	tenant string
 	// keyName is the name of its API key, and user the one in its JWT. At most one is set.
 	keyName, user string
+	// issuer is the name of its JWT's issuer, if that has one.
+	issuer string
 	// tenants, pools and categories are what its credential allows.
 	tenants, pools, categories access.Scope
 }
 
-// id is the value of a request key that the caller fills. Its prefix keeps an API key and a user of one name apart.
+// id is the value of a request key that the caller fills. Its prefix keeps an API key and a user of one name apart,
+// and the users of two issuers. An issuer's name goes before the colon, where no user's name can imitate it.
 func (c *caller) id() string {
 	switch {
+	case c.user != "" && c.issuer != "":
+		return short("oidc/" + c.issuer + ":" + c.user)
 	case c.user != "":
 		return short("oidc:" + c.user)
 	case c.keyName != "":
@@ -83,7 +88,7 @@ func (h *handler) authenticate(req *http.Request) (caller, *refusal) {
 		if scheme, rest, _ := strings.Cut(key, " "); strings.EqualFold(scheme, "Bearer") {
 			key = strings.TrimSpace(rest)
 		}
-		if jwt == "" && h.issuer != nil && oidc.IsJWT(key) {
+		if jwt == "" && oidc.IsJWT(key) && !h.issuers.Empty() {
 			jwt = key
 		}
 		if key == "" || keys == nil {

@@ -17,14 +17,14 @@ type Config struct {
 	MetricsAddr     string
 	TLSCert, TLSKey string
 
-	// TenantHeader names the caller's tenant. Without KeysFile or OIDC it is trusted only on loopback,
+	// TenantHeader names the caller's tenant. Without KeysFile or Issuers it is trusted only on loopback,
 	// unless TrustTenantHeader is set.
 	TenantHeader      string
 	TrustTenantHeader bool
 	// KeysFile is a tokens file with the callers' API keys.
 	KeysFile string
-	// OIDC, unless its Issuer is empty, accepts JWTs as API keys.
-	OIDC oidc.Config
+	// Issuers are those whose JWTs are accepted as API keys.
+	Issuers []oidc.Config
 
 	Routes []Route
 
@@ -51,7 +51,7 @@ type Config struct {
 }
 
 // Authenticates reports whether callers need an API key or a JWT.
-func (c *Config) Authenticates() bool { return c.KeysFile != "" || c.OIDC.Issuer != "" }
+func (c *Config) Authenticates() bool { return c.KeysFile != "" || len(c.Issuers) > 0 }
 
 // Route forwards the requests under one path, or those for some models, to targets of one API format.
 type Route struct {

@@ -26,8 +26,8 @@ type handler struct {
 	cfg         *Config
 	routing     atomic.Pointer[routing]
 	credentials atomic.Pointer[credentials]
-	// issuer is nil without OIDC.
-	issuer *oidc.Verifier
+	// issuers is empty without OIDC.
+	issuers oidc.Issuers
 	// unrouted counts the requests that have no route.
 	unrouted routeMetrics
 	recorder recorder

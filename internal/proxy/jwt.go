@@ -8,17 +8,42 @@ import (
 	"github.com/admitd/admit/internal/auth/oidc"
 )
 
-// startOIDC does not wait for the issuer, so that API keys work while it is down.
-func (p *Proxy) startOIDC() {
-	if h := p.handler; p.cfg.OIDC.Issuer != "" {
-		h.issuer = oidc.New(p.cfg.OIDC, p.log)
-		p.background.Go(func() { h.issuer.Run(h.draining) })
+// Reconfigure is SetRoutes that also replaces the issuers. After an error, both are unchanged.
+func (p *Proxy) Reconfigure(ctx context.Context, routes []Route, issuers []oidc.Config) error {
+	err := p.handler.issuers.CheckFiles(issuers)
+	if err != nil {
+		return err
 	}
+	err = p.SetRoutes(ctx, routes)
+	if err != nil {
+		return err
+	}
+	p.handler.issuers.Set(p.handler.draining, issuers, p.log)
+	return nil
+}
+
+// startOIDC does not wait for the issuers, so that other callers are served while one is down.
+func (p *Proxy) startOIDC() error {
+	h := p.handler
+	err := h.issuers.CheckFiles(p.cfg.Issuers)
+	if err != nil {
+		return err
+	}
+	h.issuers.Set(h.draining, p.cfg.Issuers, p.log)
+	p.background.Go(func() {
+		<-h.draining.Done()
+		h.issuers.Wait()
+	})
+	return nil
 }
 
 func (h *handler) authenticateJWT(ctx context.Context, token string) (caller, *refusal) {
-	id, err := h.issuer.Verify(ctx, token)
-	c := caller{user: id.User, tenants: id.Tenants}
+	issuer, err := h.issuers.VerifierFor(token)
+	if err != nil {
+		return caller{}, refuse(http.StatusUnauthorized, "UNAUTHENTICATED", "%v", err)
+	}
+	id, err := issuer.Verify(ctx, token)
+	c := caller{user: id.User, issuer: issuer.Name(), tenants: id.Tenants}
 	switch _, badClaim := errors.AsType[*oidc.ClaimError](err); {
 	case err == nil:
 		return c, nil

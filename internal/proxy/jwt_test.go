@@ -77,3 +77,51 @@ func TestTheProxyStartsWhileTheIssuerIsDown(t *testing.T) {
 		t.Errorf("the 503 lacks Retry-After: %v", got.header)
 	}
 }
+
+func issuerItem(issuer *oidctest.Issuer, settings string) string {
+	return "\n- {issuer: '" + issuer.URL + "', audience: admit, tenant_claim: groups, tenants: [{value: acme, tenant: acme}, {value: B Team, tenant: b}], " + settings + "}"
+}
+
+func TestAddedIssuersKeepBudgetsAndShareNone(t *testing.T) {
+	t.Parallel()
+	ciKey := oidctest.NewKey(signingKey.KeyID)
+	staff, ci, down := oidctest.New(t, signingKey), oidctest.New(t, ciKey), oidctest.New(t)
+	down.Fail(oidctest.Down)
+	r := newRig(t, callerBudgets, tenTokens)
+	route := "target: " + r.target.URL + "\npool: p\ntenant_header: X-Tenant\n" + callerSettings
+	r.startWith(route + oidcSettings(staff) + "oidc_tenant_claim: groups")
+	reload := func(items string) error {
+		cfg := r.config(route + "oidc_issuers:" + items)
+		return r.proxy.Reconfigure(t.Context(), cfg.Routes, cfg.Issuers)
+	}
+	member := oidctest.Claims{"groups": "acme", "org": "ours"}
+	r.want(r.complete(staff.Token(signingKey, member)), http.StatusOK, "")
+
+	staff.Fail(oidctest.Down) // its keys must outlast the reload
+	err := reload(issuerItem(down, "name: down") + issuerItem(ci, "name: ci, require: {org: ours}") + issuerItem(staff, ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	person, job := staff.Token(signingKey, oidctest.Claims{"groups": []string{"Everyone", "B Team", "acme"}}), ci.Token(ciKey, member)
+	r.want(r.complete(down.Token(signingKey, member)), http.StatusServiceUnavailable, "issuer_unavailable")
+	r.want(r.complete(person), http.StatusOK, "")
+	r.wantBudgets(person, "team 50-3-0=47; own 3-3-0=0; spend 3/3")
+	r.want(r.post("b", "/v1/chat/completions", dearCall, "Api-Key: "+person), http.StatusForbidden, "may not act")
+	r.want(r.complete(job), http.StatusOK, "")
+	r.wantBudgets(job, "team 50-4.5-0=45.5; own 3-1.5-0=1.5; spend 4.5/1.5")
+	r.want(r.complete(ci.Token(ciKey, oidctest.Claims{"groups": "acme", "org": "theirs"})), http.StatusForbidden, "require")
+	r.want(r.complete(staff.Token(ciKey, member)), http.StatusUnauthorized, "signature")
+
+	err = reload(issuerItem(staff, "jwks_file: "+r.file("jwks", "{}")))
+	if err == nil {
+		t.Error("a file without keys was accepted")
+	}
+	r.want(r.do(http.MethodGet, budgetPath, "", "Api-Key: "+person), http.StatusOK, `"oidc:u1"`)
+	r.want(r.do(http.MethodGet, budgetPath, "", "Api-Key: "+job), http.StatusOK, `"oidc/ci:u1"`)
+
+	err = reload(issuerItem(staff, ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.want(r.complete(job), http.StatusUnauthorized, "not among")
+}

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/auth/oidc"
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/node/tracing"
 	"github.com/admitd/admit/internal/proxy/fairlimit"
@@ -56,6 +57,9 @@ type Proxy struct {
 
 // Check reports whether the files that cfg names can be used.
 func Check(cfg Config) error {
+	if err := new(oidc.Issuers).CheckFiles(cfg.Issuers); err != nil {
+		return err
+	}
 	if _, err := (priceFiles{}).reload(cfg.Routes); err != nil {
 		return err
 	}
@@ -127,7 +131,10 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) 
 			w.revokeLeftovers(ctx)
 		}
 	}
-	p.startOIDC()
+	err = p.startOIDC()
+	if err != nil {
+		return err
+	}
 	err = p.checkReplacement(ctx)
 	if err != nil {
 		return err

@@ -113,6 +113,7 @@ func (r *record) attrs(c *call) []slog.Attr {
 	text(slog.String("tenant", c.caller.tenant))
 	text(slog.String("key_name", c.caller.keyName))
 	text(slog.String("user", short(c.caller.user)))
+	text(slog.String("issuer", c.caller.issuer))
 	if c.api.Kind == provider.Counted {
 		text(slog.String("endpoint", c.api.Endpoint))
 	}

@@ -44,12 +44,9 @@ func (p *Proxy) checkReplacement(ctx context.Context) error {
 			return fmt.Errorf("cluster: could not read the pool %q from %s; check the address and the nodes, then restart again", name, strings.Join(p.cfg.Cluster, ","))
 		}
 	}
-	if p.handler.issuer == nil {
-		return nil
-	}
-	err := p.handler.issuer.AwaitKeys(ctx)
+	err := p.handler.issuers.AwaitKeys(ctx)
 	if err != nil {
-		return fmt.Errorf("oidc_issuer: %w; check %s, then restart again", err, p.cfg.OIDC.Issuer)
+		return fmt.Errorf("%w; check that issuer or remove it, then restart again", err)
 	}
 	return nil
 }

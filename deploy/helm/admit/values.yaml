@@ -80,7 +80,7 @@ proxy:
   # Existing Secret with a key for each provider account, mounted at /etc/admit/providers. Empty mounts none.
   providerKeysSecret: admit-provider-keys
   # Existing Secret whose key "keys" is the file of the callers' API keys (hashes only).
-  # With config.oidc_issuer, set it to "" to accept only JWTs.
+  # With config.oidc_issuers, set it to "" to accept only JWTs.
   keysSecret: admit-proxy-keys
   # Existing Secret whose key "token" is the proxy's bearer token for the cluster, with the role dispatcher.
   tokenSecret: admit-proxy-token

@@ -1,9 +1,11 @@
 package oidc
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 )
 
 // Identity is whom a valid token names.
@@ -13,52 +15,109 @@ type Identity struct {
 	Tenants []string
 }
 
-// ClaimError is a valid token that lacks a usable claim.
-type ClaimError struct{ claim, want string }
+// ClaimError is a valid token whose claims are unusable or not accepted. It does not reveal the accepted values.
+type ClaimError struct{ claim, want, fix string }
+
+const askIssuer, askOperator = "have the issuer add it", "ask the proxy's operator for access"
 
 func (e *ClaimError) Error() string {
-	return fmt.Sprintf("the token's claim %q must %s; have the issuer add it", e.claim, e.want)
+	return fmt.Sprintf("the token's claim %q must %s; %s", e.claim, e.want, e.fix)
 }
 
 type claims map[string]any
 
-func (c claims) identity(cfg *Config) (Identity, error) {
-	var id Identity
-	if id.User, _ = c.find(cfg.UserClaim).(string); id.User == "" {
-		return Identity{}, &ClaimError{cfg.UserClaim, "be a string that names the user"}
-	}
-	// Some issuers let users type in any address, and some send the flag as a string.
-	if verified := c["email_verified"]; cfg.UserClaim == "email" && (verified == false || verified == "false") {
-		return Identity{}, &ClaimError{"email_verified", "be true"}
-	}
-	if cfg.TenantClaim == "" {
-		return id, nil
-	}
-	if id.Tenants = names(c.find(cfg.TenantClaim)); len(id.Tenants) == 0 {
-		return id, &ClaimError{cfg.TenantClaim, "be a string or a list of strings that names the tenant"}
-	}
-	return id, nil
+// UnmarshalJSON keeps numbers as text, since two long IDs can round to the same float.
+func (c *claims) UnmarshalJSON(data []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	return decoder.Decode((*map[string]any)(c))
 }
 
-// find tries the whole name before it descends at a dot, because a claim's name can be a URL.
+// identity returns the user with an error too, if there is one, for the log.
+func (c claims) identity(cfg *Config) (id Identity, err error) {
+	userClaim := cfg.UserClaim
+	if user := c.find(userClaim); cfg.FallbackUserClaim != "" && (user == nil || user == "") {
+		userClaim = cfg.FallbackUserClaim
+	}
+	id.User, _ = c.find(userClaim).(string)
+	if id.User == "" {
+		return Identity{}, &ClaimError{userClaim, "be a string that names the user", askIssuer}
+	}
+	// Some issuers let users type in any address.
+	trustsEmail := userClaim == "email" || cfg.Require["email"] != nil || cfg.TenantClaim == "email" && len(cfg.Tenants) > 0
+	if trustsEmail && slices.Contains(c.values("email_verified"), "false") {
+		return Identity{}, &ClaimError{"email_verified", "be true", askIssuer}
+	}
+	for _, name := range slices.Sorted(maps.Keys(cfg.Require)) {
+		accepted := func(value string) bool { return slices.Contains(cfg.Require[name], value) }
+		if !slices.ContainsFunc(c.values(name), accepted) {
+			return id, &ClaimError{name, "have a value that the setting require lists", askOperator}
+		}
+	}
+	id.Tenants, err = c.tenants(cfg)
+	return id, err
+}
+
+func (c claims) tenants(cfg *Config) ([]string, error) {
+	if cfg.TenantClaim == "" {
+		return nil, nil
+	}
+	if len(cfg.Tenants) == 0 {
+		all := names(c.find(cfg.TenantClaim))
+		if len(all) == 0 {
+			return nil, &ClaimError{cfg.TenantClaim, "be a string or a list of strings that names the tenant", askIssuer}
+		}
+		return all, nil
+	}
+	values := c.values(cfg.TenantClaim)
+	for _, rule := range cfg.Tenants {
+		if slices.Contains(values, rule.Value) {
+			return []string{rule.Tenant}, nil
+		}
+	}
+	return nil, &ClaimError{cfg.TenantClaim, "have a value that the setting tenants lists", askOperator}
+}
+
+// find tries the whole name, and then descends at each dot in turn, because a dot can also be part of a name:
+// kubernetes.io.namespace is the claim namespace within kubernetes.io.
 func (c claims) find(name string) any {
 	if value, found := c[name]; found {
 		return value
 	}
-	outer, inner, _ := strings.Cut(name, ".")
-	if nested, ok := c[outer].(map[string]any); ok {
-		return claims(nested).find(inner)
+	for i, char := range name {
+		if char != '.' {
+			continue
+		}
+		if nested, ok := c[name[:i]].(map[string]any); ok {
+			if value := claims(nested).find(name[i+1:]); value != nil {
+				return value
+			}
+		}
 	}
 	return nil
 }
 
+// values returns a claim's strings, numbers and booleans as text. Issuers differ in which of them they quote.
+func (c claims) values(name string) (all []string) {
+	for _, item := range asList(c.find(name)) {
+		switch item.(type) {
+		case string, json.Number, bool:
+			all = append(all, fmt.Sprint(item))
+		}
+	}
+	return all
+}
+
+func asList(claim any) []any {
+	if list, ok := claim.([]any); ok {
+		return list
+	}
+	return []any{claim}
+}
+
 // names returns the distinct strings of a list, or a lone one.
 func names(claim any) (all []string) {
-	list, ok := claim.([]any)
-	if !ok {
-		list = []any{claim}
-	}
-	for _, item := range list {
+	for _, item := range asList(claim) {
 		if name, _ := item.(string); name != "" {
 			all = append(all, name)
 		}

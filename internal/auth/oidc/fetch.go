@@ -1,16 +1,21 @@
 package oidc
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
 	"net/url"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 // maxDocumentBytes bounds the issuer's discovery document, and its list of keys.
@@ -23,6 +28,15 @@ func CheckIssuer(issuer string) error {
 		return errors.New("must be a URL without a user name, query or fragment, as in the tokens' claim iss")
 	case u.Hostname() == "" || u.Scheme != "https" && !isLoopbackHTTP(u):
 		return fmt.Errorf("is %.200q, must begin with https://, or with http:// and a loopback address", issuer)
+	}
+	return nil
+}
+
+// CheckKeysURL is like CheckIssuer for the URL of a key set, which may have a query.
+func CheckKeysURL(keysURL string) error {
+	u, err := url.Parse(keysURL)
+	if err != nil || u.User != nil || u.Hostname() == "" || u.Scheme != "https" && !isLoopbackHTTP(u) {
+		return errors.New("must begin with https://, or with http:// and a loopback address, and have no user name")
 	}
 	return nil
 }
@@ -49,14 +63,29 @@ func (t guardedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
+// keySource is where an issuer's keys are: in file, at url, or else where discovery says.
+type keySource struct{ issuer, url, file string }
+
+func (c *Config) keySource() keySource { return keySource{c.Issuer, c.JWKSURL, c.JWKSFile} }
+
 // fetchKeys repeats the discovery each time, so that it follows a jwks_uri that has moved.
-func fetchKeys(ctx context.Context, issuer string) ([]jose.JSONWebKey, error) {
-	u, err := url.Parse(issuer)
+func fetchKeys(ctx context.Context, source keySource) ([]jose.JSONWebKey, error) {
+	if source.file != "" {
+		return readKeys(source.file)
+	}
+	u, err := url.Parse(cmp.Or(source.url, source.issuer))
 	if err != nil {
 		return nil, err
 	}
 	client := &http.Client{Transport: guardedTransport{allowLoopback: isLoopbackHTTP(u)}}
-	provider, err := gooidc.NewProvider(gooidc.ClientContext(ctx, client), issuer)
+	if source.url != "" {
+		keys, err := getKeys(ctx, client, source.url)
+		if err != nil {
+			return nil, fmt.Errorf("jwks_url: %w", err)
+		}
+		return keys, nil
+	}
+	provider, err := gooidc.NewProvider(gooidc.ClientContext(ctx, client), source.issuer)
 	if err != nil {
 		return nil, fmt.Errorf("discovery: %w", err)
 	}
@@ -73,7 +102,7 @@ func fetchKeys(ctx context.Context, issuer string) ([]jose.JSONWebKey, error) {
 	return keys, nil
 }
 
-func getKeys(ctx context.Context, client *http.Client, keysURL string) (keys []jose.JSONWebKey, _ error) {
+func getKeys(ctx context.Context, client *http.Client, keysURL string) ([]jose.JSONWebKey, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, keysURL, nil)
 	if err != nil {
 		return nil, err
@@ -87,9 +116,32 @@ func getKeys(ctx context.Context, client *http.Client, keysURL string) (keys []j
 	if resp.StatusCode != http.StatusOK {
 		return nil, errors.New(resp.Status)
 	}
-	var listed struct{ Keys []json.RawMessage }
-	if err := json.NewDecoder(resp.Body).Decode(&listed); err != nil {
-		return nil, err
+	return decodeKeys(json.NewDecoder(resp.Body))
+}
+
+func readKeys(file string) ([]jose.JSONWebKey, error) {
+	text, err := input.ReadFile(file, maxDocumentBytes)
+	if err != nil {
+		return nil, fmt.Errorf("jwks_file: %w", err)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	keys, err := decodeKeys(decoder)
+	if err != nil {
+		return nil, fmt.Errorf("jwks_file %s: %w; save the document at the issuer's jwks_uri unchanged", file, err)
+	}
+	_, err = decoder.Token()
+	if !errors.Is(err, io.EOF) { // the keys of an appended set would be ignored
+		return nil, fmt.Errorf("jwks_file %s: text follows the key set; put all keys in one list", file)
+	}
+	return keys, nil
+}
+
+func decodeKeys(from *json.Decoder) (keys []jose.JSONWebKey, _ error) {
+	type jwks struct{ Keys []json.RawMessage }
+	var listed jwks
+	err := from.Decode(&listed)
+	if err != nil {
+		return nil, fmt.Errorf(`expected JSON such as {"keys": [...]}: %w`, err)
 	}
 	for _, raw := range listed.Keys {
 		var key jose.JSONWebKey
@@ -98,7 +150,7 @@ func getKeys(ctx context.Context, client *http.Client, keysURL string) (keys []j
 		}
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("it lists no RSA, ECDSA or EdDSA key for signatures")
+		return nil, errors.New("it lists no public RSA, ECDSA or EdDSA key for signatures")
 	}
 	return keys, nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto"
 	"fmt"
+	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -40,14 +42,37 @@ func (s *keySet) named(id string) (keys []crypto.PublicKey) {
 	return keys
 }
 
-// Run keeps the issuer's keys current until ctx ends.
-func (v *Verifier) Run(ctx context.Context) {
-	defer func() { v.publish(&keySet{keys: v.keys.Load().keys, failed: true}) }() // so that no token waits for it
+// keyCache has one issuer's keys. It needs run.
+type keyCache struct {
+	source keySource
+	log    *slog.Logger
+	timing timing
+
+	keys atomic.Pointer[keySet]
+	// wanted asks run for a fetch, and waiting has a place for each token that waits for one.
+	wanted, waiting chan struct{}
+}
+
+func newKeyCache(source keySource, log *slog.Logger) *keyCache {
+	c := &keyCache{
+		source: source, log: log.With("issuer", source.issuer), timing: defaultTiming,
+		wanted: make(chan struct{}, 1), waiting: make(chan struct{}, maxWaiting),
+	}
+	if source.file != "" { // reading it costs the issuer nothing
+		c.timing.maxAge = c.timing.pause
+	}
+	c.keys.Store(&keySet{replaced: make(chan struct{})})
+	return c
+}
+
+// run keeps the issuer's keys current until ctx ends.
+func (c *keyCache) run(ctx context.Context) {
+	defer func() { c.publish(&keySet{keys: c.keys.Load().keys, failed: true}) }() // so that no token waits for it
 	for ctx.Err() == nil {
-		fetched := v.refresh(ctx)
-		sleep(ctx, v.timing.pause, nil)
+		fetched := c.refresh(ctx)
+		sleep(ctx, c.timing.pause, nil)
 		if fetched {
-			sleep(ctx, v.timing.maxAge-v.timing.pause, v.wanted)
+			sleep(ctx, c.timing.maxAge-c.timing.pause, c.wanted)
 		}
 	}
 }
@@ -61,50 +86,41 @@ func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 }
 
 // refresh fetches the keys, and logs the start and the end of an outage.
-func (v *Verifier) refresh(ctx context.Context) (fetched bool) {
-	last, began := v.keys.Load(), time.Now()
-	timed, cancel := context.WithTimeout(ctx, v.timing.timeout)
+func (c *keyCache) refresh(ctx context.Context) (fetched bool) {
+	last, began := c.keys.Load(), time.Now()
+	timed, cancel := context.WithTimeout(ctx, c.timing.timeout)
 	defer cancel()
-	keys, err := fetchKeys(timed, v.cfg.Issuer)
+	keys, err := fetchKeys(timed, c.source)
 	if err != nil {
 		keys = last.keys
 	}
 	switch {
 	case err != nil && !last.failed && ctx.Err() == nil:
-		v.log.Warn("fetching the OIDC issuer's keys failed; tokens of any other than the known keys get a 503",
+		c.log.Warn("fetching the OIDC issuer's keys failed; tokens of any other than the known keys get a 503",
 			"known_keys", len(keys), "error", fmt.Sprintf("%.500s", err)) // it can quote a whole error page
 	case err == nil && (last.failed || last.keys == nil):
-		v.log.Info("fetched the OIDC issuer's keys", "keys", len(keys))
+		c.log.Info("fetched the OIDC issuer's keys", "keys", len(keys))
 	}
-	v.publish(&keySet{keys: keys, began: began, failed: err != nil})
+	c.publish(&keySet{keys: keys, began: began, failed: err != nil})
 	return err == nil
 }
 
-func (v *Verifier) publish(next *keySet) {
+func (c *keyCache) publish(next *keySet) {
 	next.replaced = make(chan struct{})
-	close(v.keys.Swap(next).replaced)
-}
-
-// AwaitKeys waits for the first fetch, and returns ErrUnavailable if no key is known.
-func (v *Verifier) AwaitKeys(ctx context.Context) error {
-	_, err := v.awaitKey(ctx, "")
-	if err != nil {
-		return ErrUnavailable
-	}
-	return nil
+	close(c.keys.Swap(next).replaced)
 }
 
 // awaitKey calls a key unknown only after a fetch that began later than the call. Otherwise a stream of made-up IDs,
-// which keeps Run pausing, would get a rotated key's tokens refused.
-func (v *Verifier) awaitKey(ctx context.Context, id string) ([]crypto.PublicKey, error) {
+// which keeps run pausing, would get a rotated key's tokens refused.
+func (c *keyCache) awaitKey(ctx context.Context, id string) ([]crypto.PublicKey, error) {
 	select {
-	case v.waiting <- struct{}{}:
-		defer func() { <-v.waiting }()
+	case c.waiting <- struct{}{}:
+		defer func() { <-c.waiting }()
 	default:
 		return nil, ErrUnavailable
 	}
 	for arrived := time.Now(); ; {
-		s := v.keys.Load()
+		s := c.keys.Load()
 		switch keys := s.named(id); {
 		case len(keys) > 0:
 			return keys, nil
@@ -114,7 +130,7 @@ func (v *Verifier) awaitKey(ctx context.Context, id string) ([]crypto.PublicKey,
 			return nil, fmt.Errorf("the token is signed with the key %.64q, which the issuer does not list; get a new one", id)
 		}
 		select {
-		case v.wanted <- struct{}{}:
+		case c.wanted <- struct{}{}:
 		default:
 		}
 		select {

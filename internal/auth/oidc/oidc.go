@@ -1,16 +1,14 @@
-// Package oidc verifies the JWTs of one OpenID Connect issuer, and reads a user and tenants from them.
+// Package oidc verifies the JWTs of OpenID Connect issuers, and reads a user and tenants from them.
 //
 // go-oidc checks signatures and claims. Its key cache is not used: that fetches the keys for every bad token, never drops a
-// withdrawn key by itself, and does not tell an outage from a forgery. Here one goroutine, [Verifier.Run], does all fetching.
+// withdrawn key by itself, and does not tell an outage from a forgery. Here one goroutine for each issuer does all fetching.
 package oidc
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
@@ -28,36 +26,49 @@ var algorithms = []jose.SignatureAlgorithm{
 // ErrUnavailable means that a token may be valid, but its key cannot be fetched now.
 var ErrUnavailable = errors.New("the OIDC issuer's keys are unavailable")
 
-// Config says which tokens are valid, and which claims to read. TenantClaim may be empty.
+var errNotSigned = errors.New("the token is not a JWT that is signed with RSA, ECDSA or EdDSA")
+
+// Config says which of an issuer's tokens are accepted, and which claims to read.
 type Config struct {
-	Issuer, Audience       string
-	TenantClaim, UserClaim string
+	// Name keeps this issuer's users apart from those of others. One issuer may have none.
+	Name             string
+	Issuer, Audience string
+	// JWKSURL or JWKSFile, if set, replaces discovery.
+	JWKSURL, JWKSFile string
+
+	// Require has, for each claim, the values of which a token needs one.
+	Require map[string][]string
+	// AllowAnyToken is the operator's statement that the issuer needs neither Require nor Tenants.
+	AllowAnyToken bool
+
+	// FallbackUserClaim, if set, names the user of a token without UserClaim.
+	UserClaim, FallbackUserClaim string
+	// TenantClaim may be empty. Without Tenants, each of its values is a tenant.
+	TenantClaim string
+	// Tenants gives a token one tenant, that of the first rule that matches.
+	Tenants []TenantRule
 }
 
-// Verifier checks tokens. It is safe for concurrent use, and needs Run.
+// TenantRule maps a value of the tenant claim to a tenant.
+type TenantRule struct{ Value, Tenant string }
+
+// Verifier checks the tokens of one issuer. It is safe for concurrent use.
 type Verifier struct {
 	cfg    Config
 	checks gooidc.Config
-	log    *slog.Logger
-	timing timing
-
-	keys atomic.Pointer[keySet]
-	// wanted asks Run for a fetch, and waiting has a place for each token that waits for one.
-	wanted, waiting chan struct{}
+	*keyCache
 }
 
-// New returns a verifier without contacting the issuer.
-func New(cfg Config, log *slog.Logger) *Verifier {
-	v := &Verifier{
-		cfg: cfg, checks: gooidc.Config{ClientID: cfg.Audience}, log: log.With("issuer", cfg.Issuer), timing: defaultTiming,
-		wanted: make(chan struct{}, 1), waiting: make(chan struct{}, maxWaiting),
-	}
+func newVerifier(cfg Config, keys *keyCache) *Verifier {
+	v := &Verifier{cfg: cfg, checks: gooidc.Config{ClientID: cfg.Audience}, keyCache: keys}
 	for _, alg := range algorithms {
 		v.checks.SupportedSigningAlgs = append(v.checks.SupportedSigningAlgs, string(alg))
 	}
-	v.keys.Store(&keySet{replaced: make(chan struct{})})
 	return v
 }
+
+// Name returns the issuer's configured name.
+func (v *Verifier) Name() string { return v.cfg.Name }
 
 // IsJWT reports whether a credential has the form of a signed JWT.
 func IsJWT(credential string) bool {
@@ -68,7 +79,7 @@ func IsJWT(credential string) bool {
 func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
 	signed, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
-		return Identity{}, errors.New("the token is not a JWT that is signed with RSA, ECDSA or EdDSA")
+		return Identity{}, errNotSigned
 	}
 	keyID := signed.Signatures[0].Header.KeyID
 	keys := v.keys.Load().named(keyID)

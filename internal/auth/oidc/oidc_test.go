@@ -32,10 +32,10 @@ func start(t *testing.T, issuer *oidctest.Issuer, timing timing, cfg Config) *Ve
 	if cfg.UserClaim == "" {
 		cfg.UserClaim = "sub"
 	}
-	v := New(cfg, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	v := newVerifier(cfg, newKeyCache(cfg.keySource(), slog.New(slog.NewTextHandler(t.Output(), nil))))
 	v.timing = timing
 	var running sync.WaitGroup
-	running.Go(func() { v.Run(t.Context()) })
+	running.Go(func() { v.run(t.Context()) })
 	t.Cleanup(running.Wait)
 	return v
 }
@@ -101,6 +101,10 @@ func TestInvalidTokens(t *testing.T) {
 func TestClaims(t *testing.T) {
 	issuer := oidctest.New(t, first)
 	type claims = oidctest.Claims
+	required := Config{Require: map[string][]string{"org": {"acme", "9007199254740992"}, "staff": {"true"}}}
+	mapped := Config{TenantClaim: "groups", Tenants: []TenantRule{{"Web Team", "web"}, {"Ads", "ads"}}}
+	fallback := Config{UserClaim: "email", FallbackUserClaim: "sub"}
+	unverified := claims{"email": "a@example.com", "email_verified": "false"}
 	for _, c := range []struct {
 		cfg    Config
 		claims claims
@@ -112,6 +116,19 @@ func TestClaims(t *testing.T) {
 		{Config{TenantClaim: "https://example.com/org"}, claims{"https://example.com/org": "a"}, "{u1 [a]}"},
 		{Config{TenantClaim: "groups"}, claims{"groups": []string{}}, `claim "groups" must`},
 		{Config{TenantClaim: "groups"}, nil, `claim "groups" must`},
+		{Config{TenantClaim: "kubernetes.io.namespace"}, claims{"kubernetes": claims{}, "kubernetes.io": claims{"namespace": "a"}}, "{u1 [a]}"},
+		{required, claims{"org": []string{"other", "acme"}, "staff": true}, valid},
+		{required, claims{"org": int64(9007199254740992), "staff": "true"}, valid},
+		{required, claims{"org": int64(9007199254740993), "staff": true}, `claim "org" must`},
+		{required, claims{"org": "acme-2", "staff": true}, `claim "org" must`},
+		{required, claims{"org": "acme"}, `claim "staff" must`},
+		{mapped, claims{"groups": []string{"Ads", "Everyone", "Web Team"}}, "{u1 [web]}"},
+		{mapped, claims{"groups": []string{"Everyone", "web"}}, `claim "groups" must`},
+		{fallback, nil, valid},
+		{fallback, claims{"email": "a@example.com"}, "{a@example.com []}"},
+		{fallback, unverified, "email_verified"},
+		{Config{Require: map[string][]string{"email": {"a@example.com"}}}, unverified, "email_verified"},
+		{Config{TenantClaim: "email", Tenants: []TenantRule{{"a@example.com", "a"}}}, unverified, "email_verified"},
 		{Config{}, claims{"sub": ""}, `claim "sub" must`},
 		{Config{UserClaim: "email"}, claims{"email": "a@example.com"}, "{a@example.com []}"},
 		{Config{UserClaim: "email"}, claims{"email": "a@example.com", "email_verified": false}, `"email_verified" must be true`},
@@ -196,7 +213,7 @@ func TestFetchesAreGuarded(t *testing.T) {
 	issuer.Fail(func(w http.ResponseWriter, req *http.Request) {
 		discovery(w, req, strings.Repeat("x", maxDocumentBytes))
 	})
-	if _, err := fetchKeys(t.Context(), issuer.URL); err == nil || !strings.Contains(err.Error(), "too large") {
+	if _, err := fetchKeys(t.Context(), keySource{issuer: issuer.URL}); err == nil || !strings.Contains(err.Error(), "too large") {
 		t.Errorf("a large document gave %.200v", err)
 	}
 }

@@ -60,7 +60,7 @@ var layers = []layer{
 	{pkg: "./internal/auth/certs", why: "it reads and writes certificates, and no more", may: []string{"./internal/input"}},
 	{pkg: "./internal/auth/access", why: leafWhy},
 	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access", "./internal/input"}},
-	{pkg: "./internal/auth/oidc/...", why: leafWhy},
+	{pkg: "./internal/auth/oidc/...", why: "it verifies tokens and reads key files, and no more", may: []string{"./internal/input"}},
 	{pkg: "./internal/agenda", why: leafWhy},
 	{pkg: "./internal/waitlimit", why: leafWhy},
 	{pkg: "./internal/rpc/healthwatch", why: leafWhy},

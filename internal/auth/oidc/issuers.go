@@ -1,0 +1,117 @@
+package oidc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+// Issuers is the set of accepted issuers. It is safe for concurrent use, and its zero value is empty.
+//
+// Each issuer has its own keys, goroutine and limit on waiting tokens. So one that is down delays no other's tokens,
+// and none can sign for another. Keys outlast a change of the rules, so a reload during an outage refuses no caller.
+type Issuers struct {
+	mu sync.RWMutex
+	// byISS is replaced, never changed.
+	byISS   map[string]runningIssuer
+	running sync.WaitGroup
+}
+
+type runningIssuer struct {
+	*Verifier
+	stop context.CancelFunc
+}
+
+func (s *Issuers) current() map[string]runningIssuer {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.byISS
+}
+
+// CheckFiles returns an error for each unusable key file. One that is already in use keeps its last good keys.
+func (s *Issuers) CheckFiles(configs []Config) error {
+	var wrong []error
+	for i, cfg := range configs {
+		old, found := s.current()[cfg.Issuer]
+		if cfg.JWKSFile == "" || found && old.source == cfg.keySource() {
+			continue
+		}
+		_, err := readKeys(cfg.JWKSFile)
+		if err != nil {
+			wrong = append(wrong, fmt.Errorf("oidc_issuers[%d].%w", i, err))
+		}
+	}
+	return errors.Join(wrong...)
+}
+
+// Set replaces the issuers, which must be distinct. It fetches the new ones' keys in the background until ctx ends.
+func (s *Issuers) Set(ctx context.Context, configs []Config, log *slog.Logger) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := map[string]runningIssuer{}
+	for _, cfg := range configs {
+		if old, found := s.byISS[cfg.Issuer]; found && old.source == cfg.keySource() {
+			next[cfg.Issuer] = runningIssuer{newVerifier(cfg, old.keyCache), old.stop}
+			continue
+		}
+		keys := newKeyCache(cfg.keySource(), log)
+		fetching, stop := context.WithCancel(ctx)
+		s.running.Go(func() { keys.run(fetching) })
+		next[cfg.Issuer] = runningIssuer{newVerifier(cfg, keys), stop}
+	}
+	for iss, old := range s.byISS {
+		if kept, found := next[iss]; !found || kept.keyCache != old.keyCache {
+			old.stop()
+		}
+	}
+	s.byISS = next
+}
+
+// Wait returns when all fetching has stopped. End the contexts of Set first.
+func (s *Issuers) Wait() {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	s.running.Wait()
+}
+
+// Empty reports whether there is no issuer.
+func (s *Issuers) Empty() bool { return len(s.current()) == 0 }
+
+// AwaitKeys waits for each issuer's first fetch, and returns an error that names those without a known key.
+func (s *Issuers) AwaitKeys(ctx context.Context) error {
+	var wrong []error
+	for iss, issuer := range s.current() {
+		_, err := issuer.awaitKey(ctx, "")
+		if err != nil {
+			wrong = append(wrong, fmt.Errorf("%s: %w", iss, ErrUnavailable))
+		}
+	}
+	return errors.Join(wrong...)
+}
+
+// VerifierFor selects an issuer by the token's claim iss, which is not yet verified.
+func (s *Issuers) VerifierFor(token string) (*Verifier, error) {
+	signed, err := jose.ParseSignedCompact(token, algorithms)
+	if err != nil {
+		return nil, errNotSigned
+	}
+	var claimed struct{ Iss string }
+	err = json.Unmarshal(signed.UnsafePayloadWithoutVerification(), &claimed)
+	if err != nil {
+		return nil, invalid(err)
+	}
+	all := s.current()
+	issuer, found := all[claimed.Iss]
+	if !found && claimed.Iss == "accounts.google.com" { // Google can omit the scheme, which go-oidc allows too
+		issuer, found = all["https://"+claimed.Iss]
+	}
+	if !found {
+		return nil, fmt.Errorf("the token is invalid: its claim iss is %.200q, which is not among the proxy's issuers", claimed.Iss)
+	}
+	return issuer.Verifier, nil
+}
