@@ -26,7 +26,8 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 	t.Parallel()
 	const long = "Retry-After: 600"
 	limited := reply(429, "application/json", "{}", long)
-	spent := reply(429, "", "", long, "x-ratelimit-remaining-tokens: 0") // the buckets count requests, so this does not also empty them
+	spent := reply(429, "", "", long, "x-ratelimit-remaining-requests: 0")
+	tokensSpent := reply(429, "", "", long, "x-ratelimit-remaining-tokens: 0") // does not also empty bucketOfBig
 	inStream := reply(200, events, `data: {"type":"error","error":{"code":"rate_limit_exceeded","message":"Please try again in 9m30s."}}`+"\n\n")
 	for name, c := range map[string]struct {
 		pool, path, request string
@@ -45,11 +46,11 @@ func TestWhomARefusalHoldsBack(t *testing.T) {
 		"no retry":                   {bucketOfBig, completions, chat, reply(429, "", "", "X-Should-Retry: false"), "ab", ""},
 		"a 400":                      {bucketOfBig, completions, chat, reply(400, "", `{"error": {"type": "invalid_request_error"}}`, long), "ab", ""},
 		"a 400 that says so":         {bucketOfBig, completions, chat, reply(400, "", `{"error": {"type": "rate_limit_error"}}`, long), "ab", "ab"},
-		"the model's other endpoint": {bucketOfBig, "/v1/responses", chat, spent, "ab", ""},
+		"the model's other endpoint": {bucketOfBig, "/v1/responses", chat, tokensSpent, "ab", ""},
 		"another endpoint":           {bucketOfAll, "/v1/images/edits", chat, spent, "ab", ""},
 		"another tier":               {bucketOfBig, completions, `{"service_tier": "flex", ` + chat[1:], spent, "ab", ""},
 		"another model":              {bucketOfAll, completions, `{"model": "small"}`, spent, "ab", ""},
-		"a model with a name alike":  {bucketOfBig, completions, `{"model": "big-mini"}`, spent, "ab", ""},
+		"a model with a name alike":  {bucketOfBig, completions, `{"model": "big-mini"}`, tokensSpent, "ab", ""},
 		"a fine-tuned model":         {bucketOfBig, completions, `{"model": "ft:big-2030:org::1"}`, spent, "a", "abc"},
 	} {
 		t.Run(name, func(t *testing.T) {
