@@ -237,3 +237,11 @@ tests:
     - {labels: '{alertname="AdmitProcessLimit", limit="connections"}', value: 1}
     - {labels: '{alertname="AdmitLogLinesDropped"}', value: 1}
   - {expr: *process, eval_time: 25m}
+- name: one call is unpriced
+  interval: 1m
+  input_series:
+  - {series: 'admit_proxy_unpriced_total{job="proxy", instance="a", route="/"}', values: '0x5 1x80'}
+  promql_expr_test:
+  - {expr: &unpriced 'count(ALERTS{alertname="AdmitUnpricedCalls", alertstate="firing"})', eval_time: 4m}
+  - {expr: *unpriced, eval_time: 10m, exp_samples: [{value: 1}]}
+  - {expr: *unpriced, eval_time: 75m}

@@ -251,3 +251,11 @@ groups:
       summary: "Budget {{ $labels.bucket }} of pool {{ $labels.pool }} is spent for {{ $value }} of its holders."
       cure: "admitctl budgets names them. Raise the budget, or let it run out."
       runbook: docs/operate/runbook.md#admitbudgetspent
+  - alert: AdmitUnpricedCalls
+    expr: sum by (job, route) (increase(admit_proxy_unpriced_total[1h])) > 0
+    for: 1m
+    labels: {severity: ticket}
+    annotations:
+      summary: "Route {{ $labels.route }} forwarded calls whose cost is in no budget or report."
+      cure: "Add them to call_prices or prices, or set refuse_uncounted."
+      runbook: docs/operate/runbook.md#admitunpricedcalls

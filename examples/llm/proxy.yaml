@@ -4,4 +4,5 @@ provider_key_file: openai.key
 tenant_header: X-Tenant
 policy_file: policy.yaml
 pool: openai
+refuse_uncounted: true
 data: data

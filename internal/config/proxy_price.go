@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
@@ -59,12 +60,6 @@ func (t *priceTable) decode(node *yaml.Node) (err error) {
 	return err
 }
 
-var priceUnits = map[string]provider.Unit{
-	"input": provider.Input, "cache-read": provider.CacheRead, "cache-write": provider.CacheWrite, "cache-write-long": provider.CacheWriteLong,
-	"audio-input": provider.AudioInput, "output": provider.Output, "audio-output": provider.AudioOutput, "reasoning": provider.Reasoning,
-	"web-search": provider.WebSearch,
-}
-
 // rateFlags reads the prices of one band.
 type rateFlags struct {
 	*pflag.FlagSet
@@ -75,8 +70,8 @@ const unsetRate = -1
 
 func newRateFlags() *rateFlags {
 	f := &rateFlags{FlagSet: pflag.NewFlagSet("", pflag.ContinueOnError)}
-	for name, unit := range priceUnits {
-		f.Float64Var(&f.values[unit], name, unsetRate, "")
+	for unit := range provider.Units {
+		f.Float64Var(&f.values[unit], strings.ReplaceAll(unit.String(), "_", "-"), unsetRate, "")
 	}
 	return f
 }
@@ -142,9 +137,9 @@ func decodePrice(model, node *yaml.Node) (billing.Price, error) {
 	if *maxOutput < 0 || *maxOutput > billing.MaxOutputLimit {
 		return nil, fmt.Errorf("line %d: max_output_tokens of %.60q is %d, must be from 0 to %d", model.Line, model.Value, *maxOutput, billing.MaxOutputLimit)
 	}
-	price := billing.Price{{Rates: billing.WithDefaults(rates), MaxOutput: *maxOutput}}
+	price := billing.Price{{Rates: billing.WithDefaults(rates), Assumed: billing.Unlisted(rates), MaxOutput: *maxOutput}}
 	if long.rates != nil {
-		price = append(price, billing.Band{Above: long.above, Rates: price[0].Rates.With(long.rates)})
+		price = append(price, billing.Band{Above: long.above, Rates: price[0].Rates.With(long.rates), Assumed: billing.Unlisted(rates, long.rates)})
 	}
 	for i := range price {
 		price[i].Tiers = map[string]billing.Rates{}

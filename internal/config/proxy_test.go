@@ -57,8 +57,8 @@ func TestTheGuidesProxyFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	llm, mail := cfg.Routes[0], cfg.Routes[1]
-	if want := [...]float64{2.5, 1.25, 2.5, 5, 2.5, 10, 10, 10, provider.WebSearch: 0}; llm.Prices["gpt-4o*"][0].Rates != want {
-		t.Errorf("the prices are %+v, want gpt-4o* at %+v", llm.Prices, want)
+	if want := [...]float64{2.5, 1.25, 2.5, 5, 2.5, 10, 10, 10, 10, provider.WebSearch: 0}; llm.Prices["gpt-4o"][0].Rates != want {
+		t.Errorf("the prices are %+v, want gpt-4o at %+v", llm.Prices, want)
 	}
 	if llm.MaxWait != time.Minute || len(llm.AllowPaths) != 3 || mail.MaxWait != 5*time.Minute || mail.Categories[1].Value != "login-*" {
 		t.Errorf("the routes are %+v", cfg.Routes)
@@ -96,7 +96,7 @@ func TestALongPromptHasItsOwnPrice(t *testing.T) {
 		{199_001, "flex", (1000*4 + 199_001*1 + 100*15) / 2.0},
 	} {
 		usage := provider.Usage{provider.Input: 1000, provider.CacheRead: c.cached, provider.Output: 100}
-		if got := cfg.Routes[0].Prices["m"].Of(usage, c.tier); got != c.want {
+		if got := cfg.Routes[0].Prices["m"].Of(usage, c.tier, ""); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

@@ -38,9 +38,10 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	told := map[string]bool{}
+	told, ofProxy := map[string]bool{}, map[string]bool{}
 	for _, m := range documented.FindAllStringSubmatch(string(data), -1) {
-		if !strings.HasPrefix(m[1], "admit_sidecar_") && !strings.HasPrefix(m[1], "admit_proxy_") {
+		ofProxy[m[1]] = strings.HasPrefix(m[1], "admit_proxy_") // its own test compares these with what it serves
+		if !strings.HasPrefix(m[1], "admit_sidecar_") && !ofProxy[m[1]] {
 			told[m[1]] = true
 		}
 	}
@@ -49,7 +50,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, m := range watched.FindAllStringSubmatch(string(rules), -1) {
-		if name := strings.TrimSuffix(m[0], "_bucket"); !has[name] {
+		if name := strings.TrimSuffix(m[0], "_bucket"); !has[name] && !ofProxy[name] {
 			t.Errorf("an alert watches %s, and there is no such metric", name)
 		}
 	}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -70,15 +71,16 @@ func (x *exchange) settle(p *client.Permit, a *attempt, r provider.Report) {
 	if x.api.Kind == provider.Counted {
 		r.Usage = a.to.cacheHits.apply(x.caller.tenant, x.plan.scope.Model, r)
 	}
-	money, guessed := x.plan.bill.Money(a.to.index, r)
-	r.Estimated = r.Estimated || guessed
-	cost, meters := x.plan.bill.Costs(r.Total(), money).Split()
+	charge := x.plan.bill.Charge(a.to.index, r)
+	r.Estimated = charge.Estimated
+	x.route.noteGuess(cmp.Or(r.Model, a.to.Model, x.api.Model()), charge)
+	cost, meters := charge.Costs.Split()
 	p.SetActualCost(cost)
 	if p.SetActualCosts(meters); r.Estimated {
 		p.SetEstimated()
 	}
 	x.route.metrics.used(r.Total())
-	x.record.charged(r, money)
+	x.record.charged(r, charge.Money)
 }
 
 // waive refunds the budgets. Rate limits and fairness count the estimate.

@@ -73,7 +73,7 @@ func (h *handler) refuse(w http.ResponseWriter, c *call, refused *refusal) {
 	}
 	metrics.refused(refused)
 	c.describe(w.Header(), time.Since(c.arrived))
-	refused.write(w, format)
+	refused.write(w, format, c.in.URL.Path)
 }
 
 // serve checks a request and forwards it, or returns why not.

@@ -18,7 +18,7 @@ type routeMetrics struct {
 	responses, refusals, tokens                   *prometheus.CounterVec
 	throttled, targetErrors, abandoned, uncounted prometheus.Counter
 	waiting, running                              prometheus.Gauge
-	moved                                         prometheus.Counter
+	moved, unpriced                               prometheus.Counter
 	wait, firstByte                               prometheus.Histogram
 	stats                                         *middleware.Stats
 }
@@ -56,6 +56,7 @@ func newRouteMetrics(reg prometheus.Registerer, path string) routeMetrics {
 		targetErrors: with.NewCounter(counter("admit_proxy_target_errors_total", "Calls to the target that got no response.")),
 		abandoned:    with.NewCounter(counter("admit_proxy_abandoned_total", "Requests whose caller left before the response.")),
 		uncounted:    with.NewCounter(counter("admit_proxy_uncounted_total", "Calls to a model API whose tokens could not be counted.")),
+		unpriced:     with.NewCounter(counter("admit_proxy_unpriced_total", "Calls that may have cost money and were charged none.")),
 		waiting:      with.NewGauge(prometheus.GaugeOpts{Name: "admit_proxy_waiting", Help: "Requests that wait for a permit."}),
 		running:      with.NewGauge(prometheus.GaugeOpts{Name: "admit_proxy_running", Help: "Calls to the target in progress."}),
 		moved:        with.NewCounter(counter("admit_proxy_failovers_total", "Calls that moved to another target.")),

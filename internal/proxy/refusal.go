@@ -54,7 +54,7 @@ func (r *refusal) forPath(path string) *refusal {
 	return r
 }
 
-func (r *refusal) write(w http.ResponseWriter, p provider.Provider) {
+func (r *refusal) write(w http.ResponseWriter, p provider.Provider, path string) {
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -73,7 +73,7 @@ func (r *refusal) write(w http.ResponseWriter, p provider.Provider) {
 		h.Set("X-Should-Retry", "false")
 	}
 	w.WriteHeader(r.status)
-	_, _ = w.Write(p.ErrorBody(provider.Error{Status: r.status, Reason: r.reason, Message: "admit: " + r.message, Quota: r.quota})) // the caller may have left
+	_, _ = w.Write(provider.ErrorBodyAt(p, path, provider.Error{Status: r.status, Reason: r.reason, Message: "admit: " + r.message, Quota: r.quota})) // the caller may have left
 }
 
 func shuttingDown() *refusal {

@@ -40,6 +40,7 @@ type route struct {
 	throttledAt atomic.Pointer[time.Time]
 	// uncounted and unusable space the warnings of such calls and accounts.
 	uncounted, unusable minutely
+	guessed             warnedModels
 }
 
 // minutely allows something once in each minute.
@@ -56,7 +57,7 @@ func (r *route) termsWith(file map[string]billing.Price) *billing.Terms {
 		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted, DefaultMaxTokens: int64(r.DefaultMaxTokens),
 	}
 	for _, u := range r.upstreams {
-		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix})
+		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix, Regional: billing.IsRegional(u.url.Hostname())})
 	}
 	return terms
 }
@@ -138,7 +139,7 @@ func (r *route) noteUncounted(tenant, method, path string, priced bool) {
 	if !priced && r.uncounted.due() {
 		level = slog.LevelWarn
 	}
-	r.log.Log(context.Background(), level, "a call reported no tokens, so only call_prices can charge it; refuse_uncounted refuses those without a price",
+	r.log.Log(context.Background(), level, "a call reported no tokens, so only call_prices can charge it exactly; refuse_uncounted refuses those without a price",
 		"tenant", tenant, "method", method, "path", short(path))
 }
 

@@ -31,6 +31,8 @@ type Target struct {
 	Model string
 	// Prefix is what the price file has before the names of the target's models.
 	Prefix string
+	// Regional means that its host serves one region, which some models charge more for.
+	Regional bool
 }
 
 // Bill turns one call's usage into costs for the buckets of its category. Its methods take a target's position. It is immutable.
@@ -51,9 +53,9 @@ type quote struct {
 	// tokens is nil if it has no price. borrowed means that the price may be that of another target's model.
 	tokens   Price
 	borrowed bool
-	// perCall is the price of an uncounted call, in millionths, if it has one.
-	perCall    float64
-	hasPerCall bool
+	// perCall is the price of an uncounted call, in millionths, and callPattern its name in the call prices, or "".
+	perCall     float64
+	callPattern string
 	// maxOutput stands for a max_tokens that the call lacks.
 	maxOutput int64
 }
@@ -83,8 +85,11 @@ func (b *Bill) quote(q *quote, t Target, prefix, path string) error {
 		q.tokens = prices.Own(t.Prefix, asked)
 		q.borrowed = q.tokens != nil && t.Model != b.terms.Targets[0].Model
 	}
+	if q.borrowed {
+		q.tokens = q.tokens.asStandIn("the target's model has no price")
+	}
 	if q.tokens == nil {
-		q.tokens = prices.Tokens[anyName]
+		q.tokens = prices.catchAll()
 	}
 	q.maxOutput = cmp.Or(b.terms.DefaultMaxTokens, q.listedMaxOutput(prices, t.Prefix), unknownMaxOutput)
 	switch {
@@ -94,8 +99,8 @@ func (b *Bill) quote(q *quote, t Target, prefix, path string) error {
 		}
 	case b.call.Kind == provider.Uncounted:
 		var each float64
-		each, q.hasPerCall = prices.ofCall(append([]string{q.model, asked}, pathNames(prefix, path)...)...)
-		if !q.hasPerCall && b.terms.RefuseUncounted {
+		each, q.callPattern = prices.ofCall(append([]string{q.model, asked}, pathNames(prefix, path)...)...)
+		if q.callPattern == "" && b.terms.RefuseUncounted {
 			return fmt.Errorf("the proxy cannot count calls to %.200q, and its call_prices lack that path", path)
 		}
 		if b.call.Generates() {
@@ -119,7 +124,7 @@ func (q *quote) listedMaxOutput(prices *Prices, prefix string) int64 {
 func (b *Bill) Most(target int) provider.Usage { return b.call.Most(b.at[target].maxOutput) }
 
 // HasCallPrice reports whether the call is uncounted and has a price.
-func (b *Bill) HasCallPrice(target int) bool { return b.at[target].hasPerCall }
+func (b *Bill) HasCallPrice(target int) bool { return b.at[target].callPattern != "" }
 
 // Free reports whether the call has no price above 0.
 func (b *Bill) Free(target int) bool {
@@ -136,7 +141,7 @@ func (b *Bill) Dearer(target, than int) bool {
 // most returns the highest price of a usage, in millionths.
 func (b *Bill) most(target int, u provider.Usage) int64 {
 	q := b.at[target]
-	most := money(q.perCall + b.cost(target, q.tokens, func(p Price) float64 { return p.AtMost(u, b.call.Tier) }))
+	most := money(q.perCall + b.cost(target, q.tokens, func(p Price) float64 { return p.AtMost(u, b.tierIn(p, b.call.Tier)) }))
 	if q.borrowed { // 0 would pass a spent budget
 		return max(most, 1)
 	}
@@ -158,34 +163,6 @@ func (b *Bill) cost(target int, price Price, of func(Price) float64) (cost float
 		cost = max(cost, of(price))
 	}
 	return cost
-}
-
-// Money returns the price of what a target has reported, in millionths, and whether a part of that is a guess. It goes by
-// the model that the response names, which for a step can be another.
-func (b *Bill) Money(target int, r provider.Report) (price int64, guessed bool) {
-	prices, t, q := &b.terms.Prices, b.terms.Targets[target], b.at[target]
-	own, guessed := q.tokens, q.borrowed
-	if r.Model != "" && r.Model != q.model {
-		if served := prices.Own(t.Prefix, r.Model, q.model); served != nil {
-			own, guessed = served, false
-		}
-	}
-	of := func(price Price, u provider.Usage) float64 {
-		unpriced := price == nil || u[provider.WebSearch] > 0 && price[0].Rates[provider.WebSearch] == 0
-		guessed = guessed || unpriced && u != provider.Usage{} && len(prices.Tokens)+len(prices.File) > 0
-		return b.cost(target, price, func(p Price) float64 { return p.Of(u, r.Tier) * p.inRegion(r.Region) })
-	}
-	cost := q.perCall + of(own, r.Usage)
-	for model, u := range r.Steps {
-		price := prices.Own(t.Prefix, model)
-		if price == nil && (model == "" || model == r.Model) {
-			price = own
-		} else if price == nil {
-			price = prices.Tokens[anyName]
-		}
-		cost += of(price, u)
-	}
-	return money(cost), guessed
 }
 
 // Costs returns the cost of a usage and its price in each meter that the category has, and in NoMeter.

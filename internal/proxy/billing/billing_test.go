@@ -112,7 +112,7 @@ func TestMoneyGoesByWhatWasServed(t *testing.T) {
 		want    int64
 		guessed bool
 	}{
-		"an unknown name":                   {0, provider.Report{Usage: input, Model: "other"}, 100, false},
+		"an unknown name":                   {0, provider.Report{Usage: input, Model: "other"}, 100, true},
 		"a dearer snapshot":                 {0, provider.Report{Usage: input, Model: "m-2030-01-01"}, 500, false},
 		"one's own price before the file's": {1, provider.Report{Usage: input, Model: "m-2030-01-01"}, 300, false},
 		"another target's price":            {2, provider.Report{Usage: input, Model: "unlisted"}, 100, true},
@@ -121,8 +121,8 @@ func TestMoneyGoesByWhatWasServed(t *testing.T) {
 		"a search":                          {0, provider.Report{Usage: search, Model: "m-2030-01-01"}, 10_000, false},
 		"a search without a price":          {0, provider.Report{Usage: search}, 0, true},
 	} {
-		if got, guessed := bill.Money(c.target, c.report); got != c.want || guessed != c.guessed {
-			t.Errorf("%s: got %d, guessed %t; want %d, %t", name, got, guessed, c.want, c.guessed)
+		if got, guess := bill.Money(c.target, c.report); got != c.want || (guess != "") != c.guessed {
+			t.Errorf("%s: got %d, guess %q; want %d, %t", name, got, guess, c.want, c.guessed)
 		}
 	}
 }

@@ -27,6 +27,7 @@ var fileUnits = map[string]provider.Unit{
 	"output_cost_per_token":                     provider.Output,
 	"output_cost_per_audio_token":               provider.AudioOutput,
 	"output_cost_per_reasoning_token":           provider.Reasoning,
+	"output_cost_per_image_token":               provider.ImageOutput,
 }
 
 var fileField = regexp.MustCompile(`^(\w+?(?:_token|_cost|_1hr|_hit))(?:_above_(\d{1,6})k_tokens)?(?:_([a-z]+))?$`)
@@ -85,11 +86,13 @@ type variant struct {
 	tier  string
 }
 
-// fieldName is what a field's name says. It is zero for a field that is no price of tokens.
+// fieldName is what a field's name says.
 type fieldName struct {
 	variant
 	unit    provider.Unit
 	isPrice bool
+	// unreadIn selects the calls that the field makes estimates. It is nil for none.
+	unreadIn func(use) bool
 }
 
 // fieldNames keeps each name's meaning, since thousands of models repeat them.
@@ -106,6 +109,9 @@ func (all fieldNames) of(name string) fieldName {
 			f.unit, f.isPrice = fileUnits[m[1]]
 			f.variant = variant{1000 * thousands, m[3]}
 		}
+	}
+	if !f.isPrice || !slices.Contains(fileTiers, f.tier) {
+		f.unreadIn = appliesTo(name)
 	}
 	all[name] = f
 	return f
@@ -138,13 +144,15 @@ func (all fieldNames) add(to listed, fields map[string]any, above int64) error {
 // price returns nil for a model without a price for input tokens. It deducts the size of the price from ratesLeft.
 func (all fieldNames) price(fields map[string]any, ratesLeft *int) (Price, error) {
 	rates := listed{}
-	if image := fields["output_cost_per_image_token"]; image != nil && (fields["mode"] == "image_generation" || fields["output_cost_per_token"] == nil) {
+	if image := fields["output_cost_per_image_token"]; image != nil && fields["output_cost_per_token"] == nil {
 		fields["output_cost_per_token"] = image
 	}
 	err := all.add(rates, fields, 0)
+	unread := all.unread("", fields)
 	ranges, _ := fields["tiered_pricing"].([]any)
 	for _, r := range ranges {
 		own, _ := r.(map[string]any)
+		unread = append(unread, all.unread("", own)...)
 		if bounds, _ := own["range"].([]any); len(bounds) > 0 && err == nil {
 			from, isNumber := bounds[0].(float64)
 			if !isNumber { // as 0 it would replace the price of short prompts
@@ -172,6 +180,7 @@ func (all fieldNames) price(fields map[string]any, ratesLeft *int) (Price, error
 		return nil, fmt.Errorf("the file has over %d combinations of a model, a prompt length and a tier; keep only those that you use", maxFileRates)
 	}
 	price := rates.bands(limits, fast)
+	price[0].fromFile, price[0].unread = true, unread
 	limit, _ := strconv.ParseFloat(fmt.Sprint(fields["max_output_tokens"]), 64) // with or without quotes
 	if limit >= 1 {                                                             // anything else leaves it unknown, which is safe
 		price[0].MaxOutput = int64(min(limit, MaxOutputLimit))
@@ -202,11 +211,22 @@ func (l listed) promptLengths() (limits []int64) {
 	return slices.Compact(limits)
 }
 
+// assumed returns the units whose rates in a variant are filled in. A search costs the same in all.
+func (l listed) assumed(v variant) UnitSet {
+	set, base := Unlisted(l[v]), l[variant{}]
+	set[provider.WebSearch] = base[provider.WebSearch] == 0
+	if _, given := l[v][provider.Reasoning]; !given {
+		set[provider.Reasoning] = set[provider.Output] || WithDefaults(base)[provider.Reasoning] != base[provider.Output]
+	}
+	return set
+}
+
 // bands fills in what is not listed. fast is the factor of that tier, or 0.
 func (l listed) bands(limits []int64, fast float64) (price Price) {
 	first := Band{Rates: WithDefaults(l[variant{}])}
 	for _, above := range limits {
 		band := Band{Above: above, Rates: first.Rates.With(l[variant{above: above}]), Tiers: map[string]Rates{}}
+		band.Assumed, band.assumedIn = l.assumed(variant{above: above}), map[string]UnitSet{}
 		if fast > 0 {
 			band.Tiers["fast"] = band.Rates.Times(fast)
 		}
@@ -214,6 +234,7 @@ func (l listed) bands(limits []int64, fast float64) (price Price) {
 			if v.tier != "" { // a tier without rates for this band keeps its ratio to the standard ones
 				inRatio := band.Rates.scaled(first.Rates, first.Rates.With(l[variant{tier: v.tier}]))
 				band.Tiers[v.tier] = inRatio.With(l[variant{above, v.tier}])
+				band.assumedIn[v.tier] = l.assumed(variant{above, v.tier})
 			}
 		}
 		price = append(price, band)

@@ -52,9 +52,9 @@ func TestParseLiteLLM(t *testing.T) {
 		{"banded", "", usage{provider.WebSearch: 2}, 20_000},
 		{"ranged", "", usage{in: 32_000, out: 10}, 32_050},
 		{"ranged", "", usage{in: 32_001, out: 10}, 96_093},
-		{"painter", "", usage{in: 10, out: 100}, 4050},
+		{"painter", "", usage{in: 10, out: 7, provider.ImageOutput: 100}, 4057},
 	} {
-		if got := money(prices[c.model].Of(c.usage, c.tier)); got != c.want {
+		if got := money(prices[c.model].Of(c.usage, c.tier, "")); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
 	}

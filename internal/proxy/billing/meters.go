@@ -17,6 +17,8 @@ const (
 	BudgetSuffix = ".budget"
 	// meterCacheRead is for the ledger alone, where it completes Anthropic's input.
 	meterCacheRead = "cache_read"
+	// meterUnpriced counts unpriced calls, in a ledger that lists it.
+	meterUnpriced = "unpriced"
 )
 
 // Quantities are what the proxy can count in a bucket.

@@ -3,6 +3,7 @@ package billing
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"github.com/admitd/admit/internal/proxy/provider"
 )
@@ -10,21 +11,21 @@ import (
 // Rates are the prices of a million of each unit.
 type Rates [provider.Units]float64
 
-// Times returns the rates with a factor.
+// Times returns the rates with a factor on those of tokens.
 func (r Rates) Times(factor float64) Rates {
-	for unit := range r {
+	for unit := range provider.WebSearch {
 		r[unit] *= factor
 	}
 	return r
 }
 
-// WithDefaults returns rates from those that are given. Cached, audio and reasoning tokens cost as much as other ones, and a long
+// WithDefaults returns rates from those that are given. Cached, audio, image and reasoning tokens cost as much as other ones, and a long
 // cache write twice as much.
 func WithDefaults(given map[provider.Unit]float64) Rates {
 	input, output := given[provider.Input], given[provider.Output]
 	r := Rates{
 		provider.CacheRead: input, provider.CacheWrite: input, provider.CacheWriteLong: max(2*input, given[provider.CacheWrite]),
-		provider.AudioInput: input, provider.AudioOutput: output, provider.Reasoning: output,
+		provider.AudioInput: input, provider.AudioOutput: output, provider.Reasoning: output, provider.ImageOutput: output,
 	}
 	for unit, rate := range given {
 		r[unit] = rate
@@ -73,6 +74,43 @@ type Band struct {
 	Regions map[string]float64
 	// MaxOutput, in the first band, is the most tokens that the model writes in one answer, or 0 if that is unknown.
 	MaxOutput int64
+	// Assumed are the units whose rates are defaults. assumedIn replaces that for the tiers that list their own rates.
+	Assumed   UnitSet
+	assumedIn map[string]UnitSet
+
+	// The rest is set in the first band only.
+
+	fromFile bool
+	// unread are the model's fields in the price file that no rate covers.
+	unread []unreadField
+	// standIn, unless empty, says why this is not the model's own price.
+	standIn string
+}
+
+// UnitSet is a set of units.
+type UnitSet [provider.Units]bool
+
+// Unlisted returns the units that have no rate. Reasoning needs none, since providers bill it as output.
+func Unlisted(given ...map[provider.Unit]float64) (set UnitSet) {
+	for unit := range provider.Units {
+		set[unit] = unit != provider.Reasoning
+	}
+	for _, rates := range given {
+		for unit := range rates {
+			set[unit] = false
+		}
+	}
+	return set
+}
+
+// asStandIn returns a copy whose charges are estimates, or nil for a nil price.
+func (p Price) asStandIn(reason string) Price {
+	if p == nil {
+		return nil
+	}
+	p = slices.Clone(p)
+	p[0].standIn = reason
+	return p
 }
 
 // MaxOutputLimit bounds a Band's MaxOutput.
@@ -86,13 +124,18 @@ func (p Price) maxOutput() int64 {
 	return p[0].MaxOutput
 }
 
-func (p Price) rates(input int64, tier string) Rates {
+func (p Price) band(input int64) *Band {
 	band := &p[0]
 	for i := range p {
 		if input > p[i].Above {
 			band = &p[i]
 		}
 	}
+	return band
+}
+
+func (p Price) rates(input int64, tier string) Rates {
+	band := p.band(input)
 	if own, listed := band.Tiers[tier]; listed {
 		return own
 	}
@@ -100,18 +143,17 @@ func (p Price) rates(input int64, tier string) Rates {
 }
 
 // Of returns the cost of a usage, in millionths.
-func (p Price) Of(u provider.Usage, tier string) float64 { return p.rates(u.AllInput(), tier).of(u) }
+func (p Price) Of(u provider.Usage, tier, region string) float64 {
+	return p.rates(u.AllInput(), tier).Times(cmp.Or(p[0].Regions[region], 1)).of(u)
+}
 
-// inRegion returns the factor for a region.
-func (p Price) inRegion(region string) float64 { return cmp.Or(p[0].Regions[region], 1) }
-
-// AtMost is Of for a usage whose audio and cache writes may turn out to be plain text, and its output reasoning.
+// AtMost is Of for a usage whose audio and cache writes may turn out to be plain text, and its output reasoning or images.
 func (p Price) AtMost(u provider.Usage, tier string) float64 {
 	r := p.rates(u.AllInput(), tier)
 	for _, unit := range []provider.Unit{provider.CacheWrite, provider.CacheWriteLong, provider.AudioInput} {
 		r[unit] = max(r[unit], r[provider.Input])
 	}
-	r[provider.Output] = max(r[provider.Output], r[provider.Reasoning])
+	r[provider.Output] = max(r[provider.Output], r[provider.Reasoning], r[provider.ImageOutput])
 	r[provider.AudioOutput] = max(r[provider.AudioOutput], r[provider.Output])
 	return r.of(u)
 }

@@ -56,25 +56,34 @@ func (p *Prices) Own(prefix string, names ...string) (inFile Price) {
 }
 
 func (p *Prices) inFile(prefix string, spellings []string) Price {
-	for _, prefix := range slices.Compact([]string{prefix, ""}) {
+	for _, tried := range slices.Compact([]string{prefix, ""}) {
 		for _, name := range spellings {
-			if price := p.File[prefix+name]; price != nil {
+			switch price := p.File[tried+name]; {
+			case price == nil:
+			case strings.HasPrefix(tried+name, prefix):
 				return price
+			default:
+				return price.asStandIn("the price file lacks the model under " + prefix)
 			}
 		}
 	}
 	return nil
 }
 
-// ofCall returns the price of the first name that has its own, or else that of "*".
-func (p *Prices) ofCall(names ...string) (price float64, found bool) {
+// catchAll returns the price of "*", or nil.
+func (p *Prices) catchAll() Price {
+	return p.Tokens[anyName].asStandIn(`the model has only the price "*"`)
+}
+
+// ofCall returns the price of the first name that has its own, or else that of "*". Without either, pattern is "".
+func (p *Prices) ofCall(names ...string) (price float64, pattern string) {
 	for _, name := range names {
-		pattern := bestPattern(p.Calls, name)
-		if price, found = p.Calls[pattern]; found && pattern != anyName {
+		pattern = bestPattern(p.Calls, name)
+		if pattern != "" && pattern != anyName {
 			break
 		}
 	}
-	return price, found
+	return p.Calls[pattern], pattern
 }
 
 // pathNames returns the ways in which call prices can name a path. prefix is the route's.

@@ -25,6 +25,11 @@ var anthropicAPI = api{
 		"usage.output_tokens":                            fieldOutput,
 		"usage.server_tool_use.web_search_requests":      fieldSearches,
 	},
+	ignored: []string{
+		"usage.cache_creation.ephemeral_5m_input_tokens", "usage.output_tokens_details.thinking_tokens", // parts of other counts
+		"usage.server_tool_use.web_fetch_requests", // costs only tokens
+	},
+	fees:   []string{"container.id", "delta.container.id"}, // code execution
 	text:   []string{".delta*"},
 	begins: []string{"content_block.type"},
 	errors: map[string]Verdict{

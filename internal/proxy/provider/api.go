@@ -18,6 +18,11 @@ type api struct {
 	// usage is by path in a response, without the object in which an event carries a whole one. A row such as
 	// "output=web_search_call" is for the objects of one kind in a list: see item.
 	usage map[string]field
+	// ignored are the paths and rows that do not change a bill. Any other value in a usage object, and any other tool call,
+	// makes the charge an estimate. One that ends in * is a prefix.
+	ignored []string
+	// fees are the paths outside the usage that show a fee which no Unit covers.
+	fees []string
 	// text are the paths of an event at which new output arrives. One that ends in * is a prefix.
 	text []string
 	// begins are the paths of an event that show that the work has begun, before any text.
@@ -66,6 +71,7 @@ var known = func() (all api) {
 		maps.Copy(all.usage, a.usage)
 		maps.Copy(all.errors, a.errors)
 		maps.Copy(all.messages, a.messages)
+		all.ignored, all.fees = union(all.ignored, a.ignored), union(all.fees, a.fees)
 		all.begins, all.stored = union(all.begins, a.begins), union(all.stored, a.stored)
 		all.prompt, all.maxTokens, all.text = union(all.prompt, a.prompt), union(all.maxTokens, a.maxTokens), union(all.text, a.text)
 	}

@@ -3,14 +3,20 @@ package provider
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
+	"net/http"
 )
 
-// bedrockAPI is Amazon Bedrock's Converse. The model is in the path, and inputTokens leaves out the cached ones.
+// bedrockAPI is Amazon Bedrock's Converse and InvokeModel, whose bodies have the format of the model's maker.
+// The model is in the path, and inputTokens leaves out the cached ones.
 var bedrockAPI = api{
 	name: "bedrock",
 	endpoints: map[string]counted{
-		"converse":        {name: "converse"},
-		"converse-stream": {name: "converse", streams: true},
+		"converse":        {name: converse},
+		"converse-stream": {name: converse, streams: true},
+
+		"invoke":                      {name: invoke},
+		"invoke-with-response-stream": {name: invoke, streams: true},
 	},
 	prompt:    []string{"messages", "system", "toolConfig"},
 	maxTokens: []string{"inferenceConfig.maxTokens"},
@@ -18,9 +24,37 @@ var bedrockAPI = api{
 		"usage.inputTokens": fieldInput, "usage.outputTokens": fieldOutput, "usage.totalTokens": fieldTotal,
 		"usage.cacheReadInputTokens": fieldCached, "usage.cacheWriteInputTokens": fieldWritten,
 		"usage.cacheDetails=1h": fieldLongInWritten,
+
+		"usage.cacheReadInputTokenCount": fieldCached, "usage.cacheWriteInputTokenCount": fieldWritten,
+
+		"amazon-bedrock-invocationMetrics.inputTokenCount": fieldInput, "amazon-bedrock-invocationMetrics.outputTokenCount": fieldOutput,
+		"amazon-bedrock-invocationMetrics.cacheReadInputTokenCount":  fieldCached,
+		"amazon-bedrock-invocationMetrics.cacheWriteInputTokenCount": fieldWritten,
 	},
-	text:   []string{".delta*"},
-	errors: map[string]Verdict{"throttlingException": Busy, "serviceUnavailableException": Busy, "internalServerException": ServerError},
+	ignored: []string{"usage.cacheDetails=5m"},
+	text:    []string{".delta*"},
+	errors:  map[string]Verdict{"throttlingException": Busy, "serviceUnavailableException": Busy, "internalServerException": ServerError},
+}
+
+// readBedrockHeaders takes what InvokeModel reports for every model. A usage object in the body replaces it.
+func (r *response) readBedrockHeaders(h http.Header) {
+	r.tier = h.Get("X-Amzn-Bedrock-Service-Tier")
+	r.counts[fieldInput] = parseCount([]byte(h.Get("X-Amzn-Bedrock-Input-Token-Count")))
+	r.counts[fieldOutput] = parseCount([]byte(h.Get("X-Amzn-Bedrock-Output-Token-Count")))
+	if r.counts != (counts{}) {
+		r.reports, r.hasOutput = 1, !r.stream
+	}
+}
+
+// ErrorBodyAt returns an error for the SDKs that call a path. AWS's read only a message at the top level.
+func ErrorBodyAt(p Provider, path string, e Error) []byte {
+	body := p.ErrorBody(e)
+	if name := endpointOf(http.MethodPost, path).row.name; name != converse && name != invoke {
+		return body
+	}
+	fields, _ := parseRequest(body) // it is a JSON object
+	fields["message"] = encode(e.Message)
+	return encode(fields)
 }
 
 // An AWS event stream is binary frames: the lengths of the frame and of its headers, a checksum, the headers, a payload
@@ -29,13 +63,36 @@ const (
 	eventStreamType = "application/vnd.amazon.eventstream"
 	preludeBytes    = 12
 	checksumBytes   = 4
+	// maxChunkBytes bounds a payload of InvokeModel. A longer one passes unread.
+	maxChunkBytes = 1 << 20
 )
 
-// frames finds the payloads of an event stream that passes in pieces, in constant memory. It checks nothing.
+// frames finds the payloads of an event stream that passes in pieces, in bounded memory. It checks nothing.
 type frames struct {
 	// head is the current frame's prelude and the start of its headers, and read how much of the frame has passed.
 	head []byte
 	read int
+	// encoded means that each payload has an event in base64, as in InvokeModel. chunk is the current one.
+	encoded bool
+	chunk   []byte
+}
+
+func (f *frames) payload(part []byte, s *scanner) {
+	if f.encoded {
+		f.chunk = append(f.chunk, part[:min(len(part), maxChunkBytes-len(f.chunk))]...)
+	} else {
+		s.scan(part)
+	}
+}
+
+func (f *frames) endPayload(s *scanner) {
+	if f.encoded {
+		var event struct{ Bytes []byte }
+		_ = json.Unmarshal(f.chunk, &event) // a broken one has no usage
+		s.scan(event.Bytes)
+		f.chunk = f.chunk[:0]
+	}
+	s.restart()
 }
 
 func (f *frames) scan(data []byte, s *scanner, r *response) {
@@ -52,7 +109,7 @@ func (f *frames) scan(data []byte, s *scanner, r *response) {
 			f.head = append(f.head, data[:min(n, maxValueBytes-len(f.head))]...)
 		case f.read < frameEnd-checksumBytes:
 			n = min(len(data), frameEnd-checksumBytes-f.read)
-			s.scan(data[:n])
+			f.payload(data[:n], s)
 		default:
 			n = min(len(data), frameEnd-f.read)
 		}
@@ -60,7 +117,7 @@ func (f *frames) scan(data []byte, s *scanner, r *response) {
 			if code := exceptionIn(f.head); code != "" {
 				r.fail(code)
 			}
-			s.restart()
+			f.endPayload(s)
 			f.head, f.read = f.head[:0], 0
 		}
 	}

@@ -35,6 +35,8 @@ type Call struct {
 	Choices int64
 	// Estimate is its likely usage.
 	Estimate Usage
+	// Unreported is the likely usage of an uncounted call, in case it reports none. It is by model, with "" for the call's own.
+	Unreported map[string]Usage
 	// Guesses are the meters whose estimate may be far too high, and so must not rule the call out.
 	Guesses []string
 	// Streams says that it asks for a stream, and OmitsUsage that this reports usage only after AskForUsage.
@@ -73,6 +75,9 @@ func readCall(req *Request) (Call, error) {
 		return c, nil
 	}
 	r, err := req.parse()
+	if c.Endpoint == invoke && r["messages"] == nil { // it also serves images and embeddings, each in its own format
+		c.Kind = Uncounted
+	}
 	if err != nil && c.Kind == Counted {
 		return c, err
 	}
@@ -84,8 +89,43 @@ func readCall(req *Request) (Call, error) {
 		c.estimate(req, r)
 	} else if c.Model() != "" {
 		c.prompts, c.output = 1, Output
+		c.Unreported = r.likelyUsageIfPrompted()
+	} else {
+		c.Unreported = r.likelyBatchUsage()
 	}
 	return c, nil
+}
+
+func (r request) likelyUsage() Usage {
+	return Usage{Input: r.tokens(known.prompt...), Output: min(cmp.Or(r.count(known.maxTokens...), typicalOutput), typicalOutput)}
+}
+
+// likelyUsageIfPrompted returns nil for a request whose work is in a file, such as a fine-tuning job.
+func (r request) likelyUsageIfPrompted() map[string]Usage {
+	if !slices.ContainsFunc(known.prompt, func(name string) bool { return r[name] != nil }) {
+		return nil
+	}
+	return map[string]Usage{"": r.likelyUsage()}
+}
+
+// likelyBatchUsage adds up a batch that contains its requests, as Anthropic's does. It returns nil for any other request.
+func (r request) likelyBatchUsage() map[string]Usage {
+	batch := json.NewDecoder(bytes.NewReader(r["requests"]))
+	start, _ := batch.Token()
+	if start != json.Delim('[') {
+		return nil
+	}
+	byModel := map[string]Usage{}
+	for batch.More() {
+		var next struct{ Params request }
+		err := batch.Decode(&next)
+		model := next.Params.text("model")
+		if err != nil || model == "" || len(byModel) > maxStepModels {
+			return nil
+		}
+		byModel[model] = byModel[model].plus(next.Params.likelyUsage())
+	}
+	return byModel
 }
 
 func (c *Call) estimate(req *Request, r request) {

@@ -37,6 +37,11 @@ type endpoint struct {
 // Generates reports whether the response can report usage that is new.
 func (e *endpoint) Generates() bool { return e.creates && e.Kind != Free }
 
+// FastIsPriority reports whether those are two names of one tier, as in OpenAI's API. Anthropic has both.
+func (e *endpoint) FastIsPriority() bool {
+	return e.Endpoint == completions || e.Endpoint == "responses"
+}
+
 // Stores reports whether a request without a model is for the objects that an account keeps, such as files and batches.
 func (req *Request) Stores() bool {
 	stored := func(segment string) bool { return slices.Contains(known.stored, segment) }
@@ -66,6 +71,8 @@ func ListedObjects(method, path string) string {
 const (
 	completions = "completions"
 	embeddings  = "embeddings"
+	converse    = "converse"
+	invoke      = "invoke"
 )
 
 var (
@@ -94,8 +101,10 @@ func endpointOf(method, path string) endpoint {
 	if e.row = known.endpoints[action]; e.row.name == "" && len(segments) > 1 && strings.EqualFold(segments[len(segments)-2], "api") {
 		e.row = known.endpoints["api/"+action]
 	}
-	if i := slices.Index(segments, "model"); i >= 0 && e.row.name == "converse" { // an ARN has a slash
+	if i := slices.Index(segments, "model"); i >= 0 && (e.row.name == converse || e.row.name == invoke) { // an ARN has a slash
 		e.PathModel = strings.Join(segments[i+1:len(segments)-1], "/")
+	} else if e.row.name == invoke {
+		e.row = counted{}
 	}
 	switch {
 	case method == http.MethodGet && listsModels.MatchString(path), e.creates && countsTokens.MatchString(path):

@@ -29,10 +29,13 @@ var geminiAPI = api{
 		"usageMetadata.thoughtsTokenCount":      fieldThoughts,
 		"usageMetadata.totalTokenCount":         fieldTotal,
 
-		"usageMetadata.promptTokensDetails=AUDIO":       fieldAudioInInput,
-		"usageMetadata.cacheTokensDetails=AUDIO":        fieldAudioInCached,
-		"usageMetadata.candidatesTokensDetails=AUDIO":   fieldAudioInOutput,
-		"candidates.groundingMetadata.webSearchQueries": fieldUnpriced, // some are free, and some models charge by the prompt
+		"usageMetadata.promptTokensDetails=AUDIO":     fieldAudioInInput,
+		"usageMetadata.cacheTokensDetails=AUDIO":      fieldAudioInCached,
+		"usageMetadata.candidatesTokensDetails=AUDIO": fieldAudioInOutput,
+		"usageMetadata.promptTokensDetails=IMAGE":     fieldImageInInput,
+		"usageMetadata.promptTokensDetails=VIDEO":     fieldVideoInInput,
+		"usageMetadata.candidatesTokensDetails=IMAGE": fieldImageInOutput,
+		"usageMetadata.candidatesTokensDetails=TEXT":  fieldTextInOutput,
 
 		"usage.total_input_tokens":    fieldInput,
 		"usage.total_cached_tokens":   fieldCachedInInput,
@@ -44,8 +47,19 @@ var geminiAPI = api{
 		"usage.input_tokens_by_modality=audio":  fieldAudioInInput,
 		"usage.cached_tokens_by_modality=audio": fieldAudioInCached,
 		"usage.output_tokens_by_modality=audio": fieldAudioInOutput,
-		"usage.grounding_tool_count.count":      fieldUnpriced,
+		"usage.input_tokens_by_modality=image":  fieldImageInInput,
+		"usage.input_tokens_by_modality=video":  fieldVideoInInput,
+		"usage.output_tokens_by_modality=image": fieldImageInOutput,
+		"usage.output_tokens_by_modality=text":  fieldTextInOutput,
 	},
+	ignored: []string{ // parts of other counts
+		"usageMetadata.promptTokensDetails=TEXT", "usageMetadata.promptTokensDetails=DOCUMENT", "usageMetadata.cacheTokensDetails=*",
+		"usageMetadata.toolUsePromptTokensDetails.*",
+		"usage.input_tokens_by_modality=text", "usage.input_tokens_by_modality=document", "usage.cached_tokens_by_modality=*",
+		"usage.tool_use_tokens_by_modality.*", "usage.grounding_tool_count.type", "step_usage.*",
+	},
+	// Some grounding is free, and some models charge it by the prompt.
+	fees:   []string{"candidates.groundingMetadata.webSearchQueries", "candidates.groundingMetadata.groundingChunks.maps.uri"},
 	text:   []string{".candidates.content.parts.*", ".delta*"},
 	begins: []string{"step.type"},
 	errors: map[string]Verdict{"RESOURCE_EXHAUSTED": Busy, "UNAVAILABLE": Busy},

@@ -6,9 +6,11 @@ import (
 )
 
 // item is the current object of a list whose objects have a kind, such as {"modality": "AUDIO", "tokenCount": 90}.
-// One without an amount counts as 1.
+// A tool call counts as 1.
 type item struct {
-	kind      []byte
+	kind []byte
+	// action is what a web search did.
+	action    string
 	amount    int64
 	hasAmount bool
 }
@@ -24,30 +26,44 @@ var countedLists = func() map[string]bool {
 	return lists
 }()
 
-func (it *item) value(path, value []byte) {
+// value reports whether the path is an item's kind or amount.
+func (it *item) value(path, value []byte) bool {
+	if string(path) == "output.action.type" {
+		it.action = string(value)
+	}
 	dot := max(bytes.LastIndexByte(path, '.'), 0)
 	switch string(path[dot:]) {
 	case ".type", ".modality", ".ttl":
 		if countedLists[string(path[:dot])] {
 			it.kind = append(it.kind[:0], value...)
+			return true
 		}
 	case ".tokenCount", ".tokens", ".inputTokens":
 		if countedLists[string(path[:dot])] {
 			it.amount, it.hasAmount = parseCount(value), true
+			return true
 		}
 	}
+	return false
 }
 
-// end adds the item, if it is the object that ends at path.
-func (it *item) end(path []byte, into *counts) {
+// endItem adds the current item, if it is the object that ends at path.
+func (r *response) endItem(path []byte) {
+	it, sums := &r.event.item, &r.event.items.counts
 	if len(it.kind) == 0 && !it.hasAmount || !countedLists[string(path)] {
 		return
 	}
-	if field, counted := known.usage[string(path)+"="+string(it.kind)]; counted {
-		if !it.hasAmount && !isUsage(path) {
-			it.amount = 1
-		}
-		into[field] = min(into[field]+it.amount, maxCount)
+	row := string(path) + "=" + string(it.kind)
+	if string(it.kind) == "web_search_call" && it.action != "" && it.action != "search" {
+		row += ":" + it.action
+	}
+	if !it.hasAmount && bytes.HasSuffix(it.kind, []byte("_call")) {
+		it.amount = 1
+	}
+	if field, counted := known.usage[row]; counted {
+		sums[field] = min(sums[field]+it.amount, maxCount)
+	} else if it.amount > 0 {
+		r.noteUnread([]byte(row), it.kind)
 	}
 	*it = item{}
 }

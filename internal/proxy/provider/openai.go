@@ -36,18 +36,36 @@ var openAIAPI = api{
 		"usage.input_tokens_details.cache_write_tokens_details.ttl_12h_tokens": fieldLongInWritten,
 
 		"usage.output_tokens_details.reasoning_tokens": fieldThoughtsInOutput,
-		"usage.input_tokens_details.image_tokens":      fieldUnpriced,
+		"usage.input_tokens_details.image_tokens":      fieldImageInInput,
+		"usage.prompt_tokens_details.image_tokens":     fieldImageInInput,
+		"usage.output_tokens_details.image_tokens":     fieldImageInOutput,
+		"usage.completion_tokens_details.image_tokens": fieldImageInOutput,
 
-		"output=web_search_call":       fieldSearches,
-		"output=file_search_call":      fieldUnpriced,
-		"output=code_interpreter_call": fieldUnpriced,
-		"output=image_generation_call": fieldUnpriced,
+		"output=web_search_call": fieldSearches,
 
 		"usage.prompt_cache_hit_tokens": fieldCachedInInput, // DeepSeek's
 
 		// LiteLLM's names for Anthropic's cache writes.
 		"usage.prompt_tokens_details.cache_creation_tokens":                                  fieldWrittenInInput,
 		"usage.prompt_tokens_details.cache_creation_token_details.ephemeral_1h_input_tokens": fieldLongInWritten,
+	},
+	ignored: []string{
+		// These are parts of a count that is read, at the same price.
+		"usage.prompt_tokens_details.text_tokens", "usage.completion_tokens_details.text_tokens",
+		"usage.input_tokens_details.text_tokens", "usage.input_token_details.text_tokens", "usage.output_tokens_details.text_tokens",
+		"usage.completion_tokens_details.accepted_prediction_tokens", "usage.completion_tokens_details.rejected_prediction_tokens",
+		"usage.input_tokens_details.cache_write_tokens_details.ttl_30m_tokens", "usage.prompt_cache_miss_tokens",
+		"usage.prompt_tokens_details.cache_creation_token_details.ephemeral_5m_input_tokens",
+		// A transcription's kind of usage, and Groq's timings.
+		"usage.type", "usage.queue_time", "usage.prompt_time", "usage.completion_time", "usage.total_time",
+		// These tools cost only tokens.
+		"output=function_call", "output=custom_tool_call", "output=computer_call", "output=local_shell_call", "output=shell_call",
+		"output=apply_patch_call", "output=mcp_call", "output=tool_search_call",
+		"output=web_search_call:open_page", "output=web_search_call:find_in_page",
+	},
+	fees: []string{
+		"output.environment.container_id",                                                            // a hosted shell
+		"choices.message.annotations.url_citation.url", "choices.delta.annotations.url_citation.url", // a search in a chat
 	},
 	text:   []string{".choices.delta.*", ".choices.text", ".delta*"},
 	begins: []string{"item.type", "output.type", "choices.delta.audio.data"},

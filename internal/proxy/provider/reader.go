@@ -46,12 +46,15 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 	r.scanner.visitor = &r.response
 	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	if kind == eventStreamType {
-		r.stream, r.frames = true, new(frames)
+		r.stream, r.frames = true, &frames{encoded: c.Endpoint == invoke}
 	} else if r.stream = kind == "text/event-stream" || kind == "application/x-ndjson"; r.stream {
 		resp.Header.Del("Content-Length")
 		resp.ContentLength = -1
 	}
 	r.response.stream = r.stream
+	if c.Endpoint == invoke {
+		r.response.readBedrockHeaders(resp.Header)
+	}
 	return r
 }
 
@@ -150,7 +153,7 @@ func (r *UsageReader) Input() (input Usage, known bool) {
 		return input, false
 	}
 	input = r.response.counts.usage()
-	input[Output], input[AudioOutput], input[Reasoning] = 0, 0, 0
+	input[Output], input[AudioOutput], input[Reasoning], input[ImageOutput] = 0, 0, 0, 0
 	return input, input.AllInput() > 0
 }
 
@@ -182,8 +185,13 @@ type Report struct {
 	Steps map[string]Usage
 	// Model, Tier and Region are those that served it. They may be empty.
 	Model, Tier, Region string
-	// Reported is false if the provider gave no usage, and Estimated true if Usage may lack a part of its bill.
+	// Reported is false if the provider gave no usage, and Estimated true if Usage is not its final count.
 	Reported, Estimated bool
+	// Unread names a field of the response that may change the bill and is not in Usage, or is "".
+	Unread string
+	Traits Traits
+	// NoWork means that the call only read or updated a stored object.
+	NoWork bool
 	// WritingSeconds is how long the output took, if the server says so.
 	WritingSeconds float64
 }
@@ -202,12 +210,12 @@ func (r Report) Total() Usage {
 func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, billed bool) {
 	seen := &r.response
 	if !r.billable() {
-		return report, !r.Failed()
+		return Report{NoWork: true}, !r.Failed()
 	}
 	report = Report{
 		Usage: seen.counts.usage().beyond(seen.steps.inTotal), Steps: seen.steps.byModel,
 		Model: seen.model, Tier: TierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
-		Region: seen.region, WritingSeconds: seen.writingMillis / 1000,
+		Region: seen.region, WritingSeconds: seen.writingMillis / 1000, Unread: seen.unread, Traits: seen.counts.traits(),
 	}
 	if !report.Reported {
 		if r.Failed() && seen.textBytes == 0 && !(r.stream && seen.begun) {
@@ -224,7 +232,7 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 	} else if !report.Reported && !r.stream {
 		least = max(least, r.call.Estimate[Output])
 	}
-	report.Estimated = (!seen.hasOutput || abandoned && !seen.final) && (r.call.Kind == Counted || report.Reported) || seen.counts[fieldUnpriced] > 0
+	report.Estimated = (!seen.hasOutput || abandoned && !seen.final) && (r.call.Kind == Counted || report.Reported)
 	report.Usage[Output] += max(least-report.Total().AllOutput(), 0)
 	return report, true
 }

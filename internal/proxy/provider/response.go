@@ -17,8 +17,10 @@ type response struct {
 	id, model, tier, region string
 	// pending means that its last status was that of work in progress.
 	pending bool
-	// counts has the highest value of each field: a stream's counts are cumulative, and a later event may omit some.
+	// counts has the last value of each field.
 	counts counts
+	// unread is the first field that may change the bill and that no table reads.
+	unread string
 	// steps are those of the last usage object that had any.
 	steps steps
 	// reports counts the usage objects. hasOutput says that the last one covered the output so far, and final that
@@ -40,14 +42,17 @@ type response struct {
 
 // event is what is known of the current JSON document.
 type event struct {
+	update          update
 	step            step
 	steps           steps
 	reports, failed bool
 	// counted means that it has counts outside a usage object.
 	counted bool
+	// billedSearches is OpenAI's own count, or nil.
+	billedSearches *int64
 	// items adds up its lists.
 	item    item
-	items   counts
+	items   update
 	failure failure
 	// textPath and text are its last text, which some servers repeat under a second name.
 	textPath, text []byte
@@ -55,7 +60,7 @@ type event struct {
 
 // step is one of Anthropic's usage.iterations.
 type step struct {
-	counts      counts
+	update
 	kind, model string
 }
 
@@ -98,18 +103,16 @@ func (r *response) unwrap(path []byte) []byte {
 	return rest
 }
 
-func isUsage(path []byte) bool {
-	_, found := cutAny(path, "usage.", "usageMetadata.")
-	return found
-}
-
 func (r *response) value(path, start []byte, size int64) {
 	if size < 0 && string(start) == "null" {
 		return
 	}
 	whole := path
 	path = r.unwrap(path)
-	if r.event.item.value(path, start); isUsage(path) {
+	if r.event.item.value(path, start) && isUsage(path) {
+		return
+	}
+	if isUsage(path) {
 		r.usageValue(path, start)
 		return
 	}
@@ -118,8 +121,12 @@ func (r *response) value(path, start []byte, size int64) {
 		setString(&r.id, start)
 	case "model", "modelVersion":
 		setString(&r.model, start)
-	case "service_tier", "serviceTier.type":
+	case "service_tier":
 		setString(&r.tier, start)
+	case "serviceTier.type", "performanceConfig.latency":
+		r.setTier(start)
+	case "tool_usage.web_search.num_requests":
+		e.billedSearches = new(parseCount(start))
 	case "status":
 		r.pending = string(start) == "queued" || string(start) == "in_progress"
 	case "timings.predicted_ms":
@@ -142,10 +149,13 @@ func (r *response) value(path, start []byte, size int64) {
 		e.failure.addDelay(start)
 	default:
 		if size < 0 {
-			e.counted = r.count(&r.counts, path, start) || e.counted
+			e.counted = r.count(&e.update, path, start) || e.counted
+			if isOtherUsage(path) {
+				r.noteUnread(path, start)
+			}
 		} else if !isText(whole) {
-			if field, counted := known.usage[string(path)]; counted {
-				e.items[field]++
+			if slices.Contains(known.fees, string(path)) {
+				r.noteUnread(path, start)
 			}
 			r.begun = r.begun || slices.Contains(known.begins, string(path))
 		} else if size > 0 && (bytes.Equal(path, e.textPath) || !bytes.Equal(start, e.text)) {
@@ -180,43 +190,6 @@ func isText(path []byte) bool {
 	return false
 }
 
-func (r *response) usageValue(path, value []byte) {
-	switch e := &r.event; string(path[bytes.IndexByte(path, '.')+1:]) {
-	case "service_tier", "serviceTier", "speed":
-		if TierOf(r.tier) == "" {
-			setString(&r.tier, value)
-		}
-	case "iterations.type":
-		e.step.kind = string(value)
-	case "iterations.model":
-		e.step.model = string(value)
-	case "inference_geo":
-		setString(&r.region, value)
-	}
-	if field, ofStep := cutAny(path, "usage.iterations."); ofStep {
-		r.count(&r.event.step.counts, append([]byte("usage."), field...), value)
-	} else {
-		r.count(&r.counts, path, value)
-	}
-}
-
-// count reports whether a value is a count above 0 that a table knows.
-func (r *response) count(into *counts, path, value []byte) bool {
-	field, isCount := known.usage[string(path)]
-	if !isCount || parseCount(value) == 0 {
-		return false
-	}
-	into[field], r.event.reports = max(into[field], parseCount(value)), true
-	return true
-}
-
-func parseCount(value []byte) int64 {
-	if n, err := strconv.ParseFloat(string(value), 64); err == nil && n >= 1 {
-		return int64(min(n, maxCount))
-	}
-	return 0
-}
-
 // fail records an error that is not in the JSON.
 func (r *response) fail(code string) {
 	r.errors++
@@ -225,11 +198,13 @@ func (r *response) fail(code string) {
 
 func (r *response) endObject(path []byte) {
 	e, inner := &r.event, r.unwrap(path)
-	switch e.item.end(inner, &e.items); string(inner) {
+	r.endItem(inner)
+	switch string(inner) {
 	case "usage.iterations":
 		e.steps.add(&e.step)
 		e.step = step{}
 	case "usage", "usageMetadata":
+		e.update.applyTo(&r.counts)
 		if e.reports {
 			r.reports++
 			r.hasOutput = string(path) != ".message.usage" // Anthropic's first event has only the input
@@ -246,8 +221,13 @@ func (r *response) endObject(path []byte) {
 
 func (r *response) endEvent() {
 	e := &r.event
-	for field, n := range e.items {
-		r.counts[field] = max(r.counts[field], n)
+	e.update.applyTo(&r.counts)
+	e.items.applyTo(&r.counts)
+	if e.billedSearches != nil {
+		if *e.billedSearches < r.counts[fieldSearches] { // the count leaves those out, and their price is unknown
+			r.unread = "discounted searches"
+		}
+		r.counts[fieldSearches] = *e.billedSearches
 	}
 	if e.counted {
 		r.reports++

@@ -25,6 +25,8 @@ type sample struct {
 	Body          string
 	Events, Lines []string
 	Frames        [][2]string
+	// Chunks are the events of Bedrock's InvokeModel.
+	Chunks []string
 
 	// Call is checked if the sample has a path.
 	Call sampleCall
@@ -34,6 +36,8 @@ type sample struct {
 	Usage       map[string]int64
 	Estimated   bool
 	Tier, Error string
+	Unread      string
+	Traits      Traits
 }
 
 type sampleCall struct {
@@ -42,7 +46,7 @@ type sampleCall struct {
 	Streams, Stops  bool
 }
 
-var unitNames = [Units]string{"input", "read", "write", "write-long", "audio-in", "output", "audio-out", "reasoning", "searches"}
+var unitNames = [Units]string{"input", "read", "write", "write-long", "audio-in", "output", "audio-out", "reasoning", "image-out", "searches"}
 
 func samplesOf(t *testing.T, a *api) (all []sample) {
 	t.Helper()
@@ -69,6 +73,11 @@ func (s *sample) response() (kind, body string) {
 		return "text/event-stream", "data: " + strings.Join(s.Events, "\n\ndata: ") + "\n\n"
 	case s.Lines != nil:
 		return "application/x-ndjson", strings.Join(s.Lines, "\n") + "\n"
+	case s.Chunks != nil:
+		for _, event := range s.Chunks {
+			body += string(awsFrame("chunk", string(encode(object{"bytes": []byte(event), "p": "abc"}))))
+		}
+		return eventStreamType, body
 	case s.Frames != nil:
 		for _, f := range s.Frames {
 			body += string(awsFrame(f[0], f[1]))
@@ -103,6 +112,9 @@ func (s *sample) check(cut func(body string) io.Reader) error {
 	}
 	if r.response.textBytes == 0 && r.Stream() && r.Failed() && r.Begun() != s.Begun {
 		return fmt.Errorf("begun is %t", r.Begun())
+	}
+	if report.Unread != s.Unread || report.Traits != s.Traits {
+		return fmt.Errorf("unread is %q, and the traits are %04b", report.Unread, report.Traits)
 	}
 	const format = "usage %v, text %d, estimated %t, tier %q, error %q, billed %t"
 	got := fmt.Sprintf(format, usage, r.response.textBytes, report.Estimated, report.Tier, failure, billed)
@@ -177,7 +189,7 @@ func TestEveryRowHasASample(t *testing.T) {
 		for name, table := range map[string]struct {
 			rows []string
 			in   *[]string
-		}{"begins": {a.begins, &known.begins}, "text": {a.text, &known.text}, "prompt": {a.prompt, &known.prompt}, "maxTokens": {a.maxTokens, &known.maxTokens}} {
+		}{"fees": {a.fees, &known.fees}, "begins": {a.begins, &known.begins}, "text": {a.text, &known.text}, "prompt": {a.prompt, &known.prompt}, "maxTokens": {a.maxTokens, &known.maxTokens}} {
 			for _, row := range table.rows {
 				*table.in = withoutRow(*table.in, row)
 				need(name, row)

@@ -14,9 +14,29 @@ const (
 	Output
 	AudioOutput
 	Reasoning
+	ImageOutput
 	WebSearch
 	// Units is their number.
 	Units
+)
+
+// String returns the unit's name in a price.
+func (u Unit) String() string {
+	return [Units]string{
+		"input", "cache_read", "cache_write", "cache_write_long", "audio_input", "output", "audio_output", "reasoning", "image_output", "web_search",
+	}[u]
+}
+
+// Traits are facts about a call that only some models' prices depend on.
+type Traits uint8
+
+// The traits.
+const (
+	HasImageInput Traits = 1 << iota
+	HasVideoInput
+	HasCachedAudio
+	// HasOutputByModality means that the usage separates text from images in the output.
+	HasOutputByModality
 )
 
 // Usage is what a call used, by Unit.
@@ -28,7 +48,7 @@ func (u Usage) AllInput() int64 {
 }
 
 // AllOutput returns the output tokens of every kind.
-func (u Usage) AllOutput() int64 { return u[Output] + u[AudioOutput] + u[Reasoning] }
+func (u Usage) AllOutput() int64 { return u[Output] + u[AudioOutput] + u[Reasoning] + u[ImageOutput] }
 
 func (u Usage) plus(o Usage) Usage {
 	for i := range u {
@@ -66,8 +86,10 @@ const (
 	fieldToolInput
 	fieldThoughts
 	fieldSearches
-	// fieldUnpriced is for what a provider bills and no Unit covers, such as a tool that it runs.
-	fieldUnpriced
+	fieldImageInInput
+	fieldVideoInInput
+	fieldImageInOutput
+	fieldTextInOutput
 	fields
 )
 
@@ -80,7 +102,8 @@ func (c *counts) usage() Usage {
 		CacheWrite:     max(max(c[fieldWritten], c[fieldWrittenInInput])-c[fieldLongInWritten], 0),
 		CacheWriteLong: c[fieldLongInWritten],
 		AudioInput:     audio,
-		Output:         max(c[fieldOutput]-c[fieldAudioInOutput]-c[fieldThoughtsInOutput], 0),
+		Output:         max(c[fieldOutput]-c[fieldAudioInOutput]-c[fieldImageInOutput]-c[fieldThoughtsInOutput], 0),
+		ImageOutput:    c[fieldImageInOutput],
 		Reasoning:      c[fieldThoughts] + c[fieldThoughtsInOutput],
 		AudioOutput:    c[fieldAudioInOutput],
 		WebSearch:      c[fieldSearches],
@@ -91,4 +114,35 @@ func (c *counts) usage() Usage {
 	}
 	u[rest] += max(c[fieldTotal]-u.AllInput()-u.AllOutput(), 0)
 	return u
+}
+
+var fieldTraits = [fields]Traits{
+	fieldImageInInput: HasImageInput, fieldVideoInInput: HasVideoInput, fieldAudioInCached: HasCachedAudio,
+	fieldImageInOutput: HasOutputByModality, fieldTextInOutput: HasOutputByModality,
+}
+
+func (c *counts) traits() (all Traits) {
+	for field, n := range c {
+		if n > 0 {
+			all |= fieldTraits[field]
+		}
+	}
+	return all
+}
+
+// update is the counts of one event. They replace the earlier ones, and those that it omits stay.
+type update struct {
+	counts counts
+	given  [fields]bool
+}
+
+// applyTo takes a 0 only from an event that reports some input: gateways fill the fields that they do not know with zeros.
+func (u *update) applyTo(c *counts) {
+	hasInput := u.counts[fieldInput]+u.counts[fieldCached]+u.counts[fieldWritten] > 0
+	for field, n := range u.counts {
+		if n > 0 || hasInput && u.given[field] {
+			c[field] = n
+		}
+	}
+	*u = update{}
 }

@@ -122,7 +122,7 @@ func (a *llmAccount) policy() string {
 pools:
 - name: %s
   fairness: {unit: COST}  # tenants share tokens, by weight
-  usage: {by: [model]}  # for admitctl usage; add user to tell a tenant's users apart
+  usage: {by: [model], meters: [unpriced]}  # for admitctl usage; by: [model, user] tells a tenant's users apart
 `, a.provider, yamlName(a.pool))
 	if a.moneyBudget > 0 || a.tokenBudget > 0 {
 		b.WriteString("  events: {}  # also when a tenant has spent 80% and 100% of a budget\n")
@@ -152,7 +152,7 @@ pools:
 			a.tokenBudget, provider.MeterTotal)
 	}
 	if a.moneyBudget > 0 {
-		fmt.Fprintf(&b, "  # For each tenant. The proxy's configuration needs the price of each model.\n"+
+		fmt.Fprintf(&b, "  # For each tenant. The proxy's configuration needs the price of each model, and refuse_uncounted: true.\n"+
 			"  - {name: budget, scope: TENANT, money: %s, window: MONTH, meter: %s}\n", policy.Amount(a.moneyBudget, true), provider.MeterMoney)
 	}
 	return b.String() + weightsExample

@@ -89,6 +89,7 @@ function notes({ total, measure, gaps }) {
   const estimated = measure.id === "cost" ? total.estimated_cost : measure.id.startsWith("meters.") && measure.of({ meters: total.estimated_meters });
   return [
     estimated && `${measure.format(Number(estimated))} of the ${measure.name} is estimated.`,
+    total.meters?.unpriced > 0 && `Unpriced calls: ${count(Number(total.meters.unpriced))}. The money does not include what they cost.`,
     gaps.folded && "Some detail was folded into (other), because a day reached usage.rows_per_day.",
     gaps.incomplete.length && `The ledger was full on ${gaps.incomplete.join(", ")}, so some usage is in the tenant (other).`,
   ].filter(Boolean);

@@ -38,3 +38,27 @@
 - {name: thinking has begun, events: ['{"content_block":{"type":"thinking"}}', '{"error":{}}'], begun: true, usage: {input: 1}, estimated: true, error: final}
 - {name: an unknown field, status: 400, body: '{"error":{"message":"Model is overloaded: Extra inputs are not permitted"}}', error: final}
 - {name: a server error, events: ['{"type":"error","error":{"type":"api_error"}}'], error: server}
+- name: the last usage replaces the first
+  events:
+  - '{"type":"message_start","message":{"usage":{"input_tokens":100,"output_tokens":1}}}'
+  - '{"type":"message_delta","usage":{"input_tokens":2,"cache_read_input_tokens":98,"output_tokens":5}}'
+  usage: {input: 2, read: 98, output: 5}
+- name: all input turns out to be cached
+  events:
+  - '{"type":"message_start","message":{"usage":{"input_tokens":100,"output_tokens":1}}}'
+  - '{"type":"message_delta","usage":{"input_tokens":0,"cache_read_input_tokens":100,"output_tokens":5}}'
+  usage: {read: 100, output: 5}
+- name: a gateway's zeros replace nothing
+  events:
+  - '{"type":"message_start","message":{"usage":{"input_tokens":100,"output_tokens":1}}}'
+  - '{"type":"message_delta","usage":{"input_tokens":0,"cache_read_input_tokens":0,"output_tokens":5}}'
+  usage: {input: 100, output: 5}
+- name: code execution
+  body: '{"container":{"id":"c"},"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: container.id
+- name: code execution in a stream
+  events:
+  - '{"delta":{"container":{"id":"c"}},"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: delta.container.id

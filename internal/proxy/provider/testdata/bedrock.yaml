@@ -24,3 +24,25 @@
 - {name: unavailable, frames: [[serviceUnavailableException, '{"message":"Later"}']], error: busy}
 - {name: invalid, frames: [[validationException, '{"message":"No"}']], error: final}
 - {name: a server error, frames: [[internalServerException, '{"message":"Retry"}']], error: server}
+- name: invoke
+  body: '{"usage":{"inputTokens":1,"outputTokens":2,"cacheReadInputTokenCount":3,"cacheWriteInputTokenCount":4}}'
+  usage: {input: 1, output: 2, read: 3, write: 4}
+  path: /model/m/invoke
+  request: '{"messages":[],"max_tokens":50}'
+  call: {endpoint: invoke, model: m, maxtokens: 50}
+- name: a stream of Anthropic's events
+  chunks:
+  - '{"type":"message_start","message":{"usage":{"input_tokens":100,"output_tokens":1}}}'
+  - '{"delta":{"text":"Good day"}}'
+  - '{"usage":{"output_tokens":5}}'
+  usage: {input: 100, output: 5}
+  text: 8
+  path: /model/m/invoke-with-response-stream
+  request: '{"messages":[],"max_tokens":50}'
+  call: {endpoint: invoke, model: m, maxtokens: 50, streams: true}
+- name: a stream in any other format
+  chunks:
+  - '{"generation":"Hi","amazon-bedrock-invocationMetrics":{"inputTokenCount":1,"outputTokenCount":2,"cacheReadInputTokenCount":3,"cacheWriteInputTokenCount":4}}'
+  usage: {input: 1, output: 2, read: 3, write: 4}
+  path: /model/m/invoke-with-response-stream
+  call: {endpoint: invoke, model: m}

@@ -64,6 +64,7 @@
 - {name: overload, events: ['{"error":{"status":"UNAVAILABLE"}}'], error: busy}
 - {name: a failed interaction, events: ['{"event_type":"error","error":{"code":"internal","message":"Oops"}}'], error: final}
 - name: audio
+  traits: 0b0100
   body: |
     {"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":30,"candidatesTokenCount":9,
     "promptTokensDetails":[{"modality":"TEXT","tokenCount":20},{"tokenCount":80,"modality":"AUDIO"}],
@@ -71,6 +72,7 @@
     "candidatesTokensDetails":[{"modality":"AUDIO","tokenCount":8}]}}
   usage: {input: 15, read: 30, audio-in: 55, output: 1, audio-out: 8}
 - name: audio in an interaction
+  traits: 0b0100
   body: |
     {"usage":{"total_input_tokens":100,"total_cached_tokens":30,"total_output_tokens":9,"input_tokens_by_modality":[{"modality":"audio","tokens":80}],
     "cached_tokens_by_modality":[{"modality":"audio","tokens":25}],"output_tokens_by_modality":[{"modality":"audio","tokens":8},{"modality":"audio"}]}}
@@ -78,13 +80,41 @@
 - name: grounding
   body: '{"candidates":[{"groundingMetadata":{"webSearchQueries":["rain"]}}],"usageMetadata":{"promptTokenCount":1,"candidatesTokenCount":2}}'
   usage: {input: 1, output: 2}
-  estimated: true
+  unread: candidates.groundingMetadata.webSearchQueries
 - name: grounding in an interaction
   body: '{"usage":{"total_input_tokens":1,"total_output_tokens":2,"grounding_tool_count":[{"type":"google_search","count":1}]}}'
   usage: {input: 1, output: 2}
-  estimated: true
+  unread: usage.grounding_tool_count.count
 - {name: a bad key, status: 400, body: '{"error":{"message":"API key not valid. Please pass a valid API key."}}', error: unusable}
 - {name: an old key, status: 400, body: '{"error":{"message":"API key expired. Please renew the API key."}}', error: unusable}
 - {name: no file, status: 403, body: '{"error":{"message":"You do not have permission to access the File f or it may not exist."}}', error: missing}
 - {name: no cache, status: 403, body: '{"error":{"message":"CachedContent not found (or permission denied)"}}', error: missing}
 - {name: a step has begun, events: ['{"step":{"type":"thought"}}', '{"error":{}}'], begun: true, usage: {input: 1}, estimated: true, error: final}
+- name: Vertex AI's tier
+  body: '{"usageMetadata":{"promptTokenCount":9,"candidatesTokenCount":5,"trafficType":"ON_DEMAND_PRIORITY"}}'
+  usage: {input: 9, output: 5}
+  tier: priority
+- name: maps
+  body: '{"candidates":[{"groundingMetadata":{"groundingChunks":[{"maps":{"uri":"u"}}]}}],"usageMetadata":{"promptTokenCount":9,"candidatesTokenCount":5}}'
+  usage: {input: 9, output: 5}
+  unread: candidates.groundingMetadata.groundingChunks.maps.uri
+- name: a modality without a unit
+  body: '{"usageMetadata":{"promptTokenCount":9,"candidatesTokenCount":5,"candidatesTokensDetails":[{"modality":"VIDEO","tokenCount":4}]}}'
+  usage: {input: 9, output: 5}
+  unread: usageMetadata.candidatesTokensDetails=VIDEO
+- name: image to image
+  body: '{"usageMetadata":{"promptTokenCount":9,"candidatesTokenCount":5,"promptTokensDetails":[{"modality":"IMAGE","tokenCount":3}],"candidatesTokensDetails":[{"modality":"IMAGE","tokenCount":4}]}}'
+  usage: {input: 9, output: 1, image-out: 4}
+  traits: 0b1001
+- name: image to image in an interaction
+  body: '{"usage":{"total_input_tokens":9,"total_output_tokens":5,"input_tokens_by_modality":[{"modality":"image","tokens":3}],"output_tokens_by_modality":[{"modality":"image","tokens":4}]}}'
+  usage: {input: 9, output: 1, image-out: 4}
+  traits: 0b1001
+- name: video to text
+  body: '{"usageMetadata":{"promptTokenCount":9,"candidatesTokenCount":5,"promptTokensDetails":[{"modality":"VIDEO","tokenCount":3}],"candidatesTokensDetails":[{"modality":"TEXT","tokenCount":4}]}}'
+  usage: {input: 9, output: 5}
+  traits: 0b1010
+- name: video to text in an interaction
+  body: '{"usage":{"total_input_tokens":9,"total_output_tokens":5,"input_tokens_by_modality":[{"modality":"video","tokens":3}],"output_tokens_by_modality":[{"modality":"text","tokens":4}]}}'
+  usage: {input: 9, output: 5}
+  traits: 0b1010

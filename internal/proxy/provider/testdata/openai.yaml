@@ -83,19 +83,19 @@
 - name: an image as input
   body: '{"usage":{"input_tokens":9,"output_tokens":2,"input_tokens_details":{"image_tokens":8}}}'
   usage: {input: 9, output: 2}
-  estimated: true
+  traits: 0b0001
 - name: the tool file_search
   body: '{"output":[{"type":"file_search_call"}],"usage":{"input_tokens":1,"output_tokens":2}}'
   usage: {input: 1, output: 2}
-  estimated: true
+  unread: output=file_search_call
 - name: the tool code_interpreter
   body: '{"output":[{"type":"code_interpreter_call"}],"usage":{"input_tokens":1,"output_tokens":2}}'
   usage: {input: 1, output: 2}
-  estimated: true
+  unread: output=code_interpreter_call
 - name: the tool image_generation
   body: '{"output":[{"type":"image_generation_call"}],"usage":{"input_tokens":1,"output_tokens":2}}'
   usage: {input: 1, output: 2}
-  estimated: true
+  unread: output=image_generation_call
 - name: DeepSeek's cache
   body: '{"usage":{"prompt_tokens":9,"completion_tokens":2,"prompt_cache_hit_tokens":8}}'
   usage: {input: 1, read: 8, output: 2}
@@ -123,3 +123,52 @@
 - {name: vLLM's engine fails, events: ['{"error":{"type":"InternalServerError","code":500}}'], error: server}
 - {name: an unknown model, status: 400, body: '{"error":{"code":"model_not_found"}}', error: no model}
 - {name: not verified, status: 400, body: '{"error":{"message":"Your organization must be verified to stream this model."}}', error: no model}
+- name: only a search pays the fee
+  body: '{"output":[{"type":"web_search_call","action":{"type":"open_page"}},{"type":"web_search_call","action":{"type":"search"}},{"type":"web_search_call","action":{"type":"find_in_page"}}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2, searches: 1}
+- name: a new count
+  body: '{"usage":{"input_tokens":1,"output_tokens":2,"gpu_seconds":0.5}}'
+  usage: {input: 1, output: 2}
+  unread: usage.gpu_seconds
+- name: a new label
+  body: '{"usage":{"input_tokens":1,"output_tokens":2,"lane":"gold"}}'
+  usage: {input: 1, output: 2}
+  unread: usage.lane
+- name: new fields that do not apply
+  body: '{"usage":{"input_tokens":1,"output_tokens":2,"a":0,"b":0.0,"c":null,"d":false,"e":"","f":{}}}'
+  usage: {input: 1, output: 2}
+- name: a second usage object
+  body: '{"svg_usage":{"input_tokens":4},"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: svg_usage.input_tokens
+- name: a new tool
+  body: '{"output":[{"type":"function_call"},{"type":"phone_call"}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: output=phone_call
+- name: a hosted shell
+  body: '{"output":[{"type":"shell_call","environment":{"container_id":"c"}}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: output.environment.container_id
+- name: a search in a chat's message
+  body: '{"choices":[{"message":{"annotations":[{"url_citation":{"url":"u"}}]}}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: choices.message.annotations.url_citation.url
+- name: a search in a chat's delta
+  body: '{"choices":[{"delta":{"annotations":[{"url_citation":{"url":"u"}}]}}],"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: choices.delta.annotations.url_citation.url
+- name: an image as output
+  body: '{"usage":{"input_tokens":1,"output_tokens":2,"output_tokens_details":{"image_tokens":2}}}'
+  usage: {input: 1, image-out: 2}
+  traits: 0b1000
+- name: images in a chat
+  body: '{"usage":{"input_tokens":1,"output_tokens":2,"prompt_tokens_details":{"image_tokens":1},"completion_tokens_details":{"image_tokens":2}}}'
+  usage: {input: 1, image-out: 2}
+  traits: 0b1001
+- name: searches that the output omits
+  body: '{"output":[],"tool_usage":{"image_gen":{"total_tokens":0},"web_search":{"num_requests":3}},"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2, searches: 3}
+- name: a discounted search
+  body: '{"output":[{"type":"web_search_call"}],"tool_usage":{"web_search":{"num_requests":0}},"usage":{"input_tokens":1,"output_tokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: discounted searches

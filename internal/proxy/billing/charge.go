@@ -1,0 +1,135 @@
+package billing
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+// Charge is what a call that has ended is recorded with.
+type Charge struct {
+	Costs Costs
+	// Money is in millionths.
+	Money int64
+	// Guess says why the price may differ from the provider's, or is "".
+	Guess string
+	// Estimated means that the usage or the price is not exact.
+	Estimated bool
+	// Unpriced means that the call may have cost money, and that not even an estimate can be made.
+	Unpriced bool
+}
+
+// Charge prices what a target has reported. A call that did work without reporting it gets an estimate from its request,
+// or else is unpriced.
+func (b *Bill) Charge(target int, r provider.Report) (c Charge) {
+	c.Money, c.Guess = b.Money(target, r)
+	if b.call.Generates() && !r.NoWork && !b.HasCallPrice(target) {
+		c.Unpriced = c.Money == 0 && c.Guess == noPrice
+		if b.call.Kind == provider.Uncounted && !r.Reported && c.Money == 0 && (b.hasPrices() || len(b.meters.Budgets) > 0) {
+			estimate, known := b.unreported(target)
+			c = Charge{Money: estimate, Guess: "the call reported no usage, and call_prices lacks it", Unpriced: !known}
+		}
+	}
+	c.Estimated = r.Estimated || c.Guess != ""
+	c.Costs = b.Costs(r.Total(), c.Money)
+	if c.Unpriced && slices.Contains(b.meters.ledger, meterUnpriced) {
+		c.Costs[meterUnpriced] = 1
+	}
+	return c
+}
+
+func (b *Bill) hasPrices() bool { return len(b.terms.Prices.Tokens)+len(b.terms.Prices.File) > 0 }
+
+// unreported estimates an uncounted call from its request. "*" does not apply, since the model may not be billed by the token.
+func (b *Bill) unreported(target int) (price int64, known bool) {
+	var cost float64
+	for model, u := range b.call.Unreported {
+		p := b.terms.Prices.Own(b.terms.Targets[target].Prefix, cmp.Or(model, b.at[target].model))
+		if p == nil {
+			return 0, false
+		}
+		tier := b.call.Tier
+		if model != "" {
+			tier = batchTier
+		}
+		cost += p.rates(0, tier).of(u) // a batch's sum is not one long prompt
+	}
+	return money(cost), len(b.call.Unreported) > 0
+}
+
+// Money returns the price of what a target has reported, in millionths, and why that is a guess, or "". It goes by
+// the model that the response names, which for a step can be another.
+func (b *Bill) Money(target int, r provider.Report) (price int64, guess string) {
+	prices, t, q := &b.terms.Prices, b.terms.Targets[target], b.at[target]
+	if q.perCall > 0 && q.callPattern == anyName {
+		guess = `the call has only the price "*"`
+	}
+	of := func(price Price, u provider.Usage) float64 {
+		if u != (provider.Usage{}) && b.hasPrices() {
+			used := use{Report: r, regional: t.Regional, endpoint: b.call.Endpoint}
+			used.Usage, used.Tier = u, b.tierIn(price, r.Tier)
+			guess = cmp.Or(guess, price.whyGuess(used))
+		}
+		return b.cost(target, price, func(p Price) float64 {
+			return p.Of(p.withImages(u, r.Traits), b.tierIn(p, r.Tier), r.Region)
+		})
+	}
+	own := b.servedPrice(target, r.Model)
+	cost := q.perCall + of(own, r.Usage)
+	for model, u := range r.Steps {
+		price := own
+		if model != "" && model != r.Model {
+			price = prices.Own(t.Prefix, model)
+		}
+		if price == nil {
+			price = prices.catchAll()
+		}
+		cost += of(price, u)
+	}
+	return money(cost), guess
+}
+
+// servedPrice returns the price of the model that a response names, or else that of the request's.
+func (b *Bill) servedPrice(target int, served string) Price {
+	prices, prefix, q := &b.terms.Prices, b.terms.Targets[target].Prefix, b.at[target]
+	// Bedrock responds with a shorter name than the request's, which has the region's price.
+	if served == "" || served == q.model || b.call.PathModel != "" && slices.Contains(provider.Spellings(q.model), served) {
+		return q.tokens
+	}
+	price := prices.Own(prefix, served, q.model)
+	if price == nil {
+		price = q.tokens
+	}
+	if price != nil && price[0].fromFile && prices.Own(prefix, served) == nil {
+		return price.asStandIn("the price file lacks the model in the response")
+	}
+	return price
+}
+
+// tierIn returns the name that a price has for a tier.
+func (b *Bill) tierIn(p Price, tier string) string {
+	if p == nil || !b.call.FastIsPriority() || tier != "fast" && tier != "priority" {
+		return tier
+	}
+	if _, listed := p[0].Tiers["priority"]; listed {
+		return "priority"
+	}
+	if p[0].fromFile { // its "fast" is Anthropic's
+		return tier
+	}
+	return "fast"
+}
+
+// hidesImages reports whether output that costs more as images may be either those or text.
+func (p Price) hidesImages(u provider.Usage, traits provider.Traits) bool {
+	return u[provider.Output] > 0 && traits&provider.HasOutputByModality == 0 && p[0].Rates[provider.ImageOutput] > p[0].Rates[provider.Output]
+}
+
+// withImages counts such output as images.
+func (p Price) withImages(u provider.Usage, traits provider.Traits) provider.Usage {
+	if p.hidesImages(u, traits) {
+		u[provider.ImageOutput], u[provider.Output] = u[provider.Output], 0
+	}
+	return u
+}

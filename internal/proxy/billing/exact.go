@@ -1,0 +1,73 @@
+package billing
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/admitd/admit/internal/proxy/provider"
+)
+
+const noPrice = "the model has no price"
+
+// These have the standard rates, unless a price lists them. on_demand is Groq's and Vertex AI's.
+var (
+	standardTiers   = []string{"", "on_demand"}
+	standardRegions = []string{"", "global", "not_available"}
+)
+
+var regionalHost = regexp.MustCompile(`(?i)(\.api\.openai\.com|-aiplatform\.googleapis\.com|\.rep\.googleapis\.com)$`)
+
+// IsRegional reports whether a host is OpenAI's or Vertex AI's for one region.
+func IsRegional(host string) bool { return regionalHost.MatchString(host) }
+
+// use is what one model did for a call, and where.
+type use struct {
+	provider.Report
+	regional bool
+	endpoint string
+}
+
+// whyGuess is the one rule for whether a price is exact. It returns "" if so, and otherwise the reason, for the operator.
+//
+// A price is exact if it is the model's own, it lists a rate for everything that the call used, and neither the response nor
+// the price file has a field that applies and is not read. Providers add prices faster than any table follows, so
+// the tables list what is known to be harmless, and everything else is a guess.
+func (p Price) whyGuess(u use) string {
+	switch {
+	case p == nil:
+		return noPrice
+	case p[0].standIn != "":
+		return p[0].standIn
+	case len(p) == 1 && !p[0].fromFile && p[0].Rates == Rates{}: // the operator has declared it free
+		return ""
+	case u.Unread != "":
+		return fmt.Sprintf("the response has %.128s, which the proxy cannot price", u.Unread)
+	case p.hidesImages(u.Usage, u.Traits):
+		return "the response does not separate text from images"
+	case p[0].Regions[u.Region] == 0 && !slices.Contains(standardRegions, u.Region):
+		return fmt.Sprintf("the price lacks the region %.64s", u.Region)
+	}
+	for _, field := range p[0].unread {
+		if field.applies(u) {
+			return fmt.Sprintf("the price file has %.128s, which the proxy does not read", field.name)
+		}
+	}
+	return p.band(u.Usage.AllInput()).missingRate(u.Usage, u.Tier)
+}
+
+func (b *Band) missingRate(u provider.Usage, tier string) string {
+	if _, listed := b.Tiers[tier]; !listed && !slices.Contains(standardTiers, tier) {
+		return fmt.Sprintf("the price lacks the tier %.64s", tier)
+	}
+	assumed, hasOwn := b.assumedIn[tier]
+	if !hasOwn {
+		assumed = b.Assumed
+	}
+	for unit := range provider.Units {
+		if u[unit] > 0 && assumed[unit] {
+			return fmt.Sprintf("the price lacks %s for the call's tier and prompt length", unit)
+		}
+	}
+	return ""
+}

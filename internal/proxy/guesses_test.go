@@ -1,0 +1,51 @@
+package proxy_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestAGuessIsMarkedAndLoggedOncePerModel(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "usage: {}", reply(200, "application/json", `{"usage": {"input_tokens": 10, "cache_read_input_tokens": 10, "output_tokens": 1}}`)).start(`provider: openai
+prices: {"*": {input: 1, output: 0, cache_read: 1}, listed: {input: 1, output: 0, cache_read: 1}, partial: {input: 1, output: 0}}`)
+	for _, model := range []string{"new", "listed", "new", "partial"} {
+		r.want(r.post("a", completions, `{"model": "`+model+`"}`), http.StatusOK, "")
+	}
+	r.callLines(4)
+	row := r.ledger()
+	if row.GetMeters()["money"] != 80 || row.GetEstimatedMeters()["money"] != 60 || strings.Count(r.log.String(), "is a guess") != 2 {
+		t.Errorf("the ledger has %v, and the log:\n%s", row, &r.log)
+	}
+}
+
+func TestUnpricedCallsAreCounted(t *testing.T) {
+	t.Parallel()
+	for ledger, want := range map[string]int64{"usage: {meters: [unpriced]}, ": 1, "usage: {}, ": 0} {
+		r := newRig(t, ledger+oneDollar, reply(200, "application/json", `{"id": "b1"}`)).start("provider: openai\ncall_prices: {/v1/files: 0}" + prices)
+		for _, path := range []string{"/v1/files", "/v1/batches", "/v1/batches/b1", "/v1/batches/b1/cancel"} {
+			r.want(r.post("a", path, "{}"), http.StatusOK, "")
+		}
+		r.callLines(4)
+		r.want(r.monitoring("/metrics"), http.StatusOK, `admit_proxy_unpriced_total{route="/"} 1`)
+		if row := r.ledger(); row.GetMeters()["unpriced"] != want || row.GetEstimatedCost() != 1 {
+			t.Errorf("%sgot %v", ledger, row)
+		}
+	}
+}
+
+func TestBedrocksInvokeSpendsTheBudget(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, oneDollar, reply(200, "application/json", "{}", "X-Amzn-Bedrock-Input-Token-Count: 200000", "X-Amzn-Bedrock-Output-Token-Count: 50000")).start("provider: openai" + prices)
+	r.want(r.post("a", "/model/big/invoke", `{"prompt": "Hello"}`), http.StatusOK, "")
+	r.wantUsed("a", "", map[string]int64{"dollars": 1_000_000})
+	refused := r.post("a", "/model/big/invoke", `{"messages": []}`)
+	r.want(refused, http.StatusTooManyRequests, "insufficient_quota")
+	var body struct{ Message string }
+	err := json.Unmarshal([]byte(refused.body), &body)
+	if err != nil || !strings.HasPrefix(body.Message, "admit: ") {
+		t.Errorf("AWS's SDKs find no message in %s", refused.body)
+	}
+}
