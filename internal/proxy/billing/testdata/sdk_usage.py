@@ -25,7 +25,9 @@ RESPONSES: list[type[BaseModel]] = [
 ]
 
 
-def leaves(kind: Any, path: tuple[str, ...], depth: int) -> Iterator[tuple[tuple[str, ...], Any]]:
+def leaves(
+    kind: Any, path: tuple[str, ...], depth: int
+) -> Iterator[tuple[tuple[str, ...], Any]]:
     """Yields the path and the type of each scalar, at most depth objects down."""
     if get_origin(kind) is Literal or kind in (int, float, str, bool, object):
         yield path, kind
