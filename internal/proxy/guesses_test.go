@@ -49,3 +49,11 @@ func TestBedrocksInvokeSpendsTheBudget(t *testing.T) {
 		t.Errorf("AWS's SDKs find no message in %s", refused.body)
 	}
 }
+
+func TestBedrocksInvokeKeepsItsCallPrice(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "buckets: [{name: budget, scope: TENANT, meter: money, capacity: 5000000, one_shot: true}]", reply(200, "application/json", "{}"))
+	r.start("provider: anthropic\ncall_prices: {'/model/*': 0.25}")
+	r.want(r.post("a", "/model/big/invoke", `{"messages": []}`), http.StatusOK, "")
+	r.wantUsed("a", "", map[string]int64{"budget": 250_000})
+}

@@ -32,7 +32,11 @@ func (c *call) planUnder(p *pool) (*plan, *refusal) {
 	case l == nil:
 		return nil, refuse(http.StatusBadRequest, "INVALID_FIELD", "the pool has no category %.128q", category)
 	}
-	bill, err := billing.New(r.terms, l.meters, &c.api, strings.TrimSuffix(r.Path, "/"), c.url.Path)
+	prefix := strings.TrimSuffix(r.Path, "/")
+	if c.api.Kind == provider.Counted && r.terms.PricedPerCall(&c.api, prefix, c.url.Path) {
+		c.api.Kind = provider.Uncounted
+	}
+	bill, err := billing.New(r.terms, l.meters, &c.api, prefix, c.url.Path)
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "NO_PRICE", "%v", err)
 	}

@@ -25,6 +25,16 @@ type Terms struct {
 	DefaultMaxTokens int64
 }
 
+// PricedPerCall reports whether a call to Bedrock's invoke paths has only a call price. It then stays uncounted, since
+// that was the only way to price those paths in 0.2.0.
+func (t *Terms) PricedPerCall(call *provider.Call, prefix, path string) bool {
+	if !call.IsInvoke() {
+		return false
+	}
+	_, pattern := t.Prices.ofCall(pathNames(prefix, path)...)
+	return pattern != "" && t.Prices.Own(t.Targets[0].Prefix, call.Model()) == nil
+}
+
 // Target is what sets the price at one of a route's targets.
 type Target struct {
 	// Model, unless empty, replaces the caller's.

@@ -37,6 +37,9 @@ type endpoint struct {
 // Generates reports whether the response can report usage that is new.
 func (e *endpoint) Generates() bool { return e.creates && e.Kind != Free }
 
+// IsInvoke reports whether the path is one of Bedrock's invoke paths.
+func (e *endpoint) IsInvoke() bool { return e.Endpoint == invoke }
+
 // FastIsPriority reports whether those are two names of one tier, as in OpenAI's API. Anthropic has both.
 func (e *endpoint) FastIsPriority() bool {
 	return e.Endpoint == completions || e.Endpoint == "responses"
