@@ -49,7 +49,7 @@ type (
 	PoolPolicy = policy.Pool
 	// BucketPolicy configures a token bucket.
 	BucketPolicy = policy.Bucket
-	// BucketOverride is one tenant's settings for a TENANT bucket.
+	// BucketOverride is one tenant's settings for a TENANT bucket, or its capacity in a KEY bucket.
 	BucketOverride = policy.BucketOverride
 	// Scope is what a limit applies to: a pool, tenant, lane or key.
 	Scope = policy.Scope

@@ -47,12 +47,17 @@ func (x *dueIndex) reviewSizes(t *tenant) {
 	}
 }
 
-// reviewOverride is reviewSizes after a runtime override, which cannot change a KEY bucket. It moves entries to another
-// lane only by naming it, or by admitting a tenant that was refused.
+// reviewOverride is reviewSizes after a runtime override. That moves entries to another lane only by naming it, or by
+// admitting a tenant that was refused. If it changes a key's capacity, a sweep wakes the entries that wait for keys.
 func (x *dueIndex) reviewOverride(t *tenant, was *tenantConfig) {
 	moved := was.lane != t.config.lane || t.pool.refuseUnknown && was.source != t.config.source
-	if (moved || !maps.Equal(was.buckets, t.config.buckets)) && x.mayBeOversized(t) {
+	resized := t.keyedEntries > 0 && !was.numbers.SameKeys(t.config.numbers)
+	if (moved || !maps.Equal(was.buckets, t.config.buckets)) && x.mayBeOversized(t) ||
+		resized && t.pool.buckets.LowersKeyBelow(was.numbers, t.config.numbers, t.highestCost) {
 		x.scanSizes(t)
+	}
+	if resized {
+		t.pool.startSweep()
 	}
 }
 

@@ -28,6 +28,9 @@ const (
 	EventKeyResumed      = "admit.key.resumed"
 	EventBudgetWarning   = "admit.budget.warning"
 	EventBudgetSpent     = "admit.budget.spent"
+	// A key's budget has its own prefix, so that a consumer of admit.budget.* does not take it for the tenant's.
+	EventKeyBudgetWarning = "admit.key_budget.warning"
+	EventKeyBudgetSpent   = "admit.key_budget.spent"
 )
 
 // trimLimit bounds the events that one log entry drops for their age or for a lowered max_count.

@@ -79,6 +79,9 @@ func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
 	if policy.HasMeteredOneShot(op.Policy) {
 		return ruleLevels[meteredOneShots], "one_shot with a meter"
 	}
+	if policy.HasKeyCapacity(op.Policy) {
+		return ruleLevels[keyCapacities], keyCapacityFeature
+	}
 	if field := policy.Level5Field(op.Policy); field != "" {
 		return Level5, field
 	}

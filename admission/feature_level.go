@@ -186,6 +186,8 @@ const (
 	settleLate
 	// pauseByLane: a 429 does not pause a POOL bucket for the lanes above its own.
 	pauseByLane
+	// keyCapacities: a plan, a tenant or one key can have its own capacity in a KEY bucket, and KEY budgets have events.
+	keyCapacities
 	// boundPlanDebt: a change of plan leaves at most one period's debt in a refilling bucket.
 	boundPlanDebt
 	// meteredOneShots: a one_shot bucket may have a meter.
@@ -269,6 +271,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	tenantPlans:            Level5,
 
 	cancelledClaimsKeepOrder: Level6,
+	keyCapacities:            Level6,
 	boundPlanDebt:            Level6,
 	meteredOneShots:          Level6,
 	pauseByLane:              Level6,
@@ -294,6 +297,7 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		JudgeSignalShare:     l.has(judgeSignalShare),
 		PauseDeadKeys:        l.has(pauseDeadKeys),
 		LeaveIdleKeys:        l.has(editOnlyChanges),
+		KeyCapacities:        l.has(keyCapacities),
 	}
 }
 
@@ -335,6 +339,9 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 		p.buckets.SetRules(s.featureLevel.bucketRules())
 	}
 	gains := func(r rule) bool { return !from.has(r) && s.featureLevel.has(r) }
+	if gains(keyCapacities) { // before any rule that configures the pools, which would apply them
+		s.clearDormantKeyCapacities()
+	}
 	if gains(boundedRefunds) {
 		s.backfillRefunds()
 	}

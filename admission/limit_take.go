@@ -249,7 +249,7 @@ func (k *takeCheck) charge(part *TakePart) {
 	if own {
 		k.s.register(t)
 	}
-	defer k.s.emitBudgets(k.s.watchBudgets(t, part.Category))
+	defer k.s.emitBudgets(k.s.watchBudgets(t, part.Category, ""))
 	for b := range k.s.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
 		b.Take(b.Charge())
 	}

@@ -44,7 +44,7 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	spent := spec.Slotless && !spec.settle || spec.releaseOptional
 	if spent {
 		f.tenant.pool.recordSpent(f.tenant.id, &spec.Usage, spec.releaseOptional)
-		defer s.emitBudgets(s.watchBudgets(f.tenant, spec.Category))
+		defer s.emitBudgets(s.watchBudgets(f.tenant, spec.Category, spec.Keys))
 	}
 	s.takeTokens(f, &spec.Usage)
 	s.fair.charge(f, kind, amount)

@@ -90,7 +90,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	}
 	keyOverloaded := p.flow.tenant.pool.buckets.HasAdaptive() && s.adapt(ref, op)
 	s.recordRelease(ref, op)
-	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
+	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category, p.Keys))
 	s.featureLevel.reservation().releasing(s, ref)
 	s.endLoan(p)
 	res.BucketIgnored = s.settle(granted, op) || res.BucketIgnored
@@ -161,7 +161,7 @@ func (s *State) endRef(ref permitRef, done bool) {
 func (s *State) expirePermit(p *permitRow, why LossReason) int {
 	ended := Attempt{Outcome: OutcomeExpired, EndedAt: s.w.Add(-max(s.lease().Sub(p.expires), 0)), FailureCode: why.failureCode()}
 	p.flow.tenant.pool.expired++
-	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
+	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category, p.Keys))
 	s.endLoan(p)
 	n := 0
 	for ref := (permitRef{permit: p}); ; n++ {

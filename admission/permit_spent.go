@@ -62,7 +62,7 @@ func (s *State) releaseSpent(e *endedRow, op *Release) *ReleaseResult {
 		}
 	}
 	s.recordSpentRelease(p, assumed, op)
-	defer s.emitBudgets(s.watchBudgets(t, p.Category))
+	defer s.emitBudgets(s.watchBudgets(t, p.Category, p.Keys))
 	res.BucketIgnored = s.settle(ref, op) || res.BucketIgnored
 	res.BucketIgnored = s.observe(p, op) || res.BucketIgnored
 	t.touch(p.Keys)

@@ -45,7 +45,8 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 	if s.revision > 0 && policy.Equal(s.policy, op.Policy) {
 		return res, Policy{}
 	}
-	if bad := policy.Check(op.Policy, s.featureLevel.has(extendedIDs), s.featureLevel.has(manyBuckets), s.featureLevel.has(meteredOneShots)); len(bad) > 0 {
+	has := s.featureLevel.has
+	if bad := policy.Check(op.Policy, has(extendedIDs), has(manyBuckets), has(meteredOneShots), has(keyCapacities)); len(bad) > 0 {
 		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
 		return res, Policy{}
 	}

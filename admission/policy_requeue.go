@@ -4,7 +4,7 @@ import "github.com/admitd/admit/admission/internal/collection"
 
 // Queued work follows the current policy: a bucket that is added for one category during a backlog must not
 // hold the other categories, which share its queue. Waiters move at once. Due entries can be millions, so a
-// sweep moves them over several log entries.
+// sweep moves them over several log entries. It also signals the keys that they wait for, whose capacity may be new.
 
 // track returns the track that the current policy gives an entry. An entry stays where it is if its lane
 // drains, or if the policy would not accept it any more.
@@ -59,7 +59,8 @@ func (p *pool) startSweep() {
 	}
 }
 
-// sweepBudget bounds a sweep's work in one log entry. Checking an entry costs 1, and moving it sweepMoveCost.
+// sweepBudget bounds a sweep's work in one log entry. Checking an entry costs 1, and moving it or signalling its keys
+// sweepMoveCost.
 const (
 	sweepBudget   = 25_000
 	sweepMoveCost = 10
@@ -69,6 +70,7 @@ const (
 func (x *dueIndex) sweepQueues(p *pool) {
 	for budget := sweepBudget; p.sweep.Running && budget > 0; {
 		var misplaced []*dueEntry
+		signalled := map[*queue]bool{}
 		from := entryItem{tenant: p.sweep.Tenant, key: p.sweep.Key, occurrence: p.sweep.Occurrence}
 		p.sweep = SweepRow{}
 		collection.Ascend(x.entries, from, func(i entryItem) bool {
@@ -79,6 +81,10 @@ func (x *dueIndex) sweepQueues(p *pool) {
 				p.sweep = SweepRow{true, i.tenant, i.key, i.occurrence}
 			case i.row.state == entryQueued && (i.row.track() != i.row.flow().track || i.row.staleKeys()):
 				misplaced, budget = append(misplaced, i.row), budget-sweepMoveCost
+			case x.featureLevel.has(keyCapacities) && i.row.waitsForKey() && !signalled[i.row.queue]:
+				i.row.flow().tenant.signalKeys(i.row.queue.keys.keys)
+				signalled[i.row.queue] = true
+				budget -= sweepMoveCost
 			}
 			return !p.sweep.Running
 		})
@@ -86,6 +92,11 @@ func (x *dueIndex) sweepQueues(p *pool) {
 			x.followPolicy(e)
 		}
 	}
+}
+
+// waitsForKey reports whether the entry's queue is in the line for a KEY bucket.
+func (e *dueEntry) waitsForKey() bool {
+	return e.state == entryQueued && e.queue.row != nil && e.queue.row.parking.key != ""
 }
 
 // retrackWaiters moves the pool's waiters to the tracks that the current policy gives them. They keep their lane.

@@ -140,7 +140,8 @@ func (s *State) statusOf(t *tenant, now Instant) TenantStatus {
 		}
 		st.Share.LaneMaxActive[t.pool.lanes[own.Rank].name] = own.Capacity
 	}
-	if n := t.pool.buckets.Len(ScopeTenant); n > 0 {
+	st.Share.Buckets = cfg.numbers.KeyCapacities()
+	if n := t.pool.buckets.Len(ScopeTenant); n > 0 && st.Share.Buckets == nil {
 		st.Share.Buckets = make(map[string]BucketOverride, n)
 	}
 	for b := range t.buckets(now).All(limit.TenantScope) {

@@ -11,7 +11,7 @@ import (
 
 // This file lists budgets, and emits an event when spending takes one past a threshold.
 
-// Budget is the status of a POOL or TENANT bucket that is one_shot, or has a window of an hour or more.
+// Budget is the status of a bucket that is one_shot, or has a window of an hour or more.
 type Budget struct {
 	// Tenant is empty for a POOL bucket.
 	Bucket, Tenant  string
@@ -26,6 +26,8 @@ type Budget struct {
 	Meter      string
 	Categories Names
 	PerPermit  bool
+	// Key and KeyValue are the request key of a KEY budget. A CorrectionResult has them in its row instead.
+	Key, KeyValue string
 }
 
 // BudgetWarningPercent is the first threshold of a budget. The second is 100.
@@ -50,10 +52,16 @@ func budgetOf(tenant string, b *limit.Bucket) Budget {
 	return own
 }
 
+func budgetWithKey(tenant string, b *limit.Bucket) Budget {
+	own := budgetOf(tenant, b)
+	own.Key, own.KeyValue = b.Key(), b.Value()
+	return own
+}
+
 func appendBudgets(list []Budget, tenant string, buckets iter.Seq[limit.Bucket]) []Budget {
 	for b := range buckets {
 		if b.IsBudget() {
-			list = append(list, budgetOf(tenant, &b))
+			list = append(list, budgetWithKey(tenant, &b))
 		}
 	}
 	return list
@@ -67,43 +75,52 @@ func (t *tenant) appendStatus(list []Budget, scope limit.Scopes, at Instant) []B
 	from := len(list)
 	list = appendBudgets(list, t.id, t.buckets(at).All(scope))
 	for i := from; i < len(list); i++ {
-		b, on := &list[i], parkedOn{bucket: list[i].Bucket}
-		if scope == limit.TenantScope {
-			on.tenant = t.num
-		}
-		var tenants []string
-		collection.Ascend(t.pool.refundWaiters, parkedKey{parkedOn: on}, func(k parkedKey) bool {
-			if k.parkedOn != on {
-				return false
-			}
-			if b.Waiting++; len(tenants) < maxBudgetWaiters && !slices.Contains(tenants, k.flow.tenant.id) {
-				tenants = append(tenants, k.flow.tenant.id)
-			}
-			return true
-		})
-		b.Waiters = NewNames(tenants)
+		t.countWaiters(&list[i])
 	}
 	return list
 }
 
-// budgetWatch is the budgets of a tenant's category before something is spent. It is zero if no event can follow.
+func (t *tenant) countWaiters(b *Budget) {
+	on := parkedOn{bucket: b.Bucket, value: b.KeyValue}
+	if b.Tenant != "" {
+		on.tenant = t.num
+	}
+	var tenants []string
+	collection.Ascend(t.pool.refundWaiters, parkedKey{parkedOn: on}, func(k parkedKey) bool {
+		if k.parkedOn != on {
+			return false
+		}
+		b.Waiting++
+		if len(tenants) < maxBudgetWaiters && !slices.Contains(tenants, k.flow.tenant.id) {
+			tenants = append(tenants, k.flow.tenant.id)
+		}
+		return true
+	})
+	b.Waiters = NewNames(tenants)
+}
+
+// budgetWatch is the budgets of a tenant's category and keys before something is spent. It is zero if no event can follow.
 type budgetWatch struct {
 	tenant   *tenant
 	category string
+	keys     Keys
 	before   []Budget
 }
 
-func (s *State) watchBudgets(t *tenant, category string) (w budgetWatch) {
+func (s *State) watchBudgets(t *tenant, category string, keys Keys) (w budgetWatch) {
 	if t.pool.events.Enabled() && t.pool.buckets.HasFixed() && s.featureLevel.has(reportBudgets) {
 		w.tenant, w.category = t, category
+		if s.featureLevel.has(keyCapacities) {
+			w.keys = keys
+		}
 		w.before = w.budgets(s.t)
 	}
 	return w
 }
 
 func (w *budgetWatch) budgets(now Instant) []Budget {
-	u := &limit.Usage{Cost: 1, Category: w.category}
-	return appendBudgets(nil, w.tenant.id, w.tenant.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u))
+	u := &limit.Usage{Cost: 1, Category: w.category, Keys: w.keys}
+	return appendBudgets(nil, w.tenant.id, w.tenant.buckets(now).Buckets(limit.AllScopes, u))
 }
 
 // emitBudgets emits an event for each threshold that has been passed since watchBudgets.
@@ -112,11 +129,15 @@ func (s *State) emitBudgets(w budgetWatch) {
 		return
 	}
 	for i, b := range w.budgets(s.t) {
+		warning, spent, name := EventBudgetWarning, EventBudgetSpent, b.Bucket
+		if b.Key != "" {
+			warning, spent, name = EventKeyBudgetWarning, EventKeyBudgetSpent, policy.JoinKey(b.Bucket, b.KeyValue)
+		}
 		if b.Passed(BudgetWarningPercent) && !w.before[i].Passed(BudgetWarningPercent) {
-			s.emit(w.tenant.pool, EventBudgetWarning, b.Tenant, b.Bucket)
+			s.emit(w.tenant.pool, warning, b.Tenant, name)
 		}
 		if b.Passed(100) && !w.before[i].Passed(100) {
-			s.emit(w.tenant.pool, EventBudgetSpent, b.Tenant, b.Bucket)
+			s.emit(w.tenant.pool, spent, b.Tenant, name)
 		}
 	}
 }
@@ -134,7 +155,7 @@ func (s *State) Budgets(at Instant, pool, tenant string) []Budget {
 	return p.tenant(tenant).appendStatus(nil, scope, max(at, s.t))
 }
 
-// budgetScanLimit bounds the buckets that one TenantBudgets visits.
+// budgetScanLimit bounds the buckets that one TenantBudgets or KeyBudgets visits.
 const budgetScanLimit = 500
 
 // TenantBudgets appends the budgets of some tracked tenants, from an ID on. next is the ID to continue from, or empty.
@@ -154,4 +175,33 @@ func (s *State) TenantBudgets(list []Budget, at Instant, pool, from string) (_ [
 		return true
 	})
 	return list, next
+}
+
+// KeyBudgets appends the budgets of some keys that have spent or reserved anything, from a place on. An empty tenantID
+// selects all tenants. next is the place to continue from, or zero.
+func (s *State) KeyBudgets(list []Budget, at Instant, pool, tenantID string, from KeyPlace) (_ []Budget, next KeyPlace) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return list, KeyPlace{}
+	}
+	visited, tenants := 0, map[string]*tenant{} // an untracked tenant's settings are resolved once
+	for key := range p.buckets.BudgetKeys(limit.KeyPlace(from)) {
+		if visited == budgetScanLimit {
+			return list, KeyPlace(key)
+		}
+		visited++
+		if key.Tenant == "" || tenantID != "" && key.Tenant != tenantID { // an Envoy rule's keys have no tenant
+			continue
+		}
+		if tenants[key.Tenant] == nil {
+			tenants[key.Tenant] = p.tenant(key.Tenant)
+		}
+		t := tenants[key.Tenant]
+		bucket, _ := t.buckets(max(at, s.t)).Lookup(key.Bucket, key.Value)
+		if b := budgetWithKey(t.id, &bucket); b.Spent+b.Reserved > 0 {
+			t.countWaiters(&b)
+			list = append(list, b)
+		}
+	}
+	return list, KeyPlace{}
 }

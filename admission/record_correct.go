@@ -87,7 +87,7 @@ func (s *State) adjustBuckets(t *tenant, category string, keys Keys, change func
 		scopes = limit.AllScopes
 		s.register(t)
 	}
-	defer s.emitBudgets(s.watchBudgets(t, category))
+	defer s.emitBudgets(s.watchBudgets(t, category, keys))
 	change(scopes)
 	t.markCharged()
 	if scopes == limit.AllScopes {

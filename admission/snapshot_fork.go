@@ -47,7 +47,7 @@ func (s *State) Fork(minFence int64) ForkSummary {
 
 // dropPermit drops a permit with all its parts and returns how many entries it requeued.
 func (s *State) dropPermit(p *permitRow) (requeued int64) {
-	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category))
+	defer s.emitBudgets(s.watchBudgets(p.flow.tenant, p.Category, p.Keys))
 	s.endLoan(p)
 	for s.permits.get(p.token.key()) != nil {
 		ref := permitRef{permit: p}

@@ -23,7 +23,7 @@ type tenantConfig struct {
 	caps      slots.Caps
 	// capped is also set by a cap on a lane that is gone, which logged decisions depend on.
 	capped bool
-	// numbers is the TENANT buckets with the overrides in buckets applied.
+	// numbers is the TENANT and KEY buckets with the overrides in buckets applied.
 	numbers limit.Numbers
 	buckets map[string]BucketOverride
 }

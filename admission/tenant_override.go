@@ -37,7 +37,7 @@ func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 	}
 	cfg, ids := policy.FindPool(&s.policy, op.Pool), make(map[string]bool, len(op.Rows))
 	for i := range op.Rows {
-		if bad := policy.CheckOverride(cfg, &op.Rows[i].Tenant, ids, s.featureLevel.has(extendedIDs)); len(bad) > 0 {
+		if bad := s.featureLevel.checkOverride(cfg, &op.Rows[i].Tenant, ids); len(bad) > 0 {
 			return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: "rows[" + strconv.Itoa(i) + "].tenant" + bad[0].Field, Message: bad[0].Message}}
 		}
 	}
@@ -73,27 +73,36 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 // changeSettings gives registered tenants their current plan and override, and ends the work that those rule out.
 func (s *State) changeSettings(p *pool, tenants []*tenant) {
 	reconfigured, waiting := map[*tenant]bool{}, int64(0)
+	resized := map[*tenant]limit.Numbers{}
 	for _, t := range tenants {
 		was := t.config
 		s.reconfigureTenant(t)
 		s.due.reviewOverride(t, was)
+		if t.waiting > 0 && !was.numbers.SameKeys(t.config.numbers) {
+			resized[t] = was.numbers
+		}
 		if t.waiting > 0 && t.mayLoseWaiters(was, s.t) {
 			reconfigured[t] = true
 			waiting += t.waiting
 		}
 	}
+	s.waiters.unparkResized(p, resized)
 	s.endExhausted(p)
 	s.reviewWaiters(waiting, func(t *tenant) bool { return reconfigured[t] }, s.overrideMayEnd)
 }
 
-// refusesForGood reports whether waiting may never bring n tokens of a TENANT bucket.
+// refusesForGood reports whether waiting may never bring n tokens of a bucket.
 func refusesForGood(b *limit.Bucket, n int64) bool {
 	return b.TooSmall(n, 0) || b.Shortage(n, 0) > limit.Temporary
 }
 
-// overrideMayEnd is false if a waiter is safe from its tenant's override, which ends waits only through TENANT buckets.
+// overrideMayEnd is false if a waiter is safe from its tenant's override, which ends waits only through its own buckets.
 func (s *State) overrideMayEnd(w *waiter) bool {
-	for b := range w.flow.tenant.buckets(s.t).Buckets(limit.TenantScope, &w.Usage) {
+	scopes := limit.TenantScope
+	if s.featureLevel.has(keyCapacities) {
+		scopes |= limit.KeyScope
+	}
+	for b := range w.flow.tenant.buckets(s.t).Buckets(scopes, &w.Usage) {
 		if refusesForGood(&b, b.Charge()) {
 			return true
 		}
@@ -103,7 +112,7 @@ func (s *State) overrideMayEnd(w *waiter) bool {
 
 // mayLoseWaiters is false if the tenant's waiters need no review after an override.
 func (t *tenant) mayLoseWaiters(was *tenantConfig, now Instant) bool {
-	if !t.pool.featureLevel.has(boundedWork) {
+	if !t.pool.featureLevel.has(boundedWork) || t.pool.buckets.LowersKeyBelow(was.numbers, t.config.numbers, t.highestWaiting) {
 		return true
 	}
 	for b := range t.buckets(now).All(limit.TenantScope) {
@@ -164,9 +173,9 @@ func (p *pool) countPlan(row *overrideRow, n int64) {
 	}
 }
 
-// MaxTenantKeys bounds the lanes and buckets that an updated override names. An override keeps the names
+// MaxTenantKeys bounds the lanes, buckets and keys that an updated override names. An override keeps the names
 // from earlier policies, so the policy's own limits do not bound it.
-const MaxTenantKeys = 256
+const MaxTenantKeys = policy.MaxOverrideNames
 
 // UpdateTenant changes some of a tenant's settings and keeps the others. It starts from
 // the runtime override, or else the policy's override, and stores a runtime override.
@@ -201,12 +210,14 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 	for _, setting := range op.Clear {
 		if setting == "plan" && s.featureLevel.has(tenantPlans) {
 			row.Plan = ""
+		} else if name, ok := strings.CutPrefix(setting, "buckets."); ok && s.featureLevel.has(keyCapacities) && policy.KeyBucket(cfg.Buckets, name) != nil {
+			delete(row.Buckets, name)
 		} else if err := clearSetting(&row, setting, cfg); err != nil {
 			return &PutTenantsResult{Err: err}
 		}
 	}
 	policy.Merge(&row, &op.Tenant, cfg)
-	if err := op.check(&row, cfg); err != nil {
+	if err := op.check(&row, cfg, s.featureLevel); err != nil {
 		return &PutTenantsResult{Err: err}
 	}
 	if plan := (TenantPolicy{ID: id, Plan: row.Plan}); row.Plan != "" && policy.TenantsEqual(row, *effectiveOverride(&plan, inPolicy)) {
@@ -224,7 +235,7 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 
 // check validates only the settings that the update touches. The others may refer to lanes and buckets of
 // an earlier policy, which must not fail the update.
-func (op *UpdateTenant) check(merged *TenantPolicy, cfg *PoolPolicy) *Error {
+func (op *UpdateTenant) check(merged *TenantPolicy, cfg *PoolPolicy, level FeatureLevel) *Error {
 	touched := op.Tenant
 	touched.Plan = cmp.Or(touched.Plan, cfg.PlanFor(merged.Plan)) // it decides the max_active that is inherited
 	if touched.MaxActive != 0 || touched.PreferredActive != nil || slices.Contains(op.Clear, "max_active") {
@@ -238,7 +249,11 @@ func (op *UpdateTenant) check(merged *TenantPolicy, cfg *PoolPolicy) *Error {
 		}
 		touched.Buckets[name] = merged.Buckets[name]
 	}
-	if bad := policy.CheckOverride(cfg, &touched, map[string]bool{}, true); len(bad) > 0 {
+	bad := level.checkOverride(cfg, &touched, map[string]bool{})
+	if level.has(keyCapacities) {
+		bad = append(bad, policy.CheckKeyCount(cfg, merged)...)
+	}
+	if len(bad) > 0 {
 		return &Error{Reason: InvalidField, Field: "tenant" + bad[0].Field, Message: bad[0].Message}
 	}
 	if n := len(merged.Buckets) + len(merged.LaneMaxActive); n > MaxTenantKeys {

@@ -119,7 +119,12 @@ func (s *usageService) ListBudgets(ctx context.Context, in *admitv1.ListBudgetsR
 		return nil, err
 	}
 	most, total := report.MostUsed(budgets(s.reads.replica, in.GetPool(), in.GetTenant()), limit)
-	return &admitv1.ListBudgetsResponse{Budgets: convert.WriteBudgets(most, ledger, now), Total: total, LogIndex: image.Header().Index, Age: old}, nil
+	out := &admitv1.ListBudgetsResponse{Budgets: convert.WriteBudgets(most, ledger, now), Total: total, LogIndex: image.Header().Index, Age: old}
+	if in.GetIncludeKeys() {
+		most, out.KeyTotal = report.MostUsed(keyBudgets(s.reads.replica, in.GetPool(), in.GetTenant()), limit)
+		out.KeyBudgets = convert.WriteBudgets(most, nil, now) // the ledger would give the pace of the whole tenant
+	}
+	return out, nil
 }
 
 // budgets yields a tenant's budgets, or else the pool's own and those that tenants have spent or reserved from. It reads a few
@@ -138,6 +143,24 @@ func budgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
 			})
 			for _, b := range list {
 				if (b.Tenant == tenant || b.Spent+b.Reserved > 0) && !yield(b) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// keyBudgets is budgets for the keys of one tenant, or of all.
+func keyBudgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
+	return func(yield func(admission.Budget) bool) {
+		var list []admission.Budget
+		var next admission.KeyPlace
+		for more := true; more; more = next != (admission.KeyPlace{}) {
+			replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) {
+				list, next = st.KeyBudgets(list[:0], at, pool, tenant, next)
+			})
+			for _, b := range list {
+				if !yield(b) {
 					return
 				}
 			}

@@ -295,7 +295,7 @@ func defaultLane(p *admission.PoolPolicy) string {
 func (e *effects) ownBuckets(id string, was, is admission.TenantPolicy) {
 	for _, b := range e.is.Buckets {
 		before, ok := bucketNamed(e.was, b.Name, b.Scope)
-		if !ok || b.Scope != admission.ScopeTenant {
+		if !ok || b.Scope == admission.ScopePool {
 			continue
 		}
 		own, had := ownNumbers(b, is.Buckets[b.Name]), ownNumbers(before, was.Buckets[b.Name])

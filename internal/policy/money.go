@@ -29,7 +29,7 @@ func amountFields(path, bucket string, capacity, refill **int64, money, refillMo
 func tenantAmounts(path string, t *admitv1.Tenant) (all []amountField) {
 	for _, name := range slices.Sorted(maps.Keys(t.GetBuckets())) {
 		if b := t.GetBuckets()[name]; b != nil {
-			all = append(all, amountFields(path+".buckets["+name+"]", name, &b.Capacity, &b.Refill, &b.Money, &b.RefillMoney)...)
+			all = append(all, amountFields(path+".buckets["+name+"]", OverriddenBucket(name), &b.Capacity, &b.Refill, &b.Money, &b.RefillMoney)...)
 		}
 	}
 	return all
@@ -59,6 +59,9 @@ func eachAmount(p *admitv1.Policy, visit func(f amountField, money bool)) {
 		}
 	}
 }
+
+// OverriddenBucket returns the bucket of a name in a tenant's buckets, which is BUCKET or BUCKET/VALUE.
+func OverriddenBucket(name string) string { return admission.OverriddenBucket(name) }
 
 // MoneyBuckets returns the names of a pool's buckets that count money.
 func MoneyBuckets(pool *admitv1.Pool) map[string]bool {

@@ -17,6 +17,7 @@ import (
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/node"
 	"github.com/admitd/admit/internal/proxy/spend"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 const (
@@ -91,6 +92,22 @@ func TestEachCallerHasAndReadsItsOwnBudget(t *testing.T) {
 	if strings.Contains(r.log.String(), "this KEY bucket") {
 		t.Errorf("the log has a false warning:\n%s", &r.log)
 	}
+}
+
+func TestOneCallersBudgetCanBeRaised(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, callerBudgets, tenTokens)
+	r.start(callerSettings + "keys_file: " + r.file("keys", namedKey("a", "a1", "tenant=acme")+namedKey("b", "b1", "tenant=acme")))
+	raised := &admitv1.Tenant{Id: "acme", Buckets: map[string]*admitv1.BucketOverride{"own/key:a": {Money: "6.00"}}}
+	_, err := r.admit.Policy().UpdateTenant(t.Context(), &admitv1.UpdateTenantRequest{Pool: "p", Tenant: raised})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		r.want(r.complete("a1"), http.StatusOK, "")
+	}
+	r.wantBudgets("a1", "team 50-4.5-0=45.5; own 6-4.5-0=1.5; spend 4.5/4.5")
+	r.wantBudgets("b1", "team 50-4.5-0=45.5; own 3-0-0=3; spend 4.5/0")
 }
 
 func TestTheBudgetPathShowsOnlyWhatIsTheCallers(t *testing.T) {

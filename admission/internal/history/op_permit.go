@@ -55,10 +55,12 @@ func (g *Generator) acquire() *admission.Acquire {
 func (g *Generator) keys() admission.Keys {
 	keys := map[string]string{}
 	for _, name := range []string{"user", "ip"}[:pick(g, "keys", 1, 1, 2, 0)] {
-		keys[name] = pick(g, "value", "u", "u", "v=1:,")
+		keys[name] = g.keyValue()
 	}
 	return admission.NewKeys(keys)
 }
+
+func (g *Generator) keyValue() string { return pick(g, "value", "u", "u", "v=1:,") }
 
 func (g *Generator) maxHold() time.Duration {
 	if !g.sometimes(Holds, 4, "has max_hold") {

@@ -361,8 +361,27 @@ func (g *Generator) tenantPolicy(p *admission.PoolPolicy, id string) admission.T
 		if id != "" && b.Scope == admission.ScopeTenant && g.oneIn(2, "own bucket") {
 			t.Buckets = with(t.Buckets, b.Name, g.bucketOverride(b))
 		}
+		if id != "" && b.Scope == admission.ScopeKey && g.level >= admission.Level6 {
+			g.addKeyCapacities(&t, b)
+		}
 	}
 	return t
+}
+
+// addKeyCapacities draws capacities for all of a tenant's or plan's keys in a bucket, and for one of a tenant's.
+func (g *Generator) addKeyCapacities(t *admission.TenantPolicy, b admission.BucketPolicy) {
+	if b.Refill > 0 || b.AdaptiveMin > 0 {
+		return
+	}
+	names := []string{b.Name}
+	if !slices.Contains(plans, t.ID) {
+		names = append(names, b.Name+"/"+g.keyValue())
+	}
+	for _, name := range names {
+		if g.oneIn(2, "own key capacity") {
+			t.Buckets = with(t.Buckets, name, admission.BucketOverride{Capacity: pick[int64](g, "key capacity", 1, 2, 4, 12)})
+		}
+	}
 }
 
 func (g *Generator) bucketOverride(b admission.BucketPolicy) admission.BucketOverride {

@@ -7,14 +7,18 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// Numbers is the TENANT buckets with one tenant's numbers. It is immutable, so tenants share it.
-type Numbers struct{ specs []*spec }
+// Numbers is the TENANT and KEY buckets with one tenant's numbers. It is immutable, so tenants share it.
+type Numbers struct {
+	specs []*spec
+	// keys has only the KEY buckets and keys with a capacity of their own.
+	keys map[ownKey]*spec
+}
 
 // TenantNumbers returns the buckets of a tenant with these overrides. It skips those that do not suit
 // their bucket. It is valid until the next Configure or Restore.
 func (s *Set) TenantNumbers(overrides map[string]policy.BucketOverride) Numbers {
 	if len(overrides) == 0 {
-		return Numbers{s.tenant}
+		return Numbers{specs: s.tenant}
 	}
 	specs := slices.Clone(s.tenant)
 	for i, b := range specs {
@@ -22,7 +26,7 @@ func (s *Set) TenantNumbers(overrides map[string]policy.BucketOverride) Numbers 
 			specs[i] = b.override(o)
 		}
 	}
-	return Numbers{specs}
+	return Numbers{specs, s.keySpecs(overrides)}
 }
 
 // Account is the state of one tenant's TENANT buckets.

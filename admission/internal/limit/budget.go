@@ -1,8 +1,12 @@
 package limit
 
 import (
+	"cmp"
+	"iter"
 	"slices"
+	"strings"
 
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/packed"
 	"github.com/admitd/admit/admission/internal/policy"
 )
@@ -16,6 +20,29 @@ func (s *spec) isBudget() bool {
 
 // HasTenantBudget reports whether a TENANT bucket is a budget.
 func (s *Set) HasTenantBudget() bool { return slices.ContainsFunc(s.tenant, (*spec).isBudget) }
+
+// BudgetKeys yields the stored keys of the KEY buckets that are budgets, from a place on: by bucket, and then in
+// the order of its table.
+func (s *Set) BudgetKeys(from KeyPlace) iter.Seq[KeyPlace] {
+	return func(yield func(KeyPlace) bool) {
+		more := true
+		for _, b := range slices.SortedFunc(slices.Values(s.keyed), func(a, b *spec) int { return cmp.Compare(a.name, b.name) }) {
+			if !more || b.name < from.Bucket || !b.isBudget() {
+				continue
+			}
+			var first keyRow
+			if b.name == from.Bucket {
+				first.name = keyName(from.Tenant, from.Value)
+				first.hash = hashKey(first.name)
+			}
+			collection.Ascend(b.keys.rows, first, func(row keyRow) bool {
+				tenant, value, _ := strings.Cut(row.name, keySeparator)
+				more = yield(KeyPlace{b.name, tenant, value})
+				return more
+			})
+		}
+	}
+}
 
 // OneShotMeters returns the distinct meters of the one_shot buckets, with "" for those that have none.
 func (s *Set) OneShotMeters() (meters []string) {

@@ -43,7 +43,7 @@ func (c *Cursor) Next() bool {
 		s := v.set.keyed[shift(&c.left.keyed)]
 		c.Bucket = Bucket{now: v.now}
 		if value, ok := c.usage.Keys.Get(s.key); ok && c.selects(s, &c.usage, nil) {
-			c.loadKey(keyName(v.tenant, value))
+			c.loadTenantKey(v, value)
 			return true
 		}
 	}

@@ -50,6 +50,8 @@ type Rules struct {
 	JudgeSignalShare, PauseDeadKeys bool
 	// LeaveIdleKeys lets only use renew a learned limit, and a policy edit skip the keys that it does not change.
 	LeaveIdleKeys bool
+	// KeyCapacities applies a tenant's overrides to KEY buckets.
+	KeyCapacities bool
 }
 
 // NewSet returns a set without buckets.

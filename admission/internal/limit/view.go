@@ -62,7 +62,7 @@ func (v View) Lookup(name, value string) (b Bucket, ok bool) {
 	b.spec, b.now, b.lanes = s, v.now, v.lanes
 	switch s.scope {
 	case policy.ScopeKey:
-		b.loadKey(keyName(v.tenant, value))
+		b.loadTenantKey(&v, value)
 	case policy.ScopeTenant:
 		if v.numbers.specs == nil {
 			return b, false
@@ -152,7 +152,7 @@ func (v *View) eachKey(indexes []uint16, u *Usage, f *filter, yield func(Bucket)
 		if f != nil && f.named {
 			b.loadKey(keyName("", f.key))
 		} else if value, ok := u.Keys.Get(s.key); ok {
-			b.loadKey(keyName(v.tenant, value))
+			b.loadTenantKey(v, value)
 		} else {
 			continue
 		}

@@ -49,7 +49,9 @@ type checker struct {
 	fewBuckets bool
 	// plainOneShots refuses a meter on a one_shot bucket, as feature levels below 6 do.
 	plainOneShots bool
-	found         []Violation
+	// uniformKeys refuses overrides of KEY buckets, likewise.
+	uniformKeys bool
+	found       []Violation
 }
 
 // Validate returns every rule that the policy breaks, each with the path of the
@@ -63,14 +65,14 @@ func (p Policy) Validate() []Violation {
 }
 
 // Check is Validate in the frozen wording that results use; see Reworded.
-func Check(p Policy, extendedIDs, manyBuckets, meteredOneShots bool) []Violation {
-	return (&checker{extendedIDs: extendedIDs, fewBuckets: !manyBuckets, plainOneShots: !meteredOneShots}).policy(p)
+func Check(p Policy, extendedIDs, manyBuckets, meteredOneShots, keyCapacities bool) []Violation {
+	return (&checker{extendedIDs: extendedIDs, fewBuckets: !manyBuckets, plainOneShots: !meteredOneShots, uniformKeys: !keyCapacities}).policy(p)
 }
 
 // CheckOverride checks one tenant's settings against a pool, in the frozen wording. Its paths
 // are relative to the tenant. It adds the ID to seen, and reports one that is there already.
-func CheckOverride(p *Pool, t *Tenant, seen map[string]bool, extendedIDs bool) []Violation {
-	c := checker{extendedIDs: extendedIDs}
+func CheckOverride(p *Pool, t *Tenant, seen map[string]bool, extendedIDs, keyCapacities bool) []Violation {
+	c := checker{extendedIDs: extendedIDs, uniformKeys: !keyCapacities}
 	c.tenantOverride("", p, t, seen)
 	return c.found
 }

@@ -84,8 +84,14 @@ func (c *checker) tenantOverride(at string, p *Pool, t *Tenant, ids map[string]b
 
 func (c *checker) bucketOverrides(at string, p *Pool, t *Tenant) {
 	for _, name := range collection.SortedKeys(t.Buckets) {
-		c.bucketOverride(at+".buckets["+name+"]", p, name, t.Buckets[name])
+		field := at + ".buckets[" + name + "]"
+		if b := KeyBucket(p.Buckets, name); b != nil && !c.uniformKeys {
+			c.keyCapacity(field, p, b, t, name)
+		} else {
+			c.bucketOverride(field, p, name, t.Buckets[name])
+		}
 	}
+	c.keyCount(at, p, t)
 }
 
 // tenant checks the settings other than buckets. inheritedMax is the max_active that applies if t has none.

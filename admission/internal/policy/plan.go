@@ -49,7 +49,8 @@ func LayerBuckets(buckets []Bucket, plan, own map[string]BucketOverride) map[str
 	both := maps.Clone(plan)
 	for _, name := range collection.SortedKeys(own) {
 		o, base := own[name], plan[name]
-		i := slices.IndexFunc(buckets, func(b Bucket) bool { return b.Name == name })
+		bucket, _, _ := SplitKey(name)
+		i := slices.IndexFunc(buckets, func(b Bucket) bool { return b.Name == bucket })
 		switch {
 		case i < 0 || !o.suits(&buckets[i]) || o == BucketOverride{}:
 		case o.Blocked:
@@ -62,5 +63,8 @@ func LayerBuckets(buckets []Bucket, plan, own map[string]BucketOverride) map[str
 }
 
 func (o BucketOverride) suits(b *Bucket) bool {
+	if b.Scope == ScopeKey {
+		return OnlyCapacity(o)
+	}
 	return OverrideFits(o, b.Blocked, b.OneShot || b.Concurrent || b.Calendar.Window != 0) && !(b.Sliding && o.Refill != 0)
 }

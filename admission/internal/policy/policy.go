@@ -217,7 +217,7 @@ type Tenant struct {
 	Plan string
 }
 
-// BucketOverride is one tenant's settings for a TENANT bucket.
+// BucketOverride is one tenant's settings for a TENANT bucket, or its capacity in a KEY bucket.
 type BucketOverride struct {
 	Capacity int64
 	Refill   int64

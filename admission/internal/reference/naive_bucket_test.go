@@ -55,12 +55,14 @@ type naiveTerms struct {
 	// adaptiveMin is 0 unless it is adaptive. shared means that its scope is POOL.
 	adaptiveMin int64
 	shared      bool
+	// ofKey means that the capacity is that of one key.
+	ofKey bool
 }
 
 // bucketTerms are the terms of the pool's i-th bucket for a tenant.
 func (p *naivePool) bucketTerms(i int, tenant string) naiveTerms {
 	b := p.policy.Buckets[i]
-	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding, b.Concurrent, b.AdaptiveMin, b.Scope == admission.ScopePool}
+	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding, b.Concurrent, b.AdaptiveMin, b.Scope == admission.ScopePool, false}
 	if b.Scope != admission.ScopeTenant {
 		return terms
 	}
@@ -92,6 +94,9 @@ func (b *naiveBucket) missingAt(terms naiveTerms, at admission.Instant) *big.Rat
 	}
 	if terms.calendar != nil && at >= terms.calendar.endsAt {
 		return new(big.Rat)
+	}
+	if counted := b.countedExcess(terms); counted > 0 {
+		return new(big.Rat).Add(b.missing, rat(counted))
 	}
 	elapsed := at.Sub(max(b.at, b.pausedUntil))
 	if b.byHand || elapsed <= 0 || b.missing.Sign() == 0 || !terms.refills() {
@@ -139,7 +144,7 @@ func (b *naiveBucket) used(terms naiveTerms, at admission.Instant) int64 {
 // allUsed adds the excess, which ends with its window.
 func (b *naiveBucket) allUsed(terms naiveTerms, at admission.Instant) int64 {
 	if used := b.used(terms, at); used > 0 {
-		return used + b.excess
+		return used + b.excess - b.countedExcess(terms)
 	}
 	return 0
 }
@@ -156,7 +161,8 @@ func (b *naiveBucket) settle(terms naiveTerms, at admission.Instant) {
 		b.slide(terms, at)
 		return
 	}
-	if b.missing, b.at = b.missingAt(terms, at), at; b.missing.Sign() == 0 {
+	b.missing, b.excess, b.at = b.missingAt(terms, at), b.excess-b.countedExcess(terms), at
+	if b.missing.Sign() == 0 {
 		b.excess = 0
 	}
 	for fence, low := range b.lows {

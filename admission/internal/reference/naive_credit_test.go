@@ -24,7 +24,7 @@ func (n *naive) credit(op *admission.CreditBucket, got *admission.CreditResult) 
 		return &admission.CreditResult{Err: &admission.Error{Reason: admission.InvalidField, Field: "key"}}
 	}
 	keys := admission.Keys(fmt.Sprintf("%s=%d:%s,", policy.Key, len(op.Key), op.Key))
-	b, terms := p.bucketFor(i, op.Tenant, keys), p.bucketTerms(i, op.Tenant)
+	b, terms := p.bucketFor(i, op.Tenant, keys), p.termsFor(i, op.Tenant, keys)
 	terms = b.limited(terms, 0, n.t)
 	returned := b.allUsed(terms, n.t) - b.lent
 	if !op.Fill {

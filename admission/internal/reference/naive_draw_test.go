@@ -26,7 +26,7 @@ type naiveDraw struct {
 
 // draw is what a demand asks of the i-th bucket.
 func (p *naivePool) draw(i int, d *naiveDemand, keys admission.Keys, asked int64, at admission.Instant) naiveDraw {
-	b := naiveDraw{p.bucketFor(i, d.tenant.id, keys), p.policy.Buckets[i], p.bucketTerms(i, d.tenant.id), at, asked, 0, 0}
+	b := naiveDraw{p.bucketFor(i, d.tenant.id, keys), p.policy.Buckets[i], p.termsFor(i, d.tenant.id, keys), at, asked, 0, 0}
 	if b.terms = b.limited(b.terms, asked, at); b.shared() {
 		b.leave, b.pause = p.leave(d.lane, b.policy.Name), b.lanePause(p.downTo(d.lane), at)
 	}

@@ -62,7 +62,7 @@ func (n *naive) grant(p *naivePool, of *naiveDemand, want naiveWant) *naivePermi
 			continue
 		}
 		b, amount := permit.bucket(i), want.tokens(policy)
-		b.take(p.bucketTerms(i, permit.tenant), n.t, amount)
+		b.take(p.termsFor(i, permit.tenant, permit.want.keys), n.t, amount)
 		b.written(n.t)
 		if terms := p.bucketTerms(i, permit.tenant); !policy.PerPermit || time.Duration(terms.refill)*100*time.Microsecond <= terms.period {
 			b.lows[permit.fence] = b.missing

@@ -112,6 +112,9 @@ func (n *naive) changeKeys(old, now *naivePool) {
 			k.missing = new(big.Rat)
 		}
 		if was != terms {
+			if was.calendar != nil { // it may have had a higher capacity
+				k.mostUsed = k.used(was, n.t)
+			}
 			k.change(was, terms, n.t, false)
 			k.mostUsed = 0
 		}
@@ -159,4 +162,32 @@ func (p *naivePool) keyUse() []admission.LimitUse {
 // backsOff reports whether a key is paused, or its next pause would be longer than the first.
 func (k *naiveKey) backsOff(terms naiveTerms, at admission.Instant) bool {
 	return k.paused(at) || k.throttles > 0 && at < k.pausedUntil.Add(orElse(terms.period, time.Minute))
+}
+
+// termsFor is bucketTerms for a request with keys.
+func (p *naivePool) termsFor(i int, tenant string, keys admission.Keys) naiveTerms {
+	terms := p.bucketTerms(i, tenant)
+	if b := p.policy.Buckets[i]; b.Scope == admission.ScopeKey {
+		own := p.terms(tenant).Buckets
+		terms.capacity = orElse(own[b.Name+"/"+keyValues(keys)[b.Key]].Capacity, orElse(own[b.Name].Capacity, b.Capacity))
+		terms.ofKey = true
+	}
+	return terms
+}
+
+// keyBucket is the KEY bucket that a name in an override is for, or nil.
+func (p *naivePool) keyBucket(name string) *admission.BucketPolicy {
+	name, _, _ = strings.Cut(name, "/")
+	if i := p.bucketNamed(name); i >= 0 && p.policy.Buckets[i].Scope == admission.ScopeKey {
+		return &p.policy.Buckets[i]
+	}
+	return nil
+}
+
+// countedExcess is the part of a key's excess that is within the debt limit of its current capacity.
+func (b *naiveBucket) countedExcess(terms naiveTerms) int64 {
+	if !terms.ofKey || terms.calendar == nil || b.excess == 0 || b.missing.Sign() == 0 {
+		return 0
+	}
+	return min(b.excess, max(2*terms.capacity-ceil(b.missing), 0))
 }

@@ -211,7 +211,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		throttled = narrowest
 	}
 	for _, i := range throttled {
-		terms := p.pool.bucketTerms(i, p.tenant)
+		terms := p.pool.termsFor(i, p.tenant, p.want.keys)
 		p.pausedBy(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
 	for i, b := range p.pool.policy.Buckets {

@@ -41,6 +41,11 @@ func (n *naive) tenantStatus(at admission.Instant, p *naivePool, tenant string) 
 			s.Buckets = append(s.Buckets, p.tenant(tenant).buckets[i].health(policy.Name, terms, at))
 		}
 	}
+	for name, own := range p.terms(tenant).Buckets {
+		if p.keyBucket(name) != nil {
+			share.Buckets[name] = own
+		}
+	}
 	s.Share = share
 	s.PausedGroups = p.listGroups(tenant) // a history has too few groups for any to be left out
 	slices.SortStableFunc(s.PausedGroups, func(a, b admission.PausedGroup) int { return cmp.Compare(b.Queued, a.Queued) })

@@ -103,7 +103,7 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 		if !charged {
 			continue
 		}
-		terms := p.pool.bucketTerms(i, p.tenant)
+		terms := p.pool.termsFor(i, p.tenant, p.want.keys)
 		if op.Observed != "" || c.estimated && (op.ActualCost != admission.Absent || op.ActualCosts != "" || op.Unbilled || p.idle(op)) {
 			c.bucket.written(n.t)
 		}
@@ -173,7 +173,7 @@ func (n *naive) lower(p *naivePermit, op *admission.Renew) {
 		p.charged[j].amount = to
 		for i, b := range p.pool.policy.Buckets {
 			if p.bucket(i) == c.bucket && !p.over(c) && !b.Concurrent {
-				c.bucket.refund(p.pool.bucketTerms(i, p.tenant), n.t, p.granted, p.grantFence(), c.amount-to)
+				c.bucket.refund(p.pool.termsFor(i, p.tenant, p.want.keys), n.t, p.granted, p.grantFence(), c.amount-to)
 			}
 		}
 	}
@@ -193,7 +193,7 @@ func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly b
 		if delete(unused, b.Name); p.over(c) {
 			continue
 		}
-		terms := p.pool.bucketTerms(i, p.tenant)
+		terms := p.pool.termsFor(i, p.tenant, p.want.keys)
 		c.bucket.settle(terms, n.t)
 		if terms.sliding {
 			c.bucket.observeSliding(terms, n.t, p.granted, left)

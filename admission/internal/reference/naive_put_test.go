@@ -127,9 +127,12 @@ func (p *naivePool) takes(lane string) bool {
 // fits is what misfit says of numbers that fit.
 const fits = "-"
 
-// misfit is the field of a tenant's own numbers that does not fit the TENANT bucket
+// misfit is the field of a tenant's own numbers that does not fit the bucket
 // of that name, empty if all of them don't.
 func (p *naivePool) misfit(name string, o admission.BucketOverride) string {
+	if b := p.keyBucket(name); b != nil && b.Refill == 0 && b.AdaptiveMin == 0 && !b.Blocked && o == (admission.BucketOverride{Capacity: o.Capacity}) {
+		return fits
+	}
 	for _, b := range p.policy.Buckets {
 		if b.Name != name || b.Scope != admission.ScopeTenant {
 			continue

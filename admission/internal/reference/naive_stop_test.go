@@ -89,7 +89,7 @@ func (n *naive) settleLate(e naiveEnded, op *admission.Release) bool {
 	tracked := t.known && !t.spare || pool.refused(t.id) == nil && !n.full(pool, t.id, pool.terms(t.id).Lane)
 	for i, b := range pool.policy.Buckets {
 		if c, ok := p.chargeIn(i); ok && c.estimated && !b.Concurrent && !p.over(c) && (tracked || b.Scope == admission.ScopePool) {
-			terms := pool.bucketTerms(i, t.id)
+			terms := pool.termsFor(i, t.id, p.want.keys)
 			more := p.owed(bill, c, terms) - p.owed(p.bill, c, terms) - p.surplus[b.Name]
 			p.surplus[b.Name] = 0
 			if !terms.fixed() {

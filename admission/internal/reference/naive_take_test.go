@@ -209,7 +209,7 @@ func (n *naive) levels(at admission.Instant, op *admission.Take) [][]admission.T
 
 // levelOf is how the i-th bucket stands for a request.
 func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission.Keys, charge int64, at admission.Instant) admission.TakeLevel {
-	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.bucketTerms(i, tenant)
+	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.termsFor(i, tenant, keys)
 	terms = b.limited(terms, charge, at)
 	level := admission.TakeLevel{
 		Bucket: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Refill: terms.refill, Period: terms.period,

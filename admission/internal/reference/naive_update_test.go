@@ -50,7 +50,7 @@ func (n *naive) updateTenant(op *admission.UpdateTenant) *admission.PutTenantsRe
 	maps.Copy(row.Buckets, old.Buckets)
 	for _, setting := range op.Clear {
 		if name, ok := strings.CutPrefix(setting, "buckets."); ok {
-			if _, had := row.Buckets[name]; !had && p.misfit(name, admission.BucketOverride{Blocked: true}) != fits {
+			if _, had := row.Buckets[name]; !had && p.keyBucket(name) == nil && p.misfit(name, admission.BucketOverride{Blocked: true}) != fits {
 				return invalid("clear")
 			}
 			delete(row.Buckets, name)

@@ -69,7 +69,7 @@ func readBudgets(ctx context.Context, c *client.Client, q *Query) ([]Budget, err
 	return budgets, nil
 }
 
-// explain adds a KEY bucket to known, with the others of its category. ListBudgets has no KEY buckets.
+// explain adds a KEY bucket to known, with the others of its category. ListBudgets would read every key.
 func explain(ctx context.Context, c *client.Client, q *Query, b *admitv1.Bucket, known map[string]*admitv1.Limit) error {
 	if known[b.GetName()] != nil {
 		return nil

@@ -43,6 +43,8 @@ type Event struct {
 	//	admit.key.resumed       the same, after a success or a Resume
 	//	admit.budget.warning    the budget, of which 80% is spent
 	//	admit.budget.spent      the budget
+	//	admit.key_budget.warning, admit.key_budget.spent
+	//	                        the same for one key of a KEY bucket, as BUCKET/VALUE
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	// The tenant. Empty for an event of the whole pool.
 	Tenant string `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`

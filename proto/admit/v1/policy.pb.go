@@ -1665,7 +1665,8 @@ type Tenant struct {
 	MaxActive *int64 `protobuf:"varint,4,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
 	// The lane for requests without a category. Defaults to the lowest.
 	Lane string `protobuf:"bytes,5,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Overrides for TENANT buckets, by name. Not allowed in defaults; configure the bucket instead.
+	// Overrides for TENANT buckets, by name. Not allowed in defaults; configure the bucket instead. From feature level 6,
+	// also the capacity in a KEY bucket: `NAME` for each of the tenant's keys, and `NAME/VALUE` for one.
 	Buckets map[string]*BucketOverride `protobuf:"bytes,6,rep,name=buckets,proto3" json:"buckets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Per lane, the maximum permits the tenant may hold in that lane and lower lanes combined, 1 to 2^31. Omitted
 	// lanes have no cap.
@@ -1762,7 +1763,7 @@ func (x *Tenant) GetPlan() string {
 	return ""
 }
 
-// BucketOverride overrides a TENANT bucket's settings for one tenant.
+// BucketOverride overrides a TENANT bucket's settings, or a KEY bucket's capacity, for one tenant.
 type BucketOverride struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Bucket. Defaults to the bucket's value.

@@ -644,7 +644,9 @@ type ListBudgetsRequest struct {
 	// The most budgets to return, 1 to 1000. 0 means 100.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Read local state without contacting the leader.
-	Stale         bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Also return `key_budgets`. This reads every key of the pool's KEY budgets.
+	IncludeKeys   bool `protobuf:"varint,5,opt,name=include_keys,json=includeKeys,proto3" json:"include_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -707,17 +709,29 @@ func (x *ListBudgetsRequest) GetStale() bool {
 	return false
 }
 
+func (x *ListBudgetsRequest) GetIncludeKeys() bool {
+	if x != nil {
+		return x.IncludeKeys
+	}
+	return false
+}
+
 // ListBudgetsResponse has the most used budgets.
 type ListBudgetsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The budgets, by the fraction that is spent.
+	// The POOL and TENANT budgets, by the fraction that is spent.
 	Budgets []*Budget `protobuf:"bytes,1,rep,name=budgets,proto3" json:"budgets,omitempty"`
 	// How many there are without `limit`.
 	Total int64 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
 	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// With `stale`: time since the node last got the leader's log index.
-	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	// With `include_keys`: up to `limit` budgets of keys that have spent or reserved anything, in the
+	// same order. They have no `runs_out_at`.
+	KeyBudgets []*Budget `protobuf:"bytes,5,rep,name=key_budgets,json=keyBudgets,proto3" json:"key_budgets,omitempty"`
+	// How many of those there are without `limit`.
+	KeyTotal      int64 `protobuf:"varint,6,opt,name=key_total,json=keyTotal,proto3" json:"key_total,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,6 +794,20 @@ func (x *ListBudgetsResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
+func (x *ListBudgetsResponse) GetKeyBudgets() []*Budget {
+	if x != nil {
+		return x.KeyBudgets
+	}
+	return nil
+}
+
+func (x *ListBudgetsResponse) GetKeyTotal() int64 {
+	if x != nil {
+		return x.KeyTotal
+	}
+	return 0
+}
+
 // Budget is the status of one budget.
 type Budget struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -804,8 +832,12 @@ type Budget struct {
 	Waiting int64 `protobuf:"varint,9,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	// Up to five of their tenants.
 	WaitingTenants []string `protobuf:"bytes,10,rep,name=waiting_tenants,json=waitingTenants,proto3" json:"waiting_tenants,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// In `key_budgets`: the name of the request key, such as `user`.
+	Key string `protobuf:"bytes,11,opt,name=key,proto3" json:"key,omitempty"`
+	// In `key_budgets`: its value.
+	KeyValue      string `protobuf:"bytes,12,opt,name=key_value,json=keyValue,proto3" json:"key_value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Budget) Reset() {
@@ -908,6 +940,20 @@ func (x *Budget) GetWaitingTenants() []string {
 	return nil
 }
 
+func (x *Budget) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Budget) GetKeyValue() string {
+	if x != nil {
+		return x.KeyValue
+	}
+	return ""
+}
+
 var File_admit_v1_usage_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_usage_service_proto_rawDesc = "" +
@@ -987,17 +1033,21 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\x03row\x18\x01 \x01(\v2\x12.admit.v1.UsageRowR\x03row\x12*\n" +
 	"\abudgets\x18\x02 \x03(\v2\x10.admit.v1.BudgetR\abudgets\x12/\n" +
 	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12'\n" +
-	"\x0fskipped_budgets\x18\x04 \x03(\tR\x0eskippedBudgets\"l\n" +
+	"\x0fskipped_budgets\x18\x04 \x03(\tR\x0eskippedBudgets\"\x8f\x01\n" +
 	"\x12ListBudgetsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12\x14\n" +
-	"\x05stale\x18\x04 \x01(\bR\x05stale\"\xa1\x01\n" +
+	"\x05stale\x18\x04 \x01(\bR\x05stale\x12!\n" +
+	"\finclude_keys\x18\x05 \x01(\bR\vincludeKeys\"\xf1\x01\n" +
 	"\x13ListBudgetsResponse\x12*\n" +
 	"\abudgets\x18\x01 \x03(\v2\x10.admit.v1.BudgetR\abudgets\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x03R\x05total\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xd4\x02\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\x121\n" +
+	"\vkey_budgets\x18\x05 \x03(\v2\x10.admit.v1.BudgetR\n" +
+	"keyBudgets\x12\x1b\n" +
+	"\tkey_total\x18\x06 \x01(\x03R\bkeyTotal\"\x83\x03\n" +
 	"\x06Budget\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1009,7 +1059,9 @@ const file_admit_v1_usage_service_proto_rawDesc = "" +
 	"\breserved\x18\b \x01(\x03R\breserved\x12\x18\n" +
 	"\awaiting\x18\t \x01(\x03R\awaiting\x12'\n" +
 	"\x0fwaiting_tenants\x18\n" +
-	" \x03(\tR\x0ewaitingTenants2\xec\x01\n" +
+	" \x03(\tR\x0ewaitingTenants\x12\x10\n" +
+	"\x03key\x18\v \x01(\tR\x03key\x12\x1b\n" +
+	"\tkey_value\x18\f \x01(\tR\bkeyValue2\xec\x01\n" +
 	"\fUsageService\x12A\n" +
 	"\bGetUsage\x12\x19.admit.v1.GetUsageRequest\x1a\x1a.admit.v1.GetUsageResponse\x12J\n" +
 	"\vListBudgets\x12\x1c.admit.v1.ListBudgetsRequest\x1a\x1d.admit.v1.ListBudgetsResponse\x12M\n" +
@@ -1061,19 +1113,20 @@ var file_admit_v1_usage_service_proto_depIdxs = []int32{
 	15, // 10: admit.v1.CorrectUsageResponse.decided:type_name -> admit.v1.LogPosition
 	7,  // 11: admit.v1.ListBudgetsResponse.budgets:type_name -> admit.v1.Budget
 	14, // 12: admit.v1.ListBudgetsResponse.age:type_name -> google.protobuf.Duration
-	16, // 13: admit.v1.Budget.resets_at:type_name -> google.protobuf.Timestamp
-	16, // 14: admit.v1.Budget.runs_out_at:type_name -> google.protobuf.Timestamp
-	0,  // 15: admit.v1.UsageService.GetUsage:input_type -> admit.v1.GetUsageRequest
-	5,  // 16: admit.v1.UsageService.ListBudgets:input_type -> admit.v1.ListBudgetsRequest
-	3,  // 17: admit.v1.UsageService.CorrectUsage:input_type -> admit.v1.CorrectUsageRequest
-	1,  // 18: admit.v1.UsageService.GetUsage:output_type -> admit.v1.GetUsageResponse
-	6,  // 19: admit.v1.UsageService.ListBudgets:output_type -> admit.v1.ListBudgetsResponse
-	4,  // 20: admit.v1.UsageService.CorrectUsage:output_type -> admit.v1.CorrectUsageResponse
-	18, // [18:21] is the sub-list for method output_type
-	15, // [15:18] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	7,  // 13: admit.v1.ListBudgetsResponse.key_budgets:type_name -> admit.v1.Budget
+	16, // 14: admit.v1.Budget.resets_at:type_name -> google.protobuf.Timestamp
+	16, // 15: admit.v1.Budget.runs_out_at:type_name -> google.protobuf.Timestamp
+	0,  // 16: admit.v1.UsageService.GetUsage:input_type -> admit.v1.GetUsageRequest
+	5,  // 17: admit.v1.UsageService.ListBudgets:input_type -> admit.v1.ListBudgetsRequest
+	3,  // 18: admit.v1.UsageService.CorrectUsage:input_type -> admit.v1.CorrectUsageRequest
+	1,  // 19: admit.v1.UsageService.GetUsage:output_type -> admit.v1.GetUsageResponse
+	6,  // 20: admit.v1.UsageService.ListBudgets:output_type -> admit.v1.ListBudgetsResponse
+	4,  // 21: admit.v1.UsageService.CorrectUsage:output_type -> admit.v1.CorrectUsageResponse
+	19, // [19:22] is the sub-list for method output_type
+	16, // [16:19] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_usage_service_proto_init() }

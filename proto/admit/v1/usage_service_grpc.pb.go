@@ -37,7 +37,7 @@ type UsageServiceClient interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
 	// (USAGE_DISABLED), RESOURCE_EXHAUSTED (OVERLOADED).
 	GetUsage(ctx context.Context, in *GetUsageRequest, opts ...grpc.CallOption) (*GetUsageResponse, error)
-	// ListBudgets lists budgets, the most used first. A budget is a POOL or TENANT bucket
+	// ListBudgets lists budgets, the most used first. A budget is a bucket
 	// that is one_shot, or has a window of an hour or more.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).
@@ -101,7 +101,7 @@ type UsageServiceServer interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
 	// (USAGE_DISABLED), RESOURCE_EXHAUSTED (OVERLOADED).
 	GetUsage(context.Context, *GetUsageRequest) (*GetUsageResponse, error)
-	// ListBudgets lists budgets, the most used first. A budget is a POOL or TENANT bucket
+	// ListBudgets lists budgets, the most used first. A budget is a bucket
 	// that is one_shot, or has a window of an hour or more.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).

@@ -16,7 +16,7 @@ var pinnedDigests = map[reflect.Type]uint64{
 	reflect.TypeFor[admission.AcquireResult]():    0x916d4ce138da6ffb,
 	reflect.TypeFor[admission.CancelResult]():     0x3b034ca707020b3a,
 	reflect.TypeFor[admission.ConsumerResult]():   0x060c2d0e18a32647,
-	reflect.TypeFor[admission.CorrectionResult](): 0x1a0c39eab01ca369,
+	reflect.TypeFor[admission.CorrectionResult](): 0x13003831f781d8f6,
 	reflect.TypeFor[admission.CreditResult]():     0x5b9e0c61058d391d,
 	reflect.TypeFor[admission.DeadResult]():       0x624b5ba9fb4cc43a,
 	reflect.TypeFor[admission.LeaseShareResult](): 0xaaaa902b50ef7ecc,

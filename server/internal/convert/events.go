@@ -82,6 +82,7 @@ var builtInTypes = []string{
 	admission.EventEntryDead, admission.EventPermitExpired, admission.EventProviderPaused, admission.EventProviderResumed,
 	admission.EventLaneYielding, admission.EventLaneResumed, admission.EventPolicyChanged, admission.EventLimitChanged,
 	admission.EventBudgetWarning, admission.EventBudgetSpent, admission.EventKeyPaused, admission.EventKeyResumed,
+	admission.EventKeyBudgetWarning, admission.EventKeyBudgetSpent,
 }
 
 func matchesBuiltIn(pattern string) bool {

@@ -175,7 +175,7 @@ func ReadUpdateTenant(in *admitv1.UpdateTenantRequest) (*admission.UpdateTenant,
 		}
 	} else if c.Count("clear", len(in.GetClear()), admission.MaxTenantKeys) {
 		for _, setting := range in.GetClear() {
-			c.asciiID("clear", setting)
+			c.asciiID("clear", admission.OverriddenBucket(setting)) // a key's value can be any text
 		}
 	}
 	if err := c.Err(); err != nil {

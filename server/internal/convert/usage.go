@@ -159,7 +159,7 @@ func WriteBudgets(budgets []admission.Budget, ledger *admission.UsageLedger, now
 		out = append(out, &admitv1.Budget{
 			Bucket: b.Bucket, Tenant: b.Tenant, Capacity: b.Capacity, Spent: b.Spent, Money: admission.IsMoney(b.Meter),
 			ResetsAt: optionalWall(b.ResetsAt), RunsOutAt: optionalWall(report.RunsOut(&b, ledger, now)),
-			Reserved: b.Reserved, Waiting: b.Waiting, WaitingTenants: slices.Collect(b.Waiters.All()),
+			Reserved: b.Reserved, Waiting: b.Waiting, WaitingTenants: slices.Collect(b.Waiters.All()), Key: b.Key, KeyValue: b.KeyValue,
 		})
 	}
 	return out

@@ -43,7 +43,7 @@ func (m moneyBuckets) millionths(bucket, text, otherwise string) (int64, error) 
 		return 0, fmt.Errorf("%w, got %q", err, text)
 	}
 	names, err := m()
-	if err == nil && !names[bucket] {
+	if err == nil && !names[policy.OverriddenBucket(bucket)] {
 		err = fmt.Errorf("the pool has no bucket %.64q with the meter money; use %s", bucket, otherwise)
 	}
 	return n, err
@@ -55,7 +55,7 @@ func (m moneyBuckets) refuseCurrency(bucket, text, fix string) error {
 		return nil
 	}
 	names, err := m()
-	if names[bucket] {
+	if names[policy.OverriddenBucket(bucket)] {
 		err = fmt.Errorf("the bucket counts millionths, got %s; for currency units, write %s%s", text, fix, text)
 	}
 	return err

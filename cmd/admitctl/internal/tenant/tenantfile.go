@@ -88,7 +88,7 @@ func (m moneyBuckets) setMap(t *admitv1.Tenant, field protoreflect.Name, text st
 	}
 	t.Buckets = map[string]*admitv1.BucketOverride{}
 	for _, bucket := range strings.Fields(strings.ReplaceAll(spacedPunctuation.ReplaceAllString(text, "$1"), ";", " ")) {
-		name, numbers, ok := strings.Cut(bucket, ":")
+		name, numbers, ok := cutBucket(bucket)
 		if !ok || t.Buckets[name] != nil {
 			return errors.New("expected each bucket once, such as fair-use:capacity=100,refill=50 beta:blocked")
 		}

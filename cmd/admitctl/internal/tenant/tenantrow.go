@@ -127,6 +127,15 @@ func resetText(before, now, asked *admitv1.Tenant) string {
 	return strings.Join(lost, ", ")
 }
 
+// cutBucket splits a --bucket after the name. In BUCKET/VALUE, the value may have colons.
+func cutBucket(text string) (name, numbers string, ok bool) {
+	i := strings.LastIndex(text, ":")
+	if i < 0 || !strings.Contains(text[:i], "/") {
+		return strings.Cut(text, ":")
+	}
+	return text[:i], text[i+1:], true
+}
+
 // bucketOverride reads what follows the name in --bucket.
 func (m moneyBuckets) bucketOverride(bucket, numbers string) (*admitv1.BucketOverride, error) {
 	own := &admitv1.BucketOverride{}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -182,7 +181,7 @@ func (f *shareFlags) tenant(cmd *cobra.Command, id string, money moneyBuckets) (
 		}
 	}
 	for _, text := range f.buckets {
-		name, numbers, _ := strings.Cut(text, ":")
+		name, numbers, _ := cutBucket(text)
 		if t.Buckets == nil {
 			t.Buckets = map[string]*admitv1.BucketOverride{}
 		}

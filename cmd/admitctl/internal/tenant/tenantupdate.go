@@ -30,7 +30,11 @@ The result is a runtime override: later edits to the tenant's override in the po
 have no effect until "admitctl tenant unset".
 
 Blocking a bucket removes the tenant's limits for it; --clear bucket:NAME unblocks it.
-Needs feature level 2, and --plan level 5.`,
+
+In a KEY bucket, --bucket NAME:capacity=N sets the capacity of each of the tenant's keys,
+and --bucket NAME/VALUE:capacity=N that of one key.
+
+Needs feature level 2, --plan level 5, and a KEY bucket level 6.`,
 		Example: "  admitctl tenant update email acme --max-active 50\n  admitctl tenant update email acme --clear max-active",
 		Args:    cobra.ExactArgs(2),
 	}

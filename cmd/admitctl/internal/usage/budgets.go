@@ -2,6 +2,7 @@ package usage
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"math/big"
 
@@ -13,14 +14,17 @@ import (
 )
 
 func (a *app) budgetsCommand() *cobra.Command {
-	req := &admitv1.ListBudgetsRequest{}
+	req := &admitv1.ListBudgetsRequest{IncludeKeys: true}
 	cmd := &cobra.Command{
 		Use:   "budgets POOL",
 		Short: "Show how much of each budget is spent, and when it runs out",
 		Long: `List a pool's budgets, the most used first. A budget is a bucket that is
 one_shot, or has a window of an hour or more. RUNS-OUT assumes the pace of the
 last 7 days in the pool's usage ledger. RESERVED is what running work holds
-besides what is spent, and WAITING counts the requests that wait for its refunds.`,
+besides what is spent, and WAITING counts the requests that wait for its refunds.
+
+A second table has the budgets of keys, such as users, that have spent or
+reserved anything. In JSON they are key_budgets.`,
 		Example: "  admitctl budgets email --tenant acme",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -35,7 +39,13 @@ besides what is spent, and WAITING counts the requests that wait for its refunds
 		if shown := int64(len(resp.GetBudgets())); shown < resp.GetTotal() {
 			a.Say("showing %d of %d budgets", shown, resp.GetTotal())
 		}
-		return a.Print(resp, func(w io.Writer) { budgetTable(w, resp.GetBudgets()) })
+		if shown := int64(len(resp.GetKeyBudgets())); shown < resp.GetKeyTotal() {
+			a.Say("showing %d of %d budgets of keys", shown, resp.GetKeyTotal())
+		}
+		return a.Print(resp, func(w io.Writer) {
+			budgetTable(w, resp.GetBudgets())
+			keyBudgetTable(w, resp.GetKeyBudgets())
+		})
 	})
 	return cmd
 }
@@ -50,6 +60,20 @@ func budgetTable(w io.Writer, budgets []*admitv1.Budget) {
 			row(b.GetTenant(), b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()),
 				percentSpent(b), runsOut, cli.Moment(b.GetResetsAt()),
 				cli.Amount(b, b.GetReserved()), cli.WaitingText(b))
+		}
+	})
+}
+
+// keyBudgetTable starts each row with the key, so that a script that looks for a tenant's row does not match it.
+func keyBudgetTable(w io.Writer, budgets []*admitv1.Budget) {
+	if len(budgets) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	cli.Table(w, "KEY TENANT BUCKET SPENT CAPACITY USED RESETS RESERVED WAITING", func(row func(...any)) {
+		for _, b := range budgets {
+			row(b.GetKey()+"="+b.GetKeyValue(), b.GetTenant(), b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()),
+				percentSpent(b), cli.Moment(b.GetResetsAt()), cli.Amount(b, b.GetReserved()), b.GetWaiting())
 		}
 	})
 }

@@ -7,10 +7,19 @@ import { time } from "./rows.js";
 
 const columns = [{ name: "tenant" }, { name: "budget" }, { name: "used", class: "wide" }, { name: "spent", class: "n" }, { name: "runs out" }, { name: "resets" }];
 
-export const budgetsPart = ({ budgets, total }, forecasts) => budgets && part("budgets", "Budgets",
-  number(total) > budgets.length ? `the ${budgets.length} most used of ${count(total)}` : "most used first",
+const order = (shown, total) => number(total) > shown.length ? `the ${shown.length} most used of ${count(total)}` : "most used first";
+
+export const budgetsPart = ({ budgets, total }, forecasts) => budgets && part("budgets", "Budgets", order(budgets, total),
   table("Budgets", columns, budgets.map((b) => row(b, forecasts))),
   forecasts && h("p", { class: "note" }, "The dates assume the pace of the last 7 days."));
+
+export const keyBudgetsPart = ({ key_budgets, key_total }) => key_budgets && part("key-budgets", "Budgets by key", order(key_budgets, key_total),
+  table("Budgets by key", [{ name: "key" }, ...columns], key_budgets.map(keyRow)));
+
+function keyRow(b) {
+  const { key, cells } = row(b, false);
+  return { key: `${key} ${b.key_value}`, cells: [h("span", {}, h("small", {}, b.key + " "), h("bdi", {}, b.key_value)), ...cells] };
+}
 
 const reservedText = (b) => (b.reserved ? `, ${amount(b, b.reserved)} reserved` : "") + (b.waiting ? `, ${count(b.waiting)} waiting` : "");
 

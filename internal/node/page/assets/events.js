@@ -6,7 +6,8 @@ import { moment } from "./words.js";
 import { change } from "./adaptive.js";
 
 const tones = new Map([["admit.entry.dead", "bad"], ["admit.permit.expired", "warn"], ["admit.provider.paused", "warn"], ["admit.lane.yielding", "warn"],
-  ["admit.key.paused", "warn"], ["admit.budget.warning", "warn"], ["admit.budget.spent", "bad"]]);
+  ["admit.key.paused", "warn"], ["admit.budget.warning", "warn"], ["admit.budget.spent", "bad"],
+  ["admit.key_budget.warning", "warn"], ["admit.key_budget.spent", "bad"]]);
 
 // readEvents never fails: the rest of the page does not depend on it.
 export async function readEvents(pool, policy) {

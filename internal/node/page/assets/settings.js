@@ -5,6 +5,7 @@ import { h } from "./dom.js";
 import { count, number, period } from "./words.js";
 import { button, name } from "./actions.js";
 import { amountField, choiceField, exactAmount, secondsField } from "./fields.js";
+import { isMoney } from "./measures.js";
 import { withButtons } from "./rows.js";
 
 const updating = "PolicyService/UpdateTenant";
@@ -52,6 +53,19 @@ function bucketSetting(b, { share, own }, policy) {
   };
 }
 
+// keySettings are the capacities that the tenant has in KEY buckets, as BUCKET or BUCKET/VALUE. Only the policy has their unit.
+function keySettings({ buckets = {} }, policy) {
+  return Object.keys(buckets).sort().map((which) => {
+    const kind = policy?.buckets?.find((k) => k.scope === "KEY" && k.name === which.split("/")[0]);
+    const unit = { money: isMoney(kind?.meter) }, { capacity } = buckets[which];
+    return kind && {
+      label: "bucket " + which, value: exactAmount(unit, capacity) + (which === kind.name ? " for each " + kind.key : ""), clear: "buckets." + which,
+      setIn: (layer) => ownNumbers(layer, which).length > 0,
+      fields: () => ({ capacity: amountField("Capacity", unit, capacity) }), patch: (numbers) => ({ buckets: { [which]: numbers } }),
+    };
+  });
+}
+
 function bucketWords(b, { capacity, refill, period: every, blocked }) {
   if (blocked) return "blocked";
   const size = exactAmount(b, capacity);
@@ -67,6 +81,7 @@ function settingsOf(status, policy, lanes) {
   return [
     (s.plan || planNames(policy).length > 0) && planSetting(policy, s.plan),
     ...(status.buckets ?? []).map((b) => bucketSetting(b, status, policy)),
+    ...keySettings(s, policy),
     whole("max_active", "Permit limit"),
     ...Object.entries(s.lane_max_active ?? {}).map(([lane, cap]) => laneCap(lane, cap)),
     whole("preferred_active", "Entitled permits", 0n),

@@ -5,7 +5,7 @@ import { bar, fact, h, part } from "./dom.js";
 import { count, percent } from "./words.js";
 import { go, here } from "./route.js";
 import { chart } from "./chart.js";
-import { budgetsPart } from "./budgets.js";
+import { budgetsPart, keyBudgetsPart } from "./budgets.js";
 import { download } from "./csv.js";
 import { measuresOf } from "./measures.js";
 
@@ -22,7 +22,7 @@ function datesOf({ range, from, to }, today) {
 }
 
 export async function readUsage(route) {
-  const { pool, tenant } = route, budgets = await read("UsageService/ListBudgets", { pool, tenant, limit: 15 });
+  const { pool, tenant } = route, budgets = await read("UsageService/ListBudgets", { pool, tenant, limit: 15, include_keys: true });
   const get = (request) => read("UsageService/GetUsage", { pool, tenant, page_size: 10000, ...request });
   let all = await get().catch((failure) => failure.reason === "USAGE_DISABLED" ? null : Promise.reject(failure));
   if (!all) return { budgets };
@@ -65,7 +65,8 @@ export function usageView(_, { route, found }, act) {
   if (!found) return part("usage", "Usage", "", h("p", { class: "none" }, "Loading…"));
   if (found.failure) return part("usage", "Usage", "", toolbar(route, found, act), h("p", { class: "trouble", role: "alert" }, found.failure));
   const { dates, total, measure, model, by } = found;
-  if (!total) return [part("usage", "Usage", "", h("p", { class: "none" }, "Off. Add ", h("code", {}, "usage: {}"), " to the pool’s policy.")), budgetsPart(found.budgets, false)];
+  if (!total) return [part("usage", "Usage", "", h("p", { class: "none" }, "Off. Add ", h("code", {}, "usage: {}"), " to the pool’s policy.")),
+    budgetsPart(found.budgets, false), keyBudgetsPart(found.budgets)];
   const used = model.series.length > 0;
   return [
     part("usage", "Usage", `${dates.from_date} to ${dates.to_date}, ${found.time_zone}; refusals do not count`, toolbar(route, found, act),
@@ -81,6 +82,7 @@ export function usageView(_, { route, found }, act) {
       ]),
     used && h("div", { class: "tops", "data-key": "tops" }, [...found.tops].map(([name, rows]) => topPart(name, rows, measure, total))),
     budgetsPart(found.budgets, true),
+    keyBudgetsPart(found.budgets),
   ];
 }
 

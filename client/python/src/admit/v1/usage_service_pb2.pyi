@@ -166,31 +166,37 @@ class CorrectUsageResponse(_message.Message):
     def __init__(self, row: _Optional[_Union[UsageRow, _Mapping]] = ..., budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., skipped_budgets: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ListBudgetsRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "limit", "stale")
+    __slots__ = ("pool", "tenant", "limit", "stale", "include_keys")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     STALE_FIELD_NUMBER: _ClassVar[int]
+    INCLUDE_KEYS_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     limit: int
     stale: bool
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., limit: _Optional[int] = ..., stale: _Optional[bool] = ...) -> None: ...
+    include_keys: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., limit: _Optional[int] = ..., stale: _Optional[bool] = ..., include_keys: _Optional[bool] = ...) -> None: ...
 
 class ListBudgetsResponse(_message.Message):
-    __slots__ = ("budgets", "total", "log_index", "age")
+    __slots__ = ("budgets", "total", "log_index", "age", "key_budgets", "key_total")
     BUDGETS_FIELD_NUMBER: _ClassVar[int]
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     AGE_FIELD_NUMBER: _ClassVar[int]
+    KEY_BUDGETS_FIELD_NUMBER: _ClassVar[int]
+    KEY_TOTAL_FIELD_NUMBER: _ClassVar[int]
     budgets: _containers.RepeatedCompositeFieldContainer[Budget]
     total: int
     log_index: int
     age: _duration_pb2.Duration
-    def __init__(self, budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., total: _Optional[int] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    key_budgets: _containers.RepeatedCompositeFieldContainer[Budget]
+    key_total: int
+    def __init__(self, budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., total: _Optional[int] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., key_budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., key_total: _Optional[int] = ...) -> None: ...
 
 class Budget(_message.Message):
-    __slots__ = ("bucket", "tenant", "capacity", "spent", "money", "resets_at", "runs_out_at", "reserved", "waiting", "waiting_tenants")
+    __slots__ = ("bucket", "tenant", "capacity", "spent", "money", "resets_at", "runs_out_at", "reserved", "waiting", "waiting_tenants", "key", "key_value")
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
@@ -201,6 +207,8 @@ class Budget(_message.Message):
     RESERVED_FIELD_NUMBER: _ClassVar[int]
     WAITING_FIELD_NUMBER: _ClassVar[int]
     WAITING_TENANTS_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    KEY_VALUE_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     tenant: str
     capacity: int
@@ -211,4 +219,6 @@ class Budget(_message.Message):
     reserved: int
     waiting: int
     waiting_tenants: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, bucket: _Optional[str] = ..., tenant: _Optional[str] = ..., capacity: _Optional[int] = ..., spent: _Optional[int] = ..., money: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., runs_out_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., reserved: _Optional[int] = ..., waiting: _Optional[int] = ..., waiting_tenants: _Optional[_Iterable[str]] = ...) -> None: ...
+    key: str
+    key_value: str
+    def __init__(self, bucket: _Optional[str] = ..., tenant: _Optional[str] = ..., capacity: _Optional[int] = ..., spent: _Optional[int] = ..., money: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., runs_out_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., reserved: _Optional[int] = ..., waiting: _Optional[int] = ..., waiting_tenants: _Optional[_Iterable[str]] = ..., key: _Optional[str] = ..., key_value: _Optional[str] = ...) -> None: ...
