@@ -29,3 +29,12 @@ func TestRatePercentScalesOnlySharedRates(t *testing.T) {
 	wantUsed("a late cost", 200)
 	s.wantUsage("a", UsageTotals{Grants: 1, Done: 1, Cost: 200})
 }
+
+func TestRatePercentScalesWhatAPermitReserves(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{
+		{Name: "calls", Scope: ScopePool, Capacity: 10, PerPermit: true, Calendar: Calendar{Window: WindowMinute}},
+	}})
+	op := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RatePercent: 150}
+	s.acquire(op)
+	want(t, "refundable", s.GrantLevels(0, op)[0].Refundable, 2)
+}
