@@ -172,7 +172,7 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	s.registerFlow(f)
 	terms := requestTerms{Usage: limit.Usage{Cost: op.Cost, Slotless: true}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID}
 	if f.tenant.pool.usage.Enabled() {
-		terms.Category, terms.Costs, terms.Keys = op.Category, op.Costs, op.Keys
+		terms.Category, terms.Costs, terms.Keys, terms.ifLost = op.Category, op.Costs, op.Keys, op.ifLost()
 	}
 	p := s.permits.newPermit(f, grantSpec{requestTerms: terms})
 	s.permits.limitHold(p, op.MaxHold)

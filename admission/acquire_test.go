@@ -131,6 +131,8 @@ func TestAcquireDigestCoversEveryField(t *testing.T) {
 
 		"ReleaseOptional": "is dropped below level 6, which can be raised between two attempts",
 		"RatePercent":     "is dropped likewise",
+		"CostIfLost":      "is dropped likewise",
+		"CostsIfLost":     "is dropped likewise",
 	}
 	base := Acquire{RequestID: "id"}
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(base)) {

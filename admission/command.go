@@ -124,6 +124,9 @@ type Acquire struct {
 	ReleaseOptional bool
 	// RatePercent, unless 0, scales what it takes from POOL rates. It needs Level6; see DropHints.
 	RatePercent int32
+	// CostIfLost, unless 0, and CostsIfLost settle a permit that ends without a release. They need Level6; see DropHints.
+	CostIfLost  int64
+	CostsIfLost Amounts
 }
 
 // WaiterKey identifies a waiter by the log position of its Acquire. The zero key means no waiter.
@@ -190,6 +193,10 @@ type Renew struct {
 	Costs Amounts
 	// UntilReleased also extends permits whose work should stop. It needs Level6; see DropHints.
 	UntilReleased bool
+	// These replace each permit's, unless they are zero. They need Level6; see DropHints.
+	CostIfLost  int64
+	CostsIfLost Amounts
+	LedgerKeys  Keys
 }
 
 // Outcome is how the work under a permit ended.
@@ -306,6 +313,8 @@ type Release struct {
 	Stopped StopReason
 	// Amend replaces the costs of an earlier release of the permit. It needs Level6; see DropHints.
 	Amend bool
+	// LedgerKeys add to the permit's keys in the usage ledger. They need Level6; see DropHints.
+	LedgerKeys Keys
 }
 
 // EntrySpec is a due entry as its producer describes it.

@@ -48,14 +48,17 @@ func (l FeatureLevel) DropHints(op Op) {
 		}
 		op.Estimated = op.Estimated && l >= Level5
 		if l < Level6 {
-			op.Stopped, op.Amend = 0, false
+			op.Stopped, op.Amend, op.LedgerKeys = 0, false, ""
 		}
 	case *Acquire:
 		if l < Level6 {
 			op.ReleaseOptional, op.RatePercent = false, 0
+			op.CostIfLost, op.CostsIfLost = 0, ""
 		}
 	case *Renew:
-		op.UntilReleased = op.UntilReleased && l >= Level6
+		if l < Level6 {
+			op.UntilReleased, op.CostIfLost, op.CostsIfLost, op.LedgerKeys = false, 0, "", ""
+		}
 		if l < Level5 { // the permit keeps its reservation
 			op.Cost, op.Costs = 0, ""
 		}
@@ -133,6 +136,8 @@ func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 		return Level6, "release_optional"
 	case a.RatePercent != 0:
 		return Level6, "rate_percent"
+	case a.CostIfLost != 0 || a.CostsIfLost != "":
+		return Level6, "costs_if_lost"
 	case a.MaxHold != 0:
 		return Level3, "max_hold"
 	case a.Costs != "":
@@ -147,6 +152,9 @@ func (op *Renew) requiredLevel() (FeatureLevel, string) {
 	if op.UntilReleased {
 		return Level6, "until_released"
 	}
+	if op.updatesLoss() {
+		return Level6, "costs_if_lost or ledger_keys"
+	}
 	if op.lowers() {
 		return Level5, "a renewal's costs"
 	}
@@ -159,6 +167,8 @@ func (op *Release) requiredLevel() (FeatureLevel, string) {
 		return Level6, "stop_reason"
 	case op.Amend:
 		return Level6, "amend"
+	case op.LedgerKeys != "":
+		return Level6, "ledger_keys"
 	case op.Estimated:
 		return Level5, "estimated"
 	case op.Overloaded:

@@ -61,6 +61,9 @@ type permitRow struct {
 	holdUntil Instant
 	ttl       time.Duration
 	limit.Usage
+	ifLost lossCosts
+	// ledgerKeys are those of its latest renewal that had any.
+	ledgerKeys Keys
 	// billed is the slot time in microseconds that its tag has been charged, if billedUnit is UnitTime.
 	billed     int64
 	billedUnit FairnessUnit

@@ -20,10 +20,11 @@ type requestTerms struct {
 	settle bool
 	// releaseOptional stores it as a spent grant instead; see permit_spent.go.
 	releaseOptional bool
+	ifLost          lossCosts
 }
 
 func (a *Acquire) terms() requestTerms {
-	return requestTerms{a.usage(), a.TTL, a.MaxHold, a.Nonce, a.WorkerID, a.LockKey, a.DedupeKey, a.Settle, a.releaseOptional()}
+	return requestTerms{a.usage(), a.TTL, a.MaxHold, a.Nonce, a.WorkerID, a.LockKey, a.DedupeKey, a.Settle, a.releaseOptional(), a.ifLost()}
 }
 
 // grantSpec describes the permit to grant. Only a claim has more than the terms.
@@ -95,6 +96,7 @@ func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 		fence:   int64(pt.epoch)<<fenceBits | pt.grants,
 		flow:    f,
 		batch:   spec.batch,
+		ifLost:  spec.ifLost,
 		granted: pt.t,
 		expires: pt.lease().Add(ttl),
 		ttl:     ttl, Usage: spec.Usage, entry: spec.entry, occurrence: spec.occurrence, worker: spec.worker, node: spec.node, lock: spec.lockKey, dedupeKey: spec.dedupeKey,

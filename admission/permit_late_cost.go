@@ -1,10 +1,10 @@
 package admission
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/admitd/admit/admission/internal/limit"
-	"github.com/admitd/admit/admission/internal/usage"
 )
 
 // A cost can be reported after its permit has ended: by a holder that was cut off, or by a task that counts it
@@ -25,6 +25,7 @@ type Settlement struct {
 	Unbilled, Estimated, TenantOnly bool
 	ActualCost                      int64
 	ActualCosts                     Amounts
+	LedgerKeys                      Keys
 
 	// Unrefunded is what lower late costs have not returned to rates, by bucket. A higher one is paid from that first.
 	Unrefunded Amounts
@@ -39,12 +40,12 @@ func (c *counters) settlementOf(p *permitRow, category string, op *Release) Sett
 		return Settlement{}
 	}
 	if op == nil {
-		op = &Release{Outcome: OutcomeExpired, ActualCost: Absent}
+		op = p.ifLost.asRelease()
 	}
 	return Settlement{
 		Cost: p.Cost, Category: category, Costs: p.Costs, Keys: p.Keys, Generation: p.generation, RatePercent: p.RatePercent,
 		Outcome: op.Outcome, Unbilled: op.Unbilled, Estimated: op.Estimated, TenantOnly: op.TenantOnly,
-		ActualCost: op.ActualCost, ActualCosts: op.ActualCosts,
+		ActualCost: op.ActualCost, ActualCosts: op.ActualCosts, LedgerKeys: cmp.Or(op.LedgerKeys, p.ledgerKeys),
 	}
 }
 
@@ -54,7 +55,7 @@ func (t *Settlement) usage() limit.Usage {
 
 // unpack is the inverse of settlementOf. The permit has only what pricing reads.
 func (t *Settlement) unpack() (*permitRow, *Release) {
-	return &permitRow{Usage: t.usage(), generation: t.Generation}, &Release{
+	return &permitRow{Usage: t.usage(), generation: t.Generation, ledgerKeys: t.LedgerKeys}, &Release{
 		Outcome: t.Outcome, Unbilled: t.Unbilled, Estimated: t.Estimated, TenantOnly: t.TenantOnly,
 		ActualCost: t.ActualCost, ActualCosts: t.ActualCosts,
 	}
@@ -81,14 +82,7 @@ func (s *State) settleEnded(op *Release) bool {
 	}
 	t := e.pool.tenant(e.tenant)
 	s.adjustBuckets(t, p.Category, p.Keys, func(scopes limit.Scopes) { next.Unrefunded = s.chargeDifference(t, scopes, &e.settlement, op) })
-	if t.pool.usage.Enabled() {
-		change, was := s.costsOf(p, op, nil), s.costsOf(p, last, nil)
-		if last.Outcome == OutcomeExpired {
-			was = expiredCosts(p)
-		}
-		change.SubtractCosts(&was)
-		t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &change)
-	}
+	s.recordLateCosts(t, p, last, op)
 	s.closeSpent(e)
 	s.permits.resettle(*e, next)
 	return true

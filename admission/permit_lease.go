@@ -45,6 +45,7 @@ func (s *State) renewOne(ref permitRef, token Token, op *Renew) Renewal {
 // extend applies a renewal to a live permit, and returns its row.
 func (s *State) extend(p *permitRow, op *Renew) *permitRow {
 	p = s.billRenewal(p)
+	p = s.permits.updateLoss(p, op)
 	if op.lowers() {
 		p = s.lower(p, op)
 	}
@@ -169,7 +170,7 @@ func (s *State) expirePermit(p *permitRow, why LossReason) int {
 			ref.part = s.permits.firstPart(p)
 		}
 		category := s.categoryOf(ref)
-		s.recordExpiry(ref)
+		s.chargeLost(ref)
 		s.emitExpired(ref, ended.FailureCode)
 		if !ref.cancelled() && ref.entry() != "" {
 			s.finishClaim(ref, ended, claimEnd{})

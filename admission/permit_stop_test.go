@@ -94,7 +94,10 @@ func TestOnlyAnInterruptedJobSpendsNoAttempt(t *testing.T) {
 }
 
 func TestStopFieldsAreDroppedBelowLevel6(t *testing.T) {
-	for _, op := range []Op{&Renew{UntilReleased: true}, &Release{Stopped: StopShutdown}, &Release{Amend: true}} {
+	for _, op := range []Op{
+		&Renew{UntilReleased: true}, &Release{Stopped: StopShutdown}, &Release{Amend: true}, &Release{LedgerKeys: "a=1:b,"},
+		&Acquire{CostIfLost: 1}, &Acquire{CostsIfLost: "a=1,"}, &Renew{CostIfLost: 1}, &Renew{CostsIfLost: "a=1,"}, &Renew{LedgerKeys: "a=1:b,"},
+	} {
 		Level6.DropHints(op)
 		want(t, "refused at level 5", Level5.Check(op) != nil, true)
 		Level5.DropHints(op)

@@ -1,7 +1,9 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,19 +58,23 @@ func (c *counters) costsOf(p *permitRow, op *Release, meters []usage.Meter) usag
 			used.Cost = op.ActualCost
 		}
 	}
-	if op.Estimated {
+	if op.Outcome == OutcomeExpired {
+		used.MarkExpired()
+	} else if op.Estimated {
 		used.MarkEstimated()
 	}
 	return used
 }
 
-// expiredCosts returns the costs of a permit that no release has confirmed.
-func expiredCosts(p *permitRow) usage.Totals {
-	used := usage.Totals{Cost: p.Cost, ExpiredCost: p.Cost, Meters: appendMeters(nil, p.Costs)}
-	for i, m := range used.Meters {
-		used.Meters[i].Expired = m.Amount
+// recordedKeys returns the keys of a permit's row in the ledger, given its release.
+func (p *permitRow) recordedKeys(op *Release) Keys {
+	late := cmp.Or(op.LedgerKeys, p.ledgerKeys)
+	if late == "" {
+		return p.Keys
 	}
-	return used
+	all := maps.Collect(late.All())
+	maps.Insert(all, p.Keys.All())
+	return NewKeys(all)
 }
 
 // recordRelease records a permit, or a part of a batch, that is being released.
@@ -85,7 +91,7 @@ func (s *State) recordRelease(ref permitRef, op *Release) {
 		countOutcome(&used, op.Outcome)
 	}
 	if used.Grants > 0 || used.Cost > 0 { // not an unused token share
-		s.recordEnd(ref, &used)
+		s.recordEnd(ref, op, &used)
 	}
 }
 
@@ -108,11 +114,21 @@ func (s *State) recordSpentRelease(p *permitRow, assumed, op *Release) {
 	if !t.pool.usage.Enabled() {
 		return
 	}
-	change := s.costsOf(p, op, nil)
-	change.SubtractCosts(new(s.costsOf(p, assumed, nil)))
-	change.Done--
-	countOutcome(&change, op.Outcome)
-	t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &change)
+	outcomes := usage.Totals{Done: -1}
+	countOutcome(&outcomes, op.Outcome)
+	t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &outcomes)
+	s.recordLateCosts(t, p, assumed, op)
+}
+
+// recordLateCosts replaces the costs of an ended permit's last release. Other ledger keys move them to another row.
+func (s *State) recordLateCosts(t *tenant, p *permitRow, last, op *Release) {
+	if !t.pool.usage.Enabled() {
+		return
+	}
+	var undone usage.Totals
+	undone.SubtractCosts(new(s.costsOf(p, last, nil)))
+	t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.recordedKeys(last)}, &undone)
+	t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.recordedKeys(op)}, new(s.costsOf(p, op, nil)))
 }
 
 // recordExpiry records a permit, or a part of a batch, that ends without a release.
@@ -121,20 +137,21 @@ func (s *State) recordExpiry(ref permitRef) {
 	if !p.flow.tenant.pool.usage.Enabled() {
 		return
 	}
-	used := expiredCosts(p)
+	op := p.ifLost.asRelease()
+	used := s.costsOf(p, op, nil)
 	if p.shareAsked == 0 {
 		used.Grants, used.Expired = 1, 1
 	}
-	s.recordEnd(ref, &used)
+	s.recordEnd(ref, op, &used)
 }
 
 // recordEnd adds the slot time. It must come before the claim is finished.
-func (s *State) recordEnd(ref permitRef, used *usage.Totals) {
+func (s *State) recordEnd(ref permitRef, op *Release, used *usage.Totals) {
 	p, t := ref.permit, ref.permit.flow.tenant
 	if !p.Slotless && s.permits.isLast(ref) {
 		used.SlotMicros = int64(min(s.t, p.expires.Add(s.leaseOffset)).Sub(p.granted) / time.Microsecond)
 	}
-	key := usage.Key{Tenant: t.id, Category: s.categoryOf(ref), Keys: p.Keys}
+	key := usage.Key{Tenant: t.id, Category: s.categoryOf(ref), Keys: p.recordedKeys(op)}
 	if p.Only != "" && strings.HasPrefix(t.id, RuleTenantPrefix) { // as for the rule's Takes
 		key.Tenant = ""
 	}

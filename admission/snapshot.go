@@ -252,7 +252,7 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, strings.Replace(text, " Repeated:false", "", 1))
 		case QueueRow, WaiterRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Value: ReviewAt:0}", "}", 1)
-			text = strings.Replace(text, " ReleaseOptional:false RatePercent:0}", "}", 1)
+			text = strings.Replace(text, " ReleaseOptional:false RatePercent:0 CostIfLost:0 CostsIfLost:}", "}", 1)
 			text = strings.Replace(text, " Since:0}", "}", 1)
 			text = strings.Replace(text, " FreedAt:0}", "}", 1)
 			if _, ok := row.(WaiterRow); ok {
@@ -264,7 +264,7 @@ func (im *Image) Digest() uint64 {
 		case TenantRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Periods:[]}", "}", 1))
 		case PermitRow:
-			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Overdue:false Exclusive:false LostSlot:false RatePercent:0}", "}", 1))
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Overdue:false Exclusive:false LostSlot:false RatePercent:0 CostIfLost:0 CostsIfLost: LedgerKeys:}", "}", 1))
 		case EndedRow:
 			if row.Settlement != nil { // by value, not by address
 				fmt.Fprintf(h, "%+v ", *row.Settlement)

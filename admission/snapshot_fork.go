@@ -16,7 +16,7 @@ type ForkSummary struct {
 func (s *State) LastFence() int64 { return int64(s.epoch)<<fenceBits | s.grants }
 
 // Fork turns a copy of a cluster's state into the initial state of a new cluster, whose
-// fences are at least minFence. It drops waiters and permits without refunding tokens,
+// fences are at least minFence. It drops waiters, charges permits as lost,
 // and requeues claimed entries without counting the attempt. It is not a logged
 // operation, so it must never run on a replica.
 //
@@ -54,7 +54,7 @@ func (s *State) dropPermit(p *permitRow) (requeued int64) {
 		if p.batch {
 			ref.part = s.permits.firstPart(p)
 		}
-		s.recordExpiry(ref)
+		s.chargeLost(ref)
 		if !ref.cancelled() && ref.entry() != "" {
 			s.unclaim(s.due.claimed(ref))
 			requeued++

@@ -203,6 +203,7 @@ func (r *restorer) addPermit(row PermitRow) error {
 		lock: row.LockKey, dedupeKey: row.DedupeKey, borrowed: row.Borrowed, batch: row.Batch,
 		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Only: row.Only, Slotless: row.Uncounted, RatePercent: row.RatePercent},
 		billed: row.Billed, billedUnit: row.BilledIn, holdUntil: row.HoldUntil, overdue: row.Overdue, exclusive: row.Exclusive, lostSlot: row.LostSlot,
+		ifLost: lossCosts{row.CostIfLost, row.CostsIfLost}, ledgerKeys: row.LedgerKeys,
 	}
 	if p.entry != "" && !p.cancelled && r.s.due.claimed(permitRef{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
@@ -238,6 +239,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		requestTerms: requestTerms{
 			limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Slotless: row.RateOnly, RatePercent: row.RatePercent},
 			row.TTL, row.MaxHold, row.Nonce, row.Worker, row.LockKey, row.DedupeKey, row.Settle, row.ReleaseOptional,
+			lossCosts{row.CostIfLost, row.CostsIfLost},
 		},
 	}
 	r.s.insertWaiter(w, &waiterRow{

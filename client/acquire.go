@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"time"
 
@@ -90,6 +89,10 @@ type Work struct {
 	// RatePercent, 100 to 10,000, is how much of each cost the pool's shared rates take. Set it to 200 while one of the two
 	// accounts behind them is unavailable. Budgets and the usage ledger count the true costs. Ignored below feature level 6.
 	RatePercent int32
+	// CostIfLost, unless 0, and CostsIfLost are charged instead of Cost and Costs if the permit ends without a release, as
+	// after a crash. [Client.UpdatePermit] changes them. Ignored below feature level 6.
+	CostIfLost  int64
+	CostsIfLost *Amounts
 }
 
 func (w *Work) request() *admitv1.AcquireRequest {
@@ -108,6 +111,7 @@ func (w *Work) fill(r *admitv1.AcquireRequest) {
 		LockKey: w.LockKey, DedupeKey: w.DedupeKey, RateOnly: w.RateOnly, Settle: w.Settle, Backlog: w.Backlog,
 		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits, MaxHold: optionalDuration(w.MaxHold),
 		ReleaseOptional: w.ReleaseOptional && w.RequestID == "", ExplainDenial: w.ExplainDenial, RatePercent: w.RatePercent,
+		CostIfLost: w.CostIfLost, CostsIfLost: w.CostsIfLost.Map(),
 	}
 	if !w.IssuedAt.IsZero() {
 		r.IssuedAt = timestamppb.New(w.IssuedAt)
@@ -251,15 +255,7 @@ func (c *Client) RenewWithShedding(ctx context.Context, ttl time.Duration, token
 // difference back at once. A cost of 0, a higher amount and a meter that the permit did not name change nothing, and
 // neither does the call below feature level 5. It renews the permit, and returns an error if its work should stop.
 func (c *Client) LowerCosts(ctx context.Context, token string, cost int64, costs Amounts) error {
-	l := c.keeper.find(token)
-	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: []string{token}, Cost: cost, Costs: maps.Clone(costs), UntilReleased: l != nil})
-	for _, r := range resp.GetResults() {
-		err = stopCause(r)
-		if err != nil && l != nil {
-			c.keeper.noteTold(l, err)
-		}
-	}
-	return err
+	return c.UpdatePermit(ctx, token, PermitUpdate{Cost: cost, Costs: costs})
 }
 
 // renew retries a Renew and reports when the successful attempt was sent.
@@ -306,6 +302,8 @@ type Release struct {
 	Overloaded bool
 	// Estimated reports that the real costs are unknown; see [Permit.SetEstimated].
 	Estimated bool
+	// LedgerKeys add to Work.Keys in the usage ledger; see [Permit.SetLedgerKeys].
+	LedgerKeys *Keys
 }
 
 // Release releases the permit with the given token and returns the result. Errors are
@@ -329,7 +327,7 @@ func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Releas
 func (c *Client) release(rpc *call, token string, r report, d detail) (*admitv1.ReleaseResponse, error) {
 	var resp *admitv1.ReleaseResponse
 	req := &admitv1.ReleaseRequest{
-		Token: token, Outcome: r.Outcome, StopReason: r.stop, Amend: r.amend,
+		Token: token, Outcome: r.Outcome, StopReason: r.stop, Amend: r.amend, LedgerKeys: r.LedgerKeys.Map(),
 		RetryAfter: optionalDuration(r.RetryAfter), Bucket: r.Bucket, Result: r.Result,
 		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled, Overloaded: r.Overloaded, Estimated: r.Estimated,
 	}

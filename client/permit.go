@@ -39,6 +39,7 @@ type Permit struct {
 	limits                          *[]*admitv1.BucketLimit
 	actualCost                      atomic.Pointer[int64]
 	actualCosts, observed           atomic.Pointer[Amounts]
+	ledgerKeys                      atomic.Pointer[Keys]
 	unbilled, overloaded, estimated atomic.Bool
 	done                            atomic.Bool
 	// hold is set by a renewal on arrival, ending when the handler has returned, and settlement by the release.
@@ -114,6 +115,10 @@ func (p *Permit) SetEstimated() {
 	p.estimated.Store(true)
 	p.amend()
 }
+
+// SetLedgerKeys records keys that were unknown at the grant, such as the account that served a call. Do and Worker send
+// them with the release. They select the usage ledger's row and no bucket. Ignored below feature level 6.
+func (p *Permit) SetLedgerKeys(keys Keys) { p.ledgerKeys.Store(new(maps.Clone(keys))) }
 
 // Limits returns what the grant left in each bucket that it charged, if Work.ReportLimits
 // was set. The result is read-only.

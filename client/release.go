@@ -31,6 +31,7 @@ type report struct {
 func (r report) withUsage(p *Permit) report {
 	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
 	r.Unbilled, r.Overloaded, r.Estimated = p.unbilled.Load(), p.overloaded.Load(), p.estimated.Load()
+	r.LedgerKeys = p.ledgerKeys.Load()
 	return r
 }
 
@@ -111,6 +112,11 @@ func (c *Client) settle(ctx context.Context, p *Permit, r report) error {
 	resp, err := c.release(&rpc, p.Token, r, outcomeOnly)
 	if r.Unbilled && upgradeRequired(err) { // level 2 still settles the amounts
 		r.Unbilled = false
+		resp, err = c.release(&rpc, p.Token, r, outcomeOnly)
+	}
+	if r.LedgerKeys != nil && status.Code(err) == codes.InvalidArgument { // they must not hold the slot or lose the costs
+		slog.Warn("admit rejected a release, which is sent again without its ledger keys", "pool", p.Pool, "error", err)
+		r.LedgerKeys = nil
 		resp, err = c.release(&rpc, p.Token, r, outcomeOnly)
 	}
 	if (r.ActualCosts != nil || r.Observed != nil) && (status.Code(err) == codes.InvalidArgument || upgradeRequired(err)) {

@@ -22,14 +22,12 @@ func weigh(call *admitv1.SessionCall) (size int, fits bool) {
 	switch a, n, r := call.GetAcquire(), call.GetRenew(), call.GetRelease(); {
 	case a != nil:
 		fits = validText(a.GetPool(), a.GetTenant(), a.GetCategory(), a.GetLockKey(), a.GetDedupeKey(), a.GetRequestId(), a.GetWorkerId()) &&
-			validNames(a.GetCosts())
-		for name, value := range a.GetKeys() {
-			fits = fits && validText(name, value)
-		}
+			validNames(a.GetCosts()) && validNames(a.GetCostsIfLost()) && validKeys(a.GetKeys())
 	case n != nil:
-		fits = validText(n.GetTokens()...) && validNames(n.GetCosts())
+		fits = validText(n.GetTokens()...) && validNames(n.GetCosts()) && validNames(n.GetCostsIfLost()) && validKeys(n.GetLedgerKeys())
 	case r != nil:
-		fits = validText(r.GetToken(), r.GetBucket(), r.GetFailureCode()) && validNames(r.GetActualCosts()) && validNames(r.GetObserved())
+		fits = validText(r.GetToken(), r.GetBucket(), r.GetFailureCode()) && validNames(r.GetActualCosts()) && validNames(r.GetObserved()) &&
+			validKeys(r.GetLedgerKeys())
 	}
 	size = call.SizeVT() + callFraming
 	return size, fits && size <= maxCallBytes
@@ -47,6 +45,15 @@ func validText(texts ...string) bool {
 func validNames(amounts map[string]int64) bool {
 	for name := range amounts {
 		if !utf8.ValidString(name) {
+			return false
+		}
+	}
+	return true
+}
+
+func validKeys(keys map[string]string) bool {
+	for name, value := range keys {
+		if !validText(name, value) {
 			return false
 		}
 	}

@@ -41,6 +41,8 @@ func TestEligibleCoversEveryAcquireField(t *testing.T) {
 		"report_limits": {forwarded: &request{ReportLimits: true}},
 
 		"rate_percent":   {forwarded: &request{RatePercent: 200}},
+		"cost_if_lost":   {forwarded: &request{CostIfLost: 1}},
+		"costs_if_lost":  {forwarded: &request{CostsIfLost: map[string]int64{"in": 1}}},
 		"explain_denial": {local: &request{ExplainDenial: true}},
 		"release_optional": {
 			&request{ReleaseOptional: true, Settle: true, RequestId: "r"},

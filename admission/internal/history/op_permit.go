@@ -40,6 +40,7 @@ func (g *Generator) acquire() *admission.Acquire {
 		op.Costs = g.costs(op.Pool)
 		if g.s.FeatureLevel() >= admission.Level6 {
 			op.RatePercent = rarely[int32](g, 4, "rate_percent", 133, 150, 200)
+			op.CostIfLost, op.CostsIfLost = g.ifLost()
 		}
 	}
 	if g.Uses(Keys) { // of few tenants, so that they collide
@@ -49,6 +50,20 @@ func (g *Generator) acquire() *admission.Acquire {
 	}
 	op.MaxHold = g.maxHold()
 	return op
+}
+
+func (g *Generator) ifLost() (int64, admission.Amounts) {
+	if !g.oneIn(2, "has costs if lost") {
+		return 0, ""
+	}
+	return pick[int64](g, "cost_if_lost", 1, 0, 2, 20), g.amounts(meters, 0, 1, 2, 50)
+}
+
+func (g *Generator) ledgerKeys() admission.Keys {
+	if !g.sometimes(Keys, 4, "has ledger keys") {
+		return ""
+	}
+	return g.keys()
 }
 
 // keys draws few values, so that they collide.
@@ -132,6 +147,10 @@ func (g *Generator) renew() *admission.Renew {
 		}
 	}
 	op.UntilReleased = g.s.FeatureLevel() >= admission.Level6 && g.oneIn(2, "until_released")
+	if g.s.FeatureLevel() >= admission.Level6 && g.Uses(Meters) {
+		op.CostIfLost, op.CostsIfLost = g.ifLost()
+		op.LedgerKeys = g.ledgerKeys()
+	}
 	return op
 }
 
@@ -166,7 +185,7 @@ func (g *Generator) release() *admission.Release {
 		op.FailureCode = pick(g, "failure_code", "Timeout", "Refused")
 	}
 	if g.s.FeatureLevel() >= admission.Level6 {
-		op.Amend = g.oneIn(2, "amend")
+		op.Amend, op.LedgerKeys = g.oneIn(2, "amend"), g.ledgerKeys()
 		if op.Outcome == admission.OutcomeFailed {
 			op.Stopped = rarely(g, 2, "stop_reason", admission.StopShutdown, admission.StopMaxHold, admission.StopUnconfirmed, admission.StopCancelled)
 		}

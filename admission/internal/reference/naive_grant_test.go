@@ -20,6 +20,7 @@ func (n *naive) serve(w *naiveWaiter) {
 // permit grants an Acquire.
 func (n *naive) permit(p *naivePool, of *naiveDemand, op *admission.Acquire) admission.Decision {
 	permit := n.grant(p, of, wantOf(op))
+	permit.costIfLost, permit.costsIfLost = op.CostIfLost, op.CostsIfLost
 	d := n.hand(p, op, permit, admission.Decision{Borrowed: permit.borrowed})
 	if op.DedupeKey != "" && d.Permit.State == admission.PermitLive { // whoever waits to do the same is told
 		for _, w := range n.waitersOf(p, func(w *naiveWaiter) bool {

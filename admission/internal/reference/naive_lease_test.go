@@ -33,6 +33,9 @@ type naivePermit struct {
 	failure           string
 	overdue, lostSlot bool
 	bill              naiveBill
+	costIfLost        int64
+	costsIfLost       admission.Amounts
+	ledgerKeys        admission.Keys
 
 	batch     bool         // for several entries; nobody has its token
 	whole     *naivePermit // the batch that it is a part of, or nil
@@ -130,6 +133,8 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 			pool, tenant = p.pool.policy.Name, p.tenant
 			if renewal = n.renewOne(p, op); renewal.Result == admission.LeaseRenewed && p.whole == nil {
 				n.lower(p, op)
+				p.costIfLost, p.costsIfLost = cmp.Or(op.CostIfLost, p.costIfLost), cmp.Or(op.CostsIfLost, p.costsIfLost)
+				p.ledgerKeys = cmp.Or(op.LedgerKeys, p.ledgerKeys)
 			}
 		} else if e, ok := n.over(token); ok {
 			pool, tenant = e.pool.policy.Name, e.tenant
@@ -226,7 +231,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	n.endLoan(p)
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
-	p.bill = billOf(op)
+	p.bill, p.ledgerKeys = billOf(op), cmp.Or(op.LedgerKeys, p.ledgerKeys)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {
 		n.endWhole(p)
@@ -323,9 +328,10 @@ func (n *naive) expire(perPool int) {
 // lose ends permits that have run out.
 func (n *naive) lose(due []*naivePermit) {
 	now := n.leaseNow()
-	n.dropPermits(due...)
 	for _, p := range due {
 		n.endLoan(p)
+		n.settleLost(p)
+		n.dropPermits(p)
 		if p.whole == nil {
 			p.pool.expired++
 		}

@@ -52,6 +52,16 @@ func billOf(op *admission.Release) naiveBill {
 	return naiveBill{op.Outcome, op.ActualCost, op.ActualCosts, op.Unbilled, op.TenantOnly}
 }
 
+// settleLost charges what the holder has named for a loss, if anything.
+func (n *naive) settleLost(p *naivePermit) {
+	if p.costIfLost == 0 && p.costsIfLost == "" {
+		return
+	}
+	op := &admission.Release{Outcome: admission.OutcomeExpired, ActualCost: cmp.Or(p.costIfLost, admission.Absent), ActualCosts: p.costsIfLost, TenantOnly: true}
+	n.settlePermit(p, op, true)
+	p.bill = billOf(op)
+}
+
 // owed is what a bill makes of an estimate.
 func (p *naivePermit) owed(bill naiveBill, c naiveCharge, terms naiveTerms) int64 {
 	idle := p.idle(&admission.Release{Outcome: bill.outcome, ActualCost: bill.cost, ActualCosts: bill.costs})
@@ -76,11 +86,13 @@ func (p *naivePermit) owed(bill naiveBill, c naiveCharge, terms naiveTerms) int6
 // settleLate replaces the bill of a permit that has ended, and reports whether the release's now stands.
 func (n *naive) settleLate(e naiveEnded, op *admission.Release) bool {
 	p, bill := e.permit, billOf(op)
+	keys := cmp.Or(op.LedgerKeys, p.ledgerKeys)
+	same := bill == p.bill && keys == p.ledgerKeys
 	switch {
 	case p.asked > 0, bill.cost == admission.Absent && bill.costs == "" && !bill.unbilled, e.result != admission.LeaseLost && !op.Amend:
 		return false
-	case bill == p.bill, p.bill != naiveBill{} && !op.Amend:
-		return bill == p.bill
+	case same, p.bill != naiveBill{} && p.bill.outcome != admission.OutcomeExpired && !op.Amend:
+		return same
 	}
 	if p.surplus == nil {
 		p.surplus = map[string]int64{}
@@ -100,7 +112,7 @@ func (n *naive) settleLate(e naiveEnded, op *admission.Release) bool {
 			}
 		}
 	}
-	p.bill = bill
+	p.bill, p.ledgerKeys = bill, keys
 	n.countKeys(pool)
 	if tracked {
 		n.introduce(pool, t)

@@ -63,6 +63,14 @@ func (t *Totals) MarkEstimated() {
 	}
 }
 
+// MarkExpired records that no release has confirmed the cost and the meters.
+func (t *Totals) MarkExpired() {
+	t.ExpiredCost = t.Cost
+	for i, m := range t.Meters {
+		t.Meters[i].Expired = m.Amount
+	}
+}
+
 // meter finds or inserts a meter. A row has few.
 func (t *Totals) meter(name string) *Meter {
 	for i := range t.Meters {

@@ -33,8 +33,8 @@ const (
 	DecisionSource_DECISION_SOURCE_CLUSTER DecisionSource = 1
 	// A sidecar, using leased tokens. `shedding` is a cached copy; see its `age`.
 	DecisionSource_DECISION_SOURCE_SHARE DecisionSource = 2
-	// A sidecar that cannot reach the cluster, following the policy's `on_loss`.
-	// `shedding` is a cached copy; see its `age`.
+	// A sidecar that cannot reach the cluster, following the policy's `on_loss`. `shedding` is a cached copy; see its
+	// `age`.
 	DecisionSource_DECISION_SOURCE_FALLBACK DecisionSource = 3
 )
 
@@ -158,7 +158,13 @@ type AcquireRequest struct {
 	// Take this percentage of each charge from the POOL buckets of LIMIT_KIND_RATE, 100 to 10,000, rounded to the nearest
 	// token. Use it while a part of what they stand for is unavailable. It also applies to the actual costs. Other
 	// buckets, fairness and the usage ledger count the true amounts. 0 means 100. Ignored below feature level 6.
-	RatePercent   int32 `protobuf:"varint,23,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	RatePercent int32 `protobuf:"varint,23,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	// What to charge instead of `cost` if the permit ends without a release, 1 to 2^53. It is settled as actual_cost is
+	// with tenant_only, and the usage ledger shows it as estimated. 0 charges what the permit has reserved. Ignored below
+	// feature level 6.
+	CostIfLost int64 `protobuf:"varint,24,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
+	// The same by meter, as for actual_costs: each 0 to 2^53; at most 32.
+	CostsIfLost   map[string]int64 `protobuf:"bytes,25,rep,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -354,6 +360,20 @@ func (x *AcquireRequest) GetRatePercent() int32 {
 	return 0
 }
 
+func (x *AcquireRequest) GetCostIfLost() int64 {
+	if x != nil {
+		return x.CostIfLost
+	}
+	return 0
+}
+
+func (x *AcquireRequest) GetCostsIfLost() map[string]int64 {
+	if x != nil {
+		return x.CostsIfLost
+	}
+	return nil
+}
+
 // AcquireResponse is the result of one AcquireRequest.
 type AcquireResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -365,11 +385,11 @@ type AcquireResponse struct {
 	Decided *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
 	// The component that made the decision.
 	Source DecisionSource `protobuf:"varint,4,opt,name=source,proto3,enum=admit.v1.DecisionSource" json:"source,omitempty"`
-	// With report_limits and a grant: what is left in each bucket that it charged.
-	// A tenant-scoped credential does not get the POOL buckets.
+	// With report_limits and a grant: what is left in each bucket that it charged. A tenant-scoped credential does not
+	// get the POOL buckets.
 	Limits []*BucketLimit `protobuf:"bytes,5,rep,name=limits,proto3" json:"limits,omitempty"`
-	// With a grant: a likely mistake and its fix, such as rate_only in a pool that has no
-	// bucket. Log it once. The wording can change.
+	// With a grant: a likely mistake and its fix, such as rate_only in a pool that has no bucket. Log it once. The
+	// wording can change.
 	Warning       string `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -618,8 +638,8 @@ type BatchAcquireResult_Response struct {
 }
 
 type BatchAcquireResult_Error struct {
-	// The request could not be decided, for example because its pool is
-	// unknown. The other requests of the batch are not affected.
+	// The request could not be decided, for example because its pool is unknown. The other requests of the batch are
+	// not affected.
 	Error *ItemError `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
 }
 
@@ -630,24 +650,28 @@ func (*BatchAcquireResult_Error) isBatchAcquireResult_Result() {}
 // RenewRequest extends permits.
 type RenewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1000 permit tokens. An unknown token returns LEASE_LOST; a malformed
-	// one is INVALID_ARGUMENT.
+	// 1 to 1000 permit tokens. An unknown token returns LEASE_LOST; a malformed one is INVALID_ARGUMENT.
 	Tokens []string `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
 	// New time to live from now, 1 s to 24 h. Defaults to each permit's ttl.
 	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// Lowers the permit's cost, 1 to 2^53, once the work knows that it needs less. The buckets get
-	// the difference back at once, and a release or expiry settles against the lower cost. 0, or a
-	// higher cost, changes nothing. Needs exactly one token. Ignored for the claims of a batch, and
-	// below feature level 5.
+	// Lowers the permit's cost, 1 to 2^53, once the work knows that it needs less. The buckets get the difference back at
+	// once, and a release or expiry settles against the lower cost. 0, or a higher cost, changes nothing. Needs exactly
+	// one token. Ignored for the claims of a batch, and below feature level 5.
 	Cost int64 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
-	// Lowers the permit's costs by meter likewise, each 0 to 2^53; at most 32. A meter that the
-	// permit did not name is ignored.
+	// Lowers the permit's costs by meter likewise, each 0 to 2^53; at most 32. A meter that the permit did not name is
+	// ignored.
 	Costs map[string]int64 `protobuf:"bytes,4,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Keep the permits, and their locks, for as long as the work runs. A claim that is cancelled, or a
-	// permit past its max_hold, is then RENEWED with a stop_reason, which the caller must pass on to the
-	// work. 5 s after max_hold the permit loses its slot and its concurrent tokens. Ignored below
-	// feature level 6.
+	// Keep the permits, and their locks, for as long as the work runs. A claim that is cancelled, or a permit past its
+	// max_hold, is then RENEWED with a stop_reason, which the caller must pass on to the work. 5 s after max_hold the
+	// permit loses its slot and its concurrent tokens. Ignored below feature level 6.
 	UntilReleased bool `protobuf:"varint,5,opt,name=until_released,json=untilReleased,proto3" json:"until_released,omitempty"`
+	// Replaces the permit's cost_if_lost, unless it is 0. It and the next two fields need exactly one token, and are
+	// ignored for the claims of a batch and below feature level 6.
+	CostIfLost int64 `protobuf:"varint,6,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
+	// Replaces all of the permit's costs_if_lost, unless it is empty.
+	CostsIfLost map[string]int64 `protobuf:"bytes,7,rep,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// As in ReleaseRequest, for a permit that is lost or whose release has none. Empty keeps the earlier ones.
+	LedgerKeys    map[string]string `protobuf:"bytes,8,rep,name=ledger_keys,json=ledgerKeys,proto3" json:"ledger_keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -717,13 +741,33 @@ func (x *RenewRequest) GetUntilReleased() bool {
 	return false
 }
 
+func (x *RenewRequest) GetCostIfLost() int64 {
+	if x != nil {
+		return x.CostIfLost
+	}
+	return 0
+}
+
+func (x *RenewRequest) GetCostsIfLost() map[string]int64 {
+	if x != nil {
+		return x.CostsIfLost
+	}
+	return nil
+}
+
+func (x *RenewRequest) GetLedgerKeys() map[string]string {
+	if x != nil {
+		return x.LedgerKeys
+	}
+	return nil
+}
+
 // RenewResponse has a result for each token of a RenewRequest, in order.
 type RenewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One result for each token, in token order.
 	Results []*RenewResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
-	// Lane status and held demand for the first permit's pool and tenant. Unset
-	// if no token matches a known permit.
+	// Lane status and held demand for the first permit's pool and tenant. Unset if no token matches a known permit.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
 	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
@@ -785,21 +829,21 @@ func (x *RenewResponse) GetDecided() *LogPosition {
 // RenewResult is the result for one permit token.
 type RenewResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// RENEWED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. A CANCELLED claim
-	// keeps its slot, but its entry is gone: the work may stop.
+	// RENEWED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. A CANCELLED claim keeps its slot, but its entry is gone: the
+	// work may stop.
 	Result LeaseResult `protobuf:"varint,1,opt,name=result,proto3,enum=admit.v1.LeaseResult" json:"result,omitempty"`
 	// With RENEWED: the time until the permit expires. Unset otherwise.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,2,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
-	// With RENEWED: expires_in ends at the permit's max_hold, so Renew cannot extend it
-	// again. Go on renewing at the usual interval, to learn of a revocation.
+	// With RENEWED: expires_in ends at the permit's max_hold, so Renew cannot extend it again. Go on renewing at the
+	// usual interval, to learn of a revocation.
 	AtMaxHold bool `protobuf:"varint,3,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
 	// With LEASE_LOST: why, while the permit is known (see ReleaseResponse.shedding).
 	LossReason LossReason `protobuf:"varint,4,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
-	// With RENEWED and until_released: CANCELLED or MAX_HOLD if the work should stop. Go on renewing
-	// until it has, and then release the permit.
+	// With RENEWED and until_released: CANCELLED or MAX_HOLD if the work should stop. Go on renewing until it has, and
+	// then release the permit.
 	StopReason StopReason `protobuf:"varint,5,opt,name=stop_reason,json=stopReason,proto3,enum=admit.v1.StopReason" json:"stop_reason,omitempty"`
-	// With RENEWED and until_released: the time until the permit's max_hold, when the work should stop,
-	// or 0 if that has passed. Unset without a max_hold.
+	// With RENEWED and until_released: the time until the permit's max_hold, when the work should stop, or 0 if that has
+	// passed. Unset without a max_hold.
 	HoldLeft      *durationpb.Duration `protobuf:"bytes,6,opt,name=hold_left,json=holdLeft,proto3" json:"hold_left,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -884,78 +928,67 @@ type ReleaseRequest struct {
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	// How the work ended. Unspecified means DONE.
 	Outcome Outcome `protobuf:"varint,2,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
-	// The actual cost if `cost` was an estimate, 0 to 2^53. Unspent tokens are
-	// refunded to the buckets that charged COST, unless they have already
-	// refilled. Overspending becomes debt of at most one capacity; from feature
-	// level 5, a window or `one_shot` bucket counts all of it. Unset keeps
-	// the estimate, with two exceptions from feature level 3. If the release
-	// reports no cost above 0, NOT_STARTED settles every bucket at 0, and
-	// THROTTLED every window and one_shot bucket, also one that charges PERMIT.
+	// The actual cost if `cost` was an estimate, 0 to 2^53. Unspent tokens are refunded to the buckets that charged COST,
+	// unless they have already refilled. Overspending becomes debt of at most one capacity; from feature level 5, a
+	// window or `one_shot` bucket counts all of it. Unset keeps the estimate, with two exceptions from feature level 3.
+	// If the release reports no cost above 0, NOT_STARTED settles every bucket at 0, and THROTTLED every window and
+	// one_shot bucket, also one that charges PERMIT.
 	ActualCost *int64 `protobuf:"varint,3,opt,name=actual_cost,json=actualCost,proto3,oneof" json:"actual_cost,omitempty"`
-	// With THROTTLED: the delay the provider requested, 0 to 366 d, capped at the
-	// pool's max_pause. Defaults to 1 s, doubling while throttling continues, up to
-	// 8 s in a POOL bucket from feature level 5.
-	// INVALID_ARGUMENT with any other outcome.
+	// With THROTTLED: the delay the provider requested, 0 to 366 d, capped at the pool's max_pause. Defaults to 1 s,
+	// doubling while throttling continues, up to 8 s in a POOL bucket from feature level 5. INVALID_ARGUMENT with any
+	// other outcome.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
-	// With THROTTLED: the bucket to pause, one that the permit charged. Empty
-	// means every POOL bucket that it charged; if there is none, a claimed entry
-	// is delayed by retry_after instead, at least 1 s. Any other name is ignored
-	// for a claim (see bucket_ignored) and INVALID_ARGUMENT for other permits.
-	// From feature level 4 it can be a KEY bucket, which pauses for the permit's key.
-	// If the permit holds adaptive buckets, empty means those; a retry_after pauses the narrowest.
-	// At feature level 1, a wrong name is always INVALID_ARGUMENT, and so is an
-	// empty one unless the pool has exactly one POOL bucket.
-	// INVALID_ARGUMENT with any other outcome.
+	// With THROTTLED: the bucket to pause, one that the permit charged. Empty means every POOL bucket that it charged; if
+	// there is none, a claimed entry is delayed by retry_after instead, at least 1 s. Any other name is ignored for a
+	// claim (see bucket_ignored) and INVALID_ARGUMENT for other permits. From feature level 4 it can be a KEY bucket,
+	// which pauses for the permit's key. If the permit holds adaptive buckets, empty means those; a retry_after pauses
+	// the narrowest. At feature level 1, a wrong name is always INVALID_ARGUMENT, and so is an empty one unless the pool
+	// has exactly one POOL bucket. INVALID_ARGUMENT with any other outcome.
 	Bucket string `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// With DONE, for an entry with a cadence: what the work found. Unspecified
-	// means HIT. INVALID_ARGUMENT with any other outcome.
+	// With DONE, for an entry with a cadence: what the work found. Unspecified means HIT. INVALID_ARGUMENT with any other
+	// outcome.
 	Result Finding `protobuf:"varint,6,opt,name=result,proto3,enum=admit.v1.Finding" json:"result,omitempty"`
-	// Keep this release from holding up other tenants: THROTTLED pauses no POOL
-	// bucket, and actual_cost charges no POOL bucket more than the estimate. A
-	// throttled entry is delayed instead. The server sets this for a worker
-	// credential without pool feedback. Needs feature level 2.
+	// Keep this release from holding up other tenants: THROTTLED pauses no POOL bucket, and actual_cost charges no POOL
+	// bucket more than the estimate. A throttled entry is delayed instead. The server sets this for a worker credential
+	// without pool feedback. Needs feature level 2.
 	TenantOnly bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
-	// Actual costs by meter, each 0 to 2^53; at most 32. They settle the buckets
-	// with that meter as actual_cost does. Such a bucket is settled by actual_cost
-	// only if the permit named no cost for its meter. A meter that the permit did
+	// Actual costs by meter, each 0 to 2^53; at most 32. They settle the buckets with that meter as actual_cost does.
+	// Such a bucket is settled by actual_cost only if the permit named no cost for its meter. A meter that the permit did
 	// not charge is ignored (see bucket_ignored). Requires feature level 2.
 	ActualCosts map[string]int64 `protobuf:"bytes,8,rep,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Tokens that the provider reported as left, by bucket name, each 0 to 2^53; at
-	// most 32. Each bucket is lowered to at most that level, and never raised. A
-	// bucket that the permit did not charge is ignored (see bucket_ignored), and so
-	// is a POOL bucket with tenant_only. Requires feature level 2. From level 3, a
-	// level describes the time of the grant: refill since then is added, and it is
-	// dropped if the bucket's window has ended.
+	// Tokens that the provider reported as left, by bucket name, each 0 to 2^53; at most 32. Each bucket is lowered to at
+	// most that level, and never raised. A bucket that the permit did not charge is ignored (see bucket_ignored), and so
+	// is a POOL bucket with tenant_only. Requires feature level 2. From level 3, a level describes the time of the grant:
+	// refill since then is added, and it is dropped if the bucket's window has ended.
 	Observed map[string]int64 `protobuf:"bytes,9,rep,name=observed,proto3" json:"observed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// The call reached the provider, which does not bill it, such as a 400 or a
-	// 500. Every window and one_shot bucket that the permit charged is settled at
-	// 0, also one that charges PERMIT, unless actual_costs names its meter.
-	// Refilling buckets and fairness are settled as without it. It is ignored for
-	// a token share. Requires feature level 3.
+	// The call reached the provider, which does not bill it, such as a 400 or a 500. Every window and one_shot bucket
+	// that the permit charged is settled at 0, also one that charges PERMIT, unless actual_costs names its meter.
+	// Refilling buckets and fairness are settled as without it. It is ignored for a token share. Requires feature level
+	// 3.
 	Unbilled bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
-	// Why the work failed, such as the type of an exception. Same format as
-	// AcquireRequest.tenant, and it must not begin with "admit.". It is kept in a claimed
-	// entry's history if the release spends an attempt. INVALID_ARGUMENT with DONE. A cluster
-	// below feature level 3 ignores it.
+	// Why the work failed, such as the type of an exception. Same format as AcquireRequest.tenant, and it must not begin
+	// with "admit.". It is kept in a claimed entry's history if the release spends an attempt. INVALID_ARGUMENT with
+	// DONE. A cluster below feature level 3 ignores it.
 	FailureCode string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
-	// The backend was slow or unreachable, whatever the outcome. It lowers the adaptive buckets
-	// that the permit holds, as THROTTLED does, and pauses nothing. Ignored if there are none.
+	// The backend was slow or unreachable, whatever the outcome. It lowers the adaptive buckets that the permit holds, as
+	// THROTTLED does, and pauses nothing. Ignored if there are none.
 	Overloaded bool `protobuf:"varint,12,opt,name=overloaded,proto3" json:"overloaded,omitempty"`
-	// For a token share: how many requests it granted, 0 to 2^53, for the usage ledger. Ignored
-	// for any other permit.
+	// For a token share: how many requests it granted, 0 to 2^53, for the usage ledger. Ignored for any other permit.
 	ShareGrants int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
-	// The real costs are unknown, so the usage ledger shows these as estimated. Ignored below
-	// feature level 5.
+	// The real costs are unknown, so the usage ledger shows these as estimated. Ignored below feature level 5.
 	Estimated bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
-	// With FAILED: the work is unfinished because it was asked to stop. After any reason but MAX_HOLD a
-	// claimed entry is due again at once, and spends no attempt. After MAX_HOLD the attempt is recorded as
-	// EXPIRED, with the code admit.max_hold. INVALID_ARGUMENT with any other outcome. Ignored below
-	// feature level 6.
+	// With FAILED: the work is unfinished because it was asked to stop. After any reason but MAX_HOLD a claimed entry is
+	// due again at once, and spends no attempt. After MAX_HOLD the attempt is recorded as EXPIRED, with the code
+	// admit.max_hold. INVALID_ARGUMENT with any other outcome. Ignored below feature level 6.
 	StopReason StopReason `protobuf:"varint,15,opt,name=stop_reason,json=stopReason,proto3,enum=admit.v1.StopReason" json:"stop_reason,omitempty"`
-	// Replace the costs of an earlier release of this permit with this request's actual_cost,
-	// actual_costs, unbilled and estimated. Send the whole release again: if the permit is still live,
-	// this releases it. See ReleaseResponse.settled_late. Ignored below feature level 6.
-	Amend         bool `protobuf:"varint,16,opt,name=amend,proto3" json:"amend,omitempty"`
+	// Replace the costs of an earlier release of this permit with this request's actual_cost, actual_costs, unbilled and
+	// estimated. Send the whole release again: if the permit is still live, this releases it. See
+	// ReleaseResponse.settled_late. Ignored below feature level 6.
+	Amend bool `protobuf:"varint,16,opt,name=amend,proto3" json:"amend,omitempty"`
+	// Keys that were unknown at the grant, such as the account that served a call, in the format of AcquireRequest.keys.
+	// They select the usage ledger's row and no bucket, and cannot replace a key of the grant. Ignored below feature
+	// level 6.
+	LedgerKeys    map[string]string `protobuf:"bytes,17,rep,name=ledger_keys,json=ledgerKeys,proto3" json:"ledger_keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1102,27 +1135,32 @@ func (x *ReleaseRequest) GetAmend() bool {
 	return false
 }
 
+func (x *ReleaseRequest) GetLedgerKeys() map[string]string {
+	if x != nil {
+		return x.LedgerKeys
+	}
+	return nil
+}
+
 // ReleaseResponse is the result of a Release.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// RELEASED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. With CANCELLED the
-	// entry had been unscheduled or replaced: the slot is free now, and the
-	// outcome was not counted.
+	// RELEASED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. With CANCELLED the entry had been unscheduled or replaced: the
+	// slot is free now, and the outcome was not counted.
 	Result LeaseResult `protobuf:"varint,1,opt,name=result,proto3,enum=admit.v1.LeaseResult" json:"result,omitempty"`
-	// Lane status and the held demand of the permit's tenant. Unset if the token
-	// names no known permit. A released or (from feature level 2) expired permit
-	// stays known for 10 minutes, within limits.ended_permits.
+	// Lane status and the held demand of the permit's tenant. Unset if the token names no known permit. A released or
+	// (from feature level 2) expired permit stays known for 10 minutes, within limits.ended_permits.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
 	// The log position of the decision.
 	Decided *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
-	// The claim did not charge the bucket that the request named, and was released
-	// as if it had named none. Correct the name.
+	// The claim did not charge the bucket that the request named, and was released as if it had named none. Correct the
+	// name.
 	BucketIgnored bool `protobuf:"varint,4,opt,name=bucket_ignored,json=bucketIgnored,proto3" json:"bucket_ignored,omitempty"`
 	// With LEASE_LOST: why, while the permit is known.
 	LossReason LossReason `protobuf:"varint,5,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
-	// With LEASE_LOST, or with ALREADY_RELEASED and `amend`: the reported costs are charged, once, although
-	// the permit had ended. That needs feature level 6, and works while the permit is known (see
-	// `shedding`). A lower cost is refunded only to window and one_shot buckets.
+	// With LEASE_LOST, or with ALREADY_RELEASED and `amend`: the reported costs are charged, once, although the permit
+	// had ended. That needs feature level 6, and works while the permit is known (see `shedding`). A lower cost is
+	// refunded only to window and one_shot buckets.
 	SettledLate   bool `protobuf:"varint,6,opt,name=settled_late,json=settledLate,proto3" json:"settled_late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1371,8 +1409,8 @@ type BatchReleaseResult_Response struct {
 }
 
 type BatchReleaseResult_Error struct {
-	// The release failed, for example because the permit did not charge the
-	// bucket to pause. Other requests in the batch are not affected.
+	// The release failed, for example because the permit did not charge the bucket to pause. Other requests in the
+	// batch are not affected.
 	Error *ItemError `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
 }
 
@@ -1387,38 +1425,33 @@ type NextDueRequest struct {
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Maximum entries to claim, 1 to 1000. 0 means 1.
 	MaxItems int32 `protobuf:"varint,2,opt,name=max_items,json=maxItems,proto3" json:"max_items,omitempty"`
-	// How long to long-poll while nothing can be claimed, 0 to 60 s. Defaults to
-	// 0 (no wait). The wait ends 200 ms before the call's deadline.
+	// How long to long-poll while nothing can be claimed, 0 to 60 s. Defaults to 0 (no wait). The wait ends 200 ms before
+	// the call's deadline.
 	MaxWait *durationpb.Duration `protobuf:"bytes,3,opt,name=max_wait,json=maxWait,proto3" json:"max_wait,omitempty"`
 	// Time to live of each claim, 1 s to 24 h. Defaults to the pool's permit_ttl.
 	Ttl *durationpb.Duration `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// Identifies the worker to operators. Optional; up to 128 bytes.
 	WorkerId string `protobuf:"bytes,5,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// Claim from these lanes only, at most 16. Empty means all. A lane that the
-	// pool does not have is INVALID_ARGUMENT.
+	// Claim from these lanes only, at most 16. Empty means all. A lane that the pool does not have is INVALID_ARGUMENT.
 	Lanes []string `protobuf:"bytes,6,rep,name=lanes,proto3" json:"lanes,omitempty"`
 	// Idempotency key as in AcquireRequest, unique within the pool.
 	RequestId string `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How many held tenants `shedding` may list, 1 to 1000. 0 means 16.
 	HeldRows int32 `protobuf:"varint,8,opt,name=held_rows,json=heldRows,proto3" json:"held_rows,omitempty"`
-	// Claim only this tenant's entries; same format as in AcquireRequest.
-	// Empty means all tenants. An unknown tenant has no entries and is not an
-	// error.
+	// Claim only this tenant's entries; same format as in AcquireRequest. Empty means all tenants. An unknown tenant has
+	// no entries and is not an error.
 	Tenant string `protobuf:"bytes,9,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Maximum permits this call takes per lane, 0 to 1000, for example the free
-	// space in the worker's queue. At most 16 lanes; an unknown lane is
-	// INVALID_ARGUMENT. Omitted lanes are unlimited. Remaining entries are
-	// reported as CYCLE_CAP.
+	// Maximum permits this call takes per lane, 0 to 1000, for example the free space in the worker's queue. At most 16
+	// lanes; an unknown lane is INVALID_ARGUMENT. Omitted lanes are unlimited. Remaining entries are reported as
+	// CYCLE_CAP.
 	LaneLimits map[string]int64 `protobuf:"bytes,10,rep,name=lane_limits,json=laneLimits,proto3" json:"lane_limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// The polling node and its share of a partitioned fleet. Unset means no
-	// per-node limit.
+	// The polling node and its share of a partitioned fleet. Unset means no per-node limit.
 	Node *NodeShare `protobuf:"bytes,11,opt,name=node,proto3" json:"node,omitempty"`
-	// Accept batches (several claims under one permit) from lanes that set
-	// Lane.batch; see Claim.batch. If false, batch-only lanes return nothing
-	// (BATCH_ONLY).
+	// Accept batches (several claims under one permit) from lanes that set Lane.batch; see Claim.batch. If false,
+	// batch-only lanes return nothing (BATCH_ONLY).
 	Batch bool `protobuf:"varint,12,opt,name=batch,proto3" json:"batch,omitempty"`
-	// The longest that each claim can be held, as in AcquireRequest. The shortest of the
-	// pool's, the entry's and this one applies. Requires feature level 3.
+	// The longest that each claim can be held, as in AcquireRequest. The shortest of the pool's, the entry's and this one
+	// applies. Requires feature level 3.
 	MaxHold       *durationpb.Duration `protobuf:"bytes,13,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1545,9 +1578,8 @@ func (x *NextDueRequest) GetMaxHold() *durationpb.Duration {
 	return nil
 }
 
-// NodeShare is one machine's share of a partitioned fleet. Per tenant, at most
-// ceil(max_active * owned / total) live permits can be claimed under its ID;
-// further entries are held with NODE_CAP. Tenants without max_active are not
+// NodeShare is one machine's share of a partitioned fleet. Per tenant, at most ceil(max_active * owned / total) live
+// permits can be claimed under its ID; further entries are held with NODE_CAP. Tenants without max_active are not
 // limited. A permit keeps the ID it was claimed under.
 type NodeShare struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1619,8 +1651,7 @@ type NextDueResponse struct {
 	Claims []*Claim `protobuf:"bytes,1,rep,name=claims,proto3" json:"claims,omitempty"`
 	// Lane status, and the held tenants with their reasons.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// The time until the earliest entry that is not due yet. Unset if there is
-	// none.
+	// The time until the earliest entry that is not due yet. Unset if there is none.
 	NextDueIn *durationpb.Duration `protobuf:"bytes,3,opt,name=next_due_in,json=nextDueIn,proto3" json:"next_due_in,omitempty"`
 	// The claims are those of an earlier call with this request_id.
 	Replayed bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
@@ -1700,8 +1731,8 @@ type ReportDemandRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool that the work is for. Required; unknown pools are NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and, from
-	// feature level 2, `@ + | =` and non-ASCII letters, marks and digits.
+	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and, from feature level 2, `@ + | =` and non-ASCII
+	// letters, marks and digits.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The type of work, as in AcquireRequest.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
@@ -1837,7 +1868,7 @@ var File_admit_v1_admission_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
-	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\a\n" +
+	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x95\t\n" +
 	"\x0eAcquireRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1865,14 +1896,20 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"total_wait\x18\x14 \x01(\v2\x19.google.protobuf.DurationR\ttotalWait\x12)\n" +
 	"\x10release_optional\x18\x15 \x01(\bR\x0freleaseOptional\x12%\n" +
 	"\x0eexplain_denial\x18\x16 \x01(\bR\rexplainDenial\x12!\n" +
-	"\frate_percent\x18\x17 \x01(\x05R\vratePercent\x1a8\n" +
+	"\frate_percent\x18\x17 \x01(\x05R\vratePercent\x12 \n" +
+	"\fcost_if_lost\x18\x18 \x01(\x03R\n" +
+	"costIfLost\x12M\n" +
+	"\rcosts_if_lost\x18\x19 \x03(\v2).admit.v1.AcquireRequest.CostsIfLostEntryR\vcostsIfLost\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a7\n" +
 	"\tKeysEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
+	"\x10CostsIfLostEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\a\n" +
 	"\x05_cost\"\x9d\x02\n" +
 	"\x0fAcquireResponse\x12.\n" +
 	"\bdecision\x18\x01 \x01(\v2\x12.admit.v1.DecisionR\bdecision\x12.\n" +
@@ -1888,17 +1925,28 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\x12BatchAcquireResult\x127\n" +
 	"\bresponse\x18\x01 \x01(\v2\x19.admit.v1.AcquireResponseH\x00R\bresponse\x12+\n" +
 	"\x05error\x18\x02 \x01(\v2\x13.admit.v1.ItemErrorH\x00R\x05errorB\b\n" +
-	"\x06result\"\x81\x02\n" +
+	"\x06result\"\xb8\x04\n" +
 	"\fRenewRequest\x12\x16\n" +
 	"\x06tokens\x18\x01 \x03(\tR\x06tokens\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x12\n" +
 	"\x04cost\x18\x03 \x01(\x03R\x04cost\x127\n" +
 	"\x05costs\x18\x04 \x03(\v2!.admit.v1.RenewRequest.CostsEntryR\x05costs\x12%\n" +
-	"\x0euntil_released\x18\x05 \x01(\bR\runtilReleased\x1a8\n" +
+	"\x0euntil_released\x18\x05 \x01(\bR\runtilReleased\x12 \n" +
+	"\fcost_if_lost\x18\x06 \x01(\x03R\n" +
+	"costIfLost\x12K\n" +
+	"\rcosts_if_lost\x18\a \x03(\v2'.admit.v1.RenewRequest.CostsIfLostEntryR\vcostsIfLost\x12G\n" +
+	"\vledger_keys\x18\b \x03(\v2&.admit.v1.RenewRequest.LedgerKeysEntryR\n" +
+	"ledgerKeys\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa1\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a>\n" +
+	"\x10CostsIfLostEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a=\n" +
+	"\x0fLedgerKeysEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa1\x01\n" +
 	"\rRenewResponse\x12/\n" +
 	"\aresults\x18\x01 \x03(\v2\x15.admit.v1.RenewResultR\aresults\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
@@ -1912,7 +1960,7 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"lossReason\x125\n" +
 	"\vstop_reason\x18\x05 \x01(\x0e2\x14.admit.v1.StopReasonR\n" +
 	"stopReason\x126\n" +
-	"\thold_left\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bholdLeft\"\xa5\x06\n" +
+	"\thold_left\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bholdLeft\"\xaf\a\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1936,13 +1984,18 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\testimated\x18\x0e \x01(\bR\testimated\x125\n" +
 	"\vstop_reason\x18\x0f \x01(\x0e2\x14.admit.v1.StopReasonR\n" +
 	"stopReason\x12\x14\n" +
-	"\x05amend\x18\x10 \x01(\bR\x05amend\x1a>\n" +
+	"\x05amend\x18\x10 \x01(\bR\x05amend\x12I\n" +
+	"\vledger_keys\x18\x11 \x03(\v2(.admit.v1.ReleaseRequest.LedgerKeysEntryR\n" +
+	"ledgerKeys\x1a>\n" +
 	"\x10ActualCostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a;\n" +
 	"\rObservedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x0e\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a=\n" +
+	"\x0fLedgerKeysEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
 	"\f_actual_cost\"\xa2\x02\n" +
 	"\x0fReleaseResponse\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x12.\n" +
@@ -2026,7 +2079,7 @@ func file_admit_v1_admission_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_admission_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_admission_service_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_admit_v1_admission_service_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_admit_v1_admission_service_proto_goTypes = []any{
 	(DecisionSource)(0),           // 0: admit.v1.DecisionSource
 	(*AcquireRequest)(nil),        // 1: admit.v1.AcquireRequest
@@ -2049,96 +2102,104 @@ var file_admit_v1_admission_service_proto_goTypes = []any{
 	(*ReportDemandResponse)(nil),  // 18: admit.v1.ReportDemandResponse
 	nil,                           // 19: admit.v1.AcquireRequest.CostsEntry
 	nil,                           // 20: admit.v1.AcquireRequest.KeysEntry
-	nil,                           // 21: admit.v1.RenewRequest.CostsEntry
-	nil,                           // 22: admit.v1.ReleaseRequest.ActualCostsEntry
-	nil,                           // 23: admit.v1.ReleaseRequest.ObservedEntry
-	nil,                           // 24: admit.v1.NextDueRequest.LaneLimitsEntry
-	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 26: google.protobuf.Timestamp
-	(*Decision)(nil),              // 27: admit.v1.Decision
-	(*Shedding)(nil),              // 28: admit.v1.Shedding
-	(*LogPosition)(nil),           // 29: admit.v1.LogPosition
-	(*BucketLimit)(nil),           // 30: admit.v1.BucketLimit
-	(*ItemError)(nil),             // 31: admit.v1.ItemError
-	(LeaseResult)(0),              // 32: admit.v1.LeaseResult
-	(LossReason)(0),               // 33: admit.v1.LossReason
-	(StopReason)(0),               // 34: admit.v1.StopReason
-	(Outcome)(0),                  // 35: admit.v1.Outcome
-	(Finding)(0),                  // 36: admit.v1.Finding
-	(*Claim)(nil),                 // 37: admit.v1.Claim
+	nil,                           // 21: admit.v1.AcquireRequest.CostsIfLostEntry
+	nil,                           // 22: admit.v1.RenewRequest.CostsEntry
+	nil,                           // 23: admit.v1.RenewRequest.CostsIfLostEntry
+	nil,                           // 24: admit.v1.RenewRequest.LedgerKeysEntry
+	nil,                           // 25: admit.v1.ReleaseRequest.ActualCostsEntry
+	nil,                           // 26: admit.v1.ReleaseRequest.ObservedEntry
+	nil,                           // 27: admit.v1.ReleaseRequest.LedgerKeysEntry
+	nil,                           // 28: admit.v1.NextDueRequest.LaneLimitsEntry
+	(*durationpb.Duration)(nil),   // 29: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 30: google.protobuf.Timestamp
+	(*Decision)(nil),              // 31: admit.v1.Decision
+	(*Shedding)(nil),              // 32: admit.v1.Shedding
+	(*LogPosition)(nil),           // 33: admit.v1.LogPosition
+	(*BucketLimit)(nil),           // 34: admit.v1.BucketLimit
+	(*ItemError)(nil),             // 35: admit.v1.ItemError
+	(LeaseResult)(0),              // 36: admit.v1.LeaseResult
+	(LossReason)(0),               // 37: admit.v1.LossReason
+	(StopReason)(0),               // 38: admit.v1.StopReason
+	(Outcome)(0),                  // 39: admit.v1.Outcome
+	(Finding)(0),                  // 40: admit.v1.Finding
+	(*Claim)(nil),                 // 41: admit.v1.Claim
 }
 var file_admit_v1_admission_service_proto_depIdxs = []int32{
-	25, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
-	25, // 1: admit.v1.AcquireRequest.max_wait:type_name -> google.protobuf.Duration
-	26, // 2: admit.v1.AcquireRequest.issued_at:type_name -> google.protobuf.Timestamp
+	29, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
+	29, // 1: admit.v1.AcquireRequest.max_wait:type_name -> google.protobuf.Duration
+	30, // 2: admit.v1.AcquireRequest.issued_at:type_name -> google.protobuf.Timestamp
 	19, // 3: admit.v1.AcquireRequest.costs:type_name -> admit.v1.AcquireRequest.CostsEntry
 	20, // 4: admit.v1.AcquireRequest.keys:type_name -> admit.v1.AcquireRequest.KeysEntry
-	25, // 5: admit.v1.AcquireRequest.max_hold:type_name -> google.protobuf.Duration
-	25, // 6: admit.v1.AcquireRequest.total_wait:type_name -> google.protobuf.Duration
-	27, // 7: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
-	28, // 8: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
-	29, // 9: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 10: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
-	30, // 11: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
-	1,  // 12: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
-	5,  // 13: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
-	2,  // 14: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
-	31, // 15: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
-	25, // 16: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
-	21, // 17: admit.v1.RenewRequest.costs:type_name -> admit.v1.RenewRequest.CostsEntry
-	8,  // 18: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
-	28, // 19: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
-	29, // 20: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
-	32, // 21: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
-	25, // 22: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
-	33, // 23: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
-	34, // 24: admit.v1.RenewResult.stop_reason:type_name -> admit.v1.StopReason
-	25, // 25: admit.v1.RenewResult.hold_left:type_name -> google.protobuf.Duration
-	35, // 26: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
-	25, // 27: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
-	36, // 28: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
-	22, // 29: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
-	23, // 30: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
-	34, // 31: admit.v1.ReleaseRequest.stop_reason:type_name -> admit.v1.StopReason
-	32, // 32: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
-	28, // 33: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
-	29, // 34: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
-	33, // 35: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
-	9,  // 36: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
-	13, // 37: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
-	10, // 38: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
-	31, // 39: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
-	25, // 40: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
-	25, // 41: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
-	24, // 42: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
-	15, // 43: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
-	25, // 44: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
-	37, // 45: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
-	28, // 46: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
-	25, // 47: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
-	29, // 48: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
-	25, // 49: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
-	28, // 50: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
-	29, // 51: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 52: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
-	3,  // 53: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
-	6,  // 54: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
-	9,  // 55: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
-	11, // 56: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
-	14, // 57: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
-	17, // 58: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
-	2,  // 59: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
-	4,  // 60: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
-	7,  // 61: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
-	10, // 62: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
-	12, // 63: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
-	16, // 64: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
-	18, // 65: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
-	59, // [59:66] is the sub-list for method output_type
-	52, // [52:59] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	29, // 5: admit.v1.AcquireRequest.max_hold:type_name -> google.protobuf.Duration
+	29, // 6: admit.v1.AcquireRequest.total_wait:type_name -> google.protobuf.Duration
+	21, // 7: admit.v1.AcquireRequest.costs_if_lost:type_name -> admit.v1.AcquireRequest.CostsIfLostEntry
+	31, // 8: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
+	32, // 9: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
+	33, // 10: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 11: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
+	34, // 12: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
+	1,  // 13: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
+	5,  // 14: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
+	2,  // 15: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
+	35, // 16: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
+	29, // 17: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
+	22, // 18: admit.v1.RenewRequest.costs:type_name -> admit.v1.RenewRequest.CostsEntry
+	23, // 19: admit.v1.RenewRequest.costs_if_lost:type_name -> admit.v1.RenewRequest.CostsIfLostEntry
+	24, // 20: admit.v1.RenewRequest.ledger_keys:type_name -> admit.v1.RenewRequest.LedgerKeysEntry
+	8,  // 21: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
+	32, // 22: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
+	33, // 23: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
+	36, // 24: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
+	29, // 25: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
+	37, // 26: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
+	38, // 27: admit.v1.RenewResult.stop_reason:type_name -> admit.v1.StopReason
+	29, // 28: admit.v1.RenewResult.hold_left:type_name -> google.protobuf.Duration
+	39, // 29: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
+	29, // 30: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
+	40, // 31: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
+	25, // 32: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
+	26, // 33: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
+	38, // 34: admit.v1.ReleaseRequest.stop_reason:type_name -> admit.v1.StopReason
+	27, // 35: admit.v1.ReleaseRequest.ledger_keys:type_name -> admit.v1.ReleaseRequest.LedgerKeysEntry
+	36, // 36: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
+	32, // 37: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
+	33, // 38: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
+	37, // 39: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
+	9,  // 40: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
+	13, // 41: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
+	10, // 42: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
+	35, // 43: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
+	29, // 44: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
+	29, // 45: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
+	28, // 46: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
+	15, // 47: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
+	29, // 48: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
+	41, // 49: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
+	32, // 50: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 51: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
+	33, // 52: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
+	29, // 53: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
+	32, // 54: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
+	33, // 55: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
+	1,  // 56: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
+	3,  // 57: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
+	6,  // 58: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
+	9,  // 59: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
+	11, // 60: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
+	14, // 61: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
+	17, // 62: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
+	2,  // 63: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
+	4,  // 64: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
+	7,  // 65: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
+	10, // 66: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
+	12, // 67: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
+	16, // 68: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
+	18, // 69: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
+	63, // [63:70] is the sub-list for method output_type
+	56, // [56:63] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_admission_service_proto_init() }
@@ -2167,7 +2228,7 @@ func file_admit_v1_admission_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_admission_service_proto_rawDesc), len(file_admit_v1_admission_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

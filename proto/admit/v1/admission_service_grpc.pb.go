@@ -32,69 +32,55 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// AdmissionService grants, renews and releases permits. Any node accepts any
-// call, and no client library is required.
+// AdmissionService grants, renews and releases permits. Any node accepts any call, and no client library is required.
 //
-// A denial is not an error: Acquire and NextDue return OK with a reason, a
-// retry delay and the lane status. A gRPC error means the request could not be
-// decided. Every error carries an ErrorInfo whose reason is an ErrorReason name
+// A denial is not an error: Acquire and NextDue return OK with a reason, a retry delay and the lane status. A gRPC
+// error means the request could not be decided. Every error carries an ErrorInfo whose reason is an ErrorReason name
 // without its prefix.
 type AdmissionServiceClient interface {
-	// Acquire requests one permit. Concurrency limits, buckets, lane rules and
-	// fairness are checked and charged atomically; a denial changes nothing.
+	// Acquire requests one permit. Concurrency limits, buckets, lane rules and fairness are checked and charged
+	// atomically; a denial changes nothing.
 	//
-	// With max_wait, a request that cannot be granted now is queued in fair
-	// order. The call blocks until the grant, or until the wait ends and it is
-	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
-	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
-	// immediately; EXHAUSTED does not if refunds could make room (see
-	// Limit.refundable). With total_wait, one wait continues over several calls.
+	// With max_wait, a request that cannot be granted now is queued in fair order. The call blocks until the grant, or
+	// until the wait ends and it is denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE, BLOCKED,
+	// EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return immediately; EXHAUSTED does not if refunds could make room
+	// (see Limit.refundable). With total_wait, one wait continues over several calls.
 	//
-	// Idempotent with a request_id: a retry returns the original permit with
-	// `replayed` set, or resumes the original queue position. Denials are not
-	// remembered. If the caller disconnects, a queued request with a request_id
-	// keeps its position for 5 s; one without is removed immediately.
+	// Idempotent with a request_id: a retry returns the original permit with `replayed` set, or resumes the original
+	// queue position. Denials are not remembered. If the caller disconnects, a queued request with a request_id keeps its
+	// position for 5 s; one without is removed immediately.
 	//
-	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY), NOT_FOUND
-	// (POOL_NOT_FOUND), FAILED_PRECONDITION (REQUEST_MISMATCH, STALE_REQUEST),
-	// UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: server load, not a policy
-	// limit).
+	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY), NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (REQUEST_MISMATCH, STALE_REQUEST), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: server load, not a policy limit).
 	Acquire(ctx context.Context, in *AcquireRequest, opts ...grpc.CallOption) (*AcquireResponse, error)
-	// BatchAcquire decides up to 1000 requests independently and returns results
-	// in request order. A malformed request fails the whole call before anything
-	// is decided, and the error names it (`requests[3].cost`). If any requests
-	// are queued, the call waits for all of them.
+	// BatchAcquire decides up to 1000 requests independently and returns results in request order. A malformed request
+	// fails the whole call before anything is decided, and the error names it (`requests[3].cost`). If any requests are
+	// queued, the call waits for all of them.
 	BatchAcquire(ctx context.Context, in *BatchAcquireRequest, opts ...grpc.CallOption) (*BatchAcquireResponse, error)
-	// Renew extends live permits to the later of their current expiry and now +
-	// ttl. An expired permit returns LEASE_LOST and cannot be revived. Safe to
-	// retry.
+	// Renew extends live permits to the later of their current expiry and now + ttl. An expired permit returns LEASE_LOST
+	// and cannot be revived. Safe to retry.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
-	// Release ends a permit and reports the outcome of the work. Idempotent: a
-	// second Release returns ALREADY_RELEASED and changes nothing, unless it sets
-	// `amend`.
+	// Release ends a permit and reports the outcome of the work. Idempotent: a second Release returns ALREADY_RELEASED
+	// and changes nothing, unless it sets `amend`.
 	Release(ctx context.Context, in *ReleaseRequest, opts ...grpc.CallOption) (*ReleaseResponse, error)
-	// BatchRelease releases up to 1000 permits independently, in order, and
-	// returns results in request order. A malformed request fails the whole call
-	// before anything is released, and the error names it (`requests[3].token`).
-	// Safe to retry.
+	// BatchRelease releases up to 1000 permits independently, in order, and returns results in request order. A malformed
+	// request fails the whole call before anything is released, and the error names it (`requests[3].token`). Safe to
+	// retry.
 	BatchRelease(ctx context.Context, in *BatchReleaseRequest, opts ...grpc.CallOption) (*BatchReleaseResponse, error)
-	// NextDue claims up to max_items due entries in fair order: by lane, then by
-	// tenant weight, then round-robin over each tenant's routes. Each claim holds
-	// its own permit. With max_wait the call long-polls until an entry can be
-	// claimed. While it waits, tokens and slots are set aside for its entries. A
-	// poll that finds nothing due writes nothing to the log.
+	// NextDue claims up to max_items due entries in fair order: by lane, then by tenant weight, then round-robin over
+	// each tenant's routes. Each claim holds its own permit. With max_wait the call long-polls until an entry can be
+	// claimed. While it waits, tokens and slots are set aside for its entries. A poll that finds nothing due writes
+	// nothing to the log.
 	//
-	// Idempotent with a request_id: a retry returns the original claims that are
-	// still live, with `replayed` set.
+	// Idempotent with a request_id: a retry returns the original claims that are still live, with `replayed` set.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (REQUEST_MISMATCH), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (REQUEST_MISMATCH), UNAVAILABLE,
+	// RESOURCE_EXHAUSTED (OVERLOADED).
 	NextDue(ctx context.Context, in *NextDueRequest, opts ...grpc.CallOption) (*NextDueResponse, error)
-	// ReportDemand reports the backlog of an external queue, so that free slots
-	// are reserved for an entitled tenant and lower lanes yield to it. A report
-	// lasts until its ttl or the next report for the same tenant and lane. One
-	// report per second is enough. Additional reports are delayed until their
-	// turn, unless they repeat the last report or a newer one supersedes them.
+	// ReportDemand reports the backlog of an external queue, so that free slots are reserved for an entitled tenant and
+	// lower lanes yield to it. A report lasts until its ttl or the next report for the same tenant and lane. One report
+	// per second is enough. Additional reports are delayed until their turn, unless they repeat the last report or a
+	// newer one supersedes them.
 	//
 	// Errors: as for Acquire, except REQUEST_MISMATCH and STALE_REQUEST.
 	ReportDemand(ctx context.Context, in *ReportDemandRequest, opts ...grpc.CallOption) (*ReportDemandResponse, error)
@@ -182,69 +168,55 @@ func (c *admissionServiceClient) ReportDemand(ctx context.Context, in *ReportDem
 // All implementations must embed UnimplementedAdmissionServiceServer
 // for forward compatibility.
 //
-// AdmissionService grants, renews and releases permits. Any node accepts any
-// call, and no client library is required.
+// AdmissionService grants, renews and releases permits. Any node accepts any call, and no client library is required.
 //
-// A denial is not an error: Acquire and NextDue return OK with a reason, a
-// retry delay and the lane status. A gRPC error means the request could not be
-// decided. Every error carries an ErrorInfo whose reason is an ErrorReason name
+// A denial is not an error: Acquire and NextDue return OK with a reason, a retry delay and the lane status. A gRPC
+// error means the request could not be decided. Every error carries an ErrorInfo whose reason is an ErrorReason name
 // without its prefix.
 type AdmissionServiceServer interface {
-	// Acquire requests one permit. Concurrency limits, buckets, lane rules and
-	// fairness are checked and charged atomically; a denial changes nothing.
+	// Acquire requests one permit. Concurrency limits, buckets, lane rules and fairness are checked and charged
+	// atomically; a denial changes nothing.
 	//
-	// With max_wait, a request that cannot be granted now is queued in fair
-	// order. The call blocks until the grant, or until the wait ends and it is
-	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
-	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
-	// immediately; EXHAUSTED does not if refunds could make room (see
-	// Limit.refundable). With total_wait, one wait continues over several calls.
+	// With max_wait, a request that cannot be granted now is queued in fair order. The call blocks until the grant, or
+	// until the wait ends and it is denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE, BLOCKED,
+	// EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return immediately; EXHAUSTED does not if refunds could make room
+	// (see Limit.refundable). With total_wait, one wait continues over several calls.
 	//
-	// Idempotent with a request_id: a retry returns the original permit with
-	// `replayed` set, or resumes the original queue position. Denials are not
-	// remembered. If the caller disconnects, a queued request with a request_id
-	// keeps its position for 5 s; one without is removed immediately.
+	// Idempotent with a request_id: a retry returns the original permit with `replayed` set, or resumes the original
+	// queue position. Denials are not remembered. If the caller disconnects, a queued request with a request_id keeps its
+	// position for 5 s; one without is removed immediately.
 	//
-	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY), NOT_FOUND
-	// (POOL_NOT_FOUND), FAILED_PRECONDITION (REQUEST_MISMATCH, STALE_REQUEST),
-	// UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: server load, not a policy
-	// limit).
+	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY), NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (REQUEST_MISMATCH, STALE_REQUEST), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: server load, not a policy limit).
 	Acquire(context.Context, *AcquireRequest) (*AcquireResponse, error)
-	// BatchAcquire decides up to 1000 requests independently and returns results
-	// in request order. A malformed request fails the whole call before anything
-	// is decided, and the error names it (`requests[3].cost`). If any requests
-	// are queued, the call waits for all of them.
+	// BatchAcquire decides up to 1000 requests independently and returns results in request order. A malformed request
+	// fails the whole call before anything is decided, and the error names it (`requests[3].cost`). If any requests are
+	// queued, the call waits for all of them.
 	BatchAcquire(context.Context, *BatchAcquireRequest) (*BatchAcquireResponse, error)
-	// Renew extends live permits to the later of their current expiry and now +
-	// ttl. An expired permit returns LEASE_LOST and cannot be revived. Safe to
-	// retry.
+	// Renew extends live permits to the later of their current expiry and now + ttl. An expired permit returns LEASE_LOST
+	// and cannot be revived. Safe to retry.
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
-	// Release ends a permit and reports the outcome of the work. Idempotent: a
-	// second Release returns ALREADY_RELEASED and changes nothing, unless it sets
-	// `amend`.
+	// Release ends a permit and reports the outcome of the work. Idempotent: a second Release returns ALREADY_RELEASED
+	// and changes nothing, unless it sets `amend`.
 	Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error)
-	// BatchRelease releases up to 1000 permits independently, in order, and
-	// returns results in request order. A malformed request fails the whole call
-	// before anything is released, and the error names it (`requests[3].token`).
-	// Safe to retry.
+	// BatchRelease releases up to 1000 permits independently, in order, and returns results in request order. A malformed
+	// request fails the whole call before anything is released, and the error names it (`requests[3].token`). Safe to
+	// retry.
 	BatchRelease(context.Context, *BatchReleaseRequest) (*BatchReleaseResponse, error)
-	// NextDue claims up to max_items due entries in fair order: by lane, then by
-	// tenant weight, then round-robin over each tenant's routes. Each claim holds
-	// its own permit. With max_wait the call long-polls until an entry can be
-	// claimed. While it waits, tokens and slots are set aside for its entries. A
-	// poll that finds nothing due writes nothing to the log.
+	// NextDue claims up to max_items due entries in fair order: by lane, then by tenant weight, then round-robin over
+	// each tenant's routes. Each claim holds its own permit. With max_wait the call long-polls until an entry can be
+	// claimed. While it waits, tokens and slots are set aside for its entries. A poll that finds nothing due writes
+	// nothing to the log.
 	//
-	// Idempotent with a request_id: a retry returns the original claims that are
-	// still live, with `replayed` set.
+	// Idempotent with a request_id: a retry returns the original claims that are still live, with `replayed` set.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (REQUEST_MISMATCH), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (REQUEST_MISMATCH), UNAVAILABLE,
+	// RESOURCE_EXHAUSTED (OVERLOADED).
 	NextDue(context.Context, *NextDueRequest) (*NextDueResponse, error)
-	// ReportDemand reports the backlog of an external queue, so that free slots
-	// are reserved for an entitled tenant and lower lanes yield to it. A report
-	// lasts until its ttl or the next report for the same tenant and lane. One
-	// report per second is enough. Additional reports are delayed until their
-	// turn, unless they repeat the last report or a newer one supersedes them.
+	// ReportDemand reports the backlog of an external queue, so that free slots are reserved for an entitled tenant and
+	// lower lanes yield to it. A report lasts until its ttl or the next report for the same tenant and lane. One report
+	// per second is enough. Additional reports are delayed until their turn, unless they repeat the last report or a
+	// newer one supersedes them.
 	//
 	// Errors: as for Acquire, except REQUEST_MISMATCH and STALE_REQUEST.
 	ReportDemand(context.Context, *ReportDemandRequest) (*ReportDemandResponse, error)

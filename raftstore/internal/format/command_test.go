@@ -25,6 +25,7 @@ func everyOp() []admission.Op {
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
 			op.Overloaded, op.ShareGrants, op.Estimated = true, 3, true
 			op.FailureCode, op.Stopped, op.Amend = "Timeout", admission.StopShutdown, true
+			op.LedgerKeys = "a=1:b,"
 		case admission.Pause:
 			op.Value = "v"
 			ops[i] = op
@@ -32,6 +33,7 @@ func everyOp() []admission.Op {
 			op.Rows[0].Tenant.Plan = "pro"
 		case *admission.Renew:
 			op.Cost, op.Costs, op.UntilReleased = 2, "in=1,", true
+			op.CostIfLost, op.CostsIfLost, op.LedgerKeys = 3, "in=2,", "a=1:b,"
 		case *admission.LeaseShare:
 			op.Buckets = "a,b,"
 		case *admission.NextDue:
@@ -79,7 +81,7 @@ func level1Ops() []admission.Op {
 		&admission.Acquire{
 			Pool: "mail", Tenant: "acme", Category: "otp", Cost: 3, TTL: time.Second, RequestID: "r", WorkerID: "w",
 			Nonce: 1<<63 + 1, MaxWait: time.Minute, LockKey: "l", DedupeKey: "d", IssuedAt: 1 << 60, RateOnly: true,
-			Settle: true, ReleaseOptional: true, RatePercent: 150, Backlog: 5,
+			Settle: true, ReleaseOptional: true, RatePercent: 150, CostIfLost: 2, CostsIfLost: "in=1,", Backlog: 5,
 		},
 		admission.Detach{Waiter: admission.WaiterKey{Index: 1 << 40, Position: 7}},
 		&admission.ReportDemand{Pool: "mail", Tenant: "acme", Category: "otp", Backlog: 6, TTL: time.Second},

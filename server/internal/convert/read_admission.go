@@ -48,6 +48,9 @@ func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 		Settle:    in.GetSettle(),
 		Backlog:   c.Between("backlog", in.GetBacklog(), 0, MaxCost),
 		WorkerID:  c.text("worker_id", in.GetWorkerId(), maxLabelBytes),
+
+		CostIfLost:  c.Between("cost_if_lost", in.GetCostIfLost(), 0, MaxCost),
+		CostsIfLost: c.amounts("costs_if_lost", in.GetCostsIfLost()),
 	}
 	op.ReleaseOptional = in.GetReleaseOptional() && op.Settle
 	if in.GetReleaseOptional() && !op.RateOnly {
@@ -108,9 +111,15 @@ func ReadRenew(in *admitv1.RenewRequest) (*admission.Renew, error) {
 		Costs:  c.amounts("costs", in.GetCosts()),
 
 		UntilReleased: in.GetUntilReleased(),
+		CostIfLost:    c.Between("cost_if_lost", in.GetCostIfLost(), 0, MaxCost),
+		CostsIfLost:   c.amounts("costs_if_lost", in.GetCostsIfLost()),
+		LedgerKeys:    c.keys("ledger_keys", in.GetLedgerKeys()),
 	}
 	if len(op.Tokens) > 1 && (op.Cost != 0 || op.Costs != "") {
 		c.Fail("tokens", "has %d tokens, and cost or costs allow only one; send a call for each permit", len(op.Tokens))
+	}
+	if len(op.Tokens) > 1 && (op.CostIfLost != 0 || op.CostsIfLost != "" || op.LedgerKeys != "") {
+		c.Fail("tokens", "has %d tokens, and cost_if_lost, costs_if_lost or ledger_keys allow only one; send a call for each permit", len(op.Tokens))
 	}
 	for i, t := range in.GetTokens() {
 		op.Tokens[i] = c.token("tokens["+strconv.Itoa(i)+"]", t)
@@ -163,6 +172,7 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 
 		ActualCosts: c.amounts("actual_costs", in.GetActualCosts()),
 		Observed:    c.amounts("observed", in.GetObserved()),
+		LedgerKeys:  c.keys("ledger_keys", in.GetLedgerKeys()),
 	}
 	if in.ActualCost != nil {
 		op.ActualCost = c.Between("actual_cost", in.GetActualCost(), 0, MaxCost)

@@ -1389,7 +1389,11 @@ type Acquire struct {
 	// With settle: the grant is spent at once, and can still be released. Level 6.
 	ReleaseOptional bool `protobuf:"varint,19,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
 	// The percentage of each charge that POOL rates take, or 0 for 100. Level 6.
-	RatePercent   int32 `protobuf:"varint,20,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	RatePercent int32 `protobuf:"varint,20,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	// The cost without a release, or 0. Level 6.
+	CostIfLost int64 `protobuf:"varint,21,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
+	// The same by meter, as packed admission.Amounts. Level 6.
+	CostsIfLost   string `protobuf:"bytes,22,opt,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1562,6 +1566,20 @@ func (x *Acquire) GetRatePercent() int32 {
 		return x.RatePercent
 	}
 	return 0
+}
+
+func (x *Acquire) GetCostIfLost() int64 {
+	if x != nil {
+		return x.CostIfLost
+	}
+	return 0
+}
+
+func (x *Acquire) GetCostsIfLost() string {
+	if x != nil {
+		return x.CostsIfLost
+	}
+	return ""
 }
 
 // WaiterKey is where a request began to wait.
@@ -1969,6 +1987,12 @@ type Renew struct {
 	Costs string `protobuf:"bytes,4,opt,name=costs,proto3" json:"costs,omitempty"`
 	// Whether it extends permits whose work should stop. Level 6.
 	UntilReleased bool `protobuf:"varint,5,opt,name=until_released,json=untilReleased,proto3" json:"until_released,omitempty"`
+	// The cost without a release, or 0. Level 6.
+	CostIfLost int64 `protobuf:"varint,6,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
+	// The same by meter, as packed admission.Amounts. Level 6.
+	CostsIfLost string `protobuf:"bytes,7,opt,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty"`
+	// Keys for the ledger alone, as packed admission.Keys. Level 6.
+	LedgerKeys    string `protobuf:"bytes,8,opt,name=ledger_keys,json=ledgerKeys,proto3" json:"ledger_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2038,6 +2062,27 @@ func (x *Renew) GetUntilReleased() bool {
 	return false
 }
 
+func (x *Renew) GetCostIfLost() int64 {
+	if x != nil {
+		return x.CostIfLost
+	}
+	return 0
+}
+
+func (x *Renew) GetCostsIfLost() string {
+	if x != nil {
+		return x.CostsIfLost
+	}
+	return ""
+}
+
+func (x *Renew) GetLedgerKeys() string {
+	if x != nil {
+		return x.LedgerKeys
+	}
+	return ""
+}
+
 // Release gives a permit back.
 type Release struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2073,7 +2118,9 @@ type Release struct {
 	// Why the work stopped: 1 cancelled, 2 max_hold, 3 shutdown, 4 unconfirmed. Level 6.
 	Stopped uint32 `protobuf:"varint,15,opt,name=stopped,proto3" json:"stopped,omitempty"`
 	// Whether it replaces the costs of an earlier release. Level 6.
-	Amend         bool `protobuf:"varint,16,opt,name=amend,proto3" json:"amend,omitempty"`
+	Amend bool `protobuf:"varint,16,opt,name=amend,proto3" json:"amend,omitempty"`
+	// Keys for the ledger alone, as packed admission.Keys. Level 6.
+	LedgerKeys    string `protobuf:"bytes,17,opt,name=ledger_keys,json=ledgerKeys,proto3" json:"ledger_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2218,6 +2265,13 @@ func (x *Release) GetAmend() bool {
 		return x.Amend
 	}
 	return false
+}
+
+func (x *Release) GetLedgerKeys() string {
+	if x != nil {
+		return x.LedgerKeys
+	}
+	return ""
 }
 
 // Token names a permit.
@@ -2781,7 +2835,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\bR\x06resume\x12\x16\n" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x14\n" +
-	"\x05value\x18\x06 \x01(\tR\x05value\"\x9d\x04\n" +
+	"\x05value\x18\x06 \x01(\tR\x05value\"\xe3\x04\n" +
 	"\aAcquire\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -2805,7 +2859,10 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04keys\x18\x11 \x01(\tR\x04keys\x12\x19\n" +
 	"\bmax_hold\x18\x12 \x01(\x03R\amaxHold\x12)\n" +
 	"\x10release_optional\x18\x13 \x01(\bR\x0freleaseOptional\x12!\n" +
-	"\frate_percent\x18\x14 \x01(\x05R\vratePercent\"=\n" +
+	"\frate_percent\x18\x14 \x01(\x05R\vratePercent\x12 \n" +
+	"\fcost_if_lost\x18\x15 \x01(\x03R\n" +
+	"costIfLost\x12\"\n" +
+	"\rcosts_if_lost\x18\x16 \x01(\tR\vcostsIfLost\"=\n" +
 	"\tWaiterKey\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\rR\bposition\"=\n" +
@@ -2839,13 +2896,18 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05owned\x18\x02 \x01(\x03R\x05owned\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x03R\x05total\"\x9b\x01\n" +
+	"\x05total\x18\x03 \x01(\x03R\x05total\"\x82\x02\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
 	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\x12\x12\n" +
 	"\x04cost\x18\x03 \x01(\x03R\x04cost\x12\x14\n" +
 	"\x05costs\x18\x04 \x01(\tR\x05costs\x12%\n" +
-	"\x0euntil_released\x18\x05 \x01(\bR\runtilReleased\"\xf0\x03\n" +
+	"\x0euntil_released\x18\x05 \x01(\bR\runtilReleased\x12 \n" +
+	"\fcost_if_lost\x18\x06 \x01(\x03R\n" +
+	"costIfLost\x12\"\n" +
+	"\rcosts_if_lost\x18\a \x01(\tR\vcostsIfLost\x12\x1f\n" +
+	"\vledger_keys\x18\b \x01(\tR\n" +
+	"ledgerKeys\"\x91\x04\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -2868,7 +2930,9 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\fshare_grants\x18\r \x01(\x03R\vshareGrants\x12\x1c\n" +
 	"\testimated\x18\x0e \x01(\bR\testimated\x12\x18\n" +
 	"\astopped\x18\x0f \x01(\rR\astopped\x12\x14\n" +
-	"\x05amend\x18\x10 \x01(\bR\x05amend\"e\n" +
+	"\x05amend\x18\x10 \x01(\bR\x05amend\x12\x1f\n" +
+	"\vledger_keys\x18\x11 \x01(\tR\n" +
+	"ledgerKeys\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +

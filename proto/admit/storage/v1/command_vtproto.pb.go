@@ -1463,6 +1463,22 @@ func (m *Acquire) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.CostsIfLost) > 0 {
+		i -= len(m.CostsIfLost)
+		copy(dAtA[i:], m.CostsIfLost)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.CostsIfLost)))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb2
+	}
+	if m.CostIfLost != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CostIfLost))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa8
+	}
 	if m.RatePercent != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RatePercent))
 		i--
@@ -1968,6 +1984,25 @@ func (m *Renew) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.LedgerKeys) > 0 {
+		i -= len(m.LedgerKeys)
+		copy(dAtA[i:], m.LedgerKeys)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.LedgerKeys)))
+		i--
+		dAtA[i] = 0x42
+	}
+	if len(m.CostsIfLost) > 0 {
+		i -= len(m.CostsIfLost)
+		copy(dAtA[i:], m.CostsIfLost)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.CostsIfLost)))
+		i--
+		dAtA[i] = 0x3a
+	}
+	if m.CostIfLost != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CostIfLost))
+		i--
+		dAtA[i] = 0x30
+	}
 	if m.UntilReleased {
 		i--
 		if m.UntilReleased {
@@ -2039,6 +2074,15 @@ func (m *Release) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if len(m.LedgerKeys) > 0 {
+		i -= len(m.LedgerKeys)
+		copy(dAtA[i:], m.LedgerKeys)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.LedgerKeys)))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x8a
 	}
 	if m.Amend {
 		i--
@@ -3297,6 +3341,13 @@ func (m *Acquire) SizeVT() (n int) {
 	if m.RatePercent != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.RatePercent))
 	}
+	if m.CostIfLost != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.CostIfLost))
+	}
+	l = len(m.CostsIfLost)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3463,6 +3514,17 @@ func (m *Renew) SizeVT() (n int) {
 	if m.UntilReleased {
 		n += 2
 	}
+	if m.CostIfLost != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.CostIfLost))
+	}
+	l = len(m.CostsIfLost)
+	if l > 0 {
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	l = len(m.LedgerKeys)
+	if l > 0 {
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3525,6 +3587,10 @@ func (m *Release) SizeVT() (n int) {
 	}
 	if m.Amend {
 		n += 3
+	}
+	l = len(m.LedgerKeys)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -7066,6 +7132,57 @@ func (m *Acquire) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 21:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CostIfLost", wireType)
+			}
+			m.CostIfLost = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.CostIfLost |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 22:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CostsIfLost", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.CostsIfLost = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -8170,6 +8287,89 @@ func (m *Renew) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.UntilReleased = bool(v != 0)
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CostIfLost", wireType)
+			}
+			m.CostIfLost = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.CostIfLost |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 7:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CostsIfLost", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.CostsIfLost = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 8:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LedgerKeys", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.LedgerKeys = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -8604,6 +8804,38 @@ func (m *Release) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Amend = bool(v != 0)
+		case 17:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LedgerKeys", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.LedgerKeys = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -675,7 +675,13 @@ type PermitRow struct {
 	// Whether it is uncounted only because it is overdue. Level 6.
 	LostSlot bool `protobuf:"varint,31,opt,name=lost_slot,json=lostSlot,proto3" json:"lost_slot,omitempty"`
 	// As in Acquire. Level 6.
-	RatePercent   int32 `protobuf:"varint,32,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	RatePercent int32 `protobuf:"varint,32,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	// The cost without a release, or 0. Level 6.
+	CostIfLost int64 `protobuf:"varint,33,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
+	// The same by meter, as packed admission.Amounts. Level 6.
+	CostsIfLost string `protobuf:"bytes,34,opt,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty"`
+	// Keys for the ledger alone, as packed admission.Keys. Level 6.
+	LedgerKeys    string `protobuf:"bytes,35,opt,name=ledger_keys,json=ledgerKeys,proto3" json:"ledger_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -934,6 +940,27 @@ func (x *PermitRow) GetRatePercent() int32 {
 	return 0
 }
 
+func (x *PermitRow) GetCostIfLost() int64 {
+	if x != nil {
+		return x.CostIfLost
+	}
+	return 0
+}
+
+func (x *PermitRow) GetCostsIfLost() string {
+	if x != nil {
+		return x.CostsIfLost
+	}
+	return ""
+}
+
+func (x *PermitRow) GetLedgerKeys() string {
+	if x != nil {
+		return x.LedgerKeys
+	}
+	return ""
+}
+
 // PartRow is one entry's part of a batch's permit.
 type PartRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1086,7 +1113,11 @@ type WaiterRow struct {
 	// As in Acquire. Level 6.
 	ReleaseOptional bool `protobuf:"varint,35,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
 	// As in Acquire. Level 6.
-	RatePercent   int32 `protobuf:"varint,36,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	RatePercent int32 `protobuf:"varint,36,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	// The cost without a release, or 0. Level 6.
+	CostIfLost int64 `protobuf:"varint,37,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
+	// The same by meter, as packed admission.Amounts. Level 6.
+	CostsIfLost   string `protobuf:"bytes,38,opt,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1322,6 +1353,20 @@ func (x *WaiterRow) GetRatePercent() int32 {
 		return x.RatePercent
 	}
 	return 0
+}
+
+func (x *WaiterRow) GetCostIfLost() int64 {
+	if x != nil {
+		return x.CostIfLost
+	}
+	return 0
+}
+
+func (x *WaiterRow) GetCostsIfLost() string {
+	if x != nil {
+		return x.CostsIfLost
+	}
+	return ""
 }
 
 // DoneRow is a job that is done.
@@ -1665,7 +1710,9 @@ type Settlement struct {
 	// With open_fence: as in PermitRow.
 	Borrowed bool `protobuf:"varint,14,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
 	// As in Acquire. Level 6.
-	RatePercent   int32 `protobuf:"varint,15,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	RatePercent int32 `protobuf:"varint,15,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
+	// Keys for the ledger alone, as packed admission.Keys. Level 6.
+	LedgerKeys    string `protobuf:"bytes,16,opt,name=ledger_keys,json=ledgerKeys,proto3" json:"ledger_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1803,6 +1850,13 @@ func (x *Settlement) GetRatePercent() int32 {
 		return x.RatePercent
 	}
 	return 0
+}
+
+func (x *Settlement) GetLedgerKeys() string {
+	if x != nil {
+		return x.LedgerKeys
+	}
+	return ""
 }
 
 // RequestRow is a request id with what it was granted.
@@ -2276,7 +2330,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xcb\x06\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xb2\a\n" +
 	"\tPermitRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -2313,14 +2367,19 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aoverdue\x18\x1d \x01(\bR\aoverdue\x12\x1c\n" +
 	"\texclusive\x18\x1e \x01(\bR\texclusive\x12\x1b\n" +
 	"\tlost_slot\x18\x1f \x01(\bR\blostSlot\x12!\n" +
-	"\frate_percent\x18  \x01(\x05R\vratePercent\"\xb2\x01\n" +
+	"\frate_percent\x18  \x01(\x05R\vratePercent\x12 \n" +
+	"\fcost_if_lost\x18! \x01(\x03R\n" +
+	"costIfLost\x12\"\n" +
+	"\rcosts_if_lost\x18\" \x01(\tR\vcostsIfLost\x12\x1f\n" +
+	"\vledger_keys\x18# \x01(\tR\n" +
+	"ledgerKeys\"\xb2\x01\n" +
 	"\aPartRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xb8\x06\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xfe\x06\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2353,7 +2412,10 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\bfreed_at\x18! \x01(\x03R\afreedAt\x12\x14\n" +
 	"\x05since\x18\" \x01(\x03R\x05since\x12)\n" +
 	"\x10release_optional\x18# \x01(\bR\x0freleaseOptional\x12!\n" +
-	"\frate_percent\x18$ \x01(\x05R\vratePercent\"i\n" +
+	"\frate_percent\x18$ \x01(\x05R\vratePercent\x12 \n" +
+	"\fcost_if_lost\x18% \x01(\x03R\n" +
+	"costIfLost\x12\"\n" +
+	"\rcosts_if_lost\x18& \x01(\tR\vcostsIfLost\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -2381,7 +2443,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x04loss\x18\a \x01(\rR\x04loss\x12<\n" +
 	"\n" +
 	"settlement\x18\b \x01(\v2\x1c.admit.storage.v1.SettlementR\n" +
-	"settlement\"\xbd\x03\n" +
+	"settlement\"\xde\x03\n" +
 	"\n" +
 	"Settlement\x12\x12\n" +
 	"\x04cost\x18\x01 \x01(\x03R\x04cost\x12\x1a\n" +
@@ -2406,7 +2468,9 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
 	"open_fence\x18\r \x01(\x03R\topenFence\x12\x1a\n" +
 	"\bborrowed\x18\x0e \x01(\bR\bborrowed\x12!\n" +
-	"\frate_percent\x18\x0f \x01(\x05R\vratePercent\"\xfc\x01\n" +
+	"\frate_percent\x18\x0f \x01(\x05R\vratePercent\x12\x1f\n" +
+	"\vledger_keys\x18\x10 \x01(\tR\n" +
+	"ledgerKeys\"\xfc\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

@@ -115,6 +115,8 @@ func AcquireFromStorage(source *v1.Acquire) *admission.Acquire {
 		admissionAcquire.MaxHold = time.Duration((*source).MaxHold)
 		admissionAcquire.ReleaseOptional = (*source).ReleaseOptional
 		admissionAcquire.RatePercent = (*source).RatePercent
+		admissionAcquire.CostIfLost = (*source).CostIfLost
+		admissionAcquire.CostsIfLost = admission.Amounts((*source).CostsIfLost)
 		pAdmissionAcquire = &admissionAcquire
 	}
 	return pAdmissionAcquire
@@ -143,6 +145,8 @@ func AcquireToStorage(source *admission.Acquire) *v1.Acquire {
 		storagev1Acquire.MaxHold = timeDurationToInt64((*source).MaxHold)
 		storagev1Acquire.ReleaseOptional = (*source).ReleaseOptional
 		storagev1Acquire.RatePercent = (*source).RatePercent
+		storagev1Acquire.CostIfLost = (*source).CostIfLost
+		storagev1Acquire.CostsIfLost = packedAmountsToString((*source).CostsIfLost)
 		pStoragev1Acquire = &storagev1Acquire
 	}
 	return pStoragev1Acquire
@@ -303,7 +307,7 @@ func CorrectUsageToStorage(source *admission.CorrectUsage) *v1.CorrectUsage {
 		storagev1CorrectUsage.Row = usageKeyToPStoragev1UsageKey((*source).Row)
 		storagev1CorrectUsage.DayEnd = int64((*source).DayEnd)
 		storagev1CorrectUsage.Cost = (*source).Cost
-		storagev1CorrectUsage.Meters = string((*source).Meters)
+		storagev1CorrectUsage.Meters = packedAmountsToString((*source).Meters)
 		storagev1CorrectUsage.Budgets = string((*source).Budgets)
 		pStoragev1CorrectUsage = &storagev1CorrectUsage
 	}
@@ -546,7 +550,7 @@ func EntrySpecToStorage(source admission.EntrySpec) *v1.EntrySpec {
 	storagev1EntrySpec.DeadlineAt = logtimeWallToInt64(source.DeadlineAt)
 	storagev1EntrySpec.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
 	storagev1EntrySpec.LockKey = source.LockKey
-	storagev1EntrySpec.Keys = string(source.Keys)
+	storagev1EntrySpec.Keys = packedKeysToString(source.Keys)
 	storagev1EntrySpec.MaxHold = timeDurationToInt64(source.MaxHold)
 	storagev1EntrySpec.Ordered = source.Ordered
 	storagev1EntrySpec.CatchUpLatest = source.CatchUpLatest
@@ -962,6 +966,9 @@ func PermitRowFromStorage(source *v1.PermitRow) admission.PermitRow {
 		admissionPermitRow.Exclusive = (*source).Exclusive
 		admissionPermitRow.LostSlot = (*source).LostSlot
 		admissionPermitRow.RatePercent = (*source).RatePercent
+		admissionPermitRow.CostIfLost = (*source).CostIfLost
+		admissionPermitRow.CostsIfLost = admission.Amounts((*source).CostsIfLost)
+		admissionPermitRow.LedgerKeys = admission.Keys((*source).LedgerKeys)
 	}
 	return admissionPermitRow
 }
@@ -999,6 +1006,9 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Exclusive = source.Exclusive
 	storagev1PermitRow.LostSlot = source.LostSlot
 	storagev1PermitRow.RatePercent = source.RatePercent
+	storagev1PermitRow.CostIfLost = source.CostIfLost
+	storagev1PermitRow.CostsIfLost = packedAmountsToString(source.CostsIfLost)
+	storagev1PermitRow.LedgerKeys = packedKeysToString(source.LedgerKeys)
 	return &storagev1PermitRow
 }
 func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
@@ -1492,6 +1502,7 @@ func ReleaseFromStorage(source *v1.Release) *admission.Release {
 		admissionRelease.Estimated = (*source).Estimated
 		admissionRelease.Stopped = admission.StopReason(narrowUint8((*source).Stopped))
 		admissionRelease.Amend = (*source).Amend
+		admissionRelease.LedgerKeys = admission.Keys((*source).LedgerKeys)
 		pAdmissionRelease = &admissionRelease
 	}
 	return pAdmissionRelease
@@ -1516,6 +1527,7 @@ func ReleaseToStorage(source *admission.Release) *v1.Release {
 		storagev1Release.Estimated = (*source).Estimated
 		storagev1Release.Stopped = widenUint8(uint8((*source).Stopped))
 		storagev1Release.Amend = (*source).Amend
+		storagev1Release.LedgerKeys = packedKeysToString((*source).LedgerKeys)
 		pStoragev1Release = &storagev1Release
 	}
 	return pStoragev1Release
@@ -1532,6 +1544,9 @@ func RenewFromStorage(source *v1.Renew) *admission.Renew {
 		admissionRenew.Cost = (*source).Cost
 		admissionRenew.Costs = admission.Amounts((*source).Costs)
 		admissionRenew.UntilReleased = (*source).UntilReleased
+		admissionRenew.CostIfLost = (*source).CostIfLost
+		admissionRenew.CostsIfLost = admission.Amounts((*source).CostsIfLost)
+		admissionRenew.LedgerKeys = admission.Keys((*source).LedgerKeys)
 		pAdmissionRenew = &admissionRenew
 	}
 	return pAdmissionRenew
@@ -1550,6 +1565,9 @@ func RenewToStorage(source *admission.Renew) *v1.Renew {
 		storagev1Renew.Cost = (*source).Cost
 		storagev1Renew.Costs = packedAmountsToString((*source).Costs)
 		storagev1Renew.UntilReleased = (*source).UntilReleased
+		storagev1Renew.CostIfLost = (*source).CostIfLost
+		storagev1Renew.CostsIfLost = packedAmountsToString((*source).CostsIfLost)
+		storagev1Renew.LedgerKeys = packedKeysToString((*source).LedgerKeys)
 		pStoragev1Renew = &storagev1Renew
 	}
 	return pStoragev1Renew
@@ -1958,6 +1976,8 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.Since = admission.Instant((*source).Since)
 		admissionWaiterRow.ReleaseOptional = (*source).ReleaseOptional
 		admissionWaiterRow.RatePercent = (*source).RatePercent
+		admissionWaiterRow.CostIfLost = (*source).CostIfLost
+		admissionWaiterRow.CostsIfLost = admission.Amounts((*source).CostsIfLost)
 	}
 	return admissionWaiterRow
 }
@@ -1992,6 +2012,8 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.Since = logtimeInstantToInt64(source.Since)
 	storagev1WaiterRow.ReleaseOptional = source.ReleaseOptional
 	storagev1WaiterRow.RatePercent = source.RatePercent
+	storagev1WaiterRow.CostIfLost = source.CostIfLost
+	storagev1WaiterRow.CostsIfLost = packedAmountsToString(source.CostsIfLost)
 	return &storagev1WaiterRow
 }
 func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.SignalRunRow {
@@ -2220,6 +2242,7 @@ func pAdmissionSettlementToPStoragev1Settlement(source *admission.Settlement) *v
 		storagev1Settlement.OpenFence = (*source).OpenFence
 		storagev1Settlement.Borrowed = (*source).Borrowed
 		storagev1Settlement.RatePercent = (*source).RatePercent
+		storagev1Settlement.LedgerKeys = packedKeysToString((*source).LedgerKeys)
 		pStoragev1Settlement = &storagev1Settlement
 	}
 	return pStoragev1Settlement
@@ -2715,6 +2738,7 @@ func pStoragev1SettlementToPAdmissionSettlement(source *v1.Settlement) *admissio
 		admissionSettlement.TenantOnly = (*source).TenantOnly
 		admissionSettlement.ActualCost = (*source).ActualCost
 		admissionSettlement.ActualCosts = admission.Amounts((*source).ActualCosts)
+		admissionSettlement.LedgerKeys = admission.Keys((*source).LedgerKeys)
 		admissionSettlement.Unrefunded = admission.Amounts((*source).Unrefunded)
 		admissionSettlement.OpenFence = (*source).OpenFence
 		admissionSettlement.Borrowed = (*source).Borrowed

@@ -28,7 +28,7 @@ DECISION_SOURCE_SHARE: DecisionSource
 DECISION_SOURCE_FALLBACK: DecisionSource
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits", "max_hold", "total_wait", "release_optional", "explain_denial", "rate_percent")
+    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits", "max_hold", "total_wait", "release_optional", "explain_denial", "rate_percent", "cost_if_lost", "costs_if_lost")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -43,6 +43,13 @@ class AcquireRequest(_message.Message):
         key: str
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class CostsIfLostEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
@@ -66,6 +73,8 @@ class AcquireRequest(_message.Message):
     RELEASE_OPTIONAL_FIELD_NUMBER: _ClassVar[int]
     EXPLAIN_DENIAL_FIELD_NUMBER: _ClassVar[int]
     RATE_PERCENT_FIELD_NUMBER: _ClassVar[int]
+    COST_IF_LOST_FIELD_NUMBER: _ClassVar[int]
+    COSTS_IF_LOST_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     category: str
@@ -89,7 +98,9 @@ class AcquireRequest(_message.Message):
     release_optional: bool
     explain_denial: bool
     rate_percent: int
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., total_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., release_optional: _Optional[bool] = ..., explain_denial: _Optional[bool] = ..., rate_percent: _Optional[int] = ...) -> None: ...
+    cost_if_lost: int
+    costs_if_lost: _containers.ScalarMap[str, int]
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., total_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., release_optional: _Optional[bool] = ..., explain_denial: _Optional[bool] = ..., rate_percent: _Optional[int] = ..., cost_if_lost: _Optional[int] = ..., costs_if_lost: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
     __slots__ = ("decision", "shedding", "decided", "source", "limits", "warning")
@@ -128,7 +139,7 @@ class BatchAcquireResult(_message.Message):
     def __init__(self, response: _Optional[_Union[AcquireResponse, _Mapping]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ...) -> None: ...
 
 class RenewRequest(_message.Message):
-    __slots__ = ("tokens", "ttl", "cost", "costs", "until_released")
+    __slots__ = ("tokens", "ttl", "cost", "costs", "until_released", "cost_if_lost", "costs_if_lost", "ledger_keys")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -136,17 +147,37 @@ class RenewRequest(_message.Message):
         key: str
         value: int
         def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    class CostsIfLostEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    class LedgerKeysEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     TOKENS_FIELD_NUMBER: _ClassVar[int]
     TTL_FIELD_NUMBER: _ClassVar[int]
     COST_FIELD_NUMBER: _ClassVar[int]
     COSTS_FIELD_NUMBER: _ClassVar[int]
     UNTIL_RELEASED_FIELD_NUMBER: _ClassVar[int]
+    COST_IF_LOST_FIELD_NUMBER: _ClassVar[int]
+    COSTS_IF_LOST_FIELD_NUMBER: _ClassVar[int]
+    LEDGER_KEYS_FIELD_NUMBER: _ClassVar[int]
     tokens: _containers.RepeatedScalarFieldContainer[str]
     ttl: _duration_pb2.Duration
     cost: int
     costs: _containers.ScalarMap[str, int]
     until_released: bool
-    def __init__(self, tokens: _Optional[_Iterable[str]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., until_released: _Optional[bool] = ...) -> None: ...
+    cost_if_lost: int
+    costs_if_lost: _containers.ScalarMap[str, int]
+    ledger_keys: _containers.ScalarMap[str, str]
+    def __init__(self, tokens: _Optional[_Iterable[str]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., until_released: _Optional[bool] = ..., cost_if_lost: _Optional[int] = ..., costs_if_lost: _Optional[_Mapping[str, int]] = ..., ledger_keys: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class RenewResponse(_message.Message):
     __slots__ = ("results", "shedding", "decided")
@@ -175,7 +206,7 @@ class RenewResult(_message.Message):
     def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ..., stop_reason: _Optional[_Union[_permit_pb2.StopReason, str]] = ..., hold_left: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded", "share_grants", "estimated", "stop_reason", "amend")
+    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code", "overloaded", "share_grants", "estimated", "stop_reason", "amend", "ledger_keys")
     class ActualCostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -190,6 +221,13 @@ class ReleaseRequest(_message.Message):
         key: str
         value: int
         def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    class LedgerKeysEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     ACTUAL_COST_FIELD_NUMBER: _ClassVar[int]
@@ -206,6 +244,7 @@ class ReleaseRequest(_message.Message):
     ESTIMATED_FIELD_NUMBER: _ClassVar[int]
     STOP_REASON_FIELD_NUMBER: _ClassVar[int]
     AMEND_FIELD_NUMBER: _ClassVar[int]
+    LEDGER_KEYS_FIELD_NUMBER: _ClassVar[int]
     token: str
     outcome: _permit_pb2.Outcome
     actual_cost: int
@@ -222,7 +261,8 @@ class ReleaseRequest(_message.Message):
     estimated: bool
     stop_reason: _permit_pb2.StopReason
     amend: bool
-    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ..., share_grants: _Optional[int] = ..., estimated: _Optional[bool] = ..., stop_reason: _Optional[_Union[_permit_pb2.StopReason, str]] = ..., amend: _Optional[bool] = ...) -> None: ...
+    ledger_keys: _containers.ScalarMap[str, str]
+    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ..., overloaded: _Optional[bool] = ..., share_grants: _Optional[int] = ..., estimated: _Optional[bool] = ..., stop_reason: _Optional[_Union[_permit_pb2.StopReason, str]] = ..., amend: _Optional[bool] = ..., ledger_keys: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ("result", "shedding", "decided", "bucket_ignored", "loss_reason", "settled_late")
