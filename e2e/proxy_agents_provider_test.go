@@ -24,8 +24,12 @@ const agentQuery = "%d;%d;%d;%s"
 var agentRates = map[string]struct{ fresh, cached, output float64 }{
 	"claude-sonnet-4-5-20250929": {3.75, 0.3, 15},
 	"gpt-5.4":                    {2.5, 0.25, 15},
+	"gpt-next":                   {2, 0.2, 8},
 	"llama":                      {},
 }
+
+// agentTiers are the factors of the service tiers.
+var agentTiers = map[string]float64{"": 1, "priority": 2, "ultra": 3}
 
 // A model writes 50 tokens a second, and sends them in small groups.
 const (
@@ -67,6 +71,7 @@ func (p *agentProvider) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	var body struct {
 		Model   string
 		Stream  bool
+		Tier    string `json:"service_tier"`
 		Options struct {
 			Usage bool `json:"include_usage"`
 		} `json:"stream_options"`
@@ -77,7 +82,14 @@ func (p *agentProvider) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "{}", http.StatusBadRequest)
 		return
 	}
+	if strings.HasSuffix(req.URL.Path, "/batches") { // its usage comes hours later
+		p.charge(c.tenant, float64(c.fresh))
+		fmt.Fprint(w, `{"id":"batch_1"}`)
+		return
+	}
 	rates, claude := agentRates[body.Model], strings.HasSuffix(req.URL.Path, "/messages")
+	tier := agentTiers[body.Tier]
+	rates.fresh, rates.cached, rates.output = tier*rates.fresh, tier*rates.cached, tier*rates.output
 	p.count(body.Model, 1)
 	p.count(c.tenant, 1)
 	p.charge(c.tenant, rates.fresh*float64(c.fresh)+rates.cached*float64(c.cached))

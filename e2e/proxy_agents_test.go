@@ -26,6 +26,8 @@ const (
 	agentsPerTenant = 5
 	// coldTenant has long prompts that are never cached, and so spends its budget.
 	coldTenant = "cold"
+	// dearestWarmCall bounds the cost of another tenant's call, which reserves 480,000 for its output alone.
+	dearestWarmCall = 200_000
 )
 
 var agentTenants = []string{"a", "b", "c", coldTenant}
@@ -145,6 +147,7 @@ func TestAgentTrafficIsBilledAsTheProviderBills(t *testing.T) {
 	t.Parallel()
 	t.Run("restarts", func(t *testing.T) { runAgents(t, false) })
 	t.Run("kill9", func(t *testing.T) { runAgents(t, true) })
+	t.Run("exact or marked", auditAgents)
 }
 
 func runAgents(t *testing.T, kill bool) {
@@ -190,6 +193,12 @@ func runAgents(t *testing.T, kill bool) {
 		allowed := bill / 100
 		if kill {
 			allowed = estimated + float64(row.GetGrants()) // each call is rounded up to a millionth
+		}
+		if lost := row.GetExpiredMeters()["money"]; tenant != coldTenant && lost > row.GetExpired()*dearestWarmCall {
+			t.Errorf("%s: %d lost calls were charged %d, more than they can have cost", tenant, row.GetExpired(), lost)
+		}
+		if money < bill { // a lost call is estimated as cached, and may not have been
+			allowed += float64(row.GetExpired() * dearestWarmCall)
 		}
 		if bill == 0 || math.Abs(money-bill) > allowed {
 			t.Errorf("%s: the ledger has %.0f and the provider billed %.0f, want at most %.0f between them", tenant, money, bill, allowed)

@@ -26,13 +26,18 @@ type embeddedProxy struct {
 
 func startEmbeddedProxy(t *testing.T, budget int, config string, flags ...string) *embeddedProxy {
 	t.Helper()
-	p := &embeddedProxy{t: t, dir: harness.Folder(t), node: harness.FreeAddr(t)}
 	policy, err := exec.Command(harness.Binary(t, "admitctl"), "policy", "init", "openai", "--rpm", "600000", "--tpm", "1000000000", "--budget", fmt.Sprint(budget)).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startEmbeddedProxyWith(t, string(policy), config, flags...)
+}
+
+func startEmbeddedProxyWith(t *testing.T, policy, config string, flags ...string) *embeddedProxy {
+	t.Helper()
+	p := &embeddedProxy{t: t, dir: harness.Folder(t), node: harness.FreeAddr(t)}
 	p.settings = append(flags, "--data", filepath.Join(p.dir, "data"), "--grpc-addr", p.node, "--http-addr", "127.0.0.1:0")
-	for flag, text := range map[string]string{"config": "tenant_header: X-Tenant\ndecision_timeout: 1m\n" + config, "policy-file": string(policy)} {
+	for flag, text := range map[string]string{"config": "tenant_header: X-Tenant\ndecision_timeout: 1m\n" + config, "policy-file": policy} {
 		path := filepath.Join(p.dir, flag+".yaml")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -54,18 +59,26 @@ func (p *embeddedProxy) start() {
 // ledger returns each tenant's row, once all permits have ended.
 func (p *embeddedProxy) ledger() map[string]*admitv1.UsageRow {
 	p.t.Helper()
+	rows := map[string]*admitv1.UsageRow{}
+	for _, r := range p.ledgerBy("tenant") {
+		rows[r.Group["tenant"]] = r
+	}
+	return rows
+}
+
+func (p *embeddedProxy) ledgerBy(by ...string) (rows []*admitv1.UsageRow) {
+	p.t.Helper()
 	api, err := client.Dial(p.node)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	defer api.Close()
 	(&proxyCluster{api: api}).await(p.t, "the last releases", func(active, _ int) bool { return active == 0 })
-	rows := map[string]*admitv1.UsageRow{}
-	for r, err := range api.UsageRows(p.t.Context(), &admitv1.GetUsageRequest{Pool: "openai", FromDate: "2020-01", By: []string{"tenant"}}) {
+	for r, err := range api.UsageRows(p.t.Context(), &admitv1.GetUsageRequest{Pool: "openai", FromDate: "2020-01", By: by}) {
 		if err != nil {
 			p.t.Fatal(err)
 		}
-		rows[r.Group["tenant"]] = r
+		rows = append(rows, r)
 	}
 	return rows
 }

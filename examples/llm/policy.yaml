@@ -2,7 +2,7 @@
 pools:
 - name: openai
   fairness: {unit: COST}  # tenants share tokens, by weight
-  usage: {by: [model], meters: [unpriced]}  # for admitctl usage; by: [model, user] tells a tenant's users apart
+  usage: {by: [model], meters: [cache_write, unpriced]}  # for admitctl usage; by: [model, user] tells a tenant's users apart
   buckets:
   # A burst is one second of requests and 90% of the tokens, which leaves room for estimates that are too low.
   - {name: requests, scope: POOL, capacity: 8, refill: 500, period: 1m, charge: PERMIT}

@@ -2,9 +2,25 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 	"regexp"
+	"slices"
+
+	"github.com/admitd/admit/client"
 )
+
+// accountKey is the ledger's key for the account that served a call.
+const accountKey = "account"
+
+// ledgerKeys names the attempt's account, if the ledger records that: by the path of its key file, or else by its host.
+// Tenants can read their rows, so it uses neither the key nor the rest of the URL.
+func (a *attempt) ledgerKeys(p *plan) client.Keys {
+	if !slices.Contains(p.policy.ledger.GetBy(), accountKey) || a.call.route.fills(accountKey) {
+		return nil
+	}
+	return client.Keys{accountKey: short(cmp.Or(a.to.ProviderKeyFile, a.to.url.Host))}
+}
 
 // accountHeaders identify the account whose key the proxy supplies.
 var accountHeaders = []string{"Openai-Organization", "Openai-Project", "Anthropic-Organization-Id", "Anthropic-Workspace-Id"}

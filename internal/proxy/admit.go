@@ -106,6 +106,11 @@ func (x *exchange) work() client.Work {
 		w.WorkerID = embeddedWorker
 	}
 	w.RatePercent = x.ratePercent(&w)
+	if x.estimatesLoss() && !w.RateOnly {
+		x.estimatedAt = x.turn.target
+		cost, meters := x.costsIfLost(x.plan, x.estimatedAt, x.beforeResponse(), 0).Split()
+		w.CostIfLost, w.CostsIfLost = cost, (*client.Amounts)(&meters)
+	}
 	return w
 }
 

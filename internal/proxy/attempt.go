@@ -28,7 +28,8 @@ type attempt struct {
 	answered atomic.Bool
 	left     bool
 	// stalled means that the proxy has cancelled it because its target sent nothing.
-	stalled atomic.Bool
+	stalled  atomic.Bool
+	progress progress
 
 	outcome outcome
 	// callerHadLeft is set with err, before the reply ends the request.
@@ -43,6 +44,7 @@ type attempt struct {
 
 func newAttempt(c *call, to *upstream, edited bool) *attempt {
 	a := &attempt{call: c, to: to, edited: edited, sentAt: time.Now()}
+	a.progress.seen = c.beforeResponse()
 	if c.api.Streams {
 		a.inputKnown = make(chan struct{})
 	}
@@ -94,7 +96,12 @@ func (a *attempt) open(resp *http.Response, cancel func()) {
 		usage.OnError = hideAccount(resp.Header)
 	}
 	a.resp, a.body = resp, newResponseBody(usage, source, a.to.timeout, &a.stalled, cancel)
-	a.body.received = a.received
+	a.body.received = func() {
+		a.received()
+		if usage.Stream() {
+			a.progress.note(usage)
+		}
+	}
 	a.answered.Store(!usage.Stream())
 	switch kind := a.call.api.Kind; {
 	case resp.StatusCode >= http.StatusBadRequest && kind != provider.Plain:

@@ -106,12 +106,18 @@ func (x *exchange) refundTokens(p *client.Permit) {
 }
 
 // lowering returns what lowers the permit's reservation once a stream has reported its input, or nil. Any goroutine may call it.
-func (x *exchange) lowering(ctx context.Context, p *client.Permit, target int) func(provider.Usage) {
+func (x *exchange) lowering(p *client.Permit, a *attempt) func(provider.Usage) {
 	if !x.api.Streams || p.State != admitv1.PermitState_PERMIT_STATE_LIVE {
 		return nil
 	}
-	bill, reserved := x.plan.bill, x.turn.asked
-	return func(input provider.Usage) { x.lower(ctx, p, reserved, bill.Lowered(target, input)) }
+	plan, reserved, estimates := x.plan, x.turn.asked, x.estimatesLoss()
+	return func(input provider.Usage) {
+		var update client.PermitUpdate
+		if estimates {
+			update = a.lossUpdate(plan)
+		}
+		x.lower(a.running, p, reserved, plan.bill.Lowered(a.to.index, input), update)
+	}
 }
 
 // reserveOnlyFor returns to the budgets what a permit has reserved for a dearer target than it got.
@@ -121,18 +127,19 @@ func (x *exchange) reserveOnlyFor(ctx context.Context, p *client.Permit, target 
 	}
 	reserved := x.turn.asked
 	x.reserveFor(target)
-	x.turn.asked = x.lower(ctx, p, reserved, x.plan.bill.Reservation(target))
+	x.turn.asked = x.lower(ctx, p, reserved, x.plan.bill.Reservation(target), client.PermitUpdate{})
 }
 
-// lower reduces a reservation in the background, and returns what is left of it.
-func (x *exchange) lower(ctx context.Context, p *client.Permit, reserved, to billing.Costs) billing.Costs {
-	if maps.DeleteFunc(to, func(meter string, n int64) bool { return n >= reserved[meter] }); len(to) == 0 {
+// lower reduces a reservation in the background, and returns what is left of it. The same renewal carries update.
+func (x *exchange) lower(ctx context.Context, p *client.Permit, reserved, to billing.Costs, update client.PermitUpdate) billing.Costs {
+	maps.DeleteFunc(to, func(meter string, n int64) bool { return n >= reserved[meter] })
+	if len(to) == 0 && update.CostIfLost == 0 {
 		return reserved
 	}
 	cluster, left := x.route.pool.client, maps.Clone(reserved)
 	x.handler.exchanges.Go(func() {
-		cost, meters := to.Split()
-		_ = cluster.LowerCosts(ctx, p.Token, cost, meters) // the release settles in any case
+		update.Cost, update.Costs = to.Split()
+		_ = cluster.UpdatePermit(ctx, p.Token, update) // the release settles in any case
 	})
 	maps.Copy(left, to)
 	return left

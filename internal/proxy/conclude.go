@@ -63,7 +63,7 @@ func (x *exchange) relay(p *client.Permit, a *attempt) step {
 	a.body.caller = http.NewResponseController(x.writer)
 	a.body.accepted = func() { x.search.Accepted(a.to.index) }
 	if a.inputKnown != nil { // only now, since a call that moves needs all of its reservation
-		lower := x.lowering(a.running, p, a.to.index)
+		lower := x.lowering(p, a)
 		a.body.onInput = func(input provider.Usage) {
 			if close(a.inputKnown); lower != nil {
 				lower(input)

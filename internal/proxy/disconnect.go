@@ -71,16 +71,19 @@ func (a *attempt) linger(running, cutOff context.Context, free bool) {
 
 // unseenOutput guesses the output of a call that was cut off, which may have been thinking: a token for each token_time,
 // up to the most that it can use. A call that its provider finishes gets at least its estimate.
-func (a *attempt) unseenOutput(bill *billing.Bill) (tokens int64) {
-	c := a.call
+func (a *attempt) unseenOutput(bill *billing.Bill) int64 {
+	return a.call.outputAfter(time.Since(a.sentAt), bill, a.to.index)
+}
+
+func (c *call) outputAfter(elapsed time.Duration, bill *billing.Bill, target int) (tokens int64) {
 	if c.api.Kind != provider.Counted {
 		return 0
 	}
 	if c.route.TokenTime > 0 {
-		tokens = int64(time.Since(a.sentAt) / c.route.TokenTime)
+		tokens = int64(elapsed / c.route.TokenTime)
 	}
 	if !c.api.Stops() {
 		tokens = max(tokens, c.api.Estimate.AllOutput())
 	}
-	return min(tokens, bill.Most(a.to.index).AllOutput())
+	return min(tokens, bill.Most(target).AllOutput())
 }

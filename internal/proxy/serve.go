@@ -32,6 +32,8 @@ type exchange struct {
 	leavePlaceLine func()
 	// asked is its last request for a permit, or nil.
 	asked *client.Work
+	// estimatedAt is the target whose prices the permit's costs if lost have.
+	estimatedAt int
 	// passedOn means that the next route gets the call, and this one does not answer it.
 	passedOn bool
 
@@ -191,7 +193,7 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 	}
 	for release = (client.NotStarted{}); next.Taken; {
 		x.reserveOnlyFor(ctx, p, next.Target)
-		a, end := x.attempt(ctx, next.Target)
+		a, end := x.attempt(ctx, p, next.Target)
 		if rules[a.outcome].charge != notStarted {
 			sent()
 		}
@@ -213,7 +215,7 @@ func (x *exchange) usePermit(ctx context.Context, p *client.Permit) (_ step, rel
 }
 
 // attempt calls a target that the search has returned. The caller must call end.
-func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end func()) {
+func (x *exchange) attempt(permit context.Context, p *client.Permit, target int) (a *attempt, end func()) {
 	to, bill, scope := x.route.upstreams[target], x.plan.bill, x.plan.scope
 	a = newAttempt(x.call, to, x.api.OmitsUsage && x.unedited>>target&1 == 0 && to.streamOptions.usable(scope.Model))
 	ctx, cancel := context.WithCancel(context.WithoutCancel(permit))
@@ -225,6 +227,7 @@ func (x *exchange) attempt(permit context.Context, target int) (a *attempt, end 
 	if held, policy := x.asked, x.plan.policy; len(x.route.upstreams) > 1 && held != nil && !held.RateOnly {
 		x.handler.exchanges.Go(func() { a.yieldIfLost(ctx, x.handler, cancel, held, policy) })
 	}
+	x.trackAttempt(ctx, p, a)
 	to.rememberModel(&x.api)
 	a.send(x.route.watchConnection(ctx, target), cancel, to.address(x.call, x.out, x.handler.credentials.Load()))
 	if rules[a.outcome].next&move != 0 { // it must not keep its place here while it waits for one elsewhere

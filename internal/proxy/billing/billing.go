@@ -186,6 +186,7 @@ func (b *Bill) Costs(u provider.Usage, price int64) Costs {
 		total = max(total, all[provider.MeterTokens])
 	}
 	all[provider.MeterTotal], all[provider.MeterMoney], all[meterCacheRead] = total, price, u[provider.CacheRead]
+	all[meterCacheWrite] = u[provider.CacheWrite] + u[provider.CacheWriteLong]
 	costs := Costs{}
 	for _, meter := range b.meters.ledger {
 		if n, known := all[meter]; known && b.call.Generates() {

@@ -17,6 +17,8 @@ const (
 	BudgetSuffix = ".budget"
 	// meterCacheRead is for the ledger alone, where it completes Anthropic's input.
 	meterCacheRead = "cache_read"
+	// meterCacheWrite is the part of the input that was written to a cache, in a ledger that lists it.
+	meterCacheWrite = "cache_write"
 	// meterUnpriced counts unpriced calls, in a ledger that lists it.
 	meterUnpriced = "unpriced"
 )

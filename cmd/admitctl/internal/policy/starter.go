@@ -122,7 +122,7 @@ func (a *llmAccount) policy() string {
 pools:
 - name: %s
   fairness: {unit: COST}  # tenants share tokens, by weight
-  usage: {by: [model], meters: [unpriced]}  # for admitctl usage; by: [model, user] tells a tenant's users apart
+  usage: {by: [model], meters: [cache_write, unpriced]}  # for admitctl usage; by: [model, user] tells a tenant's users apart
 `, a.provider, yamlName(a.pool))
 	if a.moneyBudget > 0 || a.tokenBudget > 0 {
 		b.WriteString("  events: {}  # also when a tenant has spent 80% and 100% of a budget\n")

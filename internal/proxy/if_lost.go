@@ -1,0 +1,92 @@
+package proxy
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/proxy/billing"
+	"github.com/admitd/admit/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// A proxy that crashes releases nothing. So each permit carries what its call would be charged if it were cut off now.
+// The request for the permit has the first estimate. Renewals add the account, the reported input and the output so far.
+
+// estimatesLoss reports whether a budget or the ledger would keep the charge of a lost call.
+func (x *exchange) estimatesLoss() bool {
+	return x.api.Generates() && (x.plan.policy.ledger != nil || len(x.plan.limits.meters.Budgets) > 0)
+}
+
+// costsIfLost prices a call that is cut off some time after it was sent. seen is what its response has shown by then.
+func (c *call) costsIfLost(p *plan, target int, seen provider.Report, after time.Duration) billing.Costs {
+	seen.Usage[provider.Output] += max(c.outputAfter(after, p.bill, target)-seen.Usage.AllOutput(), 0)
+	if c.api.Kind == provider.Counted && !seen.Reported {
+		seen.Usage = c.route.upstreams[target].cacheHits.apply(c.caller.tenant, p.scope.Model, seen)
+	}
+	return p.bill.Charge(target, seen).Costs
+}
+
+// beforeResponse returns the report of a call that has shown no output.
+func (c *call) beforeResponse() provider.Report {
+	r := c.api.Expected()
+	r.Usage[provider.Output] = 0
+	return r
+}
+
+// progress passes what a stream has shown from its reader to the renewals.
+type progress struct {
+	mu   sync.Mutex
+	seen provider.Report
+}
+
+func (p *progress) note(stream *provider.UsageReader) {
+	seen, _ := stream.Report(true, 0)
+	seen.Usage, seen.Steps = seen.Total(), nil // the reader goes on writing that map
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.seen = seen
+}
+
+func (p *progress) latest() provider.Report {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.seen
+}
+
+// lossUpdate returns the attempt's current costs if lost. Any goroutine may call it.
+func (a *attempt) lossUpdate(p *plan) client.PermitUpdate {
+	cost, meters := a.call.costsIfLost(p, a.to.index, a.progress.latest(), time.Since(a.sentAt)).Split()
+	return client.PermitUpdate{CostIfLost: cost, CostsIfLost: meters, LedgerKeys: a.ledgerKeys(p)}
+}
+
+// trackAttempt keeps a permit's account and its costs if lost current, until ctx ends.
+func (x *exchange) trackAttempt(ctx context.Context, p *client.Permit, a *attempt) {
+	plan, keys := x.plan, a.ledgerKeys(x.plan)
+	if keys != nil {
+		p.SetLedgerKeys(keys)
+	}
+	if p.State != admitv1.PermitState_PERMIT_STATE_LIVE || !x.estimatesLoss() {
+		return
+	}
+	prices := x.route.terms.Targets
+	outdated := keys != nil || prices[a.to.index] != prices[x.estimatedAt]
+	x.estimatedAt = a.to.index
+	update := func() {
+		_ = a.call.route.pool.client.UpdatePermit(ctx, p.Token, a.lossUpdate(plan)) // the next one, or the release, makes up for it
+	}
+	x.handler.exchanges.Go(func() {
+		if outdated {
+			update()
+		}
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(p.TTL / 3):
+				update()
+			}
+		}
+	})
+}
