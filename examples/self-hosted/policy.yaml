@@ -1,6 +1,6 @@
 # For admitd proxy --provider openai, in front of your own model servers.
 # So that one that hangs does not keep the slots, list each in the proxy's targets like this:
-# {url: "http://127.0.0.1:8080", self_hosted: true, max_calls: 64, idle_timeout: 2m}
+# {url: "http://replica:8080", self_hosted: true, max_calls: 64, idle_timeout: 2m}
 pools:
 - name: self-hosted
   fairness: {unit: TIME}  # tenants share slot time, by weight

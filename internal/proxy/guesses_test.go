@@ -52,8 +52,9 @@ func TestBedrocksInvokeSpendsTheBudget(t *testing.T) {
 
 func TestBedrocksInvokeKeepsItsCallPrice(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "buckets: [{name: budget, scope: TENANT, meter: money, capacity: 5000000, one_shot: true}]", reply(200, "application/json", "{}"))
-	r.start("provider: anthropic\ncall_prices: {'/model/*': 0.25}")
-	r.want(r.post("a", "/model/big/invoke", `{"messages": []}`), http.StatusOK, "")
+	r := newRig(t, "buckets: [{name: budget, scope: TENANT, meter: money, capacity: 5000000, one_shot: true}]",
+		reply(200, "application/json", "{}", "X-Amzn-Bedrock-Input-Token-Count: 8000"))
+	r.start("provider: anthropic\ncall_prices: {'/model/*': 0.25}" + prices)
+	r.want(r.post("a", "/model/unlisted/invoke", `{"messages": []}`), http.StatusOK, "")
 	r.wantUsed("a", "", map[string]int64{"budget": 250_000})
 }

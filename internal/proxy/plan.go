@@ -33,7 +33,7 @@ func (c *call) planUnder(p *pool) (*plan, *refusal) {
 		return nil, refuse(http.StatusBadRequest, "INVALID_FIELD", "the pool has no category %.128q", category)
 	}
 	prefix := strings.TrimSuffix(r.Path, "/")
-	if c.api.Kind == provider.Counted && r.terms.PricedPerCall(&c.api, prefix, c.url.Path) {
+	if c.api.Kind == provider.Counted && r.terms.StaysUncounted(&c.api, l.meters, prefix, c.url.Path) {
 		c.api.Kind = provider.Uncounted
 	}
 	bill, err := billing.New(r.terms, l.meters, &c.api, prefix, c.url.Path)

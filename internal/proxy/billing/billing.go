@@ -25,14 +25,14 @@ type Terms struct {
 	DefaultMaxTokens int64
 }
 
-// PricedPerCall reports whether a call to Bedrock's invoke paths has only a call price. It then stays uncounted, since
-// that was the only way to price those paths in 0.2.0.
-func (t *Terms) PricedPerCall(call *provider.Call, prefix, path string) bool {
-	if !call.IsInvoke() {
+// StaysUncounted reports whether a call to Bedrock's invoke paths needs a token price and has none. As in 0.2.0, it is then
+// charged its call price, or by the model in its response.
+func (t *Terms) StaysUncounted(call *provider.Call, meters *Meters, prefix, path string) bool {
+	if !call.IsInvoke() || t.Prices.Own(t.Targets[0].Prefix, call.Model()) != nil {
 		return false
 	}
 	_, pattern := t.Prices.ofCall(pathNames(prefix, path)...)
-	return pattern != "" && t.Prices.Own(t.Targets[0].Prefix, call.Model()) == nil
+	return pattern != "" || meters.money && t.Prices.catchAll() == nil
 }
 
 // Target is what sets the price at one of a route's targets.

@@ -24,10 +24,15 @@ type Charge struct {
 // or else is unpriced.
 func (b *Bill) Charge(target int, r provider.Report) (c Charge) {
 	c.Money, c.Guess = b.Money(target, r)
-	if b.call.Generates() && !r.NoWork && !b.HasCallPrice(target) {
+	q := b.at[target]
+	priced := q.perCall > 0 || q.callPattern != "" && q.callPattern != anyName
+	if b.call.Generates() && !r.NoWork && !priced {
 		c.Unpriced = c.Money == 0 && c.Guess == noPrice
 		if b.call.Kind == provider.Uncounted && !r.Reported && c.Money == 0 && (b.hasPrices() || len(b.meters.Budgets) > 0) {
 			estimate, known := b.unreported(target)
+			if q.callPattern == anyName { // the operator wants no charge, but the call must show
+				estimate, known = 0, false
+			}
 			c = Charge{Money: estimate, Guess: "the call reported no usage, and call_prices lacks it", Unpriced: !known}
 		}
 	}
@@ -76,6 +81,12 @@ func (b *Bill) Money(target int, r provider.Report) (price int64, guess string) 
 		})
 	}
 	own := b.servedPrice(target, r.Model)
+	if own == nil && q.callPattern != "" && b.call.IsInvoke() {
+		return money(q.perCall), guess
+	}
+	if own.claimsExact() && !b.listsModel(target, r.Model) {
+		own = own.asStandIn("the model has a price only without its date or region")
+	}
 	cost := q.perCall + of(own, r.Usage)
 	for model, u := range r.Steps {
 		price := own
@@ -101,10 +112,17 @@ func (b *Bill) servedPrice(target int, served string) Price {
 	if price == nil {
 		price = q.tokens
 	}
-	if price != nil && price[0].fromFile && prices.Own(prefix, served) == nil {
-		return price.asStandIn("the price file lacks the model in the response")
+	if price.claimsExact() && prices.Own(prefix, served) == nil {
+		return price.asStandIn("the prices lack the model in the response")
 	}
 	return price
+}
+
+// listsModel reports whether the prices have the call's model under a full name. A provider's own date for a listed
+// alias has that alias's price, but a date that the caller chose may not. Bedrock's response omits the region.
+func (b *Bill) listsModel(target int, served string) bool {
+	prices, prefix := &b.terms.Prices, b.terms.Targets[target].Prefix
+	return prices.lists(prefix, b.at[target].model) || prices.lists(prefix, b.call.Model()) || b.call.PathModel == "" && prices.lists(prefix, served)
 }
 
 // tierIn returns the name that a price has for a tier.

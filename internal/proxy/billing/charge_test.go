@@ -59,6 +59,7 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		path, model, price, usage string
+		request, served           string
 		target                    Target
 		want                      int64
 		guess                     string
@@ -89,13 +90,22 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 		"text and images":        {price: imageOut, usage: `, "output_tokens_details": {"image_tokens": 4}`, want: 560},
 		"text or images":         {price: imageOut, want: 1100, guess: "separate"},
 		"Bedrock's region":       {path: "/model/us.anthropic.m/invoke", want: 400},
+		"an unlisted region":     {path: "/model/ca.anthropic.m/invoke", want: 200, guess: "date or region"},
+		"the caller's date":      {model: "own-2024-05-13", want: 300, guess: "date or region"},
+		"the provider's date":    {model: "own", served: "own-2024-08-06", want: 300},
+		"another model served":   {model: "own", served: "other", want: 300, guess: "in the response"},
+		"a chat's search":        {request: `, "web_search_options": {}`, want: 200, guess: "web_search_options"},
+		"a guardrail":            {request: `, "guardrailConfig": {}`, want: 200, guess: "guardrail"},
+		"cache storage":          {path: "/v1beta/cachedContents", want: 200, guess: "storage"},
+		"two tiers":              {price: priorityRates, usage: priority + `, "speed": "fast"`, want: 400, guess: "second tier"},
 		"a fee in a tier": {
 			price: `, "provider_specific_entry": {"fast": 2}, "search_context_cost_per_query": {"search_context_size_medium": 0.01}`,
 			usage: `, "speed": "fast", "server_tool_use": {"web_search_requests": 1}`, want: 10_400,
 		},
 	} {
 		model := `{"model": "` + cmp.Or(c.model, "m") + `", `
-		call := callTo(t, cmp.Or(c.path, "/v1/responses"), model+`"messages": []}`)
+		call := callTo(t, cmp.Or(c.path, "/v1/responses"), model+`"messages": []`+c.request+"}")
+		model = `{"model": "` + cmp.Or(c.served, c.model, "m") + `", `
 		report := reportOf(call, model+`"usage": {"input_tokens": 100, "output_tokens": 10`+c.usage+`}}`)
 		got := billFor(t, call, c.price, c.target).Charge(0, report)
 		if got.Money != c.want || got.Estimated != (c.guess != "") || !strings.Contains(got.Guess, c.guess) || got.Unpriced {

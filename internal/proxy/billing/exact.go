@@ -39,10 +39,10 @@ func (p Price) whyGuess(u use) string {
 		return noPrice
 	case p[0].standIn != "":
 		return p[0].standIn
-	case len(p) == 1 && !p[0].fromFile && p[0].Rates == Rates{}: // the operator has declared it free
+	case p.declaredFree():
 		return ""
 	case u.Unread != "":
-		return fmt.Sprintf("the response has %.128s, which the proxy cannot price", u.Unread)
+		return fmt.Sprintf("the call has %.128s, which the proxy cannot price", u.Unread)
 	case p.hidesImages(u.Usage, u.Traits):
 		return "the response does not separate text from images"
 	case p[0].Regions[u.Region] == 0 && !slices.Contains(standardRegions, u.Region):
@@ -71,3 +71,8 @@ func (b *Band) missingRate(u provider.Usage, tier string) string {
 	}
 	return ""
 }
+
+func (p Price) declaredFree() bool { return len(p) == 1 && !p[0].fromFile && p[0].Rates == Rates{} }
+
+// claimsExact reports whether the price depends on its model's name being right, and is not yet marked as a guess.
+func (p Price) claimsExact() bool { return p != nil && p[0].standIn == "" && !p.declaredFree() }

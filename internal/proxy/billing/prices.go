@@ -55,6 +55,17 @@ func (p *Prices) Own(prefix string, names ...string) (inFile Price) {
 	return inFile
 }
 
+// lists is like Own, but keeps the name's date and region.
+func (p *Prices) lists(prefix, name string) bool {
+	names := []string{name, name[strings.LastIndexByte(name, '/')+1:]}
+	if tuned, isTuned := strings.CutPrefix(name, "ft:"); isTuned {
+		base, _, _ := strings.Cut(tuned, ":")
+		names = append(names, "ft:"+base)
+	}
+	pattern := bestPattern(p.Tokens, names...)
+	return pattern != "" && pattern != anyName || p.inFile(prefix, names) != nil
+}
+
 func (p *Prices) inFile(prefix string, spellings []string) Price {
 	for _, tried := range slices.Compact([]string{prefix, ""}) {
 		for _, name := range spellings {

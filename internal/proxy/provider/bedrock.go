@@ -32,6 +32,7 @@ var bedrockAPI = api{
 		"amazon-bedrock-invocationMetrics.cacheWriteInputTokenCount": fieldWritten,
 	},
 	ignored: []string{"usage.cacheDetails=5m"},
+	fees:    []string{"amazon-bedrock-guardrailAction"},
 	text:    []string{".delta*"},
 	errors:  map[string]Verdict{"throttlingException": Busy, "serviceUnavailableException": Busy, "internalServerException": ServerError},
 }
@@ -39,6 +40,9 @@ var bedrockAPI = api{
 // readBedrockHeaders takes what InvokeModel reports for every model. A usage object in the body replaces it.
 func (r *response) readBedrockHeaders(h http.Header) {
 	r.tier = h.Get("X-Amzn-Bedrock-Service-Tier")
+	if latency := h.Get("X-Amzn-Bedrock-PerformanceConfig-Latency"); latency != "" {
+		r.setTier([]byte(latency))
+	}
 	r.counts[fieldInput] = parseCount([]byte(h.Get("X-Amzn-Bedrock-Input-Token-Count")))
 	r.counts[fieldOutput] = parseCount([]byte(h.Get("X-Amzn-Bedrock-Output-Token-Count")))
 	if r.counts != (counts{}) {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 const (
@@ -44,6 +45,8 @@ type Call struct {
 	// Background says that the provider goes on after its response, and reports the usage in the stored object.
 	Background bool
 
+	// fee names what the request asks for that costs money and that no usage reports, or is "".
+	fee string
 	// reserved is the larger of its estimated input and its max_tokens.
 	reserved int64
 	// mostInput has InputMargin. Each choice of each prompt has up to maxTokens of the unit output; 0 means no limit.
@@ -83,6 +86,7 @@ func readCall(req *Request) (Call, error) {
 	}
 	c.BodyModel = cmp.Or(r.text("model"), r.text("agent"))
 	c.Tier = cmp.Or(TierOf(r.text("speed")), TierOf(r.text("service_tier")), TierOf(r.text("serviceTier")), TierOf(r.object("serviceTier").text("type")))
+	c.fee = r.unreportedFee(req.Path)
 	config := r.object("generationConfig", "generation_config")
 	c.Choices = min(max(r.count("n", "best_of"), config.count("candidateCount", "candidate_count"), 1), maxChoices)
 	if c.Kind == Counted {
@@ -94,6 +98,18 @@ func readCall(req *Request) (Call, error) {
 		c.Unreported = r.likelyBatchUsage()
 	}
 	return c, nil
+}
+
+func (r request) unreportedFee(path string) string {
+	switch {
+	case bytes.HasPrefix(r["web_search_options"], []byte("{")):
+		return "web_search_options"
+	case r["guardrailConfig"] != nil, r["amazon-bedrock-guardrailConfig"] != nil:
+		return "a guardrail"
+	case strings.HasSuffix(path, "/cachedContents"):
+		return "cache storage"
+	}
+	return ""
 }
 
 func (r request) likelyUsage() Usage {

@@ -215,7 +215,7 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 	report = Report{
 		Usage: seen.counts.usage().beyond(seen.steps.inTotal), Steps: seen.steps.byModel,
 		Model: seen.model, Tier: TierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
-		Region: seen.region, WritingSeconds: seen.writingMillis / 1000, Unread: seen.unread, Traits: seen.counts.traits(),
+		Region: seen.region, WritingSeconds: seen.writingMillis / 1000, Unread: cmp.Or(seen.unread, r.call.fee), Traits: seen.counts.traits(),
 	}
 	if !report.Reported {
 		if r.Failed() && seen.textBytes == 0 && !(r.stream && seen.begun) {

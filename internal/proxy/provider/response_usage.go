@@ -47,6 +47,8 @@ func (r *response) usageValue(path, value []byte) {
 func (r *response) setTier(name []byte) {
 	if TierOf(r.tier) == "" {
 		setString(&r.tier, name)
+	} else if other := TierOf(string(name)); other != "" && other != TierOf(r.tier) {
+		r.noteUnread([]byte("a second tier"), name)
 	}
 }
 

@@ -46,3 +46,7 @@
   usage: {input: 1, output: 2, read: 3, write: 4}
   path: /model/m/invoke-with-response-stream
   call: {endpoint: invoke, model: m}
+- name: a guardrail
+  body: '{"amazon-bedrock-guardrailAction":"NONE","usage":{"inputTokens":1,"outputTokens":2}}'
+  usage: {input: 1, output: 2}
+  unread: amazon-bedrock-guardrailAction
