@@ -33,7 +33,7 @@ const auditRoute = `- path: /%[1]s
   keys: [{name: call, header: X-Call}]
   targets: [{url: "%[2]s", provider_key_file: "%[3]s/1.key"}, {url: "%[2]s", provider_key_file: "%[3]s/2.key"}]
   prices:
-    claude-sonnet-4-5: {input: 3, cache_read: 0.3, cache_write: 3.75, output: 15}
+    claude-sonnet-4-5-20250929: {input: 3, cache_read: 0.3, cache_write: 3.75, output: 15}
     gpt-5.4: {input: 2.5, cache_read: 0.25, output: 15, tiers: {priority: 2}}
     "*": {input: 10, output: 50}
 `
