@@ -65,8 +65,13 @@ type limiter struct {
 	refusals  *outage.Refusals
 	breaker   breaker
 
-	servedLog, rejectedLog, errorLog failureLog
+	// These are pointers, so that limiter stays comparable, as released.
+	servedLog, rejectedLog, errorLog *failureLog
+	*hooks
+}
 
+// hooks are the application's functions. Each may be nil.
+type hooks struct {
 	refusalHandler func(http.ResponseWriter, *http.Request, Refusal)
 	refusalError   func(context.Context, Refusal) error
 	refundStatus   func(int) bool
@@ -74,7 +79,8 @@ type limiter struct {
 }
 
 func newLimiter(c *client.Client, opts []Option) *limiter {
-	l := &limiter{client: c, log: slog.Default(), stats: new(Stats), refusals: &c.OutageRecord().Refusals}
+	l := &limiter{client: c, log: slog.Default(), stats: new(Stats), refusals: &c.OutageRecord().Refusals, hooks: new(hooks)}
+	l.servedLog, l.rejectedLog, l.errorLog = new(failureLog), new(failureLog), new(failureLog)
 	for _, o := range opts {
 		o(l)
 	}

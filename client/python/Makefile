@@ -42,6 +42,7 @@ lint: docs-deps
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check . $(OTHER_SOURCES)
 	$(BIN)/mypy
+	$(BIN)/mypy --ignore-missing-imports ../../bench/web/python/*.py  # the Redis limiters are installed only for that benchmark
 	for example in ../../examples/*/*.py; do $(BIN)/mypy --no-error-summary $$example || exit 1; done
 
 # These start Celery or Gunicorn workers, or install the package.

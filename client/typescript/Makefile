@@ -26,6 +26,7 @@ lint: build
 	node_modules/.bin/tsc --noEmit --strict --skipLibCheck --module node16 --target es2022 test/types.mts
 	node_modules/.bin/tsc --project ../../examples
 	cd ../../examples && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
+	cd ../../bench/web/typescript && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
 	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets
 
 # These start BullMQ workers or install the package.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/client"
@@ -74,7 +75,7 @@ func routes() http.Handler {
 	mux.HandleFunc("/unavailable", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
 	mux.HandleFunc("/large", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", strconv.Itoa(256<<10))
-		_, _ = io.WriteString(w, string(make([]byte, 256<<10)))
+		_, _ = io.WriteString(w, strings.Repeat(".", 256<<10))
 		w.(http.Flusher).Flush()
 	})
 	mux.HandleFunc("/chunks", func(w http.ResponseWriter, _ *http.Request) {
