@@ -43,6 +43,7 @@ func everyOp() []admission.Op {
 		case *admission.PurgeDead:
 			op.Filter.FailureCode, op.Filter.ExactKey = "Timeout", true
 		case *admission.Acquire:
+			op.ReleaseOptional, op.RatePercent, op.CostIfLost, op.CostsIfLost = true, 150, 2, "in=1,"
 			op.Costs, op.Keys, op.MaxHold = "in=3,", "user=2:u7,", time.Hour
 		case *admission.Take:
 			part := &op.Parts[0]
@@ -81,7 +82,7 @@ func level1Ops() []admission.Op {
 		&admission.Acquire{
 			Pool: "mail", Tenant: "acme", Category: "otp", Cost: 3, TTL: time.Second, RequestID: "r", WorkerID: "w",
 			Nonce: 1<<63 + 1, MaxWait: time.Minute, LockKey: "l", DedupeKey: "d", IssuedAt: 1 << 60, RateOnly: true,
-			Settle: true, ReleaseOptional: true, RatePercent: 150, CostIfLost: 2, CostsIfLost: "in=1,", Backlog: 5,
+			Settle: true, Backlog: 5,
 		},
 		admission.Detach{Waiter: admission.WaiterKey{Index: 1 << 40, Position: 7}},
 		&admission.ReportDemand{Pool: "mail", Tenant: "acme", Category: "otp", Backlog: 6, TTL: time.Second},
