@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -45,6 +46,23 @@ type child struct {
 
 	// process is set while the command runs.
 	process atomic.Pointer[os.Process]
+	// starting is held until process is set, since the command can be at work before that.
+	starting sync.Mutex
+}
+
+func (c *child) start(cmd *exec.Cmd) error {
+	c.starting.Lock()
+	defer c.starting.Unlock()
+	err := cmd.Start()
+	c.process.Store(cmd.Process)
+	return err
+}
+
+// running returns the command's process, or nil. It waits for a start in progress.
+func (c *child) running() *os.Process {
+	c.starting.Lock()
+	defer c.starting.Unlock()
+	return c.process.Load()
 }
 
 // run runs the command, with env on top of this program's. The error is the outcome of
@@ -64,7 +82,8 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 	cmd.Cancel = func() error { return killTree(cmd.Process) }
 	// What the command started may hold its output open for longer than it lives.
 	cmd.WaitDelay = time.Second
-	if err := cmd.Start(); err != nil {
+	err = c.start(cmd)
+	if err != nil {
 		code = exitNotRun
 		if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
 			code = exitNotFound
@@ -73,7 +92,6 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 		return code, client.NotStarted{Err: exitFailure(code, err)}
 	}
 	defer c.watchdog.watch(cmd.Process)()
-	c.process.Store(cmd.Process)
 	if c.overloadedAfter > 0 {
 		defer time.AfterFunc(c.overloadedAfter, p.SetOverloaded).Stop()
 	}

@@ -172,7 +172,7 @@ func (e *execution) passSignals(cancel context.CancelCauseFunc) (stop func()) {
 		for {
 			select {
 			case s := <-signals:
-				if p := e.process.Load(); p != nil {
+				if p := e.running(); p != nil {
 					_ = p.Signal(s) // it may have ended just now
 				} else {
 					cancel(errInterrupted)
