@@ -83,7 +83,7 @@ func (e *effects) pool() {
 	}
 	e.cap("", "max_active", e.was.MaxActive, e.is.MaxActive, e.live.Active)
 	if hold := e.is.MaxHold; hold > 0 && (e.was.MaxHold == 0 || hold < e.was.MaxHold) {
-		e.add("", "max_hold falls to %s: new permits expire after that time although they are renewed; live ones keep their limit", Short(hold))
+		e.add("", "max_hold falls to %s: new work is asked to stop after that time; live permits keep their limit", Short(hold))
 	}
 	was, is := e.was.Fairness, e.is.Fairness
 	if was.Unit != is.Unit {

@@ -82,7 +82,8 @@ func (l *linter) limits() {
 		l.say(l.at, "the pool is unlimited: it has no bucket, and no max_active for itself or each tenant")
 	}
 	if hold := l.pool.MaxHold; hold > 0 && hold < l.pool.PermitTTL {
-		l.say(l.at+".permit_ttl", fmt.Sprintf("never reached: the pool's max_hold ends every permit after %s", Short(hold)))
+		l.say(l.at+".permit_ttl", fmt.Sprintf("exceeds the pool's max_hold of %s: "+
+			"a crashed worker can keep its lock for longer than its work may run; set it to %[1]s or less", Short(hold)))
 	}
 	if l.pool.Shadow {
 		l.say(l.at+".enforcement", "the pool is in shadow mode: requests over a limit are admitted")
