@@ -237,8 +237,9 @@ func TestASearchExaminesABoundedNumberOfTenants(t *testing.T) {
 	want(t, "tenants on another plan", len(list), 0)
 }
 
-// BenchmarkPlanEdit reports the longest log entry of an edit to 100,000 tenants. An edit to the bucket is the baseline.
-func BenchmarkPlanEdit(b *testing.B) {
+// BenchmarkLongestPoolEdit reports the longest log entry of an edit to a pool with 100,000 tenants. An edit to a plan
+// is spread over many log entries, and an edit to a bucket is not.
+func BenchmarkLongestPoolEdit(b *testing.B) {
 	for _, what := range []string{"plan", "bucket"} {
 		b.Run(what, func(b *testing.B) {
 			s := NewAt(LatestLevel())

@@ -68,6 +68,8 @@ func writePage(w io.Writer, m host, commit string, rounds int, figures []*figure
 		{"the same, with 100,000 values of a key that no bucket reads", "LongestLoad/unread-keys"},
 		{"the same, with 10,000 waiting tenants", "LongestLoad/tenants"},
 		{"A policy edit, with 100,000 idle adaptive keys", "LongestEdit"},
+		{"An edit to a plan, with 100,000 tenants that have usage", "LongestPoolEdit/plan"},
+		{"An edit to a bucket of the same pool", "LongestPoolEdit/bucket"},
 	} {
 		p.duration(row.what, p.figure(row.name, "longest-ms"), 1)
 	}
