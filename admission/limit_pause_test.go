@@ -29,7 +29,7 @@ func TestAPauseStaysWithItsLaneThroughAnEdit(t *testing.T) {
 	want(t, "reported pauses without that lane", len(s.pools.byName("p").events.Pauses()), 0)
 }
 
-// These are the figures under "Pauses" in docs/reference/policy.md.
+// These are the figures under "Pauses by lane" in docs/profiles/README.md.
 func TestRefusedCallsWhenTheLimitIsTheAccounts(t *testing.T) {
 	for _, c := range []struct {
 		capacity           int64

@@ -30,7 +30,7 @@ workers:%s
 expect:`, 3*phase, size, phase, size/2, 2*phase, backend, streams, workers)
 }
 
-// These are the adaptive figures of docs/profiles/README.md, and the known losses of docs/reference/policy.md.
+// These are the adaptive figures of docs/profiles/README.md.
 func TestAdaptiveTargets(t *testing.T) {
 	sizes := []int{2, 50}
 	if os.Getenv("ADMIT_NIGHTLY") != "" {

@@ -8,7 +8,7 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// naiveLearned is what an adaptive bucket has learned, by the rules of docs/reference/policy.md.
+// naiveLearned is what an adaptive bucket has learned, by the rules of admission/DESIGN.md.
 type naiveLearned struct {
 	limit, previous int64
 	changedAt       admission.Instant
