@@ -63,6 +63,24 @@ def test_task_page_explains_a_spent_quota(start_node, gunicorn, tmp_path):
     assert [get("/report", key) for key in ["key-1"] * 4 + ["key-2"] * 4] == [200, 200, 200, 402] + [200] * 4
 
 
+def test_task_page_counts_only_failed_logins(start_node, gunicorn, tmp_path, free_port):
+    section = (ROOT / "docs/start/fastapi.md").read_text().split("## Count only failed logins")[1]
+    policy, example = re.findall(r"```\w+\n(.*?)```", section, re.S)
+    (tmp_path / "policy.yaml").write_text(policy.replace("period: 1m", "period: 1h"))  # no refill during the test
+    start_node("--policy-file", "policy.yaml")
+    gunicorn(f"{tab('Flask')}\n{example}")
+
+    def login(user: str, password: str) -> int:
+        connection = HTTPConnection("127.0.0.1", free_port, timeout=60)
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        connection.request("POST", "/login", f"user={user}&password={password}", headers)
+        return connection.getresponse().status
+
+    assert [login("ana", "secret") for _ in range(6)] == [200] * 6
+    assert [login("ana", "wrong") for _ in range(6)] == [401] * 5 + [429]
+    assert [login("ana", "secret"), login("bob", "wrong")] == [429, 401]
+
+
 def test_sync_worker_forked_from_a_used_client_meets_an_outage(api_node, gunicorn):
     source = tab("Flask").replace("tenant=customer", "tenant=customer, fail_open=True, timeout=1")
     get = gunicorn(f"{source}\napp.test_client().get('/export', headers={{'X-API-Key': 'key-1'}})", "--preload")
