@@ -62,9 +62,10 @@ await node.close();`)
 func TestDistInstallFromGit(t *testing.T) {
 	t.Parallel()
 	for tab, commands := range map[string][2]string{
-		"Python":  {"python3 -m venv venv && . venv/bin/activate", "python -c 'from admit import Client'"},
-		"Node.js": {"npm init --yes", `rm -rf admit && node -e 'new (require("@admitd/client").Client)()'`},
-		"Go":      {"go mod init example", `echo 'package example; import _ "github.com/admitd/admit/client"' > example.go && go mod tidy && go build`},
+		"Programs": {"! command -v admitd", "rm -rf admit-source && admitd --version && admitctl --help"},
+		"Python":   {"python3 -m venv venv && . venv/bin/activate", "python -c 'from admit import Client'"},
+		"Node.js":  {"npm init --yes", `rm -rf admit && node -e 'new (require("@admitd/client").Client)()'`},
+		"Go":       {"go mod init example", `echo 'package example; import _ "github.com/admitd/admit/client"' > example.go && go mod tidy && go build`},
 	} {
 		t.Run(tab, func(t *testing.T) {
 			t.Parallel()
