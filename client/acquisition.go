@@ -15,7 +15,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// acquisition is one request for a permit, through all the calls that it takes. docs/reference/waiting.md has its states.
+// acquisition is one request for a permit, through all the calls that it takes. client/DESIGN.md has its states.
 type acquisition struct {
 	client  *Client
 	work    Work

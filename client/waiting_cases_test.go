@@ -110,7 +110,7 @@ func readWaitingCases(t *testing.T) (file waitingCases) {
 }
 
 func TestWaitingCasesMatchTheReference(t *testing.T) {
-	page, err := os.ReadFile("../docs/reference/waiting.md")
+	page, err := os.ReadFile("DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func TestWaitingCasesMatchTheReference(t *testing.T) {
 	for _, c := range cases {
 		for _, row := range c.Rows {
 			if !slices.Contains(rows, row) {
-				t.Errorf("case %q names the row %q, which the reference does not have", c.Name, row)
+				t.Errorf("case %q names the row %q, which DESIGN.md does not have", c.Name, row)
 			}
 		}
 	}

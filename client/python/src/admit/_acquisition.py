@@ -1,4 +1,4 @@
-"""One request for a permit, through all the calls that it takes. docs/reference/waiting.md has its states."""
+"""One request for a permit, through all the calls that it takes. client/DESIGN.md has its states."""
 
 import math
 import random

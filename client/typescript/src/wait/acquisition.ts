@@ -42,7 +42,7 @@ export interface Shared {
 const keyOf = ({ pool, category = '', tenant, lockKey = '', rateOnly, keys }: Options): Key =>
   ({ group: `${pool} ${category}`, tenant, limits: `${rateOnly ? 'rate' : 'slot'} ${lockKey} ${keys ? JSON.stringify(keys) : ''}` });
 
-/** One request for a permit, through all the calls that it takes. docs/reference/waiting.md has its states. */
+/** One request for a permit, through all the calls that it takes. client/DESIGN.md has its states. */
 export class Acquisition {
   private readonly cluster: Cluster;
   private readonly request: Options;
