@@ -44,8 +44,12 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 		return
 	}
 	key, own := keyIn(&n.Usage, b), f.placeIn(n, b)
+	first := fromEntries
+	if t.entries == 0 {
+		first = fromWaiters // saves checking each flow's leases
+	}
 	for _, other := range t.flowsOn(key) {
-		for src := fromEntries; src < queuedSources && other.lane.rank <= f.lane.rank; src++ {
+		for src := first; src < queuedSources && other.lane.rank <= f.lane.rank; src++ {
 			u, at, ok := other.firstIn(src, other == f && !n.single, key, now)
 			if !ok || at.Compare(own) >= 0 {
 				continue
