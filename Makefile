@@ -49,7 +49,7 @@ typescript-sdk = +@if [ "$$CI" = true ] || command -v npm >/dev/null; \
 # full-size fault scenarios use the disk.
 MEMORY_DIR := $(shell grep -qs '^tmpfs /dev/shm ' /proc/mounts && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
 	[ "$$(df -Pk /dev/shm | awk 'NR == 2 {print $$4}')" -ge 4194304 ] && echo /dev/shm)
-TESTING := check test test-all test-main-e2e replay race nightly-long nightly-e2e nightly-sdks compat-test
+TESTING := check test test-slow test-all test-main-e2e replay race nightly-long nightly-e2e nightly-sdks compat-test
 ifneq ($(MEMORY_DIR),)
 $(TESTING): export TMPDIR := $(MEMORY_DIR)
 endif
@@ -167,20 +167,38 @@ MAIN_E2E  := $(MAIN_E2E)|AgentTrafficIsBilledAsTheProviderBills|ConversationsSur
 LONG   := internal/dev/steps internal/simulate
 REPLAY := raftstore/internal/format
 
+# `make test` leaves the SLOW packages, the engine's SLOW_ENGINE tests and most SDK tests to test-slow.
+SLOW        := admission/internal/laws cmd/admitctl internal/proxy raftstore
+SLOW_ENGINE := QuotaLaws|QuotaLawsWithLongPermits|AJobThatKillsItsWorkerDiesAlone|MovesInAnyHistory
+
 .PHONY: test
-test: build ## run the unit, SDK and quick end-to-end tests
-	@$(MAKE) $(TOGETHER) test-go test-python test-typescript test-quick-e2e test-clock test-bench-report
+test: build ## run the quick unit, SDK and end-to-end tests
+	@$(MAKE) $(TOGETHER) test-go test-quick-python test-quick-typescript test-quick-e2e test-clock test-bench-report
 	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
 
-.PHONY: test-go test-clock test-bench-report test-quick-e2e test-python test-typescript
+.PHONY: test-slow
+test-slow: build ## run the slower unit and SDK tests
+	@$(MAKE) $(TOGETHER) -j4 test-slow-go test-slow-engine test-python test-typescript
+
+.PHONY: test-go test-slow-go test-slow-engine test-clock test-bench-report test-quick-e2e
 test-go:
-	$(GO_TEST) $$(go list ./... | grep -v -e /e2e $(LONG:%=-e /%$$) -e /$(REPLAY)$$)
+	$(GO_TEST) -skip '^Test($(SLOW_ENGINE))$$' $$(go list ./... | grep -v -e /e2e $(patsubst %,-e /admit/%$$,$(SLOW) $(LONG) $(REPLAY)))
+test-slow-go:
+	$(GO_TEST) $(SLOW:%=./%)
+test-slow-engine:
+	$(GO_TEST) -run '^Test($(SLOW_ENGINE))$$' ./admission
 test-clock:
 	$(GO_TEST) -tags admit_clock ./internal/clock
 test-bench-report:
 	cd bench && $(GO_TEST) $(BENCH_REPORT)
 test-quick-e2e:
 	$(GO_TEST) -run '^Test($(QUICK_E2E))$$' ./e2e ./e2e/conformance
+
+.PHONY: test-quick-python test-quick-typescript test-python test-typescript
+test-quick-python:
+	$(call python-sdk,test-quick)
+test-quick-typescript:
+	$(call typescript-sdk,test-quick)
 test-python:
 	$(call python-sdk,test)
 test-typescript:
@@ -188,8 +206,8 @@ test-typescript:
 
 # Targets that run at the same time must not each install an SDK.
 .PHONY: python-deps typescript-build
-lint-python test-python test-long-python conformance-python: python-deps
-lint-typescript test-typescript test-long-typescript conformance-typescript: typescript-build
+lint-python test-quick-python test-python test-long-python conformance-python: python-deps
+lint-typescript test-quick-typescript test-typescript test-long-typescript conformance-typescript: typescript-build
 python-deps:
 	$(call python-sdk,deps)
 typescript-build:
@@ -343,8 +361,8 @@ test-bursts:
 ##@ Parts of the nightly checks
 
 .PHONY: test-all
-test-all: ## run every test that needs no idle machine: test, replay, all end-to-end tests and the long tests
-	@$(MAKE) $(EVERY) -j1 test replay test-main-e2e test-long-go nightly-e2e nightly-sdks
+test-all: ## run every test that needs no idle machine: test, test-slow, replay, all end-to-end tests and the long tests
+	@$(MAKE) $(EVERY) -j1 test test-slow replay test-main-e2e test-long-go nightly-e2e nightly-sdks
 
 .PHONY: docs-test
 docs-test: docs ## build the site, which fails on a broken link, and read it in Chromium

@@ -5,7 +5,7 @@ PROTOS := adaptive admission_service decision due_work_service entry event_servi
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 
-.PHONY: deps docs-deps generate generate-check api-check lint test test-long test-bursts test-oldest bench
+.PHONY: deps docs-deps generate generate-check api-check lint test-quick test test-long test-bursts test-oldest bench
 
 deps: .venv/installed
 
@@ -47,6 +47,9 @@ lint: docs-deps
 
 # These start Celery or Gunicorn workers, or install the package.
 LONG := $(wildcard tests/test_celery*.py) tests/test_docs.py tests/test_job_control.py tests/test_jobs_guide.py tests/test_gunicorn.py
+
+test-quick: deps
+	$(BIN)/pytest -q tests/test_client.py tests/test_async.py tests/test_waiting_cases.py
 
 test: deps
 	$(BIN)/pytest -q $(LONG:%=--ignore=%)

@@ -1,4 +1,4 @@
-.PHONY: build deps generate generate-check api-check lint test test-long test-bursts bench
+.PHONY: build deps generate generate-check api-check lint test-quick test test-long test-bursts bench
 
 build: dist/index.js
 deps: node_modules/.package-lock.json
@@ -31,6 +31,9 @@ lint: build
 
 # These start BullMQ workers or install the package.
 LONG := $(wildcard test/bullmq*.test.mjs) test/job-control.test.mjs test/jobs-guide.test.mjs test/package.test.mjs
+
+test-quick: build
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test test/client.test.mjs test/waiting-cases.test.mjs
 
 test: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test $(filter-out $(LONG),$(wildcard test/*.test.mjs))
