@@ -25,6 +25,9 @@ func TestDistExamples(t *testing.T) {
 	}
 	for _, policy := range policies {
 		name := filepath.Base(filepath.Dir(policy))
+		if name == "campaign" { // the README runs it in a checkout, without the packages
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			task := newTask(t, newNewcomer(t))

@@ -15,10 +15,12 @@ import (
 func TestDocsReadme(t *testing.T) {
 	t.Parallel()
 	r := newReader(t, harness.Root(t))
-	for _, page := range []string{"README.md", "docs/start/quickstart.md"} {
-		if !followPage(t, page, r.follow) {
-			return
-		}
+	if !followPage(t, "README.md", r.follow) {
+		return
+	}
+	r.stop(t)
+	if !followPage(t, "docs/start/quickstart.md", r.follow) {
+		return
 	}
 	t.Run("commands in the prose", func(t *testing.T) { r.mentioned(t, readPage(t, "README.md")+readPage(t, "docs/start/quickstart.md")) })
 	t.Run("what it prints to try next works", r.tryNext)
@@ -49,7 +51,7 @@ func newReader(t *testing.T, root string) *reader {
 	linkModule(t, root, r.dir, r.ignore)
 	env := installGo(t, root, r.tools)
 	r.shell = openTerminal(t, r.dir, env...)
-	r.node = openTerminal(t, r.dir, append(env, "XDG_STATE_HOME="+filepath.Join(dir, "state"),
+	r.node = openTerminal(t, r.dir, append(env, "XDG_STATE_HOME="+filepath.Join(dir, "state"), "TMPDIR="+dir,
 		"ADMIT_GRPC_ADDR=127.0.0.1:0", "ADMIT_HTTP_ADDR=127.0.0.1:0")...)
 	return r
 }
@@ -59,11 +61,11 @@ func newReader(t *testing.T, root string) *reader {
 func (r *reader) follow(t *testing.T, b block) {
 	text := strings.Join(b.lines, "\n")
 	switch {
-	case b.lang == "sh" && text == "go run ./cmd/admitd":
+	case b.lang == "sh" && strings.HasPrefix(text, "go run ./cmd/admitd"):
 		r.start(t, text)
 	case b.lang == "sh" && text == "make test": // a dry run, since CI runs those tests itself
 		r.paste(t, text+" --dry-run")
-	case b.lines[0] == "# send.py", text == "pip install ./client/python": // the Python SDK's tests do both
+	case b.section == "Try it": // client/python/tests/test_readme.py runs the example
 	case b.lang == "sh":
 		r.paste(t, text)
 	case b.lang == "console":
@@ -83,6 +85,7 @@ var ready = regexp.MustCompile(`^admitd is ready: gRPC on (127\.0\.0\.1:\d+), me
 
 // start runs the node, and tells the shell where it is.
 func (r *reader) start(t *testing.T, text string) {
+	r.addr, r.next = "", nil
 	r.node.enter(t, text)
 	for r.addr == "" {
 		if m := ready.FindStringSubmatch(r.node.readLine(t)); m != nil {

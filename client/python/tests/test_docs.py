@@ -34,9 +34,8 @@ def test_quick_start_after_install(source, start_node, spawn, tmp_path):
     run(*PIP, "--python", python, "install", "--no-compile", source(tmp_path / "source"))
     assert list(tmp_path.glob("venv/lib/*/site-packages/admit/py.typed"))
     start_node()
-    for page in ("README.md", "docs/guides/sdk.md", "docs/reference/python.md"):
+    for page in ("docs/guides/sdk.md", "docs/reference/python.md"):
         save_examples(page, tmp_path)
-    assert run(python, "send.py", cwd=tmp_path) == "sending the login code\n"
     assert run(python, "producer.py", cwd=tmp_path) == "sending in lane transactional\n"
     worker = spawn(python, "worker.py")
     worker.expect("acme welcome")

@@ -41,6 +41,7 @@ var rules = []rule{
 	{paths: []string{"deploy/", "docs/alerts/", ".dockerignore"}, e2e: []string{"Helm", "Compose", "Docker", "Systemd", "Monitoring", "Alert"}},
 	{paths: []string{"docs/", "README.md"}, targets: []string{"test-python", "test-long-python", "test-long-typescript"},
 		e2e: []string{"Docs", "GoQuickStart", "TheEnvoyPage", "AlertsHaveRunbookEntries"}},
+	{paths: []string{"examples/campaign/"}, targets: []string{"lint-python", "test-python"}},
 	{paths: []string{"examples/webhooks/"}, targets: []string{"lint-python", "test-python"}, e2e: []string{"DocsWebhooks", "WebhookSimulationStart"}},
 	{paths: []string{"examples/", "tools/"}, targets: []string{"lint-python", "lint-typescript", "tidy-check"}},
 	{paths: []string{"bench/"}, targets: []string{"lint-bench", "test-bench-report"}},

@@ -42,7 +42,7 @@ func TestMarkdownHomePageHasTheReadmesCode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return regexp.MustCompile("(?s)```.*?```").FindAllString(string(page), 3)
+		return regexp.MustCompile("(?s)```.*?```").FindAllString(string(page), 5)
 	}
 	if home, readme := blocks("docs/README.md"), blocks("README.md"); !slices.Equal(home, readme) {
 		t.Errorf("the home page starts with %q, and the README with %q", home, readme)

@@ -1,0 +1,8 @@
+pools:
+- name: email
+  buckets:  # the provider allows 10 emails in any second
+  - {name: provider, scope: POOL, capacity: 10, period: 1s, sliding: true}
+  lanes:    # highest priority first
+  - {name: urgent}
+  - {name: bulk, leave_tokens: {provider: 1}}  # leaves 1 of the 10 for urgent mail
+  categories: {login-code: urgent, newsletter: bulk}
