@@ -13,6 +13,7 @@ import (
 	"github.com/admitd/admit/bench/overload"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
+	"github.com/admitd/admit/bench/sdk"
 	"github.com/admitd/admit/bench/system"
 )
 
@@ -29,7 +30,6 @@ func groups(ctx context.Context, root, dir string, round, sustain time.Duration,
 	}
 	admit := func(nodes int) *admitd.Admit { return admitd.New(programs, nodes, admitd.Commit(ctx, root)) }
 	return []run.Group{
-		summaryGroup(admit(3)),
 		echoGroup(admit(3)),
 		etcdGroup(admit(3)),
 		redisGroup(admit(3)),
@@ -67,6 +67,9 @@ func echoGroup(a *admitd.Admit) run.Group {
 		}
 	}
 	inBatches := func(at calls.Target) system.Open { return calls.PermitBatches(at, 64) }
+	unary := row("unary-256", "256 callers", permits, 256, calls.Permits)
+	throughSDK := withDo(unary, a)
+	throughSDK.Peer = run.Side{System: e, Does: sdkDo, Open: sdk.Callers(e.Target, sdk.Do)}
 	return run.Group{
 		ID: "echo", Title: "gRPC overhead",
 		Text: "The echo server implements the same gRPC service and returns fixed responses of the same size, so it is an\n" +
@@ -74,7 +77,8 @@ func echoGroup(a *admitd.Admit) run.Group {
 			"reach the leader over two connections.",
 		Systems: []system.System{a, e},
 		Rows: []run.Row{
-			row("unary-256", "256 callers", permits, 256, calls.Permits),
+			throughSDK,
+			unary,
 			row("unary-64", "64 callers", permits, 64, calls.Permits),
 			row("session-1024", "1,024 callers on one stream", "Session: "+permits, 1024, calls.SessionPermits),
 			row("tokens-256", "256 callers", tokens, 256, calls.Tokens),

@@ -25,11 +25,11 @@ func TestPageSaysWhatWasMeasured(t *testing.T) {
 	writePage(&page, host{cpu: "some CPU"}, "abc1234", 3, parse(output))
 	for _, want := range []string{
 		"commit abc1234 on some CPU",
-		"| 1,000 | 2 µs (1–3) | 1.00 | 4 µs (4–4) | 1.00 |",
-		"| 10,000 | 2.8 µs (1.2–3.6) | 1.20 | 6 µs (6–6) | 1.50 |",
+		"| 1,000 | 2.0 µs (1.0–3.0) | 1.0 | 4.0 µs | 1.0 |",
+		"| 10,000 | 2.8 µs (1.2–3.6) | 1.2 | 6.0 µs | 1.5 |",
 		"| 100,000 | not measured |",
-		"one route become due at once, with polling | 4.5 ms (4.5–4.5) |",
-		"10,000 routes of one tenant | 5.5 ms (5.5–5.5) |",
+		"one route become due at once, with polling | 4.5 ms |",
+		"10,000 routes of one tenant | 5.5 ms |",
 		"make 22 allocations together",
 	} {
 		if !strings.Contains(page.String(), want) {

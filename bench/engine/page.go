@@ -93,8 +93,8 @@ func (p *page) table(what string, sizes []int, name func(int) string) {
 			p.say("| %s | not measured | | | |", pagepart.Thousands(float64(n)))
 			continue
 		}
-		growth, growthPoll := acquire.by(first), poll.by(firstPoll)
-		p.say("| %s | %s | %.2f | %s | %.2f |", pagepart.Thousands(float64(n)), acquire.in(1e-3, "µs"), growth,
+		growth, growthPoll := pagepart.Figure(acquire.by(first)), pagepart.Figure(poll.by(firstPoll))
+		p.say("| %s | %s | %s | %s | %s |", pagepart.Thousands(float64(n)), acquire.in(1e-3, "µs"), growth,
 			poll.in(1e-3, "µs"), growthPoll)
 	}
 }
@@ -107,7 +107,7 @@ func (p *page) pair(what, name, otherWhat, otherName string) {
 		return
 	}
 	p.say("| %s | %s | |", what, base.in(1e-3, "µs"))
-	p.say("| %s | %s | %.2f |", otherWhat, other.in(1e-3, "µs"), other.by(base))
+	p.say("| %s | %s | %s |", otherWhat, other.in(1e-3, "µs"), pagepart.Figure(other.by(base)))
 }
 
 // duration writes a table row. scale converts the figure to milliseconds.
@@ -140,5 +140,9 @@ func (f *figure) by(other *figure) float64 {
 
 // in prints the median and the spread in another unit.
 func (f *figure) in(scale float64, unit string) string {
-	return fmt.Sprintf("%.3g %s (%.3g–%.3g)", f.median()*scale, unit, slices.Min(f.rounds)*scale, slices.Max(f.rounds)*scale)
+	median := pagepart.Figure(f.median()*scale) + " " + unit
+	if len(f.rounds) == 1 {
+		return median
+	}
+	return median + " (" + pagepart.Range(slices.Min(f.rounds)*scale, slices.Max(f.rounds)*scale) + ")"
 }

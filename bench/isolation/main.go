@@ -141,19 +141,19 @@ func (o options) measureRound(ctx context.Context, programs admitd.Programs, dir
 func writeRows(w io.Writer, f flood, rounds []round) {
 	title := f.title
 	for i, p := range f.probes {
-		medians := func(figure func(sample) float64) (value, ratio float64) {
+		medians := func(figure func(sample) float64) (value, ratio string) {
 			var values, ratios []float64
 			for _, r := range rounds {
 				values, ratios = append(values, figure(r.probes[i])), append(ratios, figure(r.probes[i])/figure(r.control))
 			}
-			return result.Median(values), result.Median(ratios)
+			return pagepart.Figure(result.Median(values)), pagepart.Figure(result.Median(ratios))
 		}
 		p50, p50Ratio := medians(func(s sample) float64 { return s.p50 })
 		p99, p99Ratio := medians(func(s sample) float64 { return s.p99 })
-		fmt.Fprintf(w, "| %s | %s | %.1f ms (**%.1f**) | %.1f ms (**%.1f**) | ", title, p.title, p50, p50Ratio, p99, p99Ratio)
+		fmt.Fprintf(w, "| %s | %s | %s ms (**%s**) | %s ms (**%s**) | ", title, p.title, p50, p50Ratio, p99, p99Ratio)
 		if f.callers > 0 {
 			rate, ratio := medians(func(s sample) float64 { return s.rate })
-			fmt.Fprintf(w, "%s (%.2f) ", pagepart.Thousands(rate), ratio)
+			fmt.Fprintf(w, "%s (%s) ", rate, ratio)
 		}
 		fmt.Fprintln(w, "|")
 		title = ""

@@ -56,7 +56,7 @@ func TestReportSubtractsTheMocksLatency(t *testing.T) {
 		c.latency[side].Took = []time.Duration{took * time.Millisecond}
 	}
 	text := report{comparisons: []comparison{c}}.markdown()
-	for _, want := range []string{"**0.50**", "**20.00**", "| 1.00 ms | +1.00 ms | +2.00 ms | +8.00 ms |", "Did not complete"} {
+	for _, want := range []string{"**0.50**", "**20**", "| 1.0 ms | +1.0 ms | +2.0 ms | +8.0 ms |", "Did not complete"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report lacks %q:\n%s", want, text)
 		}

@@ -43,14 +43,14 @@ func (r report) markdown() string {
 			ratio(c.rates[admit], c.rates[bare]), ratio(c.rates[admit], c.rates[peer]))
 		for _, percent := range []float64{50, 99} {
 			base := c.latency[direct].Quantile(percent / 100)
-			added := func(side int) string { return fmt.Sprintf("%+.2f ms", ms(c.latency[side].Quantile(percent/100)-base)) }
+			added := func(side int) string { return signed(c.latency[side].Quantile(percent/100) - base) }
 			row(fmt.Sprintf("%s: p%.0f latency of %s calls", kind, percent, pagepart.Thousands(float64(len(c.latency[direct].Took)))),
-				fmt.Sprintf("%.2f ms", ms(base)), added(bare), added(admit), added(peer), "", "")
+				millis(base), added(bare), added(admit), added(peer), "", "")
 		}
 	}
 	theirs, less := "Did not complete", ""
 	if r.memory[peer] > 0 {
-		theirs, less = megabytes(r.memory[peer]), fmt.Sprintf("**%.2f**", float64(r.memory[admit])/float64(r.memory[peer]))
+		theirs, less = megabytes(r.memory[peer]), "**"+pagepart.Figure(float64(r.memory[admit])/float64(r.memory[peer]))+"**"
 	}
 	row("Peak RSS: the loads above, then the streams", "", "", megabytes(r.memory[admit]), theirs, "", less)
 	row("Peak RSS: only the streams", "", "", megabytes(r.freshMemory), "", "", "")
@@ -59,13 +59,20 @@ func (r report) markdown() string {
 
 func ratio(ours, theirs []float64) string {
 	r := result.RatioOf(ours, theirs)
-	return fmt.Sprintf("**%.2f** (%.2f–%.2f)", r.Median, r.Least, r.Greatest)
+	return fmt.Sprintf("**%s** (%s)", pagepart.Figure(r.Median), pagepart.Range(r.Least, r.Greatest))
 }
 
 func rate(rounds []float64) string {
-	return fmt.Sprintf("%s (%s–%s)", pagepart.Thousands(result.Median(rounds)), pagepart.Thousands(slices.Min(rounds)), pagepart.Thousands(slices.Max(rounds)))
+	return fmt.Sprintf("%s (%s)", pagepart.Figure(result.Median(rounds)), pagepart.Range(slices.Min(rounds), slices.Max(rounds)))
 }
 
-func ms(d time.Duration) float64 { return d.Seconds() * 1000 }
+func millis(d time.Duration) string { return pagepart.Figure(d.Seconds()*1000) + " ms" }
 
-func megabytes(bytes int64) string { return pagepart.Thousands(float64(bytes)/1e6) + " MB" }
+func signed(d time.Duration) string {
+	if d < 0 {
+		return millis(d)
+	}
+	return "+" + millis(d)
+}
+
+func megabytes(bytes int64) string { return pagepart.Figure(float64(bytes)/1e6) + " MB" }

@@ -77,7 +77,7 @@ func compare(r result.Row, figure func(result.Sample) float64) result.Ratio {
 }
 
 func show(x result.Ratio) string {
-	return fmt.Sprintf("**%.2f** (%.2f–%.2f)", x.Median, x.Least, x.Greatest)
+	return fmt.Sprintf("**%s** (%s)", pagepart.Figure(x.Median), pagepart.Range(x.Least, x.Greatest))
 }
 
 func p50(s result.Sample) float64 { return s.P50 }
@@ -87,9 +87,9 @@ func p99(s result.Sample) float64 { return s.P99 }
 func side(s result.Side) string {
 	rates := result.Of(s.Closed, result.Sample.Rate)
 	cells := []string{
-		fmt.Sprintf("%s (%s–%s)", pagepart.Thousands(result.Median(rates)), pagepart.Thousands(slices.Min(rates)), pagepart.Thousands(slices.Max(rates))),
-		fmt.Sprintf("%.2f", result.Median(result.Of(s.Closed, result.Sample.BusyCores))),
-		fmt.Sprintf("%.1f", result.Median(result.Of(s.Closed, result.Sample.CPUPerRequest))),
+		fmt.Sprintf("%s (%s)", pagepart.Figure(result.Median(rates)), pagepart.Range(slices.Min(rates), slices.Max(rates))),
+		pagepart.Figure(result.Median(result.Of(s.Closed, result.Sample.BusyCores))),
+		pagepart.Figure(result.Median(result.Of(s.Closed, result.Sample.CPUPerRequest))),
 	}
 	for _, figure := range []func(result.Sample) float64{p50, p99} {
 		if len(s.Open) == 0 {
@@ -103,9 +103,9 @@ func side(s result.Side) string {
 
 func latency(micros float64) string {
 	if micros >= 1e3 {
-		return fmt.Sprintf("%.3g ms", micros/1e3)
+		return pagepart.Figure(micros/1e3) + " ms"
 	}
-	return fmt.Sprintf("%.0f µs", micros)
+	return pagepart.Figure(micros) + " µs"
 }
 
 func (p page) facts(facts []result.Fact) {
@@ -118,11 +118,7 @@ func (p page) facts(facts []result.Fact) {
 }
 
 func quantity(v float64, unit string) string {
-	number := fmt.Sprintf("%.3g", v)
-	if v >= 1000 {
-		number = pagepart.Thousands(v)
-	}
-	return strings.TrimSpace(number + " " + unit)
+	return strings.TrimSpace(pagepart.Figure(v) + " " + unit)
 }
 
 // checks tells what did not hold, and that the rest did.

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
+	"strconv"
 	"strings"
 )
 
@@ -56,3 +58,24 @@ func Thousands(v float64) string {
 	}
 	return b.String()
 }
+
+// Figure prints a measurement with two significant digits, because runs differ in the second:
+// 29835 as 30,000, and 0.996 as 1.0.
+func Figure(v float64) string {
+	switch {
+	case v == 0 || math.IsNaN(v) || math.IsInf(v, 0):
+		return fmt.Sprint(v)
+	case v < 0:
+		return "-" + Figure(-v)
+	}
+	scientific := fmt.Sprintf("%.1e", v) // such as 3.0e+04, which always parses
+	rounded, _ := strconv.ParseFloat(scientific, 64)
+	exponent, _ := strconv.Atoi(scientific[len("3.0e"):])
+	if exponent > 0 {
+		return Thousands(rounded)
+	}
+	return fmt.Sprintf("%.*f", 1-exponent, rounded)
+}
+
+// Range prints the lowest and the highest round.
+func Range(least, greatest float64) string { return Figure(least) + "–" + Figure(greatest) }

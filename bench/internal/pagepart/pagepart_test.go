@@ -38,3 +38,13 @@ func TestThousands(t *testing.T) {
 		}
 	}
 }
+
+func TestFigureHasTwoSignificantDigits(t *testing.T) {
+	for v, want := range map[float64]string{
+		0: "0", 0.001: "0.0010", 0.469: "0.47", 0.996: "1.0", 1.19: "1.2", 9.96: "10", 43.18: "43", -171: "-170", 29835: "30,000", 2084500: "2,100,000",
+	} {
+		if got := Figure(v); got != want {
+			t.Errorf("Figure(%v) = %s, want %s", v, got, want)
+		}
+	}
+}
