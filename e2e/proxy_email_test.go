@@ -101,6 +101,9 @@ func runProxyEmail(t testing.TB, newsletters int) {
 	var passedBy []int
 	var killed bool
 	for len(sent)-len(passedBy) < newsletters-5*emailsPerSecond {
+		if t.Failed() {
+			return // a mail has failed, so the newsletter may never get that far
+		}
 		sent, _ = api.report()
 		before, code := len(sent), submit("login")
 		if !killed && before > newsletters/3 {
