@@ -36,7 +36,7 @@ func readSources(root string) (sources, error) {
 		}
 		name := d.Name()
 		if d.IsDir() {
-			if file != root && (name[0] == '.' || name[0] == '_' || name == "testdata" || name == "node_modules") {
+			if file != root && (name[0] == '.' || name[0] == '_' || name == "testdata" || name == "node_modules" || name == "venv") {
 				return filepath.SkipDir
 			}
 			return nil
