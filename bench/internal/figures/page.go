@@ -56,3 +56,9 @@ func medians(header, line string) map[string]string {
 
 // fieldName makes a column's title usable in a template, where a wrong field is an error.
 var fieldName = strings.NewReplacer(" ", "_", "/", "_")
+
+// Number returns a figure without its unit.
+func (page) Number(figure string) string {
+	number, _, _ := strings.Cut(figure, " ")
+	return number
+}
