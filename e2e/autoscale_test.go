@@ -75,7 +75,11 @@ func BenchmarkAutoscaling(b *testing.B) {
 		}
 		f.scaleTo(gauge("admit_jobs_runnable", "scaled"))
 	}
-	harness.WaitFor(b, time.Minute, "the workers to scale to zero", func() bool { return f.alive() == 0 })
+	// The gauge stays at 1 for a minute after the last claim.
+	harness.WaitFor(b, 2*time.Minute, "the workers to scale to zero", func() bool {
+		f.scaleTo(scrapeGauges(b, node)("admit_jobs_runnable", "scaled"))
+		return f.alive() == 0
+	})
 	most := 0.0
 	for i := 0; i+5 <= len(workers); i++ {
 		most = max(most, total(workers[i:i+5])/total(running[i:i+5]))
