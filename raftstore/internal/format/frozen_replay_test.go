@@ -25,6 +25,7 @@ var frozenSets = []struct {
 	{"level3", []string{"budgets", "cases", "directed", "laws", "node", "random", "resumed", "scenarios", "upgrades"}},
 	{"level4", []string{"budgets", "cases", "directed", "laws", "node", "random", "scenarios", "upgrades"}},
 	{"level5", []string{"budgets", "cases", "directed", "laws", "node", "random", "scenarios", "upgrades"}},
+	{"level6", []string{"budgets", "cases", "corrected", "directed", "ended", "laws", "node", "random", "scenarios", "upgrades"}},
 }
 
 // TestFrozenLogsReplay replays logs recorded with each release. A failure means that
