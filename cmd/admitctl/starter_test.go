@@ -24,6 +24,8 @@ func TestStartersWorkAtTheLevelOfTheirFirstRelease(t *testing.T) {
 		"webhooks":              admission.Level4,
 
 		"api --plan free:rpm=60,monthly=1000 --plan pro:rpm=600,monthly=100000,concurrency=20": admission.Level5,
+
+		"api --subscriptions --plan free:rpm=60,monthly=1000 --plan pro:rpm=600,monthly=100000": admission.Level6,
 	} {
 		var stdout, stderr bytes.Buffer
 		if code := run(strings.Fields("policy init "+args), strings.NewReader(""), &stdout, &stderr); code != 0 {

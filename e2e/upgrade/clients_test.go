@@ -133,6 +133,20 @@ func (c *cluster) checkPlans(v version) {
 	run("due cancel plans --all --key-prefix remind --tenant " + tenant)
 }
 
+// checkBilling raises one key's capacity, spends a top-up and starts the next billing period. It needs feature level 6.
+func (c *cluster) checkBilling(v version) {
+	c.t.Helper()
+	tenant := client.NewRequestID()
+	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
+	period := "bucket billing-period billing quota --top-up 40 --tenant " + tenant
+	acquire := "acquire billing --cost 50 --keys user=ann --tenant " + tenant
+	run("tenant update billing " + tenant + " --bucket personal/ann:capacity=100")
+	run(period + " --start 2025-03-17T00:00:00Z")
+	run("release " + run(acquire)) // needs both the key's capacity and the top-up
+	run(period + " --start 2025-04-17T00:00:00Z")
+	run("release " + run(acquire)) // needs the renewal
+}
+
 // checkGoClient makes calls that the release has, with and without a session.
 func (c *cluster) checkGoClient() {
 	c.t.Helper()

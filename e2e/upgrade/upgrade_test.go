@@ -78,6 +78,10 @@ func TestRollingUpgrade(t *testing.T) {
 			c.checkPlans(release)
 			c.checkPlans(current)
 		}
+		if released >= 6 {
+			c.checkBilling(release)
+			c.checkBilling(current)
+		}
 	}
 	roll := func(v version, nodes ...int) {
 		t.Helper()
