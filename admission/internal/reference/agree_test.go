@@ -166,6 +166,9 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	if _, poll := e.Ops[0].(*admission.NextDue); grows && !poll {
 		return func([]admission.Result) {}
 	}
+	if _, poll := e.Ops[0].(*admission.NextDue); !poll && a.wakesJobs(e.T) {
+		return a.foretellAfterWakeup(e)
+	}
 	switch op := e.Ops[0].(type) {
 	case *admission.Acquire:
 		p := a.n.pool(op.Pool)
