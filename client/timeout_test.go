@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -87,6 +88,7 @@ func TestFailOpenByDefaultTimeout(t *testing.T) {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
+		synctest.Wait() // a timer wrote the second line, and sleeping does not synchronize with it
 		if lines := strings.Count(log.String(), "\n"); waited != 750*time.Millisecond || stats.FailedOpen() != 150 || lines != 2 {
 			t.Errorf("waited %v, counted %d and logged:\n%s", waited, stats.FailedOpen(), &log)
 		}
