@@ -70,11 +70,12 @@ func checkLayout(files sources) []string {
 	return slices.Compact(wrong)
 }
 
-// checkLength refuses long files, generated ones aside.
+// checkLength refuses long Go files, generated ones aside. A .proto file is exempt, because moving a message
+// to another file breaks the imports of generated code.
 func checkLength(files sources) []string {
 	var wrong []string
 	for file, text := range files {
-		if n := bytes.Count(text, []byte("\n")); n > maxLines && !isGenerated(text) {
+		if n := bytes.Count(text, []byte("\n")); n > maxLines && path.Ext(file) == ".go" && !isGenerated(text) {
 			wrong = append(wrong, fmt.Sprintf("%s has %d lines, more than %d: it is probably two ideas", file, n, maxLines))
 		}
 	}

@@ -47,6 +47,8 @@ func TestLayoutBites(t *testing.T) {
 			[]string{"x/x.go has 502 lines"}},
 		{"too long, but generated", map[string]string{
 			"proto/v1/a.proto": "package v1;", "proto/v1/a.pb.go": fromA + long}, nil},
+		{"too long, but a proto", map[string]string{
+			"proto/v1/a.proto": "package v1;\n" + long, "proto/v1/a.pb.go": fromA}, nil},
 		{"a vague name", map[string]string{"x/util/doc.go": "// Package util holds.\npackage util\n"},
 			[]string{"a package named util says nothing"}},
 		{"a vague name behind a good folder", map[string]string{"x/doc.go": "// Package helpers holds.\npackage helpers\n"},
