@@ -5,10 +5,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 // One job kills the only worker after 5 s. It starts with 100 other tenants' jobs of 20 s.
 func TestAJobThatKillsItsWorkerDiesAlone(t *testing.T) {
+	testmark.Slow(t, "simulates many crashes")
 	for level, wantDead := range map[FeatureLevel]int64{Level4: 101, Level5: 1} {
 		s := tellAt(t, level, PoolPolicy{PermitTTL: 30 * time.Second})
 		s.plan(in(0, "bad", "poison"))

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 func locked(key, lock string) EntrySpec {
@@ -212,6 +214,7 @@ func TestAnOverrideScansAKeyedBacklogOnlyIfItMayNotFit(t *testing.T) {
 }
 
 func TestOnlyKeysThatABucketReadsDivideQueues(t *testing.T) {
+	testmark.Slow(t, "builds large backlogs")
 	const jobs = 3 * sweepBudget / sweepMoveCost
 	perKey := func(key string) BucketPolicy {
 		return BucketPolicy{Name: key, Scope: ScopeKey, Key: key, Capacity: 1, Concurrent: true}

@@ -2,18 +2,18 @@ package admission
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/idempotency"
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 // This file checks that the heap shrinks again once tenants are evicted.
 
 // crowd returns how many one-off tenants the test creates, and how many of them exist at a time.
 func crowd() (tenants, atOnce int) {
-	if os.Getenv("ADMIT_NIGHTLY") != "" {
+	if testmark.IsNightly() {
 		return 1_000_000, 100_000
 	}
 	return 20_000, 10_000
@@ -22,6 +22,7 @@ func crowd() (tenants, atOnce int) {
 // One-off tenants leave the heap at its baseline once they are evicted. Their permits, due entries,
 // request IDs and dedupe keys are freed, as is the capacity allocated for them.
 func TestOneOffTenantsLeaveTheHeapAtBase(t *testing.T) {
+	testmark.Slow(t, "creates thousands of tenants")
 	for what, visit := range map[string]func(s *story, from, n int){
 		"Acquire and Release":      visitByAcquire,
 		"Schedule, claim and DONE": visitBySchedule,

@@ -138,7 +138,7 @@ func (n Tally) outcome(what string, err *Error, done string) {
 	n[what+" "+done]++
 }
 
-// Report logs the counts in the format that internal/dev/nightly parses.
+// Report logs the counts in the format that internal/dev/properties parses.
 func (n Tally) Report(t *testing.T) {
 	for _, what := range slices.Sorted(maps.Keys(n)) {
 		t.Logf("tally %8d  %s", n[what], what)

@@ -7,12 +7,15 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 // These tests cover when tenants are kept and evicted, and UpdateTenant.
 
 // Tenants that came once leave nothing behind: no row, no index, no count.
 func TestOneOffTenantsLeaveNothing(t *testing.T) {
+	testmark.Slow(t, "creates thousands of tenants")
 	const tenants, batch = 100_000, 1000
 	s := tell(t, PoolPolicy{
 		Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 2, Refill: 1, Period: time.Second}},

@@ -20,6 +20,7 @@ import (
 	"github.com/admitd/admit/bench/admitd"
 	"github.com/admitd/admit/bench/ratelimit"
 	"github.com/admitd/admit/bench/system"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 var importSeed = flag.Uint64("import-seed", 1, "seed of the configurations and requests of TestImportDecidesAsTheReference")
@@ -32,6 +33,7 @@ const (
 // TestImportDecidesAsTheReference sends the same requests to envoyproxy/ratelimit and to
 // admitd with the imported policy. Only what docs/reference/envoy.md lists may differ.
 func TestImportDecidesAsTheReference(t *testing.T) {
+	mark.Nightly(t, "building envoyproxy/ratelimit takes minutes of CPU")
 	const domains, domainsPerPolicy, requests = 40, 5, 150 // a policy file has at most 256 KiB
 	g := generator{rand.New(rand.NewPCG(*importSeed, 0))}
 	domain := func(i int) string { return fmt.Sprintf("namespace/gateway/%d", i) }

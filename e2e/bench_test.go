@@ -14,7 +14,7 @@ import (
 
 // These benchmarks run the tests' scenarios at full size, with the same correctness
 // checks, and also fail on latency and throughput. They need an idle machine. Run them
-// with `make faults` and `make blast`.
+// with `.ci/nightly faults` and `.ci/nightly blast`.
 
 var leaderKills = flag.Int("kills", 200, "number of leaders that BenchmarkLeaderKills kills, to which BenchmarkFailover scales its faults")
 

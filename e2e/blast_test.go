@@ -9,6 +9,7 @@ import (
 
 	"github.com/admitd/admit/e2e/harness"
 	"github.com/admitd/admit/e2e/judge"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // The provider lets refill requests a second through and burst at once.
@@ -47,6 +48,7 @@ const (
 // TestBlastVsOTP is the main job: one tenant's blast of marketing leaves another
 // tenant's login codes alone, and the provider never has to refuse.
 func TestBlastVsOTP(t *testing.T) {
+	mark.Slow(t, "sends a campaign in real time")
 	t.Parallel()
 	const sends = 1000
 	harness.FindNGINX(t)

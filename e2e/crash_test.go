@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"flag"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -28,9 +29,11 @@ const (
 	crashTTL = 2 * time.Minute
 )
 
-// size returns full under `make faults`, and otherwise short.
+var fullSize = flag.Bool("full-size", false, "run the fault scenarios at full size, which needs an idle machine")
+
+// size returns full with -full-size, and otherwise short.
 func size(short, full int) int {
-	if os.Getenv("ADMIT_NIGHTLY") != "" {
+	if *fullSize {
 		return full
 	}
 	return short

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // newcomer has an empty directory and the files of `make dist`, but no Go and no admit.
@@ -18,14 +19,19 @@ type newcomer struct {
 	shell *terminal
 }
 
+// releaseFiles returns a directory that `.ci/nightly release` builds. That part selects its tests by prefix.
+func releaseFiles(t *testing.T, env, prefix string) string {
+	t.Helper()
+	if !strings.HasPrefix(t.Name(), prefix) {
+		t.Fatalf("no run includes this test: start its name with %s", prefix)
+	}
+	return mark.Prepared(t, env, "release", "building the packages and the site takes minutes of CPU")
+}
+
 // distDir returns the directory of the built packages, or skips the test.
 func distDir(t *testing.T) string {
 	t.Helper()
-	dist := os.Getenv("ADMIT_DIST")
-	if dist == "" {
-		t.Skip("needs the built packages: run make release-test")
-	}
-	return dist
+	return releaseFiles(t, "ADMIT_DIST", "TestDist")
 }
 
 func newNewcomer(t *testing.T) *newcomer {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // spentCustomer is over its own rate after the page's commands, from an address that has tokens left.
@@ -21,7 +22,7 @@ func TestDocsGateways(t *testing.T) {
 	harness.FindNGINX(t)
 	for _, program := range []string{"caddy", "traefik", "curl"} {
 		if _, err := exec.LookPath(program); err != nil {
-			harness.Missing(t, "%s", program)
+			mark.Missing(t, "%s", program)
 		}
 	}
 	var gateways []*pageGateway

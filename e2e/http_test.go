@@ -4,14 +4,14 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestDocsHTTP(t *testing.T) {
 	t.Parallel()
 	for _, program := range []string{"curl", "jq"} {
 		if _, err := exec.LookPath(program); err != nil {
-			harness.Missing(t, "%s is not installed", program)
+			mark.Missing(t, "%s is not installed", program)
 		}
 	}
 	followPage(t, "docs/guides/http.md", newNodeOperator(t, "http.md").follow)

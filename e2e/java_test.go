@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestJavaExample(t *testing.T) {
-	if os.Getenv("ADMIT_NIGHTLY") == "" {
-		t.Skip("downloads Maven dependencies: run make java-test")
-	}
+	mark.Slow(t, "builds the example with Maven")
+	t.Parallel()
 	if _, err := exec.LookPath("mvn"); err != nil {
-		harness.Missing(t, "Maven is not installed")
+		mark.Missing(t, "Maven is not installed")
 	}
 	example := blocks(readPage(t, "docs/guides/grpc.md"))[0].commands(t)[0]
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", example.text)

@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // Short IDs and small numbers make the densest message, which grows most when it is printed.
 func TestPrintedPolicyOfTenThousandTenantsApplies(t *testing.T) {
+	mark.Slow(t, "prints and applies a policy of 10,000 tenants")
 	t.Parallel()
 	dir := harness.Folder(t)
 	node := harness.StartNode(t, filepath.Join(dir, "node"))

@@ -19,6 +19,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -39,6 +40,7 @@ const (
 
 // TestAPoolMovesUnderLoad follows docs/operate/moving-pools.md, and kills the old cluster's leader after each step.
 func TestAPoolMovesUnderLoad(t *testing.T) {
+	mark.Slow(t, "runs two clusters under load")
 	t.Parallel()
 	dir := harness.Folder(t)
 	policy, backup := filepath.Join(dir, "policy.yaml"), filepath.Join(dir, "moves.backup")

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // TestDocsCluster runs the guides that start their own cluster. The pages of one
 // group share a shell. Each machine is a local directory with its own loopback address.
 func TestDocsCluster(t *testing.T) {
+	mark.Slow(t, "follows the operations guides on three nodes")
 	t.Parallel()
 	for _, pages := range [][]string{
 		{"start/local-cluster.md", "operate/operations.md", "operate/recovery.md", "operate/moving-pools.md"},

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 var agentSeed = flag.Uint64("agent-seed", 1, "seed of the calls in TestAgentTrafficIsBilledAsTheProviderBills")
@@ -144,6 +145,7 @@ func (r *agentRun) awaitAnswers(t *testing.T) {
 }
 
 func TestAgentTrafficIsBilledAsTheProviderBills(t *testing.T) {
+	mark.Slow(t, "sends long conversations through the proxy")
 	t.Parallel()
 	t.Run("restarts", func(t *testing.T) { runAgents(t, false) })
 	t.Run("kill9", func(t *testing.T) { runAgents(t, true) })

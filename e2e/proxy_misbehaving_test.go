@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 var misbehaviorSeed = flag.Uint64("misbehavior-seed", 1, "seed of the calls in TestProxyMisbehavingProvider")
@@ -153,6 +154,7 @@ func spendBudget(ctx context.Context, url, tenant string, random *rand.Rand, cal
 
 // Budgets hold and a well-behaved tenant is never held up, whatever the provider and the other callers do.
 func TestProxyMisbehavingProvider(t *testing.T) {
+	mark.Slow(t, "sends a load through the proxy")
 	t.Parallel()
 	provider := &billingProvider{bills: map[string]int{}}
 	target := httptest.NewServer(provider)

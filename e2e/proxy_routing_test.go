@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const routedConversations = 50
@@ -106,6 +107,7 @@ func (r *routedRun) awaitMore(what string, count *atomic.Int64, n int64) {
 }
 
 func TestConversationsSurviveTheFaultsOfAnAccount(t *testing.T) {
+	mark.Slow(t, "sends long conversations through the proxy")
 	t.Parallel()
 	c := startProxyCluster(t, "openai --rpm 600000 --tpm 1000000000", "")
 	r := &routedRun{t: t}

@@ -11,7 +11,7 @@ import (
 	"github.com/admitd/admit/e2e/harness"
 )
 
-// `make upgrade-test` does the same with each release's own programs.
+// `.ci/nightly upgrade` does the same with each release's own programs.
 func TestProxyStartsWithANewStarterOnLevel3Data(t *testing.T) {
 	t.Parallel()
 	dir, addr := harness.Folder(t), harness.FreeAddr(t)

@@ -11,12 +11,14 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // Workers keep their locks across a restart, whether or not they renew. If the sidecar
 // stays down, a worker that renews is notified.
 func TestSidecarRestart(t *testing.T) {
+	mark.Slow(t, "waits for permits to expire")
 	t.Parallel()
 	const ttl = 5 * time.Second
 	for name, stop := range map[string]func(*harness.Sidecar){"TERM": (*harness.Sidecar).Stop, "KILL": (*harness.Sidecar).Kill} {

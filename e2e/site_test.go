@@ -14,11 +14,7 @@ import (
 
 func builtSite(t *testing.T) string {
 	t.Helper()
-	site := os.Getenv("ADMIT_SITE")
-	if site == "" {
-		t.Skip("needs the built site: run make docs-test")
-	}
-	return site
+	return releaseFiles(t, "ADMIT_SITE", "TestSite")
 }
 
 func TestSiteInABrowser(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -87,6 +88,7 @@ func callWhile(t *testing.T, proxy string, fn func()) {
 }
 
 func TestTheLedgerEqualsTheProvidersBill(t *testing.T) {
+	mark.Slow(t, "sends a load through the proxy")
 	t.Parallel()
 	provider := &invoicingProvider{invoice: map[string]invoiceLine{}}
 	target := httptest.NewServer(provider)

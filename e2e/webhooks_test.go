@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // TestDocsWebhooks follows the page with this tree's programs and SDK. TestDistExamples also installs them, and the
 // Python SDK's tests run the example against failing endpoints.
 func TestDocsWebhooks(t *testing.T) {
+	mark.Slow(t, "runs the guide's workers")
 	t.Parallel()
 	path := []string{
 		filepath.Dir(harness.PythonSDK(t)), filepath.Dir(harness.Binary(t, "admitctl")), filepath.Dir(harness.Binary(t, "admitd")), os.Getenv("PATH"),
@@ -28,12 +30,16 @@ func TestDocsWebhooks(t *testing.T) {
 	task.checkFiles(t, "webhooks")
 }
 
-func TestWebhookSimulation(t *testing.T) { simulateWebhooks(t, "30m") }
+func TestWebhookSimulation(t *testing.T) {
+	mark.Nightly(t, "simulating the whole half hour takes over a minute of CPU")
+	simulateWebhooks(t, "30m")
+}
 
 // The first minutes are the worst, and take only seconds to simulate.
 func TestWebhookSimulationStart(t *testing.T) { simulateWebhooks(t, "3m") }
 
 func simulateWebhooks(t *testing.T, duration string) {
+	mark.Slow(t, "simulates minutes of deliveries")
 	t.Parallel()
 	before, after, found := strings.Cut(readPage(t, "examples/webhooks/workload.yaml"), "duration: 30m")
 	if !found {

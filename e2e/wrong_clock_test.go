@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // TestWrongClock steps the leader's wall clock an hour either way. Another node takes
 // over, no permit is lost, and no limit broken.
 func TestWrongClock(t *testing.T) {
+	mark.Slow(t, "builds admitd with an adjustable clock")
 	t.Parallel()
 	runWrongClock(t)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const testStuckTicks = 20
@@ -88,6 +89,7 @@ func TestASingleNodeThatCannotCommitIsNotReady(t *testing.T) {
 }
 
 func TestAnIdleOrBusyLeaderIsNotStalled(t *testing.T) {
+	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir(), stuckTicks: testStuckTicks}, clock.System())
 	changed, long := n.ReadyChanged(), (testStuckTicks+5)*n.stallTick()
@@ -113,6 +115,7 @@ func TestAnIdleOrBusyLeaderIsNotStalled(t *testing.T) {
 }
 
 func TestAMemberWithoutItsDataDirectoryFails(t *testing.T) {
+	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	n := startCluster(t, 3).follower()
 	n.waitReady()

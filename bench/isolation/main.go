@@ -1,6 +1,6 @@
 // Command isolation measures how much a flood delays the decisions of light callers, and writes the table to
 // bench/README.md. A flood also takes CPU time from everyone, so its control is the same flood on a second cluster.
-// Run it with make bench-isolation.
+// Run it with make -C bench isolation.
 package main
 
 import (

@@ -70,7 +70,7 @@ func (l *liteLLM) Start(ctx context.Context, dir string) error {
 	}
 	version, err := exec.CommandContext(ctx, filepath.Join(bin, "python"), "-c", "from importlib.metadata import version; print(version('litellm'))").Output()
 	if err != nil {
-		return fmt.Errorf("find LiteLLM in %s: %w; make bench-proxy installs it", l.venv, err)
+		return fmt.Errorf("find LiteLLM in %s: %w; make -C bench proxy installs it", l.venv, err)
 	}
 	l.version = strings.TrimSpace(string(version))
 	if err := os.WriteFile(filepath.Join(dir, "config.yaml"), fmt.Appendf(nil, liteLLMConfig, model, l.target), 0o644); err != nil {

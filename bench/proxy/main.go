@@ -1,6 +1,6 @@
 // Command proxy compares admitd proxy with a bare reverse proxy and LiteLLM's, on one loopback mock of OpenAI's chat
 // completions. It prints the figures, and writes them to bench/README.md. It fails
-// if a response is wrong, never because of a figure. Run it with make bench-proxy, which installs LiteLLM.
+// if a response is wrong, never because of a figure. Run it with make -C bench proxy, which installs LiteLLM.
 package main
 
 import (

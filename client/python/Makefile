@@ -5,9 +5,9 @@ PROTOS := adaptive admission_service decision due_work_service entry event_servi
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 
-.PHONY: deps docs-deps generate generate-check api-check lint test-quick test test-long test-bursts test-oldest bench
+.PHONY: build deps docs-deps generate generate-check api-check lint test test-oldest bench
 
-deps: .venv/installed
+build deps: .venv/installed
 
 .venv/installed: requirements-dev.txt pyproject.toml
 	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
@@ -45,29 +45,18 @@ lint: docs-deps
 	$(BIN)/mypy --ignore-missing-imports ../../bench/web/python/*.py  # the Redis limiters are installed only for that benchmark
 	for example in ../../examples/*/*.py; do $(BIN)/mypy --no-error-summary $$example || exit 1; done
 
-# These start Celery or Gunicorn workers, or install the package.
-LONG := $(wildcard tests/test_celery*.py) tests/test_docs.py tests/test_job_control.py tests/test_jobs_guide.py tests/test_gunicorn.py
-
-test-quick: deps
-	$(BIN)/pytest -q tests/test_client.py tests/test_async.py tests/test_waiting_cases.py
+# The tests mostly wait, so JOBS of them run at once. SHORT=1 leaves out those that are marked as slow.
+JOBS ?= 4
+PYTEST = $(BIN)/pytest -q -rfEs -n $(JOBS) $(if $(SHORT),-m 'not slow')
 
 test: deps
-	$(BIN)/pytest -q $(LONG:%=--ignore=%)
+	$(PYTEST)
 
-# One target for each file, because they mostly wait and make -j can overlap them.
-.PHONY: $(LONG:%=run/%)
-test-long: $(LONG:%=run/%)
-$(LONG:%=run/%): deps
-	$(BIN)/pytest -q $(@:run/%=%)
-
-test-bursts: deps
-	ADMIT_NIGHTLY=1 $(BIN)/pytest -q tests/test_waiting.py
-
-# The client's own tests, with the oldest libraries that pyproject.toml allows.
+# The same tests, with the oldest libraries that pyproject.toml allows.
+test-oldest: export PYTHONPATH := $(CURDIR)/.venv/oldest
 test-oldest: .venv/oldest/installed
-	export PYTHONPATH=$(CURDIR)/.venv/oldest && $(BIN)/python -c 'import grpc, google.protobuf as p; assert "oldest" in grpc.__file__ and "oldest" in p.__file__' && \
-	$(BIN)/pytest -q tests/test_client.py tests/test_async.py tests/test_quotas.py tests/test_events.py tests/test_job_control.py \
-		tests/test_session.py tests/test_session_faults.py tests/test_waiting.py tests/test_fastapi.py tests/test_plans.py tests/test_job_state.py
+	$(BIN)/python -c 'import grpc, google.protobuf as p; assert "oldest" in grpc.__file__ and "oldest" in p.__file__'
+	$(PYTEST)
 
 .venv/oldest/installed: .venv/installed requirements-oldest.txt
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --no-deps --upgrade --target .venv/oldest -r requirements-oldest.txt

@@ -1,4 +1,4 @@
-.PHONY: build deps generate generate-check api-check lint test-quick test test-long test-bursts bench
+.PHONY: build deps generate generate-check api-check lint test bench
 
 build: dist/index.js
 deps: node_modules/.package-lock.json
@@ -29,20 +29,13 @@ lint: build
 	cd ../../bench/web/typescript && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
 	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets
 
-# These start BullMQ workers or install the package.
-LONG := $(wildcard test/bullmq*.test.mjs) test/job-control.test.mjs test/jobs-guide.test.mjs test/package.test.mjs
-
-test-quick: build
-	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test test/client.test.mjs test/waiting-cases.test.mjs
+# The tests mostly wait, so JOBS files run at once. SHORT=1 leaves out the tests that are marked as slow.
+JOBS ?= 4
+NODE_TEST = ADMIT_SHORT=$(SHORT) node --test --test-concurrency=$(JOBS)
 
 test: build
-	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test $(filter-out $(LONG),$(wildcard test/*.test.mjs))
-
-test-long: build
-	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) sh -c 'node --test $(LONG) && BULLMQ=bullmq6 node --test test/bullmq*.test.mjs'
-
-test-bursts: build
-	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) ADMIT_NIGHTLY=1 node --test test/waiting.test.mjs
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) sh -c \
+		'$(NODE_TEST) test/*.test.mjs $(if $(SHORT),,&& BULLMQ=bullmq6 $(NODE_TEST) test/bullmq*.test.mjs)'
 
 bench: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node scripts/bench.mjs

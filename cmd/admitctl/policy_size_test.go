@@ -9,12 +9,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // Short IDs and small numbers give the most printed text for a message's bytes.
 func TestTheLargestPolicyLoadsAsPrinted(t *testing.T) {
+	mark.Slow(t, "prints and parses the largest policy")
 	largest := &admitv1.Policy{}
 	for i := 0; proto.Size(largest) <= policy.MaxMessageBytes; i++ {
 		tenants := &admitv1.Tenants{}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -61,10 +62,12 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PROFILES", profiles)
+			env.Values[testKey{}] = env.T()
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"node":     startNode,
+			"need":     needProgram,
 			"code":     runForCode,
 			"save":     saveStdout,
 			"stopnode": stopNode,
@@ -74,6 +77,19 @@ func TestScripts(t *testing.T) {
 			"claim":    func(ts *testscript.TestScript, neg bool, args []string) { claimDue(ts, neg, args, false) },
 		},
 	})
+}
+
+// testKey is the key of a script's testing.TB among its values.
+type testKey struct{}
+
+// needProgram ends a script if a program is not installed: `need PROGRAM`.
+func needProgram(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: need PROGRAM")
+	}
+	if _, err := exec.LookPath(args[0]); err != nil {
+		mark.Missing(ts.Value(testKey{}).(testing.TB), "%s", args[0])
+	}
 }
 
 // admitd is the path of the real binary, built once.

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const (
@@ -23,6 +24,7 @@ const (
 )
 
 func TestCodex(t *testing.T) {
+	mark.Slow(t, "runs Codex")
 	requireIsolation(t)
 	openai := &provider{}
 	server := httptest.NewServer(openai)

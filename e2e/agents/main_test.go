@@ -11,10 +11,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const (
-	// modulesEnv names the node_modules that has Codex. `make agents-test` sets it.
+	// modulesEnv names the node_modules that has Codex. .ci/run sets it.
 	modulesEnv = "ADMIT_AGENTS_MODULES"
 	insideEnv  = "ADMIT_AGENTS_INSIDE"
 
@@ -38,11 +40,11 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// requireIsolation skips the test outside `make agents-test`, and ends it unless the network namespace is new.
+// requireIsolation ends the test unless Codex is installed and the network namespace is new.
 func requireIsolation(t *testing.T) {
 	t.Helper()
 	if os.Getenv(insideEnv) == "" {
-		t.Skip("run by make agents-test")
+		mark.Missing(t, "Codex: run npm ci in e2e/agents, and set %s to its node_modules", modulesEnv)
 	}
 	interfaces, err := net.Interfaces()
 	must(t, err)

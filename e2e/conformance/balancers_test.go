@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // balancer is a real load balancer, with the manual's configuration.
@@ -28,7 +29,7 @@ var (
 		program, err := exec.LookPath("haproxy")
 		if err != nil {
 			if program, err = exec.LookPath("/usr/sbin/haproxy"); err != nil {
-				harness.Missing(t, "haproxy")
+				mark.Missing(t, "haproxy")
 			}
 		}
 		return []string{program, "-db", "-f", "haproxy.cfg"}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const fiftySlots = longLeases + "max_active: 50"
@@ -26,6 +27,7 @@ var burstCases = []testCase{
 // TestBursts runs one SDK at a time, and before TestConformance, because each takes all of the CPU. Several at once
 // starve each other beyond the SDKs' default timeouts, which the cases keep.
 func TestBursts(t *testing.T) {
+	mark.Nightly(t, "bursts of 20,000 calls need an idle machine")
 	for _, tc := range burstCases {
 		t.Run(tc.name, func(t *testing.T) {
 			d := tc.deploy(t)

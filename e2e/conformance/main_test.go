@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // hangLimit only catches hangs. No case asserts how long something takes.
@@ -24,9 +25,9 @@ func TestMain(m *testing.M) {
 }
 
 // TestConformance starts subtests from goroutines, because the SDKs of a case wait for
-// each other and would deadlock under a low -parallel.
+// each other and would deadlock under a low -parallel. It fills two cores, so no other test runs with it.
 func TestConformance(t *testing.T) {
-	t.Parallel()
+	mark.Slow(t, "runs each SDK through faults")
 	var running sync.WaitGroup
 	slots := make(chan struct{}, 5)
 	for _, tc := range cases {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -64,6 +65,8 @@ var (
 
 // TestPermitEnds runs its fleets at once, because they mostly wait.
 func TestPermitEnds(t *testing.T) {
+	mark.Slow(t, "waits for outages and time limits")
+	t.Parallel()
 	pools := append(slices.Sorted(maps.Keys(sdks)), "admitctl")
 	groups := map[string][]trial{}
 	for _, row := range permitEnds {

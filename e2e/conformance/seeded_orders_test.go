@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -35,6 +36,8 @@ type orders struct {
 // TestSeededOrders checks in the handlers' own books that no two runs of a lock key overlap, that no job runs
 // again after it succeeded, and that none is lost. The seed fixes the jobs and the choices, but not the timing.
 func TestSeededOrders(t *testing.T) {
+	mark.Slow(t, "runs jobs for minutes, through outages and deploys")
+	t.Parallel()
 	random := rand.New(rand.NewPCG(*ordersSeed, 0))
 	pools := slices.Sorted(maps.Keys(sdks))
 	f := newFleet(t, pools, "retry: {max_attempts: 100, base: 1s, max: 1s}")

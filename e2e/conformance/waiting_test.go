@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -24,8 +25,9 @@ func (f *fixture) expectWaiting(n int) {
 	f.eventually("waiters", fmt.Sprint(n), func() string { return fmt.Sprint(f.health().GetWaiting()) })
 }
 
-// TestLongWaits runs nightly, because each case waits for more than 20 s.
 func TestLongWaits(t *testing.T) {
+	mark.Slow(t, "keeps calls waiting for over 20 s")
+	t.Parallel()
 	for _, tc := range []testCase{
 		{"long wait keeps its place", behind(envoy), oneSlot, keepsItsPlace},
 		{"long wait by socket", sidecarSocket, oneSlot, keepsItsPlace},

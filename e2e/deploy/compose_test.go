@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestComposeCluster(t *testing.T) {
+	mark.Slow(t, "starts a cluster")
 	t.Parallel()
 	dir, ips := harness.Folder(t), loopbackIPs(t, 3)
 	config := tool(t, "docker-compose", "--file=deploy/compose/compose.yaml", "--project-directory="+dir, "config")
@@ -70,6 +72,7 @@ func TestDockerContextHasAllSources(t *testing.T) {
 }
 
 func TestImageReportsItsVersion(t *testing.T) {
+	mark.Slow(t, "builds the image's programs")
 	t.Parallel()
 	flags := regexp.MustCompile(`-ldflags="(.*?)"`).FindStringSubmatch(read(t, harness.Root(t), "deploy/Dockerfile"))[1]
 	got := output(t, tool(t, "go", "run", "-ldflags="+strings.ReplaceAll(flags, "$VERSION", "v9.8.7"), "./cmd/admitd", "--version"))

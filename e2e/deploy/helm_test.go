@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // withPolicy returns the helm flag for a policy with one pool.
@@ -27,6 +28,7 @@ func withPolicy(t *testing.T, maxActive string) string {
 }
 
 func TestHelmCluster(t *testing.T) {
+	mark.Slow(t, "starts a cluster")
 	t.Parallel()
 	r := install(t, render(t, withPolicy(t, "7")))
 	wantPool := func(want string) {
@@ -94,6 +96,7 @@ func TestHelmCluster(t *testing.T) {
 }
 
 func TestHelmPlaintext(t *testing.T) {
+	mark.Slow(t, "starts a cluster")
 	t.Parallel()
 	const mesh = "--set=insecurePlaintext=true,tokensSecret=absent,policy.tokenSecret=absent"
 	r := install(t, render(t, mesh, withPolicy(t, "7")))

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // patience only catches hangs.
@@ -31,7 +32,7 @@ func tool(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	path, err := exec.LookPath(name)
 	if err != nil {
-		harness.Missing(t, "%s", name)
+		mark.Missing(t, "%s", name)
 	}
 	cmd := exec.Command(path, args...)
 	cmd.Dir = harness.Root(t)

@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // TestMonitoring runs the dashboard's queries and the availability alerts in a real Prometheus.
 func TestMonitoring(t *testing.T) {
+	mark.Slow(t, "runs Prometheus on three nodes")
 	t.Parallel()
 	r := install(t, render(t, "--set=serviceMonitor.enabled=true"))
 	prom := startPrometheus(t, r)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestHelmSelectsAScheduledBackup(t *testing.T) {
@@ -47,6 +48,7 @@ func TestHelmSelectsAScheduledBackup(t *testing.T) {
 
 // TestHelmRecoverAndRestore follows docs/operate/kubernetes.md, with processes in place of kubectl.
 func TestHelmRecoverAndRestore(t *testing.T) {
+	mark.Slow(t, "starts a cluster")
 	t.Parallel()
 	r := install(t, render(t))
 	status := func() *exec.Cmd { return r.ctl(t, "cluster", "status") }

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // withProxy returns the helm flag for the guide's values, with another provider's URL.
@@ -97,6 +98,7 @@ func proxyShutdownTimeout(t *testing.T) string {
 }
 
 func TestHelmProxy(t *testing.T) {
+	mark.Slow(t, "starts a cluster")
 	t.Parallel()
 	for _, c := range []struct{ name, values, scheme string }{
 		{"TLS", "proxy.enabled=true", "https"},

@@ -4,14 +4,17 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // FindChromium returns the path of Chromium. It ends the test if there is none.
 func FindChromium(t testing.TB) string {
 	t.Helper()
+	mark.Slow(t, "starts Chromium")
 	program, err := exec.LookPath("chromium")
 	if err != nil {
-		Missing(t, "chromium")
+		mark.Missing(t, "chromium")
 	}
 	return program
 }
@@ -25,7 +28,7 @@ func FindPlaywright(t testing.TB) string {
 		python = "python3"
 	}
 	if out, err := exec.Command(python, "-c", "import playwright").CombinedOutput(); err != nil {
-		Missing(t, "a Python with e2e/python/requirements.txt, named by %s: %s: %v\n%s", pythonEnv, python, err, out)
+		mark.Missing(t, "a Python with e2e/python/requirements.txt, named by %s: %s: %v\n%s", pythonEnv, python, err, out)
 	}
 	return python
 }

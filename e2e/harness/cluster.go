@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -50,6 +51,7 @@ func WithCredentials(opts ...client.Option) ClusterOption {
 // until all of them serve.
 func StartCluster(t testing.TB, dir string, members int, opts ...ClusterOption) *Cluster {
 	t.Helper()
+	mark.Slow(t, "starts a cluster")
 	c := &Cluster{t: t, dir: dir, Net: newNetwork(t, maxMembers)}
 	c.certs = c.certificates(dir, maxMembers)
 	for range members {

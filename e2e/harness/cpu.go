@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // CPUTime returns the CPU time that a process has used. It skips the test where there is no /proc.
 func CPUTime(t testing.TB, pid int) time.Duration {
 	process, err := procfs.NewProc(pid)
 	if err != nil {
-		t.Skipf("read the CPU time: %v", err)
+		mark.Missing(t, "the CPU time: %v", err)
 	}
 	stat, err := process.Stat()
 	if err != nil {

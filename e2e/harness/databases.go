@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // StartRedis runs an empty Redis server until the test ends and returns its URL.
@@ -48,6 +50,7 @@ func (p *Postgres) Crash() {
 // StartPostgresWith is StartPostgres with more server arguments. fsync is off unless they set it.
 func StartPostgresWith(t testing.TB, args ...string) *Postgres {
 	t.Helper()
+	mark.Slow(t, "starts PostgreSQL")
 	client := findDatabaseTool(t, "psql")
 	dir := Folder(t)
 	owner := unprivilegedOwner(t, dir)
@@ -90,7 +93,7 @@ func findDatabaseTool(t testing.TB, name string) string {
 	// Debian keeps PostgreSQL's server programs out of PATH.
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
 	if len(found) == 0 {
-		Missing(t, "%s", name)
+		mark.Missing(t, "%s", name)
 	}
 	return found[len(found)-1]
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"text/template"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // Envoy is a proxy before an upstream, which asks nodes before it lets a request pass.
@@ -195,13 +197,14 @@ func (e *Envoy) run(t testing.TB, program, config string, args ...string) {
 // test if there is none.
 func FindEnvoy(t testing.TB) string {
 	t.Helper()
+	mark.Slow(t, "starts Envoy")
 	python := os.Getenv(pythonEnv)
 	if python == "" {
 		python = "python3"
 	}
 	out, err := exec.Command(python, "-c", "import envoy; print(envoy.get_envoy_path())").Output()
 	if err != nil {
-		Missing(t, "Envoy, of a Python with e2e/python/requirements.txt, named by %s: %s: %v", pythonEnv, python, err)
+		mark.Missing(t, "Envoy, of a Python with e2e/python/requirements.txt, named by %s: %s: %v", pythonEnv, python, err)
 	}
 	return strings.TrimSpace(string(out))
 }

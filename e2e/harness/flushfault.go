@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // InjectFlushFault applies an strace fault, such as "error=EIO", to the node's fsync
@@ -29,7 +31,7 @@ func (n *Node) traceFlushes(fault string, markers ...string) (stop func()) {
 	t := n.t
 	t.Helper()
 	if _, err := exec.LookPath("strace"); err != nil {
-		Missing(t, "strace is not installed")
+		mark.Missing(t, "strace is not installed")
 	}
 	log := filepath.Join(t.TempDir(), "strace.log")
 	p := StartProcess(t, log, exec.Command("strace", "-f", "-p", strconv.Itoa(n.process.cmd.Process.Pid),
@@ -41,7 +43,7 @@ func (n *Node) traceFlushes(fault string, markers ...string) (stop func()) {
 	injected := func() bool { return slices.ContainsFunc(markers, logged) }
 	if err := p.waitReady(startLimit, injected); !injected() {
 		if logged("not permitted") {
-			t.Skip("skipped: strace may not attach to a process; see kernel.yama.ptrace_scope")
+			mark.Missing(t, "strace may not attach to a process; see kernel.yama.ptrace_scope")
 		}
 		t.Fatal(err)
 	}

@@ -89,17 +89,6 @@ func Figure(t testing.TB, format string, args ...any) {
 	}
 }
 
-// Missing ends a test that needs a program which the machine lacks. On a
-// developer's machine the test is skipped; in CI, which installs everything, it
-// fails.
-func Missing(t testing.TB, format string, args ...any) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("missing in CI: "+format, args...)
-	}
-	t.Skipf("skipped: "+format+" (.ci/run installs it)", args...)
-}
-
 // Root is the folder of the module.
 func Root(t testing.TB) string {
 	t.Helper()

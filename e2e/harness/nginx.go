@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/judge"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // NGINX is a provider with a rate limit: nginx with limit_req, which answers 200
@@ -97,7 +98,7 @@ func FindNGINX(t testing.TB) string {
 	if err != nil {
 		const debian = "/usr/sbin/nginx" // not on the PATH of ordinary users
 		if _, err := os.Stat(debian); err != nil {
-			Missing(t, "nginx")
+			mark.Missing(t, "nginx")
 		}
 		program = debian
 	}

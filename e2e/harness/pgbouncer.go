@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // StartPgBouncer runs PgBouncer in front of p until the test ends and returns its URL.
@@ -34,7 +36,7 @@ func startPgBouncer(t testing.TB, p *Postgres, addr string, settings []string) s
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/pgbouncer"); err != nil {
-			Missing(t, "pgbouncer")
+			mark.Missing(t, "pgbouncer")
 		}
 	}
 	server, err := url.Parse(p.URL)

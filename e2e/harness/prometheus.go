@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // Prometheus is a Prometheus that watches one target, each second.
@@ -21,9 +23,10 @@ type Prometheus struct {
 // is none.
 func FindProm(t testing.TB, name string) string {
 	t.Helper()
+	mark.Slow(t, "runs Prometheus")
 	program, err := exec.LookPath(name)
 	if err != nil {
-		Missing(t, "%s of Debian's package prometheus", name)
+		mark.Missing(t, "%s of Debian's package prometheus", name)
 	}
 	return program
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // pythonEnv names the interpreter to use, one that has what
@@ -46,12 +48,13 @@ func NewPython(t testing.TB, dir string) *Python {
 // It ends the test if there is none.
 func FindPython(t testing.TB) string {
 	t.Helper()
+	mark.Slow(t, "starts Python programs")
 	python := os.Getenv(pythonEnv)
 	if python == "" {
 		python = "python3"
 	}
 	if out, err := exec.Command(python, "-c", "import grpc, grpc_tools").CombinedOutput(); err != nil {
-		Missing(t, "a Python with e2e/python/requirements.txt, named by %s: %s: %v\n%s", pythonEnv, python, err, out)
+		mark.Missing(t, "a Python with e2e/python/requirements.txt, named by %s: %s: %v\n%s", pythonEnv, python, err, out)
 	}
 	path, err := exec.LookPath(python)
 	if err != nil {
@@ -67,7 +70,7 @@ func FindLiteLLMPrices(t testing.TB) string {
 	const script = "import importlib.util; print(importlib.util.find_spec('litellm').origin, end='')"
 	origin, err := exec.Command(FindPython(t), "-c", script).Output()
 	if err != nil {
-		Missing(t, "litellm in the Python named by %s (pip install --no-deps -r bench/proxy/requirements.txt): %v", pythonEnv, err)
+		mark.Missing(t, "litellm in the Python named by %s (pip install --no-deps -r bench/proxy/requirements.txt): %v", pythonEnv, err)
 	}
 	return filepath.Join(filepath.Dir(string(origin)), "model_prices_and_context_window_backup.json")
 }

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // PythonSDK returns an interpreter that has the Python SDK installed.
@@ -35,7 +37,7 @@ func makeSDK(t testing.TB, language, target string, probe ...string) string {
 		return dir.(string)
 	}
 	if err := exec.Command(probe[0], probe[1:]...).Run(); err != nil {
-		Missing(t, "%q: %v", probe, err)
+		mark.Missing(t, "%q: %v", probe, err)
 	}
 	dir := filepath.Join(Root(t), "client", language)
 	lock, err := os.Open(dir)

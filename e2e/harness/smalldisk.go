@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // SmallDisk is a tmpfs in a private mount namespace. Filling it affects nothing else,
@@ -26,7 +28,7 @@ func (n *Node) UseSmallDisk(mebibytes int) *SmallDisk {
 	// cat keeps the namespace alive until its input is closed.
 	const script = `mount -t tmpfs -o size="$1"m tmpfs "$2" && mkdir "$2/data" && exec cat`
 	if out, err := exec.Command("unshare", "-Urm", "true").CombinedOutput(); err != nil {
-		t.Skipf("skipped: a small disk needs Linux user namespaces: %v: %s", err, out)
+		mark.Missing(t, "a small disk needs Linux user namespaces: %v: %s", err, out)
 	}
 	cmd := exec.Command("unshare", "-Urm", "sh", "-c", script, "sh", fmt.Sprint(mebibytes), dir)
 	if _, err := cmd.StdinPipe(); err != nil {

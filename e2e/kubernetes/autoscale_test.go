@@ -47,7 +47,7 @@ func TestAutoscalingGuideShowsTheExamples(t *testing.T) {
 
 // TestAutoscalers follows the autoscaling guide on the chart, once with each autoscaler.
 func TestAutoscalers(t *testing.T) {
-	requireNamespaces(t, autoscalersEnv, "autoscale-test")
+	requireNamespaces(t, autoscalersEnv, "autoscale")
 	dir, admitctl := harness.Folder(t), harness.Binary(t, "admitctl")
 	bin, image := filepath.Dir(admitctl), filepath.Join(dir, "image")
 	startNetwork(t, dir)

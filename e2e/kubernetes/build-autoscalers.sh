@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds KEDA and prometheus-adapter into the directory $1, for `make autoscale-test`.
+# Builds KEDA and prometheus-adapter into the directory $1, for `.ci/nightly autoscale`.
 # Each is built inside its own module: `go install` refuses KEDA's replace directives.
 set -euo pipefail
 keda=github.com/kedacore/keda/v2@v2.17.2

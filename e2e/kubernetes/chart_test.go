@@ -28,7 +28,7 @@ const (
 )
 
 func TestChart(t *testing.T) {
-	requireNamespaces(t, releaseEnv, "k8s-test")
+	requireNamespaces(t, releaseEnv, "k8s")
 	dir, bin := harness.Folder(t), filepath.Dir(harness.Binary(t, "admitctl"))
 	startNetwork(t, dir)
 	startControlPlane(t, dir, nil)

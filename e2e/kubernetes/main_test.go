@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const (
-	// releaseEnv names the source of a release, with its programs in bin/. `make k8s-test` sets it.
+	// releaseEnv names the source of a release, with its programs in bin/. `.ci/nightly k8s` sets it.
 	releaseEnv = "ADMIT_K8S_RELEASE"
-	// autoscalersEnv names the output of build-autoscalers.sh. `make autoscale-test` sets it.
+	// autoscalersEnv names the output of build-autoscalers.sh. `.ci/nightly autoscale` sets it.
 	autoscalersEnv = "ADMIT_K8S_AUTOSCALERS"
 	insideEnv      = "ADMIT_K8S_INSIDE"
 
@@ -43,15 +43,13 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// requireNamespaces skips the test outside the make target that sets env. The namespaces have room for one cluster.
-func requireNamespaces(t *testing.T, env, target string) {
+// requireNamespaces skips the test outside the nightly part that sets env. The namespaces have room for one cluster.
+func requireNamespaces(t *testing.T, env, part string) {
 	t.Helper()
-	if os.Getenv(env) == "" {
-		t.Skip("run by make " + target)
-	}
+	mark.Prepared(t, env, part, "needs Kubernetes")
 	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "helm", "ip", "nsenter"} {
 		if _, err := exec.LookPath(program); err != nil {
-			harness.Missing(t, "%s", program)
+			mark.Missing(t, "%s", program)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // hangLimit only catches hangs.
@@ -27,7 +28,7 @@ type size struct {
 }
 
 func runSize() size {
-	if os.Getenv("ADMIT_NIGHTLY") != "" {
+	if mark.IsNightly() {
 		return size{burst: 5000, timeout: 250 * time.Millisecond, slack: 500 * time.Millisecond, together: 1}
 	}
 	return size{burst: 1000, timeout: time.Second, slack: 4 * time.Second, together: 3}
@@ -46,8 +47,7 @@ type adapter struct {
 
 var adapters = map[string]adapter{}
 
-// register adds an adapter. Call it from init. The name starts with the language, as in python-flask, which is how
-// `make check` selects it.
+// register adds an adapter. Call it from init. The name starts with the language, as in python-flask.
 func register(name string, a adapter) { adapters[name] = a }
 
 func TestMain(m *testing.M) {
@@ -58,6 +58,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestMiddleware(t *testing.T) {
+	mark.Slow(t, "sends bursts to a server of each framework")
 	var running sync.WaitGroup
 	slots := make(chan struct{}, runSize().together)
 	for _, name := range slices.Sorted(maps.Keys(adapters)) {

@@ -1,7 +1,6 @@
 package middleware
 
 import (
-	"os"
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
@@ -14,10 +13,8 @@ func init() {
 	register("python-flask", gunicorn("flask_app:app", "--threads=8", "--preload"))
 	register("python-django", gunicorn("django_app:app", "--threads=8"))
 	register("python-rest-framework", gunicorn("rest_framework_app:app", "--threads=8"))
-	if os.Getenv("ADMIT_NIGHTLY") != "" {
-		register("python-flask-sync", syncWorkers("flask_app:app"))
-		register("python-django-sync", syncWorkers("django_app:app", "--preload"))
-	}
+	register("python-flask-sync", syncWorkers("flask_app:app"))
+	register("python-django-sync", syncWorkers("django_app:app", "--preload"))
 }
 
 func python(args ...string) adapter {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const noTelemetry = "NEXT_TELEMETRY_DISABLED=1"
@@ -14,9 +15,6 @@ const noTelemetry = "NEXT_TELEMETRY_DISABLED=1"
 func init() {
 	register("typescript-express", adapter{command: nodeApp("express.mjs", "express")})
 	register("typescript-hono", adapter{command: nodeApp("hono.mjs")})
-	if os.Getenv("ADMIT_NIGHTLY") == "" {
-		return
-	}
 	register("typescript-express4", adapter{command: nodeApp("express.mjs", "express4")})
 	register("typescript-next", adapter{
 		command:       nextApp,
@@ -39,6 +37,7 @@ func nodeApp(file string, args ...string) func(*testing.T) []string {
 
 // nextApp installs the SDK's package as a user would, and lets Next.js bundle it.
 func nextApp(t *testing.T) []string {
+	mark.Nightly(t, "installing and building Next.js takes a minute of CPU")
 	sdk, dir := typeScriptSDK(t), t.TempDir()
 	check(t, os.CopyFS(dir, os.DirFS(filepath.Join(sdk, "test", "web", "next"))))
 	for _, args := range [][]string{

@@ -81,7 +81,7 @@ func TestInFrontOfLiteLLM(t *testing.T) {
 }
 
 func startLiteLLM(t *testing.T, anthropic string) server {
-	program, dir := nightlyFile(t, "bench/proxy/.venv/bin/litellm"), harness.Folder(t)
+	program, dir := installed(t, "ADMIT_LITELLM"), harness.Folder(t)
 	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/guides/routing.md"))
 	if err != nil {
 		t.Fatal(err)

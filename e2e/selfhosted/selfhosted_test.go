@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestMain(m *testing.M) {
@@ -23,6 +24,7 @@ func TestMain(m *testing.M) {
 
 // The mocks count calls and not time, since the machine may be busy.
 func TestMocks(t *testing.T) {
+	mark.Slow(t, "floods two servers in real time")
 	t.Parallel()
 	for name, refuses := range map[string]bool{"queues": false, "refuses": true} {
 		t.Run(name, func(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // slots is how many calls each server runs at once.
@@ -30,16 +30,14 @@ type server struct {
 	kill      func()
 }
 
-// nightlyFile returns a file that make self-hosted-test installs.
-func nightlyFile(t testing.TB, path string) string {
-	if os.Getenv("ADMIT_NIGHTLY") == "" {
-		t.Skip("needs real servers: run make self-hosted-test")
-	}
-	return filepath.Join(harness.Root(t), path)
+// installed returns the path of a file that `.ci/nightly self-hosted` installs.
+func installed(t testing.TB, env string) string {
+	t.Helper()
+	return mark.Prepared(t, env, "self-hosted", "real model servers need an idle machine, and minutes to install")
 }
 
 func startLlama(t testing.TB, name string) server {
-	return startServer(t, name, "/health", exec.Command("llama-server", "--model", nightlyFile(t, "e2e/selfhosted/.venv/model.gguf"),
+	return startServer(t, name, "/health", exec.Command("llama-server", "--model", installed(t, "ADMIT_MODEL"),
 		"--alias", name, "--parallel", strconv.Itoa(slots), "--ctx-size", "1024", "--threads", "1", "--threads-http", "128"))
 }
 

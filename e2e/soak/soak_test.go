@@ -1,5 +1,5 @@
 // Package soak runs each SDK at full speed against a node with default settings. No call may be refused,
-// and the node's memory must stay flat. `make soak` runs it.
+// and the node's memory must stay flat. `.ci/nightly soak` runs it.
 package soak
 
 import (
@@ -46,7 +46,7 @@ func BenchmarkSoak(b *testing.B) {
 	})
 	b.Run("release", func(b *testing.B) {
 		if *release == "" {
-			b.Skip("-release-driver is not set: run make soak")
+			b.Skip("-release-driver is not set: run .ci/nightly soak")
 		}
 		soak(b, *release, "permits")
 	})

@@ -1,9 +1,8 @@
 // Package upgrade tests a rolling upgrade from a release of any feature level with real
-// binaries. Run it with `make upgrade-test`.
+// binaries. Run it with `.ci/nightly upgrade`.
 package upgrade
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // releaseEnv names the directory with the release's admitd and admitctl.
@@ -25,10 +25,7 @@ type version struct{ name, admitd, admitctl string }
 
 func versions(t *testing.T) (release, current version) {
 	t.Helper()
-	bin := os.Getenv(releaseEnv)
-	if bin == "" {
-		t.Skipf("%s is not set: run make upgrade-test", releaseEnv)
-	}
+	bin := mark.Prepared(t, releaseEnv, "upgrade", "building and upgrading a release takes minutes of CPU")
 	release = version{"release", filepath.Join(bin, "admitd"), filepath.Join(bin, "admitctl")}
 	current = version{"current", harness.Binary(t, "admitd"), harness.Binary(t, "admitctl")}
 	return release, current

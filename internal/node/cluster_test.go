@@ -20,6 +20,7 @@ import (
 	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -141,6 +142,7 @@ func TestThreeNodesAreOneCluster(t *testing.T) {
 // A leader that stops hands its lead over first: the others need no election, and
 // go on with what was decided.
 func TestALeaderThatStopsHandsItsLeadOver(t *testing.T) {
+	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := newTrio(t)
 	for i := range c.cfgs {

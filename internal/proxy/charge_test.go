@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestABackgroundCallCostsWhatItsResultReports(t *testing.T) {
@@ -67,6 +69,7 @@ func TestABackgroundCallWithoutAResultIsEstimated(t *testing.T) {
 }
 
 func TestAnEstimateIsCachedAsTheTenantsLastCallsWere(t *testing.T) {
+	mark.Slow(t, "sends many large calls")
 	t.Parallel()
 	r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
 		io.Copy(io.Discard, req.Body)

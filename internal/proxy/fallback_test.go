@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // startFallback has the rig's target as a free one with one place, before a paid one.
@@ -86,6 +88,7 @@ func TestACallAtAFreeTargetNeedsNoBudget(t *testing.T) {
 }
 
 func TestCallsAtAFrozenTargetYieldTheirSlots(t *testing.T) {
+	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "max_active: 2", func(w http.ResponseWriter, req *http.Request) {
 		if req.URL.RawQuery == "begins" {
@@ -107,6 +110,7 @@ func TestCallsAtAFrozenTargetYieldTheirSlots(t *testing.T) {
 }
 
 func TestCallsAtAReplacedFrozenTargetYieldTheirSlots(t *testing.T) {
+	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "max_active: 1", hangs)
 	r.startTargets("provider: openai", "[{url: %s}, {url: %s}]", r.target.URL, r.target.URL+"/other")
@@ -154,6 +158,7 @@ func TestASpentTenantsCallsAskForPermitsOneAtATime(t *testing.T) {
 }
 
 func TestASpentTenantWaitsForAFreeTargetThatRefuses(t *testing.T) {
+	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	var posts atomic.Int64
 	r := newRig(t, oneDollar, func(w http.ResponseWriter, req *http.Request) {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const hello = `data: {"delta": "Hello"}` + "\n\n"
@@ -59,6 +61,7 @@ func TestOnlyASelfHostedTargetIsAskedForAToken(t *testing.T) {
 
 // The server is full, so probes wait behind the stream. Another call waits for the stream's slot.
 func TestAQuietStreamIsNotCut(t *testing.T) {
+	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	var posts atomic.Int64
 	goOn := make(chan struct{})
@@ -119,6 +122,7 @@ func TestAConversationDoesNotGiveOneReplicaEverySlot(t *testing.T) {
 }
 
 func TestCallersTimeoutsMoveNoOtherTenant(t *testing.T) {
+	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "", refusing(streams(hangs)))
 	r.startTargets("provider: openai", "[{url: %s}, {url: %s, priority: 1}]", r.target.URL, r.serve(answersAs("fallback")).URL)

@@ -3,8 +3,9 @@ package simulate
 import (
 	"fmt"
 	"math"
-	"os"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const adaptivePolicy = `
@@ -32,8 +33,9 @@ expect:`, 3*phase, size, phase, size/2, 2*phase, backend, streams, workers)
 
 // These are the adaptive figures of docs/profiles/README.md.
 func TestAdaptiveTargets(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	sizes := []int{2, 50}
-	if os.Getenv("ADMIT_NIGHTLY") != "" {
+	if mark.IsNightly() {
 		sizes = []int{2, 8, 50, 400}
 	}
 	fail := func(rates ...float64) []float64 { return rates }
@@ -74,6 +76,7 @@ func TestAdaptiveTargets(t *testing.T) {
 
 // Tenants that call at very different rates are still compared fairly.
 func TestAdaptiveLimitWithUnequalTenants(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	const policy = `
 pools: [{name: p, buckets: [{name: q, scope: POOL, concurrent: true, charge: PERMIT, capacity: 500, adaptive: {min: 2}}]}]`
 	failing := func(duration string, jobs int, rate float64) string {
@@ -119,6 +122,7 @@ expect:
 }
 
 func TestAdaptiveLimitOutlastsQuietHoursWithErrors(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	r := replay(t, adaptivePolicy, `
 duration: 122m
 backends: [{name: b, capacity: 100}]

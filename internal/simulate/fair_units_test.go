@@ -3,15 +3,16 @@ package simulate
 import (
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // allFigures reports whether the cases that are left to the nightly run are wanted too.
-func allFigures() bool { return *update || os.Getenv("ADMIT_NIGHTLY") != "" }
+func allFigures() bool { return *update || mark.IsNightly() }
 
 // publish compares a table with its section of the docs, or writes it there with -update.
 func publish(t *testing.T, section string, rows []string) {
@@ -83,6 +84,7 @@ func backlog(waiters int, streams ...string) string {
 
 // Backlogged tenants get their weighted share within 5% over ten minutes, at 98% utilization.
 func TestFairnessUnits(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	parallelUnlessUpdating(t)
 	const (
 		tokens = "{name: tokens, scope: POOL, capacity: 2000, refill: 200, period: 1s}"

@@ -2,8 +2,9 @@ package simulate
 
 import (
 	"fmt"
-	"os"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // A call arrives each second, and has one attempt.
@@ -43,12 +44,13 @@ expect:
 	t.Log(r.report(0).Checks)
 }
 
-func TestDeadEndpointsDelayNoHealthyDelivery(t *testing.T) { deliverToEndpoints(t, true, "5s") }
+func TestDeadEndpointsDelayNoHealthyDelivery(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
+	deliverToEndpoints(t, true, "5s")
+}
 
 // A known loss: until its second job comes, an endpoint that hangs takes a slot for each retry of its first.
 func TestDeadEndpointsWithOneJobEach(t *testing.T) {
-	if os.Getenv("ADMIT_NIGHTLY") == "" {
-		t.Skip("make fairness runs it")
-	}
+	mark.Nightly(t, "the simulations of the published figures take minutes of CPU")
 	deliverToEndpoints(t, false, "78s")
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const (
@@ -60,6 +62,7 @@ func play(t *testing.T, w *Workload) *run {
 
 // What each profile states holds, and what it printed stands in the docs.
 func TestProfiles(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	t.Parallel()
 	for _, name := range profileNames(t) {
 		t.Run(name, func(t *testing.T) {
@@ -144,6 +147,7 @@ func checkBounds(t *testing.T, r *run) {
 // Each profile fails where what it is about is taken away, and says so in the
 // check that is about it.
 func TestPerturbedProfiles(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	t.Parallel()
 	tests := map[string]struct {
 		change

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // crowd is n alike tenants with Poisson arrivals. A quiet one offers under half of its
@@ -126,6 +127,7 @@ func simulateCallers(t *testing.T, policy string, callers []*caller, waiting int
 // Beside a tenant that offers 20 times the limit, a quiet one has 99% of its calls granted,
 // heavy ones split the rest by weight within 10%, and 95% of the refill is used.
 func TestProtectRate(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	parallelUnlessUpdating(t)
 	flood := crowd{1, 1, 2000, false}
 	two := []crowd{flood, {1, 1, 24, true}}
@@ -160,8 +162,8 @@ func TestProtectRate(t *testing.T) {
 	rows := []string{"TENANTS\tQUIET GRANTED\tSHARE ERROR\tREFILL USED"}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			if !test.always && !allFigures() {
-				t.Skip("runs with make fairness")
+			if !test.always && !*update {
+				mark.Nightly(t, "the whole table takes minutes of CPU")
 			}
 			callers, overrides := callersOf(test.crowds)
 			policy := fmt.Sprintf("pools: [{name: p, fairness: {protect: %t}, %s, %s}]", !test.off, overrides, protectRate)
@@ -213,6 +215,7 @@ func slotSeconds(pool PoolReport, tenant string) float64 {
 // With four slots or more for each tenant, heavy tenants settle within 15% of their weighted share. Slots
 // cannot be taken back, so quiet tenants have no target, but protect must help them.
 func TestProtectSlots(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	parallelUnlessUpdating(t)
 	flood, smallFlood := crowd{1, 1, 400, false}, crowd{1, 1, 40, false}
 	tests := []struct {
@@ -242,8 +245,8 @@ func TestProtectSlots(t *testing.T) {
 	rows := []string{"TENANTS\tSLOTS\tPROTECT\tQUIET GRANTED\tSHARE ERROR\tAT START\tSLOT USE"}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			if !test.always && !allFigures() {
-				t.Skip("runs with make fairness")
+			if !test.always && !*update {
+				mark.Nightly(t, "the whole table takes minutes of CPU")
 			}
 			measure := func(protect bool) slotFigures {
 				f := measureSlots(t, test.slots, protect, test.crowds)

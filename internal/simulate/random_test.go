@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 var (
@@ -18,6 +20,7 @@ var invariants = []string{"fair_bound", "entitled_first", "reclaim_bound", "buck
 // The invariants hold, and no slot stands idle, under random policies with every feature that a
 // workload can reach.
 func TestRandomPolicies(t *testing.T) {
+	mark.Slow(t, "simulates long workloads")
 	t.Parallel()
 	checked := map[string]int{}
 	for i := range uint64(*randomCases) {

@@ -23,7 +23,7 @@ def sync(*, check: bool) -> None:
         old = (ROOT / name).read_text()
         if (new := re.sub(pattern, rf"\g<1>{VERSION}", old)) != old:
             if check:
-                sys.exit(f"{name} does not have version {VERSION}; run make version")
+                sys.exit(f"{name} does not have version {VERSION}; run python3 tools/dist/version.py")
             (ROOT / name).write_text(new)
 
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 var laws = []law{
@@ -29,6 +30,7 @@ var undrawn = map[string]string{
 
 // A new policy field must be drawn, most simply by a row in features, so that the laws cover it.
 func TestEveryPolicyFieldIsDrawn(t *testing.T) {
+	mark.Slow(t, "draws many cases of every law")
 	drawn := map[string]bool{}
 	listFields(reflect.TypeFor[admission.PoolPolicy](), "", drawn)
 	for _, l := range laws {

@@ -87,7 +87,7 @@ func (n tally) reason(r admission.Reason) {
 	}
 }
 
-// Report logs the counts in the format that internal/dev/nightly parses.
+// Report logs the counts in the format that internal/dev/properties parses.
 func (n tally) Report(t *testing.T) {
 	for _, what := range slices.Sorted(maps.Keys(n)) {
 		t.Logf("tally %8d  %s", n[what], what)

@@ -15,7 +15,7 @@ func TestThePagesRepeatTheCurrentFigures(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(filepath.Join(root, target)); err != nil || !bytes.Contains(got, want) {
-			t.Errorf("%s differs from bench/README.md (%v); run make figures", target, err)
+			t.Errorf("%s differs from bench/README.md (%v); run make -C bench figures", target, err)
 		}
 	}
 }

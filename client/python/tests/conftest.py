@@ -7,6 +7,15 @@ from programs import ROOT, TESTS, Process, run, unused_port
 import admit
 
 
+def pytest_collection_modifyitems(items):
+    for item in items:
+        for mark in item.iter_markers():
+            if mark.name in ("slow", "nightly") and not mark.args:
+                raise pytest.UsageError(f'{item.nodeid}: give the mark a reason, as in {mark.name}("starts Celery")')
+            if mark.name == "nightly" and not os.environ.get("ADMIT_NIGHTLY"):
+                item.add_marker(pytest.mark.skip(f"nightly: {mark.args[0]} (ADMIT_NIGHTLY=1 runs it)"))
+
+
 @pytest.fixture(scope="session", autouse=True)
 def environment(tmp_path_factory):
     binaries = os.environ.get("ADMIT_BIN_DIR")

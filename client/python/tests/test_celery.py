@@ -13,6 +13,8 @@ from programs import TESTS, entries, run, until
 import admit
 from admit.celery import FairQueue
 
+pytestmark = pytest.mark.slow("starts Celery workers")
+
 NAMES = list("0123456789")
 
 

@@ -17,6 +17,8 @@ from programs import TESTS, entries, failure_codes, run, until
 import admit
 from admit.celery import DuplicateTask
 
+pytestmark = pytest.mark.slow("starts Celery workers")
+
 
 @pytest.fixture
 def site(node, start_node, redis_url, spawn):

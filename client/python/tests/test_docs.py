@@ -9,6 +9,8 @@ from programs import ROOT, TESTS, entries, run, save_examples
 
 import admit
 
+pytestmark = pytest.mark.slow("installs the package, and runs the manual's programs")
+
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
 
 

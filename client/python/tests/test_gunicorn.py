@@ -10,6 +10,8 @@ import pytest
 from concurrency import metric
 from programs import ROOT, run, until
 
+pytestmark = pytest.mark.slow("starts Gunicorn")
+
 POLICY = """
 pools:
 - name: api

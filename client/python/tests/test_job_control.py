@@ -18,6 +18,8 @@ from admit._renewer import Renewer
 from admit._rpc import Rpc
 from admit.v1.admission_service_pb2 import ReleaseRequest
 
+pytestmark = pytest.mark.slow("waits for time limits")
+
 POOL = "control"
 
 

@@ -7,7 +7,10 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from programs import ROOT, Process, run, until
+
+pytestmark = pytest.mark.slow("runs the guide's workers")
 
 
 def shape(output: str) -> str:

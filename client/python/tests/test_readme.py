@@ -3,7 +3,10 @@
 import re
 import sys
 
+import pytest
 from programs import ROOT, run
+
+pytestmark = pytest.mark.slow("sends a campaign in real time")
 
 EXAMPLE = ROOT / "examples/campaign"
 

@@ -25,6 +25,8 @@ from programs import run, until, unused_port
 import admit
 from admit._rpc import Rpc
 
+pytestmark = pytest.mark.slow("restarts nodes and nginx")
+
 NGINX = """
 daemon off; master_process off; pid nginx.pid; error_log stderr;
 events {}

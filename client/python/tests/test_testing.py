@@ -10,6 +10,8 @@ import admit
 from admit.asgi import AdmitMiddleware
 from admit.testing import make_claim, shed_error
 
+pytestmark = pytest.mark.slow("starts other test runs")
+
 ONE_TOKEN = """
 pools:
 - name: email

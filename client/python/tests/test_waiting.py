@@ -1,7 +1,6 @@
 """Long waits, waiting in the client, closing, and frozen nodes."""
 
 import asyncio
-import os
 import signal
 import sys
 import time
@@ -192,7 +191,7 @@ async def test_a_blocked_event_loop_is_not_a_silent_node(node: Process) -> None:
         assert probe.result() == "SERVING"
 
 
-@pytest.mark.skipif(not os.environ.get("ADMIT_NIGHTLY"), reason="make test-bursts runs it")
+@pytest.mark.nightly("a burst of calls needs an idle machine")
 @in_event_loop
 async def test_close_releases_the_grants_of_cancelled_calls(node: Process) -> None:
     async with admit.AsyncClient() as client:

@@ -21,6 +21,8 @@ from programs import ROOT, Process, entries, failure_codes, run, until
 
 import admit
 
+pytestmark = pytest.mark.slow("waits for retries")
+
 EXAMPLE = ROOT / "examples/webhooks"
 # The test shortens the example's times. A dead endpoint's first pause is 8 seconds, and its second would be 16.
 TIMEOUT, MAX_PAUSE, ATTEMPTS, RETRY_AFTER = 3, 10, 6, 3

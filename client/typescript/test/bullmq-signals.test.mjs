@@ -6,7 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Dead, NothingFound, Throttled } from '@admitd/client';
 import { AddBulkError } from '@admitd/client/bullmq';
 import { bullmq, ids, name, setUp } from './bullmq-site.mjs';
-import { noRedis as skip, start, until } from './servers.mjs';
+import { noRedis, slow, start, until } from './servers.mjs';
+
+const skip = slow('starts Redis and BullMQ workers') || noRedis;
 
 const { DelayedError, UnrecoverableError, WaitingError, Worker } = bullmq;
 const tenant = 'acme';

@@ -5,7 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@admitd/client';
 import { FairQueue } from '@admitd/client/bullmq';
 import { ids, name, setUp } from './bullmq-site.mjs';
-import { noRedis as skip, startNode, until } from './servers.mjs';
+import { noRedis, slow, startNode, until } from './servers.mjs';
+
+const skip = slow('starts Redis and BullMQ workers') || noRedis;
 
 test('10 jobs of B overtake 2,000 of A', { skip }, async (t) => {
   const { fair, add, work, done } = await setUp(t);

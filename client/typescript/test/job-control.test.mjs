@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { Client, Dead, NothingFound, RpcError } from '@admitd/client';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
-import { startNode, until } from './servers.mjs';
+import { slow, startNode, until } from './servers.mjs';
 
 const retry = { max_attempts: 1, base: '0.1s' };
 const node = await startNode([
@@ -102,7 +102,7 @@ for (const [ttlMs, mostRenewals] of [[3000, 4], [30_000, 3]]) {
   });
 }
 
-test('work gets its whole hold', async (t) => {
+test('work gets its whole hold', { skip: slow('waits for time limits') }, async (t) => {
   const client = connect(t);
   t.mock.method(client.keeper, 'renew', () => {}); // it must not depend on a late renewal
   await client.schedule('slow', { tenant, key: 'slow', maxHoldMs: 10_000 });
@@ -111,7 +111,7 @@ test('work gets its whole hold', async (t) => {
   assert.deepEqual(await node.failureCodes('slow'), {});
 });
 
-test('a hung handler keeps its lock and is reported', async (t) => {
+test('a hung handler keeps its lock and is reported', { skip: slow('waits for time limits') }, async (t) => {
   const errors = [];
   const client = connect(t, (error) => errors.push(error.message));
   await client.schedule('hung', ['hung', 'next'].map((key) => ({ tenant, key, lockKey: 'account', ordered: true })));
@@ -122,7 +122,7 @@ test('a hung handler keeps its lock and is reported', async (t) => {
   assert.deepEqual(await node.failureCodes('hung'), {});
 });
 
-test('an abandoned handler is renewed and released after close', async (t) => {
+test('an abandoned handler is renewed and released after close', { skip: slow('waits for time limits') }, async (t) => {
   const client = connect(t);
   await client.schedule('closed', { tenant, key: 'slow' });
   await client.work('closed', async () => {
@@ -134,7 +134,7 @@ test('an abandoned handler is renewed and released after close', async (t) => {
   await until(() => client.keeper.cluster.closed);
 });
 
-test('renewing for an abandoned handler does not keep the process alive', async (t) => {
+test('renewing for an abandoned handler does not keep the process alive', { skip: slow('waits for time limits') }, async (t) => {
   await connect(t).schedule('exits', { tenant, key: 'hung' });
   const program = `const client = new (require('@admitd/client').Client)('${node.address}');
     client.work('exits', () => new Promise(() => client.close()), { maxHoldMs: 2000 });`;

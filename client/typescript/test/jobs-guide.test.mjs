@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { dir, run, start, startNode, until } from './servers.mjs';
+import { dir, run, slow, start, startNode, until } from './servers.mjs';
 
 const source = fileURLToPath(new URL('..', import.meta.url));
 mkdirSync(join(dir, 'node_modules/@admitd'), { recursive: true });
@@ -30,7 +30,7 @@ async function checkWorker(program, expected) {
   assert.equal(output, expected);
 }
 
-test('the jobs guide', async () => {
+test('the jobs guide', { skip: slow('runs the workers of the page') }, async () => {
   const page = readFileSync(join(source, '../../docs/guides/jobs.md'), 'utf8');
   let [setup, worker, lastRun] = ['', '', null];
   for (const [, language, block] of page.matchAll(/```(\w*)\n(.*?)```/gs)) {

@@ -5,18 +5,23 @@ import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { dir, noRedis, run, start, startNode, startRedis, until } from './servers.mjs';
+import { dir, noRedis, run, slow, start, startNode, startRedis, until } from './servers.mjs';
 
+const skip = slow('installs the package');
 const source = fileURLToPath(new URL('..', import.meta.url));
-const tarball = (await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', dir], { cwd: source })).trim();
-writeFileSync(join(dir, 'package.json'), '{}');
-await run('npm', ['install', '--prefer-offline', '--no-audit', '--ignore-scripts', `./${tarball}`]);
-for (const page of ['sdk', 'queues', 'testing']) {
-  const text = readFileSync(join(source, `../../docs/guides/${page}.md`), 'utf8');
-  for (const [, code, file] of text.matchAll(/```js\n(\/\/ (\w+\.mjs)\n.*?)```/gs)) writeFileSync(join(dir, file), code);
-}
+if (!skip) await installWithExamples();
 const node = await startNode();
 process.env.ADMIT_ADDR = node.address;
+
+async function installWithExamples() {
+  const tarball = (await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', dir], { cwd: source })).trim();
+  writeFileSync(join(dir, 'package.json'), '{}');
+  await run('npm', ['install', '--prefer-offline', '--no-audit', '--ignore-scripts', `./${tarball}`]);
+  for (const page of ['sdk', 'queues', 'testing']) {
+    const text = readFileSync(join(source, `../../docs/guides/${page}.md`), 'utf8');
+    for (const [, code, file] of text.matchAll(/```js\n(\/\/ (\w+\.mjs)\n.*?)```/gs)) writeFileSync(join(dir, file), code);
+  }
+}
 
 async function startAndRead(file) {
   const child = start(process.execPath, [file], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -25,7 +30,7 @@ async function startAndRead(file) {
   return { child, output: String(output) };
 }
 
-test('quick start', async () => {
+test('quick start', { skip }, async () => {
   assert.equal(await run(process.execPath, ['producer.mjs']), 'sending in lane marketing\n');
   const { child, output } = await startAndRead('worker.mjs');
   assert.equal(output, 'acme issue-42\n');
@@ -34,17 +39,17 @@ test('quick start', async () => {
   assert.deepEqual(await node.entries('email'), []);
 });
 
-test('the testing guide', async () => {
+test('the testing guide', { skip }, async () => {
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined }; // it would report to this runner instead
   assert.match(await run(process.execPath, ['--test-reporter=tap', 'mail_test.mjs'], { env }), /# pass 2/);
 });
 
-test('require and import share their classes', async () => {
+test('require and import share their classes', { skip }, async () => {
   const code = 'import("@admitd/client").then((esm) => console.log(new esm.Throttled() instanceof require("@admitd/client").Throttled))';
   assert.match(await run(process.execPath, ['-e', code]), /true/);
 });
 
-test('the types work from ESM and CommonJS', async () => {
+test('the types work from ESM and CommonJS', { skip }, async () => {
   const files = ['types.mts', 'types.cts'];
   for (const file of files) {
     writeFileSync(join(dir, file), `
@@ -57,14 +62,14 @@ test('the types work from ESM and CommonJS', async () => {
   assert.equal(await run(join(source, 'node_modules/.bin/tsc'), [...flags, ...files]), '');
 });
 
-test('the subpaths have types under module: commonjs', async () => {
+test('the subpaths have types under module: commonjs', { skip }, async () => {
   writeFileSync(join(dir, 'classic.ts'), ['bullmq', 'express', 'fetch', 'testing'].map((name) => `export * as ${name} from '@admitd/client/${name}';`).join('\n'));
   const flags = ['--strict', '--noEmit', '--skipLibCheck', '--module', 'commonjs', '--target', 'es2022'];
   assert.equal(await run(join(source, 'node_modules/.bin/tsc'), [...flags, 'classic.ts']), '');
 });
 
 for (const bullmq of ['bullmq', 'bullmq6']) {
-  test(`BullMQ example with ${bullmq}`, { skip: noRedis }, async () => {
+  test(`BullMQ example with ${bullmq}`, { skip: skip || noRedis }, async () => {
     const link = join(dir, 'node_modules/bullmq');
     rmSync(link, { force: true });
     symlinkSync(join(source, 'node_modules', bullmq), link);

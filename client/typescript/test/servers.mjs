@@ -12,7 +12,11 @@ import { promisify } from 'node:util';
 
 const bin = process.env.ADMIT_BIN_DIR;
 assert(bin, 'run `make test`, or set ADMIT_BIN_DIR to the directory of admitd and admitctl');
-export const nightlyOnly = !process.env.ADMIT_NIGHTLY && 'make test-bursts runs it';
+const { ADMIT_SHORT, ADMIT_NIGHTLY } = process.env;
+/** The `skip` option of a test that takes seconds. */
+export const slow = (reason) => Boolean(ADMIT_SHORT) && `slow: ${reason}`;
+/** The `skip` option of a test that needs an idle machine or minutes of CPU. */
+export const nightly = (reason) => !ADMIT_NIGHTLY && `nightly: ${reason} (ADMIT_NIGHTLY=1 runs it)`;
 for (const name in process.env) if (name.startsWith('ADMIT_')) delete process.env[name];
 process.env.ADMITD = join(bin, 'admitd');
 

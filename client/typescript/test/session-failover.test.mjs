@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { freeze, startCluster, startNode, until } from './servers.mjs';
+import { freeze, slow, startCluster, startNode, until } from './servers.mjs';
 import { concurrently, connect, sessionCalls, tenant, times, useSession } from './session-site.mjs';
 
-describe('sessions and failed nodes', { concurrency: true }, () => {
+describe('sessions and failed nodes', { concurrency: true, skip: slow('waits for deadlines and elections') }, () => {
   test('a call to a frozen node ends at its deadline, and sessions resume', async (t) => {
     const node = await startNode([{ name: 'open' }]);
     const client = await useSession(connect(t, node.address, { retryForMs: 0 }), node);

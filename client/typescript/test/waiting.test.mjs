@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import grpc from '@grpc/grpc-js';
 import { LongWait } from '../dist/wait/long-wait.js';
-import { dir, nightlyOnly, noNginx, startBalancer, startNginx, startNode, until } from './servers.mjs';
+import { dir, nightly, noNginx, startBalancer, startNginx, startNode, until } from './servers.mjs';
 import { connect, tenant, times, useSession } from './session-site.mjs';
 
 const node = await startNode([{ name: 'open' }, { name: 'one', max_active: 1 }, { name: 'few', max_active: 20, permit_ttl: '600s' }]);
@@ -51,7 +51,7 @@ test('a request without a place can be granted, time out, be aborted and be clos
   });
 });
 
-test('when sessions stop working, 256 waits become unary and all finish', { skip: nightlyOnly || noNginx }, async (t) => {
+test('when sessions stop working, 256 waits become unary and all finish', { skip: nightly('a burst of calls needs an idle machine') || noNginx }, async (t) => {
   const deny = join(dir, 'deny');
   const nginx = await startNginx(node.address, `if (-f ${deny}) { return 404; } grpc_pass ${node.address};`);
   const balancer = await startBalancer(t, () => nginx.address);
@@ -66,7 +66,7 @@ test('when sessions stop working, 256 waits become unary and all finish', { skip
   });
 });
 
-test('a request that finds no room collects the grant that a broken session lost', { skip: nightlyOnly || noNginx }, async (t) => {
+test('a request that finds no room collects the grant that a broken session lost', { skip: nightly('a burst of calls needs an idle machine') || noNginx }, async (t) => {
   const deny = join(dir, 'deny-after-grant');
   const nginx = await startNginx(node.address, `if (-f ${deny}) { return 404; } grpc_pass ${node.address};`);
   const balancer = await startBalancer(t, () => nginx.address);
@@ -96,7 +96,7 @@ test('an outage ends the waits in the client together', async (t) => {
 });
 
 for (const aborted of [true, false]) {
-  test(`close() releases the grants of thousands of ${aborted ? 'aborted' : 'waiting'} calls`, { skip: nightlyOnly }, async (t) => {
+  test(`close() releases the grants of thousands of ${aborted ? 'aborted' : 'waiting'} calls`, { skip: nightly('a burst of calls needs an idle machine') }, async (t) => {
     const client = await useSession(connect(t, node.address), node);
     const abort = new AbortController();
     const calls = times(2000, (i) => client.permit('few', { tenant: `t${i % 10}`, signal: abort.signal }, () => {}).catch(() => {}));

@@ -78,7 +78,7 @@ func (c *layerCheck) imports() {
 			c.report("imports %s, which its layer may not: %s", name, c.row.why)
 		}
 	}
-	may = append(may, c.row.tests...)
+	may = slices.Concat(may, c.row.tests, []string{markPkg})
 	for _, imp := range c.testImports() {
 		if name, our := ours(imp); our && !matchesAny(may, name) {
 			c.report("imports %s in a test, which its layer may not: %s", name, c.row.why)
@@ -88,7 +88,7 @@ func (c *layerCheck) imports() {
 
 // ban checks that the package does without b.
 func (c *layerCheck) ban(b ban) {
-	if b.except != "" && matches(b.except, c.name) {
+	if matchesAny(b.except, c.name) {
 		return
 	}
 	if i := find(b.pkg, c.pkg.Imports); i != "" {

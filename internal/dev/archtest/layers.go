@@ -24,7 +24,7 @@ type ban struct {
 	// tests lets tests import it.
 	tests bool
 	// except is where the ban does not hold.
-	except string
+	except []string
 }
 
 const (
@@ -35,6 +35,9 @@ const (
 	storeWhy   = "the store replicates the core's decisions and does not know who asks"
 	leafWhy    = "a leaf that everybody may import imports nobody"
 )
+
+// markPkg is the package that every test may import.
+const markPkg = "./internal/dev/mark"
 
 // layers is the table, bottom first. A package that no row names fails the
 // test: give it a row, or better, put its code where it belongs.
@@ -92,13 +95,13 @@ var layers = []layer{
 		may: []string{"./admission", "./internal/calendar"}},
 	{pkg: "./internal/node/backup", why: leafWhy},
 	{pkg: "./internal/node/tracing", why: "it sends spans, and no more", may: []string{"./internal/saturation"}},
-	{pkg: "./internal/dev/affected", why: "it looks at the packages from outside"},
+	{pkg: markPkg, why: leafWhy},
 	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
 	{pkg: "./internal/node/page", why: leafWhy},
 	{pkg: "./internal/dev/steps", why: "an instrumented core imports it", tests: []string{"./admission", "./internal/simleader"}},
 	{pkg: "./internal/dev/sample/...", why: "it builds states, and saves them as backups", may: []string{"./admission", "./raftstore", "./internal/calendar"}},
-	{pkg: "./internal/dev/nightly", why: "it runs the core's tests from outside"},
+	{pkg: "./internal/dev/properties", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
 		may: []string{"./admission", "./internal/calendar", "./internal/input", "./proto/admit/v1"}},
@@ -106,6 +109,7 @@ var layers = []layer{
 		may: []string{"./admission"}},
 	{pkg: "./internal/envoy/envoyimport", why: "it turns another's configuration into a policy, without a server",
 		may: []string{"./admission", "./internal/input", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/envoy/descriptor"}},
+	{pkg: "./raftstore/internal/crashtest", why: "it replays system calls, and knows no format", may: []string{markPkg}},
 	{pkg: "./raftstore/...", why: storeWhy,
 		may: []string{"./admission", "./proto/admit/storage/...", "./internal/calendar", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs", "./internal/saturation"},
 		never: []ban{
@@ -190,7 +194,7 @@ var layers = []layer{
 
 	{pkg: "./examples/...", why: "an example is a user's program", may: []string{"./client"}},
 	{pkg: "./e2e/...", why: blackWhy,
-		may: []string{"./client/...", "./proto/admit/v1", "./admission", "./internal/calendar", "./internal/logline"},
+		may: []string{"./client/...", "./proto/admit/v1", "./admission", "./internal/calendar", "./internal/logline", markPkg},
 		never: []ban{
 			{pkg: "./server/...", why: blackWhy, deep: true},
 			{pkg: "./raftstore/...", why: blackWhy, deep: true},
@@ -200,19 +204,19 @@ var layers = []layer{
 
 // everywhere are the bans that hold for all packages, their tests included.
 var everywhere = []ban{
-	{pkg: "github.com/hashicorp/...", except: "./raftstore/...",
+	{pkg: "github.com/hashicorp/...", except: []string{"./raftstore/..."},
 		why: "raft is raftstore's affair; the rest sees its Store"},
-	{pkg: "./proto/admit/storage/...", except: "./raftstore/...", why: storageWhy},
-	{pkg: "go.opentelemetry.io/otel/sdk/...", except: "./internal/node/tracing", tests: true,
+	{pkg: "./proto/admit/storage/...", except: []string{"./raftstore/..."}, why: storageWhy},
+	{pkg: "go.opentelemetry.io/otel/sdk/...", except: []string{"./internal/node/tracing"}, tests: true,
 		why: "spans are made by the API alone; internal/node/tracing says what becomes of them"},
-	{pkg: "go.opentelemetry.io/otel/exporters/...", except: "./internal/node/tracing",
+	{pkg: "go.opentelemetry.io/otel/exporters/...", except: []string{"./internal/node/tracing"},
 		why: "internal/node/tracing alone sends spans"},
 	{pkg: "go.opentelemetry.io/otel", why: "it is what is global of OpenTelemetry; a provider is passed on like a logger"},
-	{pkg: "./internal/dev/...", except: "./internal/dev/...", tests: true, why: "development tools must not ship"},
+	{pkg: "./internal/dev/...", except: []string{"./internal/dev/...", "./e2e/harness", "./raftstore/internal/crashtest"}, tests: true, why: "development tools must not ship"},
 	{pkg: "./admission/internal/history", tests: true, why: "the history generator is test support and must not ship"},
 	{pkg: "./internal/auth/oidc/oidctest", tests: true, why: "the test issuer must not ship"},
-	{pkg: "github.com/jackc/...", except: "./internal/outbox", tests: true, why: "only the outbox relay talks to PostgreSQL"},
-	{pkg: "./internal/outbox", except: "./cmd/admitctl/...", why: "only admitctl may depend on pgx"},
-	{pkg: "./cmd/...", except: "./cmd/...", why: "main packages are the top"},
+	{pkg: "github.com/jackc/...", except: []string{"./internal/outbox"}, tests: true, why: "only the outbox relay talks to PostgreSQL"},
+	{pkg: "./internal/outbox", except: []string{"./cmd/admitctl/..."}, why: "only admitctl may depend on pgx"},
+	{pkg: "./cmd/...", except: []string{"./cmd/..."}, why: "main packages are the top"},
 	{pkg: "gopkg.in/yaml.v3", why: "go.yaml.in/yaml/v3 is the one that is maintained"},
 }

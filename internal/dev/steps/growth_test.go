@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // growth is how the cost of a call may grow between two sizes.
@@ -26,6 +28,7 @@ var (
 
 // A decision or a read costs at most linear work in a tenant's busy categories, and logarithmic in all else.
 func TestWorkIsBounded(t *testing.T) {
+	mark.Slow(t, "compiles an engine that counts its steps")
 	if *loopsFlag == "" {
 		runInstrumented(t)
 		return

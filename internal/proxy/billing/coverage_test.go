@@ -1,7 +1,6 @@
 package billing
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -21,10 +21,10 @@ import (
 func python(t *testing.T, args ...string) []byte {
 	t.Helper()
 	interpreter := os.Getenv("ADMIT_E2E_PYTHON")
-	if interpreter == "" && os.Getenv("CI") != "true" {
-		t.Skip("skipped: ADMIT_E2E_PYTHON is not set (.ci/run installs that Python)")
+	if interpreter == "" {
+		mark.Missing(t, "ADMIT_E2E_PYTHON, a Python with e2e/python/requirements.txt")
 	}
-	cmd := exec.Command(cmp.Or(interpreter, "python3"), args...)
+	cmd := exec.Command(interpreter, args...)
 	cmd.Stderr = t.Output()
 	out, err := cmd.Output()
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // Call is a successful system call.
@@ -30,10 +32,7 @@ const traced = "trace=/^(openat|mkdirat|unlinkat|renameat2?|(sym)?linkat|p?write
 func Trace(t *testing.T, env, dir string) []Call {
 	t.Helper()
 	if _, err := exec.LookPath("strace"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("missing in CI: strace")
-		}
-		t.Skip("skipped: strace (.ci/run installs it)")
+		mark.Missing(t, "strace")
 	}
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // frozenSets lists the sets of logs in each release's directory under testdata.
@@ -32,6 +33,7 @@ var frozenSets = []struct {
 // stored data now replays differently: gate the change on the feature level.
 // See README.md in each release's directory.
 func TestFrozenLogsReplay(t *testing.T) {
+	mark.Slow(t, "replays every release's logs")
 	for _, release := range frozenSets {
 		for _, set := range release.sets {
 			for _, log := range readFrozenLogs(t, filepath.Join("testdata", release.dir, set)) {

@@ -17,34 +17,19 @@ import (
 	"time"
 )
 
-// chunk is how many histories one process runs: enough that starting it costs
-// little, few enough that progress shows.
-const chunk = 250
-
-// job is a part of a property's histories.
+// job is one run of a property.
 type job struct {
 	property
-	histories int
-	seed      uint64
+	seed uint64
 }
 
-// split deals the histories out to the properties, in turn, so that each is seen
-// early.
-func split(histories int, seed uint64) []job {
+// split returns the jobs round by round, so that each property is seen early.
+func split(properties []property, rounds int, seed uint64) []job {
 	var jobs []job
 	seeds := rand.NewPCG(seed, 0)
-	left := make([]int, len(properties))
-	for i, p := range properties {
-		left[i] = max(1, (histories*p.share+999)/1000)
-	}
-	for again := true; again; {
-		again = false
-		for i, p := range properties {
-			if n := min(left[i], chunk); n > 0 {
-				jobs = append(jobs, job{p, n, seeds.Uint64()>>1 | 1})
-				left[i] -= n
-				again = true
-			}
+	for range rounds {
+		for _, p := range properties {
+			jobs = append(jobs, job{p, seeds.Uint64()>>1 | 1})
 		}
 	}
 	return jobs
@@ -60,7 +45,7 @@ type runner struct {
 	told    time.Time
 	done    int
 	failed  []string
-	tallies map[string]map[string]int // by generator
+	tallies map[string]map[string]int // by package
 }
 
 // runAll runs the jobs over all processors.
@@ -93,10 +78,10 @@ func (r *runner) run(j job) {
 	if hopeless {
 		return
 	}
-	binary := filepath.Join(r.binDir, filepath.Base(j.pkg())+".test")
-	cmd := exec.Command(binary, append(j.flags(j.histories, j.seed), "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")...)
-	cmd.Dir = j.pkg()
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400") // the heaps are small
+	binary := filepath.Join(r.binDir, filepath.Base(j.pkg)+".test")
+	cmd := exec.Command(binary, append(j.flags(j.seed), "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")...)
+	cmd.Dir = j.pkg
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "ADMIT_NIGHTLY=1", "GOGC=400") // the heaps are small
 	out, err := cmd.CombinedOutput()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -105,11 +90,11 @@ func (r *runner) run(j job) {
 	}
 	if err != nil {
 		r.failed = append(r.failed, j.test)
-		fmt.Printf("%s: %v\n%s\n", j.test, err, head(string(out), 120))
+		fmt.Printf("go test ./%s -run '^%s$' %s: %v\n%s\n", j.pkg, j.test, strings.Join(j.flags(j.seed), " "), err, head(string(out), 120))
 		return
 	}
-	r.done += j.histories
-	r.addTally(j.generator, string(out))
+	r.done++
+	r.addTally(j.pkg, string(out))
 	r.tell()
 }
 
@@ -122,16 +107,16 @@ func head(text string, lines int) string {
 var tallied = regexp.MustCompile(`(?m)tally +(\d+)  (.+)$`)
 
 // addTally adds what the job's output counts.
-func (r *runner) addTally(generator, out string) {
-	if r.tallies[generator] == nil {
-		r.tallies[generator] = map[string]int{}
+func (r *runner) addTally(pkg, out string) {
+	if r.tallies[pkg] == nil {
+		r.tallies[pkg] = map[string]int{}
 	}
 	for _, m := range tallied.FindAllStringSubmatch(out, -1) {
 		n, err := strconv.Atoi(m[1])
 		if err != nil {
 			continue // no count of histories is that long
 		}
-		r.tallies[generator][m[2]] += n
+		r.tallies[pkg][m[2]] += n
 	}
 }
 
@@ -143,27 +128,27 @@ func (r *runner) tell() {
 	r.told = time.Now()
 	took := time.Since(r.began)
 	left := time.Duration(float64(took) / float64(r.done) * float64(r.total-r.done))
-	fmt.Printf("%7d of %d histories after %s, about %s left\n", r.done, r.total, took.Round(time.Second), left.Round(time.Second))
+	fmt.Printf("%7d of %d runs after %s, about %s left\n", r.done, r.total, took.Round(time.Second), left.Round(time.Second))
 }
 
 // report prints the tallies and returns how many operations and reasons stayed
 // under the least.
 func (r *runner) report(w io.Writer, least int) (seldom int) {
-	for _, generator := range slices.Sorted(maps.Keys(r.tallies)) {
-		tally := r.tallies[generator]
+	for _, pkg := range slices.Sorted(maps.Keys(r.tallies)) {
+		tally := r.tallies[pkg]
 		if len(tally) == 0 {
 			continue
 		}
 		// The engine's tally lists every operation and reason, even at zero.
-		for what := range r.tallies[byLaws] {
-			if _, counted := tally[what]; wanted(generator, what) && !counted {
+		for what := range r.tallies[enginePkg] {
+			if _, counted := tally[what]; wanted(pkg, what) && !counted {
 				tally[what] = 0
 			}
 		}
-		fmt.Fprintf(w, "histories made for: %s\n", generator)
+		fmt.Fprintf(w, "histories of %s\n", pkg)
 		for _, what := range slices.Sorted(maps.Keys(tally)) {
 			mark := ""
-			if wanted(generator, what) && tally[what] < least {
+			if wanted(pkg, what) && tally[what] < least {
 				seldom++
 				mark = "   TOO SELDOM"
 			}
@@ -176,9 +161,9 @@ func (r *runner) report(w io.Writer, least int) (seldom int) {
 // eventOps are the operations of event streams, which the reference model does not have.
 var eventOps = []string{"op Publish", "op CommitOffset", "op DeleteConsumer"}
 
-// wanted says whether something has to occur often in a generator's histories.
-func wanted(generator, what string) bool {
-	if generator == byNaive && slices.Contains(eventOps, what) {
+// wanted says whether something has to occur often in a package's histories.
+func wanted(pkg, what string) bool {
+	if pkg == referencePkg && slices.Contains(eventOps, what) {
 		return false
 	}
 	return strings.HasPrefix(what, "op ") || strings.HasPrefix(what, "reason ")

@@ -1,0 +1,62 @@
+// Package mark lets a test say why a run leaves it out. A test without a mark is part of every run.
+//
+//	Mark          make test  .ci/run  .ci/nightly
+//	Slow          skipped    runs     runs
+//	Nightly       skipped    skipped  runs
+//	Prepared      skipped    skipped  runs in the part that it names
+//
+// The reason says what the test does, and is printed with the skip:
+//
+//	mark.Slow(t, "waits for three elections")
+//
+// A fixture can carry the mark for all of its tests, as harness.StartCluster does.
+package mark
+
+import (
+	"os"
+	"testing"
+)
+
+// Slow leaves a test that takes seconds out of a run with -short.
+func Slow(t testing.TB, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: " + reason)
+	}
+}
+
+// IsNightly reports whether ADMIT_NIGHTLY is set. A test can use it to choose a larger size.
+func IsNightly() bool { return os.Getenv("ADMIT_NIGHTLY") != "" }
+
+// Nightly leaves a test that needs an idle machine or minutes of CPU to the nightly run.
+func Nightly(t testing.TB, reason string) {
+	t.Helper()
+	if !IsNightly() {
+		t.Skip("nightly: " + reason + " (ADMIT_NIGHTLY=1 runs it)")
+	}
+}
+
+// Prepared returns the path that a part of .ci/nightly passes in the environment variable env, such as that of
+// the built packages. Without the variable it skips the test, or fails it if that part is running.
+func Prepared(t testing.TB, env, part, reason string) string {
+	t.Helper()
+	path := os.Getenv(env)
+	switch {
+	case path != "":
+	case os.Getenv("ADMIT_NIGHTLY_PART") == part:
+		t.Fatalf("%s is empty: set it in the part %s of .ci/nightly", env, part)
+	default:
+		t.Skipf("nightly: %s (.ci/nightly %s runs it)", reason, part)
+	}
+	return path
+}
+
+// Missing ends a test for which the machine lacks a program or a permission. That is a skip on a developer's
+// machine, and a failure in CI.
+func Missing(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatalf("missing in CI: "+format, args...)
+	}
+	t.Skipf("missing: "+format, args...)
+}
