@@ -1,4 +1,4 @@
-"""Runs a release's own tests against the working tree. `make compat-test` builds the product and calls this.
+"""Runs a release's own tests against the working tree. `.ci/nightly compat` builds the product and calls this.
 
 The tests run in a temporary copy of the working tree in which tests, guides and examples are the release's.
 differences.toml restates single expectations there, so the rest of such a test still has to pass.
@@ -13,13 +13,13 @@ import subprocess
 import sys
 import tempfile
 import time
-import tomllib
 from dataclasses import dataclass
 from fnmatch import fnmatch
 from pathlib import Path
 
+import differences
+
 ROOT = Path(__file__).resolve().parents[2]
-DIFFERENCES = Path(__file__).with_name("differences.toml")
 LOGS = ROOT / "bin/compat"
 
 # In these patterns, * also matches a slash. Guides and examples are programs that the tests run.
@@ -43,25 +43,25 @@ GO_TEST = "go test -trimpath -count=1 -timeout 30m -v"
 
 
 @dataclass(frozen=True)
-class Part:
+class Suite:
     command: str
     files: list[str]
     directory: str = "."
     passed_line: str = r"^ *--- PASS: "
 
 
-def parts_in(tree: Path) -> dict[str, Part]:
+def suites_in(tree: Path) -> dict[str, Suite]:
     proxy_source = "".join(file.read_text() for file in tree.glob("e2e/proxy*_test.go"))
     proxy_tests = "|".join(re.findall(r"^func (Test\w+)", proxy_source, re.M))
     tables = [package for package in ("./e2e/conformance", "./e2e/middleware") if (tree / package).exists()]
     node_files = sorted(map(str, tree.glob("client/typescript/test/*.test.mjs")))
     return {
-        "admitctl": Part(f"{GO_TEST} -run ^TestScripts$", ["./cmd/admitctl"], passed_line=r"--- PASS: TestScripts/"),
-        "go": Part(GO_TEST, ["./client/..."]),
-        "python": Part(".venv/bin/pytest -v", [], "client/python", r"^tests/.* PASSED"),
-        "typescript": Part("node --test --test-reporter=tap", node_files, "client/typescript", r"^ *ok (?!.*# SKIP)"),
-        "conformance": Part(f"{GO_TEST} -p 1 -skip ^TestBursts$", tables),
-        "proxy": Part(f"{GO_TEST} -run ^({proxy_tests})$", ["./e2e"]),
+        "admitctl": Suite(f"{GO_TEST} -run ^TestScripts$", ["./cmd/admitctl"], passed_line=r"--- PASS: TestScripts/"),
+        "go": Suite(GO_TEST, ["./client/..."]),
+        "python": Suite(".venv/bin/pytest -v", ["tests"], "client/python", r"^tests/.* PASSED"),
+        "typescript": Suite("node --test --test-reporter=tap", node_files, "client/typescript", r"^ *ok (?!.*# SKIP)"),
+        "conformance": Suite(f"{GO_TEST} -p 1 -skip ^TestBursts$", tables),
+        "proxy": Suite(f"{GO_TEST} -run ^({proxy_tests})$", ["./e2e"]),
     }
 
 
@@ -84,25 +84,25 @@ def assemble(tree: Path, release: Path) -> None:
 
 
 def apply_differences(tree: Path, commit: str) -> None:
-    for entry in tomllib.loads(DIFFERENCES.read_text())["difference"]:
-        if commit not in entry["releases"]:
+    for entry in differences.load():
+        if commit not in entry.releases:
             continue
-        file = tree / entry["file"]
-        text, count = re.subn(entry["old"], entry["new"], file.read_text(), flags=re.M)
+        file = tree / entry.file
+        text, count = re.subn(entry.old, entry.new, file.read_text(), flags=re.M)
         if count == 0:
-            sys.exit(f"{DIFFERENCES}: {entry['old']!r} is not in {entry['file']} of {commit}; correct or remove it")
+            sys.exit(f"{differences.FILE}: {entry.old!r} is not in {entry.file} of {commit}; correct or remove it")
         file.write_text(text)
 
 
-def run_part(tree: Path, part: Part, runner_args: str, log: Path) -> bool:
-    """Print a part's result, and its output if it failed. A part in which no test passed has failed."""
+def run_suite(tree: Path, suite: Suite, runner_args: str, log: Path) -> bool:
+    """Print a suite's result, and its output if it failed. A suite in which no test passed has failed."""
     began = time.monotonic()
-    command = [*part.command.split(), *shlex.split(runner_args), *part.files]
+    command = [*suite.command.split(), *shlex.split(runner_args), *suite.files]
     env = os.environ | {"CI": "true"}  # a test that lacks a program fails instead of being skipped
     with log.open("w") as file:
-        code = subprocess.call(command, cwd=tree / part.directory, env=env, stdout=file, stderr=file)
+        code = subprocess.call(command, cwd=tree / suite.directory, env=env, stdout=file, stderr=file)
     output = log.read_text(errors="replace")
-    passed = len(re.findall(part.passed_line, output, re.M))
+    passed = len(re.findall(suite.passed_line, output, re.M))
     ok = code == 0 and passed > 0
     if not ok:
         print(output)
@@ -115,7 +115,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("commit", help="the release, spelled as in differences.toml")
     parser.add_argument("source", type=Path, help="a directory with its source")
-    parser.add_argument("parts", nargs="*", help="default: all")
+    parser.add_argument("suites", nargs="*", help="default: all")
     parser.add_argument("--runner-args", default="", help="further arguments of go test, pytest or node")
     args = parser.parse_args()
     LOGS.mkdir(parents=True, exist_ok=True)
@@ -123,12 +123,13 @@ def main() -> int:
         tree = Path(directory)
         assemble(tree, args.source)
         apply_differences(tree, args.commit)
-        parts = parts_in(tree)
-        names = args.parts or list(parts)
+        suites = suites_in(tree)
+        names = args.suites or list(suites)
         for name in names:
-            if name not in parts:
-                sys.exit(f"PARTS: {name!r} is unknown; choose from {' '.join(parts)}")
-        results = [run_part(tree, parts[name], args.runner_args, LOGS / f"{args.commit}-{name}.log") for name in names]
+            if name not in suites:
+                sys.exit(f"SUITES: {name!r} is unknown; choose from {' '.join(suites)}")
+        logs = {name: LOGS / f"{args.commit}-{name}.log" for name in names}
+        results = [run_suite(tree, suites[name], args.runner_args, log) for name, log in logs.items()]
     return 0 if all(results) else 1
 
 
