@@ -1,5 +1,6 @@
-"""Reads differences.toml, and refuses an entry that would excuse a break."""
+"""Reads differences.toml, and checks that each entry has an allowed kind. A reviewer checks that it is true."""
 
+import re
 import tomllib
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,13 +29,25 @@ class Difference:
         exempt = set(self.releases) <= EXEMPT_RELEASES
         if self.kind not in (KINDS + EXEMPT_KINDS if exempt else KINDS):
             raise ValueError(f"kind is {self.kind!r}; unless it is one of {', '.join(KINDS)}, fix the product instead")
-        if self.kind == "wrong-result" and not exempt and not (self.changelog.strip() and self.changelog in changelog):
-            raise ValueError(f"changelog is {self.changelog!r}; quote the words of CHANGELOG.md that name the fault")
+        if exempt:
+            return
+        if re.search(r"(skip(f|now|if)?|xfail|todo)", self.new, re.I):
+            raise ValueError(f"new is {self.new!r}; restate the expectation instead of skipping the test")
+        if self.kind == "wrong-result" and not all(self._is_listed_after(r, changelog) for r in self.releases):
+            raise ValueError(f"changelog is {self.changelog!r}; quote the fix's first sentence from CHANGELOG.md")
+
+    def _is_listed_after(self, release: str, changelog: str) -> bool:
+        newer, found, _ = changelog.partition(f"commit {release}")
+        return bool(found) and self.changelog.endswith(".") and f"\n- {self.changelog}" in newer
 
 
 def parse(text: str, changelog: str) -> list[Difference]:
+    try:
+        entries = tomllib.loads(text).get("difference", [])
+    except tomllib.TOMLDecodeError as error:
+        raise ValueError(f"{FILE.name}: {error}") from None
     differences = []
-    for number, entry in enumerate(tomllib.loads(text)["difference"], 1):
+    for number, entry in enumerate(entries, 1):
         try:
             difference = Difference(**entry)
             difference.check(changelog)

@@ -87,6 +87,8 @@ def apply_differences(tree: Path, commit: str) -> None:
     for entry in differences.load():
         if commit not in entry.releases:
             continue
+        if not is_from_release(os.path.normpath(entry.file)):
+            sys.exit(f"{differences.FILE}: {entry.file} is part of today's product; name one of the release's tests")
         file = tree / entry.file
         text, count = re.subn(entry.old, entry.new, file.read_text(), flags=re.M)
         if count == 0:
