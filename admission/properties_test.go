@@ -37,7 +37,7 @@ func TestHistories(t *testing.T) {
 }
 
 // A plain run draws the same histories each time, so that it fails for a change
-// and not by chance. A run with -rapid.checks, such as the nightly one, draws new ones.
+// and not by chance. A run with -rapid.checks draws new ones.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	chosen := false

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const installPage = "docs/start/install.md"
@@ -85,7 +86,7 @@ func TestDistWheelsHaveTheManylinux2014Alias(t *testing.T) {
 	n := newNewcomer(t)
 	wheels, _ := filepath.Glob(filepath.Join(distDir(t), "*manylinux*.whl")) // the pattern is valid
 	if len(wheels) == 0 {
-		t.Skip("no wheel was built for Linux")
+		mark.Missing(t, "a wheel for Linux")
 	}
 	n.run(t, "python3 -m venv venv")
 	for _, wheel := range wheels {

@@ -27,7 +27,7 @@ pools:
 // The web UI finds, lists and changes jobs, and every view has a URL.
 func TestPageJobs(t *testing.T) {
 	t.Parallel()
-	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	node := startForJobs(t, dir)
 	runBrowser(t, python, "page_jobs.py", []string{chromium, "http://" + node.HTTPAddr() + "/", dir}, nil)
@@ -36,7 +36,7 @@ func TestPageJobs(t *testing.T) {
 // The web UI says first that no worker polls, or that an order has stopped at a dead letter.
 func TestPageWorkers(t *testing.T) {
 	t.Parallel()
-	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	node := startForJobs(t, dir)
 	runBrowser(t, python, "page_workers.py", []string{chromium, "http://" + node.HTTPAddr() + "/", dir}, nil)
@@ -45,7 +45,7 @@ func TestPageWorkers(t *testing.T) {
 // Only a caller that may act gets buttons, and another site cannot act for it.
 func TestPageAccess(t *testing.T) {
 	t.Parallel()
-	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	chromium, python := reserveBrowser(t)
 	open := startForJobs(t, t.TempDir())
 	secured := startSecured(t, harness.Folder(t), pageJobsPolicy, map[string][]string{
 		"admin": {"--role", "admin"}, "reader": {"--role", "reader"}, "otp": {"--role", "dispatcher", "--category", "otp"},

@@ -52,7 +52,7 @@ pools:
 // The Tenants tab searches 100,000 tenants and changes one, with the API's roles and audit.
 func TestPageTenants(t *testing.T) {
 	t.Parallel()
-	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	node := startSecured(t, dir, pageTenantsPolicy, map[string][]string{
 		"setup": {"--role", "admin"}, "olivia": {"--role", "admin"}, "reader": {"--role", "reader"}, "dispatcher": {"--role", "dispatcher"},

@@ -24,7 +24,7 @@ import (
 // the leader's death.
 func TestPage(t *testing.T) {
 	t.Parallel()
-	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	cluster := harness.StartCluster(t, dir, 3)
 	leader := cluster.Leader()
@@ -36,6 +36,17 @@ func TestPage(t *testing.T) {
 			"kill":            cluster.Nodes[leader].Kill,
 			"kill the quorum": cluster.Nodes[(leader+2)%len(cluster.Nodes)].Kill,
 		})
+}
+
+// browsers limits the tests that run Chromium at once. With more, it gets too little CPU to load a page.
+var browsers = make(chan struct{}, 2)
+
+// reserveBrowser waits for the test's turn, and returns the paths of Chromium and of a Python that drives it.
+func reserveBrowser(t *testing.T) (chromium, python string) {
+	t.Helper()
+	browsers <- struct{}{}
+	t.Cleanup(func() { <-browsers })
+	return harness.FindChromium(t), harness.FindPlaywright(t)
 }
 
 // runBrowser runs a script of e2e/python. When the script prints the name of a step, it

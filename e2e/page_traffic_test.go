@@ -39,7 +39,7 @@ pools:
 // reader token on a read-only HTTP port.
 func TestPageTraffic(t *testing.T) {
 	t.Parallel()
-	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	secured := startSecured(t, dir, pageTrafficPolicy, map[string][]string{
 		"admin": {"--role", "admin"}, "reader": {"--role", "reader"}, "scoped": {"--role", "reader", "--tenant", "quiet"},

@@ -176,7 +176,7 @@ admit_usage_today_grants{pool="llm",tenant="0"} 1`
 // The Usage tab, with 90 days of 1,000 tenants.
 func TestPageUsage(t *testing.T) {
 	t.Parallel()
-	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	node, backup := harness.NewNode(t, dir), filepath.Join(dir, "backup")
 	if out, err := exec.Command(harness.Program(t, "internal/dev/sample/backup"), backup).CombinedOutput(); err != nil {

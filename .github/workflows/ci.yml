@@ -42,3 +42,12 @@ jobs:
       - run: .ci/run ${PART:+nightly "$PART"}
         env:
           PART: ${{ inputs.part }}
+      - uses: actions/upload-artifact@v4.6.2
+        if: failure()
+        with:
+          name: logs-${{ inputs.part || 'ci' }}
+          path: |
+            bin/test/
+            bin/compat/
+            /dev/shm/admit-*/**/*.log
+            /tmp/admit-*/**/*.log

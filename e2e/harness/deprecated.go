@@ -1,6 +1,18 @@
 package harness
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/admitd/admit/internal/dev/mark"
+)
+
+// Missing skips a test that needs a program which the machine lacks, or fails it in CI.
+//
+// Deprecated: admit's own tests use mark.Missing.
+func Missing(t testing.TB, format string, args ...any) {
+	t.Helper()
+	mark.Missing(t, format, args...)
+}
 
 // Neighbours remains so that tests written against the first release compile.
 //

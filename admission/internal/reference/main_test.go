@@ -7,7 +7,7 @@ import (
 )
 
 // A plain run draws the same histories each time, so that it fails for a change
-// and not by chance. Whoever says how many to draw, as the nightly does, is given
+// and not by chance. Whoever says how many to draw is given
 // new ones.
 func TestMain(m *testing.M) {
 	flag.Parse()
