@@ -31,7 +31,7 @@ class Difference:
             raise ValueError(f"kind is {self.kind!r}; unless it is one of {', '.join(KINDS)}, fix the product instead")
         if exempt:
             return
-        if re.search(r"(skip(f|now|if)?|xfail|todo)", self.new, re.I):
+        if re.search(r"\b(skip(f|now|if)?|xfail|todo)\b", self.new, re.I):
             raise ValueError(f"new is {self.new!r}; restate the expectation instead of skipping the test")
         if self.kind == "wrong-result" and not all(self._is_listed_after(r, changelog) for r in self.releases):
             raise ValueError(f"changelog is {self.changelog!r}; quote the fix's first sentence from CHANGELOG.md")
