@@ -21,8 +21,9 @@ func TestALeaderThatCannotCommitStepsDown(t *testing.T) {
 	t.Parallel()
 	for name, block := range map[string]func(*node) (resume func()){
 		"state machine": func(n *node) func() {
-			n.fsm.steps.mu.Lock() // the next entry is applied, and then none
-			n.mustAcquire("acme")
+			// The state machine stops at the end of a batch. If it has yet to finish the policy's, this call fails.
+			n.fsm.steps.mu.Lock()
+			_, _ = n.Do(n.t.Context(), Request{Op: acquireOp("acme")})
 			return n.fsm.steps.mu.Unlock
 		},
 		"state lock": func(n *node) func() {
