@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 // These tests cover the order of due entries: routes, retries, wall clock steps and paused groups.
@@ -26,6 +28,7 @@ func (s *story) blast(n int, due Wall, route func(i int) (tenant, route string))
 // A log entry counts at most promoteBudget due entries, however they are spread over tenants and
 // routes. An urgent entry that comes due just after a large backlog is claimed at once.
 func TestABlastComesDueInBoundedSteps(t *testing.T) {
+	testmark.Slow(t, "builds a large backlog")
 	for _, c := range []struct {
 		name  string
 		n     int64

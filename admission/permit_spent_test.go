@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 func webRequest(tenant string) *Acquire {
@@ -15,6 +17,7 @@ func refunding(r *Release) { r.Outcome = OutcomeNotStarted }
 
 // One state has spent grants, and the other live permits. Both get the same requests, releases and restores.
 func TestASpentGrantIsSettledLikeALivePermit(t *testing.T) {
+	testmark.Slow(t, "compares many settlements")
 	pool := PoolPolicy{PermitTTL: time.Hour, Buckets: []BucketPolicy{
 		{Name: "site", Scope: ScopePool, Capacity: 40, Refill: 7, Period: time.Second},
 		{Name: "requests", Scope: ScopeTenant, Capacity: 9, Refill: 1, Period: time.Second, PerPermit: true},

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"testing"
 	"time"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 func perMinute(rate, monthly int64) TenantPolicy {
@@ -171,6 +173,7 @@ func populatePlan(s *State, n int) {
 }
 
 func TestAPlanEditReachesItsTenantsInSteps(t *testing.T) {
+	testmark.Slow(t, "creates thousands of tenants")
 	const n = 2*rolloutBatch + 500
 	edited := withPlan(withPlan(poolWithPlans(), "pro", perMinute(5000, 3e6)), "new", perMinute(7, 7))
 	start := func() *story {

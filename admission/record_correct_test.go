@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 // correctionStory has a budget of 1000, and a row for the model "large" with an estimate of 500.
@@ -159,6 +161,7 @@ func TestACorrectionShedsAWaiterThatNoLongerFits(t *testing.T) {
 }
 
 func TestAFullDayKeepsEveryTenant(t *testing.T) {
+	testmark.Slow(t, "creates thousands of tenants")
 	const tenants = 10_050
 	for _, c := range []struct {
 		level      FeatureLevel

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	testmark "github.com/admitd/admit/internal/dev/mark"
 )
 
 // resizableKeys are the kinds of KEY bucket in which a key can have its own capacity.
@@ -96,6 +98,7 @@ func TestKeyCapacityWakesAndShedsQueuedWork(t *testing.T) {
 }
 
 func TestKeyCapacityWakesManyKeysInSteps(t *testing.T) {
+	testmark.Slow(t, "creates thousands of keys")
 	const users = 2 * sweepBudget / sweepMoveCost
 	s := tell(t, keyBudgetPool())
 	s.quick = true

@@ -7,7 +7,6 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // skew gives each node a clock of its own.
@@ -46,7 +45,6 @@ func (n *node) left(h held) time.Duration {
 // No clock makes time outrun what really passed, and what passes without a leader is
 // not taken off permits.
 func TestTimeAcrossLeaders(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	for name, step := range map[string]time.Duration{"right": 0, "an hour fast": time.Hour, "an hour slow": -time.Hour} {
 		t.Run(name, func(t *testing.T) {

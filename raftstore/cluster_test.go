@@ -12,6 +12,7 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
@@ -26,6 +27,7 @@ type testCluster struct {
 // a cluster of so many.
 func newTestCluster(t *testing.T, nodes, expect int) *testCluster {
 	t.Helper()
+	mark.Slow(t, "starts a cluster")
 	c := &testCluster{t: t, certs: filepath.Join(t.TempDir(), "certs")}
 	subjects := make([]certs.Subject, nodes)
 	for i := range subjects {

@@ -8,14 +8,12 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
-	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // A voter that takes calls and says nothing is no reason to believe the leader, but
 // who has told enough is believed.
 func TestAVoterThatSaysNothingSidesWithNobody(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.leader().applyPolicy(testPolicy())
@@ -90,7 +88,6 @@ func TestDigestsOutliveARestart(t *testing.T) {
 // Who decides otherwise than most stops, whether he leads or not, and the others go
 // on.
 func TestTheMinorityStops(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	for name, pick := range map[string]func(*testCluster) *node{
 		"a follower": func(c *testCluster) *node { return c.follower() },

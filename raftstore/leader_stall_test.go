@@ -116,7 +116,6 @@ func TestAnIdleOrBusyLeaderIsNotStalled(t *testing.T) {
 }
 
 func TestAMemberWithoutItsDataDirectoryFails(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	n := startCluster(t, 3).follower()
 	n.waitReady()

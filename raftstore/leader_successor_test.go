@@ -5,12 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
 func TestRemovedLeaderStartsTheElection(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := newTestCluster(t, 3, 3)
 	for _, n := range c.nodes {
@@ -35,7 +33,6 @@ func TestRemovedLeaderStartsTheElection(t *testing.T) {
 }
 
 func TestTransferSkipsAStoppedVoter(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := newTestCluster(t, 3, 3)
 	for _, n := range c.nodes {

@@ -3,12 +3,9 @@ package raftstore
 import (
 	"sync"
 	"testing"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestAFollowerThatFallsBehindIsNotReady(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := startCluster(t, 3)
 	leader, follower := c.leader(), c.follower()
@@ -29,7 +26,6 @@ func TestAFollowerThatFallsBehindIsNotReady(t *testing.T) {
 }
 
 func TestAMemberWithoutALeaderReportsThatItIsNotReady(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := startCluster(t, 5)
 	notReady := func(n *node) (count int) {

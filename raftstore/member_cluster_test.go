@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/peer"
 )
@@ -27,7 +26,6 @@ func (c *testCluster) member(nodeID string) (Member, bool) {
 // It takes part in it without a vote until it has caught up, may lead once it has
 // one, and the first node may go.
 func TestANodeJoinsLeadsAndStays(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := newTestCluster(t, 2, 1)
 	first, second := c.nodes[0], c.nodes[1]
@@ -83,7 +81,6 @@ func TestANodeJoinsLeadsAndStays(t *testing.T) {
 // With a new disk a node is another one, under the same certificate; the old one
 // stays a member until it is removed, and no other may be as long as it is away.
 func TestAWipedDiskIsAnotherNode(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.leader().applyPolicy(testPolicy())
@@ -125,7 +122,6 @@ func TestAWipedDiskIsAnotherNode(t *testing.T) {
 
 // Who leads hands over before it goes, so that nobody waits for an election.
 func TestAClosingLeaderHandsOver(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := newTestCluster(t, 3, 3)
 	for _, n := range c.nodes {
@@ -182,7 +178,6 @@ func TestNodesThatWaitAreTakenIn(t *testing.T) {
 
 // A node that promised to be of a cluster, and was founded without, is taken in.
 func TestWhoWasLeftOutIsTakenIn(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := newTestCluster(t, 2, 1)
 	first, out := c.nodes[0], c.nodes[1]

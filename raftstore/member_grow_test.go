@@ -5,12 +5,10 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
-	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
 func TestSingleNodeGrowsIntoThree(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	single, token := closedNode(t)
 	c := newTestCluster(t, 3, 3)

@@ -11,8 +11,7 @@ import (
 // Not under the race detector, which finds hashicorp/raft#681 here: raft replaces
 // what it knows of a member that moves while whoever replicates to it reads the
 // member's id there, without the lock. The id is the same before and after.
-// Only `make test` runs this package without the detector, so do not mark the test as slow.
-func TestAMemberIsFoundWhereItMovesTo(t *testing.T) {
+func TestAMemberIsFoundWhereItMovesToWithoutRaceDetector(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	moved := c.follower()

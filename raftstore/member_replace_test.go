@@ -6,12 +6,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
 func TestReplacedDiskRestoresFaultTolerance(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.leader().applyPolicy(testPolicy())

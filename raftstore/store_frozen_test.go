@@ -15,6 +15,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // The released binaries wrote the files that these tests open. Never regenerate them:
@@ -220,6 +221,7 @@ func wantFrozen(t *testing.T, name, got string) {
 // unpack extracts the regular files of a .tar.zst archive into a temporary directory.
 func unpack(t *testing.T, path string) string {
 	t.Helper()
+	mark.Slow(t, "replays a release's data directory")
 	file, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)

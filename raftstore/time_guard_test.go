@@ -7,7 +7,6 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const year = 365 * 24 * time.Hour
@@ -86,7 +85,6 @@ func TestWrongClockNeitherLeadsNorStamps(t *testing.T) {
 }
 
 func TestMiddleClockLeadsWhenAllDiffer(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c, _ := startSkewed(t, -time.Hour, 0, year)
 	middle := c.awaitLeaderOtherThan(c.nodes[0], c.nodes[2])

@@ -54,6 +54,7 @@ type trio struct {
 
 func newTrio(t *testing.T) trio {
 	t.Helper()
+	mark.Slow(t, "starts a cluster")
 	k := kit{dir: t.TempDir(), token: tokens.New()}
 	var subjects []certs.Subject
 	for i := range 3 {
@@ -142,7 +143,6 @@ func TestThreeNodesAreOneCluster(t *testing.T) {
 // A leader that stops hands its lead over first: the others need no election, and
 // go on with what was decided.
 func TestALeaderThatStopsHandsItsLeadOver(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	c := newTrio(t)
 	for i := range c.cfgs {

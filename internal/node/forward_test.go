@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -109,7 +108,6 @@ func TestReadsMissNothingOnAnyNode(t *testing.T) {
 // Callers, some of them in line and some waiting for work, don't notice that the lead
 // is handed on.
 func TestNobodyNoticesThatTheLeadIsHandedOn(t *testing.T) {
-	mark.Slow(t, "waits for a cluster's timers")
 	t.Parallel()
 	for way, opts := range ways {
 		t.Run(way, func(t *testing.T) { handOnUnnoticed(t, opts...) })

@@ -7,14 +7,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const inBackground = `{"model": "big", "background": true, "max_output_tokens": 9000}`
 
 func TestABackgroundCallOutlastsAFailedProbe(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	var done atomic.Bool
 	r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
@@ -43,7 +40,6 @@ func TestABackgroundCallOutlastsAFailedProbe(t *testing.T) {
 }
 
 func TestABackgroundCallWhosePollsAreRefusedEnds(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
 		if req.Method == http.MethodGet {

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestABackgroundCallCostsWhatItsResultReports(t *testing.T) {
@@ -69,7 +67,6 @@ func TestABackgroundCallWithoutAResultIsEstimated(t *testing.T) {
 }
 
 func TestAnEstimateIsCachedAsTheTenantsLastCallsWere(t *testing.T) {
-	mark.Slow(t, "sends many large calls")
 	t.Parallel()
 	r := newRig(t, "usage: {}", func(w http.ResponseWriter, req *http.Request) {
 		io.Copy(io.Discard, req.Body)

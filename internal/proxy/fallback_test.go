@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // startFallback has the rig's target as a free one with one place, before a paid one.
@@ -88,7 +86,6 @@ func TestACallAtAFreeTargetNeedsNoBudget(t *testing.T) {
 }
 
 func TestCallsAtAFrozenTargetYieldTheirSlots(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "max_active: 2", func(w http.ResponseWriter, req *http.Request) {
 		if req.URL.RawQuery == "begins" {
@@ -110,7 +107,6 @@ func TestCallsAtAFrozenTargetYieldTheirSlots(t *testing.T) {
 }
 
 func TestCallsAtAReplacedFrozenTargetYieldTheirSlots(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "max_active: 1", hangs)
 	r.startTargets("provider: openai", "[{url: %s}, {url: %s}]", r.target.URL, r.target.URL+"/other")
@@ -158,7 +154,6 @@ func TestASpentTenantsCallsAskForPermitsOneAtATime(t *testing.T) {
 }
 
 func TestASpentTenantWaitsForAFreeTargetThatRefuses(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	var posts atomic.Int64
 	r := newRig(t, oneDollar, func(w http.ResponseWriter, req *http.Request) {

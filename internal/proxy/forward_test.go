@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/internal/proxy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -95,7 +94,6 @@ func TestAStreamPassesAtOnceAndHoldsItsPermit(t *testing.T) {
 }
 
 func TestACallerThatLeavesFreesItsPlace(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	arrived, cancelled := make(chan struct{}), make(chan struct{})
 	r := newRig(t, "max_active: 1", func(_ http.ResponseWriter, req *http.Request) {
@@ -228,7 +226,6 @@ func TestAFailedCallCountsAgainstTheRateOnly(t *testing.T) {
 }
 
 func TestAnOutageFailsClosedOrOpen(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "max_active: 1", ok)
 	routes := fmt.Sprintf("tenant_header: X-Tenant\ndecision_timeout: 1s\nroutes:\n- {path: /closed, target: '%[1]s', pool: p}\n- {path: /open, target: '%[1]s', pool: p, fail_open: true}", r.target.URL)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/internal/node"
 	"github.com/admitd/admit/internal/proxy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -68,6 +69,7 @@ func (b *lockedBuffer) String() string {
 // newRig starts a node whose pool "p" has these fields, and a target.
 func newRig(t testing.TB, pool string, target http.HandlerFunc) *rig {
 	t.Helper()
+	mark.Slow(t, "starts a node and a proxy")
 	r := &rig{t: t, dir: t.TempDir(), http: &http.Client{Transport: &http.Transport{}}}
 	cfg := config.DefaultConfig()
 	cfg.Data, cfg.GRPCAddr, cfg.HTTPAddr = filepath.Join(r.dir, "data"), "127.0.0.1:0", "127.0.0.1:0"

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 const hello = `data: {"delta": "Hello"}` + "\n\n"
@@ -61,7 +59,6 @@ func TestOnlyASelfHostedTargetIsAskedForAToken(t *testing.T) {
 
 // The server is full, so probes wait behind the stream. Another call waits for the stream's slot.
 func TestAQuietStreamIsNotCut(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	var posts atomic.Int64
 	goOn := make(chan struct{})
@@ -122,7 +119,6 @@ func TestAConversationDoesNotGiveOneReplicaEverySlot(t *testing.T) {
 }
 
 func TestCallersTimeoutsMoveNoOtherTenant(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "", refusing(streams(hangs)))
 	r.startTargets("provider: openai", "[{url: %s}, {url: %s, priority: 1}]", r.target.URL, r.serve(answersAs("fallback")).URL)

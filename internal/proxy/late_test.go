@@ -7,8 +7,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // gatedWriter blocks while its mutex is held.
@@ -55,7 +53,6 @@ func (r *rig) relay(gate *sync.Mutex) string {
 
 // The target counts a call when it arrives, so a grant that was held up must not be used just before the next.
 func TestALateGrantDoesNotCrowdTheNext(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	const period = 3 * time.Second
 	arrivals := make(chan time.Time, 2)

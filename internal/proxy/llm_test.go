@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // No bucket refills while a test runs.
@@ -195,7 +193,6 @@ func TestUnlistedModelsShareTheCategoryOther(t *testing.T) {
 }
 
 func TestAStalledStreamEndsAndCostsWhatItReported(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, llmPool, func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", events)

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/admitd/admit/internal/dev/mark"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -22,7 +21,6 @@ func (r *rig) budget(tenant string) *admitv1.Budget {
 }
 
 func TestABudgetOf50RunsThirtyAgentCallsAtOnce(t *testing.T) {
-	mark.Slow(t, "sends many large calls")
 	t.Parallel()
 	begin, end := make(chan struct{}), make(chan struct{})
 	r := newRig(t, "buckets: [{name: b, scope: TENANT, money: 50.00, window: MONTH, meter: money}]", func(w http.ResponseWriter, req *http.Request) {

@@ -10,12 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"github.com/admitd/admit/internal/dev/mark"
 )
 
 func TestAStreamWithoutOutputIsHeldOnlyBriefly(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	goOn := make(chan struct{})
 	r := newRig(t, "", func(w http.ResponseWriter, _ *http.Request) {
@@ -211,7 +208,6 @@ func TestAReloadChangesRoutesAndCutsNoCall(t *testing.T) {
 }
 
 func TestCallsThatAFrozenTargetKeepsDoNotKeepTheirSlots(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	ctx, leave := context.WithCancel(t.Context())
 	r := newRig(t, "max_active: 1", func(w http.ResponseWriter, req *http.Request) {
@@ -236,7 +232,6 @@ func TestABrokenRouteHidesNoOthersObjects(t *testing.T) {
 }
 
 func TestCallsOfAReplacedRoutePauseNothing(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, wideRate, ok)
 	r.startTargets("max_wait: 5s", "[{url: %s}, {url: %[1]s}]", r.target.URL)
@@ -253,7 +248,6 @@ func TestCallsOfAReplacedRoutePauseNothing(t *testing.T) {
 
 // A target that has answered no call for 5 seconds is probed.
 func TestAnErrorInA200IsNoAnswer(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	var probed atomic.Bool
 	r := newRig(t, "", func(w http.ResponseWriter, req *http.Request) {

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -250,7 +249,6 @@ func TestMaxWaitEndsTheSearchForATarget(t *testing.T) {
 }
 
 func TestAnErrorInsteadOfATokenFailsTheProbe(t *testing.T) {
-	mark.Slow(t, "waits for the proxy's timers")
 	t.Parallel()
 	r := newRig(t, "", reply(500, "text/plain", "broken"))
 	r.startTargets("provider: openai", "[{url: %s, self_hosted: true}, {url: %s, priority: 1}]", r.target.URL, r.serve(ok).URL)

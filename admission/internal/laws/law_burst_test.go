@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // A tenant whose one slot is enough for its share gets that share, although the others are served in bursts.
 func TestOneSlotKeepsItsShareOfBursts(t *testing.T) {
+	mark.Slow(t, "simulates many bursts")
 	pools := map[string]func(*admission.PoolPolicy){
 		"sliding": func(p *admission.PoolPolicy) { slide(p, capacity) },
 		// Its log merges grants, which then come back together.
@@ -48,6 +50,7 @@ func slide(p *admission.PoolPolicy, size int64) {
 
 // Cases that long runs have found, in which work lost turns that others took in one burst.
 func TestBurstsFoundInLongRuns(t *testing.T) {
+	mark.Slow(t, "simulates many bursts")
 	for _, c := range []struct {
 		name string
 		law  law

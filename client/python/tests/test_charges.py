@@ -16,6 +16,8 @@ from admit._transport import BlockingTransport
 from admit.asgi import AdmitMiddleware
 from admit.v1.admission_service_pb2 import AcquireRequest, ReleaseRequest
 
+pytestmark = pytest.mark.slow("waits through an outage")
+
 POLICY = """
 pools:
 - {name: api, permit_ttl: 1h, buckets: [{name: credit, scope: TENANT, capacity: 10, one_shot: true}]}

@@ -11,6 +11,8 @@ from programs import TESTS, run
 
 import admit
 
+pytestmark = pytest.mark.slow("forks, and waits for commits")
+
 POOL = "stream"
 
 

@@ -16,6 +16,8 @@ import admit
 from admit.asgi import AdmitMiddleware
 from admit.fastapi import limit
 
+pytestmark = pytest.mark.slow("starts Uvicorn")
+
 POLICY = """
 pools:
 - {name: rate, buckets: [{name: hourly, scope: TENANT, capacity: 10, refill: 1, period: 1h}]}

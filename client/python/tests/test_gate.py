@@ -19,6 +19,8 @@ from admit._transport import BlockingTransport
 from admit.v1.admission_service_pb2 import AcquireRequest, BatchAcquireRequest
 from admit.v1.decision_pb2 import Shed
 
+pytestmark = pytest.mark.slow("runs each case for several frameworks")
+
 POLICY = """
 pools:
 - name: api

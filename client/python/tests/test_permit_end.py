@@ -18,6 +18,8 @@ from admit.testing import make_claim
 from admit.v1 import permit_pb2 as pb
 from admit.v1.admission_service_pb2 import BatchReleaseResponse, ReleaseResponse, RenewResult
 
+pytestmark = pytest.mark.slow("waits for time limits")
+
 
 def test_a_block_that_finishes_after_max_hold_raises_nothing(client: admit.Client) -> None:
     with client.permit("jobs", "acme", max_hold=4):

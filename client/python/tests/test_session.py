@@ -27,6 +27,8 @@ from admit.v1.admission_service_pb2 import RenewRequest
 from admit.v1.session_service_pb2 import SessionRequest
 from admit.v1.shedding_pb2 import Shedding
 
+pytestmark = pytest.mark.slow("sends thousands of calls")
+
 
 @pytest.fixture
 def node(start_node):

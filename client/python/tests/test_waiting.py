@@ -18,6 +18,8 @@ from admit._transport import BlockingTransport
 from admit.asgi import AdmitMiddleware
 from admit.v1.admission_service_pb2 import AcquireRequest
 
+pytestmark = pytest.mark.slow("keeps many calls waiting")
+
 Connect = Callable[..., Any]
 Start = Callable[..., Process]
 

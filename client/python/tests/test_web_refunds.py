@@ -20,6 +20,8 @@ from admit import asgi
 from admit._limited_log import flush_logs
 from admit.testing import Node
 
+pytestmark = pytest.mark.slow("waits for a frozen node")
+
 POLICY = """
 pools:
 - name: api

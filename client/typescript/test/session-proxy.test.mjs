@@ -3,14 +3,16 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { dir, noNginx, run, startNginx, startNode, until } from './servers.mjs';
+import { dir, noNginx, run, slow, startNginx, startNode, until } from './servers.mjs';
 import { burst, connect, sessionCalls, tenant, times, useSession } from './session-site.mjs';
+
+const skip = slow('starts nginx') || noNginx;
 
 const node = await startNode([{ name: 'open' }]);
 // proxy_pass reads the whole request first, so a ping gets no response.
 const buffering = `proxy_pass http://${node.address};`;
 
-test('more than 1 MB of calls pass through nginx with default limits', { skip: noNginx }, async (t) => {
+test('more than 1 MB of calls pass through nginx with default limits', { skip }, async (t) => {
   const nginx = await startNginx(node.address);
   const client = await useSession(connect(t, nginx.address, { retryForMs: 0 }), node);
   const keys = Object.fromEntries(Array.from({ length: 32 }, (_, i) => [`key${i}`, 'v'.repeat(100)]));
@@ -22,7 +24,7 @@ test('more than 1 MB of calls pass through nginx with default limits', { skip: n
 });
 
 for (const [name, directive] of [['is missing', 'return 404;'], ['is denied', 'return 403;'], ['is buffered', buffering]]) {
-  test(`calls stay unary if the service ${name}`, { skip: noNginx }, async (t) => {
+  test(`calls stay unary if the service ${name}`, { skip }, async (t) => {
     const nginx = await startNginx(node.address, directive);
     const client = connect(t, nginx.address, { retryForMs: 0 });
     for (let i = 0; i < 3; i++) await burst(client);
@@ -34,7 +36,7 @@ for (const [name, directive] of [['is missing', 'return 404;'], ['is denied', 'r
 }
 
 for (const code of [404, 403]) {
-  test(`the calls of a new stream that gets ${code} are sent as unary calls`, { skip: noNginx }, async (t) => {
+  test(`the calls of a new stream that gets ${code} are sent as unary calls`, { skip }, async (t) => {
     const deny = join(dir, `deny-${code}`);
     const nginx = await startNginx(node.address, `if (-f ${deny}) { return ${code}; } grpc_pass ${node.address};`);
     const client = await useSession(connect(t, nginx.address, { retryForMs: 0 }), node);
@@ -45,7 +47,7 @@ for (const code of [404, 403]) {
   });
 }
 
-test('a process exits without close()', { skip: noNginx }, async () => {
+test('a process exits without close()', { skip }, async () => {
   const code = `
     const client = new (require('@admitd/client').Client)(process.argv[1]);
     const burst = () => Promise.all([1, 2, 3].map(() => client.take('open', { tenant: 'acme' })));

@@ -8,7 +8,7 @@ import { stubs } from '../dist/codec.js';
 import { encodeMessage } from '../dist/session/message.js';
 import { SessionStream } from '../dist/session/stream.js';
 import { now } from '../dist/time.js';
-import { admitctl, dir, startNode, until } from './servers.mjs';
+import { admitctl, dir, slow, startNode, until } from './servers.mjs';
 import { burst, concurrently, connect, sessionCalls, streams, tenant, times, useSession } from './session-site.mjs';
 
 const many = Array.from({ length: 10 }, (_, i) => ({ name: `many${i}` }));
@@ -136,7 +136,7 @@ test('a grant that races with an abort is released', async (t) => {
   }
 });
 
-test('a full stream is followed by another, and close() ends all waiters', async (t) => {
+test('a full stream is followed by another, and close() ends all waiters', { skip: slow('sends thousands of calls') }, async (t) => {
   const [holder, client] = [connect(t, node.address), await connected(t)];
   const lock = { tenant, lockKey: 'full' };
   const holdAll = (work, i = 0) => (many[i] ? holder.permit(many[i].name, lock, () => holdAll(work, i + 1)) : work());

@@ -20,6 +20,7 @@ import (
 // python runs the interpreter of the end-to-end tests, which has the pinned SDKs and LiteLLM.
 func python(t *testing.T, args ...string) []byte {
 	t.Helper()
+	mark.Slow(t, "imports the SDKs of the providers")
 	interpreter := os.Getenv("ADMIT_E2E_PYTHON")
 	if interpreter == "" {
 		mark.Missing(t, "ADMIT_E2E_PYTHON, a Python with e2e/python/requirements.txt")

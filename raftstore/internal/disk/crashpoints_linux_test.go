@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/raftstore/internal/crashtest"
 )
 
@@ -53,6 +54,7 @@ const (
 // Each crash point is also followed by a restart that crashes after each of its own
 // calls. What a completed restart found must survive a power failure.
 func TestEveryCrashPoint(t *testing.T) {
+	mark.Slow(t, "opens the log after a crash at each system call")
 	smallSegments(t)
 	if runTracedChild(t) {
 		return
