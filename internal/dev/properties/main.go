@@ -3,7 +3,7 @@
 // It fails if a test does, or if an operation or a reason occurred so seldom that
 // the histories show little of it.
 //
-//	go run ./internal/dev/properties -rounds 10
+//	go run ./internal/dev/properties -rounds 20
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 )
 
 func main() {
-	rounds := flag.Int("rounds", 10, "how often to run each test")
+	rounds := flag.Int("rounds", 20, "how often to run each test")
 	least := flag.Int("least", 8, "how often each operation and each reason must occur in an average round")
 	seed := flag.Uint64("seed", 0, "the seed from which all histories are drawn (default: a random one)")
 	flag.Parse()
