@@ -54,6 +54,7 @@ func TestFlushIsMeasured(t *testing.T) {
 }
 
 func TestWrittenCountsWhatGoesToTheDisk(t *testing.T) {
+	t.Setenv("TMPDIR", "/var/tmp") // the usual directory can be in memory
 	ids := []int{os.Getpid()}
 	before, err := Written(ids)
 	if err != nil {

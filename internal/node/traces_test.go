@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/dev/mark"
 )
 
 // collected is a span as it came.
@@ -104,6 +105,7 @@ func (s *tracesSink) chain(id, parent string) (chain []collected) {
 // A caller's span, the node that takes the call, its way to the leader, the leader and the
 // log are one trace, however the call travels. What the caller does not sample is none.
 func TestOneTraceFromTheCallerToTheLog(t *testing.T) {
+	mark.Slow(t, "starts a cluster")
 	t.Parallel()
 	sink, c := startSink(t), newTrio(t)
 	for i := range c.cfgs {
