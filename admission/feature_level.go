@@ -14,10 +14,11 @@ const (
 	Level4 FeatureLevel = 4
 	Level5 FeatureLevel = 5
 	Level6 FeatureLevel = 6
+	Level7 FeatureLevel = 7
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level6 }
+func LatestLevel() FeatureLevel { return Level7 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
 // FeatureLevel.has. The earlier behaviour, if there was any, is in a legacy_ file. CHANGELOG.md
@@ -193,6 +194,11 @@ const (
 	// meteredOneShots: a one_shot bucket may have a meter.
 	meteredOneShots
 
+	// Level 7.
+
+	// reportLocks: a permit reports whether it holds a lock key.
+	reportLocks
+
 	ruleCount
 )
 
@@ -276,6 +282,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	meteredOneShots:          Level6,
 	pauseByLane:              Level6,
 	settleLate:               Level6,
+
+	reportLocks: Level7,
 }
 
 // has reports whether a rule applies at this level.

@@ -195,6 +195,7 @@ func (pt *permitTable) view(p *permitRow, now Instant) Permit {
 		v.State = PermitCancelled
 	}
 	v.AtMaxHold = v.State != PermitSpent && p.atMaxHold()
+	v.HasLock = p.lock != "" && pt.featureLevel.has(reportLocks)
 	return v
 }
 

@@ -119,3 +119,17 @@ func TestAnOverduePermitsRefusalPausesOnlyItsAdaptiveBucket(t *testing.T) {
 		s.granted("b")
 	}
 }
+
+func TestAPermitReportsItsLockFromLevel7(t *testing.T) {
+	for level, reported := range map[FeatureLevel]bool{Level6: false, Level7: true} {
+		s := tellAt(t, level, PoolPolicy{})
+		s.plan(ordered("charge"))
+		want(t, "a claim with a lock", s.claims("charge")[0].Permit.HasLock, reported)
+		s.plan(in(0, "a", "other"))
+		want(t, "a claim without one", s.claims("other")[0].Permit.HasLock, false)
+		op := Acquire{Pool: "p", Tenant: "a", Cost: 1, LockKey: "report", RequestID: "1"}
+		want(t, "a grant", s.acquire(new(op)).Permit.HasLock, reported)
+		s.State = restored(s, s.State)
+		want(t, "its replay after a restore", s.acquire(new(op)).Permit.HasLock, reported)
+	}
+}

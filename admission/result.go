@@ -79,6 +79,8 @@ type Permit struct {
 	State     PermitState
 	// AtMaxHold means that only Renew.UntilReleased can extend it.
 	AtMaxHold bool
+	// HasLock means that it holds a lock key. It is never set below Level7.
+	HasLock bool
 }
 
 // Decision is a grant, a shed or a wait. It is a grant exactly if Shed is nil and Waiter is zero.

@@ -100,7 +100,7 @@ func (n *naive) pass(p *naivePool, of *naiveDemand, op *admission.Acquire, shed 
 	permit := n.issue(p, of, op.Cost)
 	permit.uncounted = true
 	d = n.hand(p, op, permit, d)
-	permit.lockKey, permit.dedupeKey = "", ""
+	permit.lockKey, permit.dedupeKey, d.Permit.HasLock = "", "", false
 	if forgets {
 		n.requests = requests
 	}

@@ -121,6 +121,7 @@ func (n *naive) replay(p *naivePool, op *admission.Acquire, res *admission.Acqui
 		return true
 	}
 	res.Decision.Permit.ExpiresIn, res.Decision.Permit.State, res.Decision.Permit.AtMaxHold = 0, admission.PermitLost, false
+	res.Decision.Permit.HasLock = false
 	if e, ok := n.over(r.permit.Token); ok && e.result == admission.LeaseAlreadyReleased {
 		res.Decision.Permit.State = admission.PermitReleased
 	}
@@ -166,7 +167,7 @@ func (n *naive) closeCall(call *naiveCall) {
 // holder is a live permit as its holder sees it.
 func (n *naive) holder(p *naivePermit) admission.Permit {
 	view := admission.Permit{
-		AtMaxHold: p.atMaxHold(),
+		AtMaxHold: p.atMaxHold(), HasLock: p.lockKey != "",
 		Token:     p.token, Fence: p.fence, ExpiresIn: max(0, min(p.expires, orElse(p.lastInstant, never)).Sub(n.leaseNow())),
 		Pool: p.pool.policy.Name, Tenant: p.tenant, Lane: p.lane, State: admission.PermitLive,
 	}

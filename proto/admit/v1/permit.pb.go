@@ -438,7 +438,10 @@ type Permit struct {
 	// starting work.
 	Waited *durationpb.Duration `protobuf:"bytes,8,opt,name=waited,proto3" json:"waited,omitempty"`
 	// expires_in ends at the permit's max_hold, so only a Renew with until_released can extend it.
-	AtMaxHold     bool `protobuf:"varint,9,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
+	AtMaxHold bool `protobuf:"varint,9,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
+	// It holds a lock key, so renew it with until_released to keep other work out until yours has stopped. Never set below
+	// feature level 7.
+	HasLock       bool `protobuf:"varint,10,opt,name=has_lock,json=hasLock,proto3" json:"has_lock,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -532,6 +535,13 @@ func (x *Permit) GetWaited() *durationpb.Duration {
 func (x *Permit) GetAtMaxHold() bool {
 	if x != nil {
 		return x.AtMaxHold
+	}
+	return false
+}
+
+func (x *Permit) GetHasLock() bool {
+	if x != nil {
+		return x.HasLock
 	}
 	return false
 }
@@ -641,7 +651,7 @@ var File_admit_v1_permit_proto protoreflect.FileDescriptor
 
 const file_admit_v1_permit_proto_rawDesc = "" +
 	"\n" +
-	"\x15admit/v1/permit.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xae\x02\n" +
+	"\x15admit/v1/permit.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xc9\x02\n" +
 	"\x06Permit\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x128\n" +
@@ -652,7 +662,9 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x04lane\x18\x06 \x01(\tR\x04lane\x12+\n" +
 	"\x05state\x18\a \x01(\x0e2\x15.admit.v1.PermitStateR\x05state\x121\n" +
 	"\x06waited\x18\b \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12\x1e\n" +
-	"\vat_max_hold\x18\t \x01(\bR\tatMaxHold\"\xf0\x01\n" +
+	"\vat_max_hold\x18\t \x01(\bR\tatMaxHold\x12\x19\n" +
+	"\bhas_lock\x18\n" +
+	" \x01(\bR\ahasLock\"\xf0\x01\n" +
 	"\x0eStoppingPermit\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x03R\x05fence\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x14\n" +

@@ -89,6 +89,7 @@ func writePermit(p admission.Permit) *admitv1.Permit {
 		Lane:      p.Lane,
 		State:     permitStates[p.State],
 		AtMaxHold: p.AtMaxHold,
+		HasLock:   p.HasLock,
 	}
 	if p.State != admission.PermitSpent || p.Token != (admission.Token{}) {
 		out.Token = p.Token.String()

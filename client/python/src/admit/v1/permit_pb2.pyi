@@ -92,7 +92,7 @@ STOP_REASON_SHUTDOWN: StopReason
 STOP_REASON_UNCONFIRMED: StopReason
 
 class Permit(_message.Message):
-    __slots__ = ("token", "fence", "expires_in", "pool", "tenant", "lane", "state", "waited", "at_max_hold")
+    __slots__ = ("token", "fence", "expires_in", "pool", "tenant", "lane", "state", "waited", "at_max_hold", "has_lock")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_IN_FIELD_NUMBER: _ClassVar[int]
@@ -102,6 +102,7 @@ class Permit(_message.Message):
     STATE_FIELD_NUMBER: _ClassVar[int]
     WAITED_FIELD_NUMBER: _ClassVar[int]
     AT_MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
+    HAS_LOCK_FIELD_NUMBER: _ClassVar[int]
     token: str
     fence: int
     expires_in: _duration_pb2.Duration
@@ -111,7 +112,8 @@ class Permit(_message.Message):
     state: PermitState
     waited: _duration_pb2.Duration
     at_max_hold: bool
-    def __init__(self, token: _Optional[str] = ..., fence: _Optional[int] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., state: _Optional[_Union[PermitState, str]] = ..., waited: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ...) -> None: ...
+    has_lock: bool
+    def __init__(self, token: _Optional[str] = ..., fence: _Optional[int] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., state: _Optional[_Union[PermitState, str]] = ..., waited: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ..., has_lock: _Optional[bool] = ...) -> None: ...
 
 class StoppingPermit(_message.Message):
     __slots__ = ("fence", "tenant", "entry", "lock_key", "worker_id", "reason", "held_for")
