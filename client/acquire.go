@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/admitd/admit/internal/rpc/errinfo"
+	"github.com/admitd/admit/internal/rpc/failurecode"
 	"github.com/admitd/admit/internal/rpc/longwait"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -93,6 +94,9 @@ type Work struct {
 	// after a crash. [Client.UpdatePermit] changes them. Ignored below feature level 6.
 	CostIfLost  int64
 	CostsIfLost *Amounts
+	// ResultDecides makes Do and TryDo treat nil as DONE, even after a request to stop, as in [Worker].
+	// They then return no error for a release that an outage only delays.
+	ResultDecides bool
 }
 
 func (w *Work) request() *admitv1.AcquireRequest {
@@ -335,7 +339,7 @@ func (c *Client) release(rpc *call, token string, r report, d detail) (*admitv1.
 		req.ActualCost = new(*r.ActualCost) // a session may encode the request after the call has returned
 	}
 	if r.Outcome != admitv1.Outcome_OUTCOME_UNSPECIFIED && r.Outcome != admitv1.Outcome_OUTCOME_DONE {
-		req.FailureCode = validFailureCode(r.FailureCode)
+		req.FailureCode = failurecode.Clean(r.FailureCode)
 	}
 	err := c.attempts(rpc, retryPlan{waitsUntil: time.Now()}, func() (err error) {
 		resp, err = c.sendRelease(rpc, req, d)

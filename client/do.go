@@ -31,7 +31,7 @@ func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p 
 	if err != nil {
 		return err
 	}
-	return c.runWithPermit(ctx, p, w.Timeout, fn)
+	return c.runWithPermit(ctx, p, &w, fn)
 }
 
 // TryDo is like [Client.Do], but returns a [ShedError] if the work is not admitted
@@ -45,22 +45,23 @@ func (c *Client) tryDo(ctx context.Context, w *Work, d detail, fn func(context.C
 	if err != nil {
 		return err
 	}
-	return c.runWithPermit(ctx, p, w.Timeout, fn)
+	return c.runWithPermit(ctx, p, w, fn)
 }
 
-func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Duration, fn func(context.Context, *Permit) error) (err error) {
+func (c *Client) runWithPermit(ctx context.Context, p *Permit, w *Work, fn func(context.Context, *Permit) error) (err error) {
 	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
-		return c.runSpent(ctx, p, timeout, fn)
+		return c.runSpent(ctx, p, w.Timeout, fn)
 	}
-	signal, cancel := context.WithCancelCause(ctx)
-	held, l := stopctx.New(signal), c.keeper.hold(p, cancel)
+	held, letGo := c.holdDuring(ctx, p, w.ResultDecides)
 	err = errPanicked
 	defer func() {
-		p.ending = c.keeper.letGo(l, held.Seen())
-		held.End(cancel)
-		released := c.finishWithin(ctx, p, err, timeout)
+		letGo()
+		released := c.finishWithin(ctx, p, err, w.Timeout)
 		if errors.Is(released, errBucketIgnored) {
 			c.warnIgnored()
+			released = nil
+		}
+		if w.ResultDecides && unanswered(released) { // it continues in the background, and the caller must not repeat the work
 			released = nil
 		}
 		cause := p.ending.cause
@@ -73,6 +74,24 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Dura
 		err = errors.Join(err, cause, released)
 	}()
 	return fn(held, p)
+}
+
+// holdDuring renews a permit until letGo is called, and returns the context for its work.
+func (c *Client) holdDuring(ctx context.Context, p *Permit, resultDecides bool) (_ context.Context, letGo func()) {
+	signal, cancel := context.WithCancelCause(ctx)
+	l := c.keeper.hold(p, cancel, func() {})
+	if resultDecides {
+		return signal, func() {
+			p.ending = c.keeper.letGo(l, false)
+			p.ending.resultDecides = true
+			cancel(nil)
+		}
+	}
+	detector := stopctx.New(signal)
+	return detector, func() {
+		p.ending = c.keeper.letGo(l, detector.Seen())
+		detector.End(cancel)
+	}
 }
 
 // runSpent runs work whose grant already counts as DONE, and releases it only if that is not the whole story.

@@ -24,7 +24,8 @@
 // permit, it is [ErrRevoked], at the next renewal. Both match ErrPermitLost.
 //
 // A cancelled context only asks the handler to stop. The client renews the permit, and so holds its
-// lock, until the handler returns or the cluster reports the permit lost. A handler that has seen
+// lock, until the handler returns or the cluster reports the permit lost. Set ResultDecides in
+// [Worker] or [Work], and return an error for unfinished work. Without it, a handler that has seen
 // its context end counts as stopped, even if it returns nil, unless it calls [Permit.SetDone].
 //
 // # Handler errors

@@ -63,7 +63,7 @@ func ExampleWorker() {
 	defer stop()
 
 	w := &client.Worker{
-		Client: c, Pool: "email", Concurrency: 20, DrainTimeout: 20 * time.Second,
+		Client: c, Pool: "email", Concurrency: 20, DrainTimeout: 20 * time.Second, ResultDecides: true,
 		Handler: func(ctx context.Context, claim *client.Claim) error {
 			resp, err := send(ctx, claim.Key)
 			if err != nil {

@@ -4,12 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"unicode"
-)
-
-const (
-	maxFailureCodeBytes   = 128
-	reservedFailurePrefix = "admit."
 )
 
 // Failure is an error with a failure code of your own, in place of the error's type. It does
@@ -68,25 +62,4 @@ func informativeType(err error) string {
 		}
 	}
 	return informativeType(errors.Unwrap(err))
-}
-
-// validFailureCode makes code an identifier that the API accepts, so that it cannot get a release rejected.
-func validFailureCode(code string) string {
-	code = strings.Map(func(r rune) rune {
-		if isIDRune(r) {
-			return r
-		}
-		return '_'
-	}, code)
-	if strings.HasPrefix(code, reservedFailurePrefix) {
-		code = "_" + code
-	}
-	return strings.ToValidUTF8(code[:min(len(code), maxFailureCodeBytes)], "")
-}
-
-func isIDRune(r rune) bool {
-	return strings.ContainsRune("._:/-@+|=", r) ||
-		unicode.In(r, unicode.L, unicode.Nd, unicode.Mn, unicode.Mc, unicode.Nl) &&
-			!unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector) &&
-			!strings.ContainsRune("\U00013441\U00013442\U00016fe4", r) // invisible, but not default-ignorable
 }

@@ -56,10 +56,10 @@ func (k *keeper) close() {
 	}
 }
 
-// hold renews p until letGo is called. It calls onStop, which must not block, with ErrCancelled or a cause that
-// matches ErrPermitLost each time that the work is asked to stop.
-func (k *keeper) hold(p *Permit, onStop func(cause error)) *lease {
-	l := newLease(&k.mu, p, onStop)
+// hold renews p until letGo is called. It calls onStop with ErrCancelled or a cause that matches ErrPermitLost each
+// time that the work is asked to stop, and then onLost if the permit cannot be renewed any more. Neither may block.
+func (k *keeper) hold(p *Permit, onStop func(cause error), onLost func()) *lease {
+	l := newLease(&k.mu, p, onStop, onLost)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.closed || !p.hold.ends.IsZero() { // no renewal may come in time to start them

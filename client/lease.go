@@ -56,15 +56,17 @@ type lease struct {
 	timers []*time.Timer
 
 	// onStop gets every request to stop, and cause is the first.
-	onStop   func(cause error)
-	cause    error
-	pastHold bool
+	onStop              func(cause error)
+	cause               error
+	pastHold, cancelled bool
+	// onLost is called when the cluster refuses a renewal.
+	onLost func()
 	// told means that LowerCosts has returned a request to stop, so the handler has seen it.
 	told bool
 }
 
-func newLease(mu *sync.Mutex, p *Permit, onStop func(error)) *lease {
-	l := &lease{mu: mu, token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), hold: p.hold, onStop: onStop}
+func newLease(mu *sync.Mutex, p *Permit, onStop func(error), onLost func()) *lease {
+	l := &lease{mu: mu, token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), hold: p.hold, onStop: onStop, onLost: onLost}
 	if p.AtMaxHold {
 		l.hold.ends = p.StopBy()
 	} else {
@@ -105,6 +107,7 @@ func (l *lease) askToStop(cause error) {
 		l.state, l.cause = leaseStopping, cause
 	}
 	l.pastHold = l.pastHold || errors.Is(cause, ErrMaxHold)
+	l.cancelled = l.cancelled || errors.Is(cause, ErrCancelled)
 	l.onStop(cause)
 }
 
@@ -119,6 +122,7 @@ func (l *lease) applyRenewal(r *admitv1.RenewResult, asked time.Time) {
 	if r.GetResult() != admitv1.LeaseResult_LEASE_RESULT_RENEWED {
 		l.state, l.confirmBy = leaseLost, time.Time{}
 		l.startTimers() // max_hold still tells that the handler is hung
+		l.onLost()
 		return
 	}
 	left := r.GetExpiresIn().AsDuration()
@@ -152,10 +156,15 @@ type ending struct {
 	seen, pastHold bool
 	// expiring means that a cluster below feature level 6 is ending the permit for its max_hold.
 	expiring bool
+	// gone means that the job is cancelled or the permit is lost, so its outcome changes nothing.
+	gone bool
+	// resultDecides means that seen is ignored.
+	resultDecides bool
 }
 
 func (l *lease) end(seen bool) ending {
 	e := ending{cause: l.cause, seen: seen || l.told, pastHold: l.pastHold, expiring: l.pastHold && l.hold.expires && l.state != leaseLost}
+	e.gone = l.cancelled || l.state == leaseLost
 	l.state = leaseReturned
 	l.stopTimers()
 	return e
@@ -174,13 +183,16 @@ func (e ending) stopReason() admitv1.StopReason {
 }
 
 // errNotMarkedDone explains why a handler that returned nil is not DONE.
-var errNotMarkedDone = errors.New("the work returned after a request to stop, so it counts as unfinished; call SetDone when it has finished")
+var errNotMarkedDone = errors.New("the work returned after a request to stop, so it counts as unfinished; set ResultDecides, or call SetDone when it has finished")
 
 // stopped reports whether a handler that returned err may have left work undone because it was asked to stop.
 func (p *Permit) stopped(err error) bool {
-	if p.ending.cause == nil || !p.ending.seen || p.done.Load() {
+	if p.ending.cause == nil || p.done.Load() {
 		return false
 	}
 	outcome := releaseOf(err).Outcome
-	return outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DONE
+	if p.ending.resultDecides {
+		return outcome == admitv1.Outcome_OUTCOME_FAILED
+	}
+	return p.ending.seen && (outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DONE)
 }

@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -59,9 +58,9 @@ type Worker struct {
 	Handler func(ctx context.Context, c *Claim) error
 	// BatchHandler is like Handler, but processes all claims that share a permit in a lane
 	// with batches. Other lanes give it one claim per call. Its error applies to every
-	// claim, unless it is a [BatchError]. Set Concurrency to a multiple of the batch size.
+	// claim, unless it is a [BatchError]. Set BatchSize too.
 	BatchHandler func(ctx context.Context, batch []*Claim) error
-	// Concurrency is the maximum number of claims held at once. 0 means 1.
+	// Concurrency is the maximum number of claims held at once. 0 means 1, or BatchSize.
 	Concurrency int
 	// Lanes restricts the worker to these lanes. Empty means all lanes.
 	Lanes []string
@@ -76,12 +75,21 @@ type Worker struct {
 	// DrainTimeout is how long handlers may keep running after Run's context ends. Their
 	// contexts are then cancelled with cause ErrDrained, and stopping spends no attempt. 0 means no limit.
 	DrainTimeout time.Duration
-	// Log receives warnings and errors. nil disables logging.
+	// Log receives warnings and errors. nil disables logging, except for one warning that recommends ResultDecides.
 	Log *slog.Logger
 	// MaxHold is how long a handler may run, 1 s to 366 d. The handler's context then
 	// ends with cause ErrMaxHold, and stopping spends the attempt. The shortest of this, the pool's and
 	// the entry's max_hold applies. 0 sets none. Needs feature level 3.
 	MaxHold time.Duration
+	// ResultDecides makes nil mean DONE, even after a request to stop, so unfinished work must return an error. Set it in
+	// new programs. Without it, a job runs again if its handler has seen its context end and has not called [Permit.SetDone].
+	ResultDecides bool
+	// RetryHung releases the claims of a handler that still runs 5 s after its max_hold, which spends an attempt and frees
+	// the lock key. The retry, or the next job with that key, can then overlap the hung handler.
+	RetryHung bool
+	// BatchSize is the lane's batch size, 1 to 1000. The worker then polls only when it has room for a whole batch. With 0 it
+	// polls for any free room, so one small batch can keep the later ones small.
+	BatchSize int
 }
 
 // Run claims and handles due entries until ctx ends. It then drains: it stops claiming,
@@ -91,11 +99,11 @@ type Worker struct {
 // releases that the client repeats in the background.
 //
 // A handler that still runs 5 s after its max_hold or a revocation is abandoned: it no longer
-// counts against Concurrency, and Run does not wait for it. Its claim is still renewed. Once ten times Concurrency such
-// handlers are running, Run drains for at most 15 s and returns an error. Exit the process then.
+// counts against Concurrency, and Run does not wait for it. Its claim is still renewed, unless RetryHung is set.
+// Once ten times Concurrency such handlers are running, Run drains for at most 15 s and returns an error. Exit the process then.
 func (w *Worker) Run(ctx context.Context) error {
-	if w.Handler != nil && w.BatchHandler != nil {
-		return errors.New("the worker has both Handler and BatchHandler: set only one")
+	if err := w.checkBatches(); err != nil {
+		return err
 	}
 	handlers, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
@@ -106,7 +114,7 @@ func (w *Worker) Run(ctx context.Context) error {
 			}
 		})()
 	}
-	r := &run{Worker: w, log: w.Log, handlers: handlers, slots: make(chan struct{}, max(w.Concurrency, 1))}
+	r := &run{Worker: w, log: w.Log, handlers: handlers, slots: make(chan struct{}, max(w.Concurrency, w.BatchSize, 1))}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
@@ -123,6 +131,7 @@ type run struct {
 	working  sync.WaitGroup
 	hung     atomic.Int64 // abandoned handlers that still run
 	halt     context.CancelCauseFunc
+	advised  sync.Once
 	// failed is the last poll if that failed. Repeating it recovers the claims that it may have made.
 	failed *admitv1.NextDueRequest
 }
@@ -155,20 +164,23 @@ func (r *run) poll(ctx context.Context) error {
 	}
 }
 
-// reserve waits for a free slot and takes as many as are free. It takes none
+// reserve waits for enough free slots for a poll, and takes as many as the poll can use. It returns 0
 // when ctx has ended.
 func (r *run) reserve(ctx context.Context) (n int) {
 	if ctx.Err() != nil {
 		return 0
 	}
-	select {
-	case r.slots <- struct{}{}:
-	case <-ctx.Done():
-		return 0
+	least, most := r.pollSize()
+	for range least {
+		select {
+		case r.slots <- struct{}{}:
+		case <-ctx.Done():
+			return 0
+		}
 	}
 	r.freeing.Lock()
 	defer r.freeing.Unlock()
-	for n = 1; n < maxClaims; n++ {
+	for n = least; n < most; n++ {
 		select {
 		case r.slots <- struct{}{}:
 		default:
@@ -266,27 +278,8 @@ func (r *run) work(ctx context.Context, batch []*Claim, vacate func()) {
 			releases.Go(func() { r.report(ctx, c, NotStarted{}) })
 		}
 	}
-	if len(started) == 0 {
-		return
-	}
-	err := errPanicked
-	defer func() {
-		for _, c := range started {
-			releases.Go(func() { r.report(ctx, c, outcomeFor(c, err)) })
-		}
-	}()
-	err = r.handle(started, vacate)
-}
-
-// report releases a claim and logs failures.
-func (r *run) report(ctx context.Context, c *Claim, err error) {
-	if c.stopped(err) {
-		r.log.Warn("work stopped", "pool", r.Pool, "attempt", c.Attempt, "cause", c.ending.cause, "error", cmp.Or(err, errNotMarkedDone))
-	} else if o := releaseOf(err).Outcome; o == admitv1.Outcome_OUTCOME_FAILED || o == admitv1.Outcome_OUTCOME_DEAD {
-		r.log.Warn("work failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
-	}
-	if err := r.release(ctx, c, err); err != nil {
-		r.log.Warn("releasing a claim failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
+	if len(started) > 0 {
+		newTask(r, started).handle(ctx, vacate)
 	}
 }
 

@@ -2,18 +2,15 @@ package client
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"slices"
 
-	"github.com/admitd/admit/client/internal/stopctx"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // BatchError is the error a BatchHandler returns to give claims different outcomes. It
-// maps a claim's Key to its error. Claims without an error are DONE, unless the handler has seen a
-// request to stop: then only those marked with [Permit.SetDone] are.
+// maps a claim's Key to its error. Claims without an error are DONE. Without Worker.ResultDecides, once the
+// handler has seen a request to stop, only those marked with [Permit.SetDone] are.
 type BatchError map[string]error
 
 // Error implements the error interface.
@@ -41,45 +38,22 @@ func groupByPermit(resp *admitv1.NextDueResponse, claims []*Claim) (batches [][]
 	return batches
 }
 
-// handle runs the handler of the claims of one permit. Unscheduling some entries must not fail the rest,
-// so ErrCancelled ends its context only when no claim is left.
-func (r *run) handle(batch []*Claim, vacate func()) error {
-	signal, cancel := context.WithCancelCause(r.handlers)
-	ctx := stopctx.New(signal)
-	defer ctx.End(cancel)
-	startGrace, returned := r.watch(batch[0], vacate)
-	defer returned()
-	cancelled := map[*Claim]bool{} // the keeper's lock guards it
-	leases := make([]*lease, len(batch))
-	for i, c := range batch {
-		leases[i] = r.Client.keeper.hold(c.Permit, func(cause error) {
-			if errors.Is(cause, ErrMaxHold) || errors.Is(cause, ErrRevoked) { // after any other cause it is probably healthy
-				startGrace(cause)
-			}
-			if errors.Is(cause, ErrCancelled) {
-				cancelled[c] = true
-			}
-			if !errors.Is(cause, ErrCancelled) || len(cancelled) == len(batch) {
-				cancel(cause)
-			}
-		})
-	}
-	defer func() { r.letGo(batch, leases, ctx.Seen(), context.Cause(signal)) }()
-	if r.BatchHandler != nil {
-		return r.BatchHandler(ctx, slices.Clone(batch))
-	}
-	return r.Handler(ctx, batch[0])
+// pollSize returns the least and the most claims that one poll asks for.
+func (w *Worker) pollSize() (least, most int) {
+	return cmp.Or(w.BatchSize, 1), cmp.Or(w.BatchSize, maxClaims)
 }
 
-// letGo ends a batch's renewals. A request to stop that the handler has seen, in its context or on one claim, applies to all.
-func (r *run) letGo(batch []*Claim, leases []*lease, seen bool, cause error) {
-	for i, c := range batch {
-		c.ending = r.Client.keeper.letGo(leases[i], seen)
-		if c.ending.seen {
-			seen, cause = true, cmp.Or(cause, c.ending.cause)
-		}
+func (w *Worker) checkBatches() error {
+	switch {
+	case w.Handler != nil && w.BatchHandler != nil:
+		return errors.New("the worker has both Handler and BatchHandler: set only one")
+	case w.BatchSize == 0:
+	case w.BatchHandler == nil:
+		return fmt.Errorf("the worker has a BatchSize of %d and no BatchHandler: set both or neither", w.BatchSize)
+	case w.BatchSize < 0 || w.BatchSize > maxClaims:
+		return fmt.Errorf("the worker's BatchSize is %d: set it to the lane's batch size, 1 to %d", w.BatchSize, maxClaims)
+	case w.Concurrency != 0 && w.Concurrency < w.BatchSize:
+		return fmt.Errorf("the worker's Concurrency is %d, and counts jobs: set it to a multiple of BatchSize (%d)", w.Concurrency, w.BatchSize)
 	}
-	for _, c := range batch {
-		c.ending.seen, c.ending.cause = seen, cause
-	}
+	return nil
 }

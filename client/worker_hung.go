@@ -20,6 +20,9 @@ const (
 // errHung ends a run, because only a new process gets rid of hung goroutines.
 var errHung = errors.New("too many handlers are hung")
 
+// errAbandoned stands for the result of a hung handler.
+var errAbandoned = errors.New("the handler is hung")
+
 // pollAndDrain claims until ctx ends or too many handlers are hung, and then waits for the others.
 func (r *run) pollAndDrain(ctx context.Context, interrupt context.CancelCauseFunc) error {
 	ctx, r.halt = context.WithCancelCause(ctx)
@@ -63,29 +66,47 @@ func (r *run) start(ctx context.Context, batch []*Claim) {
 	}()
 }
 
-// watch abandons a handler that outlasts its grace period, by calling vacate. The caller must call
+// watch abandons a handler that outlasts its grace period, which begins when inGrace ends. The caller must call
 // returned when the handler returns.
-func (r *run) watch(c *Claim, vacate func()) (startGrace context.CancelCauseFunc, returned func()) {
+func (t *task) watch(ctx, inGrace context.Context, vacate func()) (returned func()) {
 	done := make(chan struct{})
-	inGrace, startGrace := context.WithCancelCause(context.Background())
 	stop := context.AfterFunc(inGrace, func() {
-		select {
-		case <-done:
+		if returnsInTime(done) {
 			return
-		case <-time.After(grace):
 		}
-		hung, limit := r.hung.Add(1), int64(hungPerSlot*cap(r.slots))
-		r.log.Error("abandoned a handler that still runs after it was asked to stop",
-			"pool", r.Pool, "tenant", c.Tenant, "cause", context.Cause(inGrace), "hung", hung, "limit", limit)
-		if hung >= limit {
-			r.halt(fmt.Errorf("the worker of pool %q stopped: %w (%d); restart the process, and make handlers return when their context ends", r.Pool, errHung, hung))
+		t.kill.Trip()
+		if t.kill.Armed() && returnsInTime(done) {
+			return
 		}
+		t.abandon(ctx, context.Cause(inGrace))
 		vacate()
 		<-done
-		r.hung.Add(-1)
+		t.hung.Add(-1)
 	})
-	return startGrace, func() {
+	return func() {
 		stop()
 		close(done)
+	}
+}
+
+func returnsInTime(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	case <-time.After(grace):
+		return false
+	}
+}
+
+// abandon counts the handler as hung.
+func (t *task) abandon(ctx context.Context, cause error) {
+	hung, limit := t.hung.Add(1), int64(hungPerSlot*cap(t.slots))
+	t.log.Error("abandoned a handler that still runs after it was asked to stop",
+		"pool", t.Pool, "tenant", t.claims[0].Tenant, "cause", cause, "hung", hung, "limit", limit)
+	if hung >= limit {
+		t.halt(fmt.Errorf("the worker of pool %q stopped: %w (%d); restart the process, and make handlers return when their context ends", t.Pool, errHung, hung))
+	}
+	if t.RetryHung && errors.Is(cause, ErrMaxHold) {
+		t.finish(ctx, errAbandoned)
 	}
 }

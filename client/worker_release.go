@@ -1,12 +1,16 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // awaitReleasesFor bounds how long background releases delay the end of a worker.
@@ -14,6 +18,28 @@ const awaitReleasesFor = 30 * time.Second
 
 // errBucketIgnored means that a permit was released despite a wrong bucket or meter name.
 var errBucketIgnored = errors.New("the bucket name was ignored")
+
+// report releases a claim and logs failures.
+func (r *run) report(ctx context.Context, c *Claim, err error) {
+	stopped, outcome := c.stopped(err), releaseOf(err).Outcome
+	if stopped {
+		r.log.Warn("work stopped", "pool", r.Pool, "attempt", c.Attempt, "cause", c.ending.cause, "error", cmp.Or(err, errNotMarkedDone))
+	} else if outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DEAD {
+		r.log.Warn("work failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
+	}
+	if stopped && outcome == admitv1.Outcome_OUTCOME_DONE && !c.ending.gone {
+		r.advised.Do(r.adviseResultDecides)
+	}
+	if err := r.release(ctx, c, err); err != nil {
+		r.log.Warn("releasing a claim failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
+	}
+}
+
+// adviseResultDecides logs even without Worker.Log, because nothing else shows that finished work is repeated.
+func (r *run) adviseResultDecides() {
+	cmp.Or(r.Log, slog.Default()).Warn("a job that returned success will run again, because its handler may have seen a request to stop; "+
+		"set Worker.ResultDecides, and return an error for unfinished work", "pool", r.Pool)
+}
 
 // release releases a claim with the outcome that the handler's error means. A wrong
 // bucket name is logged and dropped, because a claim left to expire loses an attempt.

@@ -65,6 +65,8 @@ var layers = []layer{
 	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access", "./internal/input"}},
 	{pkg: "./internal/auth/oidc/...", why: "it verifies tokens and reads key files, and no more", may: []string{"./internal/input"}},
 	{pkg: "./internal/agenda", why: leafWhy},
+	{pkg: "./internal/killswitch", why: leafWhy},
+	{pkg: "./internal/rpc/failurecode", why: leafWhy},
 	{pkg: "./internal/waitlimit", why: leafWhy},
 	{pkg: "./internal/rpc/healthwatch", why: leafWhy},
 	{pkg: "./internal/rpc/longwait", why: "clients and sidecars share it, so it depends only on the API", may: []string{"./proto/admit/v1"}},
@@ -118,7 +120,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "the server calls the store, never the other way round", deep: true},
 		}},
 	{pkg: "./client/...", why: clientWhy,
-		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/limitheaders", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit"},
+		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/killswitch", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/limitheaders", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit"},
 		never: []ban{
 			{pkg: "github.com/hashicorp/...", why: clientWhy, deep: true},
 			{pkg: "./raftstore/...", why: clientWhy, deep: true},
@@ -146,7 +148,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it grants only what it was lent",
-		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
+		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run beside a real node
 		},
@@ -183,7 +185,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/input", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider", "./internal/logging/..."},
+		may: []string{"./client", "./internal/input", "./internal/killswitch", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider", "./internal/logging/..."},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 			"./admission", // for the feature levels

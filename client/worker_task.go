@@ -1,0 +1,125 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/admitd/admit/client/internal/stopctx"
+	"github.com/admitd/admit/internal/killswitch"
+)
+
+// task is one call of a handler, with the claims of one permit. It renews them, passes requests to stop on to the
+// handler, and releases them once.
+//
+// The release normally follows the handler's return. With Worker.RetryHung it can come first: a job with a max_hold of
+// 60 s is asked to stop at 60 s and released at 65 s, and whatever its handler returns after that is ignored.
+type task struct {
+	*run
+	claims []*Claim
+	leases []*lease
+
+	// signal ends when the handler is asked to stop.
+	signal context.Context
+	cancel context.CancelCauseFunc
+	kill   *killswitch.Switch
+	// detector is nil with ResultDecides.
+	detector *stopctx.Context
+
+	released sync.Once
+}
+
+func newTask(r *run, claims []*Claim) *task {
+	t := &task{run: r, claims: claims}
+	t.signal, t.cancel = context.WithCancelCause(r.handlers)
+	t.signal, t.kill = killswitch.Attach(t.signal)
+	if !r.ResultDecides {
+		t.detector = stopctx.New(t.signal)
+	}
+	return t
+}
+
+// handle calls the handler and releases the claims, even if it panics. It calls vacate if the handler hangs.
+func (t *task) handle(ctx context.Context, vacate func()) {
+	inGrace, startGrace := context.WithCancelCause(context.Background())
+	t.hold(startGrace)
+	returned := t.watch(ctx, inGrace, vacate)
+	err := errPanicked
+	defer func() {
+		returned()
+		t.finish(ctx, err)
+	}()
+	held := t.signal
+	if t.detector != nil {
+		held = t.detector
+	}
+	if t.BatchHandler != nil {
+		err = t.BatchHandler(held, slices.Clone(t.claims))
+	} else {
+		err = t.Handler(held, t.claims[0])
+	}
+}
+
+// hold starts the renewals. Unscheduling some entries must not fail the rest, so ErrCancelled ends the
+// handler's context only when no claim is left.
+func (t *task) hold(startGrace context.CancelCauseFunc) {
+	cancelled := map[*Claim]bool{} // the keeper's lock guards it
+	for _, c := range t.claims {
+		onStop := func(cause error) {
+			if errors.Is(cause, ErrMaxHold) || errors.Is(cause, ErrRevoked) { // after any other cause it is probably healthy
+				startGrace(cause)
+			}
+			if errors.Is(cause, ErrCancelled) {
+				cancelled[c] = true
+			}
+			if !errors.Is(cause, ErrCancelled) || len(cancelled) == len(t.claims) {
+				t.cancel(cause)
+			}
+		}
+		t.leases = append(t.leases, t.Client.keeper.hold(c.Permit, onStop, t.kill.Trip))
+	}
+}
+
+// finish releases each claim with its part of err. Only the first call counts.
+func (t *task) finish(ctx context.Context, err error) {
+	t.released.Do(func() {
+		if t.detector == nil || errors.Is(err, errAbandoned) {
+			t.letGo()
+		} else {
+			t.letGoAsSeen()
+		}
+		var releases sync.WaitGroup
+		for _, c := range t.claims {
+			releases.Go(func() { t.report(ctx, c, outcomeFor(c, err)) })
+		}
+		releases.Wait()
+	})
+}
+
+// letGo ends the renewals, and records for each claim whether it was asked to stop.
+func (t *task) letGo() {
+	for i, c := range t.claims {
+		c.ending = t.Client.keeper.letGo(t.leases[i], false)
+		c.ending.cause = cmp.Or(c.ending.cause, context.Cause(t.signal))
+		c.ending.resultDecides = true
+	}
+	t.cancel(nil)
+}
+
+// letGoAsSeen is letGo without ResultDecides. A request to stop that the handler has seen, in its context or on one
+// claim, applies to all.
+func (t *task) letGoAsSeen() {
+	seen, cause := t.detector.Seen(), context.Cause(t.signal)
+	for i, c := range t.claims {
+		c.ending = t.Client.keeper.letGo(t.leases[i], seen)
+		if c.ending.seen {
+			seen, cause = true, cmp.Or(cause, c.ending.cause)
+		}
+	}
+	for _, c := range t.claims {
+		c.ending.seen, c.ending.cause = seen, cause
+	}
+	t.detector.End(t.cancel)
+}
