@@ -15,7 +15,7 @@ spec:
       containers:
         - name: worker
           image: registry.example.com/mail-worker:1
-          command: [admitctl, work, mail, --concurrency=4, --max-hold=10m, --, send-mail]
+          command: [admitctl, work, mail, --graceful, --concurrency=4, --max-hold=10m, --, send-mail]
           env:
             - {name: ADMIT_ADDR, value: "admit.prod.svc:7420"}
             - {name: ADMIT_CA_CERT, value: /etc/admit/ca.crt}

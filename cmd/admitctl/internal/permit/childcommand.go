@@ -41,7 +41,9 @@ type child struct {
 	argv []string
 	feedback
 	// keep lets it go on when the permit is lost.
-	keep     bool
+	keep bool
+	// graceful asks it to stop with SIGTERM, instead of killing it.
+	graceful bool
 	watchdog *watchdog
 
 	// process is set while the command runs.
@@ -65,23 +67,29 @@ func (c *child) running() *os.Process {
 	return c.process.Load()
 }
 
-// run runs the command, with env on top of this program's. The error is the outcome of
-// the work; the code is the command's, and 128 + n if signal n ended it.
-func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code int, err error) {
-	if ctx.Err() != nil {
-		return cli.ExitFailure, client.NotStarted{Err: context.Cause(ctx)}
+func (c *child) command(ctx context.Context, env []string) *exec.Cmd {
+	if c.keep || c.graceful {
+		ctx = context.WithoutCancel(ctx)
 	}
-	life := ctx
-	if c.keep {
-		life = context.WithoutCancel(ctx)
-	}
-	cmd := exec.CommandContext(life, c.argv[0], c.argv[1:]...)
+	cmd := exec.CommandContext(ctx, c.argv[0], c.argv[1:]...)
 	cmd.Stdin = c.Stdin
 	cmd.Stdout, cmd.Stderr = childOutput(c.Stdout, c.Stderr)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Cancel = func() error { return killTree(cmd.Process) }
 	// What the command started may hold its output open for longer than it lives.
 	cmd.WaitDelay = time.Second
+	// Signals to our process group must not reach it. With only Setpgid, reading from the terminal would suspend it.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: c.graceful}
+	return cmd
+}
+
+// run runs the command, with env on top of this program's. The error is the outcome of
+// the work; the code is the command's, and 128 + n if signal n ended it.
+func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code int, err error) {
+	if ctx.Err() != nil {
+		return cli.ExitFailure, client.NotStarted{Err: context.Cause(ctx)}
+	}
+	cmd := c.command(ctx, env)
 	err = c.start(cmd)
 	if err != nil {
 		code = exitNotRun
@@ -92,6 +100,10 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 		return code, client.NotStarted{Err: exitFailure(code, err)}
 	}
 	defer c.watchdog.watch(cmd.Process)()
+	if c.graceful {
+		wait := stopGracefully(ctx, cmd.Process)
+		defer wait()
+	}
 	if c.overloadedAfter > 0 {
 		defer time.AfterFunc(c.overloadedAfter, p.SetOverloaded).Stop()
 	}

@@ -2,6 +2,7 @@ package permit
 
 import (
 	"os"
+	"syscall"
 
 	"github.com/prometheus/procfs"
 )
@@ -26,4 +27,10 @@ func killTree(root *os.Process) error {
 		}
 	}
 	return nil
+}
+
+// killGroup is killTree, and also kills the process group that root leads, if any. That reaches the orphans of a shell.
+func killGroup(root *os.Process) {
+	_ = killTree(root) // it may have ended
+	_ = syscall.Kill(-root.Pid, syscall.SIGKILL)
 }

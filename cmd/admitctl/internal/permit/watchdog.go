@@ -92,7 +92,7 @@ func RunWatchdog(pids io.Reader) {
 	}
 	for pid := range running {
 		if p, err := os.FindProcess(pid); err == nil {
-			_ = killTree(p) // it may have ended
+			killGroup(p)
 		}
 	}
 }

@@ -22,8 +22,7 @@ func (a *app) workCommand() *cobra.Command {
 		Long: `Claim due work and run a command for each claim until interrupted. Each claim is
 renewed while its command runs. The exit code sets the outcome, as for "admitctl
 exec", and failures are retried according to the policy. Exit code N gives the
-failure code exit.N. If a claim is cancelled or revoked, reaches its max_hold or
-cannot be renewed in time, its command is killed.
+failure code exit.N.
 
 The command receives these environment variables:
 
@@ -37,12 +36,18 @@ The command receives these environment variables:
   ADMIT_COSTS                            its costs as METER=N,...; may be empty
   ADMIT_FENCE                            the permit's fencing token
 
-On SIGINT or SIGTERM, admitctl stops claiming, waits up to --drain-timeout for
-running commands and then kills them, which spends no attempt.
-On a second signal it exits immediately.
-Its commands are killed then, and also if admitctl itself is killed; other
-workers can claim their jobs when the permits expire.`,
-		Example: "  admitctl work email --concurrency 4 -- ./send-claimed",
+On SIGINT or SIGTERM, admitctl stops claiming and waits for running commands.
+A command must stop when --drain-timeout passes, or when its claim is cancelled,
+reaches its max_hold or cannot be renewed in time.
+
+With --graceful, the command and its children then get SIGTERM. Exit with 0 only
+if the job is finished. They get SIGKILL if the permit is lost or revoked, or
+5 seconds after max_hold. Without --graceful, they get SIGKILL at once.
+
+A second SIGINT ends admitctl immediately, and so does a second SIGTERM without
+--graceful. Its commands are killed then, and also if admitctl itself is killed;
+other workers can claim their jobs when the permits expire.`,
+		Example: "  admitctl work email --graceful --concurrency 4 -- ./send-claimed",
 		Args:    cobra.MinimumNArgs(2),
 	}
 	flags := cmd.Flags()
@@ -52,7 +57,8 @@ workers can claim their jobs when the permits expire.`,
 	flags.DurationVar(&w.TTL, "ttl", 0, "claim lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
 	flags.DurationVar(&w.MaxHold, "max-hold", 0, "longest time for one command, 1s to 366d; a shorter max_hold of the pool or job applies")
 	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in listings (default: HOST:PID)")
-	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "maximum wait for running commands on shutdown (default: no limit)")
+	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "on shutdown, stop the running commands after this time (default: no limit)")
+	flags.BoolVar(&c.graceful, "graceful", false, "stop a command with SIGTERM, and let its exit code decide the outcome")
 	c.feedback.add(flags)
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		switch {
@@ -75,9 +81,12 @@ workers can claim their jobs when the permits expire.`,
 		}
 		watchdog := a.startWatchdog()
 		defer watchdog.close()
-		w.Client, w.Pool = conn, args[0]
+		if c.graceful {
+			ignoreRepeatedSIGTERM()
+		}
+		w.Client, w.Pool, w.ResultDecides = conn, args[0], c.graceful
 		w.Handler = func(ctx context.Context, claim *client.Claim) error {
-			one := &child{app: a, argv: args[1:], feedback: c.feedback, watchdog: watchdog}
+			one := &child{app: a, argv: args[1:], feedback: c.feedback, graceful: c.graceful, watchdog: watchdog}
 			_, err := one.run(ctx, claim.Permit, claimEnv(claim)...)
 			return err
 		}
