@@ -14,6 +14,7 @@ from admit.celery import FairQueue
 url = os.environ["REDIS_URL"]
 app = Celery(broker=url, backend=url)
 queue = FairQueue(app, admit.Client(retry_for=int(os.environ.get("RETRY_FOR", 15))), "jobs", url)
+deciding = FairQueue(app, admit.Client(), "jobs", url, result_decides=True)
 store = redis.Redis.from_url(url, decode_responses=True)
 
 
@@ -107,6 +108,15 @@ def waits(self):
     ran(self)
     self.request.admit_permit.lost.wait(60)
     raise OSError
+
+
+def returns_after_stop(self):
+    self.request.admit_permit.lost.wait(60)
+    return "sent"
+
+
+inferred = task(returns_after_stop, name="inferred")
+decided = task(returns_after_stop, name="decided", base=deciding.Task)
 
 
 @task

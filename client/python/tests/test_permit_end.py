@@ -146,3 +146,14 @@ def test_a_late_cost_with_a_wrong_meter_warns(caplog: pytest.LogCaptureFixture, 
     claim.set_actual_costs({"typo": 1})
     asyncio.run(LateCosts(Mock(call=AsyncMock(return_value=(response, 0))))._send([claim] * count))
     assert caplog.text.count("cannot affect one of ['typo']") == count
+
+
+def test_reporting_one_name_keeps_the_others() -> None:
+    claim = make_claim("job")
+    for report in (claim.set_actual_costs, claim.set_observed):
+        report({"input": 100, "output": 1})
+        report({"output": 50})
+        with pytest.raises(ValueError, match="together must have at most 32 names, got 33"):
+            report({f"m{i}": 1 for i in range(31)})
+    request = claim._release_request()
+    assert dict(request.actual_costs) == dict(request.observed) == {"input": 100, "output": 50}

@@ -12,10 +12,10 @@ from ._cancel import CancelWhenLost
 from ._connection import BaseClient
 from ._errors import AdmitError
 from ._options import (
+    BlockOptions,
     Duration,
     Entry,
     EventSpec,
-    PermitOptions,
     PublishOptions,
     ScheduleOptions,
     TakeOptions,
@@ -32,13 +32,13 @@ class AsyncClient(BaseClient):
     """An asyncio client, for one event loop at a time. Work whose lease is lost is cancelled."""
 
     def permit(
-        self, pool: str, tenant: str, **options: Unpack[PermitOptions]
+        self, pool: str, tenant: str, **options: Unpack[BlockOptions]
     ) -> "_AsyncGeneratorContextManager[Permit]":
         """Hold a permit during an `async with` block or each call of a decorated coroutine function.
 
         Raises ShedError if it is not granted within `wait`, which is unlimited by default.
         """
-        return self._scope(parse(PermitOptions, options, pool=pool, tenant=tenant))
+        return self._scope(parse(BlockOptions, options, pool=pool, tenant=tenant))
 
     @asynccontextmanager
     async def _scope(self, fields: dict[str, Any]) -> AsyncIterator[Permit]:

@@ -14,10 +14,10 @@ from ._connection import BaseClient
 from ._errors import AdmitError
 from ._handler_threads import HandlerThreads
 from ._options import (
+    BlockOptions,
     Duration,
     Entry,
     EventSpec,
-    PermitOptions,
     PublishOptions,
     ScheduleOptions,
     TakeOptions,
@@ -37,12 +37,12 @@ T = TypeVar("T")
 class Client(BaseClient):
     """A blocking client. One can be shared by threads and forked processes."""
 
-    def permit(self, pool: str, tenant: str, **options: Unpack[PermitOptions]) -> "PermitScope":
+    def permit(self, pool: str, tenant: str, **options: Unpack[BlockOptions]) -> "PermitScope":
         """Hold a permit during a `with` block or each call of a decorated function.
 
         Raises ShedError if it is not granted within `wait`, which is unlimited by default.
         """
-        return PermitScope(self, parse(PermitOptions, options, pool=pool, tenant=tenant))
+        return PermitScope(self, parse(BlockOptions, options, pool=pool, tenant=tenant))
 
     def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Permit:
         """Take bucket tokens without a slot, or raise ShedError after `wait`. No release is needed."""

@@ -116,8 +116,11 @@ class Lease:
                 notify()
 
     def _seen_stop(self) -> pb.StopReason | None:
-        """Return the stop_reason for the release, if the work has seen a request to stop."""
-        if not (self._stop_reason and self.lost.seen):
+        return self._requested_stop() if self._stop_reason and self.lost.seen else None
+
+    def _requested_stop(self) -> pb.StopReason | None:
+        """Return the stop_reason for the release, if the work was asked to stop."""
+        if not self._stop_reason:
             return None
         if self._past_hold:
             return pb.STOP_REASON_MAX_HOLD

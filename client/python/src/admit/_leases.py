@@ -46,10 +46,11 @@ class Leases:
         With `middleware`, a denial is explained, and a rate-only grant that has a token can still be released.
         With `settle` too, that grant is a live permit.
         """
-        wait = math.inf
+        wait, result_decides = math.inf, False
         if len(fields) > 2:  # more than the pool and the tenant
             fields = for_proto(dict(fields))
             wait = fields.pop("wait", wait)
+            result_decides = fields.pop("result_decides", False)
         deadline = time.monotonic() + wait
         for _ in range(1 + _MAX_EXPIRED):
             request = AcquireRequest(**fields)
@@ -61,6 +62,7 @@ class Leases:
             with Acquisition(self.acquisitions, request, within) as acquisition:
                 response, sent = await acquisition.grant(fields, deadline)
                 permit = Permit(response.decision.permit, response.shedding, sent)
+                permit._result_decides = result_decides
                 if response.warning and request.pool not in self._warned:
                     self._warned.add(request.pool)
                     log.warning("%s", response.warning)
@@ -118,11 +120,12 @@ class Leases:
         try:
             await self.release([permit], error)
         except AdmitError as failure:
-            if error is None and not permit._stop_reason:
+            must_raise = error is None and not permit._result_decides
+            if must_raise and not permit._stop_reason:
                 raise
             if permit._stop_reason != "CLOSED":
                 log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
-            if error is None:
+            if must_raise:
                 raise permit._interruption() from failure
         if error is None and permit._interrupted():
             raise permit._interruption()

@@ -50,6 +50,10 @@ class PermitOptions(TakeOptions, total=False):
     max_hold: Duration | None  #: The longest that the permit can be held, although it is renewed.
 
 
+class BlockOptions(PermitOptions, total=False):
+    result_decides: bool  #: A block that returns is DONE, even after a request to stop. Unfinished work must raise.
+
+
 class JobOptions(TypedDict, total=False):
     category: str | None
     route: str | None  #: A sub-queue. A tenant's routes take turns.
@@ -89,6 +93,8 @@ class WorkOptions(TypedDict, total=False):
     worker_id: str | None  #: The worker's name in admitctl and the web UI. Default: HOST:PID.
     stop: Event | None  #: Default: SIGINT or SIGTERM, in the main thread, unless the application handles them.
     drain_timeout: Duration | None  #: How long after a stop the handlers lose their permits. Default: never.
+    result_decides: bool  #: A handler that returns is DONE, even after a request to stop. Unfinished work must raise.
+    retry_hung: bool  #: Fail a job whose handler still runs 5 s after max_hold. Its retry can overlap that handler.
 
 
 class PublishOptions(TypedDict, total=False):

@@ -1,6 +1,8 @@
 """The outcome that a release reports."""
 
+import logging
 import math
+import threading
 from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
@@ -10,9 +12,11 @@ from ._failure import failure_code
 from ._permit import Permit
 from .v1 import permit_pb2 as pb
 
+log = logging.getLogger("admit")
+
 
 def shared_stop(batch: Sequence[Permit]) -> pb.StopReason | None:
-    """A request to stop that a handler saw on one claim concerns its whole batch."""
+    """Without result_decides, a request to stop that a handler saw on one claim concerns its whole batch."""
     for permit in batch:
         stop = permit._seen_stop()
         if stop:
@@ -22,17 +26,22 @@ def shared_stop(batch: Sequence[Permit]) -> pb.StopReason | None:
 
 def outcome_fields(permit: Permit, error: BaseException | None, batch_stop: pb.StopReason | None) -> dict[str, Any]:
     """Return the fields of the ReleaseRequest after work that raised `error`."""
-    error, stop = permit._failure or error, batch_stop or permit._seen_stop()
+    error = permit._failure or error
     if permit._done and not isinstance(error, NothingFound):
         error = None
     if permit._refunded:
         error = NotStarted()
-    finished = permit._done or not stop
+    if permit._result_decides:
+        stop = None if permit._failed_before_stop else permit._requested_stop()
+        trust_success = True
+    else:
+        stop = batch_stop or permit._seen_stop()
+        trust_success = permit._done or not stop
     fields: dict[str, Any] = {"outcome": pb.OUTCOME_FAILED}
     match error:
-        case None if finished:
+        case None if trust_success:
             return {"outcome": pb.OUTCOME_DONE}
-        case NothingFound() if finished:
+        case NothingFound() if trust_success:
             return {"outcome": pb.OUTCOME_DONE, "result": pb.FINDING_MISS}
         case Throttled(retry_after=delay, bucket=bucket):
             fields.update(outcome=pb.OUTCOME_THROTTLED, bucket=bucket)
@@ -50,3 +59,24 @@ def outcome_fields(permit: Permit, error: BaseException | None, batch_stop: pb.S
 def left_to_expire(permit: Permit) -> bool:
     """Below feature level 6 only the expiry records admit.max_hold, and a release could overtake it."""
     return permit._expires_at_hold and permit._past_hold and permit._outcome["outcome"] == pb.OUTCOME_FAILED
+
+
+class RepeatWarning:
+    """Names result_decides in the log, the first time that a worker repeats a job that returned success."""
+
+    def __init__(self) -> None:
+        self._first = threading.Lock()  # taken once, and never released
+
+    def check(self, key: str, permit: Permit, error: BaseException | None) -> None:
+        """Call it after the release of work that raised `error`."""
+        succeeded = isinstance(permit._failure or error, NothingFound | None)
+        ended = permit._loss_reason or permit._stop_reason == "CANCELLED"
+        if not succeeded or ended or "stop_reason" not in permit._outcome:
+            return
+        first = self._first.acquire(blocking=False)
+        if first:
+            log.warning(
+                "job %r returned success after a request to stop, so it counts as unfinished and may run again; "
+                "set result_decides=True, and raise an exception when work is unfinished",
+                key,
+            )

@@ -2,6 +2,7 @@
 
 import math
 import os
+import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
@@ -29,7 +30,7 @@ class Permit(Lease):
 
     # Defaults, because most permits never change them.
     _owner: int | None = None  # the process that renews and releases the permit
-    _done = _refunded = False
+    _done = _refunded = _result_decides = False
     _headers: Sequence[tuple[str, str]] = ()  # the RateLimit headers, in middleware
     _warn_spent: Callable[[str], None] | None = None  # set if it has no release that could carry a cost
     # The release sets these three.
@@ -37,6 +38,7 @@ class Permit(Lease):
     _released_at = math.inf
     _send_late_cost: Callable[["Permit"], None] | None = None
     _failure: BaseException | None = None
+    _failed_before_stop = False
     _failure_code = ""
 
     def __init__(self, permit: permit_pb2.Permit, shedding: Shedding | bytes, sent: float) -> None:
@@ -81,12 +83,14 @@ class Permit(Lease):
         self._set_cost("actual_cost", cost)
 
     def set_actual_costs(self, costs: Mapping[str, int]) -> None:
-        """Replace the estimated costs of these meters when the permit is released."""
-        self._set_cost("actual_costs", named("costs", costs, int))
+        """Replace the estimated costs of these meters when the permit is released. Other meters keep theirs."""
+        with self._report_lock():
+            self._set_cost("actual_costs", self._merged("actual_costs", named("costs", costs, int)))
 
     def set_observed(self, remaining: Mapping[str, int]) -> None:
         """Lower these buckets to the tokens that the provider reported as left, when the permit is released."""
-        self._report["observed"] = named("remaining", remaining, int)
+        with self._report_lock():
+            self._report["observed"] = self._merged("observed", named("remaining", remaining, int))
 
     def set_unbilled(self) -> None:
         """Report that the provider does not bill the call, so the release refunds window and one_shot buckets."""
@@ -106,6 +110,14 @@ class Permit(Lease):
         self._refunded = True
         for field in ("actual_cost", "actual_costs", "unbilled"):
             self._report.pop(field, None)
+
+    def _report_lock(self) -> threading.RLock:
+        """Keeps threads that report different names from undoing each other. Most permits never need one."""
+        lock: threading.RLock = vars(self).setdefault("_lock", threading.RLock())
+        return lock
+
+    def _merged(self, field: str, tokens: dict[str, int]) -> dict[str, int]:
+        return named(f"{field} of all calls together", self._report.get(field, {}) | tokens, int)
 
     def _set_cost(self, field: str, value: object) -> None:
         if self._refunded:
@@ -131,7 +143,7 @@ class Permit(Lease):
 
     def _advice(self) -> str:
         """After the release: why work that returned normally is not DONE, if it can change that."""
-        return _NOT_MARKED_DONE if "stop_reason" in self._outcome else ""
+        return _NOT_MARKED_DONE if "stop_reason" in self._outcome and not self._result_decides else ""
 
     def _interruption(self) -> LeaseLost:
         error = LeaseLost(self._stop_reason)
@@ -156,4 +168,4 @@ class Claim(Permit):
     def fail(self, error: Exception) -> None:
         """Give this claim the outcome of `error`, without affecting the rest of its batch."""
         check_type("error", error, Exception)
-        self._failure = error
+        self._failure, self._failed_before_stop = error, not self._stop_reason

@@ -10,10 +10,11 @@ from collections import deque
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-from ._errors import AdmitError, NothingFound, NotStarted, RpcError, Throttled
+from ._errors import AdmitError, LeaseLost, NothingFound, NotStarted, RpcError, Throttled
 from ._ids import LONGEST_RETRY
 from ._leases import Leases
 from ._options import WorkOptions, check_type, for_proto, parse
+from ._outcome import RepeatWarning
 from ._permit import Claim
 from ._renewer import MAX_BATCH
 from ._signals import stop_event
@@ -59,12 +60,16 @@ class Worker(ABC):
         self._leases, self._handler, self._concurrency, self._size = leases, handler, concurrency, size
         self._stop = fields.pop("stop", None)
         self._drain_timeout = fields.pop("drain_timeout", math.inf)
+        self._result_decides = fields.pop("result_decides", False)
+        self._retry_hung = fields.pop("retry_hung", False)
+        self._repeat_warning = RepeatWarning()
         fields["worker_id"] = fields.get("worker_id") or _process_name()
         self._request = NextDueRequest(batch=size is not None, **for_proto(fields))
         self._running: dict[Any, list[Claim]] = {}
         self._hung: set[Any] = set()
         self._hung_limit = _HUNG_PER_SLOT * concurrency
-        self._handling: set[str] = set()  # first tokens of the batches whose handlers run
+        # The batches whose handlers run, by first token. The thread that removes one releases it.
+        self._handling: dict[str, list[Claim]] = {}
         self._ready: deque[list[Claim]] = deque()
         self._failing = False
         self._cancelled = False
@@ -108,7 +113,7 @@ class Worker(ABC):
                 await self._await_releases()
 
     def _abandon_hung(self) -> None:
-        """Free the places of hung handlers. Nothing can stop them, so their claims are still renewed."""
+        """Free the places of hung handlers. Nothing can stop them, so only retry_hung ends their claims."""
         now = time.monotonic()
         self._hung = {job for job in self._hung if not job.done()}
         for job, claims in list(self._running.items()):
@@ -117,6 +122,18 @@ class Worker(ABC):
                 del self._running[job]
                 self._hung.add(job)
                 log.error(_OVERDUE, claim.key, claim.tenant, claim._stop_reason, len(self._hung), self._hung_limit)
+                if self._retry_hung:
+                    self._give_up(claim.token)
+
+    def _give_up(self, first_token: str) -> None:
+        """Release a hung batch as if its handler had raised. That runs as a job, so a drain waits for it."""
+        claims = self._handling.pop(first_token, None)
+        if claims is None:  # the handler has just returned
+            return
+        for claim in claims:
+            claim._result_decides = True  # it is stopped, whatever the handler has seen
+        release = self._spawn(self._release(claims, LeaseLost("MAX_HOLD")))
+        self._running[release] = claims
 
     async def _poll(self) -> None:
         request, rpc = self._request, self._leases.rpc
@@ -156,12 +173,13 @@ class Worker(ABC):
     async def _handle(self, claims: list[Claim]) -> None:
         usable = []
         for claim in claims:
+            claim._result_decides = self._result_decides
             if claim._usable():
                 usable.append(claim)
             else:
                 claim.fail(NotStarted())
         error: BaseException | None = None
-        self._handling.add(claims[0].token)
+        self._handling[claims[0].token] = claims
         try:
             if usable:
                 await self._invoke(list(usable) if self._size else usable[0], usable)
@@ -175,8 +193,9 @@ class Worker(ABC):
                 "job %r of tenant %r failed on attempt %d", usable[0].key, usable[0].tenant, usable[0].attempt
             )
         finally:
-            self._handling.discard(claims[0].token)
-            await self._release(claims, error)
+            unreleased = self._handling.pop(claims[0].token, None)
+            if unreleased:
+                await self._release(unreleased, error)
 
     async def _release(self, claims: list[Claim], error: BaseException | None) -> None:
         try:
@@ -184,6 +203,7 @@ class Worker(ABC):
         except AdmitError as failure:
             log.warning("releasing claims of pool %s failed: %s", self._request.pool, failure)
         for claim in claims:
+            self._repeat_warning.check(claim.key, claim, error)
             if claim._interrupted() and claim._owner and error is None:
                 reason = (claim._stop_reason or "another job of its batch was asked to stop") + claim._advice()
                 log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, reason)

@@ -11,6 +11,7 @@ from redis import RedisError
 
 from .._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, Throttled
 from .._late_releases import OnReleased
+from .._outcome import RepeatWarning
 from .._permit import Permit
 from .._transport import run_blocking
 from ..v1 import permit_pb2
@@ -19,6 +20,7 @@ from .jobs import Jobs, NewJob
 from .store import Fate, Payload
 
 log = logging.getLogger("admit")
+_repeat_warning = RepeatWarning()  # a Celery worker is a process
 
 
 class Attempt:
@@ -94,6 +96,7 @@ class Attempt:
 
     def _complete(self, error: Ignore | None) -> Exception | None:
         released = self._release(None, lambda: self._swap(self._done, None))
+        _repeat_warning.check(self._payload.key, self.permit, None)
         if self.permit._interrupted() or self._cancelled():
             return self._not_over(self.permit._interruption())
         self._swap(self._payload, None if released else self._done)

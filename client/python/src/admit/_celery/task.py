@@ -18,7 +18,7 @@ from .store import HEADER, Fate, Store
 log = logging.getLogger("admit")
 
 
-def base_task(app: celery.Celery, jobs: Jobs) -> type:
+def base_task(app: celery.Celery, jobs: Jobs, result_decides: bool) -> type:
     def running() -> Attempt | None:
         task = app.current_worker_task
         attempt: Attempt | None = task and getattr(task.request, "admit_attempt", None)
@@ -35,6 +35,7 @@ def base_task(app: celery.Celery, jobs: Jobs) -> type:
                 return super().__call__(*args, **kwargs)
             request.admit_attempt = None  # even a message that is ignored has reached its task
             attempt = request.admit_attempt = Attempt.begin(jobs, self, ticket)
+            attempt.permit._result_decides = result_decides
             request.admit_permit = attempt.permit
             return attempt.run(lambda: super(Task, self).__call__(*args, **kwargs))
 

@@ -1,0 +1,108 @@
+"""result_decides and retry_hung."""
+
+import asyncio
+import threading
+from contextlib import suppress
+
+import pytest
+from programs import Process, entries, failure_codes, run
+
+import admit
+from admit._outcome import outcome_fields
+from admit.testing import make_claim
+from admit.v1 import permit_pb2 as pb
+
+slow = pytest.mark.slow("waits for time limits")
+
+
+def schedule(client: admit.Client, keys: str) -> None:
+    client.schedule_many("batches", [{"tenant": "acme", "key": key, "max_attempts": 1} for key in keys])
+
+
+@pytest.mark.parametrize("seen", [False, True])
+@pytest.mark.parametrize(
+    ("error", "outcome", "stop"),
+    [
+        (None, pb.OUTCOME_DONE, None),
+        (admit.NothingFound(), pb.OUTCOME_DONE, None),
+        (admit.Dead(), pb.OUTCOME_DEAD, None),
+        (admit.Throttled(), pb.OUTCOME_THROTTLED, None),
+        (OSError(), pb.OUTCOME_FAILED, pb.STOP_REASON_SHUTDOWN),
+    ],
+)
+def test_the_result_decides(seen: bool, error: Exception | None, outcome: int, stop: int | None) -> None:
+    claim = make_claim("job")
+    claim._result_decides = True
+    claim._ask_to_stop("DRAINED")
+    claim.lost.seen = seen
+    fields = outcome_fields(claim, error, pb.STOP_REASON_CANCELLED)
+    assert (fields["outcome"], fields.get("stop_reason")) == (outcome, stop)
+
+
+@slow
+def test_a_cancel_concerns_only_its_job(client: admit.Client) -> None:
+    stop = threading.Event()
+
+    def handler(claims: list[admit.Claim]) -> None:
+        stop.set()
+        client.unschedule("batches", "acme", "b")
+        assert claims[1].lost.wait(60)
+        claims[2].fail(KeyError())
+
+    schedule(client, "abc")
+    client.work_batches("batches", handler, stop=stop, ttl=6, result_decides=True)
+    assert (entries("due", "batches"), failure_codes("batches")) == ({}, {"c": "KeyError"})
+
+
+@pytest.mark.parametrize(("decides", "due", "warnings"), [(True, "", 0), (False, "abc", 1)])
+def test_a_task_that_finishes_after_its_cancellation(
+    client: admit.Client, caplog: pytest.LogCaptureFixture, decides: bool, due: str, warnings: int
+) -> None:
+    stop = threading.Event()
+
+    async def handler(_: list[admit.Claim]) -> None:
+        stop.set()
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(60)
+
+    async def main() -> None:
+        async with admit.AsyncClient() as worker:
+            await worker.work_batches("batches", handler, stop=stop, drain_timeout=0, result_decides=decides)
+
+    schedule(client, "abc")
+    asyncio.run(main())
+    assert (set(entries("due", "batches")), failure_codes("batches")) == (set(due), {})
+    assert caplog.text.count("result_decides=True") == warnings
+
+
+@slow
+def test_a_block_that_returns_raises_only_if_its_permit_is_lost(node: Process) -> None:
+    with admit.Client(retry_for=1) as client:
+        with client.permit("jobs", "acme", max_hold=2, result_decides=True) as permit:
+            assert permit.lost.wait(60)
+        with pytest.raises(admit.LeaseLost), client.permit("jobs", "acme", result_decides=True) as permit:
+            run("admitctl", "permit", "revoke", "jobs", "--fence", str(permit.fence))
+        with client.permit("jobs", "acme", result_decides=True):
+            node.kill_group()
+
+
+@slow
+def test_retry_hung_fails_the_jobs_without_a_result(client: admit.Client, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("admit._worker._GRACE", 0.1)
+    stop, resume, started = threading.Event(), threading.Event(), []
+
+    def handler(claims: list[admit.Claim]) -> None:
+        stop.set()
+        started.append((threading.current_thread(), claims[2]))
+        claims[0].set_done()
+        claims[1].fail(KeyError())
+        resume.wait(60)
+
+    schedule(client, "abc")
+    client.work_batches("batches", handler, stop=stop, max_hold=2, retry_hung=True)
+    assert (entries("due", "batches"), failure_codes("batches")) == ({}, {"b": "KeyError", "c": "admit.max_hold"})
+    [(thread, claim)] = started
+    released_at = claim._released_at
+    resume.set()
+    thread.join()
+    assert claim._released_at == released_at
