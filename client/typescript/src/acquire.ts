@@ -32,13 +32,16 @@ export interface PermitOptions extends TakeOptions {
   /** The number of jobs behind this one in your own queue. */
   backlog?: number;
   workerId?: string;
+  /** Work that returns is DONE, even after its signal has aborted. Unfinished work must throw. */
+  resultDecides?: boolean;
 }
 
 export const takeRules: Rules<TakeOptions> = {
   tenant: required(is.string), category: is.string, cost: is.cost, costs: is.costs, keys: is.keys,
   reportLimits: is.boolean, maxWaitMs: is.wait, signal: is.signal,
 };
-export const permitRules: Rules<PermitOptions> = {
+export const acquireRules: Rules<Omit<PermitOptions, 'resultDecides'>> = {
   ...takeRules, ttlMs: is.ms, maxHoldMs: is.ms, lockKey: is.string, dedupeKey: is.string,
   rateOnly: is.boolean, backlog: is.cost, workerId: is.string,
 };
+export const permitRules: Rules<PermitOptions> = { ...acquireRules, resultDecides: is.boolean };

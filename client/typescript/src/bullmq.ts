@@ -10,9 +10,11 @@ import type { Client } from './client';
 import { rejected, ScheduleError, ShedError } from './errors';
 import type { ScheduleResult } from './generated';
 import { MAX_BATCH } from './keeper';
+import { RepeatWarning } from './outcome';
 import { checkEntry } from './schedule';
 import { timeOrderedId } from './time';
-import type { Claim, WorkOptions } from './worker';
+import { claimRules, type HandlerOptions, handlerRules, type WorkOptions, workSettings } from './work-options';
+import type { Claim } from './worker';
 
 export type { JobOptions };
 
@@ -70,11 +72,12 @@ export class FairQueue {
   }
 
   /** Moves due jobs to the queue, keeping at most `concurrency` queued or running. Stops like `Client.work`. */
-  async dispatch(options: Omit<WorkOptions, 'drainTimeoutMs'> | number): Promise<void> {
+  async dispatch(options: Omit<WorkOptions, 'drainTimeoutMs' | keyof HandlerOptions> | number): Promise<void> {
+    const settings = { ...workSettings(options, claimRules), resultDecides: true };
     const stop = new AbortController();
     const sweeping = new Sweeper(this.jobs, this.queue).run(stop.signal);
     try {
-      await this.client.runWorker(this.pool, ([claim], stopping) => deliver(this.jobs, this.queue, claim, stopping), options);
+      await this.client.runWorker(this.pool, ([claim], stopping) => deliver(this.jobs, this.queue, claim, stopping), settings);
     } finally {
       stop.abort();
       await sweeping;
@@ -82,10 +85,12 @@ export class FairQueue {
   }
 
   /** Wraps a BullMQ processor, so that it runs under the job's claim and releases it. `signal` is for `worker.cancelJob`. */
-  processor<Data, Result>(process: (job: Job<Data>, claim: Claim, signal?: AbortSignal) => Result) {
+  processor<Data, Result>(process: (job: Job<Data>, claim: Claim, signal?: AbortSignal) => Result, options: HandlerOptions = {}) {
     check('process', process, is.work);
+    checkOptions(options, handlerRules);
+    const settings = { ...options, repeatWarning: new RepeatWarning(this.client.keeper) };
     return (job: Job, token?: string, signal?: AbortSignal): Promise<Awaited<Result> | undefined> =>
-      runJob(this.jobs, job, token ?? job.token, (claim) => process(job, claim, signal));
+      runJob(this.jobs, settings, job, token ?? job.token, (claim) => process(job, claim, signal));
   }
 
   private prepare(name: string, data: unknown, options: JobOptions): NewJob {

@@ -7,18 +7,19 @@ import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } f
 import { Gate } from './gate/gate';
 import type { MiddlewareOptions } from './gate/options';
 import { Refusals } from './gate/refusals';
-import { flushLogs } from './gate/request-log';
 import { Stacked } from './gate/stacked';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
 import { getJob, type Job, type JobId, redrive, waitForJob } from './job';
 import { Keeper } from './keeper';
 import { type Grant, leaseOf, type Permit, stopCause } from './lease';
 import { type BillingPeriod, getQuota, type Quota, type QuotaOptions, setBillingPeriod, setQuota } from './quota';
+import { flushLogs } from './request-log';
 import { type TenantId, type WithTenantId, withTenantName } from './tenant';
 import { type Entry, schedule } from './schedule';
 import { usage, type UsageOptions } from './usage';
 import { Acquirer } from './wait/acquirer';
-import { type Claim, Worker, type WorkOptions, workRules } from './worker';
+import { type BatchOptions, batchRules, type WorkOptions, workRules, type WorkSettings, workSettings } from './work-options';
+import { type Claim, Worker } from './worker';
 
 export interface ClientOptions extends SecurityOptions {
   /** How long to retry transient failures, from the first in a row. Default: 15 s. */
@@ -61,6 +62,7 @@ export class Client {
     checkOptions(options, permitRules);
     check('work', work, is.work);
     const lease = await this.acquirer.acquire({ pool, settle: options.rateOnly, ...options });
+    lease.resultDecides = options.resultDecides;
     if (!lease.permit.token) return await work(lease.permit);
     return (await this.keeper.hold([lease], () => work(lease.permit))).value;
   }
@@ -141,7 +143,7 @@ export class Client {
     const lease = leaseOf(permit);
     if (lease?.spent) { // it has reserved nothing, so its cost is corrected instead
       if (cost !== undefined) permit.setActualCost(cost);
-      if (to.costs) permit.setActualCosts({ ...lease.usage.actualCosts, ...to.costs });
+      if (to.costs) permit.setActualCosts(to.costs);
       return;
     }
     const request = { tokens: [permit.token], cost, costs: to.costs, untilReleased: true };
@@ -182,21 +184,19 @@ export class Client {
   /** Handles due jobs until `signal` aborts or the client closes. A number is the concurrency. */
   async work(pool: string, handler: (claim: Claim) => unknown, options: WorkOptions | number = {}): Promise<void> {
     check('handler', handler, is.work);
-    await this.runWorker(pool, ([claim]) => handler(claim), options);
+    await this.runWorker(pool, ([claim]) => handler(claim), workSettings(options, workRules));
   }
 
-  /** Like `work`, for lanes with `batch`. The claims of one call share a permit, and an outcome unless they are marked with `setDone`. */
-  async workBatches(pool: string, handler: (claims: Claim[]) => unknown, options: WorkOptions | number): Promise<void> {
+  /** Like `work`, for lanes with `batch`. The claims of one call share a permit. `setDone` and BatchError give a job its own outcome. */
+  async workBatches(pool: string, handler: (claims: Claim[]) => unknown, options: BatchOptions | number): Promise<void> {
     check('handler', handler, is.work);
-    await this.runWorker(pool, (claims) => handler(claims), options, true);
+    await this.runWorker(pool, (claims) => handler(claims), { ...workSettings(options, batchRules), batch: true });
   }
 
   /** @internal */
-  async runWorker(pool: string, handler: (claims: Claim[], stopping: AbortSignal) => unknown, options: WorkOptions | number, batch = false) {
-    if (typeof options === 'number') options = { concurrency: options };
+  async runWorker(pool: string, handler: (claims: Claim[], stopping: AbortSignal) => unknown, settings: WorkSettings) {
     check('pool', pool, is.string);
-    checkOptions(options, workRules);
-    const worker = new Worker(this.keeper, { ...options, pool, batch }, handler);
+    const worker = new Worker(this.keeper, { ...settings, pool }, handler);
     this.workers.add(worker);
     await worker.done.finally(() => this.workers.delete(worker));
   }

@@ -1,7 +1,7 @@
 export type { PermitOptions, TakeOptions } from './acquire';
 export { Client, type ClientOptions } from './client';
 export {
-  AdmitError, Dead, Drained, EventsExpired, LeaseLost, NothingFound, NotStarted, PublishError, RpcError, ScheduleError, ShedError, Throttled,
+  AdmitError, BatchError, Dead, Drained, EventsExpired, LeaseLost, NothingFound, NotStarted, PublishError, RpcError, ScheduleError, ShedError, Throttled,
 } from './errors';
 export type { AdmitEvent, EventsOptions, EventSpec } from './events';
 export type { Refusal } from './gate/explain';
@@ -13,4 +13,5 @@ export type { BillingPeriod, BucketQuota, BucketSettings, Quota, QuotaOptions } 
 export type { TenantId } from './tenant';
 export type { Entry } from './schedule';
 export { money, type UsageOptions } from './usage';
-export type { Claim, WorkOptions } from './worker';
+export type { BatchOptions, HandlerOptions, WorkOptions } from './work-options';
+export type { Claim } from './worker';

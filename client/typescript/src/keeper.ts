@@ -1,11 +1,12 @@
 import type { Cluster } from './cluster';
 import { ATTEMPT_MS } from './connection';
-import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled } from './errors';
-import { typeName, validCode } from './failure';
+import { AdmitError, LeaseLost, RpcError } from './errors';
+import { validCode } from './failure';
 import type { LeaseResult, ReleaseRequest } from './generated';
 import { LateCosts, wrongName } from './late-costs';
 import type { Lease, Outcome } from './lease';
 import { List } from './list';
+import { finalOutcome, outcomeOf } from './outcome';
 import { Retries } from './retries';
 import { now } from './time';
 
@@ -18,19 +19,12 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 /** Work returns this to leave its leases to another process. They are neither renewed nor released. */
 export const HANDED_OVER = Symbol('handed over');
 
-export function outcomeOf(error: unknown): Outcome {
-  if (error instanceof Throttled) return { outcome: 'THROTTLED', retryAfterMs: error.retryAfterMs, bucket: error.bucket };
-  if (error instanceof NotStarted) return { outcome: 'NOT_STARTED' };
-  if (error instanceof NothingFound) return { outcome: 'DONE', result: 'MISS' };
-  return { outcome: error instanceof Dead ? 'DEAD' : 'FAILED' };
-}
-
 const renewalOf = (leases: Lease[]) => ({ tokens: leases.map((lease) => lease.permit.token), untilReleased: true });
 
 /** Whether it was released as stopped. A job that stopped for its own cancel has nothing left to do. */
-function isUnfinished({ released, stopped }: Lease): boolean {
+function isUnfinished({ released, cancelled }: Lease): boolean {
   const reason = released?.outcome.stopReason;
-  return reason === 'CANCELLED' ? !(stopped instanceof LeaseLost && stopped.cancelled) : reason !== undefined;
+  return reason === 'CANCELLED' ? !cancelled : reason !== undefined;
 }
 
 /** Changes the error itself, because callers compare it with their signal's reason. */
@@ -77,7 +71,7 @@ export class Keeper {
     } catch (error) {
       // Node's own APIs wrap the signal's reason in an AbortError.
       const stopped = leases.find((lease) => lease.stopped)?.stopped;
-      await release({ ...outcomeOf(error), failureCode: typeName(error) });
+      await release(outcomeOf(error));
       throw stopped && (error as Error | undefined)?.cause === stopped ? stopped : error;
     }
     if (value === HANDED_OVER) {
@@ -85,20 +79,24 @@ export class Keeper {
       return { value, results: [] };
     }
     const results = await release({ outcome: 'DONE' });
-    if (leases.some(isUnfinished)) throw adviseSetDone(leases.find(({ seenStop }) => seenStop)!.stopped!);
+    const seen = leases.find(({ seenStop }) => seenStop);
+    if (seen && leases.some(isUnfinished)) throw adviseSetDone(seen.stopped!);
     if (results.includes('LEASE_LOST')) {
       throw leases.find(({ stopped }) => stopped && !(stopped as LeaseLost).cancelled)?.stopped ?? new LeaseLost();
     }
     return { value, results };
   }
 
-  /** Releases leases that share a permit. Work that has seen a request to stop may have left something undone. */
-  private releaseAll(leases: Lease[], outcome: Outcome): Promise<(LeaseResult | undefined)[]> {
-    const stopReason = leases.find(({ seenStop }) => seenStop)?.seenStop;
-    const stopped = stopReason && (outcome.outcome === 'FAILED' || outcome.outcome === 'DONE');
-    return Promise.all(leases.map((lease) => {
-      if (lease.done) return this.release(lease, { outcome: 'DONE', result: outcome.result });
-      return this.release(lease, stopped ? { outcome: 'FAILED', failureCode: outcome.failureCode, stopReason } : outcome);
+  /** Releases leases that share a permit. */
+  private releaseAll(leases: Lease[], shared: Outcome): Promise<(LeaseResult | undefined)[]> {
+    const seenInBatch = leases.find(({ seenStop }) => seenStop)?.seenStop;
+    return Promise.all(leases.map(async (lease) => {
+      const reported = lease.ownOutcome ?? shared;
+      const outcome = finalOutcome(lease, reported, seenInBatch);
+      const result = await this.release(lease, outcome);
+      const ended = lease.cancelled || result === 'CANCELLED' || result === 'LEASE_LOST';
+      if (reported.outcome === 'DONE' && outcome.stopReason && !ended) lease.onRepeat?.();
+      return result;
     }));
   }
 

@@ -1,8 +1,8 @@
 import type { Cluster } from './cluster';
 import { AdmitError, RpcError } from './errors';
-import { RequestLog } from './gate/request-log';
 import type { ReleaseRequest, ReleaseResponse } from './generated';
 import type { Lease } from './lease';
+import { type Reporter, RequestLog } from './request-log';
 import type { Retries } from './retries';
 import { now, sleep } from './time';
 
@@ -29,7 +29,7 @@ export class LateCosts {
   constructor(
     private readonly cluster: Cluster,
     private readonly retries: Retries,
-    private readonly keeper: RequestLog['keeper'],
+    private readonly reporter: Reporter,
     private readonly onError: (error: Error) => void,
   ) {}
 
@@ -67,7 +67,7 @@ export class LateCosts {
   }
 
   private logLoss(message: string): void {
-    const log = this.lossLogs.get(message) ?? new RequestLog(this.keeper, (n) => `${message}; lost ${n}`);
+    const log = this.lossLogs.get(message) ?? new RequestLog(this.reporter, (n) => `${message}; lost ${n}`);
     this.lossLogs.set(message, log);
     log.add();
   }

@@ -27,7 +27,7 @@ export interface Permit extends Grant {
   setDone(): void;
   /** Replaces the estimated cost when the permit is released. */
   setActualCost(cost: number): void;
-  /** Replaces the estimated costs of these meters when the permit is released. */
+  /** Replaces the estimated costs of these meters when the permit is released. Other meters keep theirs. */
   setActualCosts(costs: Record<string, number>): void;
   /** Lowers these buckets to the tokens that the provider reported as left, when the permit is released. */
   setObserved(remaining: Record<string, number>): void;
@@ -67,6 +67,13 @@ export function stopCause({ result, stopReason, lossReason }: api.RenewResult): 
   return stopReason === 'MAX_HOLD' ? new LeaseLost(false, 'MAX_HOLD') : undefined;
 }
 
+function merged(name: string, earlier: Record<string, number> | undefined, tokens: Record<string, number>): Record<string, number> {
+  check(name, tokens, is.costs);
+  const all = { ...earlier, ...tokens };
+  check(`${name} of all calls together`, all, is.costs);
+  return all;
+}
+
 /**
  * A signal is slow to create, and most work never reads it. All permits share this getter: with one of its own,
  * a permit would keep its whole response in memory until a full garbage collection.
@@ -98,6 +105,12 @@ export class Lease {
   onUnchargedCost?: () => void;
   /** Set while the keeper holds it. */
   tracked?: { link: Link<Lease>; timer?: NodeJS.Timeout };
+  /** Its own outcome in a batch, from a BatchError. */
+  ownOutcome?: Outcome;
+  /** The option of that name. Set it before the work starts. */
+  resultDecides?: boolean;
+  /** Called if work that succeeded is released as stopped, so that its job runs again. */
+  onRepeat?: () => void;
   failureCode = '';
   ttlMs = 0;
   done = false;
@@ -113,9 +126,9 @@ export class Lease {
   /** The work is asked to stop at each of these two times. */
   private confirmBy = Infinity;
   private holdEnds = Infinity;
-  private stopSignal?: StopSignal;
+  private stopSignal?: AbortController | StopSignal;
 
-  constructor(granted: Omit<api.Permit, 'state' | 'atMaxHold'> & Extension, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
+  constructor(granted: Omit<api.Permit, 'state' | 'atMaxHold' | 'hasLock'> & Extension, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
     const { token, fence, pool, tenant, lane, waitedMs = 0 } = granted;
     this.extend(Math.min(sent + waitedMs, now()), granted);
     const permit: Omit<Permit, 'signal'> = {
@@ -128,12 +141,10 @@ export class Lease {
         this.setCost({ actualCost: cost });
       },
       setActualCosts: (costs) => {
-        check('costs', costs, is.costs);
-        this.setCost({ actualCosts: { ...costs } });
+        this.setCost({ actualCosts: merged('costs', this.usage.actualCosts, costs) });
       },
       setObserved: (remaining) => {
-        check('remaining', remaining, is.costs);
-        this.setFeedback({ observed: { ...remaining } });
+        this.setFeedback({ observed: merged('remaining', this.usage.observed, remaining) });
       },
       setUnbilled: () => {
         this.setCost({ unbilled: true });
@@ -161,7 +172,7 @@ export class Lease {
 
   get signal(): AbortSignal {
     if (!this.stopSignal) {
-      this.stopSignal = new StopSignal();
+      this.stopSignal = this.resultDecides ? new AbortController() : new StopSignal();
       if (this.stopped) this.stopSignal.abort(this.stopped);
     }
     return this.stopSignal.signal;
@@ -177,9 +188,16 @@ export class Lease {
     return this.state === 'running' && this.stopInMs > 0;
   }
 
-  /** The stopReason for the release, if the work has seen a request to stop. */
+  get cancelled(): boolean {
+    return this.stopped instanceof LeaseLost && this.stopped.cancelled;
+  }
+
   get seenStop(): api.StopReason | undefined {
-    if (!this.stopSignal?.seen) return undefined;
+    return this.stopSignal instanceof StopSignal && this.stopSignal.seen ? this.requestedStop : undefined;
+  }
+
+  /** The stopReason for the release, if the work was asked to stop. */
+  get requestedStop(): api.StopReason | undefined {
     if (this.pastHold) return 'MAX_HOLD';
     if (this.stopped instanceof LeaseLost) return this.stopped.cancelled ? 'CANCELLED' : 'UNCONFIRMED';
     return this.stopped instanceof Drained ? 'SHUTDOWN' : undefined;

@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 
 /**
  * An AbortSignal that knows whether the work has seen it abort. Work that has not cannot have returned early for it.
- * When in doubt it counts as seen, which may repeat a job but never loses one.
+ * When in doubt it counts as seen, which may repeat a job but never loses one. It is not used with resultDecides.
  */
 export class StopSignal {
   private readonly controller = new AbortController();

@@ -1,12 +1,13 @@
 import { hostname } from 'node:os';
 import { offAbort, onAbort } from './abort';
-import { is, type Rules } from './check';
 import { ATTEMPT_MS } from './connection';
-import { AdmitError, Drained, type LeaseLost, RpcError } from './errors';
-import { type Keeper, MAX_BATCH, outcomeOf } from './keeper';
+import { AdmitError, BatchError, Drained, type LeaseLost, RpcError } from './errors';
+import { type Keeper, MAX_BATCH } from './keeper';
 import { GRACE_MS, Lease, type Permit } from './lease';
+import { Hung, outcomeOf, RepeatWarning } from './outcome';
 import { now, sleep } from './time';
 import { CALL_MS } from './wait/long-wait';
+import type { WorkSettings } from './work-options';
 
 const POLL_PAUSE_MS = 200;
 /** How long the other jobs may delay the restart of a worker with too many hung handlers. */
@@ -32,30 +33,6 @@ export interface Claim extends Permit {
   readonly costs: Record<string, number>;
 }
 
-export interface WorkOptions {
-  /** The most jobs held at once. Default: 1. */
-  concurrency?: number;
-  /** Stops claiming and lets running handlers finish. */
-  signal?: AbortSignal;
-  /** How long after a stop the signals of running claims abort. Default: never. */
-  drainTimeoutMs?: number;
-  /** Claims only from these lanes. */
-  lanes?: string[];
-  /** Claims only this tenant's jobs. */
-  tenant?: string;
-  /** How long a claim outlives a crashed worker. Default: the pool's permit_ttl. */
-  ttlMs?: number;
-  /** How long a handler may run before its signal aborts. */
-  maxHoldMs?: number;
-  /** The worker's name in admitctl and the web UI. Default: HOST:PID. */
-  workerId?: string;
-}
-
-export const workRules: Rules<WorkOptions> = {
-  concurrency: is.count, signal: is.signal, drainTimeoutMs: is.timeout,
-  lanes: is.strings, tenant: is.string, ttlMs: is.ms, maxHoldMs: is.ms, workerId: is.string,
-};
-
 /** A host name can be longer than an ID. */
 const processName = () => `${Buffer.from(hostname()).toString('utf8', 0, 64).replaceAll('\uFFFD', '')}:${process.pid}`;
 
@@ -66,6 +43,7 @@ export class Worker {
   readonly done: Promise<void>;
   private readonly stopping = new AbortController();
   private readonly workerId: string;
+  private readonly repeatWarning: RepeatWarning;
   private readonly held = new Set<Lease>();
   /** Abandoned handlers that still run. */
   private readonly hung = new Set<Batch>();
@@ -82,10 +60,11 @@ export class Worker {
 
   constructor(
     private readonly keeper: Keeper,
-    private readonly options: WorkOptions & { pool: string; batch: boolean },
+    private readonly options: WorkSettings & { pool: string },
     private readonly handler: (claims: Claim[], stopping: AbortSignal) => unknown,
   ) {
     this.workerId = options.workerId || processName();
+    this.repeatWarning = new RepeatWarning(keeper);
     if (options.signal?.aborted) this.stop();
     onAbort(options.signal, this.stop);
     this.done = this.poll().finally(() => this.drain());
@@ -97,14 +76,15 @@ export class Worker {
 
   private async poll(): Promise<void> {
     const { signal } = this.stopping;
+    const { concurrency, batchSize } = this.options;
     while (!signal.aborted) {
-      const free = (this.options.concurrency ?? 1) - this.held.size;
-      if (free === 0) {
+      const free = concurrency - this.held.size;
+      if (free < (batchSize ?? 1)) {
         await this.released();
         continue;
       }
       const started = now();
-      const batches = await this.claim(Math.min(free, MAX_BATCH)).catch((error) => {
+      const batches = await this.claim(batchSize ?? Math.min(free, MAX_BATCH)).catch((error) => {
         if (!(error instanceof RpcError && (error.transient || error.code === 'INTERNAL'))) throw error;
         this.keeper.report(`claiming work from pool "${this.options.pool}" failed`, error);
         return [];
@@ -129,6 +109,8 @@ export class Worker {
     const batches = new Map<number | Lease, Batch>();
     const leases = claims.map(({ permit, batch, dueAt, ...entry }) => {
       const lease = new Lease(permit!, sent, shedding);
+      lease.resultDecides = this.options.resultDecides;
+      lease.onRepeat = () => this.repeatWarning.log(entry.key);
       const members = batches.get(batch) ?? [];
       members.push({ lease, claim: Object.assign(lease.permit, entry, { dueAt: dueAt!, cost: entry.cost || 1 }) });
       batches.set(batch || lease, members);
@@ -141,21 +123,24 @@ export class Worker {
   private async handle(batch: Batch): Promise<void> {
     const { signal } = this.stopping;
     const leases = batch.map(({ lease }) => lease);
-    const { key, attempt } = batch[0].claim;
     leases.forEach((lease) => this.held.add(lease));
     try {
       if (signal.aborted || !leases.every((lease) => lease.usable)) {
         await Promise.all(leases.map((lease) => this.keeper.release(lease, { outcome: 'NOT_STARTED' })));
       } else {
-        await this.keeper.hold(leases, () => this.invoke(batch));
+        await this.keeper.hold(leases, () => new Promise((resolve, reject) => void this.invoke(batch, reject).then(resolve, reject)));
       }
     } catch (error) {
-      const { outcome } = outcomeOf(error);
-      if (outcome === 'FAILED' || outcome === 'DEAD') this.keeper.report(`attempt ${attempt} of "${key}" failed`, error);
+      this.reportFailure(batch[0].claim, error);
     } finally {
       this.handling.delete(batch);
       this.vacate(batch);
     }
+  }
+
+  private reportFailure({ key, attempt }: Claim, error: unknown): void {
+    const { outcome } = outcomeOf(error);
+    if (outcome === 'FAILED' || outcome === 'DEAD') this.keeper.report(`attempt ${attempt} of "${key}" failed`, error);
   }
 
   private vacate(batch: Batch): void {
@@ -163,15 +148,19 @@ export class Worker {
     this.onRelease();
   }
 
-  /** Calls the handler, and abandons it if it is hung. Its claims are renewed all the same. */
-  private async invoke(batch: Batch): Promise<unknown> {
+  /** Calls the handler, and abandons it if it is hung. Its claims are renewed until it returns, or until `giveUp`. */
+  private async invoke(batch: Batch, giveUp: (error: Hung) => void): Promise<unknown> {
     let timer: NodeJS.Timeout | undefined;
     const onGrace = (cause: LeaseLost) => {
-      timer ??= setTimeout(() => this.abandon(batch, cause), GRACE_MS);
+      timer ??= setTimeout(() => this.abandon(batch, cause, giveUp), GRACE_MS);
     };
     batch.forEach(({ lease }) => (lease.onGrace = onGrace));
     try {
       return await this.handler(batch.map(({ claim }) => claim), this.stopping.signal);
+    } catch (error) {
+      if (!(this.options.batch && error instanceof BatchError)) throw error;
+      this.failByKey(batch, error);
+      return undefined;
     } finally {
       batch.forEach(({ lease }) => (lease.onGrace = undefined));
       clearTimeout(timer);
@@ -179,16 +168,29 @@ export class Worker {
     }
   }
 
-  private abandon(batch: Batch, cause: LeaseLost): void {
+  private failByKey(batch: Batch, { errors }: BatchError): void {
+    for (const [key, error] of errors) {
+      const job = batch.find(({ claim }) => claim.key === key);
+      if (job) {
+        job.lease.ownOutcome = outcomeOf(error);
+        this.reportFailure(job.claim, error);
+      } else {
+        this.keeper.report(`a BatchError names "${key}", which is not in its batch; use the claim's key`, error);
+      }
+    }
+  }
+
+  private abandon(batch: Batch, cause: LeaseLost, giveUp: (error: Hung) => void): void {
     const { key, attempt } = batch[0].claim;
     this.keeper.report(`attempt ${attempt} of "${key}" still runs after a request to stop (${cause.reason})`, cause);
-    const { pool, concurrency = 1 } = this.options;
+    const { pool, concurrency, retryHung } = this.options;
     if (this.hung.add(batch).size >= HUNG_PER_SLOT * concurrency) {
       this.failure ??= new AdmitError(`the worker of pool "${pool}" stopped: too many handlers are hung (${this.hung.size}); ` +
         "restart the process, and pass the claim's signal to the handler's calls");
       this.stop();
     }
-    this.vacate(batch);
+    if (retryHung) giveUp(new Hung()); // the release frees its places, so a drain waits for that
+    else this.vacate(batch);
   }
 
   private async drain(): Promise<void> {

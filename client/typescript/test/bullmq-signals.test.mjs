@@ -1,7 +1,7 @@
 // The table of BullMQ's features in the guide, as a caller sees it.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Dead, NothingFound, Throttled } from '@admitd/client';
 import { AddBulkError } from '@admitd/client/bullmq';
@@ -212,4 +212,26 @@ test('an option that cannot be honoured is refused, with the alternative', { ski
     await assert.rejects(fair.add('send', { to: 'a@' }, { tenant, ...options }), message);
   }
   assert.deepEqual(await payloads(), []);
+});
+
+describe('a processor that reaches max_hold', { skip, concurrency: true }, () => {
+  const returns = ({ signal }) => once(signal, 'abort');
+  for (const [options, firstRun, lastAttempt, warnings] of [
+    [{}, returns, 2, 1],
+    [{ resultDecides: true }, returns, 1, 0],
+    [{ retryHung: true }, () => new Promise(() => {}), 2, 0],
+  ]) {
+    test(JSON.stringify(options), async (t) => {
+      const { fair, serve, told, errors } = await setUp(t);
+      await assert.rejects(fair.dispatch({ retryHung: true }), /unknown option "retryHung"/);
+      serve(async (job, claim) => {
+        if (claim.attempt === 1) await firstRun(claim);
+        return claim.attempt;
+      }, options);
+      void fair.dispatch(2);
+      await fair.add('send', {}, { tenant, jobId: 'job', maxHoldMs: 3000 });
+      await until(() => told.callers.job);
+      assert.deepEqual([told.callers.job, errors.filter((error) => error.includes('resultDecides')).length], [[lastAttempt], warnings]);
+    });
+  }
 });

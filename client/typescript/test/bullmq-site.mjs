@@ -35,9 +35,9 @@ export async function setUp(t, defaultJobOptions, clientOptions) {
     await Promise.all([queue.close(), queueEvents.close()]);
     redis.disconnect();
   });
-  function serve(processor) {
+  function serve(processor, options) {
     const limiter = { max: 1e6, duration: 100 };
-    const worker = new bullmq.Worker(name, fair.processor(processor), { connection, concurrency: 4, stalledInterval: 500, limiter });
+    const worker = new bullmq.Worker(name, fair.processor(processor, options), { connection, concurrency: 4, stalledInterval: 500, limiter });
     worker.on('completed', (job, result) => tell('callbacks', job.id, result));
     worker.on('failed', (job, error) => tell('callbacks', job.id, `failed: ${error.message}`));
     workers.push(worker);

@@ -86,3 +86,18 @@ test('a late cost with a wrong meter is reported', async () => {
   await keeper.lateCosts.flush();
   assert.match(errors.join(), /cannot affect one of \["typo"\]/);
 });
+
+test('reporting one name keeps the others, before and after the release', async () => {
+  const { keeper, lease, releases } = setUp();
+  const { setActualCosts, setObserved } = lease.permit;
+  await keeper.hold([lease], () => {
+    for (const report of [setActualCosts, setObserved]) {
+      report({ input: 100, output: 1 });
+      report({ output: 50 });
+      assert.throws(() => report({ ...Array(31).fill(1) }), /together must be an object of at most 32 names/);
+    }
+  });
+  setActualCosts({ output: 60 });
+  await keeper.lateCosts.flush();
+  assert.deepEqual([releases[0].observed, ...releases.map((r) => r.actualCosts)], [50, 50, 60].map((output) => ({ input: 100, output })));
+});

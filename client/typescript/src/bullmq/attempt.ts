@@ -2,7 +2,9 @@
 import type { Job } from 'bullmq';
 import { AdmitError, Dead, type LeaseLost, NothingFound, NotStarted, Throttled } from '../errors';
 import { GRACE_MS, Lease } from '../lease';
+import { Hung, type RepeatWarning } from '../outcome';
 import { now } from '../time';
+import type { HandlerOptions } from '../work-options';
 import type { Claim } from '../worker';
 import type { Envelope } from './dispatch';
 import type { Jobs } from './jobs';
@@ -15,16 +17,20 @@ const isNamed = (error: unknown, ...names: string[]) => names.includes((error as
 /** If the worker stops while it withdraws a job, another withdraws it after this long. */
 const WITHDRAW_AGAIN_MS = 10_000;
 
+type Settings = HandlerOptions & { repeatWarning: RepeatWarning };
+
 class OrderedJobMoved extends AdmitError {}
 
 /** Runs a job. Only its success and its last failure reach BullMQ; after anything else, it leaves without an event. */
-export async function runJob<T>(jobs: Jobs, job: Job, token: string | undefined, process: (claim: Claim) => T): Promise<Awaited<T> | undefined> {
+export async function runJob<T>(
+  jobs: Jobs, settings: Settings, job: Job, token: string | undefined, process: (claim: Claim) => T,
+): Promise<Awaited<T> | undefined> {
   const { claim, ticket, dead, data }: Envelope = job.data;
   if (!claim?.token && !dead) throw new AdmitError(`job ${job.id} has no claim; add it with FairQueue.add`);
   job.data = data;
   if (!claim) throw new Dead(dead);
   const moveToDelayed = job.moveToDelayed.bind(job);
-  const attempt = new Attempt(jobs, job, claim);
+  const attempt = new Attempt(jobs, settings, job, claim);
   const running = attempt.run(ticket, process).catch((error) => {
     jobs.client.keeper.report(`attempt ${claim.attempt} of "${claim.key}" failed`, error);
     return undefined;
@@ -46,9 +52,13 @@ class Attempt {
   /** When the processor asked to run again. */
   private againAt?: Date;
   private lastFailure?: { error: unknown };
+  /** Releases the claim without waiting for the processor. */
+  private giveUp?: (error: Hung) => void;
 
-  constructor(private readonly jobs: Jobs, private readonly job: Job, claim: NonNullable<Envelope['claim']>) {
+  constructor(private readonly jobs: Jobs, private readonly settings: Settings, private readonly job: Job, claim: NonNullable<Envelope['claim']>) {
     this.lease = new Lease(claim, now());
+    this.lease.resultDecides = settings.resultDecides;
+    this.lease.onRepeat = () => settings.repeatWarning.log(claim.key);
     this.claim = Object.assign(this.lease.permit, claim, { dueAt: new Date(claim.dueAt) });
   }
 
@@ -61,8 +71,11 @@ class Attempt {
     if (!this.lease.usable || !this.payload || (ticket && !(await store.take(this.claim)))) return undefined;
     this.adaptJob();
     try {
-      const { value, results } = await keeper.hold([this.lease], () => this.work(process));
-      if (this.againAt || results[0] === 'CANCELLED' || (this.lease.stopped as LeaseLost | undefined)?.cancelled) return undefined;
+      const { value, results } = await keeper.hold([this.lease], () => new Promise<Awaited<T> | undefined>((resolve, reject) => {
+        this.giveUp = reject;
+        this.work(process).then(resolve, reject);
+      }));
+      if (this.againAt || results[0] === 'CANCELLED' || this.lease.cancelled) return undefined;
       // Without a release the claim expires, and the job must then neither run again nor fail.
       const left = results[0] ? undefined : this.payload.with({ done: true });
       const swap = (from: Payload, to?: Payload) => store.swap(from, to).catch((error) => keeper.report('a payload is left for the sweep', error));
@@ -121,7 +134,7 @@ class Attempt {
   }
 
   /**
-   * Stops waiting for a hung processor, which frees its place in BullMQ. Its claim is still renewed and released.
+   * Stops waiting for a hung processor, which frees its place in BullMQ. Without retryHung, its claim is still renewed.
    * A claim that has ended gets no grace period, because BullMQ cannot take the next attempt while this one has its ID.
    */
   unlessHung<T>(running: Promise<T>): Promise<T | undefined> {
@@ -131,6 +144,7 @@ class Attempt {
       const abandon = (cause: LeaseLost) => {
         if (lease.released) return;
         jobs.client.keeper.report(`attempt ${claim.attempt} of "${claim.key}" still runs after a request to stop (${cause.reason})`, cause);
+        if (this.settings.retryHung) this.giveUp?.(new Hung());
         resolve(undefined);
       };
       lease.onGrace = (cause) => (timer = setTimeout(abandon, lease.state === 'lost' || lease.expiresAtHold ? 0 : GRACE_MS, cause));

@@ -6,6 +6,7 @@ import { ATTEMPT_MS } from '../connection';
 import { AdmitError, RpcError, ShedError } from '../errors';
 import type { Keeper } from '../keeper';
 import type { Lease } from '../lease';
+import { RequestLog } from '../request-log';
 import type { Acquirer } from '../wait/acquirer';
 import type { Options } from '../wait/acquisition';
 import { type Denied, explain, type Refusal } from './explain';
@@ -14,7 +15,6 @@ import { Hold, type HoldSettings } from './hold';
 import { checkSettings, type Description, EXEMPT, type MiddlewareOptions, type RequestOptions, toPermitOptions } from './options';
 import { Breaker, type Stats } from './outage';
 import type { Refusals } from './refusals';
-import { RequestLog } from './request-log';
 import { Silence, SilenceWatch } from './silence';
 import type { Stacked } from './stacked';
 

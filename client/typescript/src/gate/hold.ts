@@ -1,7 +1,8 @@
 import { offAbort, onAbort } from '../abort';
 import { AdmitError, NotStarted } from '../errors';
-import { type Keeper, outcomeOf } from '../keeper';
+import type { Keeper } from '../keeper';
 import type { Lease, Permit } from '../lease';
+import { outcomeOf } from '../outcome';
 
 /** How long a permit is kept for a response that nobody waits for. */
 export const ABANDONED_MS = 60_000;

@@ -1,4 +1,7 @@
-import type { Keeper } from '../keeper';
+/** Receives the errors of one client that have no caller. */
+export interface Reporter {
+  report(message: string, cause?: unknown): void;
+}
 
 const LOG_INTERVAL_MS = 10_000;
 
@@ -7,8 +10,8 @@ const unwritten = new Set<RequestLog>();
 const flushAll = () => unwritten.forEach((log) => log.flush());
 
 /** Writes the last lines of a client that closes. */
-export function flushLogs(keeper: Keeper): void {
-  for (const log of unwritten) if (log.keeper === keeper) log.flush();
+export function flushLogs(reporter: Reporter): void {
+  for (const log of unwritten) if (log.reporter === reporter) log.flush();
 }
 
 /** Writes at most one line in ten seconds, with the latest cause. Every request is counted in some line. */
@@ -17,7 +20,7 @@ export class RequestLog {
   private cause?: Error;
   private quiet = false;
 
-  constructor(readonly keeper: Pick<Keeper, 'report'>, private readonly message: (requests: number) => string) {}
+  constructor(readonly reporter: Reporter, private readonly message: (requests: number) => string) {}
 
   add(cause?: Error): void {
     this.requests++;
@@ -32,7 +35,7 @@ export class RequestLog {
     this.requests = 0;
     unwritten.delete(this);
     if (unwritten.size === 0) process.off('exit', flushAll);
-    this.keeper.report(this.message(requests), this.cause);
+    this.reporter.report(this.message(requests), this.cause);
   }
 
   private startInterval(): void {

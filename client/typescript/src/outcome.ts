@@ -1,0 +1,49 @@
+// The outcome that a release reports. docs/reference/permits.md has the rules.
+import { AdmitError, Dead, NothingFound, NotStarted, Throttled } from './errors';
+import { typeName } from './failure';
+import type { StopReason } from './generated';
+import type { Lease, Outcome } from './lease';
+import type { Reporter } from './request-log';
+
+/** With retryHung, takes the place of the result of an abandoned handler. */
+export class Hung extends AdmitError {
+  constructor() {
+    super('the handler is hung, so retryHung gave up its claim');
+  }
+}
+
+export function outcomeOf(error: unknown): Outcome {
+  const failureCode = typeName(error);
+  if (error instanceof Throttled) return { outcome: 'THROTTLED', retryAfterMs: error.retryAfterMs, bucket: error.bucket, failureCode };
+  if (error instanceof NotStarted) return { outcome: 'NOT_STARTED', failureCode };
+  if (error instanceof NothingFound) return { outcome: 'DONE', result: 'MISS', failureCode };
+  if (error instanceof Hung) return { outcome: 'FAILED', stopReason: 'MAX_HOLD' };
+  return { outcome: error instanceof Dead ? 'DEAD' : 'FAILED', failureCode };
+}
+
+/**
+ * Applies setDone and requests to stop to what the work reported for a lease. Without resultDecides, work that
+ * has seen a request on any lease of its batch may have left something undone, so even its success counts as stopped.
+ */
+export function finalOutcome(lease: Lease, reported: Outcome, seenInBatch: StopReason | undefined): Outcome {
+  const { outcome, result, failureCode } = reported;
+  if (lease.done) return { outcome: 'DONE', result };
+  const stopReason = lease.resultDecides
+    ? outcome === 'FAILED' && lease.requestedStop
+    : (outcome === 'FAILED' || outcome === 'DONE') && seenInBatch;
+  return stopReason ? { outcome: 'FAILED', failureCode, stopReason } : reported;
+}
+
+/** Names resultDecides in the log, the first time that a worker repeats a job that returned success. */
+export class RepeatWarning {
+  private logged = false;
+
+  constructor(private readonly reporter: Reporter) {}
+
+  log(key: string): void {
+    if (this.logged) return;
+    this.logged = true;
+    this.reporter.report(`job "${key}" returned success after a request to stop, so it counts as unfinished and may run again; ` +
+      'set resultDecides: true, and throw when work is unfinished');
+  }
+}
