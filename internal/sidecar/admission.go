@@ -92,6 +92,7 @@ func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequ
 
 // Renew implements AdmissionServiceServer.
 func (a *admission) Renew(ctx context.Context, in *admitv1.RenewRequest) (resp *admitv1.RenewResponse, err error) {
+	a.table.beginRenew(in)
 	asking, end := a.up.during(ctx, 0)
 	defer end()
 	var asked time.Time
@@ -108,31 +109,27 @@ func (a *admission) Renew(ctx context.Context, in *admitv1.RenewRequest) (resp *
 
 // Release implements AdmissionServiceServer.
 func (a *admission) Release(ctx context.Context, in *admitv1.ReleaseRequest) (resp *admitv1.ReleaseResponse, err error) {
+	batch := a.table.beginReleases(ctx, in)
 	asking, end := a.up.during(ctx, 0)
 	defer end()
 	err = a.up.send(asking, 0, true, func(ctx context.Context, _ time.Duration) (err error) {
-		resp, err = a.up.client.Permits().Release(ctx, in)
+		resp, err = a.up.client.Permits().Release(ctx, batch[0].request)
 		return err
 	})
-	if err == nil {
-		a.table.forget(in.GetToken())
-	}
+	a.table.endDeliveries(batch, nil, err)
 	return resp, err
 }
 
 // BatchRelease implements AdmissionServiceServer.
 func (a *admission) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRequest) (resp *admitv1.BatchReleaseResponse, err error) {
+	batch := a.table.beginReleases(ctx, in.GetRequests()...)
 	asking, end := a.up.during(ctx, 0)
 	defer end()
 	err = a.up.send(asking, 0, true, func(ctx context.Context, _ time.Duration) (err error) {
-		resp, err = a.up.client.Admission().BatchRelease(ctx, in)
+		resp, err = a.up.client.Admission().BatchRelease(ctx, batchRequest(batch))
 		return err
 	})
-	for i, r := range resp.GetResults() {
-		if r.GetResponse() != nil && i < len(in.GetRequests()) {
-			a.table.forget(in.GetRequests()[i].GetToken())
-		}
-	}
+	a.table.endDeliveries(batch, resp.GetResults(), err)
 	trim.Response(resp)
 	return resp, err
 }

@@ -36,7 +36,7 @@ func reauthenticate(ctx context.Context, call func(context.Context) error) error
 func (t *table) denyRenewal(h *hold) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.holds[h.token] == h {
+	if t.renewable(h) {
 		t.lapse(h)
 	}
 }

@@ -10,7 +10,8 @@
 //     what else a worker may call is passed on as it is. Calls whose repetition has the
 //     effect of one are retried.
 //   - A permit is renewed for as long as its worker's connection is there, at most for
-//     a maximum lifetime.
+//     a maximum lifetime. One with a lock key outlasts a cancel and its max_hold.
+//   - A release ends the renewals, and is sent until the cluster responds (table_release.go).
 //   - What a worker holds whose connection has gone is given back after a grace time.
 //
 // A permit belongs to the connection that named it last, by being granted it, or by

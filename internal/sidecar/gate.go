@@ -36,13 +36,15 @@ type gate struct {
 	most    int64
 	waits   *waitlimit.Limiter
 	metrics *metrics
+	// onRefused gets each request that no handler will see.
+	onRefused func(ctx context.Context, req any)
 	// closing ends when new calls are refused, and cutting when calls in flight are aborted.
 	closing, cutting context.Context
 	close, cut       context.CancelFunc
 }
 
-func newGate(m *metrics) *gate {
-	g := &gate{most: maxCalls, waits: waitlimit.New(maxWaits), metrics: m}
+func newGate(m *metrics, onRefused func(context.Context, any)) *gate {
+	g := &gate{most: maxCalls, waits: waitlimit.New(maxWaits), metrics: m, onRefused: onRefused}
 	g.closing, g.close = context.WithCancel(context.Background())
 	g.cutting, g.cut = context.WithCancel(context.Background())
 	return g
@@ -60,6 +62,8 @@ func (g *gate) serve(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 	if err == nil {
 		resp, err = handler(placed(ctx), req)
 		leave()
+	} else {
+		g.onRefused(ctx, req)
 	}
 	if err != nil {
 		resp, err = nil, told(ctx, err, repeat.Safe(req))

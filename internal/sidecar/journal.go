@@ -12,11 +12,13 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 const (
 	journalName = "permits.jsonl"
-	// maxJournalLine is far above the size of any record.
+	// maxJournalLine is above the size of any valid record.
 	maxJournalLine = 64 << 10
 	// journalSlack is how many records the file may have beyond two per permit.
 	journalSlack = 10_000
@@ -34,9 +36,12 @@ type record struct {
 	// Recovered is the first restart since the worker last used the permit.
 	Recovered     time.Time `json:"recovered,omitzero"`
 	UntilReleased bool      `json:"until_released,omitzero"`
+	KeepLock      bool      `json:"keep_lock,omitzero"`
+	// Release is an encoded ReleaseRequest to deliver. Its record is also Deleted, so that 0.3.0 does not renew the permit.
+	Release []byte `json:"release,omitzero"`
 }
 
-// journal stores the permits that the next sidecar process must keep renewing. It is
+// journal stores the permits that the next sidecar process must renew or release. It is
 // never synced: a machine crash also ends the workers. The table's lock guards it, and a
 // nil journal stores nothing.
 type journal struct {
@@ -117,6 +122,8 @@ func (j *journal) load() error {
 func (j *journal) replay(line []byte) bool {
 	var r record
 	switch err := json.Unmarshal(line, &r); {
+	case err == nil && len(r.Release) > 0:
+		j.live[r.Token] = r
 	case err == nil && r.Deleted:
 		delete(j.live, r.Token)
 	case err == nil && r.Token != "" && r.TTL > 0:
@@ -160,7 +167,18 @@ func (j *journal) put(r record) {
 	j.flush()
 }
 
-// delete removes a record at the next flush. Recovering an ended permit is harmless.
+// putRelease replaces a permit's record with its release, at the next flush.
+func (j *journal) putRelease(release *admitv1.ReleaseRequest) {
+	if j == nil {
+		return
+	}
+	r := record{Token: release.GetToken(), Deleted: true}
+	r.Release, _ = release.MarshalVT() // it was decoded, so it can be encoded
+	j.live[r.Token] = r
+	j.append(r)
+}
+
+// delete removes a record at the next flush. Recovering an ended permit, or repeating a release, is harmless.
 func (j *journal) delete(token string) {
 	if j == nil {
 		return

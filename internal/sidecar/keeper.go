@@ -19,8 +19,8 @@ const (
 	giveBackAgain  = time.Second
 )
 
-// keeper renews workers' permits and releases abandoned ones. Each task has its own goroutine,
-// and batches its calls.
+// keeper renews workers' permits, releases abandoned ones and delivers unanswered releases.
+// Each task has its own goroutine, and batches its calls.
 type keeper struct {
 	client  *client.Client
 	table   *table
@@ -41,17 +41,17 @@ func (k *keeper) start() {
 	k.running.Go(func() { k.follow(&k.table.ends, false, k.end) })
 }
 
-// close ends the renewing, and gives back what is left of workers that had gone.
+// close ends the renewing, and makes a last attempt at each delivery.
 func (k *keeper) close(ctx context.Context) {
 	k.stop()
 	k.running.Wait()
 	for {
-		left := k.table.orphans(maxItems)
+		left := k.table.lastDeliveries(maxItems)
 		if len(left) == 0 {
 			return
 		}
 		if !k.giveBack(ctx, left) {
-			k.log.Warn("leaving the permits of disconnected workers to expire", "permits", len(left))
+			k.log.Warn("the cluster is unavailable: the permits of disconnected workers will expire, and unanswered releases need a restart with the same state_dir", "permits", len(left))
 			return
 		}
 	}
@@ -125,27 +125,52 @@ func (k *keeper) end(batch []*hold) {
 
 // giveBack releases permits. It says whether that was answered; if not they come up
 // again.
-func (k *keeper) giveBack(ctx context.Context, left []*hold) bool {
-	req := k.table.releases(left)
+func (k *keeper) giveBack(ctx context.Context, batch []delivery) bool {
+	req := batchRequest(batch)
+	if req.SizeVT() > maxReceiveBytes && len(batch) > 1 {
+		return k.giveBackHalves(ctx, batch)
+	}
 	ctx, cancel := context.WithTimeout(ctx, giveBackWithin)
 	defer cancel()
 	resp, err := k.client.Admission().BatchRelease(ctx, req)
-	if errinfo.OutOfScope(err) && len(left) > 1 {
-		first := k.giveBack(ctx, left[:len(left)/2])
-		return k.giveBack(ctx, left[len(left)/2:]) && first
+	if verdictOf(err) == rejected && len(batch) > 1 { // one bad item fails the whole call
+		return k.giveBackHalves(ctx, batch)
 	}
-	answered := err == nil || errinfo.OutOfScope(err)
+	answered := verdictOf(err) != unanswered
 	if !answered && k.ctx.Err() == nil {
-		k.log.Debug("releasing the permits of disconnected workers failed, trying again", "permits", len(left), "error", err)
+		k.log.Debug("releasing permits failed, trying again", "permits", len(batch), "error", err)
 	}
-	for i, h := range left {
-		result := errinfo.FailureLabel(err)
-		if err == nil && i < len(resp.GetResults()) {
-			result = errinfo.ReleaseLabel(resp.GetResults()[i])
+	for i, d := range batch {
+		var result *admitv1.BatchReleaseResult
+		if i < len(resp.GetResults()) {
+			result = resp.GetResults()[i]
 		}
-		outcome := outcomeName(req.GetRequests()[i].GetOutcome())
-		k.metrics.returns.WithLabelValues(outcome, result).Inc()
-		k.table.returned(h, answered)
+		k.report(d, result, err)
 	}
+	k.table.endDeliveries(batch, resp.GetResults(), err)
 	return answered
+}
+
+func (k *keeper) giveBackHalves(ctx context.Context, batch []delivery) bool {
+	first := k.giveBack(ctx, batch[:len(batch)/2])
+	second := k.giveBack(ctx, batch[len(batch)/2:])
+	return first && second
+}
+
+// report counts the release of an orphan. It logs the failure of a worker's own release, which that worker cannot see.
+func (k *keeper) report(d delivery, result *admitv1.BatchReleaseResult, err error) {
+	const failed = "a worker's delayed release failed, so its job may run again"
+	outcome := outcomeName(d.request.GetOutcome())
+	switch {
+	case d.orphaned && result == nil:
+		k.metrics.returns.WithLabelValues(outcome, errinfo.FailureLabel(err)).Inc()
+	case d.orphaned:
+		k.metrics.returns.WithLabelValues(outcome, errinfo.ReleaseLabel(result)).Inc()
+	case verdictOf(err) == rejected:
+		k.log.Warn(failed, "outcome", outcome, "error", err)
+	case result.GetError() != nil:
+		k.log.Warn(failed, "outcome", outcome, "error", result.GetError().GetMessage())
+	case result.GetResponse().GetResult() == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST:
+		k.log.Warn(failed, "outcome", outcome, "error", "the permit was lost")
+	}
 }

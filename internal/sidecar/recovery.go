@@ -6,6 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // openState opens the journal. A default directory that is unusable, as on a read-only
@@ -47,7 +51,7 @@ func (cfg Config) stateDir() (string, error) {
 	return filepath.Join(cache, "admit", "sidecar-"+host+"-"+port), nil
 }
 
-// restore resumes renewing the permits in j, and saves later ones there. It returns how
+// restore resumes renewing or releasing the permits in j, and saves later ones there. It returns how
 // many it found. It ignores MaxPermits, so that lowering the limit costs no locks.
 func (t *table) restore(j *journal) int {
 	t.mu.Lock()
@@ -56,8 +60,12 @@ func (t *table) restore(j *journal) int {
 	now := time.Now()
 	for _, r := range j.live {
 		h := t.hold(r.Token, &worker{holds: make(map[*hold]struct{}), pid: r.PID})
+		if len(r.Release) > 0 {
+			t.restoreRelease(h, r.Release)
+			continue
+		}
 		h.ttl, h.born, h.until, h.recovered = r.TTL, r.Born, now.Add(r.TTL), r.Recovered
-		h.untilReleased = r.UntilReleased
+		h.untilReleased, h.keepLock = r.UntilReleased, r.KeepLock
 		if h.recovered.IsZero() {
 			h.recovered = now
 			t.save(h)
@@ -67,10 +75,24 @@ func (t *table) restore(j *journal) int {
 	return len(j.live)
 }
 
-// save journals a hold, unless its worker has disconnected.
+func (t *table) restoreRelease(h *hold, encoded []byte) {
+	h.finished, h.release = true, &admitv1.ReleaseRequest{}
+	err := proto.Unmarshal(encoded, h.release)
+	if err != nil {
+		t.journal.log.Warn("skipping a damaged release", "file", t.journal.path(), "error", err)
+		t.drop(h)
+		return
+	}
+	t.ends.Set(h, time.Now())
+}
+
+// save journals a hold, unless its worker has disconnected or released it.
 func (t *table) save(h *hold) {
-	if !h.orphaned {
-		t.journal.put(record{Token: h.token, TTL: h.ttl, Born: h.born, PID: h.worker.pid, Recovered: h.recovered, UntilReleased: h.untilReleased})
+	if !h.orphaned && !h.finished {
+		t.journal.put(record{
+			Token: h.token, TTL: h.ttl, Born: h.born, PID: h.worker.pid, Recovered: h.recovered,
+			UntilReleased: h.untilReleased, KeepLock: h.keepLock,
+		})
 	}
 }
 

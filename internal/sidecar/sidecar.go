@@ -89,7 +89,8 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 		return nil, err
 	}
 	m := newMetrics(monitor)
-	s := &Server{gate: newGate(m), table: newTable(opts, m), limits: monitor}
+	s := &Server{table: newTable(opts, m), limits: monitor}
+	s.gate = newGate(m, s.table.deferReleases)
 	s.keeper = newKeeper(up, s.table, m, log)
 	workers := &connections{table: s.table}
 	s.grpc = grpc.NewServer(

@@ -63,6 +63,18 @@ func mayHaveEffect(err error) bool {
 	return false
 }
 
+// verdictOf classifies the error of a release. A rejected credential is no verdict on it, and may be replaced.
+func verdictOf(err error) verdict {
+	switch status.Code(err) {
+	case codes.OK:
+		return applied
+	case codes.InvalidArgument, codes.FailedPrecondition, codes.NotFound, codes.PermissionDenied:
+		return rejected
+	default:
+		return unanswered
+	}
+}
+
 // hasTime reports whether the worker's deadline is still over a second away, or unset. A
 // timeout then means that a node did not respond.
 func hasTime(ctx context.Context) bool {

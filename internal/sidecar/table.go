@@ -61,9 +61,14 @@ type hold struct {
 	undelivered bool
 	// refund sets each meter of an undelivered permit to 0. actual_cost does not settle them.
 	refund map[string]int64
-	// untilReleased says that its worker has renewed it with until_released, so the sidecar does too. Any other
-	// worker would never learn that it should stop, so its permit must end at a cancel or max_hold.
+	// untilReleased says that its worker has renewed it with until_released, so the sidecar does too.
 	untilReleased bool
+	// keepLock says that it has a lock key, which must outlast a cancel and max_hold because the work may still run.
+	keepLock bool
+	// finished says that its worker has sent a release, valid or not. The sidecar never renews it again.
+	finished bool
+	// release is that request until the cluster responds. Meanwhile only its delivery changes the hold.
+	release *admitv1.ReleaseRequest
 	// aged says that it is not renewed any more.
 	aged bool
 	// orphaned says that its worker has gone, or never came for it: it is given back at
@@ -122,6 +127,12 @@ func (p *places) take(ctx context.Context, permit *admitv1.Permit, costs map[str
 	w, known := workerOf(ctx), t.holds[permit.GetToken()] != nil
 	there := ctx.Err() == nil && !w.gone
 	h := t.hold(permit.GetToken(), w)
+	if h.finished { // a replay that raced with the release
+		return
+	}
+	if !known {
+		h.keepLock = permit.GetHasLock()
+	}
 	switch {
 	case there:
 		t.bind(h, w)
@@ -146,6 +157,22 @@ func zeroed(costs map[string]int64) map[string]int64 {
 	return zeros
 }
 
+// beginRenew lets the permits of a Renew without until_released end at a cancel or max_hold. SDKs before 0.3.0 renew
+// like that, and never release a permit that has reached its max_hold. The Renew counts even if it fails.
+func (t *table) beginRenew(in *admitv1.RenewRequest) {
+	if in.GetUntilReleased() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, token := range in.GetTokens() {
+		if h := t.holds[token]; h != nil && h.keepLock {
+			h.keepLock = false
+			t.save(h)
+		}
+	}
+}
+
 // renewed records the results of a worker's Renew. It starts tracking an unknown permit if there is room.
 func (t *table) renewed(ctx context.Context, in *admitv1.RenewRequest, results []*admitv1.RenewResult, asked time.Time) {
 	t.mu.Lock()
@@ -153,9 +180,12 @@ func (t *table) renewed(ctx context.Context, in *admitv1.RenewRequest, results [
 	w, tokens := workerOf(ctx), in.GetTokens()
 	for i, r := range results[:min(len(results), len(tokens))] {
 		known := t.holds[tokens[i]]
+		if known != nil && known.release != nil {
+			continue
+		}
 		switch r.GetResult() {
 		case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
-			if known == nil && len(t.holds)+t.reserved >= t.opts.MaxPermits {
+			if known == nil && t.full() {
 				t.metrics.refuse("permits", saturation.Permits)
 				continue
 			}
@@ -179,19 +209,18 @@ func (t *table) renewed(ctx context.Context, in *admitv1.RenewRequest, results [
 	}
 }
 
-// forget notes that a permit was released, or has ended.
-func (t *table) forget(token string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.drop(t.holds[token])
-}
+func (t *table) full() bool { return len(t.holds)+t.reserved >= t.opts.MaxPermits }
+
+// renewable reports whether a hold that was taken from renewals has not been released since.
+func (t *table) renewable(h *hold) bool { return t.holds[h.token] == h && !h.finished }
 
 // hold returns the hold on a permit; one that is new is the worker's.
 func (t *table) hold(token string, w *worker) *hold {
 	h := t.holds[token]
 	if h == nil {
 		t.lastID++
-		h = &hold{id: t.lastID, token: token, worker: w, born: time.Now()}
+		now := time.Now()
+		h = &hold{id: t.lastID, token: token, worker: w, born: now, until: now}
 		t.holds[token], w.holds[h] = h, struct{}{}
 	}
 	return h
@@ -216,11 +245,11 @@ type term interface {
 }
 
 // extend gives a hold a time to live. It is renewed after half of it: a worker that renews
-// by itself, at a third as it should, goes before. At max_hold a renewal would gain nothing.
+// by itself, at a third as it should, goes before. At max_hold only a lock is renewed.
 func (t *table) extend(h *hold, given term, asked time.Time) {
 	ttl := given.GetExpiresIn().AsDuration()
 	h.ttl, h.until = ttl, time.Now().Add(ttl)
-	if given.GetAtMaxHold() || t.aged(h) {
+	if h.finished || given.GetAtMaxHold() && !h.keepLock || t.aged(h) {
 		t.lapse(h)
 		return
 	}
@@ -286,7 +315,7 @@ func (t *table) leave(w *worker) {
 	w.gone = true
 	at := time.Now().Add(t.opts.Grace)
 	for h := range w.holds {
-		if !h.orphaned {
+		if !h.orphaned && h.release == nil {
 			t.orphan(h, at)
 		}
 	}

@@ -13,7 +13,8 @@ func (t *table) byUntilReleased(batch []*hold) map[bool][]*hold {
 	defer t.mu.Unlock()
 	parts := map[bool][]*hold{}
 	for _, h := range batch {
-		parts[h.untilReleased] = append(parts[h.untilReleased], h)
+		untilReleased := h.untilReleased || h.keepLock
+		parts[untilReleased] = append(parts[untilReleased], h)
 	}
 	return parts
 }
@@ -27,7 +28,7 @@ func (t *table) toRenew(batch *[]*hold) (tokens []string, shortest time.Duration
 	kept := (*batch)[:0]
 	for _, h := range *batch {
 		switch {
-		case t.holds[h.token] != h: // released since
+		case !t.renewable(h):
 		case t.aged(h), t.abandoned(h):
 			t.lapse(h)
 		default:
@@ -45,7 +46,7 @@ func (t *table) settle(h *hold, r *admitv1.RenewResult, asked time.Time) string 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case t.holds[h.token] != h:
+	case !t.renewable(h):
 		return "released" // meanwhile
 	case r == nil:
 		if h.renewAt.IsZero() { // its worker has not done it meanwhile
@@ -67,15 +68,15 @@ func (t *table) settle(h *hold, r *admitv1.RenewResult, asked time.Time) string 
 }
 
 // toGiveBack returns those of a batch that are to be given back, and forgets the others.
-func (t *table) toGiveBack(batch []*hold) (left []*hold) {
+func (t *table) toGiveBack(batch []*hold) (left []delivery) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, h := range batch {
 		switch {
 		case t.holds[h.token] != h:
-		case h.orphaned:
+		case h.orphaned, h.release != nil:
 			t.renewals.Set(h, time.Time{})
-			left = append(left, h)
+			left = append(left, h.delivery())
 		default:
 			t.drop(h)
 		}
@@ -83,48 +84,19 @@ func (t *table) toGiveBack(batch []*hold) (left []*hold) {
 	return left
 }
 
-// orphans dequeues up to `most` holds of disconnected workers. It skips those that a worker
+// lastDeliveries dequeues up to `most` holds that are released or orphaned. It skips those that a worker
 // may still recover by retrying with its request_id.
-func (t *table) orphans(most int) (left []*hold) {
+func (t *table) lastDeliveries(most int) (left []delivery) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ends.All(func(h *hold) bool {
-		if h.orphaned && !(h.undelivered && h.endAt.After(time.Now())) {
-			left = append(left, h)
+		if h.release != nil || h.orphaned && !(h.undelivered && h.endAt.After(time.Now())) {
+			left = append(left, h.delivery())
 		}
 		return len(left) < most
 	})
-	for _, h := range left {
-		t.ends.Set(h, time.Time{})
+	for _, d := range left {
+		t.ends.Set(d.hold, time.Time{})
 	}
 	return left
-}
-
-// releases is how permits are given back whose workers have gone.
-func (t *table) releases(left []*hold) *admitv1.BatchReleaseRequest {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	req := &admitv1.BatchReleaseRequest{}
-	for _, h := range left {
-		r := &admitv1.ReleaseRequest{Token: h.token, Outcome: admitv1.Outcome_OUTCOME_FAILED}
-		if h.undelivered {
-			// Nobody knew of it, so nothing was done under it.
-			r.Outcome, r.ActualCost, r.ActualCosts = admitv1.Outcome_OUTCOME_NOT_STARTED, new(int64), h.refund
-		}
-		req.Requests = append(req.Requests, r)
-	}
-	return req
-}
-
-// returned drops a hold if its release succeeded, and otherwise schedules a retry.
-func (t *table) returned(h *hold, done bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch {
-	case t.holds[h.token] != h:
-	case done:
-		t.drop(h)
-	case h.orphaned: // its worker has not come back meanwhile
-		t.ends.Set(h, time.Now().Add(giveBackAgain))
-	}
 }

@@ -1,0 +1,153 @@
+package sidecar
+
+import (
+	"context"
+	"time"
+
+	"github.com/admitd/admit/internal/rpc/failurecode"
+	"github.com/admitd/admit/internal/saturation"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// maxReleaseBytes is above the size of any valid release, and fits into a line of the journal.
+	maxReleaseBytes = 32 << 10
+	// deliverAgain is the pause between deliveries. It is short, because the permit is no longer renewed.
+	deliverAgain = 200 * time.Millisecond
+)
+
+// delivery is a release on its way to the cluster.
+//
+// A worker sends its release once and moves on, so the sidecar owns it from the moment it arrives: renewals end, and the
+// request stays in the hold and the journal until the cluster responds. The worker's own call is the first attempt, and
+// the keeper makes the others.
+//
+// For example, a job finishes during an outage. Its DONE times out, its error handler sends FAILED, and its process
+// exits. The job is still DONE when the cluster is back: as on a node, the first release counts, unless it is amended.
+type delivery struct {
+	// hold is nil if the request is not kept: the table is full, or the request too large.
+	hold    *hold
+	request *admitv1.ReleaseRequest
+	// orphaned means that the sidecar wrote the request, for a worker that has gone.
+	orphaned bool
+}
+
+// verdict is the result of one attempt at a delivery.
+type verdict int
+
+const (
+	unanswered verdict = iota
+	applied
+	// rejected means that the same request would fail again.
+	rejected
+)
+
+// beginReleases takes over a worker's releases, and returns what to send for each. The caller must call endDeliveries.
+func (t *table) beginReleases(ctx context.Context, requests ...*admitv1.ReleaseRequest) []delivery {
+	for _, r := range requests {
+		r.FailureCode = failurecode.Clean(r.GetFailureCode())
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	batch := make([]delivery, len(requests))
+	for i, r := range requests {
+		batch[i] = t.beginRelease(workerOf(ctx), r)
+	}
+	t.journal.flush()
+	return batch
+}
+
+// beginRelease also tracks an unknown permit. One that has expired by the sidecar's clock may be live after an outage.
+func (t *table) beginRelease(w *worker, r *admitv1.ReleaseRequest) delivery {
+	if t.holds[r.GetToken()] == nil && t.full() {
+		t.metrics.limits.Reached(saturation.Permits)
+		return delivery{request: r}
+	}
+	if r.SizeVT() > maxReleaseBytes {
+		if h := t.holds[r.GetToken()]; h != nil && h.release == nil {
+			t.leaveToExpire(h)
+		}
+		return delivery{request: r}
+	}
+	h := t.hold(r.GetToken(), w)
+	t.bind(h, w)
+	t.renewals.Set(h, time.Time{})
+	t.ends.Set(h, time.Time{})
+	if h.release == nil || r.GetAmend() {
+		h.finished, h.release = true, r
+		t.journal.putRelease(r)
+	}
+	return delivery{hold: h, request: h.release}
+}
+
+// deferReleases leaves the releases in a call that the gate has refused to the keeper.
+func (t *table) deferReleases(ctx context.Context, call any) {
+	switch in := call.(type) {
+	case *admitv1.ReleaseRequest:
+		t.endDeliveries(t.beginReleases(ctx, in), nil, errManyCalls)
+	case *admitv1.BatchReleaseRequest:
+		t.endDeliveries(t.beginReleases(ctx, in.GetRequests()...), nil, errManyCalls)
+	}
+}
+
+// endDeliveries records the result of a call that carried batch. A single Release has no results.
+func (t *table) endDeliveries(batch []delivery, results []*admitv1.BatchReleaseResult, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	call := verdictOf(err)
+	for i, d := range batch {
+		if i < len(results) && results[i].GetError() != nil {
+			t.endDelivery(d, rejected)
+		} else {
+			t.endDelivery(d, call)
+		}
+	}
+}
+
+func (t *table) endDelivery(d delivery, v verdict) {
+	h := d.hold
+	if h == nil || t.holds[h.token] != h {
+		return
+	}
+	switch {
+	case h.release != nil && h.release != d.request: // a later release has its own delivery
+	case v == applied, v == rejected && d.orphaned:
+		t.drop(h)
+	case v == rejected:
+		t.leaveToExpire(h)
+	case h.release != nil:
+		t.ends.Set(h, time.Now().Add(deliverAgain))
+	case h.orphaned: // its worker has not come back meanwhile
+		t.ends.Set(h, time.Now().Add(giveBackAgain))
+	}
+}
+
+// leaveToExpire gives up a release that is invalid. The hold stays for the permit's remaining time, so that a late Renew
+// does not restart the renewals. The worker can still send a corrected release.
+func (t *table) leaveToExpire(h *hold) {
+	h.finished, h.release = true, nil
+	t.lapse(h)
+	t.journal.delete(h.token)
+	t.journal.flush()
+}
+
+// delivery returns the release to send for a hold that is released or orphaned.
+func (h *hold) delivery() delivery {
+	if h.release != nil {
+		return delivery{hold: h, request: h.release}
+	}
+	r := &admitv1.ReleaseRequest{Token: h.token, Outcome: admitv1.Outcome_OUTCOME_FAILED}
+	if h.undelivered {
+		// Nobody knew of it, so nothing was done under it.
+		r.Outcome, r.ActualCost, r.ActualCosts = admitv1.Outcome_OUTCOME_NOT_STARTED, new(int64), h.refund
+	}
+	return delivery{hold: h, request: r, orphaned: true}
+}
+
+func batchRequest(batch []delivery) *admitv1.BatchReleaseRequest {
+	req := &admitv1.BatchReleaseRequest{}
+	for _, d := range batch {
+		req.Requests = append(req.Requests, d.request)
+	}
+	return req
+}
