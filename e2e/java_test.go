@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/e2e/harness"
 	"github.com/admitd/admit/internal/dev/mark"
@@ -23,4 +24,27 @@ func TestJavaExample(t *testing.T) {
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), strings.Join(example.want, "\n")) {
 		t.Errorf("%s: %v\n%s\nwant %q", example.text, err, out, example.want)
 	}
+	t.Run("worker", testJavaWorker) // it uses the same build
+}
+
+func testJavaWorker(t *testing.T) {
+	cluster := harness.StartCluster(t, harness.Folder(t), members)
+	jobs := newSleepJobs(t, cluster.Dial(), 15*time.Second)
+	first := cluster.Leader()
+	leader, survivor, third := cluster.Nodes[first], cluster.Nodes[(first+1)%members], cluster.Nodes[(first+2)%members]
+	page := blocks(readPage(t, "docs/guides/grpc.md"))[1].commands(t)
+	leader.Admitctl(strings.Fields(page[0].text)[1:]...)
+	jobs.startWorker(harness.Root(t), page[1].text, leader.Addr()+","+survivor.Addr()+","+third.Addr())
+	jobs.awaitOutput(strings.Join(page[1].want, "\n"))
+	jobs.start("bad")
+
+	jobs.start("3600")
+	leader.Admitctl("due", "cancel", "email", "--tenant", "acme", "--key", "3600")
+	jobs.awaitOutput("job 3600: OUTCOME_FAILED LEASE_RESULT_CANCELLED")
+
+	jobs.start("16") // longer than the TTL
+	leader.Kill()
+	jobs.awaitOutput("job 16: OUTCOME_DONE LEASE_RESULT_RELEASED")
+	jobs.awaitOutput("job 16: started")
+	jobs.wantOnlyDeadLetter(survivor, "NumberFormatException")
 }

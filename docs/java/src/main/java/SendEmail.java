@@ -5,13 +5,14 @@ import admit.v1.AdmissionServiceOuterClass.AcquireRequest;
 import admit.v1.AdmissionServiceOuterClass.ReleaseRequest;
 import admit.v1.PermitOuterClass.Outcome;
 import com.google.protobuf.Duration;
-import io.grpc.ManagedChannelBuilder;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
 import java.util.UUID;
 
 public class SendEmail {
   public static void main(String[] args) {
     var address = System.getenv().getOrDefault("ADMIT_ADDR", "127.0.0.1:7420");
-    var channel = ManagedChannelBuilder.forTarget(address).usePlaintext()
+    var channel = Grpc.newChannelBuilder(address, InsecureChannelCredentials.create())
         .keepAliveTime(15, SECONDS).keepAliveTimeout(5, SECONDS).build();
     try {
       send(AdmissionServiceGrpc.newBlockingStub(channel));
