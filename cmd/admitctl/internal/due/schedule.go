@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -252,6 +253,10 @@ func (a *app) printScheduled(all *admitv1.ScheduleResponse) error {
 		if r.GetReplayed() {
 			replayed++
 		}
+	}
+	if slices.ContainsFunc(all.GetResults(), func(r *admitv1.ScheduleResult) bool { return r.GetReason() == admitv1.Reason_REASON_QUEUE_FULL }) {
+		a.Say("the queue is full: let it drain, or raise limits.entries_per_tenant or limits.entries in the pool's policy; " +
+			"lanes below the highest can use 90%% of each, and admitctl health shows their use")
 	}
 	err := a.Print(all, func(w io.Writer) {
 		var parts []string
