@@ -1,0 +1,179 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// TestCampaign runs the campaign guide's policy and workers on three nodes, through 429s, unsubscribes, a deploy and the
+// leader's crash. Each of the last three hits a batch that the provider has delivered but not yet acknowledged, where
+// a wrong retry sends emails twice. With -full-size it sends a million, at five times the page's rate.
+func TestCampaign(t *testing.T) {
+	t.Parallel()
+	for _, language := range []string{"python", "typescript", "go"} {
+		t.Run(language, func(t *testing.T) {
+			t.Parallel()
+			runCampaign(t, newCampaign(t, language))
+		})
+	}
+}
+
+func runCampaign(t *testing.T, c *campaign) {
+	batches := c.emails / 100
+	atDeploy, atCrash := c.provider.hold(batches/10), c.provider.hold(batches/2)
+	c.schedule("globex", "news", 30) // an odd batch must not split the later ones
+	c.schedule("acme", "june", c.emails)
+	old := c.startWorker()
+	started := time.Now()
+	stopCodes := c.sendLoginCodes()
+	defer stopCodes()
+
+	inFlight := slices.DeleteFunc(atDeploy.await(t), func(key string) bool { return invalidRecipient(key) || busyRecipient(key) })
+	claimed := c.unsubscribe(inFlight[0])
+	if !claimed {
+		t.Fatalf("the provider has %s, but it is not claimed", inFlight[0])
+	}
+	for i := range size(5, 1000) {
+		key := fmt.Sprintf("june/%d", c.emails-100*i)
+		claimed := c.unsubscribe(key)
+		if claimed {
+			t.Fatalf("%s is claimed long before its turn", key)
+		}
+		c.want[key] = 0
+	}
+	next := c.startWorker()
+	var draining sync.WaitGroup
+	defer draining.Wait()
+	draining.Go(func() { old.Stop(time.Minute) })
+	// The worker learns of the cancel when it renews, after a third of the 30 s TTL.
+	time.AfterFunc(11*time.Second, func() { close(atDeploy.respond) })
+
+	atCrash.await(t)
+	leader := c.cluster.Nodes[c.cluster.Leader()]
+	c.reportMemory("before the crash")
+	leader.Kill()
+	t.Logf("killed the leader after %v", time.Since(started).Round(time.Second))
+	close(atCrash.respond)
+	leader.Launch()
+
+	c.awaitNoJobs("bulk")
+	harness.Figure(t, "sending took %v", time.Since(started).Round(time.Second))
+	stopCodes()
+	c.awaitNoJobs("urgent")
+	draining.Wait()
+	next.Stop(time.Minute)
+	c.reportMemory("at the end")
+	c.checkBooks()
+}
+
+type campaign struct {
+	t        *testing.T
+	cluster  *harness.Cluster
+	api      *client.Client
+	provider *batchProvider
+	command  []string
+	workers  []*exec.Cmd
+
+	emails, callsPerSecond int
+	// want is the number of emails that each recipient should get.
+	want map[string]int
+	// codes has the time before each login code was scheduled, and the provider's batches after that.
+	codes map[string]campaignMoment
+}
+
+func newCampaign(t *testing.T, language string) *campaign {
+	dir := harness.Folder(t)
+	c := &campaign{
+		t: t, cluster: harness.StartCluster(t, dir, 3), provider: startBatchProvider(t, size(25, 500)), command: campaignWorker(t, language, dir),
+		emails: size(6000, 1_000_000), callsPerSecond: size(10, 50), want: map[string]int{}, codes: map[string]campaignMoment{},
+	}
+	c.api = c.cluster.Dial()
+	policy := strings.Replace(readPage(t, campaignExample+"/email.yaml"), "capacity: 10,", fmt.Sprintf("capacity: %d,", c.callsPerSecond), 1)
+	c.admitctl(policy, "policy", "apply", "-")
+	return c
+}
+
+func (c *campaign) admitctl(input string, args ...string) string {
+	c.t.Helper()
+	cmd := c.cluster.ClientCommand(harness.Binary(c.t, "admitctl"), args...)
+	cmd.Stdin = strings.NewReader(input)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		c.t.Fatalf("admitctl %v: %v\n%.2000s", args, err, out)
+	}
+	return string(out)
+}
+
+func (c *campaign) schedule(tenant, group string, emails int) {
+	var file strings.Builder
+	for i := range emails {
+		key := fmt.Sprintf("%s/%d", group, i+1)
+		fmt.Fprintf(&file, "{\"key\": %q}\n", key)
+		c.want[key] = 1
+	}
+	started := time.Now()
+	c.admitctl(file.String(), "due", "schedule", "email", "-f", "-", "--tenant", tenant, "--category", "newsletter", "--group", group, "--dedupe")
+	harness.Figure(c.t, "scheduling %d jobs took %v", emails, time.Since(started).Round(time.Millisecond))
+}
+
+func (c *campaign) startWorker() *harness.Process {
+	cmd := c.cluster.ClientCommand(c.command[0], c.command[1:]...)
+	cmd.Env = append(cmd.Env, "PROVIDER_URL="+c.provider.url)
+	c.workers = append(c.workers, cmd)
+	worker := c.cluster.StartClient(fmt.Sprintf("worker-%d", len(c.workers)), cmd)
+	harness.WaitFor(c.t, time.Minute, "the worker's first poll", func() bool {
+		resp, err := c.api.DueWork().ListWorkers(c.t.Context(), &admitv1.ListWorkersRequest{Pool: "email"})
+		return err == nil && len(resp.GetWorkers()) == len(c.workers)
+	})
+	return worker
+}
+
+func (c *campaign) unsubscribe(key string) (wasClaimed bool) {
+	resp, err := c.api.DueWork().Unschedule(c.t.Context(), &admitv1.UnscheduleRequest{Pool: "email", Tenant: "acme", Key: key})
+	if err != nil {
+		c.t.Fatalf("cancel %s: %v", key, err)
+	}
+	return resp.GetWasClaimed()
+}
+
+// sendLoginCodes schedules one a second, for the campaign's own tenant.
+func (c *campaign) sendLoginCodes() (stop func()) {
+	stopped := make(chan struct{})
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(time.Second):
+			}
+			asked := time.Now()
+			job := &admitv1.EntrySpec{Tenant: "acme", Key: fmt.Sprintf("login/%d/code", len(c.codes)), Category: "login-code"}
+			if _, err := c.api.Schedule(c.t.Context(), &admitv1.ScheduleRequest{Pool: "email", Entries: []*admitv1.EntrySpec{job}}); err != nil {
+				c.t.Errorf("schedule %s: %v", job.GetKey(), err)
+			}
+			c.codes[job.GetKey()] = campaignMoment{asked, c.provider.now().batches}
+		}
+	})
+	return sync.OnceFunc(func() {
+		close(stopped)
+		sending.Wait()
+	})
+}
+
+// awaitNoJobs waits until the lane has no queued or claimed job, so that no duplicate can follow.
+func (c *campaign) awaitNoJobs(lane string) {
+	harness.WaitFor(c.t, campaignPatience(), "the last job of lane "+lane, func() bool {
+		resp, err := c.api.DueWork().ListEntries(c.t.Context(), &admitv1.ListEntriesRequest{Pool: "email", Lane: lane, PageSize: 1})
+		return err == nil && len(resp.GetEntries()) == 0 && resp.GetNextPageToken() == ""
+	})
+}

@@ -1,0 +1,74 @@
+// Command bulk-email sends emails in batches.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/signal"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/admitd/admit/client"
+)
+
+func send(_ context.Context, batch []*client.Claim) error {
+	var keys []string
+	for _, job := range batch {
+		keys = append(keys, job.Key) // load each message by job.Tenant and job.Key
+	}
+	body, err := json.Marshal(keys)
+	if err != nil {
+		return err
+	}
+	provider := http.Client{Timeout: time.Minute}
+	resp, err := provider.Post(os.Getenv("PROVIDER_URL"), "application/json", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusTooManyRequests {
+		seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // with 0, admit chooses the delay
+		return client.Throttled{RetryAfter: time.Duration(seconds) * time.Second}
+	}
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("HTTP %d", resp.StatusCode)
+	}
+	var results map[string]string
+	if err := json.NewDecoder(resp.Body).Decode(&results); err != nil {
+		return err
+	}
+	failed := client.BatchError{}
+	for _, key := range keys {
+		if results[key] == "invalid" {
+			failed[key] = client.Dead{Err: errors.New("invalid address")}
+		} else if results[key] != "sent" {
+			failed[key] = fmt.Errorf("not sent: %s", results[key])
+		}
+	}
+	return failed // the other jobs are DONE
+}
+
+func main() {
+	c, err := client.DialEnv()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	w := client.Worker{
+		Client: c, Pool: "email", BatchHandler: send, Log: slog.Default(),
+		BatchSize: 100, Concurrency: 1000, ResultDecides: true, // 1,000 jobs at once
+	}
+	if err := w.Run(ctx); err != nil {
+		log.Fatal(err)
+	}
+}
