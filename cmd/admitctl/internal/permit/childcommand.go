@@ -78,8 +78,10 @@ func (c *child) command(ctx context.Context, env []string) *exec.Cmd {
 	cmd.Cancel = func() error { return killTree(cmd.Process) }
 	// What the command started may hold its output open for longer than it lives.
 	cmd.WaitDelay = time.Second
-	// Signals to our process group must not reach it. With only Setpgid, reading from the terminal would suspend it.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: c.graceful}
+	if c.graceful {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // signals to our process group must not reach it
+		cmd.Stdin = nil                                       // reading from the terminal would suspend it
+	}
 	return cmd
 }
 
@@ -99,9 +101,9 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 		c.Say("admitctl: %v", err)
 		return code, client.NotStarted{Err: exitFailure(code, err)}
 	}
-	defer c.watchdog.watch(cmd.Process)()
+	defer c.watchdog.watch(cmd.Process.Pid)()
 	if c.graceful {
-		wait := stopGracefully(ctx, cmd.Process)
+		wait := stopGracefully(ctx, cmd.Process, c.watchdog)
 		defer wait()
 	}
 	if c.overloadedAfter > 0 {

@@ -4,11 +4,8 @@ import (
 	"context"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
 	"time"
-
-	"github.com/prometheus/procfs"
 
 	"github.com/admitd/admit/internal/killswitch"
 )
@@ -16,39 +13,44 @@ import (
 // groupPoll is how often a stopping command's processes are checked. They are not our children, so we cannot wait for them.
 const groupPoll = 200 * time.Millisecond
 
-// stopGracefully sends SIGTERM to a command's process group when ctx ends, and SIGKILL when the kill switch trips.
+// stopGracefully sends SIGTERM to a command and its descendants when ctx ends, and SIGKILL when the kill switch trips.
 //
-// Call wait when the command has exited. After a SIGTERM it waits for the rest of the group: a shell dies at once, and
+// Call wait when the command has exited. After a SIGTERM it waits for the descendants: a shell dies at once, and
 // the program that it started must keep the permit while it cleans up.
-func stopGracefully(ctx context.Context, leader *os.Process) (wait func()) {
-	kill, ended := killswitch.Arm(ctx), make(chan struct{})
+func stopGracefully(ctx context.Context, leader *os.Process, w *watchdog) (wait func()) {
+	kill, exited, ended := killswitch.Arm(ctx), make(chan struct{}), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
-		_ = syscall.Kill(-leader.Pid, syscall.SIGTERM) // it may have ended
+		defer close(ended)
+		groups := groupsOf(leader, w)
+		groups.signal(syscall.SIGTERM)
 		select {
 		case <-kill:
-			killGroup(leader)
-		case <-ended:
+		case <-exited:
 		}
+		awaitGroups(groups, kill)
 	})
 	return func() {
-		defer close(ended)
+		close(exited)
 		signalled := !stop()
-		for signalled && groupRuns(leader.Pid) {
-			time.Sleep(groupPoll)
+		if signalled {
+			<-ended
 		}
 	}
 }
 
-// groupRuns reports whether a process group has a member. Zombies do not count, because a container may never reap them.
-func groupRuns(group int) bool {
-	if syscall.Kill(-group, 0) != nil {
-		return false
+func awaitGroups(groups *processGroups, kill <-chan struct{}) {
+	for {
+		groups.refresh()
+		if groups.empty() {
+			return
+		}
+		select {
+		case <-kill:
+			groups.signal(syscall.SIGKILL)
+		default:
+		}
+		time.Sleep(groupPoll)
 	}
-	all, err := procfs.AllProcs()
-	return err != nil || slices.ContainsFunc(all, func(p procfs.Proc) bool {
-		stat, err := p.Stat()
-		return err == nil && stat.PGRP == group && stat.State != "Z"
-	})
 }
 
 // ignoreRepeatedSIGTERM protects the drain. One SIGTERM to a process group arrives twice if a wrapper, such as

@@ -55,8 +55,7 @@ func (w *watchdog) warn(err error) {
 }
 
 // watch covers a command until ended is called.
-func (w *watchdog) watch(p *os.Process) (ended func()) {
-	pid := p.Pid
+func (w *watchdog) watch(pid int) (ended func()) {
 	w.send(pid)
 	return func() { w.send(-pid) }
 }

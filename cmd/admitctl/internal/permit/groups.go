@@ -1,0 +1,65 @@
+package permit
+
+import (
+	"os"
+	"syscall"
+
+	"github.com/prometheus/procfs"
+)
+
+// processGroups are the process groups of one command, each with the function that ends the watchdog's cover.
+//
+// The command leads the first group, and a descendant such as timeout can start another. Groups are tracked instead of
+// processes because an orphan stays in its group, but cannot be traced to its parent.
+type processGroups struct {
+	watchdog *watchdog
+	unwatch  map[int]func()
+}
+
+func groupsOf(leader *os.Process, w *watchdog) *processGroups {
+	g := &processGroups{watchdog: w, unwatch: map[int]func(){leader.Pid: func() {}}}
+	g.refresh()
+	return g
+}
+
+func (g *processGroups) empty() bool { return len(g.unwatch) == 0 }
+
+func (g *processGroups) signal(s syscall.Signal) {
+	for group := range g.unwatch {
+		_ = syscall.Kill(-group, s) // it may have ended
+	}
+}
+
+// refresh adds the groups that members have started, where /proc lists them, and drops those that have ended.
+func (g *processGroups) refresh() {
+	running, inUse := runningProcesses(), map[int]bool{}
+	for grown := true; grown; {
+		grown = false
+		for _, p := range running {
+			inUse[p.PGRP] = true
+			if p.PGRP == p.PID && g.unwatch[p.PGRP] == nil && g.unwatch[running[p.PPID].PGRP] != nil {
+				g.unwatch[p.PGRP] = g.watchdog.watch(p.PGRP)
+				grown = true
+			}
+		}
+	}
+	for group, unwatch := range g.unwatch {
+		if syscall.Kill(-group, 0) != nil || len(running) > 0 && !inUse[group] {
+			unwatch()
+			delete(g.unwatch, group)
+		}
+	}
+}
+
+// runningProcesses leaves out zombies, because a container may never reap them. It is empty without /proc.
+func runningProcesses() map[int]procfs.ProcStat {
+	running := map[int]procfs.ProcStat{}
+	all, _ := procfs.AllProcs()
+	for _, p := range all {
+		stat, err := p.Stat()
+		if err == nil && stat.State != "Z" {
+			running[p.PID] = stat
+		}
+	}
+	return running
+}
