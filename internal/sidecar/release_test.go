@@ -178,6 +178,22 @@ func TestAnInvalidReleaseHoldsUpNoOther(t *testing.T) {
 	})
 }
 
+func TestTheValidReleasesOfARejectedBatchAreDelivered(t *testing.T) {
+	onAMachine(t, Options{}, func(t *testing.T, m *machine) {
+		w := m.worker()
+		valid, corrected := w.acquire(t, work), w.acquire(t, work)
+		m.node.hook(failReleases(codes.InvalidArgument, "bad"))
+		_, err := w.BatchRelease(t.Context(), &admitv1.BatchReleaseRequest{Requests: []*admitv1.ReleaseRequest{{Token: valid}, {Token: "bad"}, {Token: corrected}}})
+		w.releaseOnce("unary", &admitv1.ReleaseRequest{Token: corrected, Outcome: outcomeFailed})
+		goes(time.Second)
+		wantEnded(t, m, valid, outcomeDone)
+		wantEnded(t, m, corrected, outcomeFailed)
+		if status.Code(err) != codes.InvalidArgument || len(m.held()) > 0 {
+			t.Errorf("got %v, and the sidecar holds %v", err, m.held())
+		}
+	})
+}
+
 func TestAnAmendInFlightSurvivesACrash(t *testing.T) {
 	amend := &admitv1.ReleaseRequest{Token: "p1", Amend: true, ActualCosts: claimCosts}
 	before, after := t.TempDir(), t.TempDir()

@@ -69,6 +69,8 @@ type hold struct {
 	finished bool
 	// release is that request until the cluster responds. Meanwhile only its delivery changes the hold.
 	release *admitv1.ReleaseRequest
+	// suspect says that its worker was told that the batch of release is invalid, so it may send a corrected one.
+	suspect bool
 	// aged says that it is not renewed any more.
 	aged bool
 	// orphaned says that its worker has gone, or never came for it: it is given back at

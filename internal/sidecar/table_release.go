@@ -40,6 +40,8 @@ const (
 	applied
 	// rejected means that the same request would fail again.
 	rejected
+	// batchRejected means that this or another request of its batch is invalid. The keeper finds out which.
+	batchRejected
 )
 
 // beginReleases takes over a worker's releases, and returns what to send for each. The caller must call endDeliveries.
@@ -73,8 +75,8 @@ func (t *table) beginRelease(w *worker, r *admitv1.ReleaseRequest) delivery {
 	t.bind(h, w)
 	t.renewals.Set(h, time.Time{})
 	t.ends.Set(h, time.Time{})
-	if h.release == nil || r.GetAmend() {
-		h.finished, h.release = true, r
+	if h.release == nil || h.suspect || r.GetAmend() {
+		h.finished, h.release, h.suspect = true, r, false
 		t.journal.putRelease(r)
 	}
 	return delivery{hold: h, request: h.release}
@@ -95,6 +97,9 @@ func (t *table) endDeliveries(batch []delivery, results []*admitv1.BatchReleaseR
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	call := verdictOf(err)
+	if call == rejected && len(batch) > 1 {
+		call = batchRejected
+	}
 	for i, d := range batch {
 		if i < len(results) && results[i].GetError() != nil {
 			t.endDelivery(d, rejected)
@@ -116,6 +121,7 @@ func (t *table) endDelivery(d delivery, v verdict) {
 	case v == rejected:
 		t.leaveToExpire(h)
 	case h.release != nil:
+		h.suspect = h.suspect || v == batchRejected
 		t.ends.Set(h, time.Now().Add(deliverAgain))
 	case h.orphaned: // its worker has not come back meanwhile
 		t.ends.Set(h, time.Now().Add(giveBackAgain))
