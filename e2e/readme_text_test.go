@@ -74,7 +74,8 @@ func readPage(t *testing.T, page string) string {
 
 // notFollowed names the section of a page whose blocks cannot be typed into the test's shell.
 var notFollowed = map[string]string{
-	"docs/operate/deployment.md": "Packaging", // needs Docker or root; e2e/deploy checks the files
+	"docs/operate/deployment.md": "Packaging",   // needs Docker or root; e2e/deploy checks the files
+	"docs/guides/sidecar.md":     "Ruby worker", // TestRubyWorker runs it
 }
 
 // followPage runs each block of a page as a subtest. It stops at the first failure,

@@ -14,8 +14,6 @@ import (
 	"github.com/admitd/admit/internal/dev/mark"
 )
 
-func init() { notFollowed["docs/guides/sidecar.md"] = "Ruby worker" }
-
 // TestRubyWorker runs the worker of the sidecar guide, with the guide's commands.
 func TestRubyWorker(t *testing.T) {
 	mark.Slow(t, "runs a job for longer than its TTL")

@@ -25,6 +25,7 @@ type fleet struct {
 	deployment
 	t       *testing.T
 	server  *harness.Node
+	sidecar string // its address
 	dir     string
 	workers map[string]*exec.Cmd // the latest of each pool
 }
@@ -35,9 +36,10 @@ func newFleet(t *testing.T, pools []string, settings string) *fleet {
 	harness.With("--grpc-addr", harness.FreeAddr(t))(f.server)
 	f.server.Restart()
 	f.deployment = deployment{node: f.server.Addr(), admin: f.server.Dial()}
+	f.sidecar = harness.StartSidecar(t, harness.Folder(t), []string{f.node}).Addr()
 	var policy []string
 	for _, pool := range pools {
-		policy = append(policy, "name: "+pool+", finished_jobs: {}, permit_ttl: "+fleetTTL.String()+", "+settings)
+		policy = append(policy, "name: "+pool+", lanes: [{name: bulk, batch: {size: 4}}], finished_jobs: {}, permit_ttl: "+fleetTTL.String()+", "+settings)
 		check(t, os.Mkdir(filepath.Join(f.dir, pool), 0o700))
 		f.touch(pool, "books")
 	}
@@ -53,24 +55,13 @@ func newFleet(t *testing.T, pools []string, settings string) *fleet {
 	return f
 }
 
-func workerCommand(t *testing.T, pool, dir string) []string {
-	switch pool {
-	case "go":
-		return append(sdks[pool](t), pool, dir)
-	case "typescript":
-		harness.BuildTypeScriptSDK(t)
-		return []string{"node", typescriptDir + "test/conformance-worker.mjs", pool, dir}
-	case "admitctl":
-		return []string{harness.Binary(t, "admitctl"), "work", pool, "--concurrency", "32", "--drain-timeout", "1s", "--",
-			"sh", "-c", `cd "$0"; echo start $ADMIT_KEY >>books; until test -e $ADMIT_KEY; do sleep 0.5; done`, dir}
-	}
-	return []string{harness.PythonSDK(t), pythonDir + "tests/conformance_worker.py", strings.Replace(pool, "python", "sync", 1), pool, dir}
-}
-
 func (f *fleet) startWorker(pool string) {
 	args := workerCommand(f.t, pool, filepath.Join(f.dir, pool))
 	cmd := exec.CommandContext(f.t.Context(), args[0], args[1:]...)
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = f.environ(f.node), f.t.Output(), hangLimit
+	if pool == "stubs-sidecar" {
+		cmd.Env = f.environ(f.sidecar)
+	}
 	check(f.t, cmd.Start())
 	f.t.Cleanup(func() { _ = cmd.Wait() }) // reaps the killed process
 	f.workers[pool] = cmd

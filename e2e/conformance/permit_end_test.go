@@ -1,10 +1,8 @@
 package conformance
 
 import (
-	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,7 +14,8 @@ import (
 )
 
 // permitEnd is what an event does to a running job that has one attempt. Its tenant has one slot. The job "next"
-// follows it in its order, and "other" needs only the slot.
+// follows it in its order, and "other" needs only the slot. In a pool with batches, "next" is instead in the job's batch,
+// and has finished before the event.
 type permitEnd struct {
 	event, handler string
 	// started lists the runs that have begun over a TTL after the event, before any run of the job may finish.
@@ -57,38 +56,59 @@ var permitEnds = []permitEnd{
 	{"freeze", "returns", allFree, "DEAD admit.expired", 1},
 }
 
+// forWorker applies the differences between the kinds of worker.
+func (row permitEnd) forWorker(pool string) (r trial, applies bool) {
+	r = trial{row, pool, "DONE"}
+	stops := row.handler == "returns" || row.handler == "throws"
+	switch {
+	case pool == "admitctl" && !stops: // a command that is killed cannot go on
+		return r, false
+	case pool == "admitctl-graceful" && row.event == "max_hold": // a hung command is killed
+		r.started, r.result = allFree, "DEAD admit.max_hold"
+	case pool == "stubs-sidecar" && stops && row.event != "deploy": // it never renews, so nothing else asks it to stop
+		return r, false
+	case pool == "stubs-sidecar" && row.event == "freeze": // the sidecar goes on renewing
+		r.started, r.result = allHeld, "DONE"
+	case pool == "go-batch" && stops && (row.event == "cancel" || row.event == "replace"): // its context is the whole batch's
+		return r, false
+	case takesBatches(pool):
+		if !strings.Contains(row.started, "next") {
+			r.started = strings.Join(slices.Sorted(strings.FieldsSeq(row.started+" next")), " ")
+		}
+		if row.event == "revoke" || row.event == "freeze" { // the batch has one permit to lose
+			r.nextResult = row.result
+		}
+	}
+	return r, true
+}
+
 var (
 	// fleetEvents hit every running job, so each has its own fleet. The other events share one.
 	fleetEvents = map[string]func(*fleet){"outage": (*fleet).outage, "deploy": (*fleet).deploy, "freeze": (*fleet).freeze}
 	jobEvents   = map[string]func(*fleet, string, *admitv1.EntrySpec){"cancel": (*fleet).cancel, "replace": (*fleet).replace, "revoke": (*fleet).revoke}
 )
 
-// TestPermitEnds runs its fleets at once, because they mostly wait.
+// TestPermitEnds runs one fleet at a time. Together they would starve each other's renewals on two cores.
 func TestPermitEnds(t *testing.T) {
 	mark.Slow(t, "waits for outages and time limits")
 	t.Parallel()
-	pools := append(slices.Sorted(maps.Keys(sdks)), "admitctl")
 	groups := map[string][]trial{}
 	for _, row := range permitEnds {
 		group := "jobs"
 		if fleetEvents[row.event] != nil {
 			group = row.event
 		}
-		for _, pool := range pools {
-			if pool != "admitctl" || row.handler == "returns" || row.handler == "throws" { // a command that is killed cannot go on
-				groups[group] = append(groups[group], trial{row, pool})
+		for _, pool := range workerKinds {
+			if r, applies := row.forWorker(pool); applies {
+				groups[group] = append(groups[group], r)
 			}
 		}
 	}
-	var running sync.WaitGroup
 	for name, trials := range groups {
-		running.Go(func() {
-			t.Run(name, func(t *testing.T) {
-				runTrials(newFleet(t, pools, "tenants: {defaults: {max_active: 1}}"), trials, fleetEvents[name])
-			})
+		t.Run(name, func(t *testing.T) {
+			runTrials(newFleet(t, workerKinds, "tenants: {defaults: {max_active: 1}}"), trials, fleetEvents[name])
 		})
 	}
-	running.Wait()
 }
 
 func runTrials(f *fleet, trials []trial, event func(*fleet)) {
@@ -122,8 +142,8 @@ func runTrials(f *fleet, trials []trial, event func(*fleet)) {
 	for _, r := range trials {
 		next := f.awaitResult(r.pool, r.tenant(), r.spec("next").Key)
 		result := f.awaitResult(r.pool, r.tenant(), r.spec("job").Key)
-		if runs := strings.Count(r.starts(f), "job"); result != r.result || runs != r.runs || next != "DONE" {
-			f.t.Errorf("%v: %s after %d runs, want %s after %d; the next job is %s", r, result, runs, r.result, r.runs, next)
+		if runs := strings.Count(r.starts(f), "job"); result != r.result || runs != r.runs || next != r.nextResult || strings.Count(r.starts(f), "next") != 1 {
+			f.t.Errorf("%v: %s after %d runs, want %s after %d; the next job is %s; started %q", r, result, runs, r.result, r.runs, next, r.starts(f))
 		}
 	}
 }
@@ -131,7 +151,7 @@ func runTrials(f *fleet, trials []trial, event func(*fleet)) {
 // trial is one row for one kind of worker.
 type trial struct {
 	permitEnd
-	pool string
+	pool, nextResult string
 }
 
 func (r trial) tenant() string { return r.event + "." + r.handler }
@@ -139,13 +159,14 @@ func (r trial) String() string { return r.pool + " " + r.tenant() }
 
 func (r trial) spec(name string) *admitv1.EntrySpec {
 	e := &admitv1.EntrySpec{Tenant: r.tenant(), Key: name + "." + r.tenant()}
-	if name != "other" {
+	if name != "other" && !takesBatches(r.pool) {
 		e.LockKey, e.Ordered = "order", true
 	}
-	if name == "job" {
+	hit := name == "job" || name == "next" && takesBatches(r.pool)
+	if hit {
 		e.MaxAttempts = 1
 	}
-	if name == "job" && r.event == "max_hold" {
+	if hit && r.event == "max_hold" {
 		e.MaxHold = durationpb.New(fleetTTL * 7 / 10)
 	}
 	return e

@@ -1,11 +1,13 @@
 package conformance
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,7 +41,8 @@ func TestSeededOrders(t *testing.T) {
 	mark.Slow(t, "runs jobs for minutes, through outages and deploys")
 	t.Parallel()
 	random := rand.New(rand.NewPCG(*ordersSeed, 0))
-	pools := slices.Sorted(maps.Keys(sdks))
+	// The workers with batches already run ordered jobs with that option.
+	pools := slices.DeleteFunc(slices.Clone(workerKinds), func(kind string) bool { return strings.HasSuffix(kind, "-decides") })
 	f := newFleet(t, pools, "retry: {max_attempts: 100, base: 1s, max: 1s}")
 	var all []orders
 	for _, pool := range pools {
@@ -62,6 +65,8 @@ func TestSeededOrders(t *testing.T) {
 		for key := range o.jobs {
 			f.touch(o.pool, key)
 		}
+	}
+	for _, o := range all {
 		o.audit()
 	}
 }
@@ -73,6 +78,9 @@ func scheduleOrders(f *fleet, pool string, random *rand.Rand) orders {
 	for n := range locks * steps {
 		handler := []string{"ignores", "finishes", "returns", "throws"}[random.IntN(4)]
 		e := &admitv1.EntrySpec{Tenant: "acme", Key: fmt.Sprint(n, ".", handler), LockKey: fmt.Sprint("order-", n%locks), Ordered: true}
+		if takesBatches(pool) && n%2 == 0 { // jobs with a lock key are never batched
+			e.LockKey, e.Ordered = "", false
+		}
 		if random.IntN(3) == 0 {
 			e.MaxHold = durationpb.New(time.Duration(7+random.IntN(6)) * time.Second)
 		}
@@ -107,7 +115,7 @@ func (o orders) disturb(random *rand.Rand) {
 		case n < 12:
 			job.cancelled = true
 			o.cancel(o.pool, job.spec)
-		case n < 14:
+		case n < 14 && job.spec.Ordered: // without a lock, a replacement may overlap
 			job.versions++
 			o.replace(o.pool, job.spec)
 		}
@@ -125,7 +133,7 @@ func (o orders) audit() {
 			continue
 		}
 		counts[e.event]++
-		lock := job.spec.LockKey
+		lock := cmp.Or(job.spec.LockKey, e.key)
 		switch {
 		case e.event == "done":
 			successes[e.key]++

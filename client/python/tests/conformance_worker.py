@@ -1,13 +1,16 @@
 """The worker for e2e/conformance. Usage: conformance_worker.py sync|asyncio POOL DIRECTORY"""
 
 import asyncio
+import contextlib
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 import admit
 
 MODE, POOL, DIRECTORY = sys.argv[1:]
+VARIANT = POOL.partition("-")[2]
 LINGER = 3600  # an exit would kill abandoned handlers, and leave their runs open in the books
 
 
@@ -20,13 +23,13 @@ def handle(claim: admit.Claim) -> None:
     note("start", claim)
     style = claim.key.split(".")[-1]
     while not Path(DIRECTORY, claim.key).exists():
-        time.sleep(0.1)
+        time.sleep(0.5)
         if style != "ignores" and claim.lost.is_set() and style != "finishes":
             note("stop", claim)
-            if style == "throws":
+            if style == "throws" or VARIANT:
                 claim.check()
             return
-    if style == "finishes":
+    if style == "finishes" and not VARIANT:
         claim.set_done()
     note("done", claim)
 
@@ -36,26 +39,63 @@ async def handle_async(claim: admit.Claim) -> None:
     style = claim.key.split(".")[-1]
     while not Path(DIRECTORY, claim.key).exists():
         try:
-            await asyncio.sleep(0.1)
+            await asyncio.sleep(0.5)
         except asyncio.CancelledError:
             if style in ("ignores", "finishes"):  # a task cannot overlook its cancellation
-                claim.set_done()
+                if not VARIANT:
+                    claim.set_done()
                 continue
             note("stop", claim)
-            if style == "throws":
+            if style == "throws" or VARIANT:
                 raise
             return
     note("done", claim)
 
 
+def step_batch(batch: list[admit.Claim]) -> Iterator[float]:
+    """Yield pauses until every job has finished or stopped."""
+    for claim in batch:
+        note("start", claim)
+    while batch := [claim for claim in batch if not ended(claim)]:
+        yield 0.5
+
+
+def ended(claim: admit.Claim) -> bool:
+    if Path(DIRECTORY, claim.key).exists():
+        note("done", claim)
+    elif claim.lost.is_set() and claim.key.endswith(("returns", "throws")):
+        note("stop", claim)
+        claim.fail(InterruptedError())
+    else:
+        return False
+    return True
+
+
+def handle_batch(batch: list[admit.Claim]) -> None:
+    for pause in step_batch(batch):
+        time.sleep(pause)
+
+
+async def handle_batch_async(batch: list[admit.Claim]) -> None:
+    for pause in step_batch(batch):
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(pause)
+
+
+def work(client, single, batch):
+    if VARIANT == "batch":
+        return client.work_batches(POOL, batch, 32, size=8, drain_timeout=1, result_decides=True)
+    return client.work(POOL, single, 32, drain_timeout=1, result_decides=bool(VARIANT))
+
+
 async def main() -> None:
     async with admit.AsyncClient() as client:
-        await client.work(POOL, handle_async, 32, drain_timeout=1)
+        await work(client, handle_async, handle_batch_async)
         await asyncio.sleep(LINGER)
 
 
 if MODE == "sync":
-    admit.Client().work(POOL, handle, 32, drain_timeout=1)
+    work(admit.Client(), handle, handle_batch)
     time.sleep(LINGER)
 else:
     asyncio.run(main())

@@ -106,3 +106,23 @@ def test_retry_hung_fails_the_jobs_without_a_result(client: admit.Client, monkey
     resume.set()
     thread.join()
     assert claim._released_at == released_at
+
+
+@slow
+def test_retry_hung_under_asyncio(client: admit.Client, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("admit._worker._GRACE", 0.1)
+    stop = threading.Event()
+
+    async def handler(claim: admit.Claim) -> None:
+        stop.set()
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(60)
+        await asyncio.sleep(60)
+
+    async def main() -> None:
+        async with admit.AsyncClient() as own:
+            await own.work("batches", handler, stop=stop, max_hold=2, retry_hung=True)
+            assert failure_codes("batches") == {"a": "admit.max_hold"}
+
+    schedule(client, "a")
+    asyncio.run(main())

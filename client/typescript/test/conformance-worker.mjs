@@ -2,28 +2,36 @@
 import { appendFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../dist/index.js';
+import { BatchError, Client } from '../dist/index.js';
 
 const [pool, directory] = process.argv.slice(2);
+const variant = pool.split('-')[1];
 
 async function handle({ key, signal, setDone }) {
   const note = (event) => appendFileSync(join(directory, 'books'), `${event} ${key}\n`);
   const style = key.split('.').at(-1);
   note('start');
   while (!existsSync(join(directory, key))) {
-    await sleep(100);
+    await sleep(500);
     if (style !== 'ignores' && signal.aborted && style !== 'finishes') {
       note('stop');
-      if (style === 'throws') throw signal.reason;
+      if (style === 'throws' || variant) throw signal.reason;
       return;
     }
   }
-  if (style === 'finishes') setDone();
+  if (style === 'finishes' && !variant) setDone();
   note('done');
+}
+
+async function handleBatch(batch) {
+  const errors = new Map();
+  await Promise.all(batch.map((job) => handle(job).catch((error) => errors.set(job.key, error))));
+  if (errors.size) throw new BatchError(errors);
 }
 
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
 const client = new Client();
-await client.work(pool, handle, { concurrency: 32, drainTimeoutMs: 1000, signal: stop.signal });
+const options = { concurrency: 32, drainTimeoutMs: 1000, signal: stop.signal, resultDecides: Boolean(variant) };
+await (variant === 'batch' ? client.workBatches(pool, handleBatch, { ...options, batchSize: 8 }) : client.work(pool, handle, options));
 await client.close();

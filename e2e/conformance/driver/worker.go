@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"log"
 	"log/slog"
-	"os"
 	"os/signal"
 	"path/filepath"
 	"syscall"
@@ -14,42 +12,58 @@ import (
 	"github.com/admitd/admit/client"
 )
 
-// runWorker is the worker that keeps books in a directory. See ../README.md.
+const drainTimeout = time.Second
+
+// runWorker runs the kind of worker that the pool is named after. See ../README.md.
 func runWorker(c *client.Client, pool, dir string) {
-	books, err := os.OpenFile(filepath.Join(dir, "books"), os.O_APPEND|os.O_WRONLY, 0)
-	if err != nil {
-		log.Fatal(err)
-	}
-	w := client.Worker{Client: c, Pool: pool, Concurrency: 32, DrainTimeout: time.Second, Log: slog.Default()}
-	w.Handler = func(ctx context.Context, job *client.Claim) error {
-		fmt.Fprintln(books, "start", job.Key)
-		style := filepath.Ext(job.Key)
-		for !exists(filepath.Join(dir, job.Key)) {
-			time.Sleep(100 * time.Millisecond)
-			if style != ".ignores" && ctx.Err() != nil && style != ".finishes" {
-				fmt.Fprintln(books, "stop", job.Key)
-				if style == ".throws" {
-					return ctx.Err()
-				}
-				return nil
-			}
-		}
-		if style == ".finishes" {
-			job.SetDone()
-		}
-		fmt.Fprintln(books, "done", job.Key)
-		return nil
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	err = w.Run(ctx)
+	b := openBooks(dir)
+	w := client.Worker{Client: c, Pool: pool, Concurrency: 32, DrainTimeout: drainTimeout, Log: slog.Default()}
+	run := w.Run
+	switch pool {
+	case "go":
+		w.Handler = b.handleAndMark
+	case "go-decides":
+		w.Handler, w.ResultDecides = b.handle, true
+	case "go-batch":
+		w.BatchHandler, w.BatchSize, w.ResultDecides = b.handleBatch, 8, true
+	default:
+		run = (&stubWorker{books: b, pool: pool, direct: pool == "stubs"}).run
+	}
+	err := run(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}
 	time.Sleep(time.Hour) // an exit would kill abandoned handlers, and leave their runs open in the books
 }
 
-func exists(file string) bool {
-	_, err := os.Stat(file)
-	return err == nil
+func (b books) handle(ctx context.Context, job *client.Claim) error {
+	if b.work(ctx, job.Key) != nil {
+		return ctx.Err()
+	}
+	return nil
+}
+
+func (b books) handleAndMark(ctx context.Context, job *client.Claim) error {
+	err := b.handle(ctx, job)
+	switch filepath.Ext(job.Key) {
+	case ".finishes":
+		job.SetDone()
+	case ".returns":
+		return nil
+	}
+	return err
+}
+
+func (b books) handleBatch(ctx context.Context, batch []*client.Claim) error {
+	var keys []string
+	for _, job := range batch {
+		keys = append(keys, job.Key)
+	}
+	failed := client.BatchError{}
+	for _, key := range b.work(ctx, keys...) {
+		failed[key] = ctx.Err()
+	}
+	return failed
 }
