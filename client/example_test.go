@@ -32,7 +32,7 @@ func ExampleClient_Do() {
 	}
 	defer c.Close()
 
-	work := client.Work{Pool: "email", Tenant: "acme", Category: "otp"}
+	work := client.Work{Pool: "email", Tenant: "acme", Category: "otp", ResultDecides: true}
 	err = c.Do(context.Background(), work, func(ctx context.Context, p *client.Permit) error {
 		resp, err := send(ctx, "login-4711")
 		if err != nil {
@@ -43,8 +43,7 @@ func ExampleClient_Do() {
 			seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
 			return client.Throttled{RetryAfter: time.Duration(seconds) * time.Second}
 		}
-		p.SetDone() // DONE, even if ctx has ended meanwhile
-		return nil
+		return nil // DONE, even if ctx has ended meanwhile
 	})
 	var shed *client.ShedError
 	if errors.As(err, &shed) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -20,6 +21,26 @@ func (e BatchError) Error() string { return fmt.Sprintf("batch errors: %v", map[
 func outcomeFor(c *Claim, err error) error {
 	if byKey, ok := errors.AsType[BatchError](err); ok {
 		return byKey[c.Key]
+	}
+	return err
+}
+
+// failOnUnknownKey fails every claim if a BatchError has a key from outside the batch, because any may be the one that failed.
+func failOnUnknownKey(batch []*Claim, err error) error {
+	byKey, _ := errors.AsType[BatchError](err)
+	unknown := maps.Clone(byKey)
+	for _, c := range batch {
+		delete(unknown, c.Key)
+	}
+	for key, cause := range unknown {
+		if cause == nil {
+			continue
+		}
+		all := BatchError{}
+		for _, c := range batch {
+			all[c.Key] = cmp.Or(byKey[c.Key], fmt.Errorf("a BatchError names %q, which is not in its batch: use the claim's Key", key))
+		}
+		return all
 	}
 	return err
 }

@@ -63,6 +63,7 @@ func TestEachJobsResultDecides(t *testing.T) {
 		"stops in a deploy":    {true, time.Second, 2 * time.Second, client.BatchError{"c": bounced}, "a:DONE b:DONE c:SHUTDOWN", 0},
 		"one is cancelled":     {true, 0, 15 * time.Second, client.BatchError{"a": bounced, "b": bounced}, "a:CANCELLED b:FAILED c:DONE", 0},
 		"stops for max_hold":   {true, 0, 36 * time.Second, client.BatchError{"b": bounced, "c": client.Dead{}}, "a:DONE b:MAX_HOLD c:DEAD", 0},
+		"names a wrong key":    {true, 0, time.Second, client.BatchError{"x": bounced, "c": client.Dead{}}, "a:FAILED b:FAILED c:DEAD", 0},
 		"without the option":   {false, time.Second, 2 * time.Second, nil, "a:SHUTDOWN b:SHUTDOWN c:SHUTDOWN", 1},
 		"fails without it":     {false, time.Second, 2 * time.Second, bounced, "a:SHUTDOWN b:SHUTDOWN c:SHUTDOWN", 0},
 	} {

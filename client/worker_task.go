@@ -60,6 +60,9 @@ func (t *task) handle(ctx context.Context, vacate func()) {
 	} else {
 		err = t.Handler(held, t.claims[0])
 	}
+	if t.ResultDecides {
+		err = failOnUnknownKey(t.claims, err)
+	}
 }
 
 // hold starts the renewals. Unscheduling some entries must not fail the rest, so ErrCancelled ends the

@@ -156,7 +156,9 @@ export class Worker {
     };
     batch.forEach(({ lease }) => (lease.onGrace = onGrace));
     try {
-      return await this.handler(batch.map(({ claim }) => claim), this.stopping.signal);
+      const value = await this.handler(batch.map(({ claim }) => claim), this.stopping.signal);
+      if (value instanceof BatchError) throw value;
+      return value;
     } catch (error) {
       if (!(this.options.batch && error instanceof BatchError)) throw error;
       this.failByKey(batch, error);
@@ -168,16 +170,16 @@ export class Worker {
     }
   }
 
+  /** Throws for an unknown key, because any job of the batch may be the one that failed. */
   private failByKey(batch: Batch, { errors }: BatchError): void {
-    for (const [key, error] of errors) {
-      const job = batch.find(({ claim }) => claim.key === key);
-      if (job) {
-        job.lease.ownOutcome = outcomeOf(error);
-        this.reportFailure(job.claim, error);
-      } else {
-        this.keeper.report(`a BatchError names "${key}", which is not in its batch; use the claim's key`, error);
-      }
+    const unknown = new Map(errors);
+    for (const { lease, claim } of batch.filter((job) => errors.has(job.claim.key))) {
+      unknown.delete(claim.key);
+      lease.ownOutcome = outcomeOf(errors.get(claim.key));
+      this.reportFailure(claim, errors.get(claim.key));
     }
+    const [key] = unknown.keys();
+    if (unknown.size > 0) throw new AdmitError(`a BatchError names "${key}", which is not in its batch; use the claim's key`);
   }
 
   private abandon(batch: Batch, cause: LeaseLost, giveUp: (error: Hung) => void): void {

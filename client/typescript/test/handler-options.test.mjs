@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { BatchError, Client, Dead } from '@admitd/client';
 import { slow, startNode, until } from './servers.mjs';
 
-const pools = ['decided', 'inferred', 'unseen', 'own', 'cancel', 'hung', 'sizes'];
+const pools = ['decided', 'inferred', 'unseen', 'own', 'returned', 'misnamed', 'cancel', 'hung', 'sizes'];
 const lanes = [{ name: 'bulk', batch: { size: 3 } }];
 const node = await startNode([{ name: 'permits' }, ...pools.map((name) => ({ name, retry: { max_attempts: 1 }, lanes }))]);
 const tenant = 'acme';
@@ -41,6 +41,8 @@ describe('handler options', { concurrency: true }, () => {
     ['inferred', false, ([a]) => aborted(a), { due: 'abc', dead: {}, warnings: 1 }],
     ['unseen', true, failsUnaware, { due: 'abc', dead: {}, warnings: 0 }],
     ['own', true, failsTwo, { due: 'b', dead: { c: 'Dead' }, warnings: 0 }],
+    ['returned', true, (batch) => failsTwo(batch).catch((error) => error), { due: 'b', dead: { c: 'Dead' }, warnings: 0 }],
+    ['misnamed', true, ([a]) => aborted(a).then(() => new BatchError({ x: new Dead(), c: new Dead() })), { due: 'ab', dead: { c: 'Dead' }, warnings: 0 }],
   ]) {
     test(`a drained batch: ${pool}`, async (t) => {
       assert.deepEqual(await runBatch(t, pool, { resultDecides, drainTimeoutMs: 0 }, handler), expected);
