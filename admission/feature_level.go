@@ -198,6 +198,12 @@ const (
 
 	// reportLocks: a permit reports whether it holds a lock key.
 	reportLocks
+	// keepRecentEnded: a full table of ended permits evicts only from its older half.
+	keepRecentEnded
+	// recordTakeOnce: the ledger records a Take once for each tenant, and not once for each part.
+	recordTakeOnce
+	// reportNextToken: the level of an empty bucket has the time until its next token.
+	reportNextToken
 
 	ruleCount
 )
@@ -283,7 +289,10 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	pauseByLane:              Level6,
 	settleLate:               Level6,
 
-	reportLocks: Level7,
+	reportLocks:     Level7,
+	keepRecentEnded: Level7,
+	reportNextToken: Level7,
+	recordTakeOnce:  Level7,
 }
 
 // has reports whether a rule applies at this level.

@@ -57,6 +57,16 @@ func (pt *permitTable) resettle(e endedRow, to Settlement) {
 func (pt *permitTable) insertEnded(e *endedRow) {
 	stored := e.pool.ended.Push(e.tenant, *e)
 	pt.ended.Load(endedItem{e.token.key(), stored})
+	e.pool.ended.Protect(e.pool.protectedEnded())
+}
+
+// protectedEnded returns how many of the newest ended permits are safe from eviction. The request of a
+// spent grant may still be running.
+func (p *pool) protectedEnded() int {
+	if !p.featureLevel.has(keepRecentEnded) {
+		return 0
+	}
+	return int(p.limits.EndedPermits / 2)
 }
 
 // released returns the released permit that the token names, or nil.

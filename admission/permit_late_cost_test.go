@@ -54,7 +54,7 @@ func TestALateRefundLeavesARateAlone(t *testing.T) {
 }
 
 func TestABusyTenantDoesNotPushOutAnothersEndedPermit(t *testing.T) {
-	for level, known := range map[FeatureLevel]LeaseResult{Level5: LeaseLost, Level6: LeaseAlreadyReleased} {
+	for level, known := range map[FeatureLevel]LeaseResult{Level5: LeaseLost, Level6: LeaseAlreadyReleased, Level7: LeaseAlreadyReleased} {
 		s := tellAt(t, level, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 4}})
 		token := s.granted("quiet").Token
 		s.release(token)

@@ -8,7 +8,7 @@ package admission
 // less what has refilled. A request that passes both makes no second call, and nothing expires for it.
 //
 // A spent grant reserves nothing and keeps no tenant from being evicted. The price is that it is forgotten like any ended
-// permit, which a busy pool does within seconds.
+// permit, at the earliest when half of limits.ended_permits have followed it.
 
 // releaseOptional reports whether the grant is to be spent. A lock or a dedupe key needs a live permit.
 func (a *Acquire) releaseOptional() bool {

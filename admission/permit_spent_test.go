@@ -109,3 +109,25 @@ func TestADenialNamesTheLimitThatMatters(t *testing.T) {
 		want(t, "kind of "+name, kind, tc.kind)
 	}
 }
+
+func TestACrowdOfTenantsDoesNotPushOutRunningRequests(t *testing.T) {
+	for level, refundable := range map[FeatureLevel]int{Level6: 1, Level7: 10} {
+		s := tellAt(t, Level6, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 20}})
+		for _, tenant := range "abcdefghijklmnopqrst" {
+			s.acquire(webRequest(string(tenant)))
+		}
+		s.do(Upgrade{Level: level})
+		var running []Token
+		for range 10 {
+			running = append(running, s.acquire(webRequest("acme")).Permit.Token)
+			s.State = restored(s, s.State)
+		}
+		refunded := 0
+		for _, token := range running {
+			if s.release(token, refunding).Result == LeaseReleased {
+				refunded++
+			}
+		}
+		want(t, "refunded requests", refunded, refundable)
+	}
+}

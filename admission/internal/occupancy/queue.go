@@ -4,12 +4,19 @@ import "github.com/admitd/admit/admission/internal/collection"
 
 // Queue holds the recent items of all tenants. Items leave by age, or to make room. Then the tenant with the most
 // gives up its oldest, so a busy tenant cannot push out a quiet one's. The zero Queue is empty.
+//
+// With many tenants, "the most" can be a handful, and a burst would push out its own items at once. So the newest
+// items can be protected: they neither leave to make room nor count towards the most. If a, b, b, c, c, c arrived in that
+// order and three are protected, the first b goes.
 type Queue[T any] struct {
 	oldest, newest *node[T]
 	len            int
 	owners         collection.Map[string, *owner[T]]
 	largest        collection.Heap[*owner[T]]
 	pushes         uint64
+	// boundary is the newest item that is not protected, or nil. protected counts those after it.
+	boundary  *node[T]
+	protected int
 }
 
 // node is in two lists by age: that of all items, and its owner's.
@@ -23,14 +30,14 @@ type node[T any] struct {
 type owner[T any] struct {
 	tenant         string
 	oldest, newest *node[T]
-	len            int
+	unprotected    int
 	index          int // in Queue.largest
 }
 
 func (o *owner[T]) SetIndex(index int) { o.index = index }
 
 func (o *owner[T]) Before(other *owner[T]) bool {
-	return o.len > other.len || o.len == other.len && o.oldest.order < other.oldest.order
+	return o.unprotected > other.unprotected || o.unprotected == other.unprotected && o.oldest.order < other.oldest.order
 }
 
 // Len returns the number of items.
@@ -48,10 +55,11 @@ func (q *Queue[T]) All(yield func(*T) bool) {
 	}
 }
 
-// Push adds a tenant's item as the newest. It returns the stored copy, which never moves or changes.
+// Push adds a tenant's item as the newest, protected until the next Protect. It returns the stored copy, which never moves or changes.
 func (q *Queue[T]) Push(tenant string, item T) *T {
 	q.pushes++
 	q.len++
+	q.protected++
 	n := &node[T]{item: item, order: q.pushes, older: q.newest, owner: q.owners.Get(tenant)}
 	if q.newest == nil {
 		q.oldest = n
@@ -60,27 +68,55 @@ func (q *Queue[T]) Push(tenant string, item T) *T {
 	}
 	q.newest = n
 	if n.owner == nil {
-		n.owner = &owner[T]{tenant: tenant, oldest: n, newest: n, len: 1}
+		n.owner = &owner[T]{tenant: tenant, oldest: n, newest: n}
 		q.owners.Set(tenant, n.owner)
 		q.largest.Push(n.owner)
 		return &n.item
 	}
 	n.owner.newest.nextOwn = n
 	n.owner.newest = n
-	n.owner.len++
-	q.largest.Fix(n.owner.index)
 	return &n.item
+}
+
+// Protect protects exactly the newest n items. Its cost is linear in the number of items that this changes.
+func (q *Queue[T]) Protect(n int) {
+	for q.protected > n {
+		if q.boundary == nil {
+			q.boundary = q.oldest
+		} else {
+			q.boundary = q.boundary.newer
+		}
+		q.countUnprotected(q.boundary.owner, 1)
+	}
+	for q.protected < n && q.boundary != nil {
+		q.countUnprotected(q.boundary.owner, -1)
+		q.boundary = q.boundary.older
+	}
+}
+
+func (q *Queue[T]) countUnprotected(o *owner[T], change int) {
+	q.protected -= change
+	o.unprotected += change
+	q.largest.Fix(o.index)
 }
 
 // Pop removes the oldest item.
 func (q *Queue[T]) Pop() *T { return q.popOldestOf(q.oldest.owner) }
 
-// PopFromLargest removes the oldest item among the tenants that have the most.
+// PopFromLargest removes the oldest item among the tenants that have the most unprotected ones.
 func (q *Queue[T]) PopFromLargest() *T { return q.popOldestOf(q.largest[0]) }
 
 func (q *Queue[T]) popOldestOf(o *owner[T]) *T {
 	n := o.oldest
 	q.len--
+	if o.unprotected > 0 {
+		o.unprotected--
+	} else {
+		q.protected--
+	}
+	if n == q.boundary {
+		q.boundary = n.older
+	}
 	if n.older == nil {
 		q.oldest = n.newer
 	} else {
@@ -91,12 +127,11 @@ func (q *Queue[T]) popOldestOf(o *owner[T]) *T {
 	} else {
 		n.newer.older = n.older
 	}
-	if o.len == 1 {
+	if n == o.newest {
 		q.largest.Remove(o.index)
 		q.owners.Delete(o.tenant)
 	} else {
 		o.oldest = n.nextOwn
-		o.len--
 		q.largest.Fix(o.index)
 	}
 	n.owner, n.older, n.newer, n.nextOwn = nil, nil, nil, nil // a snapshot that holds the item must not keep all later ones

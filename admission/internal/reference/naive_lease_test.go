@@ -97,7 +97,7 @@ func (n *naive) forgetOld(p *naivePool) {
 }
 
 // remember remembers a permit that ended, and forgets the oldest of the tenant
-// with the most if that is one too many.
+// with the most in the older half if that is one too many.
 func (n *naive) remember(p *naivePermit, result admission.LeaseResult) {
 	n.dropPermits(p)
 	ended := naiveEnded{p.token, p.pool, p.tenant, n.t, result, 0, p}
@@ -110,6 +110,7 @@ func (n *naive) remember(p *naivePermit, result admission.LeaseResult) {
 		if int64(len(own)) <= p.pool.policy.Limits.EndedPermits {
 			return
 		}
+		own = own[:len(own)-int(p.pool.policy.Limits.EndedPermits/2)]
 		i := evictable(ownersOf(own, func(e naiveEnded) string { return e.tenant }), func(int) bool { return true })
 		n.ended = deleteIf(n.ended, func(e naiveEnded) bool { return e == own[i] })
 	}
