@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
@@ -19,6 +21,8 @@ type trafficCounter struct {
 	store    Store
 	recorder *traffic.Recorder
 	warnings rateWarnings
+	// lostCorrections has no pool label, because a permit token does not name its pool.
+	lostCorrections prometheus.Counter
 	// revision is that of the policy which the recorder has.
 	revision    atomic.Int64
 	configuring sync.Mutex
@@ -31,7 +35,9 @@ type trafficCounter struct {
 }
 
 func newTrafficCounter(store Store) *trafficCounter {
-	return &trafficCounter{store: store, recorder: traffic.New(time.Now)}
+	return &trafficCounter{store: store, recorder: traffic.New(time.Now), lostCorrections: prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "admit_corrections_lost_total", Help: "Refunds and actual costs that arrived after the cluster had forgotten their permit.",
+	})}
 }
 
 // start settles permits until ctx ends.
@@ -161,6 +167,10 @@ func (t *trafficCounter) released(op *admission.Release, res *admission.ReleaseR
 			cost = 0
 		}
 		t.recorder.Release(op.Token, cost, costsNothing(op))
+	}
+	forgotten := res.Result == admission.LeaseLost && res.Pool == ""
+	if forgotten && (op.ActualCost != admission.Absent || op.ActualCosts != "" || costsNothing(op)) {
+		t.lostCorrections.Inc()
 	}
 	t.show(&out.Shedding, res.Pool, res.Tenant)
 }

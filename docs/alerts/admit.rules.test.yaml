@@ -245,3 +245,11 @@ tests:
   - {expr: &unpriced 'count(ALERTS{alertname="AdmitUnpricedCalls", alertstate="firing"})', eval_time: 4m}
   - {expr: *unpriced, eval_time: 10m, exp_samples: [{value: 1}]}
   - {expr: *unpriced, eval_time: 75m}
+- name: one correction is lost
+  interval: 1m
+  input_series:
+  - {series: 'admit_corrections_lost_total{job="admit", instance="a"}', values: '0x5 1x80'}
+  promql_expr_test:
+  - {expr: &corrections 'count(ALERTS{alertname="AdmitCorrectionsLost", alertstate="firing"})', eval_time: 4m}
+  - {expr: *corrections, eval_time: 10m, exp_samples: [{value: 1}]}
+  - {expr: *corrections, eval_time: 75m}

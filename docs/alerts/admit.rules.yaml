@@ -251,6 +251,14 @@ groups:
       summary: "Budget {{ $labels.bucket }} of pool {{ $labels.pool }} is spent for {{ $value }} of its holders."
       cure: "admitctl budgets names them. Raise the budget, or let it run out."
       runbook: docs/operate/runbook.md#admitbudgetspent
+  - alert: AdmitCorrectionsLost
+    expr: sum by (job) (increase(admit_corrections_lost_total[1h])) > 0
+    for: 1m
+    labels: {severity: ticket}
+    annotations:
+      summary: "Requests kept their estimated charge, because their refund or actual cost came too late."
+      cure: "Raise the pool's limits.ended_permits, or set settle on slow routes."
+      runbook: docs/operate/runbook.md#admitcorrectionslost
   - alert: AdmitUnpricedCalls
     expr: sum by (job, route) (increase(admit_proxy_unpriced_total[1h])) > 0
     for: 1m

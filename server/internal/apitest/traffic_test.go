@@ -173,3 +173,21 @@ func TestTheNoisyNeighborGauges(t *testing.T) {
 		}
 	}
 }
+
+func TestLostCorrectionsAreCounted(t *testing.T) {
+	h := start(t, StoreWith(t, "pools: [{name: email, limits: {ended_permits: 100}}]"))
+	var tokens []string
+	for range 110 {
+		spent := &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", RateOnly: true, Settle: true, ReleaseOptional: true}
+		tokens = append(tokens, Succeeds(h.Acquire(Soon(t), spent))(t).GetDecision().GetPermit().GetToken())
+	}
+	Succeeds(h.Release(Soon(t), &admitv1.ReleaseRequest{Token: tokens[0], ActualCost: proto.Int64(5)}))(t)
+	Succeeds(h.BatchRelease(Soon(t), &admitv1.BatchReleaseRequest{Requests: []*admitv1.ReleaseRequest{
+		{Token: tokens[1], Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED},
+		{Token: tokens[2]},                               // corrects nothing
+		{Token: tokens[109], ActualCost: proto.Int64(5)}, // is in time
+	}}))(t)
+	if got := h.Gauge(t, "admit_corrections_lost_total"); got != 2 {
+		t.Errorf("counted %v, want 2", got)
+	}
+}
