@@ -52,7 +52,8 @@ func EqualButForPlans(p, q Pool) bool {
 func (r EnvoyRule) equal(s EnvoyRule) bool {
 	return r.Name == s.Name && r.Tenant == s.Tenant && r.Category == s.Category && r.Unlimited == s.Unlimited && r.Shadow == s.Shadow &&
 		maps.Equal(r.Match, s.Match) && slices.Equal(r.Buckets, s.Buckets) && slices.Equal(r.Entries, s.Entries) &&
-		r.Overdraw == s.Overdraw && slices.Equal(r.Replaces, s.Replaces) && r.DenyWhenFull == s.DenyWhenFull
+		r.Overdraw == s.Overdraw && slices.Equal(r.Replaces, s.Replaces) && r.DenyWhenFull == s.DenyWhenFull &&
+		r.KeepTenantNames == s.KeepTenantNames
 }
 
 func (l Lane) equal(m Lane) bool {

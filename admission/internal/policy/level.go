@@ -12,6 +12,13 @@ func HasMeteredOneShot(p Policy) bool {
 	})
 }
 
+// KeepsTenantNames reports whether an Envoy rule has keep_tenant_names.
+func KeepsTenantNames(p Policy) bool {
+	return slices.ContainsFunc(p.Pools, func(pool Pool) bool {
+		return slices.ContainsFunc(pool.Envoy, func(r EnvoyRule) bool { return r.KeepTenantNames })
+	})
+}
+
 // Level5Field returns the first field in use that needs feature level 5, or "".
 func Level5Field(p Policy) string {
 	hasPlan := func(t Tenant) bool { return t.Plan != "" }

@@ -96,6 +96,8 @@ type EnvoyRule struct {
 	Replaces []string
 	// DenyWhenFull denies a new value that a KEY bucket has no room for.
 	DenyWhenFull bool
+	// KeepTenantNames hashes only the values that a tenant ID cannot contain.
+	KeepTenantNames bool
 }
 
 // EnvoyDomain returns the Envoy domain that the pool serves.

@@ -61,7 +61,7 @@ export interface Decision { permit?: Permit; shed?: Shed; wouldGrant?: WouldGran
 export interface Shedding { clusterTimeMs?: number; logIndex: number; policyRevision: number; lanes: LaneState[]; held: HeldTenant[]; totals: HeldTotal[]; more: boolean; ageMs?: number; truncated: boolean; traffic?: TenantTraffic }
 export interface LogPosition { index: number; position?: number; waitEnd: boolean }
 export type DecisionSource = 'UNSPECIFIED' | 'CLUSTER' | 'SHARE' | 'FALLBACK';
-export interface BucketLimit { bucket: string; scope: LimitScope; capacity: number; remaining: number; fullInMs?: number; money: boolean; refundable?: number; kind?: LimitKind; windowMs?: number }
+export interface BucketLimit { bucket: string; scope: LimitScope; capacity: number; remaining: number; fullInMs?: number; money: boolean; refundable?: number; kind?: LimitKind; windowMs?: number; nextInMs?: number }
 export interface RenewResult { result: LeaseResult; expiresInMs?: number; atMaxHold: boolean; lossReason: LossReason; stopReason: StopReason; holdLeftMs?: number }
 export type Outcome = 'UNSPECIFIED' | 'DONE' | 'FAILED' | 'THROTTLED' | 'NOT_STARTED' | 'DEAD' | 'EXPIRED' | 'DEADLINE_EXCEEDED' | 'NEVER_GRANTABLE';
 export type Finding = 'UNSPECIFIED' | 'HIT' | 'MISS';
@@ -103,7 +103,7 @@ export interface LimitChange { limit: number; previous: number; cause: LimitCaus
 export interface BucketOverride { capacity?: number; refill?: number; periodMs?: number; blocked: boolean; money: string; refillMoney: string }
 export interface CallStatus { code: number; message: string; details: Any[] }
 export type TenantStatusSource = 'UNSPECIFIED' | 'DEFAULT' | 'POLICY' | 'PUT';
-export interface BucketHealth { bucket: string; level: number; capacity: number; paused: boolean; pausedForMs?: number; lent: number; blocked: boolean; concurrent: boolean; adaptive?: AdaptiveLimit; money: boolean; resetsAt?: Date; window: BucketWindow }
+export interface BucketHealth { bucket: string; level: number; capacity: number; paused: boolean; pausedForMs?: number; lent: number; blocked: boolean; concurrent: boolean; adaptive?: AdaptiveLimit; money: boolean; resetsAt?: Date; window: BucketWindow; billingPeriod?: BucketBillingPeriod }
 export interface PausedGroup { tenant: string; group: string; queued: number }
 export type PermitState = 'UNSPECIFIED' | 'LIVE' | 'RELEASED' | 'LOST' | 'CANCELLED' | 'SPENT';
 export interface Limit { name: string; scope: LimitScope; capacity: number; used: number; asked: number; reserve: number; retryAfterMs?: number; holders: number; refundable: number; money: boolean }
@@ -113,6 +113,7 @@ export type LimitCause = 'UNSPECIFIED' | 'SUCCESS' | 'THROTTLED' | 'OVERLOADED' 
 export interface Any { type_url: string; value: Uint8Array }
 export interface AdaptiveLimit { limit: number; min: number; max: number; cause: LimitCause; previous: number; changedAgoMs?: number; pause?: KeyPause }
 export type BucketWindow = 'UNSPECIFIED' | 'HOUR' | 'DAY' | 'WEEK' | 'MONTH' | 'MINUTE';
+export interface BucketBillingPeriod { start?: Date; topUp: number }
 export interface RefusalCount { reason: Reason; count: number }
 export interface KeyPause { cause: LimitCause; failures: number; nextCallInMs?: number }
 export const schema: [namespace: string, types: object][] = [
@@ -158,7 +159,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"Shedding":{"fields":{"clusterTime":{"type":"google.protobuf.Duration","id":1},"logIndex":{"type":"uint64","id":2},"policyRevision":{"type":"int64","id":3},"lanes":{"rule":"repeated","type":"LaneState","id":4},"held":{"rule":"repeated","type":"HeldTenant","id":5},"totals":{"rule":"repeated","type":"HeldTotal","id":6},"more":{"type":"bool","id":7},"age":{"type":"google.protobuf.Duration","id":8},"truncated":{"type":"bool","id":9},"traffic":{"type":"TenantTraffic","id":10}}}}],
   ["admit.v1",{"LogPosition":{"oneofs":{"_position":{"oneof":["position"]}},"fields":{"index":{"type":"uint64","id":1},"position":{"type":"uint32","id":2,"options":{"proto3_optional":true}},"waitEnd":{"type":"bool","id":3}}}}],
   ["admit.v1",{"DecisionSource":{"values":{"DECISION_SOURCE_UNSPECIFIED":0,"DECISION_SOURCE_CLUSTER":1,"DECISION_SOURCE_SHARE":2,"DECISION_SOURCE_FALLBACK":3}}}],
-  ["admit.v1",{"BucketLimit":{"fields":{"bucket":{"type":"string","id":1},"scope":{"type":"Limit.Scope","id":2},"capacity":{"type":"int64","id":3},"remaining":{"type":"int64","id":4},"fullIn":{"type":"google.protobuf.Duration","id":5},"money":{"type":"bool","id":6},"refundable":{"type":"int64","id":7},"kind":{"type":"LimitKind","id":8},"window":{"type":"google.protobuf.Duration","id":9}}}}],
+  ["admit.v1",{"BucketLimit":{"fields":{"bucket":{"type":"string","id":1},"scope":{"type":"Limit.Scope","id":2},"capacity":{"type":"int64","id":3},"remaining":{"type":"int64","id":4},"fullIn":{"type":"google.protobuf.Duration","id":5},"money":{"type":"bool","id":6},"refundable":{"type":"int64","id":7},"kind":{"type":"LimitKind","id":8},"window":{"type":"google.protobuf.Duration","id":9},"nextIn":{"type":"google.protobuf.Duration","id":10}}}}],
   ["admit.v1",{"RenewResult":{"fields":{"result":{"type":"LeaseResult","id":1},"expiresIn":{"type":"google.protobuf.Duration","id":2},"atMaxHold":{"type":"bool","id":3},"lossReason":{"type":"LossReason","id":4},"stopReason":{"type":"StopReason","id":5},"holdLeft":{"type":"google.protobuf.Duration","id":6}}}}],
   ["admit.v1",{"Outcome":{"values":{"OUTCOME_UNSPECIFIED":0,"OUTCOME_DONE":1,"OUTCOME_FAILED":2,"OUTCOME_THROTTLED":3,"OUTCOME_NOT_STARTED":4,"OUTCOME_DEAD":5,"OUTCOME_EXPIRED":6,"OUTCOME_DEADLINE_EXCEEDED":7,"OUTCOME_NEVER_GRANTABLE":8}}}],
   ["admit.v1",{"Finding":{"values":{"FINDING_UNSPECIFIED":0,"FINDING_HIT":1,"FINDING_MISS":2}}}],
@@ -196,7 +197,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"LimitChange":{"fields":{"limit":{"type":"int64","id":1},"previous":{"type":"int64","id":2},"cause":{"type":"LimitCause","id":3},"keyValue":{"type":"string","id":4}}}}],
   ["admit.v1",{"BucketOverride":{"oneofs":{"_capacity":{"oneof":["capacity"]},"_refill":{"oneof":["refill"]}},"fields":{"capacity":{"type":"int64","id":1,"options":{"proto3_optional":true}},"refill":{"type":"int64","id":2,"options":{"proto3_optional":true}},"period":{"type":"google.protobuf.Duration","id":3},"blocked":{"type":"bool","id":4},"money":{"type":"string","id":5},"refillMoney":{"type":"string","id":6}}}}],
   ["admit.v1",{"CallStatus":{"fields":{"code":{"type":"int32","id":1},"message":{"type":"string","id":2},"details":{"rule":"repeated","type":"google.protobuf.Any","id":3}}}}],
-  ["admit.v1",{"BucketHealth":{"fields":{"bucket":{"type":"string","id":1},"level":{"type":"int64","id":2},"capacity":{"type":"int64","id":3},"paused":{"type":"bool","id":4},"pausedFor":{"type":"google.protobuf.Duration","id":5},"lent":{"type":"int64","id":6},"blocked":{"type":"bool","id":7},"concurrent":{"type":"bool","id":8},"adaptive":{"type":"AdaptiveLimit","id":9},"money":{"type":"bool","id":10},"resetsAt":{"type":"google.protobuf.Timestamp","id":11},"window":{"type":"Bucket.Window","id":12}}}}],
+  ["admit.v1",{"BucketHealth":{"fields":{"bucket":{"type":"string","id":1},"level":{"type":"int64","id":2},"capacity":{"type":"int64","id":3},"paused":{"type":"bool","id":4},"pausedFor":{"type":"google.protobuf.Duration","id":5},"lent":{"type":"int64","id":6},"blocked":{"type":"bool","id":7},"concurrent":{"type":"bool","id":8},"adaptive":{"type":"AdaptiveLimit","id":9},"money":{"type":"bool","id":10},"resetsAt":{"type":"google.protobuf.Timestamp","id":11},"window":{"type":"Bucket.Window","id":12},"billingPeriod":{"type":"BucketBillingPeriod","id":13}}}}],
   ["admit.v1",{"PausedGroup":{"fields":{"tenant":{"type":"string","id":1},"group":{"type":"string","id":2},"queued":{"type":"int64","id":3}}}}],
   ["admit.v1",{"PermitState":{"values":{"PERMIT_STATE_UNSPECIFIED":0,"PERMIT_STATE_LIVE":1,"PERMIT_STATE_RELEASED":2,"PERMIT_STATE_LOST":3,"PERMIT_STATE_CANCELLED":4,"PERMIT_STATE_SPENT":5}}}],
   ["admit.v1",{"Limit":{"fields":{"name":{"type":"string","id":1},"scope":{"type":"Scope","id":2},"capacity":{"type":"int64","id":3},"used":{"type":"int64","id":4},"asked":{"type":"int64","id":5},"reserve":{"type":"int64","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"holders":{"type":"int64","id":8},"refundable":{"type":"int64","id":9},"money":{"type":"bool","id":10}},"nested":{"Scope":{"values":{"SCOPE_UNSPECIFIED":0,"SCOPE_POOL":1,"SCOPE_TENANT":2,"SCOPE_LANE":3,"SCOPE_KEY":4}}}}}],
@@ -206,6 +207,7 @@ export const schema: [namespace: string, types: object][] = [
   ["google.protobuf",{"Any":{"fields":{"type_url":{"type":"string","id":1},"value":{"type":"bytes","id":2}}}}],
   ["admit.v1",{"AdaptiveLimit":{"fields":{"limit":{"type":"int64","id":1},"min":{"type":"int64","id":2},"max":{"type":"int64","id":3},"cause":{"type":"LimitCause","id":4},"previous":{"type":"int64","id":5},"changedAgo":{"type":"google.protobuf.Duration","id":6},"pause":{"type":"KeyPause","id":7}}}}],
   ["admit.v1.Bucket",{"Window":{"values":{"WINDOW_UNSPECIFIED":0,"HOUR":1,"DAY":2,"WEEK":3,"MONTH":4,"MINUTE":5}}}],
+  ["admit.v1",{"BucketBillingPeriod":{"fields":{"start":{"type":"google.protobuf.Timestamp","id":1},"topUp":{"type":"int64","id":2}}}}],
   ["admit.v1",{"RefusalCount":{"fields":{"reason":{"type":"Reason","id":1},"count":{"type":"int64","id":2}}}}],
   ["admit.v1",{"KeyPause":{"fields":{"cause":{"type":"LimitCause","id":1},"failures":{"type":"int64","id":2},"nextCallIn":{"type":"google.protobuf.Duration","id":3}}}}],
 ];

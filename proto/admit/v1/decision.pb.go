@@ -564,7 +564,9 @@ type BucketLimit struct {
 	Kind LimitKind `protobuf:"varint,8,opt,name=kind,proto3,enum=admit.v1.LimitKind" json:"kind,omitempty"`
 	// The time in which the bucket gives its capacity. A month counts as 30 days. Unset for a one_shot, concurrent or
 	// blocked bucket.
-	Window        *durationpb.Duration `protobuf:"bytes,9,opt,name=window,proto3" json:"window,omitempty"`
+	Window *durationpb.Duration `protobuf:"bytes,9,opt,name=window,proto3" json:"window,omitempty"`
+	// If nothing remains: the time until the next token, if that is less than `full_in`. Set from feature level 7.
+	NextIn        *durationpb.Duration `protobuf:"bytes,10,opt,name=next_in,json=nextIn,proto3" json:"next_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -658,6 +660,13 @@ func (x *BucketLimit) GetKind() LimitKind {
 func (x *BucketLimit) GetWindow() *durationpb.Duration {
 	if x != nil {
 		return x.Window
+	}
+	return nil
+}
+
+func (x *BucketLimit) GetNextIn() *durationpb.Duration {
+	if x != nil {
+		return x.NextIn
 	}
 	return nil
 }
@@ -905,7 +914,7 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\x0e2\x13.admit.v1.LimitKindR\x04kind\x12+\n" +
 	"\x05scope\x18\x03 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x126\n" +
 	"\tresets_in\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bresetsIn\x12/\n" +
-	"\abuckets\x18\x05 \x03(\v2\x15.admit.v1.BucketLimitR\abuckets\"\xd2\x02\n" +
+	"\abuckets\x18\x05 \x03(\v2\x15.admit.v1.BucketLimitR\abuckets\"\x86\x03\n" +
 	"\vBucketLimit\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -917,7 +926,9 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"refundable\x18\a \x01(\x03R\n" +
 	"refundable\x12'\n" +
 	"\x04kind\x18\b \x01(\x0e2\x13.admit.v1.LimitKindR\x04kind\x121\n" +
-	"\x06window\x18\t \x01(\v2\x19.google.protobuf.DurationR\x06window\"\x95\x03\n" +
+	"\x06window\x18\t \x01(\v2\x19.google.protobuf.DurationR\x06window\x122\n" +
+	"\anext_in\x18\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x06nextIn\"\x95\x03\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -998,13 +1009,14 @@ var file_admit_v1_decision_proto_depIdxs = []int32{
 	11, // 15: admit.v1.BucketLimit.full_in:type_name -> google.protobuf.Duration
 	0,  // 16: admit.v1.BucketLimit.kind:type_name -> admit.v1.LimitKind
 	11, // 17: admit.v1.BucketLimit.window:type_name -> google.protobuf.Duration
-	1,  // 18: admit.v1.Limit.scope:type_name -> admit.v1.Limit.Scope
-	11, // 19: admit.v1.Limit.retry_after:type_name -> google.protobuf.Duration
-	20, // [20:20] is the sub-list for method output_type
-	20, // [20:20] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	11, // 18: admit.v1.BucketLimit.next_in:type_name -> google.protobuf.Duration
+	1,  // 19: admit.v1.Limit.scope:type_name -> admit.v1.Limit.Scope
+	11, // 20: admit.v1.Limit.retry_after:type_name -> google.protobuf.Duration
+	21, // [21:21] is the sub-list for method output_type
+	21, // [21:21] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_decision_proto_init() }

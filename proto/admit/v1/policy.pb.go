@@ -838,9 +838,14 @@ type EnvoyRule struct {
 	Replaces []string `protobuf:"bytes,10,rep,name=replaces,proto3" json:"replaces,omitempty"`
 	// Deny a new value while a KEY bucket tracks `limits.keys` values. By default
 	// it is allowed without being counted.
-	DenyWhenFull  bool `protobuf:"varint,11,opt,name=deny_when_full,json=denyWhenFull,proto3" json:"deny_when_full,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DenyWhenFull bool `protobuf:"varint,11,opt,name=deny_when_full,json=denyWhenFull,proto3" json:"deny_when_full,omitempty"`
+	// Keep values such as `ann@example.com` in the tenant ID, so that the rule
+	// charges the same tenant as an SDK. A value that no tenant ID may contain is
+	// still hashed. Changing this moves the affected callers to other tenants,
+	// without their usage. Requires feature level 7.
+	KeepTenantNames bool `protobuf:"varint,12,opt,name=keep_tenant_names,json=keepTenantNames,proto3" json:"keep_tenant_names,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *EnvoyRule) Reset() {
@@ -946,6 +951,13 @@ func (x *EnvoyRule) GetReplaces() []string {
 func (x *EnvoyRule) GetDenyWhenFull() bool {
 	if x != nil {
 		return x.DenyWhenFull
+	}
+	return false
+}
+
+func (x *EnvoyRule) GetKeepTenantNames() bool {
+	if x != nil {
+		return x.KeepTenantNames
 	}
 	return false
 }
@@ -2017,8 +2029,8 @@ type Limits struct {
 	//
 	// Schedule has a separate table of this size, which evicts in the same way.
 	RequestIds *int64 `protobuf:"varint,4,opt,name=request_ids,json=requestIds,proto3,oneof" json:"request_ids,omitempty"`
-	// Ended permits retained for late calls. Defaults to 100,000. The oldest are evicted first and then return
-	// LEASE_LOST.
+	// Ended permits retained for late calls. Defaults to 100,000. At the limit, the tenant with the most loses its oldest,
+	// which then returns LEASE_LOST. From feature level 7 that applies only to the older half of the table.
 	EndedPermits *int64 `protobuf:"varint,5,opt,name=ended_permits,json=endedPermits,proto3,oneof" json:"ended_permits,omitempty"`
 	// Queued requests. Defaults to 10,000. At the limit, requests that would wait are shed with QUEUE_FULL.
 	Waiting *int64 `protobuf:"varint,6,opt,name=waiting,proto3,oneof" json:"waiting,omitempty"`
@@ -2326,7 +2338,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x05rules\x18\x01 \x03(\v2\x13.admit.v1.EnvoyRuleR\x05rules\x12\x16\n" +
 	"\x06domain\x18\x02 \x01(\tR\x06domain\x12+\n" +
 	"\x11descriptor_limits\x18\x03 \x01(\bR\x10descriptorLimits\x12!\n" +
-	"\fomit_headers\x18\x04 \x01(\bR\vomitHeaders\"\xa1\x03\n" +
+	"\fomit_headers\x18\x04 \x01(\bR\vomitHeaders\"\xcd\x03\n" +
 	"\tEnvoyRule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x124\n" +
 	"\x05match\x18\x02 \x03(\v2\x1e.admit.v1.EnvoyRule.MatchEntryR\x05match\x12\x18\n" +
@@ -2339,7 +2351,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\boverdraw\x18\t \x01(\bR\boverdraw\x12\x1a\n" +
 	"\breplaces\x18\n" +
 	" \x03(\tR\breplaces\x12$\n" +
-	"\x0edeny_when_full\x18\v \x01(\bR\fdenyWhenFull\x1a8\n" +
+	"\x0edeny_when_full\x18\v \x01(\bR\fdenyWhenFull\x12*\n" +
+	"\x11keep_tenant_names\x18\f \x01(\bR\x0fkeepTenantNames\x1a8\n" +
 	"\n" +
 	"MatchEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

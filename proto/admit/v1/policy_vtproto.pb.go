@@ -395,6 +395,16 @@ func (m *EnvoyRule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.KeepTenantNames {
+		i--
+		if m.KeepTenantNames {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x60
+	}
 	if m.DenyWhenFull {
 		i--
 		if m.DenyWhenFull {
@@ -1813,6 +1823,9 @@ func (m *EnvoyRule) SizeVT() (n int) {
 		}
 	}
 	if m.DenyWhenFull {
+		n += 2
+	}
+	if m.KeepTenantNames {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -3755,6 +3768,26 @@ func (m *EnvoyRule) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.DenyWhenFull = bool(v != 0)
+		case 12:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeepTenantNames", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.KeepTenantNames = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -486,7 +486,7 @@ func (x *ListTenantsResponse) GetAge() *durationpb.Duration {
 // TenantStatus is the status per tenant of a pool.
 type TenantStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The effective settings, including bucket defaults. Only caps that do not apply are unset.
+	// The effective settings, including bucket defaults but not top-ups. Only caps that do not apply are unset.
 	Share *Tenant `protobuf:"bytes,1,opt,name=share,proto3" json:"share,omitempty"`
 	// The source of the tenant's settings.
 	Source TenantStatus_Source `protobuf:"varint,2,opt,name=source,proto3,enum=admit.v1.TenantStatus_Source" json:"source,omitempty"`
@@ -2297,7 +2297,9 @@ type BucketHealth struct {
 	// In a TenantStatus: the end of the window, or else when the bucket is full again. Unset if time does not refill it.
 	ResetsAt *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=resets_at,json=resetsAt,proto3" json:"resets_at,omitempty"`
 	// In a TenantStatus: the bucket's calendar window, if it has one.
-	Window        Bucket_Window `protobuf:"varint,12,opt,name=window,proto3,enum=admit.v1.Bucket_Window" json:"window,omitempty"`
+	Window Bucket_Window `protobuf:"varint,12,opt,name=window,proto3,enum=admit.v1.Bucket_Window" json:"window,omitempty"`
+	// In a TenantStatus: the current billing period of a `one_shot` bucket, if it has one.
+	BillingPeriod *BucketBillingPeriod `protobuf:"bytes,13,opt,name=billing_period,json=billingPeriod,proto3" json:"billing_period,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2414,6 +2416,68 @@ func (x *BucketHealth) GetWindow() Bucket_Window {
 		return x.Window
 	}
 	return Bucket_WINDOW_UNSPECIFIED
+}
+
+func (x *BucketHealth) GetBillingPeriod() *BucketBillingPeriod {
+	if x != nil {
+		return x.BillingPeriod
+	}
+	return nil
+}
+
+// BucketBillingPeriod is what SetBillingPeriod has recorded for one of a tenant's buckets.
+type BucketBillingPeriod struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When the period began.
+	Start *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`
+	// The total of its top-ups, in the bucket's unit. The bucket's `capacity` includes it, unless the bucket is blocked.
+	TopUp         int64 `protobuf:"varint,2,opt,name=top_up,json=topUp,proto3" json:"top_up,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BucketBillingPeriod) Reset() {
+	*x = BucketBillingPeriod{}
+	mi := &file_admit_v1_status_service_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BucketBillingPeriod) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BucketBillingPeriod) ProtoMessage() {}
+
+func (x *BucketBillingPeriod) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_status_service_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BucketBillingPeriod.ProtoReflect.Descriptor instead.
+func (*BucketBillingPeriod) Descriptor() ([]byte, []int) {
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *BucketBillingPeriod) GetStart() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *BucketBillingPeriod) GetTopUp() int64 {
+	if x != nil {
+		return x.TopUp
+	}
+	return 0
 }
 
 var File_admit_v1_status_service_proto protoreflect.FileDescriptor
@@ -2606,7 +2670,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"reclaimAge\x12\x1a\n" +
 	"\bdraining\x18\x14 \x01(\bR\bdraining\x12!\n" +
 	"\frunning_jobs\x18\x15 \x01(\x03R\vrunningJobs\x12%\n" +
-	"\x0estartable_jobs\x18\x16 \x01(\x03R\rstartableJobs\"\xad\x03\n" +
+	"\x0estartable_jobs\x18\x16 \x01(\x03R\rstartableJobs\"\xf3\x03\n" +
 	"\fBucketHealth\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x03R\x05level\x12\x1a\n" +
@@ -2623,7 +2687,11 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x05money\x18\n" +
 	" \x01(\bR\x05money\x127\n" +
 	"\tresets_at\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\bresetsAt\x12/\n" +
-	"\x06window\x18\f \x01(\x0e2\x17.admit.v1.Bucket.WindowR\x06window2\xed\x05\n" +
+	"\x06window\x18\f \x01(\x0e2\x17.admit.v1.Bucket.WindowR\x06window\x12D\n" +
+	"\x0ebilling_period\x18\r \x01(\v2\x1d.admit.v1.BucketBillingPeriodR\rbillingPeriod\"^\n" +
+	"\x13BucketBillingPeriod\x120\n" +
+	"\x05start\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05start\x12\x15\n" +
+	"\x06top_up\x18\x02 \x01(\x03R\x05topUp2\xed\x05\n" +
 	"\rStatusService\x12J\n" +
 	"\vQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n" +
 	"\vLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12D\n" +
@@ -2649,7 +2717,7 @@ func file_admit_v1_status_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_status_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_status_service_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_admit_v1_status_service_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_admit_v1_status_service_proto_goTypes = []any{
 	(TenantStatus_Source)(0),      // 0: admit.v1.TenantStatus.Source
 	(*DebugPoolRequest)(nil),      // 1: admit.v1.DebugPoolRequest
@@ -2679,99 +2747,102 @@ var file_admit_v1_status_service_proto_goTypes = []any{
 	(*LimitHealth)(nil),           // 25: admit.v1.LimitHealth
 	(*LaneHealth)(nil),            // 26: admit.v1.LaneHealth
 	(*BucketHealth)(nil),          // 27: admit.v1.BucketHealth
-	(*durationpb.Duration)(nil),   // 28: google.protobuf.Duration
-	(*Tenant)(nil),                // 29: admit.v1.Tenant
-	(*PausedGroup)(nil),           // 30: admit.v1.PausedGroup
-	(PermitState)(0),              // 31: admit.v1.PermitState
-	(Reason)(0),                   // 32: admit.v1.Reason
-	(*Shedding)(nil),              // 33: admit.v1.Shedding
-	(*PoolTraffic)(nil),           // 34: admit.v1.PoolTraffic
-	(*HeldTenant)(nil),            // 35: admit.v1.HeldTenant
-	(*Explanation)(nil),           // 36: admit.v1.Explanation
-	(*PoolMove)(nil),              // 37: admit.v1.PoolMove
-	(*PoolSample)(nil),            // 38: admit.v1.PoolSample
-	(*HeldTotal)(nil),             // 39: admit.v1.HeldTotal
-	(*timestamppb.Timestamp)(nil), // 40: google.protobuf.Timestamp
-	(*StoppingPermit)(nil),        // 41: admit.v1.StoppingPermit
-	(*AdaptiveLimit)(nil),         // 42: admit.v1.AdaptiveLimit
-	(Bucket_Window)(0),            // 43: admit.v1.Bucket.Window
-	(*ExplainRequest)(nil),        // 44: admit.v1.ExplainRequest
+	(*BucketBillingPeriod)(nil),   // 28: admit.v1.BucketBillingPeriod
+	(*durationpb.Duration)(nil),   // 29: google.protobuf.Duration
+	(*Tenant)(nil),                // 30: admit.v1.Tenant
+	(*PausedGroup)(nil),           // 31: admit.v1.PausedGroup
+	(PermitState)(0),              // 32: admit.v1.PermitState
+	(Reason)(0),                   // 33: admit.v1.Reason
+	(*Shedding)(nil),              // 34: admit.v1.Shedding
+	(*PoolTraffic)(nil),           // 35: admit.v1.PoolTraffic
+	(*HeldTenant)(nil),            // 36: admit.v1.HeldTenant
+	(*Explanation)(nil),           // 37: admit.v1.Explanation
+	(*PoolMove)(nil),              // 38: admit.v1.PoolMove
+	(*PoolSample)(nil),            // 39: admit.v1.PoolSample
+	(*HeldTotal)(nil),             // 40: admit.v1.HeldTotal
+	(*timestamppb.Timestamp)(nil), // 41: google.protobuf.Timestamp
+	(*StoppingPermit)(nil),        // 42: admit.v1.StoppingPermit
+	(*AdaptiveLimit)(nil),         // 43: admit.v1.AdaptiveLimit
+	(Bucket_Window)(0),            // 44: admit.v1.Bucket.Window
+	(*ExplainRequest)(nil),        // 45: admit.v1.ExplainRequest
 }
 var file_admit_v1_status_service_proto_depIdxs = []int32{
-	28, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
-	28, // 1: admit.v1.DebugPoolResponse.duration:type_name -> google.protobuf.Duration
+	29, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
+	29, // 1: admit.v1.DebugPoolResponse.duration:type_name -> google.protobuf.Duration
 	7,  // 2: admit.v1.GetTenantResponse.tenant:type_name -> admit.v1.TenantStatus
-	28, // 3: admit.v1.GetTenantResponse.age:type_name -> google.protobuf.Duration
+	29, // 3: admit.v1.GetTenantResponse.age:type_name -> google.protobuf.Duration
 	7,  // 4: admit.v1.ListTenantsResponse.tenants:type_name -> admit.v1.TenantStatus
-	28, // 5: admit.v1.ListTenantsResponse.age:type_name -> google.protobuf.Duration
-	29, // 6: admit.v1.TenantStatus.share:type_name -> admit.v1.Tenant
+	29, // 5: admit.v1.ListTenantsResponse.age:type_name -> google.protobuf.Duration
+	30, // 6: admit.v1.TenantStatus.share:type_name -> admit.v1.Tenant
 	0,  // 7: admit.v1.TenantStatus.source:type_name -> admit.v1.TenantStatus.Source
 	27, // 8: admit.v1.TenantStatus.buckets:type_name -> admit.v1.BucketHealth
-	30, // 9: admit.v1.TenantStatus.paused_groups:type_name -> admit.v1.PausedGroup
-	29, // 10: admit.v1.TenantStatus.own:type_name -> admit.v1.Tenant
+	31, // 9: admit.v1.TenantStatus.paused_groups:type_name -> admit.v1.PausedGroup
+	30, // 10: admit.v1.TenantStatus.own:type_name -> admit.v1.Tenant
 	10, // 11: admit.v1.ListPermitsResponse.permits:type_name -> admit.v1.ListedPermit
 	11, // 12: admit.v1.ListPermitsResponse.ages:type_name -> admit.v1.PermitAges
-	28, // 13: admit.v1.ListPermitsResponse.age:type_name -> google.protobuf.Duration
-	28, // 14: admit.v1.ListedPermit.held_for:type_name -> google.protobuf.Duration
-	28, // 15: admit.v1.ListedPermit.expires_in:type_name -> google.protobuf.Duration
-	31, // 16: admit.v1.ListedPermit.state:type_name -> admit.v1.PermitState
-	28, // 17: admit.v1.PermitAges.under:type_name -> google.protobuf.Duration
-	32, // 18: admit.v1.GetSheddingRequest.reason:type_name -> admit.v1.Reason
-	33, // 19: admit.v1.GetSheddingResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 20: admit.v1.GetSheddingResponse.age:type_name -> google.protobuf.Duration
-	28, // 21: admit.v1.WatchSheddingRequest.interval:type_name -> google.protobuf.Duration
-	33, // 22: admit.v1.WatchSheddingResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 23: admit.v1.WatchSheddingResponse.age:type_name -> google.protobuf.Duration
-	32, // 24: admit.v1.TopShedRequest.reason:type_name -> admit.v1.Reason
+	29, // 13: admit.v1.ListPermitsResponse.age:type_name -> google.protobuf.Duration
+	29, // 14: admit.v1.ListedPermit.held_for:type_name -> google.protobuf.Duration
+	29, // 15: admit.v1.ListedPermit.expires_in:type_name -> google.protobuf.Duration
+	32, // 16: admit.v1.ListedPermit.state:type_name -> admit.v1.PermitState
+	29, // 17: admit.v1.PermitAges.under:type_name -> google.protobuf.Duration
+	33, // 18: admit.v1.GetSheddingRequest.reason:type_name -> admit.v1.Reason
+	34, // 19: admit.v1.GetSheddingResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 20: admit.v1.GetSheddingResponse.age:type_name -> google.protobuf.Duration
+	29, // 21: admit.v1.WatchSheddingRequest.interval:type_name -> google.protobuf.Duration
+	34, // 22: admit.v1.WatchSheddingResponse.shedding:type_name -> admit.v1.Shedding
+	29, // 23: admit.v1.WatchSheddingResponse.age:type_name -> google.protobuf.Duration
+	33, // 24: admit.v1.TopShedRequest.reason:type_name -> admit.v1.Reason
 	18, // 25: admit.v1.TopShedResponse.tenants:type_name -> admit.v1.TopTenant
-	28, // 26: admit.v1.TopShedResponse.cluster_time:type_name -> google.protobuf.Duration
-	28, // 27: admit.v1.TopShedResponse.age:type_name -> google.protobuf.Duration
-	34, // 28: admit.v1.TopShedResponse.traffic:type_name -> admit.v1.PoolTraffic
-	35, // 29: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
-	36, // 30: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
-	28, // 31: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
+	29, // 26: admit.v1.TopShedResponse.cluster_time:type_name -> google.protobuf.Duration
+	29, // 27: admit.v1.TopShedResponse.age:type_name -> google.protobuf.Duration
+	35, // 28: admit.v1.TopShedResponse.traffic:type_name -> admit.v1.PoolTraffic
+	36, // 29: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
+	37, // 30: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
+	29, // 31: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
 	24, // 32: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
-	28, // 33: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
-	28, // 34: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
-	37, // 35: admit.v1.QueueHealthResponse.moves:type_name -> admit.v1.PoolMove
-	38, // 36: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
+	29, // 33: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
+	29, // 34: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
+	38, // 35: admit.v1.QueueHealthResponse.moves:type_name -> admit.v1.PoolMove
+	39, // 36: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
 	26, // 37: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
 	27, // 38: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
-	39, // 39: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
+	40, // 39: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
 	25, // 40: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
-	40, // 41: admit.v1.PoolHealth.sealed_at:type_name -> google.protobuf.Timestamp
-	41, // 42: admit.v1.PoolHealth.stopping:type_name -> admit.v1.StoppingPermit
-	28, // 43: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
-	28, // 44: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
-	28, // 45: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
-	42, // 46: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
-	40, // 47: admit.v1.BucketHealth.resets_at:type_name -> google.protobuf.Timestamp
-	43, // 48: admit.v1.BucketHealth.window:type_name -> admit.v1.Bucket.Window
-	20, // 49: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
-	22, // 50: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
-	3,  // 51: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
-	5,  // 52: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
-	8,  // 53: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
-	12, // 54: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
-	14, // 55: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
-	16, // 56: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
-	44, // 57: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
-	1,  // 58: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
-	21, // 59: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
-	23, // 60: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
-	4,  // 61: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
-	6,  // 62: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
-	9,  // 63: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
-	13, // 64: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
-	15, // 65: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
-	17, // 66: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
-	19, // 67: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
-	2,  // 68: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
-	59, // [59:69] is the sub-list for method output_type
-	49, // [49:59] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	41, // 41: admit.v1.PoolHealth.sealed_at:type_name -> google.protobuf.Timestamp
+	42, // 42: admit.v1.PoolHealth.stopping:type_name -> admit.v1.StoppingPermit
+	29, // 43: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
+	29, // 44: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
+	29, // 45: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
+	43, // 46: admit.v1.BucketHealth.adaptive:type_name -> admit.v1.AdaptiveLimit
+	41, // 47: admit.v1.BucketHealth.resets_at:type_name -> google.protobuf.Timestamp
+	44, // 48: admit.v1.BucketHealth.window:type_name -> admit.v1.Bucket.Window
+	28, // 49: admit.v1.BucketHealth.billing_period:type_name -> admit.v1.BucketBillingPeriod
+	41, // 50: admit.v1.BucketBillingPeriod.start:type_name -> google.protobuf.Timestamp
+	20, // 51: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
+	22, // 52: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
+	3,  // 53: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
+	5,  // 54: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
+	8,  // 55: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
+	12, // 56: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
+	14, // 57: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
+	16, // 58: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
+	45, // 59: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
+	1,  // 60: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
+	21, // 61: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
+	23, // 62: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
+	4,  // 63: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
+	6,  // 64: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
+	9,  // 65: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
+	13, // 66: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
+	15, // 67: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
+	17, // 68: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
+	19, // 69: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
+	2,  // 70: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
+	61, // [61:71] is the sub-list for method output_type
+	51, // [51:61] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_status_service_proto_init() }
@@ -2796,7 +2867,7 @@ func file_admit_v1_status_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_status_service_proto_rawDesc), len(file_admit_v1_status_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

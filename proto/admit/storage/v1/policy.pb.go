@@ -426,9 +426,11 @@ type EnvoyRule struct {
 	// The rules that it switches off. Level 2.
 	Replaces []string `protobuf:"bytes,10,rep,name=replaces,proto3" json:"replaces,omitempty"`
 	// Whether a full KEY bucket denies new values. Level 2.
-	DenyWhenFull  bool `protobuf:"varint,11,opt,name=deny_when_full,json=denyWhenFull,proto3" json:"deny_when_full,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DenyWhenFull bool `protobuf:"varint,11,opt,name=deny_when_full,json=denyWhenFull,proto3" json:"deny_when_full,omitempty"`
+	// Whether every valid tenant ID is left unhashed. Level 7.
+	KeepTenantNames bool `protobuf:"varint,12,opt,name=keep_tenant_names,json=keepTenantNames,proto3" json:"keep_tenant_names,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *EnvoyRule) Reset() {
@@ -534,6 +536,13 @@ func (x *EnvoyRule) GetReplaces() []string {
 func (x *EnvoyRule) GetDenyWhenFull() bool {
 	if x != nil {
 		return x.DenyWhenFull
+	}
+	return false
+}
+
+func (x *EnvoyRule) GetKeepTenantNames() bool {
+	if x != nil {
+		return x.KeepTenantNames
 	}
 	return false
 }
@@ -1675,7 +1684,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"PlansEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
-	"\x05value\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x05value:\x028\x01\"\xb1\x03\n" +
+	"\x05value\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x05value:\x028\x01\"\xdd\x03\n" +
 	"\tEnvoyRule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12<\n" +
 	"\x05match\x18\x02 \x03(\v2&.admit.storage.v1.EnvoyRule.MatchEntryR\x05match\x12\x16\n" +
@@ -1688,7 +1697,8 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\boverdraw\x18\t \x01(\bR\boverdraw\x12\x1a\n" +
 	"\breplaces\x18\n" +
 	" \x03(\tR\breplaces\x12$\n" +
-	"\x0edeny_when_full\x18\v \x01(\bR\fdenyWhenFull\x1a8\n" +
+	"\x0edeny_when_full\x18\v \x01(\bR\fdenyWhenFull\x12*\n" +
+	"\x11keep_tenant_names\x18\f \x01(\bR\x0fkeepTenantNames\x1a8\n" +
 	"\n" +
 	"MatchEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -2570,6 +2570,7 @@ func pStoragev1EnvoyRuleToPolicyEnvoyRule(source *v1.EnvoyRule) admission.EnvoyR
 		policyEnvoyRule.Overdraw = (*source).Overdraw
 		policyEnvoyRule.Replaces = (*source).Replaces
 		policyEnvoyRule.DenyWhenFull = (*source).DenyWhenFull
+		policyEnvoyRule.KeepTenantNames = (*source).KeepTenantNames
 	}
 	return policyEnvoyRule
 }
@@ -2979,6 +2980,7 @@ func policyEnvoyRuleToPStoragev1EnvoyRule(source admission.EnvoyRule) *v1.EnvoyR
 	storagev1EnvoyRule.Overdraw = source.Overdraw
 	storagev1EnvoyRule.Replaces = source.Replaces
 	storagev1EnvoyRule.DenyWhenFull = source.DenyWhenFull
+	storagev1EnvoyRule.KeepTenantNames = source.KeepTenantNames
 	return &storagev1EnvoyRule
 }
 func policyLaneToPStoragev1LanePolicy(source admission.LanePolicy) *v1.LanePolicy {

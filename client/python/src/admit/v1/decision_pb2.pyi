@@ -84,7 +84,7 @@ class Denial(_message.Message):
     def __init__(self, limit: _Optional[str] = ..., kind: _Optional[_Union[LimitKind, str]] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., resets_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., buckets: _Optional[_Iterable[_Union[BucketLimit, _Mapping]]] = ...) -> None: ...
 
 class BucketLimit(_message.Message):
-    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in", "money", "refundable", "kind", "window")
+    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in", "money", "refundable", "kind", "window", "next_in")
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
@@ -94,6 +94,7 @@ class BucketLimit(_message.Message):
     REFUNDABLE_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     WINDOW_FIELD_NUMBER: _ClassVar[int]
+    NEXT_IN_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     scope: Limit.Scope
     capacity: int
@@ -103,7 +104,8 @@ class BucketLimit(_message.Message):
     refundable: int
     kind: LimitKind
     window: _duration_pb2.Duration
-    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., money: _Optional[bool] = ..., refundable: _Optional[int] = ..., kind: _Optional[_Union[LimitKind, str]] = ..., window: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    next_in: _duration_pb2.Duration
+    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., money: _Optional[bool] = ..., refundable: _Optional[int] = ..., kind: _Optional[_Union[LimitKind, str]] = ..., window: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., next_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class Limit(_message.Message):
     __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders", "refundable", "money")

@@ -96,7 +96,7 @@ class Envoy(_message.Message):
     def __init__(self, rules: _Optional[_Iterable[_Union[EnvoyRule, _Mapping]]] = ..., domain: _Optional[str] = ..., descriptor_limits: _Optional[bool] = ..., omit_headers: _Optional[bool] = ...) -> None: ...
 
 class EnvoyRule(_message.Message):
-    __slots__ = ("name", "match", "buckets", "tenant", "category", "unlimited", "shadow", "entries", "overdraw", "replaces", "deny_when_full")
+    __slots__ = ("name", "match", "buckets", "tenant", "category", "unlimited", "shadow", "entries", "overdraw", "replaces", "deny_when_full", "keep_tenant_names")
     class MatchEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -115,6 +115,7 @@ class EnvoyRule(_message.Message):
     OVERDRAW_FIELD_NUMBER: _ClassVar[int]
     REPLACES_FIELD_NUMBER: _ClassVar[int]
     DENY_WHEN_FULL_FIELD_NUMBER: _ClassVar[int]
+    KEEP_TENANT_NAMES_FIELD_NUMBER: _ClassVar[int]
     name: str
     match: _containers.ScalarMap[str, str]
     buckets: _containers.RepeatedScalarFieldContainer[str]
@@ -126,7 +127,8 @@ class EnvoyRule(_message.Message):
     overdraw: bool
     replaces: _containers.RepeatedScalarFieldContainer[str]
     deny_when_full: bool
-    def __init__(self, name: _Optional[str] = ..., match: _Optional[_Mapping[str, str]] = ..., buckets: _Optional[_Iterable[str]] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., unlimited: _Optional[bool] = ..., shadow: _Optional[bool] = ..., entries: _Optional[_Iterable[_Union[EnvoyEntry, _Mapping]]] = ..., overdraw: _Optional[bool] = ..., replaces: _Optional[_Iterable[str]] = ..., deny_when_full: _Optional[bool] = ...) -> None: ...
+    keep_tenant_names: bool
+    def __init__(self, name: _Optional[str] = ..., match: _Optional[_Mapping[str, str]] = ..., buckets: _Optional[_Iterable[str]] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., unlimited: _Optional[bool] = ..., shadow: _Optional[bool] = ..., entries: _Optional[_Iterable[_Union[EnvoyEntry, _Mapping]]] = ..., overdraw: _Optional[bool] = ..., replaces: _Optional[_Iterable[str]] = ..., deny_when_full: _Optional[bool] = ..., keep_tenant_names: _Optional[bool] = ...) -> None: ...
 
 class EnvoyEntry(_message.Message):
     __slots__ = ("key", "value", "shared")

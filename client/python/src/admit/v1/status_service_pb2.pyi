@@ -407,7 +407,7 @@ class LaneHealth(_message.Message):
     def __init__(self, lane: _Optional[str] = ..., depth: _Optional[int] = ..., oldest_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., active: _Optional[int] = ..., paused: _Optional[bool] = ..., yielding: _Optional[bool] = ..., waiting: _Optional[int] = ..., borrowed: _Optional[int] = ..., reclaim_wait: _Optional[int] = ..., reclaim_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., draining: _Optional[bool] = ..., running_jobs: _Optional[int] = ..., startable_jobs: _Optional[int] = ...) -> None: ...
 
 class BucketHealth(_message.Message):
-    __slots__ = ("bucket", "level", "capacity", "paused", "paused_for", "lent", "blocked", "concurrent", "adaptive", "money", "resets_at", "window")
+    __slots__ = ("bucket", "level", "capacity", "paused", "paused_for", "lent", "blocked", "concurrent", "adaptive", "money", "resets_at", "window", "billing_period")
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
@@ -420,6 +420,7 @@ class BucketHealth(_message.Message):
     MONEY_FIELD_NUMBER: _ClassVar[int]
     RESETS_AT_FIELD_NUMBER: _ClassVar[int]
     WINDOW_FIELD_NUMBER: _ClassVar[int]
+    BILLING_PERIOD_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     level: int
     capacity: int
@@ -432,4 +433,13 @@ class BucketHealth(_message.Message):
     money: bool
     resets_at: _timestamp_pb2.Timestamp
     window: _policy_pb2.Bucket.Window
-    def __init__(self, bucket: _Optional[str] = ..., level: _Optional[int] = ..., capacity: _Optional[int] = ..., paused: _Optional[bool] = ..., paused_for: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lent: _Optional[int] = ..., blocked: _Optional[bool] = ..., concurrent: _Optional[bool] = ..., adaptive: _Optional[_Union[_adaptive_pb2.AdaptiveLimit, _Mapping]] = ..., money: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., window: _Optional[_Union[_policy_pb2.Bucket.Window, str]] = ...) -> None: ...
+    billing_period: BucketBillingPeriod
+    def __init__(self, bucket: _Optional[str] = ..., level: _Optional[int] = ..., capacity: _Optional[int] = ..., paused: _Optional[bool] = ..., paused_for: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lent: _Optional[int] = ..., blocked: _Optional[bool] = ..., concurrent: _Optional[bool] = ..., adaptive: _Optional[_Union[_adaptive_pb2.AdaptiveLimit, _Mapping]] = ..., money: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., window: _Optional[_Union[_policy_pb2.Bucket.Window, str]] = ..., billing_period: _Optional[_Union[BucketBillingPeriod, _Mapping]] = ...) -> None: ...
+
+class BucketBillingPeriod(_message.Message):
+    __slots__ = ("start", "top_up")
+    START_FIELD_NUMBER: _ClassVar[int]
+    TOP_UP_FIELD_NUMBER: _ClassVar[int]
+    start: _timestamp_pb2.Timestamp
+    top_up: int
+    def __init__(self, start: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., top_up: _Optional[int] = ...) -> None: ...
