@@ -1,6 +1,7 @@
 # For admitd proxy --provider openai, in front of your own model servers.
 # So that one that hangs does not keep the slots, list each in the proxy's targets like this:
 # {url: "http://replica:8080", self_hosted: true, max_calls: 64, idle_timeout: 2m}
+# Several targets need fixed slots: set --slots to the sum of their max_calls, including a fallback's.
 pools:
 - name: self-hosted
   fairness: {unit: TIME}  # tenants share slot time, by weight

@@ -52,16 +52,17 @@ func (r *route) warnOfBlockingReplicas(p *pool) {
 	if slots == 0 || len(r.upstreams) == 1 {
 		return
 	}
+	const fix = "give every target max_calls, and the pool their sum as fixed slots (policy init self-hosted --slots)"
 	for _, u := range r.upstreams {
 		replica := u.SelfHosted || u.url.Scheme == "http"
 		hasPeer := slices.ContainsFunc(r.upstreams, func(o *upstream) bool { return o != u && o.Priority == u.Priority })
 		switch {
 		case !replica || u.MaxCalls > 0 && u.MaxCalls < slots:
 		case u.IdleTimeout > 0 && !hasPeer:
-			r.log.Warn("a hang of this target keeps all calls from the others until its idle_timeout; set max_calls below the pool's slots",
+			r.log.Warn("a hang of this target keeps all calls from the others until its idle_timeout; "+fix,
 				"target", u.index, "max_calls", u.MaxCalls, "slots", slots)
 		case u.IdleTimeout == 0:
-			r.log.Warn("if this target hangs, its calls can hold all of the pool's slots until target_timeout; give it an idle_timeout, or max_calls below the slots",
+			r.log.Warn("if this target hangs, its calls can hold all of the pool's slots until target_timeout; set its idle_timeout, "+fix,
 				"target", u.index, "max_calls", u.MaxCalls, "slots", slots)
 		}
 	}

@@ -18,16 +18,17 @@ func (a *app) selfHostedInitCommand() *cobra.Command {
 		Long: `Print a policy that shares model servers, such as vLLM or llama.cpp, by slot
 time. Requests with the category "batch" wait for the others.
 
-Without --slots, admit finds out how many calls the servers can run at once.
-Start the proxy with --first-byte-target, so that it sees when they queue.
+For one server, omit --slots: admit finds out how many calls it can run at once.
+Start the proxy with --first-byte-target, so that it sees when calls queue.
 
-In the proxy's targets, give each server self_hosted: true, max_calls and
-idle_timeout, so that one that hangs does not block the others.`,
-		Example: "  admitctl policy init self-hosted > models.yaml",
+For several servers, or one with a fallback, give each of the proxy's targets
+max_calls, and set --slots to their sum. Give your own servers self_hosted: true
+and idle_timeout too. One that hangs then does not block the others.`,
+		Example: "  admitctl policy init self-hosted > models.yaml\n  admitctl policy init self-hosted --slots 72 > models.yaml",
 		Args:    cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&pool, "pool", "self-hosted", "name of the pool")
-	cmd.Flags().Int64Var(&slots, "slots", 0, "calls that all servers together run at once (default: adaptive)")
+	cmd.Flags().Int64Var(&slots, "slots", 0, "the sum of all targets' max_calls (default: adaptive, for one server)")
 	cmd.RunE = a.Does(func(_ context.Context, cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("slots") && slots < 1 {
 			return &cli.UsageError{Problem: fmt.Sprintf("--slots: expected 1 or more, got %d; omit it for an adaptive limit", slots)}
@@ -38,7 +39,7 @@ idle_timeout, so that one that hangs does not block the others.`,
 }
 
 func selfHostedPolicy(pool string, slots int64) string {
-	limit := fmt.Sprintf("max_active: %d  # the slots of all servers", slots)
+	limit := fmt.Sprintf("max_active: %d  # the sum of all targets' max_calls", slots)
 	if slots == 0 {
 		limit = `max_active: 1000
   buckets:
@@ -49,6 +50,7 @@ func selfHostedPolicy(pool string, slots int64) string {
 	return fmt.Sprintf(`# For admitd proxy --provider openai, in front of your own model servers.
 # So that one that hangs does not keep the slots, list each in the proxy's targets like this:
 # {url: "http://replica:8080", self_hosted: true, max_calls: 64, idle_timeout: 2m}
+# Several targets need fixed slots: set --slots to the sum of their max_calls, including a fallback's.
 pools:
 - name: %s
   fairness: {unit: TIME}  # tenants share slot time, by weight
