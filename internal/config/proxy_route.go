@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	maxRoutes = 100
+	maxRoutes         = 100
+	maxUnbilledFields = 100
 	// maxKeys is the most keys that a request may have.
 	maxKeys = 32
 )
@@ -54,6 +55,7 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.BoolVar(&r.RefuseUncounted, "refuse-uncounted", r.RefuseUncounted, "refuse calls whose tokens cannot be estimated, such as images and batches, unless call_prices has them")
 	f.StringVar(&r.PricesFile, "prices-file", r.PricesFile, "LiteLLM's model_prices_and_context_window.json, for the models that prices lacks")
 	f.StringVar(&r.PricesPrefix, "prices-prefix", r.PricesPrefix, "what that file has before the target's models, such as groq/")
+	f.Var((*addresses)(&r.UnbilledFields), "unbilled-fields", "comma-separated names or patterns of unread fields, in the price file or a call, that do not mark a charge as estimated")
 	f.StringVar(&r.OnDisconnect, "on-disconnect", r.OnDisconnect, "what becomes of a call whose caller leaves: finish, cancel, or auto to finish those that a provider bills anyway")
 	input.EnumFlag(f.Lookup("on-disconnect"), disconnectModes...)
 	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429, 503 or 529")
@@ -176,6 +178,9 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 	between(wrong, at+"token_time", r.TokenTime, 0, time.Minute)
 	between(wrong, at+"default_max_tokens", r.DefaultMaxTokens, 0, billing.MaxOutputLimit)
 	checkKeys(wrong, at, r.Keys)
+	if len(r.UnbilledFields) > maxUnbilledFields {
+		wrong.add(at+"unbilled_fields", "has %d fields, the limit is %d; use patterns such as usage.timings.*", len(r.UnbilledFields), maxUnbilledFields)
+	}
 	if r.Provider == "generic" && (len(r.Prices)+len(r.CallPrices) > 0 || r.PricesFile != "" || r.RefuseUncounted ||
 		slices.ContainsFunc(r.Categories, func(c proxy.CategoryRule) bool { return c.Model != "" })) {
 		wrong.add(at+"provider", "is generic, which knows no models; use openai, anthropic or gemini with prices, prices_file, call_prices, refuse_uncounted or a model rule")

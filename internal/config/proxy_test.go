@@ -65,6 +65,13 @@ func TestTheGuidesProxyFile(t *testing.T) {
 	}
 }
 
+func TestUnbilledFieldsAreBounded(t *testing.T) {
+	_, err := loadProxyText(t, oneRoute+"unbilled_fields: ["+strings.Repeat("a, ", 100)+"a]", noEnv)
+	if err == nil || !strings.Contains(err.Error(), "unbilled_fields: has 101 fields") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestTheRoutingGuidesFile(t *testing.T) {
 	page, err := os.ReadFile("../../docs/guides/routing.md")
 	if err != nil {

@@ -143,6 +143,7 @@ func (c *call) read(req *provider.Request) (*plan, *refusal) {
 	if c.api, err = r.provider.Read(req); err != nil {
 		return nil, refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)
 	}
+	c.api.UnbilledFields = r.UnbilledFields
 	p, refused := r.policy()
 	if refused != nil {
 		return nil, refused

@@ -80,6 +80,8 @@ type Route struct {
 	CallPrices map[string]float64
 	// PricesFile is in LiteLLM's format. PricesPrefix and OnDisconnect are the targets' defaults.
 	PricesFile, PricesPrefix, OnDisconnect string
+	// UnbilledFields are patterns for the unread fields that do not make a price a guess.
+	UnbilledFields []string
 	// RefuseUncounted refuses the uncounted calls that CallPrices lack.
 	RefuseUncounted bool
 	// DefaultMaxTokens is the output that budgets reserve for a call without max_tokens. 0 means its model's limit.
@@ -142,7 +144,7 @@ func (r *Route) SuppliesKey() bool {
 
 // NamesModel reports whether one of the route's patterns matches.
 func (r *Route) NamesModel(model string) bool {
-	return slices.ContainsFunc(r.Models, func(pattern string) bool { return wildcard.Match(pattern, model) })
+	return wildcard.MatchAny(r.Models, model)
 }
 
 // Name identifies the route in logs and metrics: its path, and its first model if it has any.

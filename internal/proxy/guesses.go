@@ -39,6 +39,7 @@ func (r *route) noteGuess(model string, c billing.Charge) {
 	}
 	isNew := r.guessed.add(short(model))
 	if isNew {
-		r.log.Warn("the price of a call is a guess, so it is marked as estimated; update prices, prices_file or call_prices", "model", short(model), "reason", c.Guess)
+		r.log.Warn("the price of a call is a guess, so it is marked as estimated; update prices, prices_file or call_prices, "+
+			"or list a field that does not change your bill in unbilled_fields", "model", short(model), "reason", c.Guess)
 	}
 }

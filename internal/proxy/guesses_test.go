@@ -21,6 +21,20 @@ prices: {"*": {input: 1, output: 0, cache_read: 1}, listed: {input: 1, output: 0
 	}
 }
 
+func TestTheWarningNamesTheSettingThatRemovesTheMark(t *testing.T) {
+	t.Parallel()
+	for setting, marked := range map[string]bool{"": true, "\nunbilled_fields: [usage.queue_ms]": false} {
+		r := newRig(t, oneDollar+", usage: {}", reply(200, "application/json", `{"usage": {"input_tokens": 10, "output_tokens": 1, "queue_ms": 3}}`))
+		r.start("provider: openai" + prices + setting)
+		r.want(r.post("a", completions, `{"model": "big"}`), http.StatusOK, "")
+		r.callLines(1)
+		row := r.ledger()
+		if (row.GetEstimatedMeters()["money"] > 0) != marked || strings.Contains(r.log.String(), "unbilled_fields") != marked {
+			t.Errorf("with %q the ledger has %v, and the log:\n%s", setting, row, &r.log)
+		}
+	}
+}
+
 func TestUnpricedCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	for ledger, want := range map[string]int64{"usage: {meters: [unpriced]}, ": 1, "usage: {}, ": 0} {

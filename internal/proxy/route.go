@@ -57,7 +57,8 @@ func (r *route) termsWith(file map[string]billing.Price) *billing.Terms {
 		CountReserved: r.CountReserved, RefuseUncounted: r.RefuseUncounted, DefaultMaxTokens: int64(r.DefaultMaxTokens),
 	}
 	for _, u := range r.upstreams {
-		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix, Regional: billing.IsRegional(u.url.Hostname())})
+		host := u.url.Hostname()
+		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix, Regional: billing.IsRegional(host), FedRAMP: billing.IsFedRAMP(host)})
 	}
 	return terms
 }
@@ -82,7 +83,7 @@ func (r *route) strip(u *url.URL) *url.URL {
 }
 
 func (r *route) allows(path string) bool {
-	return len(r.AllowPaths) == 0 || slices.ContainsFunc(r.AllowPaths, func(pattern string) bool { return wildcard.Match(pattern, path) })
+	return len(r.AllowPaths) == 0 || wildcard.MatchAny(r.AllowPaths, path)
 }
 
 // hidesListing reports whether a route with models must not list its account's stored objects, which would show a

@@ -43,6 +43,8 @@ type Target struct {
 	Prefix string
 	// Regional means that its host serves one region, which some models charge more for.
 	Regional bool
+	// FedRAMP means that its host is OpenAI's for the US government, which has its own surcharge.
+	FedRAMP bool
 }
 
 // Bill turns one call's usage into costs for the buckets of its category. Its methods take a target's position. It is immutable.

@@ -72,7 +72,7 @@ func (b *Bill) Money(target int, r provider.Report) (price int64, guess string) 
 	}
 	of := func(price Price, u provider.Usage) float64 {
 		if u != (provider.Usage{}) && b.hasPrices() {
-			used := use{Report: r, regional: t.Regional, endpoint: b.call.Endpoint}
+			used := use{Report: r, target: t, endpoint: b.call.Endpoint, unbilled: b.call.UnbilledFields}
 			used.Usage, used.Tier = u, b.tierIn(price, r.Tier)
 			guess = cmp.Or(guess, price.whyGuess(used))
 		}

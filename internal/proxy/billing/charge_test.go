@@ -31,13 +31,14 @@ func reportOf(call *provider.Call, response string) provider.Report {
 func billFor(t *testing.T, call *provider.Call, fields string, target Target) *Bill {
 	t.Helper()
 	file, err := ParseLiteLLM([]byte(`{"us.anthropic.m": {"input_cost_per_token": 2e-6, "output_cost_per_token": 2e-5},
+		"known": {"input_cost_per_token": 1e-6},
 		"m": {"input_cost_per_token": 1e-6, "output_cost_per_token": 1e-5` + fields + `}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	own := Price{{Rates: Rates{provider.Input: 3}, Tiers: map[string]Rates{"fast": {provider.Input: 6}}}}
 	terms := &Terms{Provider: provider.Named("openai"), Targets: []Target{target}, Prices: Prices{
-		File: file, Tokens: map[string]Price{"own": own, "*": own, "free": {{}}},
+		File: file, Tokens: map[string]Price{"own": own, "*": own, "free": {{}}, "pro*": own, "llama*": {{}}, "kn*": own},
 	}}
 	bill, err := New(terms, NewMeters([]*admitv1.Bucket{moneyBudget}, nil, true), call, "", "")
 	if err != nil {
@@ -53,6 +54,7 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 	const (
 		priority = `, "service_tier": "priority"`
 		uplift   = `, "regional_processing_uplift_multiplier_eu": 1.1`
+		fedRAMP  = `, "fedramp_uplift_multiplier": 1.1`
 		imageIn  = `, "input_cost_per_image_token": 5e-6`
 		imageOut = `, "output_cost_per_image_token": 1e-4`
 		hasImage = `, "input_tokens_details": {"image_tokens": 5}`
@@ -60,6 +62,7 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 	for name, c := range map[string]struct {
 		path, model, price, usage string
 		request, served           string
+		unbilled                  string
 		target                    Target
 		want                      int64
 		guess                     string
@@ -98,6 +101,19 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 		"a guardrail":            {request: `, "guardrailConfig": {}`, want: 200, guess: "guardrail"},
 		"cache storage":          {path: "/v1beta/cachedContents", want: 200, guess: "storage"},
 		"two tiers":              {price: priorityRates, usage: priority + `, "speed": "fast"`, want: 400, guess: "second tier"},
+		"outside FedRAMP":        {price: fedRAMP, target: Target{Regional: true, FedRAMP: IsFedRAMP("eu.api.openai.com")}, want: 200},
+		"FedRAMP's host":         {price: fedRAMP, target: Target{FedRAMP: IsFedRAMP("gov.api.openai.com")}, want: 200, guess: "fedramp"},
+		"Azure's timings":        {usage: `, "latency_checkpoint": {"engine_ttft_ms": 30}`, want: 200},
+		"unbilled price field":   {price: `, "levy": 1, "toll": 1`, unbilled: "levy", want: 200, guess: "toll"},
+		"unbilled usage field":   {usage: `, "ms": 1, "gpus": 2`, unbilled: "usage.m*", want: 200, guess: "usage.gpus"},
+		"unbilled request":       {request: `, "web_search_options": {}`, unbilled: "web_search_options", want: 200},
+		"unbilled, but read":     {unbilled: "*", want: 200},
+		"a pattern's own model":  {model: "pro", served: "pro-2024-08-06", want: 300},
+		"pattern, known model":   {model: "known", want: 300},
+		"pattern, new model":     {model: "pro-max", want: 300, guess: "pattern pro*"},
+		"pattern, new response":  {model: "pro", served: "pro-max", want: 300, guess: "pattern pro*"},
+		"pattern, caller's date": {model: "pro-2024-05-13", want: 300, guess: "date or region"},
+		"free pattern":           {model: "llama-9"},
 		"a fee in a tier": {
 			price: `, "provider_specific_entry": {"fast": 2}, "search_context_cost_per_query": {"search_context_size_medium": 0.01}`,
 			usage: `, "speed": "fast", "server_tool_use": {"web_search_requests": 1}`, want: 10_400,
@@ -105,6 +121,7 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 	} {
 		model := `{"model": "` + cmp.Or(c.model, "m") + `", `
 		call := callTo(t, cmp.Or(c.path, "/v1/responses"), model+`"messages": []`+c.request+"}")
+		call.UnbilledFields = strings.Fields(c.unbilled)
 		model = `{"model": "` + cmp.Or(c.served, c.model, "m") + `", `
 		report := reportOf(call, model+`"usage": {"input_tokens": 100, "output_tokens": 10`+c.usage+`}}`)
 		got := billFor(t, call, c.price, c.target).Charge(0, report)

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
 const noPrice = "the model has no price"
@@ -21,11 +23,15 @@ var regionalHost = regexp.MustCompile(`(?i)(\.api\.openai\.com|-aiplatform\.goog
 // IsRegional reports whether a host is OpenAI's or Vertex AI's for one region.
 func IsRegional(host string) bool { return regionalHost.MatchString(host) }
 
+// IsFedRAMP reports whether a host is OpenAI's for the US government.
+func IsFedRAMP(host string) bool { return strings.EqualFold(host, "gov.api.openai.com") }
+
 // use is what one model did for a call, and where.
 type use struct {
 	provider.Report
-	regional bool
+	target   Target
 	endpoint string
+	unbilled []string
 }
 
 // whyGuess is the one rule for whether a price is exact. It returns "" if so, and otherwise the reason, for the operator.
@@ -49,7 +55,7 @@ func (p Price) whyGuess(u use) string {
 		return fmt.Sprintf("the price lacks the region %.64s", u.Region)
 	}
 	for _, field := range p[0].unread {
-		if field.applies(u) {
+		if field.applies(u) && !wildcard.MatchAny(u.unbilled, field.name) {
 			return fmt.Sprintf("the price file has %.128s, which the proxy does not read", field.name)
 		}
 	}

@@ -48,7 +48,8 @@ var otherFields = []struct {
 	// The response shows these as unread usage.
 	{regexp.MustCompile(`^(google_maps_grounding_cost_per_query|output_cost_per_video_token)$`), nil},
 
-	{regexp.MustCompile(`^regional_\w+_uplift_multiplier`), func(u use) bool { return u.regional }},
+	{regexp.MustCompile(`^regional_\w+_uplift_multiplier`), func(u use) bool { return u.target.Regional }},
+	{regexp.MustCompile(`^fedramp_uplift_multiplier$`), func(u use) bool { return u.target.FedRAMP }},
 	{regexp.MustCompile(`_decisions$`), func(u use) bool { return u.endpoint == "decisions" }},
 	{regexp.MustCompile(`^(input_cost_per|cache_read_input)_image`), having(provider.HasImageInput)},
 	{regexp.MustCompile(`^input_cost_per_video`), having(provider.HasVideoInput)},

@@ -46,7 +46,11 @@ func (p *Prices) Own(prefix string, names ...string) (inFile Price) {
 		}
 		spellings := provider.Spellings(name)
 		if pattern := bestPattern(p.Tokens, spellings...); pattern != "" && pattern != anyName {
-			return p.Tokens[pattern]
+			price := p.Tokens[pattern]
+			if price.claimsExact() && !p.knows(pattern, prefix, spellings) {
+				return price.asStandIn("the model has only the price of the pattern " + pattern)
+			}
+			return price
 		}
 		if inFile == nil {
 			inFile = p.inFile(prefix, spellings)
@@ -62,8 +66,14 @@ func (p *Prices) lists(prefix, name string) bool {
 		base, _, _ := strings.Cut(tuned, ":")
 		names = append(names, "ft:"+base)
 	}
-	pattern := bestPattern(p.Tokens, names...)
-	return pattern != "" && pattern != anyName || p.inFile(prefix, names) != nil
+	return p.knows(bestPattern(p.Tokens, names...), prefix, names)
+}
+
+// knows reports whether the price file or a pattern spells out one of a model's names. gpt-4o* spells out gpt-4o. It
+// also matches gpt-4o-pro, which may have come out after the price was written.
+func (p *Prices) knows(pattern, prefix string, names []string) bool {
+	stem := strings.Trim(pattern, "*-")
+	return stem != "" && slices.Contains(names, stem) || p.inFile(prefix, names) != nil
 }
 
 func (p *Prices) inFile(prefix string, spellings []string) Price {

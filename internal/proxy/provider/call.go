@@ -44,6 +44,8 @@ type Call struct {
 	Streams, OmitsUsage bool
 	// Background says that the provider goes on after its response, and reports the usage in the stored object.
 	Background bool
+	// UnbilledFields are the operator's patterns for unread fields that do not change the bill.
+	UnbilledFields []string
 
 	// fee names what the request asks for that costs money and that no usage reports, or is "".
 	fee string

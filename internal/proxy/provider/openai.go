@@ -56,8 +56,8 @@ var openAIAPI = api{
 		"usage.completion_tokens_details.accepted_prediction_tokens", "usage.completion_tokens_details.rejected_prediction_tokens",
 		"usage.input_tokens_details.cache_write_tokens_details.ttl_30m_tokens", "usage.prompt_cache_miss_tokens",
 		"usage.prompt_tokens_details.cache_creation_token_details.ephemeral_5m_input_tokens",
-		// A transcription's kind of usage, and Groq's timings.
-		"usage.type", "usage.queue_time", "usage.prompt_time", "usage.completion_time", "usage.total_time",
+		// A transcription's kind of usage, and Groq's and Azure's timings.
+		"usage.type", "usage.queue_time", "usage.prompt_time", "usage.completion_time", "usage.total_time", "usage.latency_checkpoint.*",
 		// These tools cost only tokens.
 		"output=function_call", "output=custom_tool_call", "output=computer_call", "output=local_shell_call", "output=shell_call",
 		"output=apply_patch_call", "output=mcp_call", "output=tool_search_call",

@@ -7,6 +7,8 @@ import (
 	"mime"
 	"net/http"
 	"regexp"
+
+	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
 // maxHeldBytes is the longest line of a stream that is edited as a whole.
@@ -51,7 +53,7 @@ func NewUsageReader(c *Call, resp *http.Response) *UsageReader {
 		resp.Header.Del("Content-Length")
 		resp.ContentLength = -1
 	}
-	r.response.stream = r.stream
+	r.response.stream, r.response.unbilled = r.stream, c.UnbilledFields
 	if c.Endpoint == invoke {
 		r.response.readBedrockHeaders(resp.Header)
 	}
@@ -215,7 +217,10 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 	report = Report{
 		Usage: seen.counts.usage().beyond(seen.steps.inTotal), Steps: seen.steps.byModel,
 		Model: seen.model, Tier: TierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
-		Region: seen.region, WritingSeconds: seen.writingMillis / 1000, Unread: cmp.Or(seen.unread, r.call.fee), Traits: seen.counts.traits(),
+		Region: seen.region, WritingSeconds: seen.writingMillis / 1000, Unread: seen.unread, Traits: seen.counts.traits(),
+	}
+	if report.Unread == "" && !wildcard.MatchAny(r.call.UnbilledFields, r.call.fee) {
+		report.Unread = r.call.fee
 	}
 	if !report.Reported {
 		if r.Failed() && seen.textBytes == 0 && !(r.stream && seen.begun) {

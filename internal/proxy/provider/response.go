@@ -21,6 +21,8 @@ type response struct {
 	counts counts
 	// unread is the first field that may change the bill and that no table reads.
 	unread string
+	// unbilled is the call's UnbilledFields.
+	unbilled []string
 	// steps are those of the last usage object that had any.
 	steps steps
 	// reports counts the usage objects. hasOutput says that the last one covered the output so far, and final that

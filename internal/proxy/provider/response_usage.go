@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/admitd/admit/internal/proxy/wildcard"
 )
 
 // This file reads the values of a usage object. Each one is counted, listed as ignored, or reported as unread.
@@ -71,9 +73,10 @@ func parseCount(value []byte) int64 {
 	return 0
 }
 
-// noteUnread records a field that no table reads, unless it is ignored, empty, 0 or false.
+// noteUnread records a field that no table reads, unless it is ignored, unbilled, empty, 0 or false.
 func (r *response) noteUnread(path, value []byte) {
-	if r.unread == "" && len(bytes.Trim(value, "0.")) > 0 && string(value) != "false" && !isIgnored(path) {
+	isSet := len(bytes.Trim(value, "0.")) > 0 && string(value) != "false"
+	if r.unread == "" && isSet && !isIgnored(path) && !wildcard.MatchAny(r.unbilled, string(path)) {
 		r.unread = string(path)
 	}
 }

@@ -1,7 +1,10 @@
 // Package wildcard matches the patterns in a proxy's configuration.
 package wildcard
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Match reports whether text fits a pattern in which * stands for anything. An empty pattern fits all.
 func Match(pattern, text string) bool {
@@ -18,4 +21,9 @@ func Match(pattern, text string) bool {
 		_, text, ok = strings.Cut(text, part)
 	}
 	return false
+}
+
+// MatchAny reports whether text fits one of the patterns.
+func MatchAny(patterns []string, text string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return Match(pattern, text) })
 }
