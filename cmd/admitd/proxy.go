@@ -79,6 +79,9 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 		}
 		defer stop()
 		served.Restarter = restarter
+	} else {
+		stop := onSIGUSR2(func() { log.Warn("ignoring SIGUSR2: a restart needs pid_file and cluster") })
+		defer stop()
 	}
 	// serve runs the proxy until ctx ends. n is the embedded node, or nil.
 	serve := func(ctx context.Context, n *node.Node) error {

@@ -22,22 +22,32 @@ func restartOnSIGUSR2(pidFile string, log *slog.Logger) (_ *tableflip.Upgrader, 
 	if err != nil {
 		return nil, nil, fmt.Errorf("pid_file: %w", err)
 	}
+	stopSignals := onSIGUSR2(func() {
+		log.Info("restarting")
+		err := upgrader.Upgrade()
+		if err != nil {
+			log.Error("restarting failed; keeping this process", "error", err)
+		}
+	})
+	return upgrader, func() {
+		stopSignals()
+		removeOwnPIDFile(pidFile, log)
+	}, nil
+}
+
+// onSIGUSR2 calls handle for each such signal, until stop is called.
+func onSIGUSR2(handle func()) (stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGUSR2)
 	go func() {
 		for range signals {
-			log.Info("restarting")
-			err := upgrader.Upgrade()
-			if err != nil {
-				log.Error("restarting failed; keeping this process", "error", err)
-			}
+			handle()
 		}
 	}()
-	return upgrader, func() {
+	return func() {
 		signal.Stop(signals)
 		close(signals)
-		removeOwnPIDFile(pidFile, log)
-	}, nil
+	}
 }
 
 // removeOwnPIDFile keeps a later signal from reaching an unrelated process. Another proxy's file stays.
