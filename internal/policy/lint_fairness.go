@@ -21,6 +21,7 @@ const (
 func Suggest(name string, data []byte) ([]Problem, error) {
 	return inspect(name, data, func(l *linter) {
 		l.suggestRetries()
+		l.suggestBudgets()
 		if l.stated.GetFairness() == nil {
 			l.suggestUnit()
 			l.suggestProtect()

@@ -46,3 +46,6 @@ func WaitingText(b *admitv1.Budget) string {
 	}
 	return fmt.Sprintf("%d (%s)", b.GetWaiting(), strings.Join(b.GetWaitingTenants(), ","))
 }
+
+// KeyName returns the name under which a key's budget is printed, such as user=ann.
+func KeyName(b *admitv1.Budget) string { return Escape(b.GetKey() + "=" + b.GetKeyValue()) }

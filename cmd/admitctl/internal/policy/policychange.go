@@ -115,7 +115,8 @@ func (a *app) policyDiffCommand() *cobra.Command {
 		Short: "Compare a policy file with the current policy",
 		Long: `Compare a policy file with the current policy. Shows each changed field and its
 effect: limits that fall below current usage, buckets that slow down, pools and
-lanes that drain, and usage that would be erased. Changes nothing.`,
+lanes that drain, and usage that would be erased. Warns on stderr of each edit
+that a tenant's runtime override hides. Changes nothing.`,
 		Example: "  admitctl policy diff policy.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -127,6 +128,7 @@ lanes that drain, and usage that would be erased. Changes nothing.`,
 			if err != nil {
 				return err
 			}
+			a.warnOfHiddenEdits(ctx, c, d.Revision, next, false)
 			return a.printValue(d, d.text)
 		}),
 	}
@@ -248,7 +250,8 @@ unreachable threshold. Works offline. Exits with 1 if there are warnings.
 
 For a pool without "fairness", it also suggests settings on stderr. Suggestions
 do not change the exit code; "fairness: {unit: GRANT}" silences them. It also
-suggests longer retries where stop_at_dead_letter gives up within an hour.`,
+suggests longer retries where stop_at_dead_letter gives up within an hour, and
+points out budgets in plans and overrides that look mistyped.`,
 		Example: "  admitctl policy lint policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {

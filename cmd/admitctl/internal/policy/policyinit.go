@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -66,7 +65,8 @@ versions. Separate the names of models that share one limit with commas.`,
 			return err
 		}
 		delete(account.shared, "token-budget")
-		if account.moneyBudget = int64(math.Round(budget * 1e6)); flags.Changed("budget") && !(budget >= 1e-6 && budget <= 1e9) {
+		account.moneyBudget, err = input.Money(fmt.Sprintf("%.6f", budget)) // the flag also takes 1e3
+		if err != nil || flags.Changed("budget") && !(budget >= 1e-6 && budget <= 1e9) {
 			return &cli.UsageError{Problem: fmt.Sprintf("--budget: expected 0.000001 to 1000000000, got %v", budget)}
 		}
 		for _, text := range models {

@@ -27,10 +27,8 @@ func (a *app) moneyBucketsOf(ctx context.Context, pool string) moneyBuckets {
 		if err != nil {
 			return nil, fmt.Errorf("reading the policy, to see which buckets count money: %w", err)
 		}
-		for _, p := range current.GetPolicy().GetPools() {
-			if p.GetName() == pool {
-				return policy.MoneyBuckets(p), nil
-			}
+		if p := policy.FindPool(current.GetPolicy(), pool); p != nil {
+			return policy.MoneyBuckets(p), nil
 		}
 		return nil, fmt.Errorf("the policy has no pool %q", pool)
 	})

@@ -39,7 +39,7 @@ func (a *app) checkAgainstPool(ctx context.Context, c *client.Client, name strin
 	}
 	for _, pool := range current.GetPolicy().GetPools() {
 		if pool.GetName() == name {
-			return pool, checkRows(pool, file)
+			return pool, a.checkRows(pool, file)
 		}
 	}
 	return nil, nil // the pool is draining, which PutTenants reports
@@ -48,7 +48,7 @@ func (a *app) checkAgainstPool(ctx context.Context, c *client.Client, name strin
 var overrideField = regexp.MustCompile(`^pools\[0\]\.tenants\.overrides\[(\d+)\]\.(.+)$`)
 
 // checkRows validates the rows as if they were the pool's overrides, which have the same rules.
-func checkRows(pool *admitv1.Pool, file *tenantFile) error {
+func (a *app) checkRows(pool *admitv1.Pool, file *tenantFile) error {
 	pool = proto.CloneOf(pool)
 	for batch, err := range file.Batches(maxPutRows) {
 		if err != nil {
@@ -57,6 +57,9 @@ func checkRows(pool *admitv1.Pool, file *tenantFile) error {
 		pool.Tenants = &admitv1.Tenants{Defaults: pool.GetTenants().GetDefaults(), Plans: pool.GetTenants().GetPlans(), DefaultPlan: pool.GetTenants().GetDefaultPlan()}
 		for _, row := range batch {
 			pool.Tenants.Overrides = append(pool.Tenants.Overrides, row.Value)
+			for _, warning := range policy.BudgetWarnings(pool, row.Value) {
+				a.Say("%swarning: %s", file.Where(row.Line), warning)
+			}
 		}
 		core, _ := policy.FromProto(&admitv1.Policy{Pools: []*admitv1.Pool{pool}})
 		for _, v := range core.Validate() {

@@ -112,6 +112,7 @@ func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row 
 	if err != nil && !refused {
 		return err
 	}
+	keyNames{c, pool, row.GetId()}.renameBuckets(ctx, row)
 	resp, err := c.Policy().PutTenants(ctx, &admitv1.PutTenantsRequest{Pool: pool, Rows: []*admitv1.TenantPut{{Tenant: row}}})
 	if err != nil {
 		return withLanes(ctx, c, pool, err)
@@ -132,6 +133,7 @@ func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row 
 	} else if lost := resetText(before.GetTenant().GetShare(), now, row); lost != "" {
 		a.Say("omitted settings were reset to defaults: %s", lost)
 	}
+	a.warnOfOverride(ctx, c, pool, after.GetTenant(), row)
 	return a.Print(resp, func(io.Writer) {})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -27,12 +28,13 @@ from the tenant's override in the policy. Prints the effective settings.
 --plan NAME puts the tenant on one of the pool's plans at once, and keeps its usage.
 
 The result is a runtime override: later edits to the tenant's override in the policy
-have no effect until "admitctl tenant unset".
+have no effect until "admitctl tenant unset". Edits to its plan still apply.
 
 Blocking a bucket removes the tenant's limits for it; --clear bucket:NAME unblocks it.
 
 In a KEY bucket, --bucket NAME:capacity=N sets the capacity of each of the tenant's keys,
-and --bucket NAME/VALUE:capacity=N that of one key.
+and --bucket NAME/VALUE:capacity=N that of one key. In place of VALUE, you can copy
+a name that "admitctl budgets" lists, such as user=ann.
 
 Needs feature level 2, --plan level 5, and a KEY bucket level 6.`,
 		Example: "  admitctl tenant update email acme --max-active 50\n  admitctl tenant update email acme --clear max-active",
@@ -83,11 +85,14 @@ func settingFields(settings []string) (fields []string, err error) {
 }
 
 func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.UpdateTenantRequest) error {
+	id := req.GetTenant().GetId()
+	keys := keyNames{c, req.GetPool(), id}
+	keys.renameBuckets(ctx, req.GetTenant())
+	keys.renameCleared(ctx, req.GetClear())
 	resp, err := c.Policy().UpdateTenant(ctx, req)
 	if err != nil {
 		return withLanes(ctx, c, req.GetPool(), err)
 	}
-	id := req.GetTenant().GetId()
 	after, err := c.Status().GetTenant(ctx, &admitv1.GetTenantRequest{Pool: req.GetPool(), Tenant: id})
 	if err != nil {
 		return fmt.Errorf("the tenant was updated, but reading it failed: %w", err)
@@ -98,5 +103,23 @@ func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.U
 	}
 	a.Say("tenant %s of pool %s %s: %s", id, req.GetPool(), state, rowText(after.GetTenant().GetShare()))
 	a.sayBudgets(after.GetTenant(), req.GetTenant())
+	a.warnOfOverride(ctx, c, req.GetPool(), after.GetTenant(), req.GetTenant())
 	return a.Print(resp, func(io.Writer) {})
+}
+
+// warnOfOverride reports what a stored override may do that its author did not mean.
+func (a *app) warnOfOverride(ctx context.Context, c *client.Client, poolName string, now *admitv1.TenantStatus, asked *admitv1.Tenant) {
+	current, err := c.Policy().GetPolicy(ctx, &admitv1.GetPolicyRequest{})
+	if err != nil {
+		a.Say("warning: could not compare the override with the policy: %v", err)
+		return
+	}
+	pool := policy.FindPool(current.GetPolicy(), poolName)
+	for _, warning := range policy.BudgetWarnings(pool, asked) {
+		a.Say("warning: %s", warning)
+	}
+	if inPolicy := policy.Overrides(pool)[asked.GetId()]; inPolicy != nil && policy.HidesOverride(now, inPolicy) {
+		a.Say(`warning: this hides the tenant's override in the policy, whose edits have no effect until "admitctl tenant unset %s %s"; edits to a plan still apply`,
+			poolName, asked.GetId())
+	}
 }

@@ -72,7 +72,7 @@ func keyBudgetTable(w io.Writer, budgets []*admitv1.Budget) {
 	fmt.Fprintln(w)
 	cli.Table(w, "KEY TENANT BUCKET SPENT CAPACITY USED RESETS RESERVED WAITING", func(row func(...any)) {
 		for _, b := range budgets {
-			row(b.GetKey()+"="+b.GetKeyValue(), b.GetTenant(), b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()),
+			row(cli.KeyName(b), b.GetTenant(), b.GetBucket(), cli.Amount(b, b.GetSpent()), cli.Amount(b, b.GetCapacity()),
 				percentSpent(b), cli.Moment(b.GetResetsAt()), cli.Amount(b, b.GetReserved()), b.GetWaiting())
 		}
 	})

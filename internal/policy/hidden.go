@@ -1,0 +1,98 @@
+package policy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// OverrideEdit is a change to one tenant's override in the policy.
+//
+// A runtime override replaces the policy's as a whole. After "tenant update" has raised one person's budget, an edit
+// to the team's budget in the policy's override is stored, but has no effect: it is hidden.
+type OverrideEdit struct {
+	Pool, Tenant string
+	// was or is may be nil.
+	was, is *admitv1.Tenant
+}
+
+// OverrideEdits returns the overrides that are added, changed or removed in the pools that both policies have.
+func OverrideEdits(was, is *admitv1.Policy) (edits []OverrideEdit) {
+	for _, pool := range is.GetPools() {
+		previous := FindPool(was, pool.GetName())
+		if previous == nil {
+			continue
+		}
+		before, after := Overrides(previous), Overrides(pool)
+		either := maps.Clone(before)
+		maps.Copy(either, after)
+		for _, id := range slices.Sorted(maps.Keys(either)) {
+			if !proto.Equal(before[id], after[id]) {
+				edits = append(edits, OverrideEdit{pool.GetName(), id, before[id], after[id]})
+			}
+		}
+	}
+	return edits
+}
+
+// Hidden returns the paths of the edited fields whose new values the tenant does not get. applied means that its status
+// was read under the new policy.
+func (e OverrideEdit) Hidden(t *admitv1.TenantStatus, applied bool) (fields []string) {
+	if t.GetSource() != admitv1.TenantStatus_SOURCE_PUT {
+		return nil
+	}
+	onlyPlan := !applied && !HidesOverride(t, e.was)
+	unmet := differingSettings(t.GetOwn(), e.is)
+	for _, field := range differingSettings(e.was, e.is) {
+		// A bucket that one side lacks differs as a whole, and not field by field.
+		overlaps := func(other string) bool {
+			return strings.HasPrefix(field, other+".") || strings.HasPrefix(other+".", field+".")
+		}
+		if slices.ContainsFunc(unmet, overlaps) && (!onlyPlan || field == "plan") {
+			fields = append(fields, fmt.Sprintf("pools[%s].tenants.overrides[%s].%s", e.Pool, e.Tenant, field))
+		}
+	}
+	return fields
+}
+
+// HidesOverride reports whether a tenant has a runtime override that sets more than its plan. The API returns one that
+// sets only the plan merged with inPolicy, so a full copy of inPolicy that names a plan is mistaken for it.
+func HidesOverride(t *admitv1.TenantStatus, inPolicy *admitv1.Tenant) bool {
+	differs := slices.ContainsFunc(differingSettings(t.GetOwn(), inPolicy), func(field string) bool { return field != "plan" })
+	return t.GetSource() == admitv1.TenantStatus_SOURCE_PUT && (differs || t.GetOwn().GetPlan() == "")
+}
+
+func differingSettings(a, b *admitv1.Tenant) (fields []string) {
+	var d differ
+	d.message("", a.ProtoReflect(), b.ProtoReflect())
+	for _, c := range d.changes {
+		if c.Field != "id" {
+			fields = append(fields, c.Field)
+		}
+	}
+	return fields
+}
+
+// FindPool returns nil if the policy lacks the pool.
+func FindPool(p *admitv1.Policy, name string) *admitv1.Pool {
+	for _, pool := range p.GetPools() {
+		if pool.GetName() == name {
+			return pool
+		}
+	}
+	return nil
+}
+
+// Overrides returns a pool's overrides by tenant.
+func Overrides(pool *admitv1.Pool) map[string]*admitv1.Tenant {
+	byID := map[string]*admitv1.Tenant{}
+	for _, t := range pool.GetTenants().GetOverrides() {
+		byID[t.GetId()] = t
+	}
+	return byID
+}
