@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -110,6 +112,9 @@ func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.U
 // warnOfOverride reports what a stored override may do that its author did not mean.
 func (a *app) warnOfOverride(ctx context.Context, c *client.Client, poolName string, now *admitv1.TenantStatus, asked *admitv1.Tenant) {
 	current, err := c.Policy().GetPolicy(ctx, &admitv1.GetPolicyRequest{})
+	if status.Code(err) == codes.PermissionDenied {
+		return // the role billing may update tenants, but not read the policy
+	}
 	if err != nil {
 		a.Say("warning: could not compare the override with the policy: %v", err)
 		return
