@@ -79,6 +79,9 @@ func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
 }
 
 func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
+	if policy.KeepsTenantNames(op.Policy) {
+		return Level7, "keep_tenant_names"
+	}
 	if policy.HasMeteredOneShot(op.Policy) {
 		return ruleLevels[meteredOneShots], "one_shot with a meter"
 	}

@@ -205,9 +205,9 @@ func (s *State) take(op *Take) *TakeResult {
 	for i := range op.Parts {
 		if k.charges(i) {
 			k.chargeKeys(&op.Parts[i])
-			k.pool.recordTake(&op.Parts[i], !k.result.Refused)
 		}
 	}
+	k.pool.recordTake(op, k.charges, !k.result.Refused)
 	if k.result.Refused {
 		return k.result
 	}
@@ -284,12 +284,12 @@ func (s *State) creditTake(op *Take) {
 	if p == nil {
 		return
 	}
+	p.recordTake(op, func(i int) bool { return op.Parts[i].Tokens < 0 }, false)
 	for i := range op.Parts {
 		part := &op.Parts[i]
 		if part.Tokens >= 0 {
 			continue
 		}
-		p.recordTake(part, false)
 		t := p.tenant(part.Tenant)
 		for b := range s.writeBuckets(t).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
 			b.Credit(b.Charge())

@@ -159,6 +159,13 @@ func TestEnvoyOptionsNeedLevel2(t *testing.T) {
 	}
 }
 
+func TestKeepTenantNamesNeedsLevel7(t *testing.T) {
+	op := ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Envoy: []EnvoyRule{{KeepTenantNames: true}}}}}}
+	if Level6.Check(op) == nil || Level7.Check(op) != nil {
+		t.Errorf("level 6 returns %v, and level 7 %v", Level6.Check(op), Level7.Check(op))
+	}
+}
+
 func TestEnvoyOptionsAreValidated(t *testing.T) {
 	for field, change := range map[string]func(*PoolPolicy){
 		"domain":                  func(p *PoolPolicy) { p.EnvoyOptions.Domain = "other" },

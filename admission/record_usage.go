@@ -173,21 +173,6 @@ func (s *State) recordSlotTime(p *permitRow) {
 	}
 }
 
-// recordTake records a part of a Take that is charged or refunded.
-func (p *pool) recordTake(part *TakePart, granted bool) {
-	if !p.usage.Enabled() {
-		return
-	}
-	used := usage.Totals{Cost: part.Tokens}
-	if granted {
-		used.Grants = 1
-	}
-	if len(part.Buckets) > 0 && strings.HasPrefix(part.Buckets[0], descriptorLimitPrefix) { // its tokens are not hits
-		used.Cost = used.Grants
-	}
-	p.record(usage.Key{Tenant: part.Tenant, Category: part.Category}, &used)
-}
-
 // openUsageDay starts the ledger's next day, if this log entry is in it.
 func (s *State) openUsageDay(p *pool) {
 	for _, b := range s.boundaries {

@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -27,8 +29,8 @@ type envoyService struct {
 	rules   envoyRules
 	shares  *share.Cache
 	log     *slog.Logger
-	// warned is when an unknown domain was last logged.
-	warned atomic.Pointer[time.Time]
+	// domainWarning is for domains that are unknown or have moved.
+	domainWarning logThrottle
 }
 
 // envoyHealthName is the gRPC health service that envoyproxy/ratelimit reports.
@@ -41,6 +43,7 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	}
 	rules := s.rules.current(s.store)
 	q := asked.By(rules.pools[in.GetDomain()])
+	s.warnUnknownKeys(q, rules)
 	if rows := q.FromShares(ctx, s.shares, rules.revision); rows != nil {
 		s.metrics.decided(q, rows)
 		s.metrics.local.Inc()
@@ -82,7 +85,7 @@ func invalidRateLimit(problems []ratelimit.Problem) error {
 
 // denyMoved denies a request for a pool that has moved. On an error, Envoy would by default let it through.
 func (s *envoyService) denyMoved(in *ratelimitv3.RateLimitRequest, to string) *ratelimitv3.RateLimitResponse {
-	if s.mayWarn() {
+	if s.domainWarning.allow() {
 		s.log.Warn("the pool of this Envoy domain has moved, so its requests are denied; point Envoy at the new cluster", "domain", in.GetDomain(), "to", to)
 	}
 	out := &ratelimitv3.RateLimitResponse{OverallCode: ratelimitv3.RateLimitResponse_OVER_LIMIT}
@@ -92,14 +95,28 @@ func (s *envoyService) denyMoved(in *ratelimitv3.RateLimitRequest, to string) *r
 	return out
 }
 
-// mayWarn allows one line about a domain a minute, because callers choose them.
-func (s *envoyService) mayWarn() bool {
-	last, now := s.warned.Load(), time.Now()
-	return (last == nil || now.Sub(*last) >= time.Minute) && s.warned.CompareAndSwap(last, &now)
+// logThrottle allows one line a minute, for a warning that any request can cause.
+type logThrottle struct{ last atomic.Pointer[time.Time] }
+
+func (t *logThrottle) allow() bool {
+	last, now := t.last.Load(), time.Now()
+	return (last == nil || now.Sub(*last) >= time.Minute) && t.last.CompareAndSwap(last, &now)
+}
+
+// warnUnknownKeys reports a missing rule or a misspelt key. A value that no rule matches is normal, and is not logged.
+func (s *envoyService) warnUnknownKeys(q *ratelimit.RateLimitQuery, rules *compiledRules) {
+	if !q.Known {
+		return
+	}
+	keys := q.UnknownKeys(rules.pools[q.Domain])
+	if keys != nil && rules.keyWarnings[q.Domain].allow() {
+		s.log.Warn("no rule has the keys of this descriptor, so it is not limited; correct the gateway's keys, or add a rule to the pool's envoy.rules",
+			"pool", q.Op.Pool, "keys", fmt.Sprintf("%.256s", strings.Join(keys, ",")))
+	}
 }
 
 func (s *envoyService) warnUnknown(domain string) {
-	if s.mayWarn() {
+	if s.domainWarning.allow() {
 		s.log.Warn("no pool serves this Envoy domain, so its requests are allowed; add a pool with that name or envoy.domain",
 			"domain", domain[:min(len(domain), 256)])
 	}
@@ -113,6 +130,8 @@ type compiledRules struct {
 	revision int64
 	applied  admission.Wall
 	pools    map[string]*ratelimit.Domain // by domain
+	// keyWarnings are by domain too, so that one pool's warning does not hide another's.
+	keyWarnings map[string]*logThrottle
 }
 
 // current returns the rules of the policy in force.
@@ -125,9 +144,11 @@ func (r *envoyRules) current(store Replica) *compiledRules {
 	last := r.last.Load()
 	if last == nil || last.revision != now.revision || last.applied != now.applied {
 		now.pools = make(map[string]*ratelimit.Domain, len(policy.Pools))
+		now.keyWarnings = make(map[string]*logThrottle, len(policy.Pools))
 		for i := range policy.Pools {
 			p := &policy.Pools[i]
 			now.pools[p.EnvoyDomain()] = ratelimit.NewDomain(p)
+			now.keyWarnings[p.EnvoyDomain()] = &logThrottle{}
 		}
 		last = &now
 		r.last.Store(last)

@@ -112,6 +112,15 @@ func (r *Rules) Match(d []Entry) (found *Rule) {
 	return found
 }
 
+// UnknownKeys returns the descriptor's keys if no rule has them, so that none could match whatever the values.
+func (r *Rules) UnknownKeys(d []Entry) []string {
+	keys, _ := split(d)
+	if r.ordered[joined(keys)] != nil || r.groups[joined(slices.Sorted(slices.Values(keys)))] != nil {
+		return nil
+	}
+	return keys
+}
+
 func sorted(d []Entry) []Entry {
 	d = slices.Clone(d)
 	slices.SortFunc(d, func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
@@ -152,7 +161,7 @@ func (r *Rule) Part(d []Entry, hits int64) admission.TakePart {
 		part.Tenant = r.tenant(d)
 	}
 	if r.keyed {
-		part.Key, part.WhenFull = r.id(d), r.whenFull()
+		part.Key, part.WhenFull = r.id(d, basicRune), r.whenFull()
 	}
 	return part
 }

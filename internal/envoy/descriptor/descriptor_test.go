@@ -130,3 +130,27 @@ func seenHash(rules *descriptor.Rules) string {
 	id := rules.Match(entries).Part(entries, 1).Tenant
 	return strings.TrimSuffix(strings.TrimPrefix(id, "two/"), "/x")
 }
+
+func TestKeepTenantNames(t *testing.T) {
+	part := func(value string, keep bool) admission.TakePart {
+		p := edge(admission.EnvoyRule{Name: "r", Match: match{"k": "*"}, Tenant: "{k}", Buckets: []string{"each", "key"}, KeepTenantNames: keep})
+		p.Buckets = append(p.Buckets, admission.BucketPolicy{Name: "key", Scope: admission.ScopeKey})
+		d := []descriptor.Entry{{Key: "k", Value: value}}
+		return descriptor.Compile(p).Match(d).Part(d, 1)
+	}
+	for value, kept := range map[string]bool{
+		"ann+api@example.com": true, "auth0|a=": true, "müller": true,
+		"a b": false, "": false, "\xff": false, "sha256:0": false, strings.Repeat("a", 129): false,
+	} {
+		want := part(value, false)
+		if !strings.HasPrefix(want.Tenant, "sha256:") {
+			t.Errorf("%q is tenant %q by default, want a hash", value, want.Tenant)
+		}
+		if kept {
+			want.Tenant = value
+		}
+		if got := part(value, true); got.Tenant != want.Tenant || got.Key != want.Key {
+			t.Errorf("%q: got %+v, want %+v", value, got, want)
+		}
+	}
+}

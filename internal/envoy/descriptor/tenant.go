@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
+
+	"github.com/admitd/admit/admission"
 )
 
 const (
@@ -17,9 +19,13 @@ const (
 // tenant returns the id of whose buckets a descriptor takes. Different values make
 // different ids.
 func (r *Rule) tenant(d []Entry) string {
+	allowed := basicRune
+	if r.KeepTenantNames {
+		allowed = admission.IsIDRune
+	}
 	template := r.Tenant
 	if template == "" {
-		return r.id(d)
+		return r.id(d, allowed)
 	}
 	several := strings.Count(template, "{") > 1
 	head, rest, any := strings.Cut(template, "{")
@@ -29,14 +35,14 @@ func (r *Rule) tenant(d []Entry) string {
 		var key, text string
 		key, rest, _ = strings.Cut(rest, "}")
 		text, rest, any = strings.Cut(rest, "{")
-		id.WriteString(inID(valueOf(d, key), several))
+		id.WriteString(inID(valueOf(d, key), several, allowed))
 		id.WriteString(text)
 	}
 	return shortened(head, id.String())
 }
 
 // id returns the rule's name and the wildcard values of a descriptor that it matches.
-func (r *Rule) id(d []Entry) string {
+func (r *Rule) id(d []Entry, allowed func(rune) bool) string {
 	var values []string
 	for i, p := range r.patterns {
 		switch {
@@ -49,7 +55,7 @@ func (r *Rule) id(d []Entry) string {
 	}
 	id := r.Name
 	for _, v := range values {
-		id += "/" + inID(v, len(values) > 1)
+		id += "/" + inID(v, len(values) > 1, allowed)
 	}
 	return shortened(r.Name+"/", id)
 }
@@ -72,18 +78,19 @@ func valueOf(d []Entry, key string) string {
 }
 
 // inID returns v, or its hash if v is unsafe in an ID. several means that the ID joins several values.
-func inID(v string, several bool) string {
+func inID(v string, several bool, allowed func(rune) bool) string {
+	foreign := func(c rune) bool { return !allowed(c) }
 	if v == "" || strings.HasPrefix(v, hashed) || several && strings.Contains(v, "/") || strings.ContainsFunc(v, foreign) {
 		return digest(v)
 	}
 	return v
 }
 
-// foreign reports whether a character makes a value hashed. This is stricter than
+// basicRune reports whether a character is left unhashed by default. This is stricter than
 // admission.IsIDRune and must stay so: a change would move callers to new, full buckets.
-func foreign(c rune) bool {
+func basicRune(c rune) bool {
 	letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
-	return !letter && !strings.ContainsRune("._:/-", c)
+	return letter || strings.ContainsRune("._:/-", c)
 }
 
 func digest(v string) string {

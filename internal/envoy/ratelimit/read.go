@@ -152,6 +152,19 @@ func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
 	return q
 }
 
+// UnknownKeys returns the keys of the first descriptor that no rule of the domain could match, or nil.
+func (q *RateLimitQuery) UnknownKeys(domain *Domain) []string {
+	for i, rule := range q.rules {
+		if rule != nil {
+			continue
+		}
+		if keys := domain.UnknownKeys(q.Descriptors[i].entries); keys != nil {
+			return keys
+		}
+	}
+	return nil
+}
+
 // replaced returns the names of the rules that the matching ones switch off.
 func (q *RateLimitQuery) replaced() (names map[string]bool) {
 	for _, rule := range q.rules {

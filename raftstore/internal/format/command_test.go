@@ -126,6 +126,7 @@ func fullPolicy() admission.Policy {
 	r := &pool.Envoy[0]
 	r.Entries = []admission.EnvoyEntry{{Key: "k", Value: "a*b", Shared: true}}
 	r.Overdraw, r.Replaces, r.DenyWhenFull = true, []string{"f"}, true
+	r.KeepTenantNames = true
 	p.Pools[0].Buckets[0].Sliding = true
 	p.Pools[0].Buckets[0].Concurrent = true
 	p.Pools[0].Buckets[0].AdaptiveMin = 2

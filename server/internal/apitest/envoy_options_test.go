@@ -279,3 +279,16 @@ func TestEnvoyHealthName(t *testing.T) {
 		got, err = watch.Recv()
 	}
 }
+
+func TestEnvoyWarnsOfUnknownKeysOnceForEachPool(t *testing.T) {
+	e := startEdge(t)
+	e.ask("edge", 0, entries("remote_address", "a", "path", "/other")) // only the value is unknown
+	for range 2 {
+		e.ask("edge", 0, login("a"), entries("custmer", "private"))
+		e.ask("watched", 0, entries("custmer", "private"))
+	}
+	log := strings.Join(e.h.Log.Lines(), "\n")
+	if strings.Count(log, "no rule has the keys") != 2 || strings.Count(log, "custmer") != 2 || strings.Contains(log, "private") {
+		t.Errorf("want two warnings with the key and without its value, got\n%s", log)
+	}
+}
