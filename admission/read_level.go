@@ -31,6 +31,9 @@ type TakeLevel struct {
 	Kind  LimitKind
 	// Window is the time in which it gives its capacity, or 0.
 	Window time.Duration
+	// NextIn is the time until the next token, if none is left and that is less than FullIn. Otherwise it is 0, as it is
+	// below Level7.
+	NextIn time.Duration
 }
 
 // TakeLevels returns the bucket levels for each part of a Take at an instant, in the order in which the
@@ -67,6 +70,11 @@ func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	}
 	v.Refundable = max(min(b.Reserved(), b.Unspent()), 0)
 	v.FullIn = fullIn(b, at)
+	if v.Left == 0 && t.pool.featureLevel.has(reportNextToken) {
+		if next := untilMillis(at, max(b.ReadyAt(1, t.displayedReserve(l, b)), at)); next > 0 && next < v.FullIn {
+			v.NextIn = next
+		}
+	}
 	v.Kind, v.Window = kindOf(b)
 	return v
 }

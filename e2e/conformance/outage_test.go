@@ -35,7 +35,7 @@ func middlewareOutage(failOpen bool) func(*fixture) {
 
 		f.proxy.blocked.Clear()
 		f.do(command{Op: "stats", ID: "stats", Wait: 60}, "stats "+counts+" breaker=closed")
-		f.do(command{Op: "request", ID: "second"}, `second 200 "provider";q=2;w=14400 "provider";r=0;t=4h`)
+		f.do(command{Op: "request", ID: "second"}, `second 200 "provider";q=2;w=14400 "provider";r=0;t=2h`)
 		f.do(command{Op: "request", ID: "third"}, `third 429 "provider";q=2;w=14400 "provider";r=0;t=2h`)
 	}
 }

@@ -27,6 +27,14 @@ func (l Level) FullIn() time.Duration {
 	return time.Duration(millis) * time.Millisecond
 }
 
+// NextIn returns how long an empty bucket takes to gain a token, or 0 if it is not empty.
+func (l Level) NextIn() time.Duration {
+	if l.Left > 0 {
+		return 0
+	}
+	return Level{l.ShareBucket, l.GetCapacity() - 1}.FullIn()
+}
+
 func (a *account) levels() []Level {
 	levels := make([]Level, len(a.buckets))
 	for i, b := range a.buckets {
@@ -49,10 +57,14 @@ func (b *book) grantedDirectly(key Key, tokens int64) {
 func withLimits(grant *admitv1.AcquireResponse, levels []Level) *admitv1.AcquireResponse {
 	out := &admitv1.AcquireResponse{Decision: grant.GetDecision(), Source: grant.GetSource(), Shedding: grant.GetShedding()}
 	for _, l := range levels {
-		out.Limits = append(out.Limits, &admitv1.BucketLimit{
+		limit := &admitv1.BucketLimit{
 			Bucket: l.GetBucket(), Scope: l.GetScope(), Capacity: l.GetCapacity(), Remaining: l.Left, FullIn: durationpb.New(l.FullIn()),
 			Kind: admitv1.LimitKind_LIMIT_KIND_RATE, Window: durationpb.New(Level{ShareBucket: l.ShareBucket}.FullIn()),
-		})
+		}
+		if next := l.NextIn(); next > 0 {
+			limit.NextIn = durationpb.New(next)
+		}
+		out.Limits = append(out.Limits, limit)
 	}
 	return out
 }

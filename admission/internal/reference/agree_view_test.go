@@ -55,11 +55,13 @@ func (a *agreement) ahead(unpaced *admission.State, at admission.Instant, w admi
 	}
 }
 
-// levels compares the levels of a request's buckets. With protect, fewer tokens may be left for its tenant.
+// levels compares the levels of a request's buckets. With protect, fewer tokens may be left for its tenant,
+// and the model does not know when it gets the next.
 func (a *agreement) levels(pool string, want, got []admission.TakeLevel) {
 	for i := range min(len(want), len(got)) {
 		if p := a.n.pool(pool); p.protects(p.policy.Buckets[p.bucketNamed(want[i].Bucket)]) {
 			want[i].Left = min(want[i].Left, max(got[i].Left, 0))
+			want[i].NextIn = got[i].NextIn
 		}
 	}
 	a.same("levels", want, got)

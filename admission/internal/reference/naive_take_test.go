@@ -248,6 +248,10 @@ func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission
 	if level.FullIn = millis(afterPause(b.wait(terms, at, terms.capacity, 0), pause)); terms.blocked {
 		level.FullIn = admission.Absent
 	}
+	next := millis(afterPause(b.wait(terms, at, 1, leave), pause))
+	if level.Left == 0 && next > 0 && next < level.FullIn {
+		level.NextIn = next
+	}
 	return level
 }
 

@@ -75,7 +75,7 @@ var layers = []layer{
 	{pkg: "./internal/share", why: "clients, sidecars and nodes share it, so it depends only on the API",
 		may: []string{"./internal/agenda", "./internal/outage", "./internal/rpc/errinfo", "./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/envoy/ratelimit", why: "nodes and sidecars share it, so it needs no store",
-		may: []string{"./admission", "./internal/envoy/descriptor", "./internal/policy", "./internal/share", "./proto/admit/v1"}},
+		may: []string{"./admission", "./internal/envoy/descriptor", "./internal/policy", "./internal/rpc/limitheaders", "./internal/share", "./proto/admit/v1"}},
 	{pkg: "./internal/envoy/forwardauth", why: "it turns a gateway's request into Envoy's, and no more", may: []string{"./internal/rpc/codec"}},
 	{pkg: "./internal/rpc/limitheaders", why: "clients and nodes share it, so it depends only on the API", may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/rpc/localaddr", why: leafWhy},

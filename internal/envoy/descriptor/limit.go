@@ -40,5 +40,9 @@ func (l Limit) Part(d []Entry, hits int64) admission.TakePart {
 // InHits converts the level of the built-in bucket from tokens to hits.
 func (l Limit) InHits(level admission.TakeLevel) *admission.TakeLevel {
 	level.Capacity, level.Refill, level.Left = l.Requests, l.Requests, min(level.Left/l.tokensPerHit(), l.Requests)
+	level.NextIn = 0
+	if level.Left == 0 && l.Requests > 1 {
+		level.NextIn = max(level.FullIn-l.Unit+l.Unit/time.Duration(l.Requests), 0)
+	}
 	return &level
 }

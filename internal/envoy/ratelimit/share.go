@@ -63,7 +63,7 @@ func (q *RateLimitQuery) FromShares(ctx context.Context, cache *share.Cache, rev
 		for _, l := range taken[i] {
 			levels[i] = append(levels[i], admission.TakeLevel{
 				Bucket: l.GetBucket(), Capacity: l.GetCapacity(), Refill: l.GetRefill(), Period: l.GetPeriod().AsDuration(), Left: l.Left, FullIn: l.FullIn(),
-				Scope: q.scopes[l.GetBucket()], Kind: admission.KindRate, Window: rateWindow(l.GetCapacity(), l.GetRefill(), l.GetPeriod().AsDuration()),
+				NextIn: l.NextIn(), Scope: q.scopes[l.GetBucket()], Kind: admission.KindRate, Window: rateWindow(l.GetCapacity(), l.GetRefill(), l.GetPeriod().AsDuration()),
 			})
 		}
 	}

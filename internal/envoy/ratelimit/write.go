@@ -3,7 +3,7 @@ package ratelimit
 import (
 	"math"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/limitheaders"
 )
 
 func WriteRateLimit(rows []JudgedDescriptor, omitHeaders bool) *ratelimitv3.RateLimitResponse {
@@ -95,9 +96,7 @@ func gcd(a, b time.Duration) time.Duration {
 	return a
 }
 
-// rateLimitHeaders are those that the client of Envoy's is shown: what limits there are
-// and how they stand, as the IETF's draft-ietf-httpapi-ratelimit-headers-10 has them,
-// and when to come back.
+// rateLimitHeaders returns the headers for Envoy's client. They list rules, where the middleware's list buckets.
 func rateLimitHeaders(rows []JudgedDescriptor) []*corev3.HeaderValue {
 	var tightest []*JudgedDescriptor // of each rule
 	for i := range rows {
@@ -116,54 +115,39 @@ func rateLimitHeaders(rows []JudgedDescriptor) []*corev3.HeaderValue {
 	var out []*corev3.HeaderValue
 	add := func(key, value string) { out = append(out, &corev3.HeaderValue{Key: key, Value: value}) }
 	if len(tightest) > 0 {
-		var policies, limits []byte
+		policies, limits := make([]string, len(tightest)), make([]string, len(tightest))
 		for i, d := range tightest {
-			if i > 0 {
-				policies, limits = append(policies, ", "...), append(limits, ", "...)
-			}
-			policies, limits = appendLimitPolicy(policies, d), appendLimit(limits, d)
+			policies[i] = limitheaders.PolicyItem(d.Rule.Name, d.level.Capacity, fillTime(d.level))
+			limits[i] = limitheaders.LimitItem(d.Rule.Name, d.left, d.effectiveWindow())
 		}
-		add("ratelimit-policy", string(policies))
-		add("ratelimit", string(limits))
+		add("ratelimit-policy", strings.Join(policies, ", "))
+		add("ratelimit", strings.Join(limits, ", "))
 	}
 	if after, ok := retryAfterAll(rows); ok {
-		add("retry-after", strconv.FormatInt(int64(after/time.Second), 10))
+		add("retry-after", limitheaders.WholeSeconds(after))
 	}
 	return out
 }
 
-// maxHeaderInteger is the greatest that a structured field may have.
-const maxHeaderInteger = 999_999_999_999_999
-
-// appendLimitPolicy says what limit there is. The window is the time in which an empty
-// bucket fills.
-func appendLimitPolicy(b []byte, d *JudgedDescriptor) []byte {
-	b = append(strconv.AppendQuote(b, d.Rule.Name), ";q="...)
-	b = strconv.AppendInt(b, min(d.level.Capacity, maxHeaderInteger), 10)
-	if w := fillTime(d.level); w > 0 {
-		b = strconv.AppendInt(append(b, ";w="...), w, 10)
+// effectiveWindow returns the `t` of the RateLimit header, or nil.
+func (d *JudgedDescriptor) effectiveWindow() *durationpb.Duration {
+	switch {
+	case d.Held == nil && d.level.NextIn > 0:
+		return durationpb.New(d.level.NextIn)
+	case d.reset > 0:
+		return durationpb.New(d.reset)
 	}
-	return b
+	return nil
 }
 
-// appendLimit says how it stands.
-func appendLimit(b []byte, d *JudgedDescriptor) []byte {
-	b = append(strconv.AppendQuote(b, d.Rule.Name), ";r="...)
-	b = strconv.AppendInt(b, min(d.left, maxHeaderInteger), 10)
-	if d.reset > 0 {
-		b = strconv.AppendInt(append(b, ";t="...), int64(d.reset/time.Second), 10)
-	}
-	return b
-}
-
-// fillTime is in how many seconds an empty bucket fills, rounded up; 0 for never.
-func fillTime(l *admission.TakeLevel) int64 {
-	if l.Refill == 0 {
-		return 0
+// fillTime returns the time in which an empty bucket fills, or nil if it never does.
+func fillTime(l *admission.TakeLevel) *durationpb.Duration {
+	if l.Refill == 0 || l.Capacity == 0 {
+		return nil
 	}
 	// Capacities beyond what a float counts exactly fill in times that nobody waits for.
 	seconds := math.Ceil(float64(l.Capacity) / float64(l.Refill) * l.Period.Seconds())
-	return int64(min(seconds, maxHeaderInteger))
+	return &durationpb.Duration{Seconds: int64(min(seconds, limitheaders.MaxInteger))}
 }
 
 // retryAfterAll is when the whole request may pass, if time alone brings that.

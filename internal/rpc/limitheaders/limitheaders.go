@@ -1,4 +1,5 @@
-// Package limitheaders writes the RateLimit headers of the Go middleware and the forward-auth endpoint.
+// Package limitheaders writes the RateLimit headers of the Go middleware, the forward-auth endpoint and the Envoy service.
+// client/testdata/headers.json has the cases that it shares with the other SDKs.
 package limitheaders
 
 import (
@@ -19,26 +20,42 @@ import (
 // Describe writes the RateLimit headers of a request with these buckets, of which some may be blocking it.
 //
 // The policy lists the tenant's own buckets, or the shared ones if it has none, so it is the same in every response.
-// The other headers describe the listed bucket that blocks longest, or else the one with the smallest fraction left.
+// The other headers describe the bucket that blocks longest, a listed one if any blocks.
+// If none blocks, they describe the listed one with the smallest fraction left.
 func Describe(h http.Header, buckets []*admitv1.BucketLimit, blocking []*admitv1.Limit) {
-	own := slices.DeleteFunc(slices.Clone(buckets), func(b *admitv1.BucketLimit) bool { return Shared(b.GetScope()) })
-	if len(own) > 0 {
-		buckets = own
-	}
 	if len(buckets) == 0 {
 		return
 	}
-	writePolicy(h, buckets)
-	blocking = slices.DeleteFunc(slices.Clone(blocking), func(l *admitv1.Limit) bool {
-		return !slices.ContainsFunc(buckets, func(b *admitv1.BucketLimit) bool { return b.GetBucket() == l.GetName() })
-	})
-	if len(blocking) > 0 {
-		l := slices.MaxFunc(blocking, func(a, b *admitv1.Limit) int { return cmp.Compare(blocksFor(a), blocksFor(b)) })
-		writeHeaders(h, l.GetName(), l.GetCapacity(), l.GetCapacity()-l.GetUsed()-l.GetReserve(), l.GetRetryAfter())
+	listed := slices.DeleteFunc(slices.Clone(buckets), func(b *admitv1.BucketLimit) bool { return Shared(b.GetScope()) })
+	if len(listed) == 0 {
+		listed = buckets
+	}
+	writePolicy(h, listed)
+	if l := cmp.Or(longestBlocker(blocking, listed), longestBlocker(blocking, buckets)); l != nil {
+		writeState(h, stateOf(l))
 		return
 	}
-	b := slices.MinFunc(buckets, func(a, b *admitv1.BucketLimit) int { return cmp.Compare(fractionLeft(a), fractionLeft(b)) })
-	writeHeaders(h, b.GetBucket(), b.GetCapacity(), b.GetRemaining(), b.GetFullIn())
+	writeState(h, slices.MinFunc(listed, func(a, b *admitv1.BucketLimit) int { return cmp.Compare(fractionLeft(a), fractionLeft(b)) }))
+}
+
+// longestBlocker returns the limit that blocks longest among those buckets, or nil.
+func longestBlocker(blocking []*admitv1.Limit, buckets []*admitv1.BucketLimit) (longest *admitv1.Limit) {
+	for _, l := range blocking {
+		among := slices.ContainsFunc(buckets, func(b *admitv1.BucketLimit) bool { return b.GetBucket() == l.GetName() })
+		if among && (longest == nil || blocksFor(l) > blocksFor(longest)) {
+			longest = l
+		}
+	}
+	return longest
+}
+
+// stateOf describes a blocking bucket, which resets when it allows the request.
+func stateOf(l *admitv1.Limit) *admitv1.BucketLimit {
+	left := l.GetCapacity() - l.GetUsed() - l.GetReserve()
+	if left >= l.GetAsked() { // it withholds its tokens, as in a pause
+		left = 0
+	}
+	return &admitv1.BucketLimit{Bucket: l.GetName(), Capacity: l.GetCapacity(), Remaining: left, FullIn: l.GetRetryAfter()}
 }
 
 func fractionLeft(b *admitv1.BucketLimit) float64 {
@@ -55,31 +72,49 @@ func blocksFor(l *admitv1.Limit) time.Duration {
 func writePolicy(h http.Header, buckets []*admitv1.BucketLimit) {
 	items := make([]string, len(buckets))
 	for i, b := range buckets {
-		items[i] = fmt.Sprintf("%q;q=%d", b.GetBucket(), min(b.GetCapacity(), maxFieldInteger))
+		items[i] = PolicyItem(b.GetBucket(), b.GetCapacity(), b.GetWindow())
 		if b.GetKind() == admitv1.LimitKind_LIMIT_KIND_CONCURRENCY {
 			items[i] += `;qu="concurrent-requests"`
-		} else if b.GetWindow() != nil {
-			items[i] += ";w=" + WholeSeconds(b.GetWindow().AsDuration())
 		}
 	}
 	h.Set("RateLimit-Policy", strings.Join(items, ", "))
 }
 
-// maxFieldInteger is the largest integer in an HTTP structured field.
-const maxFieldInteger = 999_999_999_999_999
-
-// writeHeaders writes the current IETF field, and the three of the earlier drafts. Bucket names are ASCII.
-func writeHeaders(h http.Header, bucket string, limit, remaining int64, reset *durationpb.Duration) {
-	remaining = max(remaining, 0)
-	h.Set("RateLimit-Limit", strconv.FormatInt(limit, 10))
+// writeState writes the RateLimit field, and the three of the earlier IETF drafts.
+func writeState(h http.Header, b *admitv1.BucketLimit) {
+	remaining := max(b.GetRemaining(), 0)
+	h.Set("RateLimit", LimitItem(b.GetBucket(), remaining, cmp.Or(b.GetNextIn(), b.GetFullIn())))
+	h.Set("RateLimit-Limit", strconv.FormatInt(b.GetCapacity(), 10))
 	h.Set("RateLimit-Remaining", strconv.FormatInt(remaining, 10))
-	state := fmt.Sprintf("%q;r=%d", bucket, min(remaining, maxFieldInteger))
 	h.Del("RateLimit-Reset") // of an earlier limit
-	if reset != nil {
-		h.Set("RateLimit-Reset", WholeSeconds(reset.AsDuration()))
-		state += ";t=" + WholeSeconds(reset.AsDuration())
+	if b.GetFullIn() != nil {
+		h.Set("RateLimit-Reset", WholeSeconds(b.GetFullIn().AsDuration()))
 	}
-	h.Set("RateLimit", state)
+}
+
+// MaxInteger is the largest integer in an HTTP structured field.
+const MaxInteger = 999_999_999_999_999
+
+// PolicyItem returns an item of RateLimit-Policy. The name is ASCII, and window may be nil.
+func PolicyItem(name string, quota int64, window *durationpb.Duration) string {
+	return fmt.Sprintf("%q;q=%d%s", name, min(quota, MaxInteger), secondsParameter("w", window))
+}
+
+// LimitItem returns an item of RateLimit, which asks a client to use no more than remaining within window.
+// With nothing remaining the client sleeps that long, so the window must then end at the next token.
+func LimitItem(name string, remaining int64, window *durationpb.Duration) string {
+	return fmt.Sprintf("%q;r=%d%s", name, min(remaining, MaxInteger), secondsParameter("t", window))
+}
+
+func secondsParameter(name string, d *durationpb.Duration) string {
+	if d == nil {
+		return ""
+	}
+	seconds := d.GetSeconds() // which can exceed a time.Duration
+	if d.GetNanos() > 0 {
+		seconds++
+	}
+	return ";" + name + "=" + strconv.FormatInt(seconds, 10)
 }
 
 // WholeSeconds rounds up, so that a caller who waits this long has waited enough.

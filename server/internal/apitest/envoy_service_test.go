@@ -174,7 +174,7 @@ func TestEnvoysDescriptorsAreDecidedTogether(t *testing.T) {
 func TestEnvoysHeaders(t *testing.T) {
 	e := startEdge(t)
 	resp := e.ask("edge", 3, entries("generic_key", "site"), login("a"), entries("path", "/healthz"))
-	want := "ratelimit-policy: \"site\";q=10;w=1, \"login\";q=3;w=60\nratelimit: \"site\";r=7;t=1, \"login\";r=0;t=60"
+	want := "ratelimit-policy: \"site\";q=10;w=1, \"login\";q=3;w=60\nratelimit: \"site\";r=7;t=1, \"login\";r=0;t=20"
 	if got := headers(resp); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -26,6 +26,9 @@ func writeBucketLimits(levels []admission.TakeLevel) (out []*admitv1.BucketLimit
 		if l.Window > 0 {
 			b.Window = durationpb.New(l.Window)
 		}
+		if l.NextIn > 0 {
+			b.NextIn = durationpb.New(l.NextIn)
+		}
 		out = append(out, b)
 	}
 	return out

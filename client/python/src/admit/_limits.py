@@ -49,21 +49,21 @@ def optional_seconds(message: Any, field: str) -> float | None:
     return getattr(message, field).ToNanoseconds() / 1e9 if message.HasField(field) else None
 
 
-def limit_headers(buckets: Sequence[decision_pb2.BucketLimit], blocking: Iterable[Limit] = ()) -> Headers:
+def limit_headers(buckets: Sequence[decision_pb2.BucketLimit], blocking: Sequence[Limit] = ()) -> Headers:
     """Return the RateLimit headers of a request with these buckets, of which some may be blocking it.
 
     The policy lists the tenant's own buckets, or the shared ones if it has none, so it is the same in every response.
-    The other headers describe the listed bucket that blocks longest, or else the one with the smallest fraction left.
+    The other headers describe the bucket that blocks longest, a listed one if any blocks.
+    If none blocks, they describe the listed one with the smallest fraction left.
     """
     listed = [bucket for bucket in buckets if bucket.scope not in SHARED_SCOPES] or buckets
     if not listed:
         return []
     policy = ", ".join(map(_policy_item, listed))
-    if blocked := [limit for limit in blocking if any(limit.name == bucket.bucket for bucket in listed)]:
-        last = max(blocked, key=_blocked_for)
-        return _headers(policy, last.name, last.capacity, last.capacity - last.used - last.reserve, _blocked_for(last))
-    lowest = min(listed, key=lambda bucket: bucket.remaining / max(bucket.capacity, 1))
-    return _headers(policy, lowest.bucket, lowest.capacity, lowest.remaining, optional_seconds(lowest, "full_in"))
+    blocker = _longest_blocker(blocking, listed) or _longest_blocker(blocking, buckets)
+    if blocker:
+        return _headers(policy, _state_of(blocker))
+    return _headers(policy, min(listed, key=lambda bucket: bucket.remaining / max(bucket.capacity, 1)))
 
 
 def denial_headers(shed: decision_pb2.Shed) -> Headers:
@@ -86,6 +86,20 @@ def missing_headers(headers: Headers, own_names: Iterable[str]) -> Headers:
     return [header for header in headers if header[0] not in own]
 
 
+def _longest_blocker(blocking: Sequence[Limit], buckets: Sequence[decision_pb2.BucketLimit]) -> Limit | None:
+    among = [limit for limit in blocking if any(limit.name == bucket.bucket for bucket in buckets)]
+    return max(among, key=_blocked_for, default=None)
+
+
+def _state_of(limit: Limit) -> decision_pb2.BucketLimit:
+    """Describe a blocking bucket, which resets when it allows the request."""
+    left = limit.capacity - limit.used - limit.reserve
+    if left >= limit.asked:  # it withholds its tokens, as in a pause
+        left = 0
+    reset = limit.retry_after if limit.HasField("retry_after") else None
+    return decision_pb2.BucketLimit(bucket=limit.name, capacity=limit.capacity, remaining=left, full_in=reset)
+
+
 def _blocked_for(limit: Limit) -> float:
     return limit.retry_after.ToNanoseconds() / 1e9 if limit.HasField("retry_after") else math.inf
 
@@ -98,12 +112,13 @@ def _policy_item(bucket: decision_pb2.BucketLimit) -> str:
     return item if window is None else f"{item};w={math.ceil(window)}"
 
 
-def _headers(policy: str, bucket: str, capacity: int, remaining: int, reset: float | None) -> Headers:
-    """Return the current IETF fields, and the three of the earlier drafts. Bucket names need no escaping."""
-    remaining = max(remaining, 0)
-    headers = [("ratelimit-limit", str(capacity)), ("ratelimit-remaining", str(remaining))]
-    state = f'"{bucket}";r={min(remaining, _MAX_FIELD_INTEGER)}'
-    if reset is not None and reset < math.inf:
+def _headers(policy: str, bucket: decision_pb2.BucketLimit) -> Headers:
+    """Return the IETF fields, and the three of the earlier drafts. Bucket names need no escaping."""
+    remaining = max(bucket.remaining, 0)
+    headers = [("ratelimit-limit", str(bucket.capacity)), ("ratelimit-remaining", str(remaining))]
+    state = f'"{bucket.bucket}";r={min(remaining, _MAX_FIELD_INTEGER)}'
+    reset = optional_seconds(bucket, "full_in")
+    if reset is not None:
         headers.append(("ratelimit-reset", str(math.ceil(reset))))
-        state += f";t={math.ceil(reset)}"
+        state += f";t={math.ceil(optional_seconds(bucket, 'next_in') or reset)}"
     return [*headers, ("ratelimit-policy", policy), ("ratelimit", state)]

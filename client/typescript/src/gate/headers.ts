@@ -17,36 +17,49 @@ function policyItem({ bucket, capacity, kind, windowMs }: BucketLimit): string {
   return windowMs === undefined ? item : `${item};w=${Math.ceil(windowMs / 1000)}`;
 }
 
-/** Returns the current IETF fields, and the three of the earlier drafts. Bucket names need no escaping. */
-function bucketHeaders(listed: BucketLimit[], bucket: string, capacity: number, left: number, resetMs?: number): HeaderChanges {
+type State = Pick<BucketLimit, 'bucket' | 'capacity' | 'remaining' | 'fullInMs' | 'nextInMs'>;
+
+const wholeSeconds = (ms?: number) => (ms === undefined ? undefined : String(Math.ceil(ms / 1000)));
+
+/** Returns the IETF fields, and the three of the earlier drafts. Bucket names need no escaping. */
+function bucketHeaders(listed: BucketLimit[], { bucket, capacity, remaining: left, fullInMs, nextInMs }: State): HeaderChanges {
   const remaining = Math.max(left, 0);
-  const reset = resetMs === undefined ? undefined : String(Math.ceil(resetMs / 1000));
+  const window = wholeSeconds(nextInMs ?? fullInMs);
   return {
     'RateLimit-Limit': String(capacity),
     'RateLimit-Remaining': String(remaining),
-    'RateLimit-Reset': reset,
+    'RateLimit-Reset': wholeSeconds(fullInMs),
     'RateLimit-Policy': listed.map(policyItem).join(', '),
-    'RateLimit': `"${bucket}";r=${Math.min(remaining, MAX_FIELD_INTEGER)}${reset ? `;t=${reset}` : ''}`,
+    'RateLimit': `"${bucket}";r=${Math.min(remaining, MAX_FIELD_INTEGER)}${window ? `;t=${window}` : ''}`,
   };
+}
+
+function longestBlocker(blocking: Limit[], buckets: BucketLimit[]): Limit | undefined {
+  const among = blocking.filter(({ name }) => buckets.some(({ bucket }) => bucket === name));
+  if (among.length === 0) return undefined;
+  return among.reduce((a, b) => ((b.retryAfterMs ?? Infinity) > (a.retryAfterMs ?? Infinity) ? b : a));
+}
+
+/** Describes a blocking bucket, which resets when it allows the request. One with enough tokens withholds them, as in a pause. */
+function stateOf({ name, capacity, used, reserve, asked, retryAfterMs }: Limit): State {
+  const left = capacity - used - reserve;
+  return { bucket: name, capacity, remaining: left >= asked ? 0 : left, fullInMs: retryAfterMs };
 }
 
 const fractionLeft = ({ remaining, capacity }: BucketLimit) => remaining / Math.max(capacity, 1);
 
 /**
  * The policy lists the tenant's own buckets, or the shared ones if it has none, so it is the same in every response.
- * The other headers describe the listed bucket that blocks longest, or else the one with the smallest fraction left.
+ * The other headers describe the bucket that blocks longest, a listed one if any blocks.
+ * If none blocks, they describe the listed one with the smallest fraction left.
  */
 export function describeLimits(buckets: BucketLimit[], blocking: Limit[] = []): HeaderChanges | undefined {
   if (buckets.length === 0) return undefined;
   const own = buckets.filter(({ scope }) => !isShared(scope));
   const listed = own.length > 0 ? own : buckets;
-  const blockers = blocking.filter(({ name }) => listed.some(({ bucket }) => bucket === name));
-  if (blockers.length > 0) {
-    const last = blockers.reduce((a, b) => ((b.retryAfterMs ?? Infinity) > (a.retryAfterMs ?? Infinity) ? b : a));
-    return bucketHeaders(listed, last.name, last.capacity, last.capacity - last.used - last.reserve, last.retryAfterMs);
-  }
-  const lowest = listed.reduce((a, b) => (fractionLeft(b) < fractionLeft(a) ? b : a));
-  return bucketHeaders(listed, lowest.bucket, lowest.capacity, lowest.remaining, lowest.fullInMs);
+  const blocker = longestBlocker(blocking, listed) ?? longestBlocker(blocking, buckets);
+  if (blocker) return bucketHeaders(listed, stateOf(blocker));
+  return bucketHeaders(listed, listed.reduce((a, b) => (fractionLeft(b) < fractionLeft(a) ? b : a)));
 }
 
 /** A node of release 0.2.0 or older reports only the buckets that block the request. */
