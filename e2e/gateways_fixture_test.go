@@ -13,7 +13,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,13 +26,40 @@ import (
 
 const gatewaysPage = "docs/start/gateways.md"
 
+// balancerIP is the address from which HAProxy connects.
+const balancerIP = "127.0.2.1"
+
+const balancerConfig = `global
+  nbthread 1
+  maxconn 100
+listen web
+  mode http
+  option forwardfor
+  timeout connect 30s
+  timeout client 30s
+  timeout server 30s
+  bind %s
+  server gateway %s source ` + balancerIP
+
+// paidCustomer has a plan that the test cannot use up.
+const (
+	paidCustomer = "ann@example.com"
+	paidPlan     = `
+  tenants:
+    plans: {pro: {buckets: {rate: {capacity: 10000}}}}
+    overrides: [{id: ` + paidCustomer + `, plan: pro}]`
+)
+
 // pageGateway is a real nginx, Caddy or Traefik with the page's configuration, and with its own pool and application.
 type pageGateway struct {
 	program  string
 	failOpen bool
-	addr     string
+	// addr is that of an HAProxy in front of the gateway, and directAddr is its own.
+	addr, directAddr string
 	// served counts the requests that reached the application.
 	served atomic.Int64
+	// clients counts the addresses that newClient has used.
+	clients atomic.Int64
 }
 
 func (g *pageGateway) pool() string {
@@ -62,7 +91,7 @@ func startGatewayCluster(t *testing.T, dir string, gateways []*pageGateway) *har
 	policy, pool, _ := strings.Cut(strings.Join(page[0].lines, "\n"), "\n- name: edge")
 	var scope string
 	for _, g := range gateways {
-		policy += "\n- name: " + g.pool() + pool
+		policy += "\n- name: " + g.pool() + pool + paidPlan
 		scope += " --pool " + g.pool()
 	}
 	saveGatewayFile(t, dir, policy)
@@ -73,16 +102,22 @@ func startGatewayCluster(t *testing.T, dir string, gateways []*pageGateway) *har
 	}
 	var flags []string
 	for _, flag := range regexp.MustCompile(`(--\w+-\w+) (\S+)`).FindAllStringSubmatch(strings.Join(page[2].lines, "\n"), -1) {
-		flags = append(flags, flag[1], filepath.Join(dir, flag[2]))
+		if flag[1] != "--drain-delay" {
+			flag[2] = filepath.Join(dir, flag[2])
+		}
+		flags = append(flags, flag[1:]...)
 	}
-	return harness.StartCluster(t, harness.Folder(t), members, harness.With(flags...),
+	fixedHTTPAddr := func(n *harness.Node) { harness.With("--http-addr", harness.FreeAddr(t))(n) } // for restarts
+	return harness.StartCluster(t, harness.Folder(t), members, harness.With(flags...), fixedHTTPAddr,
 		harness.WithCredentials(client.WithTLSFiles(filepath.Join(dir, "certs", "ca.crt"), "", ""), client.WithTokenFile(filepath.Join(dir, "ops.token"))))
 }
 
-// instructions returns the gateway's section of the page, with the edits that the page gives for a cluster and for failing open.
+// instructions returns the gateway's section of the page, with the edits that the page gives for a load balancer, a cluster and failing open.
 func (g *pageGateway) instructions(t *testing.T, nodes []*harness.Node) string {
 	page := readPage(t, gatewaysPage)
 	section := regexp.MustCompile(`(?s)### ` + g.program + `\n(.*?)\n##`).FindStringSubmatch(page)[1]
+	section = strings.NewReplacer("203.0.113.0/24", balancerIP, "acme globex", "acme globex "+paidCustomer).Replace(section)
+	section = regexp.MustCompile(`\tglobex( .*\n)`).ReplaceAllString(section, "${0}"+paidCustomer+"$1")
 	if g.failOpen {
 		edit := regexp.MustCompile(g.program + " \\| `(.*)` \\| `(.*)`").FindStringSubmatch(page)
 		section = strings.Replace(section, edit[1], edit[2], 1)
@@ -111,8 +146,10 @@ func (g *pageGateway) start(t *testing.T, setup string, nodes []*harness.Node) {
 		}
 	}))
 	t.Cleanup(app.Close)
-	g.addr = harness.FreeAddr(t)
-	addrs := map[string]string{"8000": app.Listener.Addr().String(), "8080": g.addr, "8081": harness.FreeAddr(t)}
+	g.addr, g.directAddr = harness.FreeAddr(t), harness.FreeAddr(t)
+	saveGatewayFile(t, dir, "# haproxy.cfg\n"+fmt.Sprintf(balancerConfig, g.addr, g.directAddr))
+	harness.StartProcess(t, filepath.Join(dir, "haproxy.log"), gatewayShell(t, dir, "exec haproxy -db -f haproxy.cfg"))
+	addrs := map[string]string{"8000": app.Listener.Addr().String(), "8080": g.directAddr, "8081": harness.FreeAddr(t)}
 	section := regexp.MustCompile(`\b80(00|80|81)\b`).ReplaceAllStringFunc(g.instructions(t, nodes), func(port string) string {
 		return strings.TrimPrefix(addrs[port], "127.0.0.1:")
 	})
@@ -133,6 +170,8 @@ type gatewayRequest struct {
 	from, customer, method, target, body string
 	// headers has a line for each header.
 	headers string
+	// direct bypasses the load balancer.
+	direct bool
 }
 
 func basicCredential(customer string) string {
@@ -142,7 +181,11 @@ func basicCredential(customer string) string {
 // send returns a response without its body. Its status is 0 if there is none.
 func (g *pageGateway) send(r gatewayRequest) *http.Response {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(cmp.Or(r.from, "127.0.0.1"))}}
-	conn, err := dialer.Dial("tcp", g.addr)
+	addr := g.addr
+	if r.direct {
+		addr = g.directAddr
+	}
+	conn, err := dialer.Dial("tcp", addr)
 	if err != nil {
 		return &http.Response{Status: err.Error()}
 	}
@@ -158,20 +201,32 @@ func (g *pageGateway) send(r gatewayRequest) *http.Response {
 	return resp
 }
 
-// await repeats a request until it gets a status as many times in a row as there are nodes.
-func (g *pageGateway) await(t *testing.T, r gatewayRequest, want int) {
+// newClient returns a request of paidCustomer from an unused address.
+func (g *pageGateway) newClient() gatewayRequest {
+	n := g.clients.Add(1)
+	return gatewayRequest{customer: paidCustomer, from: fmt.Sprintf("127.1.%d.%d", n/250, n%250+1)}
+}
+
+// burst sends a request once for each node, concurrently. It returns a response without the wanted status, if there is one.
+func (g *pageGateway) burst(r gatewayRequest, want int) *http.Response {
+	responses := make([]*http.Response, members)
+	var all sync.WaitGroup
+	for i := range responses {
+		all.Go(func() { responses[i] = g.send(r) })
+	}
+	all.Wait()
+	return responses[max(slices.IndexFunc(responses, func(resp *http.Response) bool { return resp.StatusCode != want }), 0)]
+}
+
+// await repeats a burst until all of it gets a status.
+func (g *pageGateway) await(t *testing.T, r gatewayRequest, want int) (last *http.Response) {
 	t.Helper()
-	var last *http.Response
 	settled := harness.Eventually(time.Minute, func() bool {
-		for range members {
-			last = g.send(r)
-			if last.StatusCode != want {
-				return false
-			}
-		}
-		return true
+		last = g.burst(r, want)
+		return last.StatusCode == want
 	})
 	if !settled {
 		t.Fatalf("got %s, want %d", last.Status, want)
 	}
+	return last
 }

@@ -57,10 +57,13 @@ func readEntry(text string, h http.Header) (*ratelimitcommonv3.RateLimitDescript
 	}
 	value := unescape(argument)
 	if fromHeader {
-		var err error
-		value, err = readHeader(h.Values(argument), normalize)
+		name, values, err := selectValues(h, source, argument)
 		if err != nil {
-			return nil, &HeaderError{argument, err}
+			return nil, err
+		}
+		value, err = readHeader(values, normalize)
+		if err != nil {
+			return nil, &HeaderError{name, err}
 		}
 	}
 	return &ratelimitcommonv3.RateLimitDescriptor_Entry{Key: unescape(key), Value: validText(value)}, nil

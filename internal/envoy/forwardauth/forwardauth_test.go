@@ -71,3 +71,21 @@ func TestValues(t *testing.T) {
 		}
 	}
 }
+
+func TestTrustedHops(t *testing.T) {
+	for _, c := range []struct{ hops, lines, want string }{
+		{"0", "192.0.2.9, 192.0.2.1", "192.0.2.1"},
+		{"1", "anything, 192.0.2.9,192.0.2.1, 10.0.0.1", "192.0.2.1"},
+		{"2", "192.0.2.9\n2001:db8::1, 10.0.0.1\n10.0.0.2", "2001:db8::/64"},
+		{"1", "192.0.2.1", "192.0.2.1"},
+		{"1", "192.0.2.9, unknown, 10.0.0.1", badHeader},
+		{"1", "", badHeader},
+		{"-1", "192.0.2.1", badURL},
+		{"", "192.0.2.1", badURL},
+	} {
+		got := strings.TrimPrefix(read("d/k=address:V:"+c.hops, strings.Split(c.lines, "\n")...), "d | k=")
+		if got != c.want {
+			t.Errorf("%q with %s hops: got %q, want %q", c.lines, c.hops, got, c.want)
+		}
+	}
+}

@@ -3,9 +3,11 @@ package forwardauth
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -26,6 +28,24 @@ var headerSources = map[string]normalizer{
 	"path":    normalizePath,
 }
 
+// selectValues returns the name and the values of an entry's header.
+//
+// For address:NAME:HOPS it returns one item of the list. Each proxy appends its peer's address, so the last HOPS items
+// are the operator's load balancers, the one before is the client, and the client wrote the rest. A shorter list
+// has passed fewer load balancers, and starts with the client.
+func selectValues(h http.Header, source, argument string) (name string, values []string, err error) {
+	name, count, hasHops := strings.Cut(argument, ":")
+	if source != "address" || !hasHops {
+		return argument, h.Values(argument), nil
+	}
+	hops, err := strconv.ParseUint(count, 10, 8)
+	if err != nil || name == "" {
+		return "", nil, fmt.Errorf("%q in the URL is invalid; write address:NAME:HOPS, with 0 to 255 trusted hops", "address:"+argument)
+	}
+	list := strings.Split(strings.Join(h.Values(name), ","), ",")
+	return name, []string{strings.TrimSpace(list[max(len(list)-1-int(hops), 0)])}, nil
+}
+
 func readHeader(values []string, normalize normalizer) (string, error) {
 	switch {
 	case len(values) > 1:
@@ -39,11 +59,11 @@ func readHeader(values []string, normalize normalizer) (string, error) {
 // ipv6Network is the length of the prefix within which a host chooses its own address.
 const ipv6Network = 64
 
-// normalizeAddress refuses a list, because only the gateway knows which of the hops to trust.
+// normalizeAddress refuses a list, because only the operator knows which of the hops to trust.
 func normalizeAddress(text string) (string, error) {
 	addr, err := netip.ParseAddr(text)
 	if err != nil || strings.Contains(addr.Zone(), ",") {
-		return "", fmt.Errorf("%.100q is not one IP address; the gateway must replace the client's value", text)
+		return "", fmt.Errorf("%.100q is not one IP address; have the gateway replace the client's value, or state the trusted hops with address:NAME:HOPS", text)
 	}
 	addr = addr.Unmap()
 	if addr.Is4() {
