@@ -13,7 +13,7 @@ import (
 
 // TenantStatus is the settings and usage of one tenant of a pool.
 type TenantStatus struct {
-	// Share is its effective settings, with defaults filled in. Only caps that it does not have are unset.
+	// Share is its effective settings, with defaults and without top-ups. Only caps that it does not have are unset.
 	Share   TenantPolicy
 	Source  ConfigSource
 	Paused  bool
@@ -32,6 +32,8 @@ type TenantStatus struct {
 	Waiting int64
 	// Resets parallels Buckets.
 	Resets []BucketReset
+	// Periods are the billing periods of its one_shot buckets, by bucket. The capacities in Buckets include their top-ups.
+	Periods map[string]BillingPeriod
 }
 
 // BucketReset is when a bucket's tokens come back.
@@ -151,7 +153,27 @@ func (s *State) statusOf(t *tenant, now Instant) TenantStatus {
 		reset.Calendar, reset.WindowEnd = b.Window()
 		st.Resets = append(st.Resets, reset)
 	}
+	if t.registered() && len(t.row.periods) > 0 {
+		st.separateTopUps(t)
+	}
 	return st
+}
+
+// separateTopUps moves the top-ups from Share to Periods. Callers store Share as an override, where a top-up would
+// count twice and outlive its period.
+func (st *TenantStatus) separateTopUps(t *tenant) {
+	settings := t.pool.configOf(t.id)
+	for _, period := range t.row.periods {
+		numbers, ok := t.pool.oneShotUnder(settings, period.Bucket)
+		if !ok {
+			continue
+		}
+		if st.Periods == nil {
+			st.Periods = map[string]BillingPeriod{}
+		}
+		st.Periods[period.Bucket] = period
+		st.Share.Buckets[period.Bucket] = numbers
+	}
 }
 
 // TenantHealth is the usage of one tenant of a pool.

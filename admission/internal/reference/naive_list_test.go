@@ -27,6 +27,7 @@ func (n *naive) tenantStatus(at admission.Instant, p *naivePool, tenant string) 
 		Source: p.sourceOf(tenant), Paused: p.tenant(tenant).paused,
 		Active: health.Active, Debt: health.Debt, Entries: p.entriesOf(tenant),
 		Unknown: !p.tenant(tenant).known && p.sourceOf(tenant) == admission.FromDefault,
+		Periods: map[string]admission.BillingPeriod{},
 	}
 	if own, ok := p.row(tenant); ok {
 		s.Own = &own
@@ -35,8 +36,15 @@ func (n *naive) tenantStatus(at admission.Instant, p *naivePool, tenant string) 
 	for i, policy := range p.policy.Buckets {
 		if policy.Scope == admission.ScopeTenant {
 			terms := p.bucketTerms(i, tenant)
+			capacity := terms.capacity
+			if period := p.period(tenant, policy.Name); policy.OneShot && period.Bucket != "" {
+				s.Periods[policy.Name] = period
+				if !terms.blocked {
+					capacity -= period.TopUp
+				}
+			}
 			share.Buckets[policy.Name] = admission.BucketOverride{
-				Capacity: terms.capacity, Refill: terms.refill, Period: terms.period, Blocked: terms.blocked,
+				Capacity: capacity, Refill: terms.refill, Period: terms.period, Blocked: terms.blocked,
 			}
 			s.Buckets = append(s.Buckets, p.tenant(tenant).buckets[i].health(policy.Name, terms, at))
 		}

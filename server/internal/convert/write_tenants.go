@@ -45,6 +45,9 @@ func (w TenantWriter) Tenant(t admission.TenantStatus) *admitv1.TenantStatus {
 		if !b.Blocked && !b.Concurrent {
 			health.ResetsAt = optionalWall(w.resetsAt(t.Resets[i]))
 		}
+		if period, ok := t.Periods[b.Bucket]; ok {
+			health.BillingPeriod = &admitv1.BucketBillingPeriod{Start: optionalWall(period.Start), TopUp: period.TopUp}
+		}
 		out.Buckets = append(out.Buckets, health)
 	}
 	return out

@@ -122,6 +122,11 @@ func TenantParts(w io.Writer, t *admitv1.TenantStatus) {
 	if len(t.GetBuckets()) > 0 {
 		cli.BucketTable(w, t.GetBuckets())
 	}
+	for _, b := range t.GetBuckets() {
+		if period := b.GetBillingPeriod(); period != nil {
+			fmt.Fprintf(w, "bucket %s: billing period since %s, top-up %s\n", b.GetBucket(), cli.Moment(period.GetStart()), cli.Amount(b, period.GetTopUp()))
+		}
+	}
 	if len(t.GetPausedGroups()) > 0 {
 		GroupTable(w, t.GetPausedGroups(), t.GetMorePausedGroups() > 0)
 	}

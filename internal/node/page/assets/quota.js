@@ -11,6 +11,7 @@ const resets = { MINUTE: "every minute", HOUR: "every hour", DAY: "at midnight",
 
 // rule says how a bucket fills again. `policy` is missing if the token may not read it.
 function rule(policy, status, override) {
+  if (status.billing_period) return billingPeriod(status);
   const b = policy?.buckets?.find((b) => b.name === status.bucket);
   if (!b) return "";
   if (status.blocked) return "blocked";
@@ -19,6 +20,11 @@ function rule(policy, status, override) {
   const every = period(override?.period ?? b.period);
   if (b.sliding) return `at most ${amount(status, override?.capacity ?? b.capacity)} in any ${every}`;
   return `refills ${amount(status, override?.refill ?? b.refill)} every ${every}`;
+}
+
+function billingPeriod(b) {
+  const { start, top_up: topUp } = b.billing_period;
+  return `billing period since ${moment(start)}` + (number(topUp) > 0 ? `, with a top-up of ${amount(b, topUp)}` : "");
 }
 
 const inUse = (b) => `${count(number(b.capacity) - number(b.level))} in use, until their permits end`;
