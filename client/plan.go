@@ -14,7 +14,7 @@ import (
 
 // SetPlan puts a tenant on one of the pool's plans, or on the default plan if plan is empty.
 // The tenant keeps its usage and its own settings. SetPlan retries transient failures, and
-// needs the admin role, feature level 5 and a connection to nodes, not to a sidecar.
+// needs the billing or admin role, feature level 5 and a connection to nodes, not to a sidecar.
 func (c *Client) SetPlan(ctx context.Context, pool, tenant, plan string) error {
 	// A node without plans would ignore the plan, but rejects the clear and changes nothing.
 	req := &admitv1.UpdateTenantRequest{Pool: pool, Tenant: &admitv1.Tenant{Id: tenant, Plan: plan}, Clear: []string{"plan"}}

@@ -125,12 +125,12 @@ export class Client {
     return getQuota(this.keeper.cluster, pool, tenant);
   }
 
-  /** Sets a tenant's plan or own limits, all or nothing, and keeps its other settings. Needs the admin role. */
+  /** Sets a tenant's plan or own limits, all or nothing, and keeps its other settings. Needs the billing or admin role. */
   setQuota(pool: string, tenant: TenantId, options: QuotaOptions): Promise<void> {
     return setQuota(this.keeper.cluster, pool, tenant, options);
   }
 
-  /** Renews a one_shot bucket if the period is new, and tops it up. A repeated or outdated call changes nothing. Needs the admin role. */
+  /** Renews a one_shot bucket if the period is new, and tops it up. A repeated or outdated call changes nothing. Needs the billing or admin role. */
   setBillingPeriod(pool: string, tenant: TenantId, period: BillingPeriod): Promise<void> {
     return setBillingPeriod(this.keeper.cluster, pool, tenant, period);
   }

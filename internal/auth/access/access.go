@@ -14,13 +14,14 @@ type Role string
 const (
 	Worker     Role = "worker"
 	Dispatcher Role = "dispatcher"
+	Billing    Role = "billing"
 	Reader     Role = "reader"
 	Metrics    Role = "metrics"
 	Admin      Role = "admin"
 )
 
 // Roles returns all roles.
-func Roles() []Role { return []Role{Worker, Dispatcher, Reader, Metrics, Admin} }
+func Roles() []Role { return []Role{Worker, Dispatcher, Billing, Reader, Metrics, Admin} }
 
 // Scope is a list of allowed names. An empty one allows every name.
 type Scope []string
@@ -41,11 +42,15 @@ type Permissions struct {
 func (p *Permissions) Validate() error {
 	switch {
 	case !slices.Contains(Roles(), p.Role):
-		return fmt.Errorf("unknown role %q: use worker, dispatcher, reader, metrics or admin", p.Role)
+		return fmt.Errorf("unknown role %q: use worker, dispatcher, billing, reader, metrics or admin", p.Role)
 	case p.Role == Worker && len(p.Tenants) == 0:
 		return errors.New("role worker needs a tenant: name one, or use role dispatcher to serve all tenants")
 	case p.Role == Dispatcher && len(p.Tenants) > 0:
 		return errors.New("role dispatcher serves all tenants: remove the tenant, or use role worker")
+	case p.Role == Billing && len(p.Pools) == 0:
+		return errors.New("role billing needs a pool: name those of its customers and of its jobs")
+	case p.Role == Billing && len(p.Tenants)+len(p.Categories) > 0:
+		return errors.New("role billing can be limited by pool only: remove the tenant and category")
 	case p.Role == Reader && len(p.Categories) > 0:
 		return errors.New("role reader can be limited by pool and tenant only: remove the category")
 	case (p.Role == Metrics || p.Role == Admin) && p.Scoped():

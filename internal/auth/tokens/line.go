@@ -51,7 +51,7 @@ func (e *Entry) Validate() error {
 // checkRole differs from Permissions.Validate in not repeating a misplaced token.
 func checkRole(role access.Role) error {
 	if !slices.Contains(access.Roles(), role) {
-		return fmt.Errorf("unknown role %s: use worker, dispatcher, reader, metrics or admin", shown(string(role)))
+		return fmt.Errorf("unknown role %s: use worker, dispatcher, billing, reader, metrics or admin", shown(string(role)))
 	}
 	return nil
 }

@@ -95,6 +95,8 @@ func TestFilesThatAreRefused(t *testing.T) {
 		ci + `role=reader tenant="a"pool=b`: "invalid quoting",
 		ci + "role=reader tenant=a,b":       "repeat the option",
 		ci + "role=worker":                  "role worker needs a tenant",
+		ci + "role=billing":                 "role billing needs a pool",
+		ci + "role=billing pool=p tenant=a": "by pool only",
 		ci + "tenant=a":                     "needs a role",
 		ci + "pool_feedback=false":          "needs a role",
 		ci + "role=worker tenant=a pool_feedback=yes":              `invalid pool_feedback "yes"`,

@@ -56,6 +56,8 @@ func TestEveryRPCAgainstEveryRole(t *testing.T) {
 		"tenant-reader": {members, tenantRead},
 		"sms-only":      {members + " Session", ""},
 		"sms-reader":    {members + policyRead, ""},
+		"billing":       {work + tenantRead + poolRead + members + " Session UpdateTenant SetBillingPeriod", ""},
+		"sms-billing":   {members + " Session", ""},
 		"metrics":       {"ServerReflectionInfo", ""},
 		"admin":         {everything, ""},
 		"no-role":       {everything, ""},
@@ -305,5 +307,15 @@ func TestACreditIsAuditedWithItsAmount(t *testing.T) {
 		return strings.Contains(l, "PolicyService/CreditBucket caller=admin") && strings.Contains(l, "provider") && strings.Contains(l, "returned=1")
 	}) {
 		t.Errorf("no audit line has the caller, the bucket and the amount:\n%s", strings.Join(lines, "\n"))
+	}
+}
+
+func TestTheBillingRolesChangesAreAudited(t *testing.T) {
+	g := startGuarded(t)
+	_, err := g.follower.Policy.UpdateTenant(g.as("billing"), &admitv1.UpdateTenantRequest{Pool: "email", Tenant: &admitv1.Tenant{Id: "acme", Weight: new(int64(2))}})
+	wantCode(t, "UpdateTenant", err, codes.OK)
+	want := "event=change action=/admit.v1.PolicyService/UpdateTenant caller=billing role=billing"
+	if log := strings.Join(g.follower.Log.Lines(), "\n"); !strings.Contains(log, want) {
+		t.Errorf("want %q in:\n%s", want, log)
 	}
 }

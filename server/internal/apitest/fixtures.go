@@ -25,6 +25,8 @@ func Roles() map[string]*access.Permissions {
 		"tenant-reader": {Role: access.Reader, Tenants: acme},
 		"sms-reader":    {Role: access.Reader, Pools: access.Scope{"sms"}},
 		"sms-only":      {Role: access.Dispatcher, Pools: access.Scope{"sms"}},
+		"billing":       {Role: access.Billing, Pools: access.Scope{"email"}},
+		"sms-billing":   {Role: access.Billing, Pools: access.Scope{"sms"}},
 		"metrics":       {Role: access.Metrics},
 		"admin":         {Role: access.Admin},
 		"no-role":       nil,

@@ -27,12 +27,13 @@ type Rule struct {
 }
 
 var (
-	work       = Rule{roles: []access.Role{access.Worker, access.Dispatcher}}
+	work       = Rule{roles: []access.Role{access.Worker, access.Dispatcher, access.Billing}}
 	unschedule = Rule{roles: work.roles, AuditedForAdmins: true}
 	proxy      = Rule{roles: []access.Role{access.Dispatcher}}
-	read       = Rule{roles: []access.Role{access.Worker, access.Dispatcher, access.Reader}}
-	readPool   = Rule{roles: []access.Role{access.Dispatcher, access.Reader}, allTenants: true}
+	read       = Rule{roles: []access.Role{access.Worker, access.Dispatcher, access.Billing, access.Reader}}
+	readPool   = Rule{roles: []access.Role{access.Dispatcher, access.Billing, access.Reader}, allTenants: true}
 	readPolicy = Rule{roles: []access.Role{access.Reader}, allTenants: true}
+	setQuota   = Rule{roles: []access.Role{access.Billing}, Audited: true}
 	administer = Rule{Audited: true}
 	anyRole    = Rule{roles: access.Roles()}
 	node       = Rule{nodesOnly: true}
@@ -90,27 +91,28 @@ var rules = map[string]Rule{
 	admitv1.PolicyService_GetPolicy_FullMethodName:     readPolicy,
 	admitv1.PolicyService_ListRevisions_FullMethodName: readPolicy,
 
-	admitv1.DueWorkService_Redrive_FullMethodName:         administer,
-	admitv1.DueWorkService_CancelEntries_FullMethodName:   administer,
-	admitv1.DueWorkService_PurgeDead_FullMethodName:       administer,
-	admitv1.StatusService_DebugPool_FullMethodName:        administer,
-	admitv1.PolicyService_ApplyPolicy_FullMethodName:      administer,
-	admitv1.PolicyService_MovePool_FullMethodName:         administer,
-	admitv1.PolicyService_PutTenants_FullMethodName:       administer,
-	admitv1.PolicyService_UpdateTenant_FullMethodName:     administer,
-	admitv1.PolicyService_SetBillingPeriod_FullMethodName: administer,
-	admitv1.PolicyService_ResetBucket_FullMethodName:      administer,
-	admitv1.PolicyService_CreditBucket_FullMethodName:     administer,
-	admitv1.UsageService_CorrectUsage_FullMethodName:      administer,
-	admitv1.PolicyService_RevokePermits_FullMethodName:    administer,
-	admitv1.PolicyService_Pause_FullMethodName:            administer,
-	admitv1.PolicyService_Resume_FullMethodName:           administer,
-	admitv1.ClusterService_Join_FullMethodName:            administer,
-	admitv1.ClusterService_Promote_FullMethodName:         administer,
-	admitv1.ClusterService_Remove_FullMethodName:          administer,
-	admitv1.ClusterService_Transfer_FullMethodName:        administer,
-	admitv1.ClusterService_Upgrade_FullMethodName:         administer,
-	admitv1.ClusterService_Backup_FullMethodName:          administer,
+	admitv1.PolicyService_UpdateTenant_FullMethodName:     setQuota,
+	admitv1.PolicyService_SetBillingPeriod_FullMethodName: setQuota,
+
+	admitv1.DueWorkService_Redrive_FullMethodName:       administer,
+	admitv1.DueWorkService_CancelEntries_FullMethodName: administer,
+	admitv1.DueWorkService_PurgeDead_FullMethodName:     administer,
+	admitv1.StatusService_DebugPool_FullMethodName:      administer,
+	admitv1.PolicyService_ApplyPolicy_FullMethodName:    administer,
+	admitv1.PolicyService_MovePool_FullMethodName:       administer,
+	admitv1.PolicyService_PutTenants_FullMethodName:     administer,
+	admitv1.PolicyService_ResetBucket_FullMethodName:    administer,
+	admitv1.PolicyService_CreditBucket_FullMethodName:   administer,
+	admitv1.UsageService_CorrectUsage_FullMethodName:    administer,
+	admitv1.PolicyService_RevokePermits_FullMethodName:  administer,
+	admitv1.PolicyService_Pause_FullMethodName:          administer,
+	admitv1.PolicyService_Resume_FullMethodName:         administer,
+	admitv1.ClusterService_Join_FullMethodName:          administer,
+	admitv1.ClusterService_Promote_FullMethodName:       administer,
+	admitv1.ClusterService_Remove_FullMethodName:        administer,
+	admitv1.ClusterService_Transfer_FullMethodName:      administer,
+	admitv1.ClusterService_Upgrade_FullMethodName:       administer,
+	admitv1.ClusterService_Backup_FullMethodName:        administer,
 
 	grpc_reflection_v1.ServerReflection_ServerReflectionInfo_FullMethodName:      anyRole,
 	grpc_reflection_v1alpha.ServerReflection_ServerReflectionInfo_FullMethodName: anyRole,

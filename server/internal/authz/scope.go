@@ -87,6 +87,11 @@ func (c *check) request(req any) {
 		c.domain(r.GetDomain())
 		c.anyCategory("descriptors")
 
+	case *admitv1.UpdateTenantRequest:
+		c.read(r.GetPool(), r.GetTenant().GetId())
+	case *admitv1.SetBillingPeriodRequest:
+		c.read(r.GetPool(), r.GetTenant())
+
 	case *admitv1.PublishRequest:
 		c.within("pool", c.Pools, r.GetPool())
 		each(c, "events", r.GetEvents(), func(e *admitv1.EventSpec) { c.within("tenant", c.Tenants, e.GetTenant()) })

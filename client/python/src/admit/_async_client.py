@@ -101,7 +101,10 @@ class AsyncClient(BaseClient):
         return await _quota.get(self._connection.aio.rpc, pool, tenant)
 
     async def set_quota(self, pool: str, tenant: TenantId, **options: Unpack[_quota.QuotaOptions]) -> None:
-        """Set a tenant's plan or own limits, all or nothing, and keep its other settings. Needs the admin role."""
+        """Set a tenant's plan or own limits, all or nothing, and keep its other settings.
+
+        Needs the billing or admin role.
+        """
         await _quota.update(self._connection.aio.rpc, pool, tenant, options)
 
     async def set_billing_period(
@@ -109,7 +112,7 @@ class AsyncClient(BaseClient):
     ) -> None:
         """Renew a one_shot bucket if `start` is a new period. `top_up` is the total bought in that period.
 
-        A repeated or outdated call changes nothing. Needs the admin role.
+        A repeated or outdated call changes nothing. Needs the billing or admin role.
         """
         await _quota.set_billing_period(self._connection.aio.rpc, pool, tenant, bucket, start, top_up)
 

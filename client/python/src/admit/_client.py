@@ -87,13 +87,16 @@ class Client(BaseClient):
         return run_blocking(_quota.get(self._connection.blocking.rpc, pool, tenant))
 
     def set_quota(self, pool: str, tenant: TenantId, **options: Unpack[_quota.QuotaOptions]) -> None:
-        """Set a tenant's plan or own limits, all or nothing, and keep its other settings. Needs the admin role."""
+        """Set a tenant's plan or own limits, all or nothing, and keep its other settings.
+
+        Needs the billing or admin role.
+        """
         run_blocking(_quota.update(self._connection.blocking.rpc, pool, tenant, options))
 
     def set_billing_period(self, pool: str, tenant: TenantId, *, bucket: str, start: datetime, top_up: int = 0) -> None:
         """Renew a one_shot bucket if `start` is a new period. `top_up` is the total bought in that period.
 
-        A repeated or outdated call changes nothing. Needs the admin role.
+        A repeated or outdated call changes nothing. Needs the billing or admin role.
         """
         run_blocking(_quota.set_billing_period(self._connection.blocking.rpc, pool, tenant, bucket, start, top_up))
 

@@ -40,6 +40,8 @@ as each node's tokens_file. Nodes reload it within 5 seconds.
 Roles:
   worker      acquire, renew, release, schedule and claim for its tenants
   dispatcher  the same for all tenants
+  billing     the same in its pools, and set their tenants' plans, limits and
+              billing periods; nodes up to 0.3.0 reject a file with this role
   reader      read only
   metrics     /metrics only
   admin       everything
@@ -59,7 +61,7 @@ which are otherwise administrators.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&file, "file", "tokens", "`file` to append the credential to (the nodes' tokens_file)")
-	flags.StringVar((*string)(&p.Role), "role", "", "`role`: worker, dispatcher, reader, metrics or admin")
+	flags.StringVar((*string)(&p.Role), "role", "", "`role`: worker, dispatcher, billing, reader, metrics or admin")
 	flags.StringArrayVar((*[]string)(&p.Pools), "pool", nil, "limit the credential to this `pool`; repeatable")
 	flags.StringArrayVar((*[]string)(&p.Tenants), "tenant", nil, "limit the credential to this `tenant`; repeatable")
 	flags.StringArrayVar((*[]string)(&p.Categories), "category", nil, "limit the credential to this `category`; repeatable")
