@@ -69,7 +69,7 @@ async function freePort() {
 }
 
 /** Starts a node with these pools, or with the sample policy. */
-export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
+export async function startNode(pools, { flags = [], ctlFlags = [], firstPool = pools?.[0].name ?? 'email', stderr = 'inherit' } = {}) {
   const home = mkdtempSync(join(dir, 'node-'));
   const [address, http] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const args = ['--data', join(home, 'data'), '--grpc-addr', address, '--http-addr', http, '--log-level', 'error', ...flags];
@@ -77,9 +77,9 @@ export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
     writeFileSync(join(home, 'policy.yaml'), JSON.stringify({ pools }));
     args.push('--policy-file', join(home, 'policy.yaml'));
   }
-  const child = start(join(bin, 'admitd'), args, { stdio: ['ignore', 'ignore', 'inherit'] });
+  const child = start(join(bin, 'admitd'), args, { stdio: ['ignore', 'ignore', stderr] });
   const ctl = async (...command) => JSON.parse(await admitctl('--addr', address, '-o', 'json', ...ctlFlags, ...command));
-  await until(() => child.exitCode !== null || ctl('health', pools?.[0].name ?? 'email'));
+  await until(() => child.exitCode !== null || ctl('health', firstPool));
   assert.equal(child.exitCode, null, 'admitd exited');
   const failureCodes = async (pool) =>
     Object.fromEntries(((await ctl('dead', 'list', pool)).entries ?? []).map(({ key, history }) => [key, history.at(-1).failure_code ?? '']));
