@@ -97,3 +97,8 @@ def test_the_job_renews_without_a_webhook(client, spawn):
     save("acme", record | {"paid_until": now + timedelta(days=365)})
     spawn(sys.executable, "renewals.py")
     until(lambda: status(client, "acme") == ("pro", 100_000, 24))
+
+
+def test_the_token_lets_admitctl_check_an_amount_of_money(node, spawn):
+    flags = ("--tenant=acme", "--start=2025-03-17T09:00:00Z", "--top-up-money=5.00")
+    spawn("admitctl", "bucket", "billing-period", "api", "monthly", *flags).expect('no bucket "monthly" with the meter')

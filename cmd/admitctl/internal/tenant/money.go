@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"sync"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -24,6 +27,10 @@ func (a *app) moneyBucketsOf(ctx context.Context, pool string) moneyBuckets {
 		ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 		defer cancel()
 		current, err := c.Policy().GetPolicy(ctx, &admitv1.GetPolicyRequest{})
+		if status.Code(err) == codes.PermissionDenied { // the role billing has only GetPool, which early releases lack
+			own, err := c.Policy().GetPool(ctx, &admitv1.GetPoolRequest{Pool: pool})
+			return policy.MoneyBuckets(own.GetPool()), err
+		}
 		if err != nil {
 			return nil, fmt.Errorf("reading the policy, to see which buckets count money: %w", err)
 		}
