@@ -13,15 +13,15 @@ import (
 
 // pinnedDigests has the digest of each result type with every field set.
 var pinnedDigests = map[reflect.Type]uint64{
-	reflect.TypeFor[admission.AcquireResult]():    0x916d4ce138da6ffb,
+	reflect.TypeFor[admission.AcquireResult]():    0xe21423ba4bc8dae1,
 	reflect.TypeFor[admission.CancelResult]():     0x3b034ca707020b3a,
 	reflect.TypeFor[admission.ConsumerResult]():   0x060c2d0e18a32647,
 	reflect.TypeFor[admission.CorrectionResult](): 0x13003831f781d8f6,
 	reflect.TypeFor[admission.CreditResult]():     0x5b9e0c61058d391d,
 	reflect.TypeFor[admission.DeadResult]():       0x624b5ba9fb4cc43a,
-	reflect.TypeFor[admission.LeaseShareResult](): 0xaaaa902b50ef7ecc,
+	reflect.TypeFor[admission.LeaseShareResult](): 0x8c75acee6129d668,
 	reflect.TypeFor[admission.MoveResult]():       0xb0981796c31e9cea,
-	reflect.TypeFor[admission.NextDueResult]():    0xdac2f467aa933e7d,
+	reflect.TypeFor[admission.NextDueResult]():    0x05e1686f61fbd75c,
 	reflect.TypeFor[admission.PauseResult]():      0x588ba801b27afe36,
 	reflect.TypeFor[admission.PolicyResult]():     0x9a69129f497cec0c,
 	reflect.TypeFor[admission.PublishResult]():    0x0db9a521aea61a56,
@@ -34,7 +34,7 @@ var pinnedDigests = map[reflect.Type]uint64{
 	reflect.TypeFor[admission.TakeResult]():       0x5b26eb6f8a6533cb,
 	reflect.TypeFor[admission.UnscheduleResult](): 0x5f655e88e48399a3,
 	reflect.TypeFor[admission.UpgradeResult]():    0x32aceddf66c14fbf,
-	reflect.TypeFor[admission.WaitEnd]():          0x56f14db3c7589530,
+	reflect.TypeFor[admission.WaitEnd]():          0x48979367be7f72a1,
 }
 
 // The digest hashes field names, so after a rename old and new nodes appear to diverge.
