@@ -96,7 +96,7 @@ func (a *app) applicationInitCommand(kind application) *cobra.Command {
 	var subscriptions bool
 	if kind.plans {
 		cmd.Flags().StringArrayVar(&plans, "plan", nil, "a plan's limits, as `NAME:rpm=N,monthly=N,concurrency=N`; repeatable")
-		cmd.Flags().BoolVar(&subscriptions, "subscriptions", false, "let your billing webhook renew the monthly quota, instead of the calendar")
+		cmd.Flags().BoolVar(&subscriptions, "subscriptions", false, "let your billing code renew the monthly quota, instead of the calendar")
 		cmd.Example += "\n  admitctl policy init api --plan free:rpm=60,monthly=1000 --plan pro:rpm=600,monthly=100000,concurrency=50"
 	}
 	for _, l := range kind.limits {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -45,6 +46,12 @@ raise the top-up, and an earlier one changes nothing, so it is safe to repeat.`,
 				a.Say("set the billing period of tenant %s in bucket %s", req.Tenant, req.Bucket)
 			} else {
 				a.Say("nothing changed: tenant %s has a later period, or this one with at least that top-up", req.Tenant)
+			}
+			if cmd.Flags().Changed("top-up") && policy.BelowOneCent(req.TopUp) {
+				isMoney, _ := a.moneyBucketsOf(ctx, req.Pool)() // the period is set, so an error only loses the warning
+				if isMoney[req.Bucket] {
+					a.Say("warning: bucket %s counts millionths, so the top-up is %s; for currency units, use --top-up-money", req.Bucket, policy.Amount(req.TopUp, true))
+				}
 			}
 			return a.Print(resp, func(io.Writer) {})
 		}),

@@ -38,6 +38,7 @@ func (a *app) bucketResetCommand() *cobra.Command {
 		Args:    cobra.ExactArgs(2),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 			req.Pool, req.Bucket = args[0], args[1]
+			req.Key = keyNames{c, req.Pool, req.Tenant}.value(ctx, req.Bucket, req.Key)
 			resp, err := c.Policy().ResetBucket(ctx, req)
 			if err != nil {
 				return err
@@ -68,6 +69,7 @@ func (a *app) bucketCreditCommand() *cobra.Command {
 			if req.Tokens, err = creditTokens(a.moneyBucketsOf(ctx, req.Pool), req.Bucket, money, args[2:]); err != nil {
 				return &cli.UsageError{Problem: err.Error()}
 			}
+			req.Key = keyNames{c, req.Pool, req.Tenant}.value(ctx, req.Bucket, req.Key)
 			resp, err := c.Policy().CreditBucket(ctx, req)
 			if err != nil {
 				return err
