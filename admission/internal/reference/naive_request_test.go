@@ -168,7 +168,7 @@ func (n *naive) closeCall(call *naiveCall) {
 func (n *naive) holder(p *naivePermit) admission.Permit {
 	view := admission.Permit{
 		AtMaxHold: p.atMaxHold(), HasLock: p.lockKey != "",
-		Token:     p.token, Fence: p.fence, ExpiresIn: max(0, min(p.expires, orElse(p.lastInstant, never)).Sub(n.leaseNow())),
+		Token: p.token, Fence: p.fence, ExpiresIn: max(0, min(p.expires, orElse(p.lastInstant, never)).Sub(n.leaseNow())),
 		Pool: p.pool.policy.Name, Tenant: p.tenant, Lane: p.lane, State: admission.PermitLive,
 	}
 	if p.cancelled {

@@ -184,7 +184,7 @@ func TestLostCorrectionsAreCounted(t *testing.T) {
 	Succeeds(h.Release(Soon(t), &admitv1.ReleaseRequest{Token: tokens[0], ActualCost: proto.Int64(5)}))(t)
 	Succeeds(h.BatchRelease(Soon(t), &admitv1.BatchReleaseRequest{Requests: []*admitv1.ReleaseRequest{
 		{Token: tokens[1], Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED},
-		{Token: tokens[2]},                               // corrects nothing
+		{Token: tokens[2]}, // corrects nothing
 		{Token: tokens[109], ActualCost: proto.Int64(5)}, // is in time
 	}}))(t)
 	if got := h.Gauge(t, "admit_corrections_lost_total"); got != 2 {
