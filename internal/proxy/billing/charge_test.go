@@ -31,7 +31,7 @@ func reportOf(call *provider.Call, response string) provider.Report {
 func billFor(t *testing.T, call *provider.Call, fields string, target Target) *Bill {
 	t.Helper()
 	file, err := ParseLiteLLM([]byte(`{"us.anthropic.m": {"input_cost_per_token": 2e-6, "output_cost_per_token": 2e-5},
-		"known": {"input_cost_per_token": 1e-6},
+		"known": {"input_cost_per_token": 3e-6}, "known-pro": {"input_cost_per_token": 3e-5},
 		"m": {"input_cost_per_token": 1e-6, "output_cost_per_token": 1e-5` + fields + `}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -110,9 +110,10 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 		"unbilled, but read":     {unbilled: "*", want: 200},
 		"a pattern's own model":  {model: "pro", served: "pro-2024-08-06", want: 300},
 		"pattern, known model":   {model: "known", want: 300},
+		"pattern, other price":   {model: "known-pro", want: 300, guess: "pattern kn*"},
 		"pattern, new model":     {model: "pro-max", want: 300, guess: "pattern pro*"},
 		"pattern, new response":  {model: "pro", served: "pro-max", want: 300, guess: "pattern pro*"},
-		"pattern, caller's date": {model: "pro-2024-05-13", want: 300, guess: "date or region"},
+		"pattern, caller's date": {model: "pro-2024-05-13", want: 300},
 		"free pattern":           {model: "llama-9"},
 		"a fee in a tier": {
 			price: `, "provider_specific_entry": {"fast": 2}, "search_context_cost_per_query": {"search_context_size_medium": 0.01}`,

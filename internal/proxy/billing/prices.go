@@ -47,7 +47,7 @@ func (p *Prices) Own(prefix string, names ...string) (inFile Price) {
 		spellings := provider.Spellings(name)
 		if pattern := bestPattern(p.Tokens, spellings...); pattern != "" && pattern != anyName {
 			price := p.Tokens[pattern]
-			if price.claimsExact() && !p.knows(pattern, prefix, spellings) {
+			if price.claimsExact() && !p.confirms(pattern, prefix, spellings) {
 				return price.asStandIn("the model has only the price of the pattern " + pattern)
 			}
 			return price
@@ -66,14 +66,19 @@ func (p *Prices) lists(prefix, name string) bool {
 		base, _, _ := strings.Cut(tuned, ":")
 		names = append(names, "ft:"+base)
 	}
-	return p.knows(bestPattern(p.Tokens, names...), prefix, names)
+	pattern := bestPattern(p.Tokens, names...)
+	return pattern != "" && pattern != anyName || p.inFile(prefix, names) != nil
 }
 
-// knows reports whether the price file or a pattern spells out one of a model's names. gpt-4o* spells out gpt-4o. It
-// also matches gpt-4o-pro, which may have come out after the price was written.
-func (p *Prices) knows(pattern, prefix string, names []string) bool {
-	stem := strings.Trim(pattern, "*-")
-	return stem != "" && slices.Contains(names, stem) || p.inFile(prefix, names) != nil
+// confirms reports whether a pattern spells out one of a model's names, or the price file agrees with its price. gpt-4o*
+// spells out gpt-4o. It also matches gpt-4o-pro, which may have come out after the price was written.
+func (p *Prices) confirms(pattern, prefix string, names []string) bool {
+	if slices.Contains(names, strings.Trim(pattern, "*-")) {
+		return true
+	}
+	own, listed := p.Tokens[pattern], p.inFile(prefix, names)
+	agree := func(unit provider.Unit) bool { return float32(own[0].Rates[unit]) == float32(listed[0].Rates[unit]) } // ignores rounding
+	return len(listed) > 0 && agree(provider.Input) && agree(provider.Output)
 }
 
 func (p *Prices) inFile(prefix string, spellings []string) Price {
