@@ -64,10 +64,10 @@ func onePerTenant(records []takeRecord) []takeRecord {
 	return slices.DeleteFunc(kept, func(r takeRecord) bool { return r.tenant == "" })
 }
 
-// outranks prefers the larger charge or refund, and then the record that has a category.
+// outranks prefers the larger charge or refund, and then the last category, since descriptors usually go from general to specific.
 func (r takeRecord) outranks(earlier takeRecord) bool {
 	if r.cost == earlier.cost {
-		return earlier.category == ""
+		return r.category != ""
 	}
 	return max(r.cost, -r.cost) > max(earlier.cost, -earlier.cost)
 }

@@ -26,8 +26,8 @@ func TestTheLedgerHasATakeOnceForEachTenant(t *testing.T) {
 	}
 }
 
-func TestATakeIsRecordedUnderItsFirstCategory(t *testing.T) {
-	got := onePerTenant([]takeRecord{{"a", "", 1}, {"a", "export", 1}, {"a", "other", 1}})
+func TestATakeIsRecordedUnderItsLastCategory(t *testing.T) {
+	got := onePerTenant([]takeRecord{{"a", "api", 1}, {"a", "export", 1}, {"a", "", 1}})
 	if len(got) != 1 || got[0].category != "export" {
 		t.Errorf("got %v, want one export", got)
 	}

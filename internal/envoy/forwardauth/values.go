@@ -43,7 +43,11 @@ func selectValues(h http.Header, source, argument string) (name string, values [
 		return "", nil, fmt.Errorf("%q in the URL is invalid; write address:NAME:HOPS, with 0 to 255 trusted hops", "address:"+argument)
 	}
 	list := strings.Split(strings.Join(h.Values(name), ","), ",")
-	return name, []string{strings.TrimSpace(list[max(len(list)-1-int(hops), 0)])}, nil
+	client := strings.TrimSpace(list[max(len(list)-1-int(hops), 0)])
+	if withPort, err := netip.ParseAddrPort(client); err == nil { // some load balancers add it
+		client = withPort.Addr().String()
+	}
+	return name, []string{client}, nil
 }
 
 func readHeader(values []string, normalize normalizer) (string, error) {
