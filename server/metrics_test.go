@@ -21,6 +21,7 @@ func TestWaitsAndDryRunsInTheMetrics(t *testing.T) {
 	m.start().acquired(raftstore.Answer{}, "p", let)
 	got := countsOf(t, m)
 	want := map[string]float64{
+		"admit_corrections_lost_total ":     0,
 		"admit_decisions_total granted":     1,
 		"admit_wait_seconds granted":        1,
 		"admit_decisions_total would_shed":  1,
