@@ -23,10 +23,12 @@ func TestReleaseReadme(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	commands := shellCommands(string(readme))
+	commands := shellCommands(strings.ReplaceAll(string(readme), `"$(mktemp -d)"`, "data")) // every run needs the same data
 	first := newHome(t)
-	if err := os.Symlink(filepath.Join(source, "internal"), filepath.Join(first.dir, "internal")); err != nil {
-		t.Fatal(err)
+	for _, dir := range []string{"internal", "examples"} {
+		if err := os.Symlink(filepath.Join(source, dir), filepath.Join(first.dir, dir)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	first.follow(release, commands)
 	want, got := first.copy().follow(release, commands), first.copy().follow(current, commands)
