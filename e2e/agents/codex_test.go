@@ -24,7 +24,7 @@ const (
 )
 
 func TestCodex(t *testing.T) {
-	mark.Slow(t, "runs Codex")
+	mark.Nightly(t, "starts Codex many times, which takes over a minute")
 	requireIsolation(t)
 	openai := &provider{}
 	server := httptest.NewServer(openai)
