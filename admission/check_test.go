@@ -378,7 +378,7 @@ func (c *census) checkLayers() {
 		live[p.row.fence] = true
 	}
 	for _, e := range c.permits.ended.Items() {
-		live[e.row.settlement.OpenFence] = true
+		live[e.row.openFence] = true
 	}
 	for _, p := range c.pools.list {
 		found, stored := 0, 0

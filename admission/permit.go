@@ -15,6 +15,8 @@ type permitTable struct {
 	parts collection.Tree[partItem]
 	ended collection.Tree[endedItem]
 	nodes collection.Tree[nodeHolding]
+	// lastPacked saves memory, and affects no decision.
+	lastPacked packedSettlement
 }
 
 func newPermitTable(c *counters) permitTable {

@@ -1,16 +1,43 @@
 package admission
 
 // endedRow is a released or expired permit, remembered so that a late call gets an accurate response.
+// With its links in the pool's queue it fills exactly 128 bytes, an allocation size of Go.
 type endedRow struct {
-	token   Token
+	// These four are the token, without a Token's padding.
+	index, nonce uint64
+	position     uint32
+	epoch        uint16
+
+	expired bool
+	loss    LossReason
 	pool    *pool
 	tenant  string
 	at      Instant
 	seq     uint64
-	expired bool
-	loss    LossReason
-	// settlement is zero if the permit takes no late cost.
-	settlement Settlement
+	// packed is empty if the permit takes no late cost.
+	packed    packedSettlement
+	openFence int64
+}
+
+func (pt *permitTable) newEnded(t Token, settled Settlement) endedRow {
+	e := endedRow{index: t.Index, nonce: t.Nonce, position: t.Position, epoch: t.Epoch}
+	pt.setSettlement(&e, settled)
+	return e
+}
+
+func (pt *permitTable) setSettlement(e *endedRow, to Settlement) {
+	pt.lastPacked = to.pack(pt.lastPacked)
+	e.packed, e.openFence = pt.lastPacked, to.OpenFence
+}
+
+func (e *endedRow) token() Token {
+	return Token{Epoch: e.epoch, Index: e.index, Position: e.position, Nonce: e.nonce}
+}
+
+func (e *endedRow) settlement() Settlement {
+	t := e.packed.unpack()
+	t.OpenFence = e.openFence
+	return t
 }
 
 // endedItem is an ended permit's item in permitTable.ended.
@@ -23,9 +50,9 @@ func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
 // remember records a permit that has just ended. op is nil if it has expired.
 func (s *State) remember(ref permitRef, category string, op *Release, why LossReason) {
-	s.addEnded(ref.permit.flow.tenant, endedRow{
-		token: ref.token(), expired: op == nil, loss: why, settlement: s.settlementOf(ref.permit, category, op),
-	})
+	e := s.permits.newEnded(ref.token(), s.settlementOf(ref.permit, category, op))
+	e.expired, e.loss = op == nil, why
+	s.addEnded(ref.permit.flow.tenant, e)
 }
 
 // addEnded stores a row as of now, within limits.ended_permits.
@@ -44,19 +71,19 @@ func (s *State) addEnded(t *tenant, e endedRow) {
 
 // forgetEnded deletes a row that has left its pool's queue.
 func (s *State) forgetEnded(queued *endedRow) {
-	current, _ := s.permits.ended.Delete(endedItem{permitKey: queued.token.key()})
+	current, _ := s.permits.ended.Delete(endedItem{permitKey: queued.token().key()})
 	s.closeSpent(current.row)
 }
 
 // resettle replaces a row's settlement in a copy, since a snapshot may hold the row.
 func (pt *permitTable) resettle(e endedRow, to Settlement) {
-	e.settlement = to
-	pt.ended.Set(endedItem{e.token.key(), &e})
+	pt.setSettlement(&e, to)
+	pt.ended.Set(endedItem{e.token().key(), &e})
 }
 
 func (pt *permitTable) insertEnded(e *endedRow) {
 	stored := e.pool.ended.Push(e.tenant, *e)
-	pt.ended.Load(endedItem{e.token.key(), stored})
+	pt.ended.Load(endedItem{e.token().key(), stored})
 	e.pool.ended.Protect(e.pool.protectedEnded())
 }
 
@@ -80,7 +107,7 @@ func (pt *permitTable) released(t Token) *endedRow {
 // endedPermit returns the released or expired permit that the token names, or nil.
 func (pt *permitTable) endedPermit(t Token) *endedRow {
 	found, _ := pt.ended.Get(endedItem{permitKey: t.key()})
-	if found.row == nil || found.row.token != t {
+	if found.row == nil || found.row.token() != t {
 		return nil
 	}
 	return found.row

@@ -53,8 +53,8 @@ func (t *Settlement) usage() limit.Usage {
 	return limit.Usage{Cost: t.Cost, Category: t.Category, Costs: t.Costs, Keys: t.Keys, Slotless: true, RatePercent: t.RatePercent}
 }
 
-// unpack is the inverse of settlementOf. The permit has only what pricing reads.
-func (t *Settlement) unpack() (*permitRow, *Release) {
+// permitAndRelease is the inverse of settlementOf. The permit has only what pricing reads.
+func (t *Settlement) permitAndRelease() (*permitRow, *Release) {
 	return &permitRow{Usage: t.usage(), generation: t.Generation, ledgerKeys: t.LedgerKeys}, &Release{
 		Outcome: t.Outcome, Unbilled: t.Unbilled, Estimated: t.Estimated, TenantOnly: t.TenantOnly,
 		ActualCost: t.ActualCost, ActualCosts: t.ActualCosts,
@@ -68,20 +68,21 @@ func (op *Release) reportsCost() bool {
 // settleEnded charges the costs of a release whose permit has ended, and reports whether they now stand.
 func (s *State) settleEnded(op *Release) bool {
 	e := s.permits.endedPermit(op.Token)
-	if e == nil || e.settlement == (Settlement{}) || !op.reportsCost() || !e.expired && !op.Amend || e.pool.move >= MoveSealed {
+	if e == nil || e.packed == "" || !op.reportsCost() || !e.expired && !op.Amend || e.pool.move >= MoveSealed {
 		return false
 	}
-	p, last := e.settlement.unpack()
+	was := e.settlement()
+	p, last := was.permitAndRelease()
 	next := s.settlementOf(p, p.Category, op)
-	next.Unrefunded = e.settlement.Unrefunded
-	if next == e.settlement {
+	next.Unrefunded = was.Unrefunded
+	if next == was {
 		return true
 	}
 	if last.Outcome != OutcomeExpired && !op.Amend { // a retry must not undo an amendment
 		return false
 	}
 	t := e.pool.tenant(e.tenant)
-	s.adjustBuckets(t, p.Category, p.Keys, func(scopes limit.Scopes) { next.Unrefunded = s.chargeDifference(t, scopes, &e.settlement, op) })
+	s.adjustBuckets(t, p.Category, p.Keys, func(scopes limit.Scopes) { next.Unrefunded = s.chargeDifference(t, scopes, &was, op) })
 	s.recordLateCosts(t, p, last, op)
 	s.closeSpent(e)
 	s.permits.resettle(*e, next)
@@ -91,7 +92,7 @@ func (s *State) settleEnded(op *Release) bool {
 // chargeDifference takes the buckets from a settlement to a release's costs, and returns the new Settlement.Unrefunded.
 // A rate gets no refund, since those tokens may have refilled already.
 func (s *State) chargeDifference(t *tenant, scopes limit.Scopes, from *Settlement, op *Release) Amounts {
-	p, last := from.unpack()
+	p, last := from.permitAndRelease()
 	unrefunded := maps.Collect(from.Unrefunded.All())
 	t.touch(p.Keys)
 	for b := range s.writeBuckets(t).Charged(scopes, &p.Usage, p.generation) {

@@ -21,12 +21,13 @@ func (s *State) rememberSpent(p *permitRow) {
 	s.writeBuckets(t).OpenRefund(&p.Usage, p.fence)
 	done := s.settlementOf(p, p.Category, &Release{Outcome: OutcomeDone, ActualCost: Absent})
 	done.OpenFence, done.Borrowed = p.fence, p.borrowed
-	s.addEnded(t, endedRow{token: p.token, settlement: done})
+	s.addEnded(t, s.permits.newEnded(p.token, done))
 }
 
 // closeSpent gives up the refund layers of a row, if it has any.
 func (s *State) closeSpent(e *endedRow) {
-	if was := &e.settlement; was.OpenFence != 0 {
+	if e.openFence != 0 {
+		was := e.settlement()
 		s.writeBuckets(e.pool.tenant(e.tenant)).CloseRefund(new(was.usage()), was.Generation, was.OpenFence)
 	}
 }
@@ -34,23 +35,24 @@ func (s *State) closeSpent(e *endedRow) {
 // stillSpent reports whether the retry of a request, whose permit is not live, may go ahead without a new charge.
 func (pt *permitTable) stillSpent(token Token, retry *Acquire) bool {
 	if e := pt.endedPermit(token); e != nil {
-		return e.settlement.OpenFence != 0
+		return e.openFence != 0
 	}
 	return retry.releaseOptional()
 }
 
 // releasable reports whether the row, which may be nil, is a spent grant that can take its first release.
 func (e *endedRow) releasable(now Instant) bool {
-	return e != nil && e.settlement.OpenFence != 0 && e.pool.move < MoveSealed && e.pool.tenant(e.tenant).trackable(now)
+	return e != nil && e.openFence != 0 && e.pool.move < MoveSealed && e.pool.tenant(e.tenant).trackable(now)
 }
 
 // releaseSpent is release for a spent grant.
 func (s *State) releaseSpent(e *endedRow, op *Release) *ReleaseResult {
 	t := e.pool.tenant(e.tenant)
-	p, assumed := e.settlement.unpack()
+	was := e.settlement()
+	p, assumed := was.permitAndRelease()
 	lane, _ := t.laneOf(&TakePart{Category: p.Category})
 	p.flow, p.granted, p.billedUnit = t.flowOn(lane.trackFor(&p.Usage)), e.at, UnitCost
-	p.fence, p.borrowed = e.settlement.OpenFence, e.settlement.Borrowed
+	p.fence, p.borrowed = e.openFence, was.Borrowed
 	s.registerFlow(p.flow)
 	defer s.noteIdle(t)
 

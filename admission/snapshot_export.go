@@ -163,9 +163,9 @@ func (r *doneRow) export() DoneRow {
 
 func (i endedItem) export() EndedRow {
 	e := i.row
-	row := EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired, Loss: e.loss}
-	if e.settlement != (Settlement{}) {
-		row.Settlement = &e.settlement
+	row := EndedRow{Token: e.token(), Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired, Loss: e.loss}
+	if e.packed != "" {
+		row.Settlement = new(e.settlement())
 	}
 	return row
 }

@@ -257,11 +257,13 @@ func (r *restorer) addDone(row DoneRow) error {
 
 func (r *restorer) addEnded(row EndedRow) error {
 	p, err := r.pool(row.Pool)
-	e := &endedRow{token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq, expired: row.Expired, loss: row.Loss}
+	var settled Settlement
 	if row.Settlement != nil {
-		e.settlement = *row.Settlement
+		settled = *row.Settlement
 	}
-	r.ended = append(r.ended, e)
+	e := r.s.permits.newEnded(row.Token, settled)
+	e.pool, e.tenant, e.at, e.seq, e.expired, e.loss = p, row.Tenant, row.At, row.Seq, row.Expired, row.Loss
+	r.ended = append(r.ended, &e)
 	return err
 }
 
