@@ -202,6 +202,8 @@ const (
 	keepRecentEnded
 	// recordTakeOnce: the ledger records a Take once for each tenant, and not once for each part.
 	recordTakeOnce
+	// scaleAsGranted: a permit with RatePercent settles as it was charged, even if a rate has since become a quota, or the reverse.
+	scaleAsGranted
 	// reportNextToken: the level of an empty bucket has the time until its next token.
 	reportNextToken
 
@@ -293,6 +295,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	keepRecentEnded: Level7,
 	reportNextToken: Level7,
 	recordTakeOnce:  Level7,
+	scaleAsGranted:  Level7,
 }
 
 // has reports whether a rule applies at this level.
@@ -315,6 +318,7 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		PauseDeadKeys:        l.has(pauseDeadKeys),
 		LeaveIdleKeys:        l.has(editOnlyChanges),
 		KeyCapacities:        l.has(keyCapacities),
+		ScaleAsGranted:       l.has(scaleAsGranted),
 	}
 }
 

@@ -38,3 +38,18 @@ func TestRatePercentScalesWhatAPermitReserves(t *testing.T) {
 	s.acquire(op)
 	want(t, "refundable", s.GrantLevels(0, op)[0].Refundable, 2)
 }
+
+func TestRatePercentSettlesAsItWasCharged(t *testing.T) {
+	rate := BucketPolicy{Name: "b", Scope: ScopePool, Capacity: 1000, Refill: 1, Period: time.Hour}
+	quota := BucketPolicy{Name: "b", Scope: ScopePool, Capacity: 1000, OneShot: true}
+	for used, kinds := range map[int64][2]BucketPolicy{300: {rate, quota}, 200: {quota, rate}} {
+		s := ledgerStory(t, PoolPolicy{Buckets: kinds[:1]})
+		op := &Acquire{Pool: "p", Tenant: "a", Cost: 100, RatePercent: 150}
+		token := s.acquire(op).Permit.Token
+		s.do(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "p", Buckets: kinds[1:]}}}, Force: true, ExpectedRevision: Absent})
+		s.restoreFromSnapshot()
+		s.release(token, settledAt(200))
+		l := s.GrantLevels(0, op)[0]
+		want(t, "used", l.Capacity-l.Left, used)
+	}
+}

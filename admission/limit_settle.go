@@ -60,11 +60,11 @@ func (c *counters) actualIn(b *limit.Bucket, p *permitRow, op *Release) (actual 
 	actual, named := op.ActualCosts.Get(meter)
 	switch _, metered := p.Costs.Get(meter); {
 	case named:
-		return b.Scaled(actual, &p.Usage), true
+		return b.ScaledIn(p.generation, actual, &p.Usage), true
 	case c.unspentIn(b, p, op):
 		return 0, true
 	case !metered && op.ActualCost != Absent:
-		return b.Scaled(op.ActualCost, &p.Usage), true
+		return b.ScaledIn(p.generation, op.ActualCost, &p.Usage), true
 	}
 	return b.Charge(), false
 }

@@ -148,13 +148,13 @@ func (b *Bucket) PerPermit() bool { return b.perPermit }
 
 // ChargeFor returns what another usage takes of the bucket, if the bucket applies to it.
 func (b *Bucket) ChargeFor(u *Usage) (n int64, applies bool) {
-	return b.Scaled(b.spec.charge(u), u), b.spec.applies(u) && !u.excludes(b.spec)
+	return b.ScaledIn(latest, b.spec.charge(u), u), b.spec.applies(u) && !u.excludes(b.spec)
 }
 
 // ChargeIn returns what a grant of that generation would have taken with another usage.
 func (b *Bucket) ChargeIn(g Generation, u *Usage) int64 {
 	terms := b.spec.termsIn(g)
-	return b.Scaled(terms.charge(u), u)
+	return b.ScaledIn(g, terms.charge(u), u)
 }
 
 // Name returns the bucket's name in the policy.

@@ -1,9 +1,11 @@
 package limit
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/packed"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // A Generation identifies the buckets and windows that a pool had when it granted a permit. It lets
@@ -17,7 +19,7 @@ type chargeHistory struct {
 	since Generation
 	// flips are the generations at which its charge changed between COST and PERMIT, oldest first.
 	flips []Generation
-	// edits are the changes of its meter or categories, oldest first.
+	// edits are the changes of its meter, categories or kind, oldest first.
 	edits []EditRow
 	// reset is the first generation after its last boundary, or 0.
 	reset Generation
@@ -30,6 +32,17 @@ type EditRow struct {
 	Before     Generation
 	Meter      string
 	Categories packed.Names
+	// RateChanged says that a POOL bucket changed from a rate to a quota, or back.
+	RateChanged bool
+}
+
+// String is what a snapshot's digest hashes. It omits the field of level 7 while that is empty.
+func (e EditRow) String() string {
+	if e.RateChanged {
+		type allFields EditRow
+		return fmt.Sprintf("%+v", allFields(e))
+	}
+	return fmt.Sprintf("{Before:%d Meter:%s Categories:%+v}", e.Before, e.Meter, e.Categories)
 }
 
 // keptChanges bounds the flips, and the edits. Permits from before the oldest are no longer settled.
@@ -50,11 +63,12 @@ func (s *Set) chargesOf(next, was *spec) chargeHistory {
 	if was != nil && was.concurrent != next.concurrent { // see startOver
 		was = nil
 	}
-	if was != nil && was.chargeTerms == next.chargeTerms {
+	rateChanged := s.rules.ScaleAsGranted && was != nil && next.scope == policy.ScopePool && was.isRate() != next.isRate()
+	if was != nil && was.chargeTerms == next.chargeTerms && !rateChanged {
 		return *was.history
 	}
 	s.generation++
-	edited := was != nil && (was.meter != next.meter || was.categories != next.categories)
+	edited := was != nil && (was.meter != next.meter || was.categories != next.categories || rateChanged)
 	if was == nil || edited && !s.rules.FollowGrants {
 		return chargeHistory{since: s.generation}
 	}
@@ -63,7 +77,7 @@ func (s *Set) chargesOf(next, was *spec) chargeHistory {
 		h.flips = append(slices.Clone(h.flips), s.generation)
 	}
 	if edited {
-		h.edits = append(slices.Clone(h.edits), EditRow{s.generation, was.meter, was.categories})
+		h.edits = append(slices.Clone(h.edits), EditRow{s.generation, was.meter, was.categories, rateChanged})
 	}
 	if len(h.flips) > keptChanges {
 		h.since, h.flips = max(h.since, h.flips[0]), h.flips[1:]

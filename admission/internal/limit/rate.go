@@ -1,6 +1,7 @@
 package limit
 
 import (
+	"math"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/policy"
@@ -13,11 +14,25 @@ func (s *spec) isRate() bool {
 	return s.refill > 0 || s.sliding && s.period < time.Hour || s.calendar != nil && s.calendar.Calendar.Window == policy.WindowMinute
 }
 
-// Scaled returns what n tokens of a usage count as in the bucket; see Usage.RatePercent.
-func (b *Bucket) Scaled(n int64, u *Usage) int64 { return b.spec.scaled(n, u) }
+// wasRate is isRate as of a generation.
+func (s *spec) wasRate(g Generation) bool {
+	rate := s.isRate()
+	for _, e := range s.history.edits {
+		if e.RateChanged && e.Before > g {
+			rate = !rate
+		}
+	}
+	return rate
+}
 
-func (s *spec) scaled(n int64, u *Usage) int64 {
-	if u.RatePercent == 0 || s.scope != policy.ScopePool || !s.isRate() {
+// latest stands for the generation of a grant that is yet to be made.
+const latest Generation = math.MaxUint32
+
+// ScaledIn returns what n tokens of a usage count as, for a grant of that generation; see Usage.RatePercent.
+func (b *Bucket) ScaledIn(g Generation, n int64, u *Usage) int64 { return b.spec.scaled(g, n, u) }
+
+func (s *spec) scaled(g Generation, n int64, u *Usage) int64 {
+	if u.RatePercent == 0 || s.scope != policy.ScopePool || !s.wasRate(g) {
 		return n
 	}
 	percent := int64(u.RatePercent)

@@ -52,6 +52,8 @@ type Rules struct {
 	LeaveIdleKeys bool
 	// KeyCapacities applies a tenant's overrides to KEY buckets.
 	KeyCapacities bool
+	// ScaleAsGranted remembers when a POOL bucket became, or stopped being, a rate.
+	ScaleAsGranted bool
 }
 
 // NewSet returns a set without buckets.

@@ -172,10 +172,10 @@ func (b *Bucket) selects(s *spec, u *Usage, f *filter) bool {
 		return false
 	case f != nil && !f.named:
 		terms := s.termsIn(f.generation)
-		b.perPermit, b.charge = terms.perPermit, s.scaled(terms.charge(u), u)
+		b.perPermit, b.charge = terms.perPermit, s.scaled(f.generation, terms.charge(u), u)
 		return s.history.since <= f.generation && terms.applies(u)
 	}
-	b.charge = s.scaled(s.charge(u), u)
+	b.charge = s.scaled(latest, s.charge(u), u)
 	return true
 }
 

@@ -68,7 +68,7 @@ func (n *naive) grant(p *naivePool, of *naiveDemand, want naiveWant) *naivePermi
 		if terms := p.bucketTerms(i, permit.tenant); !policy.PerPermit || time.Duration(terms.refill)*100*time.Microsecond <= terms.period {
 			b.lows[permit.fence] = b.missing
 		}
-		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit, policy.Meter, b.window})
+		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit, policy.Meter, b.window, policy})
 	}
 	n.recount(p)
 	return permit

@@ -58,9 +58,10 @@ type naiveCharge struct {
 	name      string
 	amount    int64
 	estimated bool
-	// meter and window are the bucket's at the grant.
+	// meter, window and policy are the bucket's at the grant.
 	meter  string
 	window int
+	policy admission.BucketPolicy
 }
 
 // over reports whether the window that the permit was charged in has ended. Lent tokens outlast it.

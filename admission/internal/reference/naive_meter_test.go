@@ -75,14 +75,7 @@ func (p *naivePermit) chargeIn(i int) (naiveCharge, bool) {
 }
 
 // scaled is what an amount counts as in a bucket that the permit has charged.
-func (p *naivePermit) scaled(c naiveCharge, n int64) int64 {
-	for i, b := range p.pool.policy.Buckets {
-		if b.Scope == admission.ScopePool && p.bucket(i) == c.bucket {
-			return p.want.scaled(b, n)
-		}
-	}
-	return n
-}
+func (p *naivePermit) scaled(c naiveCharge, n int64) int64 { return p.want.scaled(c.policy, n) }
 
 // idle reports whether a release says that the provider did nothing, and names no cost against it.
 func (p *naivePermit) idle(op *admission.Release) bool {

@@ -95,7 +95,7 @@ func (n *naive) lendOut(p *naivePool, op *admission.LeaseShare, lane string, tok
 		bucket := permit.bucket(i)
 		bucket.settle(p.bucketTerms(i, op.Tenant), n.t)
 		bucket.lent += tokens
-		permit.charged = append(permit.charged, naiveCharge{bucket, b.Name, tokens, true, b.Meter, bucket.window})
+		permit.charged = append(permit.charged, naiveCharge{bucket, b.Name, tokens, true, b.Meter, bucket.window, b})
 	}
 	return n.holder(permit)
 }

@@ -158,7 +158,7 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 // everyRow is one row of each type, with every field set.
 func everyRow() []admission.Row {
 	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
-	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}, Edits: []admission.EditRow{{Before: 4, Meter: "m", Categories: "c,"}}, LastReset: 5}
+	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}, Edits: []admission.EditRow{{Before: 4, Meter: "m", Categories: "c,", RateChanged: true}}, LastReset: 5}
 	charge.BlockedCalendar, charge.BlockedOneShot = admission.Calendar{Window: admission.WindowDay, TimeZone: "Asia/Tokyo"}, true
 	learned := &admission.AdaptiveRow{
 		Limit: 1, Previous: 2, ChangedAt: 3, Cause: 4, Credit: 5, Stress: 6, FullFence: 7, Cut: 8, CutFence: 9, Successes: 10,

@@ -348,7 +348,9 @@ type EditRow struct {
 	// The meter, or empty.
 	Meter string `protobuf:"bytes,2,opt,name=meter,proto3" json:"meter,omitempty"`
 	// The categories, packed as in the bucket's policy.
-	Categories    string `protobuf:"bytes,3,opt,name=categories,proto3" json:"categories,omitempty"`
+	Categories string `protobuf:"bytes,3,opt,name=categories,proto3" json:"categories,omitempty"`
+	// Whether a POOL bucket changed from a rate to a quota, or back. From feature level 7.
+	RateChanged   bool `protobuf:"varint,4,opt,name=rate_changed,json=rateChanged,proto3" json:"rate_changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -402,6 +404,13 @@ func (x *EditRow) GetCategories() string {
 		return x.Categories
 	}
 	return ""
+}
+
+func (x *EditRow) GetRateChanged() bool {
+	if x != nil {
+		return x.RateChanged
+	}
+	return false
 }
 
 // BillingPeriod is the current billing period of a tenant's one_shot bucket. Level 6.
@@ -503,13 +512,14 @@ const file_admit_storage_v1_bucket_rows_proto_rawDesc = "" +
 	"\n" +
 	"last_reset\x18\x04 \x01(\rR\tlastReset\x12E\n" +
 	"\x10blocked_calendar\x18\x05 \x01(\v2\x1a.admit.storage.v1.CalendarR\x0fblockedCalendar\x12(\n" +
-	"\x10blocked_one_shot\x18\x06 \x01(\bR\x0eblockedOneShot\"W\n" +
+	"\x10blocked_one_shot\x18\x06 \x01(\bR\x0eblockedOneShot\"z\n" +
 	"\aEditRow\x12\x16\n" +
 	"\x06before\x18\x01 \x01(\rR\x06before\x12\x14\n" +
 	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
 	"\n" +
 	"categories\x18\x03 \x01(\tR\n" +
-	"categories\"T\n" +
+	"categories\x12!\n" +
+	"\frate_changed\x18\x04 \x01(\bR\vrateChanged\"T\n" +
 	"\rBillingPeriod\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x03R\x05start\x12\x15\n" +

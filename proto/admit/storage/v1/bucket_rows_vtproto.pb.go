@@ -318,6 +318,16 @@ func (m *EditRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RateChanged {
+		i--
+		if m.RateChanged {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x20
+	}
 	if len(m.Categories) > 0 {
 		i -= len(m.Categories)
 		copy(dAtA[i:], m.Categories)
@@ -519,6 +529,9 @@ func (m *EditRow) SizeVT() (n int) {
 	l = len(m.Categories)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.RateChanged {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1401,6 +1414,26 @@ func (m *EditRow) UnmarshalVT(dAtA []byte) error {
 			}
 			m.Categories = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RateChanged", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.RateChanged = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -86,7 +86,7 @@ func chargeOrNil(c admission.ChargeRow) *storagev1.ChargeRow {
 		Id: c.ID, Flips: c.Flips, LastReset: c.LastReset, BlockedCalendar: calendarOrNil(c.BlockedCalendar), BlockedOneShot: c.BlockedOneShot,
 	}
 	for _, e := range c.Edits {
-		m.Edits = append(m.Edits, &storagev1.EditRow{Before: e.Before, Meter: e.Meter, Categories: string(e.Categories)})
+		m.Edits = append(m.Edits, &storagev1.EditRow{Before: e.Before, Meter: e.Meter, Categories: string(e.Categories), RateChanged: e.RateChanged})
 	}
 	return m
 }

@@ -2511,6 +2511,7 @@ func pStoragev1EditRowToLimitEditRow(source *v1.EditRow) admission.EditRow {
 		limitEditRow.Before = (*source).Before
 		limitEditRow.Meter = (*source).Meter
 		limitEditRow.Categories = admission.Names((*source).Categories)
+		limitEditRow.RateChanged = (*source).RateChanged
 	}
 	return limitEditRow
 }
