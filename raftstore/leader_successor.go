@@ -37,12 +37,14 @@ func (m *membership) otherVoters() (voters []place) {
 // transferTarget prefers voters that can serve at once and would keep the leadership. Unlike
 // in an election, a shorter log is no obstacle: the leader sends the rest first.
 func transferTarget(up []peer.Info) peer.Info {
-	healthy := slices.DeleteFunc(slices.Clone(up), func(in peer.Info) bool { return in.NotReady || in.ClockSkew != 0 })
+	healthy := slices.DeleteFunc(slices.Clone(up), unfitToLead)
 	if len(healthy) > 0 {
 		return longestLog(healthy)
 	}
 	return longestLog(up)
 }
+
+func unfitToLead(in peer.Info) bool { return in.NotReady || in.ClockSkew != 0 }
 
 func longestLog(voters []peer.Info) peer.Info {
 	return slices.MaxFunc(voters, func(a, b peer.Info) int { return cmp.Compare(a.Last, b.Last) })

@@ -94,3 +94,11 @@ func (s *Store) HandOver(ctx context.Context) {
 	}
 	s.log.Info("transferred leadership")
 }
+
+func (m *membership) handOverTo(nodeID string) {
+	ctx, cancel := context.WithTimeout(m.ctx, 2*m.cfg.ElectionTimeout)
+	defer cancel()
+	if err := m.s.Transfer(ctx, nodeID); err != nil {
+		m.s.log.Warn("failed to transfer leadership", "member", nodeID, "error", err)
+	}
+}

@@ -36,6 +36,8 @@ type Cluster struct {
 	// another, and what all other times of the protocol follow from. Default 1 s;
 	// more is for slow machines.
 	ElectionTimeout time.Duration
+	// KeepSlowLeader stops this node from transferring leadership when its disk is much slower than the others'.
+	KeepSlowLeader bool
 }
 
 // Leader says who leads; zero where nobody is known to.

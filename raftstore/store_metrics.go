@@ -13,6 +13,7 @@ type metrics struct {
 	writeSeconds    prometheus.Histogram
 	snapshotSeconds prometheus.Histogram
 	entries         prometheus.Counter
+	slowTransfers   prometheus.Counter
 	appliedIndex    prometheus.Gauge
 	leader          prometheus.Gauge
 	featureLevel    prometheus.Gauge
@@ -46,6 +47,9 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		entries: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "admit_raft_entries_total", Help: "Log entries applied, including replayed entries.",
 		}),
+		slowTransfers: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "admit_slow_disk_transfers_total", Help: "Leadership transfers that this node started because its disk was slow.",
+		}),
 		appliedIndex:   gauge("admit_raft_applied_index", "Index of the last log entry applied."),
 		leader:         gauge("admit_raft_leader", "1 while this node is the leader and is ready, else 0."),
 		featureLevel:   gauge("admit_feature_level", "Feature level of this node's data."),
@@ -71,7 +75,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m.refused.WithLabelValues(pollsQueue)
 	for _, c := range []prometheus.Collector{
 		m.commitSeconds, m.applySeconds, m.batchSize, m.writeSeconds, m.snapshotSeconds, m.entries, m.appliedIndex, m.leader, m.clockOffset,
-		m.clockSkew, m.parked, m.waiting, m.refused, depth, m.featureLevel, m.upgradePending, &m.identity,
+		m.clockSkew, m.parked, m.waiting, m.refused, depth, m.featureLevel, m.upgradePending, &m.identity, m.slowTransfers,
 	} {
 		if err := reg.Register(c); err != nil {
 			return nil, fmt.Errorf("register the store's metrics: %w", err)

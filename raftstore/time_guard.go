@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 
@@ -110,18 +109,10 @@ func (m *membership) watchClock() {
 		}
 		next := clocks.successor(admission.Wall(m.guard.agreed.Load()))
 		if next != "" && m.s.term.Load() != nil && time.Since(handedOver) >= pause {
+			m.s.log.Warn("transferring leadership because this node's wall clock is wrong", "member", next)
 			m.handOverTo(next)
 			handedOver, pause = time.Now(), min(2*pause, maxHandOverTimeouts*timeout)
 		}
 		timer.Reset(timeout)
-	}
-}
-
-func (m *membership) handOverTo(nodeID string) {
-	ctx, cancel := context.WithTimeout(m.ctx, 2*m.cfg.ElectionTimeout)
-	defer cancel()
-	m.s.log.Warn("transferring leadership because this node's wall clock is wrong", "member", nodeID)
-	if err := m.s.Transfer(ctx, nodeID); err != nil {
-		m.s.log.Warn("failed to transfer leadership", "member", nodeID, "error", err)
 	}
 }

@@ -71,6 +71,8 @@ type Config struct {
 	// ElectionTimeout is how long a leader may be silent before the others elect
 	// another.
 	ElectionTimeout time.Duration `yaml:"election_timeout"`
+	// KeepSlowLeader turns off the transfer of leadership away from a slow disk.
+	KeepSlowLeader bool `yaml:"keep_slow_leader"`
 
 	// LogLevel is debug, info, warn or error.
 	LogLevel string `yaml:"log_level"`

@@ -43,6 +43,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.StringVar(&c.PeerCert, "peer-cert", c.PeerCert, "certificate file this node presents to other nodes")
 	f.StringVar(&c.PeerKey, "peer-key", c.PeerKey, "private key file for --peer-cert")
 	f.DurationVar(&c.ElectionTimeout, "election-timeout", c.ElectionTimeout, "time without contact from the leader before an election starts")
+	f.BoolVar(&c.KeepSlowLeader, "keep-slow-leader", c.KeepSlowLeader, "keep leadership even if this node's disk is much slower than the other voters'")
 
 	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "log level: debug, info, warn or error")
 	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "log format: text or json")

@@ -27,6 +27,7 @@ func (n *Node) cluster() *raftstore.Cluster {
 		Join:            join,
 		Expect:          n.cfg.BootstrapExpect,
 		ElectionTimeout: n.cfg.ElectionTimeout,
+		KeepSlowLeader:  n.cfg.KeepSlowLeader,
 	}
 }
 

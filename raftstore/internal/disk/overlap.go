@@ -21,12 +21,16 @@ type Overlap struct {
 	// called from Raft's main loop, the only goroutine that changes either fact.
 	needsOthers func() bool
 	last        atomic.Pointer[earlyWrite]
+	slowness    slowness
 }
 
 // NewOverlap wraps log. Appends return early only while needsOthers reports true.
 func NewOverlap(log *failStop, needsOthers func() bool) *Overlap {
-	return &Overlap{failStop: log, needsOthers: needsOthers}
+	return &Overlap{failStop: log, needsOthers: needsOthers, slowness: slowness{reports: make(chan SlowReport)}}
 }
+
+// SlowReports delivers a report every few seconds while this node leads and its disk is slow.
+func (o *Overlap) SlowReports() <-chan SlowReport { return o.slowness.reports }
 
 // earlyWrite is an append that raft did not wait for.
 type earlyWrite struct {
@@ -68,9 +72,11 @@ func (o *Overlap) StoreLogs(logs []*raft.Log) error {
 	}
 	w := &earlyWrite{first: logs[0].Index, done: make(chan struct{})}
 	o.last.Store(w)
+	o.slowness.beginWrite(w.first)
 	go func() { // the store waits for it before it closes the log
 		defer close(w.done)
 		w.err = o.failStop.StoreLogs(logs)
+		o.slowness.endWrite()
 	}()
 	return nil
 }
@@ -120,7 +126,11 @@ func (t overlapTransport) AppendEntries(
 	if err := t.peerTransport.AppendEntries(id, addr, args, resp); err != nil || len(args.Entries) == 0 {
 		return err
 	}
-	return t.disk.Flushed(args.Entries[len(args.Entries)-1].Index)
+	index := args.Entries[len(args.Entries)-1].Index
+	if resp.Success {
+		t.disk.slowness.stored(id, index)
+	}
+	return t.disk.Flushed(index)
 }
 
 // AppendEntriesPipeline refuses: a pipeline's answers would not wait.

@@ -56,7 +56,7 @@ func (eagerFollower) AppendEntries(raft.ServerID, raft.ServerAddress, *raft.Appe
 func TestWhatDependsOnAFlushWaitsForItAndFailsWithIt(t *testing.T) {
 	replicate := func(entries ...*raft.Log) func(*Overlap) error {
 		return func(o *Overlap) error {
-			return overlapTransport{eagerFollower{}, o}.AppendEntries("", "", &raft.AppendEntriesRequest{Entries: entries}, nil)
+			return overlapTransport{eagerFollower{}, o}.AppendEntries("", "", &raft.AppendEntriesRequest{Entries: entries}, &raft.AppendEntriesResponse{})
 		}
 	}
 	for name, test := range map[string]struct {
