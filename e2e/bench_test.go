@@ -115,10 +115,12 @@ func BenchmarkBlastVsOTP(b *testing.B) {
 	for b.Loop() {
 		dir := harness.Folder(b)
 		python := harness.NewPython(b, filepath.Join(dir, "python"))
+		stopProbe := harness.ProbeFlushes(b, dir)
 		quiet := quietRun(b, filepath.Join(dir, "quiet"), python)
-		harness.Figure(b, "without the blast: %v", quiet)
+		harness.Figure(b, "without the blast: %v; %v", quiet, stopProbe())
+		stopProbe = harness.ProbeFlushes(b, dir)
 		blast := blastRun(b, filepath.Join(dir, "blast"), python, sends)
-		harness.Figure(b, "with the blast:    %v", blast)
+		harness.Figure(b, "with the blast:    %v; %v", blast, stopProbe())
 
 		checkLatency(b, "login-p99", blast.loginP99(), min(250*time.Millisecond, 3*quiet.loginP99()))
 		used := 100 * blast.marketingShare()

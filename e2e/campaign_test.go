@@ -33,6 +33,10 @@ func runCampaign(t *testing.T, c *campaign) {
 	c.schedule("globex", "news", 30) // an odd batch must not split the later ones
 	c.schedule("acme", "june", c.emails)
 	old := c.startWorker()
+	if *fullSize {
+		stopProbe := harness.ProbeFlushes(t, t.TempDir())
+		defer func() { harness.Figure(t, "%v", stopProbe()) }()
+	}
 	started := time.Now()
 	stopCodes := c.sendLoginCodes()
 	defer stopCodes()
