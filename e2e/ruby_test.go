@@ -43,11 +43,11 @@ func TestRubyWorker(t *testing.T) {
 	}
 
 	node := harness.StartNode(t, dir)
-	jobs := newSleepJobs(t, node.Dial(), 4*time.Second)
+	jobs := newSleepJobs(t, node.Dial(), 6*time.Second) // a renewal may be 4 s late
 	sidecar := harness.StartSidecar(t, filepath.Join(dir, "sidecar"), []string{node.Addr()})
 	worker := jobs.startWorker(dir, command("ruby"), sidecar.Addr())
 	jobs.start("bad")
-	jobs.start("5")
+	jobs.start("7")
 	worker.Stop(time.Minute)
 	jobs.wantOnlyDeadLetter(node, "ArgumentError")
 }

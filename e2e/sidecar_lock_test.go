@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -47,9 +49,19 @@ func TestSidecarKeepsLocksAndReleasesThroughACrash(t *testing.T) {
 	recovered, finished := acquire("recovered"), acquire("finished")
 
 	node.Kill()
-	ctx, cancel := context.WithTimeout(background, time.Second)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err = worker.Admission().Release(ctx, &admitv1.ReleaseRequest{Token: finished})
+	released := make(chan error, 1)
+	go func() {
+		_, err := worker.Admission().Release(ctx, &admitv1.ReleaseRequest{Token: finished})
+		released <- err
+	}()
+	harness.WaitFor(t, time.Minute, "the release in the journal", func() bool {
+		journal, _ := os.ReadFile(filepath.Join(dir, "sidecar", "sock.state", "permits.jsonl"))
+		return bytes.Contains(journal, []byte(`"release":`))
+	})
+	cancel()
+	err = <-released
 	if err == nil {
 		t.Fatal("a release succeeded without a node")
 	}

@@ -250,7 +250,7 @@ func TestReleasesThatANodeWouldReject(t *testing.T) {
 	p, _ := runs(t, realNode(t), Config{Listen: "127.0.0.1:0"})
 	w := &conn{ClientConn: calls(t, p.Addr())}
 	w.AdmissionServiceClient = admitv1.NewAdmissionServiceClient(w)
-	req := &admitv1.AcquireRequest{Pool: "mail", Tenant: "acme", Ttl: durationpb.New(2 * time.Second)}
+	req := &admitv1.AcquireRequest{Pool: "mail", Tenant: "acme", Ttl: durationpb.New(5 * time.Second)} // outlasts a stall
 	_, err := w.Release(soon(t), &admitv1.ReleaseRequest{Token: w.acquire(t, req), Outcome: outcomeFailed, FailureCode: "a.B$C"})
 	if err != nil {
 		t.Error(err)

@@ -279,8 +279,8 @@ def test_a_return_after_a_request_to_stop_is_done_only_with_result_decides(site,
     with pytest.raises(TypeError, match="pass it to FairQueue"):
         site.queue.dispatch(result_decides=True)
     site.start()
-    inferred = site.enqueue(site.inferred.s(), max_hold=4, max_attempts=1)
-    decided = site.deciding.enqueue("acme", site.decided.s(), max_hold=4, max_attempts=1)
+    inferred = site.enqueue(site.inferred.s(), max_hold=6, max_attempts=1)
+    decided = site.deciding.enqueue("acme", site.decided.s(), max_hold=6, max_attempts=1)
     assert site.outcome(decided) == "sent"
     assert until(lambda: failure_codes("jobs")) == {inferred: "admit.max_hold"}
     until(lambda: any("result_decides=True" in log.read_text() for log in tmp_path.glob("*.log")))

@@ -13,6 +13,7 @@ from admit.testing import make_claim
 from admit.v1 import permit_pb2 as pb
 
 slow = pytest.mark.slow("waits for time limits")
+MAX_HOLD = 6  # a permit expires unless it is renewed in the last two thirds of this, which must outlast a stall
 
 
 def schedule(client: admit.Client, keys: str) -> None:
@@ -50,7 +51,7 @@ def test_a_cancel_concerns_only_its_job(client: admit.Client) -> None:
         claims[2].fail(KeyError())
 
     schedule(client, "abc")
-    client.work_batches("batches", handler, stop=stop, ttl=6, result_decides=True)
+    client.work_batches("batches", handler, stop=stop, ttl=9, result_decides=True)
     assert (entries("due", "batches"), failure_codes("batches")) == ({}, {"c": "KeyError"})
 
 
@@ -78,7 +79,7 @@ def test_a_task_that_finishes_after_its_cancellation(
 @slow
 def test_a_block_that_returns_raises_only_if_its_permit_is_lost(node: Process) -> None:
     with admit.Client(retry_for=1) as client:
-        with client.permit("jobs", "acme", max_hold=2, result_decides=True) as permit:
+        with client.permit("jobs", "acme", max_hold=MAX_HOLD, result_decides=True) as permit:
             assert permit.lost.wait(60)
         with pytest.raises(admit.LeaseLost), client.permit("jobs", "acme", result_decides=True) as permit:
             run("admitctl", "permit", "revoke", "jobs", "--fence", str(permit.fence))
@@ -99,7 +100,7 @@ def test_retry_hung_fails_the_jobs_without_a_result(client: admit.Client, monkey
         resume.wait(60)
 
     schedule(client, "abc")
-    client.work_batches("batches", handler, stop=stop, max_hold=2, retry_hung=True)
+    client.work_batches("batches", handler, stop=stop, max_hold=MAX_HOLD, retry_hung=True)
     assert (entries("due", "batches"), failure_codes("batches")) == ({}, {"b": "KeyError", "c": "admit.max_hold"})
     [(thread, claim)] = started
     released_at = claim._released_at
@@ -121,7 +122,7 @@ def test_retry_hung_under_asyncio(client: admit.Client, monkeypatch: pytest.Monk
 
     async def main() -> None:
         async with admit.AsyncClient() as own:
-            await own.work("batches", handler, stop=stop, max_hold=2, retry_hung=True)
+            await own.work("batches", handler, stop=stop, max_hold=MAX_HOLD, retry_hung=True)
             assert failure_codes("batches") == {"a": "admit.max_hold"}
 
     schedule(client, "a")

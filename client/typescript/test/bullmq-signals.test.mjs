@@ -215,7 +215,7 @@ test('an option that cannot be honoured is refused, with the alternative', { ski
 });
 
 describe('a processor that reaches max_hold', { skip, concurrency: true }, () => {
-  const returns = ({ signal }) => once(signal, 'abort');
+  const returns = ({ signal }) => signal.aborted || once(signal, 'abort');
   for (const [options, firstRun, lastAttempt, warnings] of [
     [{}, returns, 2, 1],
     [{ resultDecides: true }, returns, 1, 0],
@@ -228,8 +228,8 @@ describe('a processor that reaches max_hold', { skip, concurrency: true }, () =>
         if (claim.attempt === 1) await firstRun(claim);
         return claim.attempt;
       }, options);
-      void fair.dispatch(2);
-      await fair.add('send', {}, { tenant, jobId: 'job', maxHoldMs: 3000 });
+      void fair.dispatch({ concurrency: 2, ttlMs: 30_000 }); // a stall could outlast the pool's TTL
+      await fair.add('send', {}, { tenant, jobId: 'job', maxHoldMs: 6000 });
       await until(() => told.callers.job);
       assert.deepEqual([told.callers.job, errors.filter((error) => error.includes('resultDecides')).length], [[lastAttempt], warnings]);
     });

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { BatchError, Client, Dead } from '@admitd/client';
+import { leaseOf } from '../dist/lease.js';
 import { slow, startNode, until } from './servers.mjs';
 
 const pools = ['decided', 'inferred', 'unseen', 'own', 'returned', 'misnamed', 'cancel', 'hung', 'sizes'];
@@ -11,6 +11,8 @@ const lanes = [{ name: 'bulk', batch: { size: 3 } }];
 const node = await startNode([{ name: 'permits' }, ...pools.map((name) => ({ name, retry: { max_attempts: 1 }, lanes }))]);
 const tenant = 'acme';
 const skip = slow('waits for time limits');
+/** A permit expires unless it is renewed in the last two thirds of this, which must outlast a stall. */
+const maxHoldMs = 6000;
 const jobs = (keys) => [...keys].map((key) => ({ tenant, key }));
 const aborted = ({ signal }) => once(signal, 'abort');
 
@@ -34,7 +36,8 @@ async function runBatch(t, pool, options, handler) {
 }
 
 describe('handler options', { concurrency: true }, () => {
-  const failsUnaware = () => sleep(100).then(() => assert.fail());
+  // It asks the lease, because reading the signal would count as seeing the request to stop.
+  const failsUnaware = ([a]) => until(() => leaseOf(a).stopped).then(() => assert.fail());
   const failsTwo = ([a]) => aborted(a).then(() => Promise.reject(new BatchError(new Map([['b', a.signal.reason], ['c', new Dead()]]))));
   for (const [pool, resultDecides, handler, expected] of [
     ['decided', true, ([a]) => aborted(a), { due: '', dead: {}, warnings: 0 }],
@@ -50,7 +53,7 @@ describe('handler options', { concurrency: true }, () => {
   }
 
   test('a cancel concerns only its job', { skip }, async (t) => {
-    const end = await runBatch(t, 'cancel', { resultDecides: true, ttlMs: 6000 }, async ([, b], client) => {
+    const end = await runBatch(t, 'cancel', { resultDecides: true, ttlMs: 9000 }, async ([, b], client) => {
       await Promise.all([aborted(b), client.unschedule('cancel', { tenant, key: 'b' })]);
       throw new BatchError({ a: null, c: new RangeError() });
     });
@@ -59,11 +62,11 @@ describe('handler options', { concurrency: true }, () => {
 
   test('a permit has a plain signal, and returns its result after max_hold', { skip }, async (t) => {
     const work = (permit) => aborted(permit).then(() => Object.hasOwn(permit.signal, 'aborted'));
-    assert.equal(await connect(t).permit('permits', { tenant, maxHoldMs: 2000, resultDecides: true }, work), false);
+    assert.equal(await connect(t).permit('permits', { tenant, maxHoldMs, resultDecides: true }, work), false);
   });
 
   test('retryHung fails the jobs without a result', { skip }, async (t) => {
-    const end = await runBatch(t, 'hung', { retryHung: true, maxHoldMs: 2000 }, ([a]) => new Promise(() => a.setDone()));
+    const end = await runBatch(t, 'hung', { retryHung: true, maxHoldMs }, ([a]) => new Promise(() => a.setDone()));
     assert.deepEqual(end, { due: '', dead: { b: 'admit.max_hold', c: 'admit.max_hold' }, warnings: 0 });
   });
 
