@@ -1,5 +1,5 @@
 # Each target measures on an idle machine, and rewrites its part of README.md. Flags go in ARGS.
-.PHONY: figures engine peers isolation proxy
+.PHONY: figures engine peers isolation proxy regression
 
 # Measures nothing: copies the headline figures to the project's README and the manual.
 figures:
@@ -7,6 +7,9 @@ figures:
 
 engine isolation:
 	go run ./$@ $(ARGS)
+
+regression:
+	cd .. && tools/releases.sh last go run -C bench ./regression $(ARGS)
 
 peers:
 	go run . $(ARGS) && $(MAKE) figures

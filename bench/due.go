@@ -51,6 +51,13 @@ func postgresGroup(a *admitd.Admit, round time.Duration) run.Group {
 	}
 }
 
+func singlePostgresGroup(a *admitd.Admit, round time.Duration) run.Group {
+	g := postgresGroup(a, round)
+	g.ID, g.Title = "postgres-alone", "Single-node job queue"
+	g.Text = "The loads of the [PostgreSQL job queue](#postgresql-job-queue) with one admit node, so neither system replicates."
+	return g
+}
+
 func scaleGroup(a *admitd.Admit, entries int) run.Group {
 	return run.Group{
 		ID: "scale", Title: "Large backlogs",

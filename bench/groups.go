@@ -32,6 +32,8 @@ func groups(ctx context.Context, root, dir string, round, sustain time.Duration,
 	return []run.Group{
 		echoGroup(admit(3)),
 		etcdGroup(admit(3)),
+		slowDisksGroup(admit(3)),
+		slowLeaderGroup(admit(3)),
 		redisGroup(admit(3)),
 		singleRedisGroup(admit(1)),
 		leasedGroup(admit(3)),
@@ -39,6 +41,7 @@ func groups(ctx context.Context, root, dir string, round, sustain time.Duration,
 		gubernatorGroup(admit(3)),
 		envoyGroup(admit(3)),
 		postgresGroup(admit(3), round),
+		singlePostgresGroup(admit(1), round),
 		raftGroup(admit(3)),
 		shedGroup(admit(3)),
 		sidecarGroup(admit(3)),
@@ -72,9 +75,9 @@ func echoGroup(a *admitd.Admit) run.Group {
 	throughSDK.Peer = run.Side{System: e, Does: sdkDo, Open: sdk.Callers(e.Target, sdk.Do)}
 	return run.Group{
 		ID: "echo", Title: "gRPC overhead",
-		Text: "The echo server implements the same gRPC service and returns fixed responses of the same size, so it is an\n" +
-			"upper bound for any gRPC service on this machine. admit runs on three nodes that each fsync their log. Callers\n" +
-			"reach the leader over two connections.",
+		Text: "The echo server returns fixed responses of the same size, with admit's codec, window sizes and stream workers and\n" +
+			"little garbage collection. It is an upper bound for this API on grpc-go. admit runs on three nodes that each\n" +
+			"fsync their log. Callers reach the leader over two connections.",
 		Systems: []system.System{a, e},
 		Rows: []run.Row{
 			throughSDK,

@@ -119,7 +119,8 @@ func gubernatorGroup(a *admitd.Admit) run.Group {
 	return run.Group{
 		ID: "gubernator", Title: "gubernator",
 		Text: "gubernator shards in-memory token buckets over three nodes, without replication or persistence: a failed node\n" +
-			"loses its buckets. admit replicates to three nodes with fsync.",
+			"loses its buckets. admit replicates to three nodes with fsync. Read only the ratios here: admit's side repeats the loads of\n" +
+			"[Redis with two replicas](#redis-with-two-replicas), whose throughput the manual quotes, and the VM's speed differs between runs.",
 		Systems: []system.System{a, g},
 		Rows: []run.Row{
 			row("gubernator-64", "64 callers", 64),

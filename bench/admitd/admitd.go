@@ -50,6 +50,7 @@ type Admit struct {
 	nodes     int
 	commit    string
 	core      string // to which the nodes are kept, or empty
+	delays    system.FlushDelays
 	dir       string
 	api       []string // where each node takes calls
 	web       []string // where its metrics are
@@ -135,11 +136,15 @@ func (a *Admit) launch(ctx context.Context) error {
 			return err
 		}
 	}
-	return a.findLeader(ctx)
+	if err := a.findLeader(ctx); err != nil || a.delays == nil {
+		return err
+	}
+	return a.processes[0].Await(ctx, a.electFirst)
 }
 
 func (a *Admit) startNode(i int) (*system.Process, error) {
-	return system.StartProcess(filepath.Join(a.dir, nodeName(i)+".log"), a.command(a.settings(i)))
+	cmd := a.delays.Command(i, a.command(a.settings(i)).Args...)
+	return system.StartProcess(filepath.Join(a.dir, nodeName(i)+".log"), cmd)
 }
 
 // settings are a node's flags.

@@ -29,6 +29,28 @@ func (a *Admit) LeaderMetrics(ctx context.Context, names ...string) ([]float64, 
 	return values, nil
 }
 
+// LiveHeap returns the bytes in all nodes' heaps after garbage collection.
+func (a *Admit) LiveHeap(ctx context.Context) (float64, error) {
+	total := 0.0
+	for _, web := range a.web {
+		for range 2 { // a sync.Pool keeps its contents through one collection
+			if _, err := system.Get(ctx, "http://"+web+"/debug/pprof/heap?gc=1"); err != nil {
+				return 0, fmt.Errorf("collect a node's garbage: %w", err)
+			}
+		}
+		page, err := system.Get(ctx, "http://"+web+"/metrics")
+		if err != nil {
+			return 0, fmt.Errorf("read a node's metrics: %w", err)
+		}
+		bytes, err := sum(string(page), "go_memstats_heap_alloc_bytes")
+		if err != nil {
+			return 0, err
+		}
+		total += bytes
+	}
+	return total, nil
+}
+
 // sum fails for a missing metric, which would otherwise be reported as a measured 0.
 func sum(page, name string) (float64, error) {
 	total, found := 0.0, false
@@ -43,7 +65,7 @@ func sum(page, name string) (float64, error) {
 		total, found = total+v, true
 	}
 	if !found {
-		return 0, fmt.Errorf("the leader has no metric %s", name)
+		return 0, fmt.Errorf("the node has no metric %s", name)
 	}
 	return total, nil
 }

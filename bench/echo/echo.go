@@ -35,7 +35,7 @@ type Echo struct {
 // New returns an echo that says what answers returns when it starts.
 func New(answers func(context.Context) (Answers, error)) *Echo { return &Echo{answers: answers} }
 
-func (e *Echo) Name() string     { return "bare gRPC echo" }
+func (e *Echo) Name() string     { return "tuned gRPC echo" }
 func (e *Echo) Version() string  { return "grpc-go " + grpc.Version }
 func (e *Echo) Processes() []int { return e.processes.IDs() }
 func (e *Echo) Stop() error      { return e.processes.Stop() }

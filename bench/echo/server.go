@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime/debug"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/admitd/admit/internal/rpc/codec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -30,7 +32,15 @@ func Serve(args []string) error {
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
-	g := grpc.NewServer()
+	// An upper bound needs admitd's own tuning (server.transportLimits). The echo's heap is far
+	// smaller than a node's, so it may grow further between collections.
+	debug.SetGCPercent(800)
+	g := grpc.NewServer(
+		grpc.ForceServerCodecV2(codec.ForServer()),
+		grpc.StaticStreamWindowSize(1<<20),
+		grpc.StaticConnWindowSize(4<<20),
+		grpc.NumStreamWorkers(256),
+	)
 	admitv1.RegisterAdmissionServiceServer(g, s)
 	admitv1.RegisterSessionServiceServer(g, &sessions{server: s})
 	return g.Serve(l)

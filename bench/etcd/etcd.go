@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -23,6 +22,9 @@ const members = 3
 
 // Etcd is the system.
 type Etcd struct {
+	// FlushDelays slows the members' disks. The first member then starts as the leader.
+	FlushDelays system.FlushDelays
+
 	version   string
 	leader    string
 	processes system.Processes
@@ -49,7 +51,7 @@ func (e *Etcd) Start(ctx context.Context, dir string) error {
 	}
 	for i := range members {
 		name := fmt.Sprintf("m%d", i)
-		p, err := system.StartProcess(filepath.Join(dir, name+".log"), exec.Command(program,
+		p, err := system.StartProcess(filepath.Join(dir, name+".log"), e.FlushDelays.Command(i, program,
 			"--name", name, "--data-dir", filepath.Join(dir, name), "--log-level", "warn",
 			"--listen-client-urls", "http://"+api[i], "--advertise-client-urls", "http://"+api[i],
 			"--listen-peer-urls", "http://"+peers[i], "--initial-advertise-peer-urls", "http://"+peers[i],
@@ -64,6 +66,27 @@ func (e *Etcd) Start(ctx context.Context, dir string) error {
 			return err
 		}
 	}
+	if e.FlushDelays != nil && e.leader != api[0] {
+		return e.moveLeader(ctx, api[0])
+	}
+	return nil
+}
+
+// moveLeader returns once the member at addr leads.
+func (e *Etcd) moveLeader(ctx context.Context, addr string) error {
+	c, err := dial(e.leader)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	s, err := c.Status(ctx, addr)
+	if err != nil {
+		return err
+	}
+	if _, err := c.MoveLeader(ctx, s.Header.MemberId); err != nil {
+		return fmt.Errorf("transfer leadership to %s: %w", addr, err)
+	}
+	e.leader = addr
 	return nil
 }
 

@@ -119,3 +119,20 @@ func TestNobodyAnswered(t *testing.T) {
 		t.Errorf("p99 of nothing is %v, want 0", got)
 	}
 }
+
+// oneSecond responds to any number of callers after a second.
+type oneSecond struct{ system.Operation }
+
+func (oneSecond) Do(context.Context, int) (int, error) {
+	time.Sleep(time.Second)
+	return 1, nil
+}
+
+func TestCallersShareACount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := Count{Calls: 10, Callers: 4}.Run(t.Context(), oneSecond{})
+		if o.Calls != 10 || o.Elapsed != 3*time.Second {
+			t.Errorf("%d calls in %v, want 10 in 3s", o.Calls, o.Elapsed)
+		}
+	})
+}
