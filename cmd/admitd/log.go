@@ -27,7 +27,9 @@ func newLogCommand() *cobra.Command {
 	cmd.Flags().StringVar(&dir, "data", config.DefaultConfig().Data, "data `directory` of the stopped node")
 	cmd.Flags().Uint64Var(&from, "from", 0, "first log `index` to print")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return node.WriteLog(cmd.OutOrStdout(), dir, from)
+		return keepingOwner(dir, cmd.ErrOrStderr(), func() error {
+			return node.WriteLog(cmd.OutOrStdout(), dir, from)
+		})
 	}
 	return cmd
 }

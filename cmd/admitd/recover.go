@@ -43,7 +43,9 @@ func newRecoverCommand() *cobra.Command {
 		case o.BeforeIndex == 0 && cmd.Flags().Changed("before-index"):
 			return usageError{errors.New("--before-index is 0; give the index of a log entry, or omit the flag to keep all entries")}
 		}
-		return node.Recover(cmd.Context(), cmd.OutOrStdout(), o)
+		return keepingOwner(o.Dir, cmd.ErrOrStderr(), func() error {
+			return node.Recover(cmd.Context(), cmd.OutOrStdout(), o)
+		})
 	}
 	return cmd
 }

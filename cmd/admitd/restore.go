@@ -40,7 +40,9 @@ func newRestoreCommand() *cobra.Command {
 		case minFence < 0:
 			return usageError{fmt.Errorf("--min-fence is %d; it must not be negative", minFence)}
 		}
-		return node.Restore(cmd.Context(), cmd.OutOrStdout(), dir, args[0], minFence, pools...)
+		return keepingOwner(dir, cmd.ErrOrStderr(), func() error {
+			return node.Restore(cmd.Context(), cmd.OutOrStdout(), dir, args[0], minFence, pools...)
+		})
 	}
 	return cmd
 }
