@@ -16,5 +16,7 @@ COPY --from=build /out/ /
 USER 65532:65532
 # Makes /var/lib/admit the default data directory.
 ENV XDG_STATE_HOME=/var/lib
+# Puts a proxy's default data directory there too. ADMIT_PROXY_DATA would override a configuration file.
+ENV ADMIT_IMAGE_VOLUME=/var/lib/admit
 EXPOSE 7420 7421 7422
 ENTRYPOINT ["admitd"]

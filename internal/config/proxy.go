@@ -2,6 +2,9 @@ package config
 
 import (
 	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"reflect"
 	"time"
 
@@ -44,9 +47,23 @@ func DefaultProxy() Proxy {
 			MaxBodyBytes: 32 << 20, MaxBufferBytes: 256 << 20, MaxRequests: 10_000, MaxWaiting: 3000, LogCalls: true, TracesRatio: 1,
 		},
 		route: defaultRoute(), issuer: defaultIssuer(),
-		Data: node.Data + "-proxy", GRPCAddr: node.GRPCAddr, HTTPAddr: node.HTTPAddr,
+		Data: defaultProxyData(node.Data, os.Getenv("ADMIT_IMAGE_VOLUME")), GRPCAddr: node.GRPCAddr, HTTPAddr: node.HTTPAddr,
 		LogLevel: node.LogLevel, LogFormat: node.LogFormat,
 	}
+}
+
+// defaultProxyData is next to a node's default directory. In the container image that directory is the volume, and its
+// parent is not writable, so the proxy's goes inside it. A deployment that has mounted the usual one keeps it.
+func defaultProxyData(nodeData, imageVolume string) string {
+	usual := nodeData + "-proxy"
+	if nodeData != imageVolume {
+		return usual
+	}
+	_, err := os.Lstat(usual)
+	if errors.Is(err, fs.ErrNotExist) {
+		return filepath.Join(imageVolume, "proxy")
+	}
+	return usual
 }
 
 var proxyForm = form[Proxy]{bindProxy, "ADMIT_PROXY_", DefaultProxy}
