@@ -99,7 +99,7 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 		go onSIGHUP(n.Reload)
 		n.WarnOfEditedPolicy()
 		out.announce(welcome(ctx, n, cfg))
-	})
+	}, node.OnRunning(func() { notifyStarted(log) }))
 }
 
 func noArgs(cmd *cobra.Command, args []string) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/node"
 	"github.com/admitd/admit/internal/proxy"
+	"github.com/admitd/admit/internal/reload"
 )
 
 const aboutProxy = `Put an HTTP API behind admit, without changing its callers. Each request waits for
@@ -91,13 +92,18 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 		return proxy.Run(ctx, served, log, func(p *proxy.Proxy) {
 			go onSIGHUP(func() {
 				if n != nil { // first, since a new route may need a new pool
-					if err := n.ApplyPolicyFile(ctx, false); err != nil {
+					err := n.ApplyPolicyFile(ctx, false)
+					p.RecordReload(reload.Policy, err)
+					if err != nil {
 						log.Error("applying the policy file failed; keeping the current policy", "error", err)
 					}
 				}
 				p.Reload()
 				reloadRoutes(ctx, p, cfg, load, log)
 			})
+			if served.Restarter == nil || !served.Restarter.HasParent() {
+				notifyStarted(log)
+			}
 			out.announce(proxyWelcome(cfg, p, n))
 		})
 	}
@@ -121,6 +127,7 @@ func reloadRoutes(ctx context.Context, p *proxy.Proxy, running config.Proxy, loa
 	if err == nil {
 		err = p.Reconfigure(ctx, next.Routes, next.Issuers)
 	}
+	p.RecordReload(reload.Config, err)
 	if err != nil {
 		log.Error("reloading the configuration failed; keeping the previous routes and prices", "error", err)
 		return

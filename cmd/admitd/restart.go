@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"sync"
 	"syscall"
 
 	"github.com/cloudflare/tableflip"
@@ -27,7 +28,9 @@ func restartOnSIGUSR2(pidFile string, log *slog.Logger) (_ *tableflip.Upgrader, 
 		err := upgrader.Upgrade()
 		if err != nil {
 			log.Error("restarting failed; keeping this process", "error", err)
+			return
 		}
+		notifySuccessor(pidFile, log)
 	})
 	return upgrader, func() {
 		stopSignals()
@@ -35,18 +38,30 @@ func restartOnSIGUSR2(pidFile string, log *slog.Logger) (_ *tableflip.Upgrader, 
 	}, nil
 }
 
-// onSIGUSR2 calls handle for each such signal, until stop is called.
+// notifySuccessor makes systemd follow the new process. It would otherwise stop the unit when this one exits.
+func notifySuccessor(pidFile string, log *slog.Logger) {
+	pid, err := os.ReadFile(pidFile)
+	if err != nil {
+		log.Warn("could not read pid_file", "error", err)
+		return
+	}
+	notifySystemd("MAINPID="+string(pid), log)
+}
+
+// onSIGUSR2 calls handle for each such signal, until stop is called. stop waits for a call in progress.
 func onSIGUSR2(handle func()) (stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGUSR2)
-	go func() {
+	var handling sync.WaitGroup
+	handling.Go(func() {
 		for range signals {
 			handle()
 		}
-	}()
+	})
 	return func() {
 		signal.Stop(signals)
 		close(signals)
+		handling.Wait()
 	}
 }
 

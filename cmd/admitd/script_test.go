@@ -1,12 +1,16 @@
 package main
 
 import (
+	"crypto/rand"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -27,12 +31,20 @@ func TestScripts(t *testing.T) {
 		Dir:                 "testdata/script",
 		RequireUniqueNames:  true,
 		RequireExplicitExec: true,
+		Condition: func(name string) (bool, error) {
+			if name != "root" {
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return os.Geteuid() == 0, nil
+		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
-			"occupy":  occupy,
-			"await":   await,
-			"crowd":   crowd,
-			"fetch":   fetch,
-			"certify": certify,
+			"occupy":    occupy,
+			"await":     await,
+			"crowd":     crowd,
+			"fetch":     fetch,
+			"certify":   certify,
+			"supervise": supervise,
+			"failing":   failing,
 		},
 	})
 }
@@ -108,4 +120,46 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 		}
 	}
 	ts.Fatalf("%s never had %q", args[0], args[1])
+}
+
+// supervise sets NOTIFY_SOCKET, and writes the messages for systemd to a file: `supervise FILE`.
+func supervise(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: supervise FILE")
+	}
+	file, err := os.Create(ts.MkAbs(args[0]))
+	ts.Check(err)
+	name := "@admit-" + rand.Text()
+	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name})
+	ts.Check(err)
+	ts.Defer(func() { _ = socket.Close() })
+	ts.Setenv("NOTIFY_SOCKET", name)
+	go func() {
+		defer file.Close()
+		_, _ = io.Copy(file, socket)
+	}()
+}
+
+// failing waits until the process that writes a log has failed to reload exactly these files: `failing LOG [FILES...]`.
+func failing(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) == 0 {
+		ts.Fatalf("usage: failing LOG [FILES...]")
+	}
+	url := "http://" + find(ts, args[0], `msg=ready listen=\S+ \w+_addr=(\S+)`) + "/metrics"
+	failed := regexp.MustCompile(`admit_process_reload_failed\{files="(\w+)"\} 1`)
+	var got []string
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		resp, err := http.Get(url)
+		ts.Check(err)
+		metrics, err := io.ReadAll(resp.Body)
+		ts.Check(errors.Join(err, resp.Body.Close()))
+		got = nil
+		for _, found := range failed.FindAllSubmatch(metrics, -1) {
+			got = append(got, string(found[1]))
+		}
+		if slices.Equal(got, args[1:]) {
+			return
+		}
+	}
+	ts.Fatalf("the failed reloads are %v", got)
 }

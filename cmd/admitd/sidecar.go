@@ -65,6 +65,7 @@ func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (st
 	}
 	return sidecar.Run(ctx, sidecarConfig(cfg), log, func(p *sidecar.Process) {
 		go onSIGHUP(p.Reload)
+		notifyStarted(log)
 		out.announce(fmt.Sprintf("\nthe sidecar takes calls on %s\n", p.Addr()))
 	})
 }

@@ -253,3 +253,13 @@ tests:
   - {expr: &corrections 'count(ALERTS{alertname="AdmitCorrectionsLost", alertstate="firing"})', eval_time: 4m}
   - {expr: *corrections, eval_time: 10m, exp_samples: [{value: 1}]}
   - {expr: *corrections, eval_time: 75m}
+- name: a tokens file is unreadable for ten minutes, and a certificate arrives just before its key
+  interval: 1m
+  input_series:
+  - {series: 'admit_process_reload_failed{job="admit", instance="a", files="tokens"}', values: '0 1x9 0x9'}
+  - {series: 'admit_process_reload_failed{job="admit", instance="a", files="certificates"}', values: '0x4 1 0x14'}
+  promql_expr_test:
+  - expr: &reloads 'count by (files) (ALERTS{alertname="AdmitReloadFailed", alertstate="firing"})'
+    eval_time: 5m
+    exp_samples: [{labels: '{files="tokens"}', value: 1}]
+  - {expr: *reloads, eval_time: 12m}

@@ -211,6 +211,14 @@ groups:
       summary: "A credential in the tokens file expires in {{ $value | humanizeDuration }}."
       cure: "Find it with admitctl token list, replace it, and revoke the old one."
       runbook: docs/operate/runbook.md#admittokenexpires
+  - alert: AdmitReloadFailed
+    expr: admit_process_reload_failed == 1
+    for: 2m
+    labels: {severity: page}
+    annotations:
+      summary: "{{ $labels.instance }} could not reload its {{ $labels.files }}, and still uses the previous version."
+      cure: "Fix the file's contents or owner before you restart. Until then, a credential that it revokes still works."
+      runbook: docs/operate/runbook.md#admitreloadfailed
   - alert: AdmitClusterChanged
     expr: count by (job) (count by (job, cluster_id) (max_over_time(admit_cluster_info[1h]))) > 1
     for: 1m

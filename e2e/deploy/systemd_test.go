@@ -31,3 +31,16 @@ func TestSystemdUnit(t *testing.T) {
 	awaitBackup(t, c.root, "var/lib/admit-backups")
 	node.Stop(patience)
 }
+
+func TestOtherSystemdUnitsAreValid(t *testing.T) {
+	t.Parallel()
+	programs := strings.NewReplacer("/usr/local/bin/admitd", harness.Binary(t, "admitd"), "/usr/local/bin/admitctl", harness.Binary(t, "admitctl"))
+	for _, name := range []string{"admit-sidecar.service", "admit-proxy.service", "admit-work@.service"} {
+		file := filepath.Join(t.TempDir(), name)
+		write(t, file, programs.Replace(read(t, harness.Root(t), "deploy/systemd", name)))
+		out, err := tool(t, "systemd-analyze", "verify", file).CombinedOutput()
+		if err != nil || strings.Contains(string(out), name) {
+			t.Errorf("systemd-analyze verify: %v\n%s", err, out)
+		}
+	}
+}

@@ -41,6 +41,12 @@ func ReadFile(path string, limit int) ([]byte, error) {
 	return Read(path, f, limit)
 }
 
+// IsPipe reports whether a file can be read only once, like a shell's <(command).
+func IsPipe(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0
+}
+
 // ReadArg is ReadFile for a command's argument, where "-" means stdin.
 func ReadArg(arg string, stdin io.Reader, limit int) ([]byte, error) {
 	if arg == "-" {

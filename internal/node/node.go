@@ -50,8 +50,12 @@ type Node struct {
 	// peerListener is nil on a node that is alone.
 	peerListener net.Listener
 
-	// reloading serializes reloads of certificates and tokens.
-	reloading sync.Mutex
+	// reloading serializes reloads of certificates and tokens, and guards reloadFailed.
+	reloading    sync.Mutex
+	reloadFailed bool
+
+	// onRunning ignores all calls but the first; see OnRunning.
+	onRunning func()
 
 	// cleanups undo what Start did, the last first.
 	cleanups []func(context.Context)
@@ -67,11 +71,20 @@ type Node struct {
 	stopOnce sync.Once
 }
 
+// Option changes how a node starts.
+type Option func(*Node)
+
+// OnRunning calls f when the node has started as far as it can alone. A single node is ready by then. A member has
+// opened its data and its ports, but may have no quorum: an operator may start its peers only after this.
+func OnRunning(f func()) Option {
+	return func(n *Node) { n.onRunning = sync.OnceFunc(f) }
+}
+
 // Run starts a node, calls ready once it decides, and stops it in order when ctx
 // ends, which is no error, be it ready or not. A node that can't go on is stopped
 // too, and Run returns why.
-func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(*Node)) error {
-	n, err := Start(ctx, cfg, log)
+func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(*Node), opts ...Option) error {
+	n, err := Start(ctx, cfg, log, opts...)
 	switch {
 	case err == nil:
 	case ctx.Err() != nil && (errors.Is(err, context.Cause(ctx)) || errors.Is(err, ctx.Err())):
@@ -95,7 +108,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(*N
 
 // Start returns a node that is ready, or why there is none. The end of ctx
 // aborts the start and nothing more; the caller stops the node.
-func Start(ctx context.Context, cfg config.Config, log *slog.Logger) (*Node, error) {
+func Start(ctx context.Context, cfg config.Config, log *slog.Logger, opts ...Option) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -105,16 +118,19 @@ func Start(ctx context.Context, cfg config.Config, log *slog.Logger) (*Node, err
 	}
 	n := &Node{
 		cfg: cfg, log: log, reg: prometheus.NewRegistry(), security: secured,
-		failures: make(chan error, 1), stopping: make(chan struct{}),
+		failures: make(chan error, 1), stopping: make(chan struct{}), onRunning: func() {},
+	}
+	for _, opt := range opts {
+		opt(n)
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		newMachineCollector(cfg.Data, secured))
+		newMachineCollector(cfg.Data, secured), &secured.reloads)
 	if n.limits, err = saturation.Watch(log, n.reg, saturation.Connections, saturation.HTTPConnections, saturation.Spans); err != nil {
 		return nil, err
 	}
 	for _, step := range []func(context.Context) error{
-		n.listen, n.followFiles, n.serveHTTP, n.openStore, n.sendTraces, n.serveGRPC, n.awaitReady, n.applyFirstPolicy,
-		n.scheduleBackups,
+		n.listen, n.followFiles, n.serveHTTP, n.openStore, n.sendTraces, n.serveGRPC, n.reportMemberRunning,
+		n.awaitReady, n.applyFirstPolicy, n.scheduleBackups,
 	} {
 		if err := step(ctx); err != nil {
 			n.unwind()
@@ -125,7 +141,15 @@ func Start(ctx context.Context, cfg config.Config, log *slog.Logger) (*Node, err
 	n.server.Started()
 	log.Info("ready", "grpc_addr", n.GRPCAddr(), "http_addr", n.HTTPAddr(), "data", cfg.Data, "node_id", n.store.NodeID(),
 		"version", buildinfo.String())
+	n.onRunning()
 	return n, nil
+}
+
+func (n *Node) reportMemberRunning(context.Context) error {
+	if n.cfg.Clustered() {
+		n.onRunning()
+	}
+	return nil
 }
 
 // GRPCAddr is where the API is served.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/reload"
 )
 
 // reloadInterval is how often a node looks for other certificates and tokens.
@@ -20,6 +21,8 @@ const reloadInterval = 5 * time.Second
 // stops. New connections and calls use the new contents.
 func (n *Node) followFiles(context.Context) error {
 	n.warnAboutCredentials()
+	n.security.reloads.Record(reload.Certificates, nil)
+	n.security.reloads.Record(reload.Tokens, nil)
 	n.watch("certificates", func() error {
 		ticker := time.NewTicker(reloadInterval)
 		defer ticker.Stop()
@@ -44,6 +47,8 @@ func (n *Node) followOnce() {
 	defer n.reloading.Unlock()
 	if !sameFiles(n.security.seen, securityFiles(n.cfg)) {
 		n.reloadLocked()
+	} else if n.reloadFailed { // after a chown or chmod, the files look unchanged
+		_ = n.tryReload() // the failure is already logged
 	}
 }
 
@@ -55,6 +60,13 @@ func (n *Node) Reload() {
 }
 
 func (n *Node) reloadLocked() {
+	err := n.tryReload()
+	if err != nil {
+		n.log.Error("reloading certificates or tokens failed; keeping the previous ones", "error", err)
+	}
+}
+
+func (n *Node) tryReload() error {
 	// What changes after this look is found by the next one.
 	n.security.seen = securityFiles(n.cfg)
 	before := n.security.tokens.Load()
@@ -63,16 +75,24 @@ func (n *Node) reloadLocked() {
 			n.warnAboutCredentials()
 		}
 	}()
-	if err := n.security.reload(); err != nil {
-		n.log.Error("reloading certificates or tokens failed; keeping the previous ones", "error", err)
-		return
+	err := n.security.reload()
+	n.reloadFailed = err != nil
+	if err != nil {
+		return err
 	}
 	// Certificate rotation scripts wait for this exact message.
 	n.log.Info("read certificates and tokens anew")
+	return nil
 }
 
 // reload takes the certificates and the tokens, each if they are good.
-func (s *security) reload() error { return errors.Join(s.reloadCertificates(), s.loadTokens()) }
+func (s *security) reload() error {
+	certificatesErr := s.reloadCertificates()
+	s.reloads.Record(reload.Certificates, certificatesErr)
+	tokensErr := s.loadTokens()
+	s.reloads.Record(reload.Tokens, tokensErr)
+	return errors.Join(certificatesErr, tokensErr)
+}
 
 // reloadCertificates switches to the current certificate files if all are valid. The name in
 // the peer certificate must not change, because it is part of the node's ID.

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/prometheus/common/expfmt"
 	"google.golang.org/grpc/credentials"
 
 	"github.com/admitd/admit/internal/auth/certs"
@@ -237,5 +239,28 @@ func TestNodesCallEachOtherWithWhatTheyHaveNow(t *testing.T) {
 	}
 	if _, ok := identify(t, one, credentials.NewTLS(k.caller(t, "ci")), "127.0.0.1"); ok {
 		t.Error("a caller of the authority from before is known")
+	}
+}
+
+func TestAFailedReloadIsReportedUntilItIsFixed(t *testing.T) {
+	for files, name := range map[string]string{"tokens": "tokens", "certificates": "node-1.key"} {
+		f := followMember(t)
+		wantGauge := func(value string) {
+			t.Helper()
+			f.followOnce()
+			got, err := testutil.CollectAndFormat(&f.security.reloads, expfmt.TypeTextPlain, "admit_process_reload_failed")
+			if err != nil || !strings.Contains(string(got), files+`"} `+value) {
+				t.Errorf("want %s for %s, got %v:\n%s", value, files, err, got)
+			}
+		}
+		good, err := os.ReadFile(f.file(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, f.file(name), "stray")
+		wantGauge("1")
+		write(t, f.file(name), string(good))
+		f.security.seen = securityFiles(f.cfg) // as after chown, which changes neither size nor time
+		wantGauge("0")
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/reload"
 	"github.com/admitd/admit/server"
 )
 
@@ -31,6 +32,8 @@ type security struct {
 	// guard authenticates API callers. watchers authenticates HTTP callers, which are never
 	// cluster members. They are nil if authentication is off.
 	guard, watchers server.Guard
+	// reloads has the result of the last reload.
+	reloads reload.Status
 }
 
 // protection is what the certificate files say. It does not change.

@@ -23,13 +23,14 @@ type credentials struct {
 func loadCredentials(cfg *Config) (*credentials, error) { return new(credentials).reload(cfg) }
 
 // reload returns the next credentials also with an error. In them, each bad file has its last good content.
+// A pipe that has already been read is not an error.
 func (c *credentials) reload(cfg *Config) (*credentials, error) {
 	next, wrong := *c, []error(nil)
 	if cfg.TLSCert != "" {
-		if pair, err := input.KeyPair(cfg.TLSCert, cfg.TLSKey); err != nil {
-			wrong = append(wrong, fmt.Errorf("tls_cert: %w", err))
-		} else {
+		if pair, err := input.KeyPair(cfg.TLSCert, cfg.TLSKey); err == nil {
 			next.certificate = &pair
+		} else if c.certificate == nil || !input.IsPipe(cfg.TLSCert) && !input.IsPipe(cfg.TLSKey) {
+			wrong = append(wrong, fmt.Errorf("tls_cert: %w", err))
 		}
 	}
 	if cfg.KeysFile != "" {
@@ -43,10 +44,10 @@ func (c *credentials) reload(cfg *Config) (*credentials, error) {
 	maps.Copy(next.providerKeys, c.providerKeys) // a waiting call may still have a route that is gone
 	files := providerKeyFiles(cfg.Routes)
 	for _, file := range slices.Sorted(maps.Keys(files)) {
-		if key, err := files[file](file); err != nil {
-			wrong = append(wrong, fmt.Errorf("provider_key_file: %w", err))
-		} else {
+		if key, err := files[file](file); err == nil {
 			next.providerKeys[file] = key
+		} else if c.providerKeys[file] == "" || !input.IsPipe(file) {
+			wrong = append(wrong, fmt.Errorf("provider_key_file: %w", err))
 		}
 	}
 	return &next, errors.Join(wrong...)

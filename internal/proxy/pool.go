@@ -143,8 +143,14 @@ func newPoolWatcher(c *client.Client, name string, timeout time.Duration, log *s
 	return w
 }
 
-func (w *poolWatcher) setRoutes(routes []*route) {
-	if w.routes.Store(&routes); w.last.Load() != nil {
+// setRoutes warns of routes that do not fit the policy. With reread, the policy may have changed together with them.
+func (w *poolWatcher) setRoutes(ctx context.Context, routes []*route, reread bool) {
+	w.routes.Store(&routes)
+	known := w.last.Load()
+	if reread {
+		w.refresh(ctx)
+	}
+	if known != nil && known == w.last.Load() { // refresh checks a new policy itself
 		w.warnOfMismatch()
 	}
 }

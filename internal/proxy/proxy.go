@@ -24,6 +24,7 @@ import (
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/node/tracing"
 	"github.com/admitd/admit/internal/proxy/fairlimit"
+	"github.com/admitd/admit/internal/reload"
 	"github.com/admitd/admit/internal/saturation"
 )
 
@@ -53,6 +54,7 @@ type Proxy struct {
 	// reloading guards reloadFailure, the last error of a reload, which is logged once.
 	reloading     sync.Mutex
 	reloadFailure string
+	reloads       reload.Status
 }
 
 // Check reports whether the files that cfg names can be used.
@@ -107,6 +109,7 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Proxy)) 
 		return err
 	}
 	p.buildHandler(reg)
+	p.exportReloads(reg)
 	defer p.background.Wait()
 	defer p.drain()
 	defer p.cutOff()

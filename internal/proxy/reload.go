@@ -10,12 +10,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client/middleware"
+	"github.com/admitd/admit/internal/auth/clientfiles"
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/targets"
+	"github.com/admitd/admit/internal/reload"
 )
 
 // This file puts routes into service, at the start and on a reload. A call keeps the route that it arrived on.
@@ -32,12 +35,26 @@ type routing struct {
 	prices     priceFiles
 }
 
+func (p *Proxy) exportReloads(reg prometheus.Registerer) {
+	for _, files := range []reload.Files{reload.Config, reload.Policy, reload.Prices, reload.Keys} {
+		p.reloads.Record(files, nil)
+	}
+	cluster := clientfiles.Paths{CACert: p.cfg.CACert, Cert: p.cfg.Cert, Key: p.cfg.Key, TokenFile: p.cfg.TokenFile}
+	p.reloads.Watch(reload.ClusterCredentials, cluster.Unusable)
+	p.reloads.Watch(reload.JWKS, p.handler.issuers.FileFailed)
+	reg.MustRegister(&p.reloads)
+}
+
+// RecordReload exports the result of reloading files that the proxy does not read itself.
+func (p *Proxy) RecordReload(files reload.Files, err error) { p.reloads.Record(files, err) }
+
 // Reload reads the keys and the certificate again. A bad file keeps its previous content.
 func (p *Proxy) Reload() {
 	p.reloading.Lock()
 	defer p.reloading.Unlock()
 	secrets, err := p.readCredentials(p.handler.routing.Load().configured)
 	p.handler.credentials.Store(secrets)
+	p.reloads.Record(reload.Keys, err)
 	if failure := fmt.Sprint(err); failure != p.reloadFailure {
 		if p.reloadFailure = failure; err != nil {
 			p.log.Error("reloading keys or certificates failed; keeping the previous content of these files", "error", err)
@@ -69,6 +86,7 @@ func (p *Proxy) SetRoutes(ctx context.Context, routes []Route) error {
 	} else if err != nil {
 		p.log.Error("reloading a price file failed; keeping its previous prices", "error", err)
 	}
+	p.reloads.Record(reload.Prices, err)
 	return p.install(ctx, routes, secrets, prices)
 }
 
@@ -94,7 +112,8 @@ func (p *Proxy) install(ctx context.Context, routes []Route, secrets *credential
 	}
 	next.groups = groupRoutes(next.routes)
 	for name, w := range next.pools {
-		w.setRoutes(slices.DeleteFunc(slices.Clone(next.routes), func(r *route) bool { return r.Pool != name }))
+		ofPool := slices.DeleteFunc(slices.Clone(next.routes), func(r *route) bool { return r.Pool != name })
+		w.setRoutes(ctx, ofPool, p.cfg.Embedded && added[name] == nil)
 	}
 	for _, w := range added {
 		watching, stop := context.WithCancel(p.handler.draining)

@@ -18,6 +18,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/reload"
 	"github.com/admitd/admit/internal/saturation"
 )
 
@@ -137,6 +138,7 @@ func (p *Process) start() (err error) {
 	if p.server, err = New(p.client, p.cfg.Options, p.log, reg); err != nil {
 		return err
 	}
+	p.server.reloads.Watch(reload.ClusterCredentials, p.cfg.credentials().Unusable)
 	if p.journal != nil {
 		p.log.Info("recovered permits", "permits", p.server.table.restore(p.journal), "file", p.journal.path())
 	}
@@ -160,8 +162,7 @@ func (cfg Config) dial() (*client.Client, error) {
 	opts := append(cfg.security(), client.WithSession(), client.WithTracing(noop.NewTracerProvider()))
 	c, err := client.Dial(strings.Join(cfg.Upstream, ","), opts...)
 	if err != nil {
-		// The files are checked only now, because a pipe can be read only once.
-		return nil, cmp.Or(cfg.checkCredentials(), fmt.Errorf("upstream: %w", err))
+		return nil, cmp.Or(cfg.credentials().Check(), fmt.Errorf("upstream: %w", err))
 	}
 	return c, nil
 }

@@ -1,10 +1,8 @@
 package sidecar
 
 import (
-	"fmt"
-
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/auth/clientfiles"
 )
 
 // security returns the client options for the connections to the nodes. The client follows the files as they change.
@@ -15,25 +13,13 @@ func (cfg Config) security() []client.Option {
 	return []client.Option{client.WithTLSFiles(cfg.CACert, cfg.Cert, cfg.Key), client.WithTokenFile(cfg.TokenFile)}
 }
 
-// checkCredentials names the setting whose file cannot be used.
-func (cfg Config) checkCredentials() error {
-	if cfg.CACert == "" {
-		return nil
-	}
-	if _, err := client.LoadTLS(cfg.CACert, cfg.Cert, cfg.Key); err != nil {
-		return fmt.Errorf("ca_cert: %w", err)
-	}
-	if cfg.TokenFile != "" {
-		if _, err := input.Token(cfg.TokenFile); err != nil {
-			return fmt.Errorf("token_file: %w", err)
-		}
-	}
-	return nil
+func (cfg Config) credentials() clientfiles.Paths {
+	return clientfiles.Paths{CACert: cfg.CACert, Cert: cfg.Cert, Key: cfg.Key, TokenFile: cfg.TokenFile}
 }
 
 // Reload logs whether the next call can use the credential files as they are now.
 func (p *Process) Reload() {
-	if err := p.cfg.checkCredentials(); err != nil {
+	if err := p.cfg.credentials().Check(); err != nil {
 		p.log.Error("reloading certificates or tokens failed; keeping the previous ones", "error", err)
 		return
 	}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/reload"
 	"github.com/admitd/admit/internal/rpc/codec"
 	"github.com/admitd/admit/internal/rpc/hangup"
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
@@ -69,15 +70,16 @@ func (o Options) node() *admitv1.NodeShare {
 
 // Server is a sidecar. It is made by New and used once: Serve, then Stop.
 type Server struct {
-	grpc   *grpc.Server
-	gate   *gate
-	table  *table
-	keeper *keeper
-	shares *share.Cache
-	envoy  *envoyService
-	health *healthReporter
-	limits *saturation.Monitor
-	open   hangup.Connections
+	grpc    *grpc.Server
+	gate    *gate
+	table   *table
+	keeper  *keeper
+	shares  *share.Cache
+	envoy   *envoyService
+	health  *healthReporter
+	limits  *saturation.Monitor
+	reloads reload.Status
+	open    hangup.Connections
 }
 
 // New returns a sidecar that asks the cluster through up, which is to be a client with a
@@ -90,6 +92,10 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	}
 	m := newMetrics(monitor)
 	s := &Server{table: newTable(opts, m), limits: monitor}
+	err = reg.Register(&s.reloads)
+	if err != nil {
+		return nil, err
+	}
 	s.gate = newGate(m, s.table.deferReleases)
 	s.keeper = newKeeper(up, s.table, m, log)
 	workers := &connections{table: s.table}

@@ -82,6 +82,16 @@ func (s *Issuers) Wait() {
 // Empty reports whether there is no issuer.
 func (s *Issuers) Empty() bool { return len(s.current()) == 0 }
 
+// FileFailed reports whether the last read of some issuer's key file failed.
+func (s *Issuers) FileFailed() bool {
+	for _, issuer := range s.current() {
+		if issuer.source.file != "" && issuer.keys.Load().failed {
+			return true
+		}
+	}
+	return false
+}
+
 // AwaitKeys waits for each issuer's first fetch, and returns an error that names those without a known key.
 func (s *Issuers) AwaitKeys(ctx context.Context) error {
 	var wrong []error

@@ -59,8 +59,10 @@ var layers = []layer{
 	{pkg: "./internal/input", why: leafWhy},
 	{pkg: "./internal/logging/...", why: leafWhy},
 	{pkg: "./internal/saturation", why: "it counts and logs, and knows nothing of what is limited", may: []string{"./internal/logging"}},
+	{pkg: "./internal/reload", why: leafWhy},
 	{pkg: "./internal/buildinfo", why: leafWhy},
 	{pkg: "./internal/auth/certs", why: "it reads and writes certificates, and no more", may: []string{"./internal/input"}},
+	{pkg: "./internal/auth/clientfiles", why: "it reads credentials as the client does", may: []string{"./client", "./internal/input"}},
 	{pkg: "./internal/auth/access", why: leafWhy},
 	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access", "./internal/input"}},
 	{pkg: "./internal/auth/oidc/...", why: "it verifies tokens and reads key files, and no more", may: []string{"./internal/input"}},
@@ -149,7 +151,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it grants only what it was lent",
-		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
+		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/auth/clientfiles", "./internal/reload", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run beside a real node
 		},
@@ -164,7 +166,7 @@ var layers = []layer{
 		may: []string{"./admission", "./client", "./internal/calendar", "./internal/proxy/billing", "./internal/proxy/provider", "./internal/rpc/errinfo", "./proto/admit/v1"}},
 	{pkg: "./internal/proxy/targets", why: "it sees only outcomes", may: []string{"./internal/proxy/fairlimit", "./internal/proxy/provider"}},
 	{pkg: "./internal/proxy/...", why: "a proxy is a client that forwards HTTP: it decides nothing",
-		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/...", "./internal/buildinfo", "./internal/node/tracing", "./internal/saturation"},
+		may: []string{"./client/...", "./proto/admit/v1", "./internal/input", "./internal/auth/...", "./internal/proxy/...", "./internal/buildinfo", "./internal/node/tracing", "./internal/reload", "./internal/saturation"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/proxy", // to run beside a real node
 		},
@@ -180,7 +182,7 @@ var layers = []layer{
 	{pkg: "./internal/node", why: "the composition root", may: []string{"./..."}},
 
 	{pkg: "./cmd/admitd/...", why: "a main package turns flags into a config and runs a node, a sidecar or a proxy",
-		may:   []string{"./internal/node", "./internal/sidecar", "./internal/proxy", "./internal/config", "./internal/input", "./internal/logging/...", "./internal/buildinfo"},
+		may:   []string{"./internal/node", "./internal/sidecar", "./internal/proxy", "./internal/reload", "./internal/config", "./internal/input", "./internal/logging/...", "./internal/buildinfo"},
 		tests: []string{"./internal/auth/certs"},
 		never: []ban{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},

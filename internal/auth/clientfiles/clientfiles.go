@@ -1,0 +1,53 @@
+// Package clientfiles checks the credentials with which a sidecar or a proxy calls the cluster. The client
+// reloads them only when it makes a call, and only logs a failure.
+package clientfiles
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/input"
+)
+
+// Paths are the settings of the same names. Each may be empty.
+type Paths struct{ CACert, Cert, Key, TokenFile string }
+
+// Check returns an error that names the setting whose file the client could not reload. Like the client, it skips pipes.
+func (p Paths) Check() error {
+	if p.CACert == "" {
+		return nil
+	}
+	err := p.checkTLS()
+	if err != nil {
+		return fmt.Errorf("ca_cert: %w", err)
+	}
+	if p.TokenFile == "" || input.IsPipe(p.TokenFile) {
+		return nil
+	}
+	_, err = input.Token(p.TokenFile)
+	if err != nil {
+		return fmt.Errorf("token_file: %w", err)
+	}
+	return nil
+}
+
+// Unusable reports whether Check fails.
+func (p Paths) Unusable() bool { return p.Check() != nil }
+
+func (p Paths) checkTLS() error {
+	if slices.ContainsFunc([]string{p.CACert, p.Cert, p.Key}, input.IsPipe) {
+		return nil
+	}
+	_, err := client.LoadTLS(p.CACert, p.Cert, p.Key)
+	if err != nil {
+		return err
+	}
+	pem, _ := os.ReadFile(p.CACert) // LoadTLS has checked its size
+	if bytes.Count(pem, []byte("-----BEGIN")) != bytes.Count(pem, []byte("-----END")) {
+		return fmt.Errorf("%s has an incomplete certificate; copy the file again", p.CACert)
+	}
+	return nil
+}
