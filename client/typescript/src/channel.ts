@@ -26,6 +26,8 @@ export class Channel {
   longCalls = 0;
   private dialed?: Dialed;
   private readonly calls = new Set<GrpcCall>();
+  /** How many of the calls are sessions. */
+  private sessions = 0;
   private readonly probes = new Set<GrpcCall>();
   private usedAt = -Infinity;
   /** Aborts on any sign of life. */
@@ -46,15 +48,26 @@ export class Channel {
   }
 
   /** Counts a call of this channel's client until it ends. */
-  track<Call extends GrpcCall>(call: Call, long: boolean): Call {
+  track<Call extends GrpcCall>(call: Call, kind: 'short' | 'long' | 'session'): Call {
+    const count = (change: number) => {
+      if (kind !== 'short') this.longCalls += change;
+      if (kind === 'session') this.sessions += change;
+      this.updateRef();
+    };
     this.calls.add(call);
-    if (long) this.longCalls++;
+    count(1);
+    if (kind === 'session') call.once('metadata', () => this.updateRef()); // grpc-js has referenced the socket by then
     return call.on('status', ({ code }: StatusObject) => {
       this.calls.delete(call);
-      if (long) this.longCalls--;
+      count(-1);
       this.usedAt = now();
       if (code === status.OK) this.responded();
     });
+  }
+
+  /** grpc-js keeps the process alive while any stream is open, but an idle session must not. A busy one has a timer for that. */
+  private updateRef(): void {
+    this.dialed?.keepProcessAlive(this.calls.size > this.sessions);
   }
 
   get connected(): boolean {

@@ -78,7 +78,7 @@ export class Connection {
         if (error) reject(toRpcError(error));
         else resolve(response);
       });
-      channel.track(call, long).on('status', ({ code, metadata }) => {
+      channel.track(call, long ? 'long' : 'short').on('status', ({ code, metadata }) => {
         const [leader] = metadata.get('admit-leader');
         if (leader && code === 0) this.onLeader(String(leader));
       });
@@ -102,7 +102,7 @@ export class Connection {
   /** Yields the responses of a server stream. It fails with CANCELLED if the node goes silent. */
   async *stream(stub: Stub, request: object, signal: AbortSignal): AsyncGenerator<unknown, void, undefined> {
     const channel = this.channelForLongCall();
-    const call = channel.track(channel.client.makeServerStreamRequest(stub.path, stub.encode, stub.decode, request, this.credentials.metadata), true);
+    const call = channel.track(channel.client.makeServerStreamRequest(stub.path, stub.encode, stub.decode, request, this.credentials.metadata), 'long');
     call.on('error', () => {}); // cancelling emits one after the loop has ended
     const cancel = () => call.cancel();
     let silence = setTimeout(cancel, ATTEMPT_MS);

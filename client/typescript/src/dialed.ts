@@ -36,6 +36,11 @@ export class Dialed {
     this.client = new Client(address, watched, { ...channelOptions, 'grpc.enable_http_proxy': LOCAL.test(address) ? 0 : 1 });
   }
 
+  keepProcessAlive(keep: boolean): void {
+    if (keep) this.socket?.ref();
+    else this.socket?.unref();
+  }
+
   /** Calls that were sent finish. */
   close(): void {
     this.closed = true;

@@ -16,8 +16,8 @@ const MAX_CALLS = 3072;
 const MAX_BYTES = 512 << 10;
 /** Credentials are checked only when a stream opens, and its last call must end within a load balancer's 60 s. */
 const MAX_AGE_MS = 10_000;
-/** Short, because an open stream keeps the process alive and grpc-js cannot unref it. */
-const IDLE_MS = 100;
+/** Spans the pauses of a quiet application, and is far below the idle timeouts of proxies. */
+const IDLE_MS = 2000;
 /** How long the server may take to end a drained stream. */
 const CLOSE_MS = 500;
 /** Enough calls to make the fixed cost of a second message small for each. */
@@ -48,12 +48,12 @@ export class SessionStream implements CallOwner {
   private heardAt?: number;
   private closing = false;
   private timer?: NodeJS.Timeout;
-  /** One timer serves all calls, because nearly all end long before their deadlines. */
+  /** One timer serves all calls, because nearly all end long before their deadlines. It keeps the process alive for them. */
   private expiry?: { at: number; timer: NodeJS.Timeout };
 
   /** @param client The connection's first client, which changes with the certificates. */
   constructor(channel: Channel, private readonly client: Client, private readonly metadata: Metadata, private readonly listener: StreamListener) {
-    this.stream = channel.track(channel.client.makeBidiStreamRequest(stubs.Session.path, (bytes: Buffer) => bytes, stubs.Session.decode, metadata), true);
+    this.stream = channel.track(channel.client.makeBidiStreamRequest(stubs.Session.path, (bytes: Buffer) => bytes, stubs.Session.decode, metadata), 'session');
     this.outbox = new Outbox(this.stream);
     this.stream.on('data', (response: SessionResponse) => this.receive(response));
     this.stream.on('error', () => {}); // the status has the same information
@@ -77,6 +77,7 @@ export class SessionStream implements CallOwner {
     this.bytes += call.body.length + CALL_OVERHEAD_BYTES;
     this.outbox.add(call);
     this.expireBy(call.deadline);
+    if (this.calls.size === 1) this.expiry?.timer.ref();
     return call.response;
   }
 
@@ -143,7 +144,8 @@ export class SessionStream implements CallOwner {
 
   private closeIfDrained(): void {
     if (this.calls.size > 0 || this.closing) return;
-    if (!this.retired) {
+    if (!this.retired && this.heardAt !== undefined) { // until its first response, a stream keeps the process alive
+      this.expiry?.timer.unref();
       this.timer = this.timer?.refresh() ?? setTimeout(() => this.calls.size === 0 && this.retire(), IDLE_MS).unref();
       return;
     }
