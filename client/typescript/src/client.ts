@@ -79,7 +79,8 @@ export class Client {
   async take(pool: string, options: TakeOptions): Promise<Grant> {
     check('pool', pool, is.string);
     checkOptions(options, takeRules);
-    return (await this.acquirer.acquire({ pool, rateOnly: true, releaseOptional: true, ...options })).permit;
+    const request = Object.assign({ pool, rateOnly: true, releaseOptional: true }, options);
+    return (await this.acquirer.acquire(request)).permit;
   }
 
   /** Adds or updates a job. Throws ShedError if the index is full. */

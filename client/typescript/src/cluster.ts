@@ -118,8 +118,8 @@ export class Cluster {
       const sent = now();
       const { maxWaitMs, totalWaitMs }: CallWait = wait?.nextCall() ?? { maxWaitMs: Math.max(Math.floor(waitUntil - sent), 0) };
       const timeoutMs = Math.min(maxWaitMs + attemptMs, deadline - sent);
-      // The spread comes last: V8 gives `{ ...a, b }` a new shape each time, which slows down all code that reads it.
-      const next = { stub, request: maxWaitMs ? { maxWaitMs, totalWaitMs, ...request } : request, sent, timeoutMs, signal };
+      // Object.assign is faster than a spread. V8 also gives `{ ...a, b }` a new shape each time, which slows down its readers.
+      const next = { stub, request: maxWaitMs ? Object.assign({ maxWaitMs, totalWaitMs }, request) : request, sent, timeoutMs, signal };
       try {
         const response = await (shareable ? node.sendShared(next) : node.send(next));
         this.outage = undefined;

@@ -26,6 +26,8 @@ export interface EncodedCall {
 export const isSessionMethod = (stub: Stub): boolean => requestTags.has(stub);
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
+/** Few requests have this byte, and it is much faster to search for. */
+const SURROGATE_LEAD_BYTE = 0xed;
 
 /** protobufjs writes a lone surrogate as invalid UTF-8, for which the server rejects the whole message. */
 function isWellFormed(value: unknown): boolean {
@@ -37,7 +39,7 @@ function isWellFormed(value: unknown): boolean {
 export function encodeRequest(stub: Stub, request: object): Uint8Array | undefined {
   try {
     const body = stub.encode(request);
-    return body.length <= MAX_REQUEST_BYTES && isWellFormed(request) ? body : undefined;
+    return body.length <= MAX_REQUEST_BYTES && (!body.includes(SURROGATE_LEAD_BYTE) || isWellFormed(request)) ? body : undefined;
   } catch {
     return undefined; // the unary call reports it
   }

@@ -22,6 +22,7 @@ export class Acquirer {
     this.shared = { keeper, closing, orphans, polls: new Limiter(() => MAX_POLLS), warnings: new Set(), polling: 0, running: 0 };
   }
 
+  /** Pass a new object each time, because the request ID is written to it. */
   acquire(options: Options, patience: Patience = {}): Promise<Lease> {
     return new Acquisition(this.shared, options, patience).run();
   }

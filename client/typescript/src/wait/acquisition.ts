@@ -42,6 +42,10 @@ export interface Shared {
 const keyOf = ({ pool, category = '', tenant, lockKey = '', rateOnly, keys }: Options): Key =>
   ({ group: `${pool} ${category}`, tenant, limits: `${rateOnly ? 'rate' : 'slot'} ${lockKey} ${keys ? JSON.stringify(keys) : ''}` });
 
+/** Each call gets its own part of the wait. */
+// eslint-disable-next-line @typescript-eslint/no-unused-vars
+const withoutWait = ({ maxWaitMs, signal, ...request }: Options): Options => request;
+
 /** One request for a permit, through all the calls that it takes. client/DESIGN.md has its states. */
 export class Acquisition {
   private readonly cluster: Cluster;
@@ -62,7 +66,9 @@ export class Acquisition {
   private resume?: () => void;
   private readonly wake = () => this.resume?.();
 
-  constructor(private readonly shared: Shared, { maxWaitMs = Infinity, signal, ...request }: Options, private readonly patience: Patience) {
+  constructor(private readonly shared: Shared, options: Options, private readonly patience: Patience) {
+    const { maxWaitMs = Infinity, signal } = options;
+    const request = signal || 'maxWaitMs' in options ? withoutWait(options) : options; // a copy is slow
     this.cluster = shared.keeper.cluster;
     this.request = request;
     this.signal = signal;
