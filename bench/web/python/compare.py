@@ -1,7 +1,7 @@
 """Prints the latency that admit and a Redis limiter add to one request at a time, in FastAPI and Flask.
 
 After `make build`, run `make -C bench/web/python`. It needs redis-server.
-The node flushes its log to TMPDIR before each grant. Redis keeps its counts in memory.
+The node flushes its log to TMPDIR before each grant, and so does one Redis. The other keeps its counts in memory.
 """
 
 import os
@@ -14,13 +14,22 @@ from contextlib import closing, contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
 from statistics import median
+from tempfile import TemporaryDirectory
 
 from admit.testing import Node
 
 POLICY = "pools: [{name: api, buckets: [{name: rate, scope: TENANT, capacity: 1000000, refill: 1000000, period: 60s}]}]"
-ROUNDS, REQUESTS = 20, 25
+# Rounds, a route's requests in each, and the seconds from one request to the next.
+LOADS = {"back to back": (20, 25, 0.0), "8 requests/s": (5, 10, 0.125)}
+WARM_UP = (1, 25, 0.0)
 # Each route's header shows that its limiter ran.
-ROUTES = {"none": "content-length", "redis": "x-ratelimit-limit", "rate": "ratelimit", "slot": "ratelimit"}
+ROUTES = {
+    "none": "content-length",
+    "redis": "x-ratelimit-limit",
+    "redis-fsync": "x-ratelimit-limit",
+    "rate": "ratelimit",
+    "slot": "ratelimit",
+}
 SERVERS = {
     "FastAPI, slowapi": "uvicorn fastapi_app:app --port=$PORT --log-level=warning",
     "Flask, Flask-Limiter": (
@@ -62,29 +71,47 @@ def latency_ms(caller: HTTPConnection, route: str) -> float:
     return took * 1000
 
 
-def measure(port: int) -> list[float]:
-    """Return each route's median over alternating rounds, after one round of warm-up."""
+def measure(port: int, rounds: int, requests: int, interval: float) -> list[float]:
+    """Return each route's median over alternating rounds."""
     samples: dict[str, list[float]] = {route: [] for route in ROUTES}
     with closing(HTTPConnection("127.0.0.1", port, timeout=60)) as caller:
-        for _ in range(1 + ROUNDS):
-            for route in ROUTES:
-                samples[route] += [latency_ms(caller, route) for _ in range(REQUESTS)]
-    return [median(samples[route][REQUESTS:]) for route in ROUTES]
+        for route in list(ROUTES) * rounds:
+            for _ in range(requests):
+                took_ms = latency_ms(caller, route)
+                samples[route].append(took_ms)
+                if interval:
+                    time.sleep(max(interval - took_ms / 1000, 0))
+    return [median(samples[route]) for route in ROUTES]
+
+
+def print_rows(name: str, port: int) -> None:
+    measure(port, *WARM_UP)
+    for load, pace in LOADS.items():
+        base, *limited = measure(port, *pace)
+        in_memory, with_fsync, rate, slot = (latency - base for latency in limited)
+        for store, redis in {"in memory": in_memory, "fsync": with_fsync}.items():
+            with_admit = " | ".join(f"{added:.2f} ms | {added / redis:.2f}" for added in (rate, slot))
+            print(f"| {name} | {load} | {store} | {base:.2f} ms | {redis:.2f} ms | {with_admit} |")
+
+
+@contextmanager
+def serve_redis(*flags: str) -> Iterator[str]:
+    with (
+        TemporaryDirectory() as data,
+        serve("redis-server", "--bind", "127.0.0.1", "--port", "$PORT", "--save", "", "--dir", data, *flags) as port,
+    ):
+        yield f"redis://127.0.0.1:{port}"
 
 
 def main() -> None:
-    print(
-        "| Median latency | No limit | Redis adds | admit adds, rate-only | Ratio | admit adds, with a slot | Ratio |"
-    )
-    print("|---|---|---|---|---|---|---|")
-    with Node(POLICY) as node, serve("redis-server", "--bind", "127.0.0.1", "--port", "$PORT", "--save", "") as store:
-        os.environ.update(ADMIT_ADDR=node.address, REDIS_URL=f"redis://127.0.0.1:{store}")
+    print("| Median latency | Load | Redis | No limit | Redis adds | admit adds | Ratio | With a slot | Ratio |")
+    print("|---|---|---|---|---|---|---|---|---|")
+    fsync = ("--appendonly", "yes", "--appendfsync", "always")
+    with Node(POLICY) as node, serve_redis() as in_memory, serve_redis(*fsync) as with_fsync:
+        os.environ.update(ADMIT_ADDR=node.address, REDIS_URL=in_memory, FSYNC_REDIS_URL=with_fsync)
         for name, command in SERVERS.items():
             with serve(sys.executable, "-m", *command.split()) as port:
-                base, *limited = measure(port)
-            redis, rate, slot = (latency - base for latency in limited)
-            with_admit = " | ".join(f"{added:.2f} ms | {added / redis:.2f}" for added in (rate, slot))
-            print(f"| {name} | {base:.2f} ms | {redis:.2f} ms | {with_admit} |")
+                print_rows(name, port)
 
 
 if __name__ == "__main__":

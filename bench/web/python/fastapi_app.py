@@ -9,9 +9,6 @@ import admit
 from admit.fastapi import limit
 
 app, client = FastAPI(), admit.AsyncClient()
-limiter = Limiter(
-    lambda request: request.headers["x-tenant"], storage_uri=os.environ["REDIS_URL"], headers_enabled=True
-)
 
 
 async def tenant(request: Request) -> str:
@@ -23,6 +20,8 @@ async def ok(request: Request) -> Response:
 
 
 app.get("/none")(ok)
-app.get("/redis")(limiter.limit("1000000/minute")(ok))
+for route, url in {"/redis": os.environ["REDIS_URL"], "/redis-fsync": os.environ["FSYNC_REDIS_URL"]}.items():
+    limiter = Limiter(lambda request: request.headers["x-tenant"], storage_uri=url, headers_enabled=True)
+    app.get(route)(limiter.limit("1000000/minute")(ok))
 app.get("/rate", dependencies=[Depends(limit(client, "api", tenant=tenant, rate_only=True))])(ok)
 app.get("/slot", dependencies=[Depends(limit(client, "api", tenant=tenant))])(ok)

@@ -1,17 +1,19 @@
-// The Express application that compare.mjs measures. Usage: app.mjs ADMIT_ADDRESS REDIS_URL
+// The Express application that compare.mjs measures. Usage: app.mjs ADMIT_ADDRESS REDIS_URL FSYNC_REDIS_URL
 import express from 'express';
 import Redis from 'ioredis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import { admission } from '../../../client/typescript/dist/express.js';
 import { Client } from '../../../client/typescript/dist/index.js';
 
-const [client, storeClient] = [new Client(process.argv[2]), new Redis(process.argv[3])];
+const client = new Client(process.argv[2]);
+const [redis, fsyncRedis] = process.argv.slice(3).map((url) => new Redis(url));
 
 /**
+ * @param {Redis} storeClient
  * @param {number} points The requests that a tenant may make in an hour.
  * @returns {import('express').RequestHandler}
  */
-function redisLimit(points) {
+function redisLimit(storeClient, points) {
   const limiter = new RateLimiterRedis({ storeClient, points, duration: 3600, keyPrefix: `limit-${points}` });
   return async (req, res, next) => {
     const result = await limiter.consume(req.get('X-Tenant')).catch((denial) => denial);
@@ -30,10 +32,11 @@ const ok = (_, res) => res.send('ok');
 
 const server = express()
   .get('/none', ok)
-  .get('/redis', redisLimit(1e9), ok)
+  .get('/redis', redisLimit(redis, 1e9), ok)
+  .get('/redis-fsync', redisLimit(fsyncRedis, 1e9), ok)
   .get('/admit-rate', admitLimit('api', true), ok)
   .get('/admit-slot', admitLimit('api', false), ok)
-  .get('/redis-denied', redisLimit(1), ok)
+  .get('/redis-denied', redisLimit(redis, 1), ok)
   .get('/admit-denied', admitLimit('one', true), ok)
   .listen(0, '127.0.0.1', () => process.send(server.address().port));
 process.on('disconnect', () => process.exit());

@@ -1,21 +1,30 @@
 // Prints the latency that admit and rate-limiter-flexible add to an Express route, for one request at a time.
-// It starts one node, Redis without persistence, and the application. In the repository root:
+// It starts one node, a Redis without persistence, one with fsync, and the application. In the repository root:
 //
 //   make build && ADMIT_BIN_DIR=$PWD/bin npm start --prefix bench/web/typescript
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, get } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { start, startNode, startRedis } from '../../../client/typescript/test/servers.mjs';
 
-const [WARM_UP_MS, MEASURE_MS] = [15_000, 20_000];
-const REQUESTS_PER_TURN = 50;
-/** Each route, and the one that it is compared with. */
-const routes = { 'none': '', 'redis': '', 'admit-rate': 'redis', 'admit-slot': 'redis', 'redis-denied': '', 'admit-denied': 'redis-denied' };
+const WARM_UP_MS = 15_000;
+/** A quiet application shows what a busy one hides, such as a stream that is closed between requests. */
+const loads = {
+  'back to back': { forMs: 20_000, perTurn: 50, intervalMs: 0 },
+  '8 requests/s': { forMs: 50_000, perTurn: 10, intervalMs: 125 },
+};
+/** Each route, and those that it is compared with. */
+const routes = {
+  'none': [], 'redis': [], 'redis-fsync': [], 'admit-rate': ['redis', 'redis-fsync'], 'admit-slot': ['redis', 'redis-fsync'],
+  'redis-denied': [], 'admit-denied': ['redis-denied'],
+};
 
 const node = await startNode(Object.entries({ api: 1e9, one: 1 }).map(([name, capacity]) =>
   ({ name, buckets: [{ name: 'requests', scope: 'TENANT', capacity, refill: capacity, period: '1h' }] })));
-const args = [...process.execArgv, fileURLToPath(new URL('app.mjs', import.meta.url)), node.address, await startRedis()];
+const stores = [await startRedis(), await startRedis('--appendonly', 'yes', '--appendfsync', 'always')];
+const args = [...process.execArgv, fileURLToPath(new URL('app.mjs', import.meta.url)), node.address, ...stores];
 const app = start(process.execPath, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
 const [port] = await once(app, 'message');
 const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -28,18 +37,19 @@ const request = (route) => new Promise((resolve, reject) => {
 
 /**
  * Lets the routes take turns, so that a change in the machine's load affects them alike.
- * @param {number} forMs
+ * @param {{forMs: number, perTurn: number, intervalMs: number}} load
  * @returns {Promise<Record<string, number>>} Each route's median, in milliseconds.
  */
-async function medians(forMs) {
+async function medians({ forMs, perTurn, intervalMs }) {
   const samples = Object.keys(routes).map((route) => ({ route, times: [] }));
   for (const end = performance.now() + forMs; performance.now() < end;) {
     for (const { route, times } of samples) {
-      for (let i = 0; i < REQUESTS_PER_TURN; i++) {
+      for (let i = 0; i < perTurn; i++) {
         const began = performance.now();
         const status = await request(route);
         times.push(performance.now() - began);
         assert.equal(status, route.endsWith('denied') ? 429 : 200, route);
+        if (intervalMs) await sleep(Math.max(intervalMs - times.at(-1), 0));
       }
     }
   }
@@ -47,12 +57,15 @@ async function medians(forMs) {
 }
 
 for (const route of Object.keys(routes)) await request(route); // uses up the limits of one request
-await medians(WARM_UP_MS);
-const median = await medians(MEASURE_MS);
-console.log('| Route | Median, ms | Added, ms | Ratio to Redis |\n|---|---|---|---|');
-for (const [route, peer] of Object.entries(routes)) {
-  const added = median[route] - median.none;
-  console.log(`| ${route} | ${median[route].toFixed(2)} | ${added.toFixed(2)} | ${peer && (added / (median[peer] - median.none)).toFixed(1)} |`);
+await medians({ ...loads['back to back'], forMs: WARM_UP_MS });
+console.log('| Load | Route | Median, ms | Added, ms | Ratio to Redis | Ratio to Redis with fsync |\n|---|---|---|---|---|---|');
+for (const [name, load] of Object.entries(loads)) {
+  const median = await medians(load);
+  const added = (route) => median[route] - median.none;
+  for (const [route, peers] of Object.entries(routes)) {
+    const [toRedis = '', toFsync = ''] = peers.map((peer) => (added(route) / added(peer)).toFixed(1));
+    console.log(`| ${name} | ${route} | ${median[route].toFixed(2)} | ${added(route).toFixed(2)} | ${toRedis} | ${toFsync} |`);
+  }
 }
 app.ref();
 app.disconnect();

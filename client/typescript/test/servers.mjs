@@ -168,9 +168,9 @@ export async function startSidecar(upstream) {
 export const noRedis = await run('redis-server', ['--version']).then(() => false, () => process.env.CI !== 'true' && 'needs redis-server');
 
 /** Returns the URL of a new Redis. */
-export async function startRedis() {
+export async function startRedis(...flags) {
   const port = await freePort();
-  start('redis-server', ['--bind', '127.0.0.1', '--port', port, '--save', '']);
+  start('redis-server', ['--bind', '127.0.0.1', '--port', port, '--save', '', ...flags]);
   await until(() => run('redis-cli', ['-p', port, 'ping']));
   return `redis://127.0.0.1:${port}`;
 }
