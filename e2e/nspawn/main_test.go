@@ -108,15 +108,15 @@ func (s shell) write(path, text string) {
 	s.run("cat > %s <<'END'\n%s\nEND", path, text)
 }
 
-// follow runs the manual's code block that contains text.
-func (s shell) follow(page, text string) {
+// follow runs the deployment page's code block that contains text.
+func (s shell) follow(text string) {
 	s.t.Helper()
-	s.run("%s", codeBlock(s.t, page, text))
+	s.run("%s", codeBlock(s.t, text))
 }
 
-func codeBlock(t *testing.T, page, text string) string {
+func codeBlock(t *testing.T, text string) string {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/operate", page))
+	data, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/operate/deployment.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,6 +125,6 @@ func codeBlock(t *testing.T, page, text string) string {
 			return block[1]
 		}
 	}
-	t.Fatalf("%s has no code block with %q", page, text)
+	t.Fatalf("deployment.md has no code block with %q", text)
 	return ""
 }

@@ -21,7 +21,7 @@ func sidecarAndWorker(_ shell, nodes []shell) {
 	root.write("/etc/admit/sidecar.yaml", "upstream: "+clusterAccess)
 	root.write("/usr/local/bin/email-job", "#!/bin/sh\nenv > /tmp/job\nuntil [ -e /tmp/finish ]; do sleep 0.1; done\ntouch /tmp/finished")
 	root.run("chmod +x /usr/local/bin/email-job")
-	root.follow("deployment.md", "admit-work@email")
+	root.follow("admit-work@email")
 	root.await("grep ADMIT_KEY=invoice-1 /tmp/job")
 	root.run("! grep NOTIFY_SOCKET /tmp/job")
 
@@ -42,14 +42,14 @@ func restartProxy(host shell, nodes []shell) {
 	typoFailsRestart(root, "admit-proxy", "proxy.yaml")
 
 	root.run("echo 'log_levle: warn' >> /etc/admit/proxy.yaml")
-	root.follow("deployment.md", "USR2")
+	root.follow("USR2")
 	root.await("journalctl -u admit-proxy | grep 'restarting failed'")
 	root.run("sed -i /log_levle/d /etc/admit/proxy.yaml")
 
 	restartDuringStream := func() {
 		old := root.run("cat /run/admit-proxy/pid")
 		target.duringStream("10.0.0.3", func() {
-			root.follow("deployment.md", "USR2")
+			root.follow("USR2")
 			root.await("[ $(systemctl show -P MainPID admit-proxy) != %s ]", old)
 		})
 		root.await("[ ! -e /proc/%s ]", old)

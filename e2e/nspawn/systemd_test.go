@@ -46,7 +46,7 @@ func bootDebian(host shell, n int) shell {
 		"PATH=" + systemPath, "ADMIT_ADDR=" + nodeAddrs, "ADMIT_CA_CERT=/etc/admit/ca.crt", "ADMIT_TOKEN_FILE=/etc/admit/deploy.token",
 	}}
 	root.await("systemctl is-active multi-user.target")
-	root.write("/etc/admit/admitd.yaml", codeBlock(host.t, "deployment.md", "# admitd.yaml")+
+	root.write("/etc/admit/admitd.yaml", codeBlock(host.t, "# admitd.yaml")+
 		fmt.Sprintf("grpc_addr: %s:7420\npeer_addr: %[1]s:7421\nhttp_addr: %[1]s:7422", c.ip))
 	return root
 }
@@ -59,7 +59,7 @@ func awaitHealthy(host shell) {
 // The first node must finish starting while it has no peers.
 func install(host shell, nodes []shell) {
 	for _, node := range nodes {
-		node.follow("deployment.md", "enable --now admitd")
+		node.follow("enable --now admitd")
 	}
 	awaitHealthy(host)
 	nodes[0].await("admitctl due schedule email --tenant acme --key invoice-1")
@@ -69,7 +69,7 @@ func install(host shell, nodes []shell) {
 func restart(host shell, nodes []shell) {
 	typoFailsRestart(nodes[0], "admitd", "admitd.yaml")
 	for i, node := range nodes {
-		node.run("NODE=10.0.0.%d\n%s", i+1, codeBlock(host.t, "deployment.md", "check-restart"))
+		node.run("NODE=10.0.0.%d\n%s", i+1, codeBlock(host.t, "check-restart"))
 		host.run("curl -fsS --cacert prod/ca.crt https://10.0.0.%d:7422/healthz", i+1)
 	}
 	survivesCrash(nodes[0], "admitd")
@@ -104,7 +104,7 @@ func revoke(host shell, nodes []shell) {
 	first.await("admitctl health --token-file reports.token")
 	for i, node := range nodes {
 		node.run("admitctl token revoke reports --file tokens")
-		node.follow("deployment.md", "tokens.new")
+		node.follow("tokens.new")
 		node.await("admitctl health --addr 10.0.0.%d:7420 --token-file reports.token 2>&1 | grep UNAUTHENTICATED", i+1)
 	}
 }
@@ -112,9 +112,9 @@ func revoke(host shell, nodes []shell) {
 func restore(host shell, nodes []shell) {
 	nodes[0].await("admitctl cluster backup admit.backup")
 	for _, node := range nodes {
-		node.follow("recovery.md", "systemctl stop")
+		node.follow("systemctl stop")
 	}
-	nodes[0].follow("recovery.md", "systemctl start")
+	nodes[0].follow("systemctl start")
 	startWithJob(host, nodes)
 }
 
