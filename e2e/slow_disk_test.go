@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/admitd/admit/e2e/harness"
-	"github.com/admitd/admit/internal/dev/slowdisk"
 )
 
 // slowFor is long enough for a leader to compare the disks twice.
@@ -63,7 +62,7 @@ func BenchmarkSlowDisk(b *testing.B) {
 func (tr *trial) slowDisks(d time.Duration, members ...int) {
 	before := tr.slowDiskTransfers()
 	for _, m := range members {
-		defer tr.cluster.Nodes[m].InjectFlushFault(slowdisk.Fault(200 * time.Millisecond))()
+		defer tr.cluster.Nodes[m].InjectFlushFault("delay_exit=200ms")()
 	}
 	pause(d)
 	if tr.slowDiskTransfers() > before && slices.Contains(members, tr.cluster.Leader()) {

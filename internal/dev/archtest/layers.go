@@ -106,7 +106,6 @@ var layers = []layer{
 	{pkg: "./internal/dev/steps", why: "an instrumented core imports it", tests: []string{"./admission", "./internal/simleader"}},
 	{pkg: "./internal/dev/sample/...", why: "it builds states, and saves them as backups", may: []string{"./admission", "./raftstore", "./internal/calendar"}},
 	{pkg: "./internal/dev/properties", why: "it runs the core's tests from outside"},
-	{pkg: "./internal/dev/slowdisk", why: "it only builds a command line"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
 		may: []string{"./admission", "./internal/calendar", "./internal/input", "./proto/admit/v1"}},
