@@ -22,7 +22,13 @@ var storePath = regexp.MustCompile(`^(lock|node\.json|log-end|digest|wal|snapsho
 func keepingOwner(dir string, stderr io.Writer, command func() error) error {
 	existing, owner := nearestExisting(dir)
 	result := command()
-	if os.Geteuid() != 0 || owner == nil || owner.Uid == 0 {
+	if os.Geteuid() != 0 || owner == nil {
+		return result
+	}
+	if owner.Uid == 0 {
+		if owner.Gid != 0 && owner.Mode&syscall.S_IWGRP != 0 { // as with fsGroup in Kubernetes
+			fmt.Fprintf(stderr, "warning: the data may now belong to root; unless the node runs as root, run chown -R USER %s\n", dir)
+		}
 		return result
 	}
 	err := chownStore(existing, dir, int(owner.Uid), int(owner.Gid))

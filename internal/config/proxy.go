@@ -59,9 +59,11 @@ func defaultProxyData(nodeData, imageVolume string) string {
 	if nodeData != imageVolume {
 		return usual
 	}
-	_, err := os.Lstat(usual)
-	if errors.Is(err, fs.ErrNotExist) {
-		return filepath.Join(imageVolume, "proxy")
+	inside := filepath.Join(imageVolume, "proxy")
+	_, insideErr := os.Lstat(inside)
+	_, usualErr := os.Lstat(usual)
+	if insideErr == nil || errors.Is(usualErr, fs.ErrNotExist) {
+		return inside
 	}
 	return usual
 }
