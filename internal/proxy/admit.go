@@ -72,6 +72,7 @@ func (x *exchange) queue(ctx context.Context, use func(context.Context, *client.
 	}
 	defer leaveQueue()
 	x.asked = &work
+	x.record.permit = permitRecord{x.asked, x.plan.bill, x.turn.target}
 	stopWaiting := x.route.pool.waiters.add(x.asked)
 	defer stopWaiting()
 	return x.route.limiter.Do(ctx, work, func(ctx context.Context, p *client.Permit) error {

@@ -27,7 +27,7 @@ const (
 )
 
 // record is what became of a call. It has nothing of the request's body, path, query or credentials but the model,
-// and a path that was refused.
+// a path that was refused, and hashes of its keys.
 type record struct {
 	status int
 	// reason is set for an error of the proxy's own.
@@ -43,6 +43,10 @@ type record struct {
 	usage     provider.Usage
 	money     int64
 	estimated bool
+	// settled means that some attempt was charged its usage.
+	settled bool
+	// permit is zero if the call never asked for one.
+	permit permitRecord
 }
 
 type attempted struct {
@@ -80,7 +84,7 @@ func (r *record) charged(report provider.Report, money int64) {
 	for unit, n := range report.Total() {
 		r.usage[unit] += n
 	}
-	r.money, r.estimated = r.money+money, r.estimated || report.Estimated
+	r.money, r.estimated, r.settled = r.money+money, r.estimated || report.Estimated, true
 }
 
 // targets lists the attempts as in "0:limited:429 1:served:200".
@@ -99,7 +103,7 @@ func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 // attrs leaves out what is empty.
 func (r *record) attrs(c *call) []slog.Attr {
-	all := make([]slog.Attr, 0, 24)
+	all := make([]slog.Attr, 0, 28)
 	text := func(a slog.Attr) {
 		if a.Value.String() != "" {
 			all = append(all, a)
@@ -126,6 +130,14 @@ func (r *record) attrs(c *call) []slog.Attr {
 		all = append(all, slog.Int("attempts", r.attempts), slog.String("targets", r.targets()))
 	}
 	all = append(all, slog.Float64("wait_ms", millis(r.waited)), slog.Float64("duration_ms", millis(time.Since(c.arrived))))
+	if c.route != nil {
+		text(slog.String("pool", c.route.Pool))
+	}
+	if r.permit.work != nil {
+		for _, a := range r.permitAttrs(c) {
+			text(a)
+		}
+	}
 	if u := &r.usage; c.api.Generates() && r.attempts > 0 {
 		all = append(all, slog.Int64("input_tokens", u.AllInput()), slog.Int64("cache_read_tokens", u[provider.CacheRead]),
 			slog.Int64("output_tokens", u.AllOutput()), slog.Float64("cost", float64(r.money)/1e6), slog.Bool("estimated", r.estimated))

@@ -178,7 +178,12 @@ func (b *Bill) cost(target int, price Price, of func(Price) float64) (cost float
 }
 
 // Costs returns the cost of a usage and its price in each meter that the category has, and in NoMeter.
-func (b *Bill) Costs(u provider.Usage, price int64) Costs {
+func (b *Bill) Costs(u provider.Usage, price int64) Costs { return b.costs(u, price, b.meters.ledger) }
+
+// AllCosts is Costs with each of Quantities, whether or not the policy counts it.
+func (b *Bill) AllCosts(u provider.Usage, price int64) Costs { return b.costs(u, price, Quantities) }
+
+func (b *Bill) costs(u provider.Usage, price int64, recorded []string) Costs {
 	all := b.terms.Provider.Meters(b.call, u)
 	if all == nil {
 		return Costs{NoMeter: 1}
@@ -190,7 +195,7 @@ func (b *Bill) Costs(u provider.Usage, price int64) Costs {
 	all[provider.MeterTotal], all[provider.MeterMoney], all[meterCacheRead] = total, price, u[provider.CacheRead]
 	all[meterCacheWrite] = u[provider.CacheWrite] + u[provider.CacheWriteLong]
 	costs := Costs{}
-	for _, meter := range b.meters.ledger {
+	for _, meter := range recorded {
 		if n, known := all[meter]; known && b.call.Generates() {
 			costs[meter] = n
 		}
