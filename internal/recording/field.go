@@ -1,0 +1,176 @@
+package recording
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/admission"
+)
+
+// field reads one part of a request from a table's current row. It has one choice if a flag maps it. Otherwise it has
+// the format's defaults, such as time, timestamp and ts, and takes the first that the row has.
+type field struct {
+	name    string
+	choices []*choice
+	flagged bool
+	// empty counts the rows without a value.
+	empty int
+}
+
+type choice struct {
+	mapping
+	columns []*column
+	used    bool
+}
+
+// fields are those of one file. estimates and actuals are in the order of row.amounts.
+type fields struct {
+	time, tenant, category, pool, duration *field
+	estimates, actuals, keys, all          []*field
+	// elapsed is how long before its time a request arrived. It is nil unless the log is written at a request's end.
+	elapsed *field
+}
+
+func newFields(t *table, form *format, flags map[string]mapping, meters, keys []string) *fields {
+	fs := &fields{}
+	add := func(name string, defaults ...string) *field {
+		f := &field{name: name}
+		fs.all = append(fs.all, f)
+		for _, name := range []string{name, quantity(name)} {
+			if m, flagged := flags[name]; flagged {
+				f.flagged = true
+				f.addChoice(t, form, m)
+				return f
+			}
+		}
+		for _, text := range slices.Concat(defaults, form.defaults) {
+			if m := newMapping(text); quantity(m.field) == quantity(name) {
+				f.addChoice(t, form, m)
+			}
+		}
+		return f
+	}
+	// named adds a meter or a key, whose column can be called "costs.input" or just "input".
+	named := func(name, short string) *field {
+		return add(name, name+"="+name, name+"="+short, name+"="+quantity(name), name+"="+quantity(short))
+	}
+	fs.time, fs.tenant, fs.category, fs.pool = add("time"), add("tenant"), add("category"), add("pool")
+	fs.estimates, fs.actuals = []*field{add("cost")}, []*field{add("actual_cost")}
+	for _, meter := range meters {
+		fs.estimates = append(fs.estimates, named("costs."+meter, meter))
+		fs.actuals = append(fs.actuals, named("actual_costs."+meter, "actual_"+meter))
+	}
+	for _, key := range keys {
+		fs.keys = append(fs.keys, named("keys."+key, key))
+	}
+	for i, estimate := range fs.estimates {
+		if actual := fs.actuals[i]; form.proxy && estimate.flagged && !actual.flagged {
+			actual.choices = nil // it would replace the cost that the flag gives
+		}
+	}
+	fs.duration = add("duration")
+	if form.elapsed != "" && !fs.time.flagged {
+		m := newMapping(form.elapsed)
+		if slices.Equal(flags["duration"].names, m.names) { // the flag corrects its unit
+			m = flags["duration"]
+		}
+		fs.elapsed = &field{name: "duration"}
+		fs.elapsed.addChoice(t, form, m)
+	}
+	return fs
+}
+
+func (f *field) addChoice(t *table, form *format, m mapping) {
+	c := &choice{mapping: m}
+	for _, name := range m.names {
+		if name == "user" && form.user != "" {
+			name = form.user
+		}
+		c.columns = append(c.columns, t.want(name))
+	}
+	if m.value != "" {
+		c.columns = []*column{{value: m.value, seen: true, present: true}}
+	}
+	f.choices = append(f.choices, c)
+}
+
+// choose returns nil if the row has no value for the field.
+func (f *field) choose() *choice {
+	for _, c := range f.choices {
+		var present, filled bool
+		for _, col := range c.columns {
+			col.used = col.used || col.present
+			present, filled = present || col.present, filled || col.value != ""
+		}
+		c.used = c.used || present
+		if filled {
+			return c
+		} else if present {
+			break
+		}
+	}
+	f.empty++
+	return nil
+}
+
+func (f *field) used() bool {
+	return slices.ContainsFunc(f.choices, func(c *choice) bool { return c.used })
+}
+
+// text joins the field's columns.
+func (f *field) text(separator string) string {
+	c := f.choose()
+	if c == nil {
+		return ""
+	}
+	text := c.columns[0].value
+	for _, col := range c.columns[1:] {
+		text += separator + col.value
+	}
+	return text
+}
+
+// number adds the field's columns. It returns admission.Absent if all are empty.
+func (f *field) number() (sum int64, _ error) {
+	c := f.choose()
+	if c == nil {
+		return admission.Absent, nil
+	}
+	for _, col := range c.columns {
+		if col.value == "" {
+			continue
+		}
+		n, err := c.parseNumber(col.value)
+		sum += n
+		if err == nil {
+			err = c.checkRange(sum)
+		}
+		if err != nil {
+			return 0, badValue(col.name, col.value, err)
+		}
+	}
+	return sum, nil
+}
+
+func badValue(name, value string, err error) error {
+	return fmt.Errorf("%s %.64q: %w", strings.Join(strings.Fields(name), " "), value, err)
+}
+
+// checkColumns returns an error if the file has had no time, or lacks a column that a flag names.
+func (fs *fields) checkColumns(t *table) error {
+	for _, f := range fs.all {
+		if !f.flagged {
+			continue
+		}
+		for _, col := range f.choices[0].columns {
+			if !col.seen {
+				return fmt.Errorf("there is no column %q for %s; correct --column, or limit it to another file with FILE:. The columns are %s", col.name, f.name, listColumns(t.seen, ", ", 60))
+			}
+		}
+	}
+	if !slices.ContainsFunc(fs.time.choices, func(c *choice) bool { return c.columns[0].seen }) {
+		return fmt.Errorf("there is no time column; pass --column time=COLUMN. The columns are %s", listColumns(t.seen, ", ", 60))
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package recording
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/admitd/admit/internal/input"
+)
+
+// fileReader adds the requests of one file to a builder.
+type fileReader struct {
+	Options
+	name  string
+	flags map[string]mapping
+	out   *builder
+	clock *clock
+
+	format *format
+	table  *table
+	fields *fields
+
+	// line and row are the current ones.
+	line int
+	row  row
+
+	scanned, requests int
+	notes             []note
+	// problems are the first bad rows.
+	problems []error
+}
+
+func (r *fileReader) read(ctx context.Context, arg string) error {
+	file := r.Stdin
+	if arg != "-" {
+		path, err := input.Path(arg)
+		if err != nil {
+			return err
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = f.Close() }()
+		file = f
+	}
+	firstSource := len(r.out.Sources)
+	if err := r.explain(r.readRows(ctx, file)); err != nil {
+		return err
+	}
+	if !r.fields.tenant.used() {
+		for i := firstSource; i < len(r.out.Sources); i++ {
+			r.out.Sources[i].Tenant = r.ownTenant()
+		}
+	}
+	r.out.Files = append(r.out.Files, File{r.name, r.describe()})
+	return nil
+}
+
+// ownTenant is the tenant of a file without such a column.
+func (r *fileReader) ownTenant() string {
+	name, _, _ := strings.Cut(strings.TrimLeft(filepath.Base(r.name), "."), ".")
+	return toID(name)
+}
+
+func (r *fileReader) setFormat(f *format) {
+	r.format, r.table, r.row = f, newTable(), r.out.newRow()
+	r.fields = newFields(r.table, f, r.flags, r.out.rowMeters, r.out.rowKeys)
+}
+
+func (r *fileReader) readRows(ctx context.Context, file io.Reader) error {
+	r.setFormat(csvFormat)
+	text, head, err := decode(file)
+	if err != nil || trim(head) == "" && len(head) < maxLine {
+		return err
+	}
+	lines := strings.Split(head, "\n")
+	form, title := detectLog(lines)
+	if h := findHeader(lines, r.table); h != nil && (form == nil || h.title < title) {
+		return r.readCSV(ctx, text, h)
+	}
+	if form == nil || indentedJSON.MatchString(head) {
+		return unknownFormat(head)
+	}
+	r.setFormat(form)
+	err = r.readLines(ctx, text, title)
+	if err != nil && r.fields.time.used() {
+		return err
+	}
+	if missing := r.fields.checkColumns(r.table); missing != nil && ctx.Err() == nil {
+		r.line, r.problems = 0, nil // it is their cause
+		return missing
+	}
+	if form == jsonFormat && !r.fields.tenant.used() && r.table.column("level").seen && r.table.column("msg").seen {
+		r.line = 0
+		return errors.New("expected requests, got a program's log messages in the first MiB; if each is a request, pass --column tenant=COLUMN or --set tenant=NAME")
+	}
+	return err
+}
+
+// explain returns the bad rows, and the error that ended the reading, if any.
+func (r *fileReader) explain(err error) error {
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("%s: the gzip data is cut off; copy the file again, or pipe what it has through zcat", r.name)
+	case errors.Is(err, bufio.ErrTooLong):
+		err = fmt.Errorf("the row exceeds the limit of %d bytes; check for an unclosed quote, or remove it", maxLine)
+	}
+	if err != nil {
+		err = r.locate(err)
+	}
+	if r.SkipBadRows || len(r.problems) == 0 {
+		return err
+	}
+	return errors.Join(append(r.problems, err, errors.New("correct the bad rows, or leave them out with --skip-bad-rows"))...)
+}
+
+func (r *fileReader) locate(err error) error {
+	if r.line == 0 {
+		return fmt.Errorf("%s: %w", r.name, err)
+	}
+	return fmt.Errorf("%s:%d: %w", r.name, r.line, err)
+}
+
+// badRow returns an error only if reading is to stop.
+func (r *fileReader) badRow(err error) error {
+	r.note("left out, bad rows")
+	if _, ambiguous := errors.AsType[*input.AmbiguousError](err); ambiguous && !r.SkipBadRows {
+		return err // the other rows would repeat it
+	}
+	if len(r.problems) < input.MaxErrors {
+		r.problems = append(r.problems, r.locate(err))
+	} else if !r.SkipBadRows {
+		return fmt.Errorf("only the first %d problems are shown", input.MaxErrors)
+	}
+	return nil
+}
+
+// checkpoint is called for each line. Now and then it reports progress, and checks the context.
+func (r *fileReader) checkpoint(ctx context.Context) error {
+	r.scanned++
+	if r.scanned%8192 != 0 {
+		return nil
+	}
+	if r.Progress != nil {
+		r.Progress(r.out.Len())
+	}
+	return ctx.Err()
+}

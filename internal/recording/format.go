@@ -1,0 +1,122 @@
+package recording
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/runes"
+	"golang.org/x/text/transform"
+)
+
+// format is a kind of file.
+type format struct {
+	name string
+	// split puts a line's cells into the table. It is nil for CSV, whose rows can have several lines.
+	split func(t *table, line string) error
+	// isRequest is set for the log of a program that writes other messages there too.
+	isRequest func(*table) bool
+	// defaults have the syntax of --column, and so has elapsed; see fields.elapsed.
+	defaults []string
+	elapsed  string
+	// user is the format's own name for the column "user".
+	user string
+	// proxy means that the rows are call records.
+	proxy bool
+}
+
+var (
+	plainDefaults = strings.Fields(`time=time time=timestamp time=ts time=datetime time=start_time time=created_at time=time_iso8601 time=time_local time=date
+		tenant=tenant tenant=tenant_id category=category pool=pool cost=cost actual_cost=actual_cost
+		duration_s=duration_s duration_ms=duration_ms duration_us=duration_us duration_ns=duration_ns duration=duration`)
+
+	csvFormat  = &format{name: "CSV", defaults: plainDefaults}
+	jsonFormat = &format{name: "JSON Lines", split: splitJSON, defaults: plainDefaults}
+
+	// logFormats are recognized by any one of their requests.
+	logFormats = []*format{
+		proxyFormat(splitJSON),
+		proxyFormat(splitCallText),
+		{
+			name: "Caddy access log", split: splitJSON, elapsed: "duration_s=duration", user: "user_id",
+			isRequest: func(t *table) bool { return strings.HasPrefix(t.get("logger"), "http.log.access") },
+			defaults:  []string{"time=ts", "tenant=request.client_ip", "tenant=request.remote_ip", "duration_s=duration"},
+		},
+		{
+			name: "Traefik access log", split: splitJSON, user: "ClientUsername",
+			isRequest: func(t *table) bool { return t.get("StartUTC") != "" || t.get("StartLocal") != "" },
+			defaults:  []string{"time=StartUTC", "time=StartLocal", "tenant=ClientHost", "duration_ns=Duration"},
+		},
+		{name: "combined access log", split: splitCombined, defaults: []string{"time=time", "tenant=client"}},
+	}
+
+	indentedJSON = regexp.MustCompile(`^\s*(\[\s*\{|\{\s*\n)`)
+)
+
+// decode undoes gzip, UTF-16 and CR line ends. head is the start of the text, which is still to be read.
+func decode(file io.Reader) (text io.Reader, head string, err error) {
+	raw := bufio.NewReaderSize(file, 64<<10)
+	text = raw
+	magic, err := raw.Peek(2)
+	if string(magic) == "\x1f\x8b" {
+		text, err = gzip.NewReader(raw)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, "", err
+	}
+	text = transform.NewReader(text, unicode.BOMOverride(transform.Nop))
+	start, err := io.ReadAll(io.LimitReader(text, maxLine))
+	text, head = io.MultiReader(bytes.NewReader(start), text), string(start)
+	if strings.Contains(head, "\r") && !strings.Contains(head, "\n") {
+		toLF := func(r rune) rune {
+			if r == '\r' {
+				return '\n'
+			}
+			return r
+		}
+		text, head = transform.NewReader(text, runes.Map(toLF)), strings.Map(toLF, head)
+	}
+	return text, head, err
+}
+
+// detectLog returns the format of lines that have no CSV header, or nil, and the number of lines above the first row.
+func detectLog(lines []string) (form *format, title int) {
+	t := newTable()
+	for i, line := range lines {
+		line = trim(line)
+		for _, f := range logFormats {
+			t.clearRow()
+			if f.split(t, line) == nil && (f.isRequest == nil || f.isRequest(t)) {
+				return f, i
+			}
+		}
+	}
+	if i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(trim(line), "{") && gjson.Valid(line) }); i >= 0 {
+		return jsonFormat, i
+	}
+	return nil, 0
+}
+
+func unknownFormat(head string) error {
+	switch {
+	case indentedJSON.MatchString(head):
+		return errors.New("expected one JSON object on each line; convert an array with jq -c '.[]', or indented objects with jq -c")
+	case strings.Contains(head, "\x00"):
+		return errors.New("expected UTF-8, UTF-16 with a byte-order mark, or gzip, got binary data; decompress the file, or save it as CSV UTF-8")
+	case strings.Contains(head, "http.log.access"):
+		return errors.New("expected Caddy's log as JSON without a prefix; set format json in its log directive")
+	}
+	first, _, _ := strings.Cut(trim(head), "\n")
+	return fmt.Errorf("expected JSON Lines, an access log, the proxy's call records, or CSV with a time column, got %.120q; for CSV, name that column with --column time=COLUMN", trim(first))
+}
+
+// trim also drops the byte-order marks inside concatenated files.
+func trim(text string) string { return strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")) }

@@ -1,0 +1,93 @@
+// Package recording reads recorded requests from tables and logs, for a replay.
+//
+// A file is streamed through four steps. Its first lines decide its format (format.go). Each line is split into the named
+// columns of a table (csv.go, lines.go). Flags and the format's defaults map columns to the fields of a request (mapping.go,
+// field.go). The request is then packed into the Traffic (traffic.go). What is assumed or left out on the way goes into
+// the file's description (describe.go).
+package recording
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/admitd/admit/internal/input"
+)
+
+const (
+	maxFiles    = 1000
+	maxLine     = 1 << 20
+	maxSpanDays = 400
+	maxDuration = 24 * time.Hour
+)
+
+// limits bound the memory of a Traffic.
+type limits struct{ rows, sources, bytes int }
+
+// Options say how to read the files.
+type Options struct {
+	// Columns and Set are the values of --column and --set.
+	Columns, Set []string
+	Time         input.TimeFormat
+	// SkipBadRows moves bad rows from the error to the description.
+	SkipBadRows bool
+	// Pool, unless empty, leaves out the rows that name another.
+	Pool string
+	// Meters and Keys are those of the policies. A column with such a name needs no flag.
+	Meters, Keys []string
+	// Stdin is the file "-".
+	Stdin io.Reader
+	// Progress, unless nil, is called now and then with the number of requests so far.
+	Progress func(rows int)
+}
+
+// OptionError is a malformed --column or --set.
+type OptionError struct{ Flag, Value, Problem string }
+
+func (e *OptionError) Error() string { return fmt.Sprintf("%s %q: %s", e.Flag, e.Value, e.Problem) }
+
+// Read returns the requests of all files, and fails if there are none. An error has one problem on each line.
+func Read(ctx context.Context, files []string, o Options) (*Traffic, error) {
+	return read(ctx, files, o, limits{rows: 20_000_000, sources: 1_000_000, bytes: 1 << 30})
+}
+
+func read(ctx context.Context, files []string, o Options, most limits) (*Traffic, error) {
+	if len(files) > maxFiles {
+		return nil, fmt.Errorf("expected at most %d files, got %d; concatenate some", maxFiles, len(files))
+	}
+	flags, err := parseFlags(files, o)
+	if err != nil {
+		return nil, err
+	}
+	b := newBuilder(namesIn(flags, o.Meters, "costs", "actual_costs"), namesIn(flags, o.Keys, "keys"), most)
+	for i, arg := range files {
+		if slices.Contains(files[:i], arg) {
+			return nil, fmt.Errorf("%s is given twice, which would double its requests", displayName(arg))
+		}
+		r := &fileReader{Options: o, name: displayName(arg), flags: flagsFor(flags, arg), out: b, clock: newClock(o.Time)}
+		if err := r.read(ctx, arg); err != nil {
+			return nil, err
+		}
+	}
+	if b.Len() == 0 {
+		problems := []string{"found no requests to replay"}
+		for _, f := range b.Files {
+			for _, line := range f.Description {
+				problems = append(problems, f.Name+": "+line)
+			}
+		}
+		return nil, errors.New(strings.Join(problems, "\n"))
+	}
+	return b.finish(), nil
+}
+
+func displayName(arg string) string {
+	if arg == "-" {
+		return "stdin"
+	}
+	return arg
+}

@@ -1,0 +1,97 @@
+package recording
+
+import (
+	"strings"
+	"unicode"
+)
+
+// A table remembers this many names of this length. It still reads a wanted column beyond them.
+const maxColumns, maxColumnName = 10_000, 256
+
+// table holds the current row of a file by column. A log has no header, so any row can add a column.
+type table struct {
+	byName, byFolded map[string]*column
+	// seen are the file's columns in order, and present those of the current row.
+	seen, present []*column
+}
+
+type column struct {
+	name, value string
+	// wanted means that a field may come from it, and parent that one may come from a JSON object in it.
+	wanted, parent      bool
+	seen, present, used bool
+}
+
+func newTable() *table { return &table{byName: map[string]*column{}, byFolded: map[string]*column{}} }
+
+// fold gives "Duration (ms)" and "duration_ms" the same name.
+func fold(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) || strings.ContainsRune("_-()@\ufeff", r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, name)
+}
+
+func (t *table) column(name string) *column {
+	if c := t.byName[name]; c != nil {
+		return c
+	}
+	own := strings.Clone(name)
+	folded := fold(own)
+	c := t.byFolded[folded]
+	if c == nil {
+		c = &column{name: own}
+	}
+	if len(t.byName) < maxColumns && len(own) <= maxColumnName {
+		t.byName[own], t.byFolded[folded] = c, c
+	}
+	return c
+}
+
+func (t *table) want(name string) *column {
+	for i, r := range name {
+		if r == '.' {
+			t.column(name[:i]).parent = true
+		}
+	}
+	c := t.column(name)
+	c.wanted = true
+	return c
+}
+
+// put sets a cell of the current row. Logs write a missing value as "-".
+func (t *table) put(name, value string) {
+	c := t.column(name)
+	if !c.seen && (c.wanted || len(t.seen) < maxColumns && len(name) <= maxColumnName) {
+		c.seen, c.name = true, strings.Clone(name)
+		t.seen = append(t.seen, c)
+	}
+	c.present, c.value = true, strings.TrimSpace(value)
+	if c.value == "-" {
+		c.value = ""
+	}
+	t.present = append(t.present, c)
+}
+
+func (t *table) get(name string) string {
+	c := t.column(name)
+	c.used = true
+	return c.value
+}
+
+func (t *table) clearRow() {
+	for _, c := range t.present {
+		c.present, c.value = false, ""
+	}
+	t.present = t.present[:0]
+}
+
+// forgetAfter keeps only the first n columns in seen.
+func (t *table) forgetAfter(n int) {
+	for _, c := range t.seen[n:] {
+		c.seen = false
+	}
+	t.seen = t.seen[:n]
+}
