@@ -137,9 +137,14 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 
 // book books a grant and starts its work.
 func (r *run) book(g *grant) {
-	s := g.job.source
+	s, u := g.job.source, g.job.usage()
+	if u.rateOnly && !u.corrected() { // it has no permit
+		g.job.dequeue()
+		r.admitted(g.job, g.shadow)
+		return
+	}
 	l, w := s.lane.ledger, s.want
-	reply := s.attempt()
+	reply := g.job.attempt()
 	g.amount = l.amount(s.stream, reply.takes)
 	if !g.shadow {
 		if w.in != nil {
@@ -154,7 +159,8 @@ func (r *run) book(g *grant) {
 	g.job.dequeue()
 	g.job.holdLock(1)
 	s.take(1, g.shadow)
-	l.charge(s.stream, g.shadow)
+	l.charge(u, g.shadow)
+	l.countHeld(u, 1)
 	w.tenant.settle()
 	r.start(g, reply)
 }
@@ -182,7 +188,7 @@ func (r *run) conclude(c *call, result admission.Result) {
 	switch res := result.(type) {
 	case *admission.AcquireResult:
 		if res.Err != nil {
-			r.fail(c.job.source.stream, res.Err)
+			r.reject(c.job, res.Err)
 			return
 		}
 		r.answered(c.job, &res.Decision)

@@ -29,7 +29,10 @@ func (r *run) addSources(s *Stream) {
 // addSource makes the source for a tenant's work in a stream.
 func (l *ledger) addSource(s *Stream, id string) *source {
 	t, ln := l.tenant(id), l.laneOf(id, s.Category)
-	src := &source{stream: s, lane: ln, want: t.want(ln), load: ln.load(s), sheds: map[admission.Reason]int64{}, remaining: map[string]int64{}}
+	src := &source{stream: s, lane: ln, want: t.want(ln), load: ln.load(s)}
+	if s.ReportLimits {
+		src.remaining = map[string]int64{}
+	}
 	src.queue = src.want.queue(src.load.track)
 	src.queue.sources, src.load.sources, t.sources = append(src.queue.sources, src), append(src.load.sources, src), append(t.sources, src)
 	src.noteStep(l.amount(s, 0))
@@ -132,15 +135,21 @@ func (r *run) arrive(sources ...*source) {
 }
 
 func (r *run) newJob(src *source) *job {
-	r.counts.jobs++
-	src.jobs++
-	j := &job{source: src, since: r.now, key: fmt.Sprint(src.stream.Name, ".", src.want.tenant.id, ".", src.jobs), turn: src.jobs - 1}
+	j := &job{source: src, since: r.now, key: fmt.Sprint(src.stream.Name, ".", src.want.tenant.id, ".", src.jobs+1), turn: src.jobs}
 	if src.stream.RandomKeys {
 		j.turn = newRand(r.w.Seed, j.key).Int64N(1 << 62)
 	}
 	j.keys = src.stream.keysOf(j.turn)
 	j.joinLock(src.stream.locks.at(j.turn))
+	r.arrived(j)
 	return j
+}
+
+// arrived counts a new job.
+func (r *run) arrived(j *job) {
+	r.counts.jobs++
+	j.source.jobs++
+	j.source.lane.ledger.impact.arrived(j)
 }
 
 // entryCost leaves out the default cost: a lane with batches takes no other.
@@ -165,7 +174,7 @@ func (r *run) scheduled(op *admission.Schedule, res *admission.ScheduleResult) {
 			return
 		}
 		if row.Status != admission.Scheduled {
-			j.source.sheds[row.Reason]++
+			j.countShed(row.Reason, nil)
 			j.giveUp()
 			continue
 		}

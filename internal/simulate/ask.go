@@ -55,14 +55,17 @@ func (f *fleet) ask(j *job) {
 	}
 	op := j.acquire()
 	op.TTL, op.MaxWait, op.WorkerID, op.Nonce = f.workers.TTL, f.workers.MaxWait, j.worker.name, f.run.nextNonce()
+	if u := j.usage(); u.rateOnly {
+		op.RateOnly, op.Settle = true, u.corrected()
+	}
 	f.run.apply(call{job: j, op: op})
 }
 
 // acquire returns the job's request, without what its worker adds.
 func (j *job) acquire() *admission.Acquire {
-	s := j.source.stream
+	s, u := j.source.stream, j.usage()
 	return &admission.Acquire{
-		Pool: s.Pool, Tenant: j.source.want.tenant.id, Category: s.Category, Cost: s.Cost, Costs: s.Costs, Keys: j.keys,
+		Pool: s.Pool, Tenant: j.source.want.tenant.id, Category: s.Category, Cost: u.cost, Costs: u.costs, Keys: j.keys,
 		LockKey: j.lockKey(), MaxHold: s.MaxHold, Backlog: admission.Absent,
 	}
 }
@@ -76,7 +79,7 @@ func (r *run) answered(j *job, d *admission.Decision) {
 		}
 		return
 	}
-	s.sheds[d.Shed.Reason]++
+	j.countShed(d.Shed.Reason, d.Shed.Blocking)
 	wait := max(d.Shed.RetryAfter, d.Shed.PollAfter)
 	if wait == admission.Absent || s.fleet.workers.Drop {
 		s.fleet.freed(j)

@@ -61,9 +61,10 @@ type reply struct {
 	down bool
 }
 
-// attempt returns the reply to the source's next job.
-func (s *source) attempt() reply {
-	r, work := s.lane.ledger.run, s.drawWork()
+// attempt returns the reply to the job's next call.
+func (j *job) attempt() reply {
+	s := j.source
+	r, work := s.lane.ledger.run, j.drawWork()
 	switch b := r.backends[s.stream.Backend]; {
 	case s.stream.Outage.at(r.now):
 		return reply{takes: s.stream.Outage.FailsAfter, down: true}

@@ -20,6 +20,13 @@
 // for levels of buckets and for lanes that yield; it is not asked whether it was
 // fair.
 //
+// # Replays
+//
+// A Replay adds recorded requests to a workload (replay.go, playback.go). The counts of
+// eligible work above assume one cost for each stream, so a replay does without them, and
+// without the expectations that need them. It reports whom the policy hits instead
+// (impact.go, demand.go, compare.go).
+//
 // # Randomness
 //
 // The same policy, workload and seed give the same report. Each stream has

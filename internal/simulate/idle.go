@@ -31,6 +31,9 @@ func (i *idleTime) pass(from, to admission.Instant) {
 // measure sees what is idle from now on: lane by lane it plans whom the free slots
 // would serve.
 func (l *ledger) measure() {
+	if !l.run.audited() {
+		return
+	}
 	l.idle.now, l.idle.unaskedNow = 0, 0
 	for _, ln := range l.lanes {
 		ln.planned = 0

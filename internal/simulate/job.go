@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/recording"
 )
 
 // source is the work of one tenant in one stream, and how it fared.
@@ -21,6 +22,8 @@ type source struct {
 	queued linked.List
 
 	jobs, grants, done, lost int64
+	// settled is what its grants really cost.
+	settled float64
 	// started are the jobs that were granted at least once.
 	started int64
 	// active are its permits, slotSeconds for how long it had held slots at countedAt.
@@ -40,6 +43,9 @@ type job struct {
 	source *source
 	key    string
 	keys   admission.Keys
+	// recorded is nil unless it is a request of a replay.
+	recorded *recording.Request
+	refused  bool
 	// turn selects its keys, lock and route.
 	turn int64
 	// lock is nil without a lock key, and inLock is its place there.
@@ -105,12 +111,24 @@ func (r *run) start(g *grant, reply reply) {
 func (r *run) granted(j *job) {
 	s := j.source
 	s.grants++
+	s.settled += float64(j.usage().settledCost())
+	s.lane.ledger.impact.granted(j)
 	s.waits = append(s.waits, r.now.Sub(j.since))
 	if !j.started {
 		j.started = true
 		s.started++
 	}
 	r.noteLimits(j)
+}
+
+// countShed counts a refusal of the job.
+func (j *job) countShed(why admission.Reason, blocking []admission.Limit) {
+	s := j.source
+	if s.sheds == nil {
+		s.sheds = map[admission.Reason]int64{}
+	}
+	s.sheds[why]++
+	s.lane.ledger.impact.shed(j, why, blocking)
 }
 
 // held says whether somebody still has the permit in hand.
@@ -137,7 +155,7 @@ func (r *run) finish(h *hold, reply reply) {
 	if !h.held() || h.expiring {
 		return
 	}
-	s := h.job.source
+	s, u := h.job.source, h.job.usage()
 	fate, crash := s.work.Float64(), s.work.Float64()
 	if crash < h.worker.fleet.workers.CrashRate {
 		h.worker.vanish()
@@ -145,7 +163,7 @@ func (r *run) finish(h *hold, reply reply) {
 	}
 	op := &admission.Release{
 		Token: h.token, Outcome: admission.OutcomeDone, RetryAfter: admission.Absent,
-		ActualCost: s.stream.ActualCost, ActualCosts: s.stream.ActualCosts, Observed: s.stream.Observed, Overloaded: reply.late,
+		ActualCost: u.actualCost, ActualCosts: u.actualCosts, Observed: s.stream.Observed, Overloaded: reply.late,
 	}
 	if s.stream.Backend != "" { // whether it is throttled was drawn at its start
 		fate = s.stream.ThrottleRate + fate*(1-s.stream.ThrottleRate)
@@ -166,7 +184,7 @@ func (r *run) finish(h *hold, reply reply) {
 // what was asked for directly is asked for again after a throttle only.
 func (r *run) returned(j *job, op *admission.Release, res *admission.ReleaseResult) {
 	if res.Err != nil {
-		r.fail(j.source.stream, res.Err)
+		r.reject(j, res.Err)
 		return
 	}
 	j.source.lane.ledger.correct(j.hold, op)
@@ -215,6 +233,10 @@ func (j *job) over() {
 	j.ended = true
 	j.leaveLock()
 	l.run.counts.over++
+	l.impact.ended(j)
+	if j.recorded != nil {
+		l.run.playback.unfinished--
+	}
 	delete(l.jobs, j.key)
 }
 

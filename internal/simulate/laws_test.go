@@ -270,9 +270,9 @@ func TestBucketBound(t *testing.T) {
 			{Name: "b", Scope: admission.ScopePool, Capacity: 10, Refill: 1, Period: time.Second},
 		}}}}})
 		r.now = admission.Instant(time.Hour)
-		r.ledgers[0].charge(&Stream{Cost: 10, ActualCost: admission.Absent}, false)
+		r.ledgers[0].charge(jobUsage{cost: 10, actualCost: admission.Absent}, false)
 		r.now = r.now.Add(after)
-		r.ledgers[0].charge(&Stream{Cost: 1, ActualCost: admission.Absent}, false)
+		r.ledgers[0].charge(jobUsage{cost: 1, actualCost: admission.Absent}, false)
 		v := bucketBound(r)
 		if got := v.breach != ""; got != breach || v.cases != 2 {
 			t.Errorf("a token %s later: breach %q, held %q, %d cases", after, v.breach, v.held, v.cases)

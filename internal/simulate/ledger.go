@@ -45,6 +45,10 @@ type ledger struct {
 	taken []int64
 	spans spans
 	peaks map[admission.Reason]int64
+	// impact is nil unless the report needs it.
+	impact *impactMeter
+	// overrides are those of the policy, and a replay's runtime overrides.
+	overrides map[string]*admission.TenantPolicy
 }
 
 // lane is a lane of a ledger.
@@ -82,6 +86,9 @@ type tenant struct {
 	locks         map[string]*lock
 	// listed means that it is among ledger.held.
 	listed bool
+	// The impactMeter keeps these.
+	peak     Peak
+	refusals []Refusals
 }
 
 // want is what a tenant wants in a lane.
@@ -116,6 +123,13 @@ func newLedger(r *run, p *admission.PoolPolicy) *ledger {
 		l.lanes = append(l.lanes, ln)
 		l.byName[name] = ln
 	}
+	l.overrides = map[string]*admission.TenantPolicy{}
+	for i := range p.Overrides {
+		l.overrides[p.Overrides[i].ID] = &p.Overrides[i]
+	}
+	if r.w.Charts || r.w.replay != nil {
+		l.impact = newImpactMeter(l)
+	}
 	return l
 }
 
@@ -140,8 +154,8 @@ func (l *ledger) tenant(id string) *tenant {
 // settings returns what the policy, and the plan of its stream, give a tenant.
 func (l *ledger) settings(id string) admission.TenantPolicy {
 	var own admission.TenantPolicy
-	if i := slices.IndexFunc(l.policy.Overrides, func(o admission.TenantPolicy) bool { return o.ID == id }); i >= 0 {
-		own = l.policy.Overrides[i]
+	if o := l.overrides[id]; o != nil {
+		own = *o
 	}
 	own.Plan = cmp.Or(l.run.w.plans[poolTenant{l.policy.Name, id}], own.Plan)
 	return l.policy.Settings(own)

@@ -3,8 +3,12 @@ package simulate
 import "time"
 
 // drawWork returns for how long an attempt runs. Its worker stops it at the stream's or the pool's max_hold.
-func (s *source) drawWork() time.Duration {
+func (j *job) drawWork() time.Duration {
+	s := j.source
 	work := s.stream.Work.draw(s.work)
+	if j.recorded != nil {
+		work = max(j.recorded.Duration, 0)
+	}
 	for _, most := range []time.Duration{s.stream.MaxHold, s.lane.ledger.policy.MaxHold} {
 		if most > 0 {
 			work = min(work, most)

@@ -22,19 +22,24 @@ const (
 // parser reads a workload for a policy.
 type parser struct {
 	policy.Reader
-	w *Workload
+	w          *Workload
+	skipExpect bool
 }
 
 // Parse reads a workload file; name is what errors call it, and p the policy that
 // it is for. The error is a *policy.FileError with all that is wrong.
 func Parse(name string, data []byte, p admission.Policy) (*Workload, error) {
-	root, err := policy.ParseYAML(name, data)
+	r := &parser{w: &Workload{Name: name, Start: epoch, policy: p, plans: map[poolTenant]string{}}}
+	return r.parse(data)
+}
+
+func (r *parser) parse(data []byte) (*Workload, error) {
+	root, err := policy.ParseYAML(r.w.Name, data)
 	if err != nil {
 		return nil, err
 	}
-	r := &parser{w: &Workload{Name: name, Start: epoch, policy: p, plans: map[poolTenant]string{}}}
 	r.workload(root)
-	if err := policy.NewFileError(name, r.Problems); err != nil {
+	if err := policy.NewFileError(r.w.Name, r.Problems); err != nil {
 		return nil, err
 	}
 	return r.w, nil
@@ -47,7 +52,7 @@ func (r *parser) workload(root *yaml.Node) {
 		parts[p.Key.Value] = p.Value
 	}
 	for _, needed := range []string{"duration", "streams", "workers"} {
-		if parts[needed] == nil && root.Kind == yaml.MappingNode {
+		if parts[needed] == nil && root.Kind == yaml.MappingNode && r.w.replay == nil {
 			r.Fail(root, "expected %s", needed)
 		}
 	}
@@ -60,6 +65,9 @@ func (r *parser) workload(root *yaml.Node) {
 	if node := parts["start"]; node != nil {
 		r.w.Start = r.Time(node)
 	}
+	if r.w.replay != nil {
+		r.coverRecording(parts["start"], parts["duration"])
+	}
 	if node := parts["seed"]; node != nil {
 		r.w.Seed = uint64(r.Number(node, 0, 1<<53))
 	}
@@ -69,7 +77,23 @@ func (r *parser) workload(root *yaml.Node) {
 	if len(r.Problems) == 0 {
 		r.match()
 	}
-	r.list(parts["expect"], "a list of expectations", r.expectation)
+	if !r.skipExpect {
+		r.list(parts["expect"], "a list of expectations", r.expectation)
+	}
+}
+
+// coverRecording checks that the workload's time includes all recorded requests. Either node may be nil.
+func (r *parser) coverRecording(start, duration *yaml.Node) {
+	rp := r.w.replay
+	lead, least := rp.start().Sub(r.w.Start), rp.untilEnd(r.w.Start)
+	switch {
+	case lead < 0 || lead > maxSpan:
+		r.Fail(start, "expected a start within a day before the first recorded request, at %s; or leave it out", rp.Traffic.Start.Format(time.RFC3339Nano))
+	case duration != nil && r.w.Duration < least-1:
+		r.Fail(duration, "expected at least the recording's %s; or leave it out, and end a stream with until", least-1)
+	}
+	r.w.Duration = max(r.w.Duration, least)
+	r.w.Drain = max(r.w.Drain, rp.MaxWait) // or a policy that makes somebody wait would give invented jobs more time
 }
 
 // list reads each item of a list that may be absent.
@@ -104,6 +128,9 @@ func (r *parser) match() {
 		if s.by == nil && !polled {
 			r.Fail(s.node, "expected workers for stream %s: add a group that polls pool %s or lists the stream", s.Name, s.Pool)
 		}
+		if r.w.replay != nil && s.Arrivals.from >= r.w.Duration {
+			r.Fail(s.node, "stream %s starts after the replay ends, at %s; start it earlier, or set a longer duration", s.Name, shortSpan(r.w.Duration))
+		}
 		r.checkFields(s)
 	}
 	if jobs > maxJobs {
@@ -122,6 +149,9 @@ func (r *parser) pool(node *yaml.Node) string {
 
 // onlyPool is the pool where none is named, or empty.
 func (r *parser) onlyPool(node *yaml.Node) string {
+	if r.w.replay != nil {
+		return r.w.replay.Pool
+	}
 	if names := r.poolNames(); len(names) == 1 {
 		return names[0]
 	}

@@ -33,12 +33,18 @@ func (r *parser) expectation(node *yaml.Node) {
 		} else {
 			r.bounds(p.Key, p.Value, &e)
 		}
+		if r.w.replay != nil && slices.Contains(simulationOnly, e.name) {
+			r.Fail(p.Key, "a replay cannot check %s; remove it, or use admitctl simulate", e.name)
+		}
 		if e.name == "fair_bound" {
 			r.pairable(p.Key)
 		}
 		r.w.expect = append(r.w.expect, e)
 	}
 }
+
+// simulationOnly are the expectations that need each stream's requests to be alike.
+var simulationOnly = []string{"fair_bound", "entitled_first", "reclaim_bound", "jain", "idle_slot_time", "unasked_slot_time", "hindered_by"}
 
 var boundKeys = []string{"at_least", "at_most", "between"}
 
@@ -136,6 +142,7 @@ func (r *parser) selects(p policy.Pair, e *expectation) string {
 			}
 		}
 	}
+	known = append(known, r.w.replay.names(p.Key.Value)...)
 	if !slices.Contains(known, name) {
 		r.Fail(p.Value, "%s", unknown(p.Key.Value, name, known[:min(len(known), 30)]))
 	}

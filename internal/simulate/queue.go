@@ -57,6 +57,9 @@ func (j *job) dequeue() {
 
 // settle puts the tenant's work where it contends now.
 func (t *tenant) settle() {
+	if !t.ledger.run.audited() {
+		return
+	}
 	timed := false
 	for _, w := range t.wants {
 		if w == nil {

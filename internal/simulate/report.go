@@ -23,6 +23,9 @@ type Report struct {
 	Pools    []PoolReport    `json:"pools" yaml:"pools"`
 	Checks   []Check         `json:"checks" yaml:"checks"`
 	Backends []BackendReport `json:"backends,omitempty" yaml:"backends,omitempty"`
+	Replay   *ReplayReport   `json:"replay,omitempty" yaml:"replay,omitempty"`
+
+	outcomes map[poolTenant]outcome
 }
 
 // BackendReport is the part of a backend's capacity that was used, and the part of its calls that were refused or late.
@@ -36,8 +39,8 @@ type BackendReport struct {
 type PoolReport struct {
 	Pool            string   `json:"pool" yaml:"pool"`
 	Grants          int64    `json:"grants" yaml:"grants"`
-	IdleSlotTime    string   `json:"idle_slot_time" yaml:"idle_slot_time"`
-	UnaskedSlotTime string   `json:"unasked_slot_time" yaml:"unasked_slot_time"`
+	IdleSlotTime    string   `json:"idle_slot_time,omitempty" yaml:"idle_slot_time,omitempty"`
+	UnaskedSlotTime string   `json:"unasked_slot_time,omitempty" yaml:"unasked_slot_time,omitempty"`
 	Jain            *float64 `json:"jain,omitempty" yaml:"jain,omitempty"`
 	// SlotUse is the fraction of max_active that was held; absent without a max_active.
 	SlotUse *float64       `json:"slot_use,omitempty" yaml:"slot_use,omitempty"`
@@ -48,6 +51,13 @@ type PoolReport struct {
 	Tenants []TenantReport `json:"tenants" yaml:"tenants"`
 	// Others sums the tenants that are not listed.
 	Others *TenantReport `json:"others,omitempty" yaml:"others,omitempty"`
+
+	// The rest is set in a replay, and with Workload.Charts.
+	Total          *Impact       `json:"total,omitempty" yaml:"total,omitempty"`
+	TenantCount    int           `json:"tenant_count,omitempty" yaml:"tenant_count,omitempty"`
+	TenantsRefused int           `json:"tenants_refused,omitempty" yaml:"tenants_refused,omitempty"`
+	Shared         []SharedLimit `json:"shared_limits,omitempty" yaml:"shared_limits,omitempty"`
+	Charts         *Charts       `json:"-" yaml:"-"`
 }
 
 // LaneReport is one lane's part.
@@ -98,6 +108,7 @@ type TenantReport struct {
 	WaitP99 string   `json:"wait_p99" yaml:"wait_p99"`
 	Left    int64    `json:"left" yaml:"left"`
 	Sheds   []Count  `json:"sheds" yaml:"sheds"`
+	*Impact `yaml:",inline"`
 }
 
 // Breaches returns the checks that do not hold.
@@ -116,7 +127,12 @@ func (r *run) report(top int) *Report {
 		out.Dead += s.dead
 	}
 	for _, l := range r.ledgers {
-		out.Pools = append(out.Pools, r.pool(l, top))
+		if r.playback == nil || len(l.list) > 0 {
+			out.Pools = append(out.Pools, r.pool(l, top))
+		}
+	}
+	if r.playback != nil {
+		out.Replay, out.outcomes = r.playback.report(), r.outcomes()
 	}
 	for _, b := range r.w.Backends {
 		load := r.backendLoad(selector{backend: b.Name, period: r.w.whole()})
@@ -132,9 +148,14 @@ func (r *run) pool(l *ledger, top int) PoolReport {
 	of := selector{pool: l.name}
 	p := PoolReport{
 		Pool: l.name, Grants: int64(checks["grants"].measure(r, of)),
-		IdleSlotTime:    unitDuration.write(checks["idle_slot_time"].measure(r, of)),
-		UnaskedSlotTime: unitDuration.write(checks["unasked_slot_time"].measure(r, of)),
-		Jain:            rounded(jain(r, of)), Held: counted(l.peaks), SlotUse: rounded(slotUse(r, of)),
+		Jain: rounded(jain(r, of)), Held: counted(l.peaks), SlotUse: rounded(slotUse(r, of)),
+	}
+	if r.audited() {
+		p.IdleSlotTime = unitDuration.write(checks["idle_slot_time"].measure(r, of))
+		p.UnaskedSlotTime = unitDuration.write(checks["unasked_slot_time"].measure(r, of))
+	}
+	if l.impact != nil {
+		l.impact.addTo(&p)
 	}
 	for _, ln := range l.lanes {
 		p.Lanes = append(p.Lanes, r.lane(ln))
@@ -160,8 +181,8 @@ func (r *run) lane(ln *lane) LaneReport {
 	}
 }
 
-// tenantRows returns a row for each of the tenants with the most grants, and one
-// for all others.
+// tenantRows returns a row for each of the tenants with the most grants, or in a replay
+// those hit hardest, and one for all others.
 func (r *run) tenantRows(l *ledger, grants int64, top int) ([]TenantReport, *TenantReport) {
 	byTenant := map[*tenant][]*source{}
 	var tenants []*tenant
@@ -179,7 +200,11 @@ func (r *run) tenantRows(l *ledger, grants int64, top int) ([]TenantReport, *Ten
 		all.slotSeconds += s.slotTime()
 		byTenant[t] = append(byTenant[t], s)
 	}
-	slices.SortStableFunc(tenants, func(a, b *tenant) int { return cmp.Compare(granted(byTenant[b]), granted(byTenant[a])) })
+	if r.playback != nil {
+		l.sortHardestHit(tenants)
+	} else {
+		slices.SortStableFunc(tenants, func(a, b *tenant) int { return cmp.Compare(granted(byTenant[b]), granted(byTenant[a])) })
+	}
 	rows := []TenantReport{}
 	var rest []*tenant
 	for i, t := range tenants {
@@ -241,6 +266,9 @@ func tenantRow(tenants []*tenant, sources map[*tenant][]*source, all poolTotals)
 	row.Served = rounded(got / due)
 	row.WaitP50, row.WaitP99 = shortSpan(waits.quantile(0.5)), shortSpan(waits.quantile(0.99))
 	row.Sheds = counted(sheds)
+	if tenants[0].ledger.impact != nil {
+		row.Impact = impactOf(tenants)
+	}
 	return row
 }
 

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -21,6 +22,10 @@ type run struct {
 	fleets   []*fleet
 	groups   []*pollGroup
 	backends map[string]*backend
+	// playback is nil in a simulation.
+	playback *playback
+	// ctx can interrupt the run.
+	ctx context.Context
 	// asks are the Acquires in line, by their place in the log.
 	asks map[admission.WaiterKey]*job
 
@@ -47,8 +52,12 @@ var epoch = admission.Wall(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano(
 
 // Run replays the workload and lists the top tenants of each pool. Its error says
 // what the core could not decide.
-func (w *Workload) Run(top int) (*Report, error) {
+func (w *Workload) Run(top int) (*Report, error) { return w.RunContext(context.Background(), top) }
+
+// RunContext is Run until ctx ends.
+func (w *Workload) RunContext(ctx context.Context, top int) (*Report, error) {
 	r := newRun(w)
+	r.ctx = ctx
 	if err := r.play(); err != nil {
 		return nil, err
 	}
@@ -60,6 +69,9 @@ func (r *run) play() error {
 	op := admission.ApplyPolicy{Policy: r.w.policy, ExpectedRevision: admission.AnyRevision}
 	if err := r.log(op)[0].(*admission.PolicyResult).Err; err != nil {
 		return err
+	}
+	if r.playback != nil {
+		r.err = r.playback.begin()
 	}
 	r.putOnPlans()
 	r.state.Ticked(r.now)
@@ -76,13 +88,32 @@ func (r *run) fail(s *Stream, why *admission.Error) {
 	}
 }
 
+// reject is fail for one job. In a recording, a tenant that the pool does not admit is only a refusal.
+func (r *run) reject(j *job, why *admission.Error) {
+	if j.recorded != nil && why.Reason == admission.UnknownTenant {
+		j.countShed(admission.Blocked, []admission.Limit{{Name: "tenants.unknown"}})
+		j.giveUp()
+		return
+	}
+	if j.recorded != nil && r.err == nil {
+		r.err = fmt.Errorf("%s:%d: %w", j.source.stream.Name, j.recorded.Line, why)
+	}
+	r.fail(j.source.stream, why)
+}
+
+// audited reports whether the run counts eligible work, for fairness and idle slots.
+func (r *run) audited() bool { return r.w.replay == nil }
+
 func newRun(w *Workload) *run {
-	r := &run{w: w, state: simleader.New(w.Start), asks: map[admission.WaiterKey]*job{}, backends: map[string]*backend{}}
+	r := &run{ctx: context.Background(), w: w, state: simleader.New(w.Start), asks: map[admission.WaiterKey]*job{}, backends: map[string]*backend{}}
 	for _, b := range w.Backends {
 		r.backends[b.Name] = newBackend(w, b)
 	}
 	for i := range w.policy.Pools {
 		r.ledgers = append(r.ledgers, newLedger(r, &w.policy.Pools[i]))
+	}
+	if w.replay != nil {
+		r.playback = newPlayback(r, w.replay)
 	}
 	for _, g := range w.Workers {
 		r.fleets = append(r.fleets, newFleet(r, g))
@@ -119,14 +150,15 @@ func (r *run) proceed() {
 		if at == never {
 			at = last
 		}
+		if r.playback != nil && r.playback.unfinished > 0 {
+			last = max(last, at)
+		}
 		if at >= end && r.counts.over == r.counts.jobs {
 			r.pass(max(r.now, end))
 			return
 		}
 		r.pass(min(at, last))
-		if r.turns++; r.w.Watch != nil && r.turns%watchEvery == 0 {
-			r.w.Watch(min(time.Duration(r.now), r.w.Duration))
-		}
+		r.noteProgress()
 		if at > last {
 			return
 		}
@@ -140,6 +172,17 @@ func (r *run) proceed() {
 		default:
 			return
 		}
+	}
+}
+
+func (r *run) noteProgress() {
+	r.turns++
+	if r.turns%watchEvery != 0 {
+		return
+	}
+	r.err = r.ctx.Err()
+	if r.w.Watch != nil {
+		r.w.Watch(min(time.Duration(r.now), r.w.Duration))
 	}
 }
 

@@ -81,7 +81,7 @@ func (f *fleet) passOn(j *job) {
 		case err != nil:
 			f.run.fail(s.stream, err)
 		case d.Shed != nil:
-			s.sheds[d.Shed.Reason]++
+			j.countShed(d.Shed.Reason, d.Shed.Blocking)
 			j.giveUp()
 		case d.WouldShed != nil:
 			f.run.admitted(j, true)
@@ -167,6 +167,6 @@ func (s *sidecar) vanish() {
 // admitted books a job that was let through at once.
 func (r *run) admitted(j *job, shadow bool) {
 	r.granted(j)
-	j.source.lane.ledger.charge(j.source.stream, shadow)
+	j.source.lane.ledger.charge(j.usage(), shadow)
 	j.end()
 }

@@ -11,13 +11,10 @@ import (
 // WriteText writes the report as tables.
 func (r *Report) WriteText(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "%s of virtual time: %d jobs, %d done, %d given up, %d permits lost; %d log entries, %d of them ticks\n",
-		r.Span, r.Jobs, r.Done, r.Dead, r.Lost, r.Applies, r.Ticks)
-	for _, b := range r.Backends {
-		fmt.Fprintf(t, "backend %s: use %.4f, calls refused or late %.4f\n", b.Backend, b.Use, b.Overloads)
-	}
-	for i := range r.Pools {
-		r.Pools[i].write(t)
+	if r.Replay != nil {
+		r.writeReplay(t)
+	} else {
+		r.writeSimulation(t)
 	}
 	if len(r.Checks) > 0 {
 		fmt.Fprintln(t)
@@ -30,6 +27,17 @@ func (r *Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(t, "%s\t%s\n", verdict, c)
 	}
 	return t.Flush()
+}
+
+func (r *Report) writeSimulation(w io.Writer) {
+	fmt.Fprintf(w, "%s of virtual time: %d jobs, %d done, %d given up, %d permits lost; %d log entries, %d of them ticks\n",
+		r.Span, r.Jobs, r.Done, r.Dead, r.Lost, r.Applies, r.Ticks)
+	for _, b := range r.Backends {
+		fmt.Fprintf(w, "backend %s: use %.4f, calls refused or late %.4f\n", b.Backend, b.Use, b.Overloads)
+	}
+	for i := range r.Pools {
+		r.Pools[i].write(w)
+	}
 }
 
 func (p *PoolReport) write(w io.Writer) {

@@ -51,6 +51,10 @@ type poolBucket struct {
 	overspend int64
 	// scarceUntil is until when tokens may be set aside in it, after it was last low.
 	scarceUntil admission.Instant
+	// held are the tokens of a concurrent bucket that permits have, and heldSeconds their integral up to countedAt.
+	held        int64
+	heldSeconds float64
+	countedAt   admission.Instant
 }
 
 // longestLease is how long tokens can stay set aside for a poll that lacked them.
@@ -62,16 +66,16 @@ func (ln *lane) load(s *Stream) *load {
 	if i := slices.IndexFunc(l.loads, func(d *load) bool { return d.stream == s && d.track.lane == ln }); i >= 0 {
 		return l.loads[i]
 	}
-	d, own := &load{stream: s}, &track{lane: ln}
+	d, own, u := &load{stream: s}, &track{lane: ln}, s.usage(s.keysOf(0))
 	for i := range l.policy.Buckets {
 		b := &l.policy.Buckets[i]
-		estimate, settled := s.charge(b)
+		estimate, settled := u.charge(b)
 		d.charges = append(d.charges, estimate)
 		l.buckets[i].overspend = max(l.buckets[i].overspend, settled-estimate)
 		if b.Categories.Has(s.Category) {
 			own.category = s.Category
 		}
-		if n, given := s.Costs.Get(b.Meter); given && n == 0 && !b.PerPermit && appliesTo(b, s) {
+		if n, given := s.Costs.Get(b.Meter); given && n == 0 && !b.PerPermit && u.appliesTo(b) {
 			own.free.add(i)
 		}
 		if estimate > 0 && b.Scope == admission.ScopePool {
@@ -103,6 +107,9 @@ func (l *ledger) observe(h *admission.PoolHealth) {
 	}
 	for _, held := range h.Held {
 		l.peaks[held.Reason] = max(l.peaks[held.Reason], held.Tenants)
+	}
+	if !l.run.audited() {
+		return
 	}
 	for _, d := range l.loads {
 		if stuck := d.refused(); stuck != d.stuck {

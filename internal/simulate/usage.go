@@ -9,19 +9,42 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// charge returns what a job of the stream takes of a bucket at its grant, and in the end.
-func (s *Stream) charge(b *admission.BucketPolicy) (estimate, settled int64) {
-	if _, keyed := s.keys[b.Key]; b.Key != "" && !keyed || !appliesTo(b, s) || b.Concurrent && s.rateOnly() {
+// jobUsage is what a job asks of buckets, and what it reports in the end.
+type jobUsage struct {
+	category string
+	keys     admission.Keys
+	// actualCost may be Absent.
+	cost, actualCost   int64
+	costs, actualCosts admission.Amounts
+	// rateOnly means that it takes no slot.
+	rateOnly bool
+}
+
+func (s *Stream) usage(keys admission.Keys) jobUsage {
+	return jobUsage{s.Category, keys, s.Cost, s.ActualCost, s.Costs, s.ActualCosts, s.by != nil && s.by.kind == workSidecar}
+}
+
+func (j *job) usage() jobUsage {
+	s, q := j.source.stream, j.recorded
+	if q == nil {
+		return s.usage(j.keys)
+	}
+	return jobUsage{s.Category, j.keys, q.Cost, q.ActualCost, q.Costs, q.ActualCosts, q.Duration == admission.Absent}
+}
+
+// charge returns what the job takes of a bucket at its grant, and in the end.
+func (u jobUsage) charge(b *admission.BucketPolicy) (estimate, settled int64) {
+	if _, keyed := u.keys.Get(b.Key); b.Key != "" && !keyed || !u.appliesTo(b) || b.Concurrent && u.rateOnly {
 		return 0, 0
 	}
 	if b.PerPermit {
 		return 1, 1
 	}
-	estimate, settled = s.Cost, s.settledCost()
-	if n, ok := s.Costs.Get(b.Meter); ok {
+	estimate, settled = u.cost, u.settledCost()
+	if n, ok := u.costs.Get(b.Meter); ok {
 		estimate, settled = n, n
 	}
-	if n, ok := s.ActualCosts.Get(b.Meter); ok {
+	if n, ok := u.actualCosts.Get(b.Meter); ok {
 		settled = n
 	}
 	if b.Concurrent {
@@ -30,20 +53,20 @@ func (s *Stream) charge(b *admission.BucketPolicy) (estimate, settled int64) {
 	return estimate, settled
 }
 
-// rateOnly reports whether the stream's jobs take no slot.
-func (s *Stream) rateOnly() bool { return s.by != nil && s.by.kind == workSidecar }
-
-// appliesTo reports whether a bucket applies to the stream's category.
-func appliesTo(b *admission.BucketPolicy, s *Stream) bool {
-	return b.Categories == "" || b.Categories.Has(s.Category)
+// appliesTo reports whether a bucket applies to the job's category.
+func (u jobUsage) appliesTo(b *admission.BucketPolicy) bool {
+	return b.Categories == "" || b.Categories.Has(u.category)
 }
 
-// settledCost is what a job of the stream really costs.
-func (s *Stream) settledCost() int64 {
-	if s.ActualCost == admission.Absent {
-		return s.Cost
+// corrected reports whether the job's release reports a cost.
+func (u jobUsage) corrected() bool { return u.actualCost != admission.Absent || u.actualCosts != "" }
+
+// settledCost is what the job really costs.
+func (u jobUsage) settledCost() int64 {
+	if u.actualCost == admission.Absent {
+		return u.cost
 	}
-	return s.ActualCost
+	return u.actualCost
 }
 
 // keysOf returns the keys of the job with that turn, from 0.
@@ -69,12 +92,12 @@ func (v keyValues) at(n int64) string {
 	return ""
 }
 
-// charge counts the tokens that a grant to the stream takes. Those of a shadow grant count as used,
+// charge counts the tokens that a grant takes. Those of a shadow grant count as used,
 // but no bucket gave them.
-func (l *ledger) charge(s *Stream, shadow bool) {
+func (l *ledger) charge(u jobUsage, shadow bool) {
 	for i := range l.policy.Buckets {
 		if b := &l.policy.Buckets[i]; b.Scope == admission.ScopePool {
-			estimate, settled := s.charge(b)
+			estimate, settled := u.charge(b)
 			if l.taken[i] += estimate; estimate > 0 && !shadow {
 				l.spend(i, min(estimate, settled)) // a refund acts as of the grant
 			}
@@ -85,7 +108,7 @@ func (l *ledger) charge(s *Stream, shadow bool) {
 // correct replaces a grant's estimates by what its release reported. A throttled job that reports no cost
 // has spent nothing of a window or one_shot bucket.
 func (l *ledger) correct(h *hold, op *admission.Release) {
-	s := h.job.source.stream
+	u := h.job.usage()
 	unspent := op.Outcome == admission.OutcomeThrottled && op.ActualCost <= 0
 	for _, cost := range op.ActualCosts.All() {
 		unspent = unspent && cost == 0
@@ -95,7 +118,7 @@ func (l *ledger) correct(h *hold, op *admission.Release) {
 		if b.Scope != admission.ScopePool || b.Concurrent {
 			continue
 		}
-		estimate, settled := s.charge(b)
+		estimate, settled := u.charge(b)
 		if unspent && b.Period == 0 {
 			if !h.shadow {
 				l.unspend(i, min(estimate, settled), h.granted)
@@ -108,24 +131,41 @@ func (l *ledger) correct(h *hold, op *admission.Release) {
 
 // returnHeld books that a permit has ended in the concurrent POOL buckets.
 func (l *ledger) returnHeld(h *hold) {
-	for i, n := range h.job.source.load.charges {
+	u := h.job.usage()
+	l.countHeld(u, -1)
+	for i := range l.policy.Buckets {
 		if b := &l.policy.Buckets[i]; b.Concurrent && b.Scope == admission.ScopePool && !h.shadow {
+			n, _ := u.charge(b)
 			l.unspend(i, n, h.granted)
 		}
 	}
 }
 
+// countHeld books a permit's tokens in the concurrent buckets, or with a sign of -1 their return.
+func (l *ledger) countHeld(u jobUsage, sign int64) {
+	for i := range l.policy.Buckets {
+		if b, own := &l.policy.Buckets[i], &l.buckets[i]; b.Concurrent {
+			n, _ := u.charge(b)
+			own.heldSeconds, own.countedAt = own.heldUntil(l.run.now), l.run.now
+			own.held += sign * n
+		}
+	}
+}
+
+func (b *poolBucket) heldUntil(now admission.Instant) float64 {
+	return b.heldSeconds + float64(b.held)*now.Sub(b.countedAt).Seconds()
+}
+
 // meanHeld returns how many tokens of the i-th bucket the permits held, on average over the run.
 func (l *ledger) meanHeld(i int) float64 {
-	held := func(s *source) float64 { return float64(s.load.charges[i]) * s.slotTime() }
-	return total(l.run.picked(selector{pool: l.name}), held) / time.Duration(l.run.now).Seconds()
+	return l.buckets[i].heldUntil(l.run.now) / time.Duration(l.run.now).Seconds()
 }
 
 // amount is what a job of that duration counts as in the pool's fairness unit.
 func (l *ledger) amount(s *Stream, work time.Duration) float64 {
 	switch l.policy.Fairness.Unit {
 	case admission.UnitCost:
-		return float64(s.settledCost())
+		return float64(s.usage("").settledCost())
 	case admission.UnitTime:
 		return work.Seconds()
 	}
@@ -147,7 +187,7 @@ func (s *source) slotTime() float64 {
 }
 
 // cost is what the source's grants really cost.
-func (s *source) cost() float64 { return float64(s.grants) * float64(s.stream.settledCost()) }
+func (s *source) cost() float64 { return s.settled }
 
 // total adds a quantity over sources.
 func total(sources []*source, quantity func(*source) float64) float64 {

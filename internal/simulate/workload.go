@@ -23,6 +23,12 @@ type Workload struct {
 	Backends []*Backend
 	// Watch is told now and then how far a run has got, of Duration. It may be nil.
 	Watch func(at time.Duration)
+	// Charts makes a simulation report what a replay does, with its charts.
+	Charts bool
+
+	// replay and about are nil in a simulation.
+	replay *Replay
+	about  *ReplayReport
 
 	policy admission.Policy
 	// plans are those that the streams give their tenants.

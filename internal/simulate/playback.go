@@ -1,0 +1,109 @@
+package simulate
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/recording"
+)
+
+// playback lets recorded requests arrive in a run. Each becomes a job with its own costs and duration, and has a
+// caller of its own who asks once. Only the next arrival is scheduled, so a long recording adds no timers.
+type playback struct {
+	*Replay
+	ledger  *ledger
+	callers *fleet
+	// sources has an element for each of the traffic's.
+	sources []*source
+	// first is when the first request arrives, and unfinished counts the requests that have yet to end.
+	first      admission.Instant
+	unfinished int
+	// foreign are the recorded meters that no bucket has. The engine would reject them.
+	foreign   []string
+	overrides []admission.TenantPolicy
+	// overlong counts the requests that last longer than max_hold.
+	overlong int
+}
+
+func newPlayback(r *run, rp *Replay) *playback {
+	l := r.ledger(rp.Pool)
+	// These callers never crash, so a long TTL only saves their renewals.
+	workers := &Workers{Name: "recorded", TTL: maxSpan, Pool: rp.Pool, kind: workWait, MaxWait: rp.MaxWait, Drop: true}
+	p := &playback{Replay: rp, ledger: l, callers: newFleet(r, workers), first: admission.Instant(rp.start().Sub(r.w.Start)), unfinished: rp.Traffic.Len()}
+	p.foreign = slices.DeleteFunc(slices.Clone(rp.Traffic.Meters), func(meter string) bool {
+		return slices.ContainsFunc(l.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Meter == meter })
+	})
+	p.overrides, _ = rp.overridesFor(l.policy)
+	for _, t := range p.overrides {
+		l.override(t)
+	}
+	streams, work := map[recording.Source]*Stream{}, newRand(r.w.Seed, workers.Name)
+	for _, s := range rp.Traffic.Sources {
+		kind := recording.Source{File: s.File}
+		if l.policy.Categories[s.Category] != "" {
+			kind.Category = s.Category
+		}
+		if streams[kind] == nil {
+			streams[kind] = &Stream{Name: rp.streamName(s.File), Pool: rp.Pool, Category: kind.Category, Cost: 1, ActualCost: admission.Absent, by: workers}
+		}
+		src := l.addSource(streams[kind], s.Tenant)
+		src.fleet, src.work = p.callers, work
+		p.sources = append(p.sources, src)
+	}
+	r.sources = append(r.sources, p.sources...)
+	return p
+}
+
+// begin sets the runtime overrides, and schedules the first arrival.
+func (p *playback) begin() error {
+	r := p.ledger.run
+	for _, t := range p.overrides {
+		res := r.log(&admission.PutTenants{Pool: p.Pool, Rows: []admission.TenantPut{{Tenant: t}}})[0].(*admission.PutTenantsResult)
+		if res.Err != nil {
+			return fmt.Errorf("the settings of tenant %s do not fit %s: %w", t.ID, r.w.about.Policy, res.Err)
+		}
+	}
+	p.schedule(0)
+	return nil
+}
+
+func (p *playback) schedule(i int) {
+	if i == p.Traffic.Len() {
+		return
+	}
+	request := p.Traffic.Request(i)
+	p.ledger.run.events.Add(p.first.Add(request.At), func() {
+		p.arrive(&request)
+		p.schedule(i + 1)
+	})
+}
+
+func (p *playback) arrive(request *recording.Request) {
+	r := p.ledger.run
+	request.Costs, request.ActualCosts = p.withoutForeign(request.Costs), p.withoutForeign(request.ActualCosts)
+	j := &job{source: p.sources[request.Source], recorded: request, keys: request.Keys, since: r.now, asked: true, worker: &worker{fleet: p.callers}}
+	if most := p.ledger.policy.MaxHold; most > 0 && request.Duration > most {
+		p.overlong++
+	}
+	r.arrived(j)
+	p.callers.ask(j)
+}
+
+func (p *playback) withoutForeign(costs admission.Amounts) admission.Amounts {
+	if costs == "" || len(p.foreign) == 0 {
+		return costs
+	}
+	kept := costs.Map()
+	maps.DeleteFunc(kept, func(meter string, _ int64) bool { return slices.Contains(p.foreign, meter) })
+	return admission.NewAmounts(kept)
+}
+
+func (p *playback) report() *ReplayReport {
+	about := *p.ledger.run.w.about
+	if p.overlong > 0 {
+		about.Notes = append([]string{fmt.Sprintf("The pool's max_hold would cut %d of the requests short.", p.overlong)}, about.Notes...)
+	}
+	return &about
+}

@@ -1,0 +1,52 @@
+package simulate
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
+
+// overridesFor returns the runtime overrides without the plans, lanes and buckets that a pool lacks, since a baseline can
+// be older than those. trimmed is a tenant that lost a setting, or "".
+func (rp *Replay) overridesFor(pool *admission.PoolPolicy) (fitting []admission.TenantPolicy, trimmed string) {
+	lanes := lanesOf(pool)
+	for _, whole := range rp.Tenants {
+		t := whole
+		if _, known := pool.Plans[t.Plan]; !known {
+			t.Plan = ""
+		}
+		if !slices.Contains(lanes, t.Lane) {
+			t.Lane = ""
+		}
+		t.LaneMaxActive, t.Buckets = maps.Clone(t.LaneMaxActive), maps.Clone(t.Buckets)
+		maps.DeleteFunc(t.LaneMaxActive, func(lane string, _ int64) bool { return !slices.Contains(lanes, lane) })
+		maps.DeleteFunc(t.Buckets, func(name string, _ admission.BucketOverride) bool {
+			return !slices.ContainsFunc(pool.Buckets, func(b admission.BucketPolicy) bool {
+				return b.Name == admission.OverriddenBucket(name) && b.Scope != admission.ScopePool
+			})
+		})
+		if !reflect.DeepEqual(t, whole) {
+			trimmed = t.ID
+			if t.Plan == "" && !hasOwnSettings(t) { // an empty override would hide the policy's
+				continue
+			}
+		}
+		fitting = append(fitting, t)
+	}
+	return fitting, trimmed
+}
+
+func hasOwnSettings(t admission.TenantPolicy) bool {
+	return t.Weight != 0 || t.PreferredActive != nil || t.MaxActive != 0 || t.Lane != "" || len(t.LaneMaxActive) > 0 || len(t.Buckets) > 0
+}
+
+// override follows the engine: a runtime override replaces the policy's, unless it only names a plan.
+func (l *ledger) override(t admission.TenantPolicy) {
+	if inPolicy, plan := l.overrides[t.ID], t.Plan; inPolicy != nil && plan != "" && !hasOwnSettings(t) {
+		t = *inPolicy
+		t.Plan = plan
+	}
+	l.overrides[t.ID] = &t
+}

@@ -1,0 +1,114 @@
+package simulate
+
+import "time"
+
+// This file has the parts of a Report that say whom a policy hits. A replay always has them, and a
+// simulation with Workload.Charts.
+
+// Caveat belongs with every report of a replay.
+const Caveat = "A replay cannot know how callers would have reacted. Refused requests are not retried, and a wait delays no later request."
+
+// ReplayReport says what was replayed, and how.
+type ReplayReport struct {
+	Policy string    `json:"policy" yaml:"policy"`
+	Files  []string  `json:"files" yaml:"files"`
+	Start  time.Time `json:"start" yaml:"start"`
+	// MaxWait is empty if requests were refused at once.
+	MaxWait string `json:"max_wait,omitempty" yaml:"max_wait,omitempty"`
+	// Notes are sentences on where the traffic and the policy do not fit. The last is the Caveat.
+	Notes      []string    `json:"notes" yaml:"notes"`
+	Comparison *Comparison `json:"comparison,omitempty" yaml:"comparison,omitempty"`
+}
+
+// Impact is what the policy did to a tenant, or to several.
+type Impact struct {
+	Requests int64 `json:"requests" yaml:"requests"`
+	// Refused counts the requests that were refused at least once.
+	Refused int64 `json:"refused" yaml:"refused"`
+	// RefusedBy has the most frequent cause first.
+	RefusedBy []Refusals `json:"refused_by" yaml:"refused_by"`
+	WaitMax   string     `json:"wait_max" yaml:"wait_max"`
+	// Peak is for the tenant's own limit that it pressed hardest. It is absent without such limits.
+	Peak *Peak `json:"peak,omitempty" yaml:"peak,omitempty"`
+}
+
+// Refusals counts those with one cause. Limit is empty if the reason involves none.
+type Refusals struct {
+	Limit  string `json:"limit,omitempty" yaml:"limit,omitempty"`
+	Reason string `json:"reason" yaml:"reason"`
+	N      int64  `json:"n" yaml:"n"`
+}
+
+// Peak is the most that was asked of a limit in one of its periods, including refused requests.
+type Peak struct {
+	Limit   string `json:"limit" yaml:"limit"`
+	Asked   int64  `json:"asked" yaml:"asked"`
+	Allowed int64  `json:"allowed" yaml:"allowed"`
+	// Period is a text such as "per 1m", "per day", "at once" or "in total".
+	Period string `json:"period" yaml:"period"`
+	// Money means that the amounts are millionths of a currency unit.
+	Money bool `json:"money,omitempty" yaml:"money,omitempty"`
+}
+
+// SharedLimit is a POOL bucket or the pool's max_active.
+type SharedLimit struct {
+	// Use is the part of what it could give that was used.
+	Use  float64 `json:"use" yaml:"use"`
+	Peak `yaml:",inline"`
+}
+
+// Comparison says who gains and who loses against a baseline policy.
+type Comparison struct {
+	Baseline  string `json:"baseline" yaml:"baseline"`
+	Gain      int    `json:"gain" yaml:"gain"`
+	Lose      int    `json:"lose" yaml:"lose"`
+	Unchanged int    `json:"unchanged" yaml:"unchanged"`
+	// Losers and Gainers are the top tenants of each kind, the largest change first.
+	Losers  []Change `json:"losers" yaml:"losers"`
+	Gainers []Change `json:"gainers" yaml:"gainers"`
+}
+
+// Change is a tenant's result under the baseline, and under the policy.
+type Change struct {
+	Pool     string `json:"pool" yaml:"pool"`
+	Tenant   string `json:"tenant" yaml:"tenant"`
+	Requests int64  `json:"requests" yaml:"requests"`
+	Before   Result `json:"before" yaml:"before"`
+	After    Result `json:"after" yaml:"after"`
+}
+
+// Result is one side of a Change. Granted counts the requests that were granted at least once.
+type Result struct {
+	Granted int64  `json:"granted" yaml:"granted"`
+	Refused int64  `json:"refused" yaml:"refused"`
+	WaitP99 string `json:"wait_p99" yaml:"wait_p99"`
+
+	waitP99 time.Duration
+}
+
+// Charts is a pool's course over time. Each slice of values has one for each Step from Start, at most maxSteps.
+type Charts struct {
+	Start time.Time
+	Step  time.Duration
+	// Requests and Refused count those in each step.
+	Requests, Refused []float64
+	Demand            []DemandChart
+	Waits             []WaitChart
+}
+
+// DemandChart is the demand on one limit. For a TENANT or KEY limit, it is that of whoever was busiest at the time.
+type DemandChart struct {
+	// Scope is POOL, TENANT or KEY.
+	Scope string
+	Peak
+	// Varies means that not everyone's limit is Peak.Allowed.
+	Varies bool
+	// Ratios are of demand to limit, the highest in each step.
+	Ratios []float64
+}
+
+// WaitChart has the waits of a lane's grants, in seconds, by the time of the grant.
+type WaitChart struct {
+	Lane      string
+	Mean, Max []float64
+}

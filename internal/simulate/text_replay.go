@@ -1,0 +1,102 @@
+package simulate
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/admitd/admit/internal/policy"
+)
+
+func (r *Report) writeReplay(w io.Writer) {
+	waiting := "requests do not wait"
+	if r.Replay.MaxWait != "" {
+		waiting = "requests wait for up to " + r.Replay.MaxWait
+	}
+	fmt.Fprintf(w, "%s from %s; %s\n", r.Span, r.Replay.Start.Format(time.RFC3339), waiting)
+	for i := range r.Pools {
+		r.Pools[i].writeImpact(w)
+	}
+	if c := r.Replay.Comparison; c != nil {
+		c.write(w, len(r.Pools) > 1)
+	}
+	fmt.Fprintf(w, "\n%s\n", strings.Join(r.Replay.Notes, "\n"))
+}
+
+func (p *PoolReport) writeImpact(w io.Writer) {
+	fmt.Fprintf(w, "\npool %s: %d of %d requests refused (%s), for %d of %d tenants\n",
+		p.Pool, p.Total.Refused, p.Total.Requests, p.Total.refusedPercent(), p.TenantsRefused, p.TenantCount)
+	rows := slices.Clone(p.Tenants)
+	if p.Others != nil {
+		rows = append(rows, *p.Others)
+	}
+	// Columns that would show only zeros are left out.
+	waited, left := p.Total.WaitMax != shortSpan(0), slices.ContainsFunc(rows, func(t TenantReport) bool { return t.Left > 0 })
+	fmt.Fprintf(w, "\nTENANT\tREQUESTS\tREFUSED\tBY LIMIT\t%s%sPEAK\n", onlyIf(waited, "WAIT P50\tP99\tMAX\t"), onlyIf(left, "UNFINISHED\t"))
+	for _, t := range rows {
+		var causes []string
+		for _, cause := range t.RefusedBy {
+			causes = append(causes, cause.String())
+		}
+		peak := "-"
+		if t.Peak != nil {
+			peak = t.Peak.String()
+		}
+		fmt.Fprintf(w, "%s\t%d\t%d%s\t%s\t%s%s%s\n", t.Tenant, t.Requests, t.Refused, onlyIf(t.Refused > 0, " ("+t.refusedPercent()+")"),
+			cmp.Or(strings.Join(causes, ", "), "-"), onlyIf(waited, t.WaitP50+"\t"+t.WaitP99+"\t"+t.WaitMax+"\t"), onlyIf(left, fmt.Sprint(t.Left, "\t")), peak)
+	}
+	fmt.Fprint(w, onlyIf(len(p.Shared) > 0, "\nSHARED LIMIT\tUSED\tPEAK\n"))
+	for _, l := range p.Shared {
+		fmt.Fprintf(w, "%s\t%s\t%s\n", l.Limit, Percent(l.Use), l.Amounts())
+	}
+}
+
+func (c *Comparison) write(w io.Writer, namePools bool) {
+	fmt.Fprintf(w, "\ntenants compared with %s: %d better off, %d worse off, %d unchanged\n", c.Baseline, c.Gain, c.Lose, c.Unchanged)
+	fmt.Fprint(w, onlyIf(len(c.Losers)+len(c.Gainers) > 0, "\nTENANT\tCHANGE\tGRANTED\tREFUSED\tWAIT P99\n"))
+	list := func(verb string, changes []Change) {
+		for _, t := range changes {
+			fmt.Fprintf(w, "%s%s\t%s\t%d -> %d\t%d -> %d\t%s -> %s\n", t.Tenant, onlyIf(namePools, " in "+t.Pool), verb,
+				t.Before.Granted, t.After.Granted, t.Before.Refused, t.After.Refused, t.Before.WaitP99, t.After.WaitP99)
+		}
+	}
+	list("loses", c.Losers)
+	list("gains", c.Gainers)
+}
+
+func onlyIf(wanted bool, text string) string {
+	if !wanted {
+		return ""
+	}
+	return text
+}
+
+func (i *Impact) refusedPercent() string {
+	return Percent(float64(i.Refused) / float64(max(i.Requests, 1)))
+}
+
+// Percent prints a fraction, and never rounds a small one to zero.
+func Percent(x float64) string {
+	if 0 < x && x < 0.001 {
+		return "<0.1%"
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", 100*x), ".0") + "%"
+}
+
+// String names the reason unless it is simply that the bucket was empty.
+func (r Refusals) String() string {
+	if r.Limit == "" || strings.HasSuffix(r.Reason, "_RATE") {
+		return fmt.Sprint(cmp.Or(r.Limit, r.Reason), " ", r.N)
+	}
+	return fmt.Sprintf("%s (%s) %d", r.Limit, r.Reason, r.N)
+}
+
+func (p Peak) String() string { return p.Limit + ": " + p.Amounts() }
+
+// Amounts returns a text such as "240 of 100 per 1m".
+func (p Peak) Amounts() string {
+	return fmt.Sprintf("%s of %s %s", policy.Amount(p.Asked, p.Money), policy.Amount(p.Allowed, p.Money), p.Period)
+}

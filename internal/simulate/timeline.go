@@ -1,0 +1,70 @@
+package simulate
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// maxSteps bounds a chart's points. A run's duration takes at most a third, and the rest is for its drain.
+const maxSteps = 1080
+
+// timeline divides a run into equal steps for its charts. If the run outgrows it, the steps double.
+type timeline struct {
+	step time.Duration
+	all  []*series
+}
+
+func newTimeline(duration time.Duration) *timeline {
+	t := &timeline{}
+	for _, t.step = range []time.Duration{
+		10 * time.Millisecond, 100 * time.Millisecond, time.Second, 10 * time.Second, time.Minute, 5 * time.Minute, time.Hour, 24 * time.Hour,
+	} {
+		if duration/t.step <= maxSteps/3 {
+			break
+		}
+	}
+	return t
+}
+
+// series has a value for each step.
+type series struct {
+	line    *timeline
+	combine func(a, b float64) float64
+	values  [maxSteps]float64
+}
+
+func (t *timeline) sums() *series { return t.newSeries(func(a, b float64) float64 { return a + b }) }
+
+func (t *timeline) maxima() *series {
+	return t.newSeries(func(a, b float64) float64 { return max(a, b) })
+}
+
+func (t *timeline) newSeries(combine func(a, b float64) float64) *series {
+	s := &series{line: t, combine: combine}
+	t.all = append(t.all, s)
+	return s
+}
+
+// reach makes room for an instant, and returns the index of its step.
+func (t *timeline) reach(at admission.Instant) int {
+	for ; time.Duration(at)/t.step >= maxSteps; t.step *= 2 {
+		for _, s := range t.all {
+			for i := range maxSteps / 2 {
+				s.values[i] = s.combine(s.values[2*i], s.values[2*i+1])
+			}
+			clear(s.values[maxSteps/2:])
+		}
+	}
+	return int(time.Duration(at) / t.step)
+}
+
+func (s *series) add(at admission.Instant, value float64) { s.fill(at, at, value) }
+
+// fill adds a value to the steps of both instants, and to those between.
+func (s *series) fill(from, to admission.Instant, value float64) {
+	last := s.line.reach(to)
+	for i := s.line.reach(from); i <= last; i++ {
+		s.values[i] = s.combine(s.values[i], value)
+	}
+}
