@@ -135,8 +135,11 @@ var layers = []layer{
 			{pkg: "./raftstore/...", why: "what a scenario shows must be the core's doing alone", deep: true},
 		}},
 
+	{pkg: "./internal/recording", why: "it reads logs, and decides nothing", may: []string{"./admission", "./internal/input"}},
+	{pkg: "./internal/simulate/htmlreport", why: "it shows a report in the web UI's look",
+		may: []string{"./internal/simulate", "./internal/node/page"}},
 	{pkg: "./internal/simulate", why: "a simulation runs on the pure core, without a server",
-		may: []string{"./admission", "./internal/simleader", "./internal/calendar", "./internal/input", "./internal/policy"},
+		may: []string{"./admission", "./internal/simleader", "./internal/calendar", "./internal/input", "./internal/policy", "./internal/recording"},
 		never: []ban{
 			{pkg: "./server/...", why: "what a simulation shows must be the core's doing alone", deep: true},
 			{pkg: "./raftstore/...", why: "what a simulation shows must be the core's doing alone", deep: true},
@@ -187,7 +190,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/input", "./internal/killswitch", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider", "./internal/logging/..."},
+		may: []string{"./client", "./internal/input", "./internal/killswitch", "./internal/scenario", "./internal/simulate/...", "./internal/recording", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider", "./internal/logging/..."},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 			"./admission", // for the feature levels

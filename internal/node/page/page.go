@@ -16,6 +16,15 @@ var embedded embed.FS
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
+// Asset returns a file of the web UI, such as "style.css". It panics if the program has no such file.
+func Asset(name string) string {
+	text, err := embedded.ReadFile("assets/" + name)
+	if err != nil {
+		panic(err)
+	}
+	return string(text)
+}
+
 // Handler serves the page at /, and its parts beside it.
 func Handler() http.Handler {
 	assets, err := fs.Sub(embedded, "assets")
