@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/bulk"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/input"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -101,7 +102,7 @@ func TestTimeSpellings(t *testing.T) {
 		{"2030-01-31 12:00 CST", "UTC", "", "expected a time"},
 		{"47514.5", "UTC", "", "expected a time"},
 	} {
-		f, err := timeFormat(tc.zone, tc.order)
+		f, err := cli.TimeFormat(tc.zone, tc.order)
 		if err != nil {
 			t.Fatal(err)
 		}

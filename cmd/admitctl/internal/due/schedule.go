@@ -145,7 +145,7 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 
 // resolve completes spec and format from the other flags.
 func (f *scheduleFlags) resolve(cmd *cobra.Command) (err error) {
-	if f.format.Time, err = timeFormat(f.timeZone, f.dateOrder); err != nil {
+	if f.format.Time, err = cli.TimeFormat(f.timeZone, f.dateOrder); err != nil {
 		return &cli.UsageError{Problem: err.Error()}
 	}
 	if cmd.Flags().Changed("cost") {

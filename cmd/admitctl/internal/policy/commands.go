@@ -14,5 +14,6 @@ func Commands(shared *cli.App) []*cobra.Command {
 	return []*cobra.Command{
 		a.policyCommand(),
 		a.simulateCommand(),
+		a.replayCommand(),
 	}
 }

@@ -1,2 +1,2 @@
-// Package policy has the commands that apply, check, test and simulate policies.
+// Package policy has the commands that apply, check, test and simulate policies, and replay traffic against them.
 package policy

@@ -2,12 +2,8 @@ package policy
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/input"
@@ -15,12 +11,9 @@ import (
 	"github.com/admitd/admit/internal/simulate"
 )
 
-// topTenants is how many tenants of a pool are listed unless told otherwise.
-const topTenants = 20
-
 func (a *app) simulateCommand() *cobra.Command {
 	var policyFile, workloadFile string
-	var top int
+	var shown reportFlags
 	cmd := &cobra.Command{
 		Use:   "simulate -f POLICY -w WORKLOAD",
 		Short: "Simulate a workload against a policy, offline",
@@ -39,30 +32,29 @@ expectations to stderr and exits with 1 if there are any.
   - wait_p99: {stream: mail, at_most: 1s}`,
 		Example: "  admitctl simulate -f policy.yaml -w workload.yaml",
 		Args:    cobra.NoArgs,
-		RunE: a.Does(func(context.Context, *cobra.Command, []string) error {
+		RunE: a.Does(func(ctx context.Context, _ *cobra.Command, _ []string) error {
 			if policyFile == "-" && workloadFile == "-" {
 				return &cli.UsageError{Problem: "only one of the files can be read from standard input"}
+			}
+			if err := shown.check(); err != nil {
+				return err
 			}
 			w, err := a.readWorkload(policyFile, workloadFile)
 			if err != nil {
 				return err
 			}
-			bar := a.NewProgress()
-			w.Watch = func(at time.Duration) {
-				bar.At(float64(at)/float64(w.Duration), fmt.Sprintf("%s of %s", at.Round(time.Second), w.Duration))
-			}
-			report, err := w.Run(top)
-			bar.End()
+			w.Charts = shown.html != ""
+			report, err := a.runWorkload(ctx, w, shown.top)
 			if err != nil {
 				return err
 			}
-			return a.printSimulation(w.Name, report)
+			return a.printSimulation(w.Name, report, shown.html)
 		}),
 	}
 	flags := cmd.Flags()
 	flags.StringVarP(&policyFile, "file", "f", "", "the policy `file`, or - for standard input")
 	flags.StringVarP(&workloadFile, "workload", "w", "", "the workload `file`, or - for standard input")
-	flags.IntVarP(&top, "top", "n", topTenants, "how many tenants to list in each pool; the others are summed")
+	shown.bind(cmd)
 	for _, name := range []string{"file", "workload"} {
 		if err := cmd.MarkFlagRequired(name); err != nil {
 			panic(err) // the flag does not exist: a slip in this program
@@ -84,26 +76,4 @@ func (a *app) readWorkload(policyFile, workloadFile string) (*simulate.Workload,
 		return nil, err
 	}
 	return simulate.Parse(cli.ShownName(workloadFile), data, core)
-}
-
-func (a *app) printSimulation(name string, report *simulate.Report) error {
-	var err error
-	switch a.Output {
-	case cli.OutputJSON:
-		enc := json.NewEncoder(cli.JSONWriter(a.Stdout))
-		enc.SetIndent("", "  ")
-		err = enc.Encode(report)
-	case cli.OutputYAML:
-		err = yaml.NewEncoder(a.Stdout).Encode(report)
-	default:
-		err = report.WriteText(cli.TextWriter(a.Stdout))
-	}
-	breaches := report.Breaches()
-	for _, c := range breaches {
-		a.Say("%s:%d: %s", name, c.Line, c)
-	}
-	if err == nil && len(breaches) > 0 {
-		return &cli.CodeError{Code: cli.ExitFailure}
-	}
-	return err
 }

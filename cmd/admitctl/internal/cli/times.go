@@ -1,4 +1,4 @@
-package due
+package cli
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"github.com/admitd/admit/internal/input"
 )
 
-// timeFormat checks --time-zone and --date-order.
-func timeFormat(zone, order string) (f input.TimeFormat, err error) {
+// TimeFormat checks --time-zone and --date-order.
+func TimeFormat(zone, order string) (f input.TimeFormat, err error) {
 	f.Flags = true
 	if order != "" {
 		if f.DateOrder, err = input.Enum(order, "dmy", "mdy"); err != nil {
