@@ -25,7 +25,7 @@ func TestDistExamples(t *testing.T) {
 	}
 	for _, policy := range policies {
 		name := filepath.Base(filepath.Dir(policy))
-		if name == "campaign" { // the README runs it in a checkout, without the packages
+		if name == "campaign" || name == "replay" { // their pages run them in a checkout, without the packages
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

@@ -133,7 +133,7 @@ func (o *operator) enter(t *testing.T, c command) {
 	o.shell.enter(t, o.here(c.text))
 	got, code := o.shell.finish(t)
 	// Progress lines appear only when the machine is slow.
-	got = slices.DeleteFunc(got, func(line string) bool { return strings.HasSuffix(line, "% so far") })
+	got = slices.DeleteFunc(got, func(line string) bool { return strings.HasSuffix(line, " so far") })
 	want := make([]string, len(c.want))
 	for i, line := range c.want {
 		want[i] = shape(o.here(line))

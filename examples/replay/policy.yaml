@@ -1,0 +1,4 @@
+pools:
+- name: api
+  buckets:
+  - {name: requests, scope: TENANT, capacity: 60, window: MINUTE}
