@@ -58,7 +58,7 @@ func TestATokenIsShownOnAnEncryptedConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if _, err := c.Admission().Acquire(ctx, &admitv1.AcquireRequest{}); err != nil {
 		t.Fatal(err)

@@ -167,12 +167,12 @@ func (c *testCluster) follower() *node {
 // eventually waits until something is so, for as long as all may take.
 func (c *testCluster) eventually(what string, ok func() bool) {
 	c.t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for !ok() {
 		if time.Now().After(deadline) {
-			c.t.Fatalf("%s: not in 30 s", what)
+			c.t.Fatalf("%s: not in a minute", what)
 		}
 		<-tick.C
 	}

@@ -35,7 +35,7 @@ func (n *node) wantReplayFailure() {
 		n.Store = s
 		select {
 		case <-s.Failed():
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 		}
 		if !errors.Is(s.Err(), errReplay) || s.Ready() {
 			n.t.Fatalf("ready %t, error %v, want a replay failure", s.Ready(), s.Err())

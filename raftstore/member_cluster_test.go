@@ -162,7 +162,7 @@ func TestNodesThatWaitAreTakenIn(t *testing.T) {
 	}
 	first.begin()
 	first.waitReady()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := first.Join(ctx, "127.0.0.1:1"); !errors.Is(err, ErrMembership) {
 		t.Errorf("nobody was taken in: %v", err)

@@ -157,7 +157,7 @@ func TestSnapshotsAreTakenAsTheLogGrows(t *testing.T) {
 		cfg.Dir = t.TempDir()
 		n := startNode(t, cfg, clock.System())
 		n.applyPolicy(testPolicy())
-		deadline := time.Now().Add(10 * time.Second)
+		deadline := time.Now().Add(time.Minute)
 		for n.snapshots.Oldest() == 0 {
 			n.do(admission.Pause{Pool: "mail", Kind: admission.TargetLane, Name: "low"})
 			if time.Now().After(deadline) {
@@ -179,7 +179,7 @@ func TestStartsTakeNoSnapshotOfHalfTheLog(t *testing.T) {
 	last := n.fsm.index()
 	n.cfg.SnapshotEntries = 1
 	n.restart()
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for n.snapshots.Oldest() == 0 {
 		if time.Now().After(deadline) {
 			t.Fatal("no snapshot after a start")

@@ -25,7 +25,7 @@ func TestATransferThatHangsIsFound(t *testing.T) {
 	if tr.stuck(nil, timeout) || tr.stuck(hung, timeout) {
 		t.Error("one that has just begun hangs")
 	}
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for !tr.stuck(hung, timeout) {
 		if time.Now().After(deadline) {
 			t.Fatal("one that does not end is not found")

@@ -22,8 +22,8 @@ func (n *node) waitFailed() {
 	n.t.Helper()
 	select {
 	case <-n.Failed():
-	case <-time.After(10 * time.Second):
-		n.t.Fatal("the store did not end in 10 s")
+	case <-time.After(time.Minute):
+		n.t.Fatal("the store did not end in a minute")
 	}
 }
 

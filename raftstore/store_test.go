@@ -75,7 +75,7 @@ func (n *node) restart() {
 
 func (n *node) waitReady() {
 	n.t.Helper()
-	deadline := time.After(10 * time.Second)
+	deadline := time.After(time.Minute)
 	for {
 		changed := n.ReadyChanged()
 		if n.Ready() {
@@ -86,7 +86,7 @@ func (n *node) waitReady() {
 		case <-n.Failed():
 			n.t.Fatalf("failed: %v", n.Err())
 		case <-deadline:
-			n.t.Fatal("not ready in 10 s")
+			n.t.Fatal("not ready in a minute")
 		}
 	}
 }

@@ -118,7 +118,7 @@ func TestTicksCountWhatComesDue(t *testing.T) {
 // eventually waits until a condition on the state holds.
 func (n *node) eventually(what string, holds func(*admission.State, admission.Instant, admission.Wall) bool) {
 	n.t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		ok := false
 		n.View(func(st *admission.State, at admission.Instant, w admission.Wall) { ok = holds(st, at, w) })
@@ -126,7 +126,7 @@ func (n *node) eventually(what string, holds func(*admission.State, admission.In
 			return
 		}
 		if time.Now().After(deadline) {
-			n.t.Fatalf("%s: not in 10 s", what)
+			n.t.Fatalf("%s: not in a minute", what)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestTheServerWakesWatchers(t *testing.T) {
 func TestWatchersAreLimited(t *testing.T) {
 	n, _ := startStream(t)
 	open := func(tenant string) error {
-		stream, err := admitv1.NewEventServiceClient(n.Conn).WatchEvents(apitest.Patient(t), &admitv1.WatchEventsRequest{Pool: "email", Tenant: tenant})
+		stream, err := admitv1.NewEventServiceClient(n.Conn).WatchEvents(apitest.Soon(t), &admitv1.WatchEventsRequest{Pool: "email", Tenant: tenant})
 		if err == nil {
 			_, err = stream.Recv()
 		}

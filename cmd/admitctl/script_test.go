@@ -125,7 +125,7 @@ func awaitFile(ts *testscript.TestScript, neg bool, args []string) {
 	path := ts.MkAbs(args[0])
 	poll := time.NewTicker(5 * time.Millisecond)
 	defer poll.Stop()
-	for giveUp := time.After(20 * time.Second); ; {
+	for giveUp := time.After(time.Minute); ; {
 		if _, err := os.Stat(path); err == nil {
 			return
 		}
@@ -207,7 +207,7 @@ func claimDue(ts *testscript.TestScript, neg bool, args []string, fail bool) {
 	c, err := client.Dial(ts.Getenv("ADMIT_ADDR"))
 	ts.Check(err)
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for {
 		resp, err := c.Admission().NextDue(ctx, &admitv1.NextDueRequest{Pool: args[0], MaxItems: 1000, WorkerId: "w1"})

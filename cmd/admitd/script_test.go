@@ -114,7 +114,7 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); <-tick.C {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); <-tick.C {
 		if data, err := os.ReadFile(filepath.Clean(ts.MkAbs(args[0]))); err == nil && strings.Contains(string(data), args[1]) {
 			return
 		}

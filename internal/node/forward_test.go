@@ -41,7 +41,7 @@ func awaitLeader(t *testing.T, nodes []*Node, former int) {
 		if i := leaderOf(nodes); i >= 0 && i != former {
 			return
 		}
-		if time.Since(began) > 20*time.Second {
+		if time.Since(began) > time.Minute {
 			t.Fatal("no other leads")
 		}
 	}

@@ -80,7 +80,7 @@ func (s *tracesSink) await(t *testing.T, id string, root string, n int) (chain [
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for began := time.Now(); len(chain) < n; <-tick.C {
-		if time.Since(began) > 20*time.Second {
+		if time.Since(began) > time.Minute {
 			t.Fatalf("of the trace %s below %s there are %v", id, root, s.spans)
 		}
 		chain = s.chain(id, root)

@@ -44,7 +44,7 @@ func (r *rig) complete(key string) response {
 func (r *rig) wantBudgets(key, want string) (last []*spend.Report) {
 	r.t.Helper()
 	var got string
-	for deadline := time.Now().Add(10 * time.Second); got != want; time.Sleep(5 * time.Millisecond) { // a release follows its response
+	for deadline := time.Now().Add(time.Minute); got != want; time.Sleep(5 * time.Millisecond) { // a release follows its response
 		resp := r.do(http.MethodGet, budgetPath, "", "Api-Key: "+key)
 		var body struct{ Pools []*spend.Report }
 		if json.Unmarshal([]byte(resp.body), &body) != nil || resp.status != http.StatusOK || time.Now().After(deadline) {

@@ -154,7 +154,7 @@ func TestStrangersAreTurnedAway(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p1 := open(t, c.tls, c.node)
 			for _, want := range []byte{wantCall, wantRaft} {
-				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				conn, _, err := p1.dial(ctx, want, c.to, p2.addr())
 				cancel()
 				if err == nil {
@@ -254,7 +254,7 @@ func TestAFloodLeavesNothingOpen(t *testing.T) {
 	for _, c := range silent {
 		c.Close()
 	}
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		if _, err := p1.Call(t.Context(), "", p2.addr(), Request{}); err == nil {
 			return

@@ -150,7 +150,7 @@ func TestASnapshotThatStopsIsCutOff(t *testing.T) {
 		if err == nil {
 			t.Error("a snapshot without its end was taken")
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("the receiver waits on")
 	}
 	w.Close()

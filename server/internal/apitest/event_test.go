@@ -48,7 +48,7 @@ func (n *eventNode) publish(count int, eventType, tenant, key string) {
 		n.ids++
 		in.Events = append(in.Events, &admitv1.EventSpec{Id: fmt.Sprint(n.ids), Type: eventType, Tenant: tenant, Key: key})
 	}
-	_, err := n.Publish(Patient(n.t), in)
+	_, err := n.Publish(Soon(n.t), in)
 	wantCode(n.t, "Publish", err, codes.OK)
 }
 
@@ -57,7 +57,7 @@ type eventStream = grpc.ServerStreamingClient[admitv1.WatchEventsResponse]
 func (n *eventNode) watch(in *admitv1.WatchEventsRequest) eventStream {
 	n.t.Helper()
 	in.Pool = "email"
-	stream, err := n.WatchEvents(Patient(n.t), in)
+	stream, err := n.WatchEvents(Soon(n.t), in)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func TestWatchesEnd(t *testing.T) {
 			n.setPools()
 			n.setPools(admission.PoolPolicy{Name: "email", Events: admission.EventsPolicy{Enabled: true}})
 		},
-		"SHUTTING_DOWN": func(n *eventNode) { n.server.Stop(Patient(n.t)) },
+		"SHUTTING_DOWN": func(n *eventNode) { n.server.Stop(Soon(n.t)) },
 	} {
 		n := startEvents(t, 0)
 		stream := n.opened(&admitv1.WatchEventsRequest{})
@@ -256,7 +256,7 @@ func TestATenantScopeLimitsEventsAndConsumers(t *testing.T) {
 		t.Errorf("got %v, %v; want the pool's and rival's consumers", all, err)
 	}
 
-	ctx := metadata.AppendToOutgoingContext(Patient(t), "authorization", "Bearer secret-worker")
+	ctx := metadata.AppendToOutgoingContext(Soon(t), "authorization", "Bearer secret-worker")
 	stream, err := events.WatchEvents(ctx, &admitv1.WatchEventsRequest{Pool: "email", Start: &admitv1.WatchEventsRequest_FromStart{FromStart: true}})
 	wantCode(t, "WatchEvents", err, codes.OK)
 	wantOffsets(t, stream, 3)
@@ -270,7 +270,7 @@ func TestPublishThrottlesOnlyTheTenantThatFloods(t *testing.T) {
 	n := startEvents(t, 20)
 	n.publish(1, "paid", "quiet", "")
 	n.publish(16, "paid", "flood", "")
-	_, err := n.Publish(Patient(t), &admitv1.PublishRequest{Pool: "email", Events: []*admitv1.EventSpec{{Id: "more", Type: "paid", Tenant: "flood"}}})
+	_, err := n.Publish(Soon(t), &admitv1.PublishRequest{Pool: "email", Events: []*admitv1.EventSpec{{Id: "more", Type: "paid", Tenant: "flood"}}})
 	wantCode(t, "Publish", err, codes.ResourceExhausted)
 	n.publish(1, "paid", "quiet", "")
 }

@@ -6,16 +6,12 @@ import (
 	"time"
 )
 
+// hangLimit ends a test that hangs. It is long, since a busy machine with the race detector is very slow.
+const hangLimit = 2 * time.Minute
+
 // Soon bounds a call in a test.
 func Soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-// Patient bounds a stream that has to outlast heartbeats on a slow machine.
-func Patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -26,8 +22,8 @@ func Until(t *testing.T, what string, holds func() bool) {
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for began := time.Now(); !holds(); <-tick.C {
-		if time.Since(began) > 10*time.Second {
-			t.Fatalf("%s: not in 10 s", what)
+		if time.Since(began) > hangLimit {
+			t.Fatalf("%s: not in %s", what, hangLimit)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestAnEventWakesOnlyItsPoolsWatchers(t *testing.T) {
 	store.ApplyOp(&admission.Publish{Pool: "email", Events: []admission.EventSpec{{ID: "1", Type: "paid"}}})
 	select {
 	case <-email:
-	case <-apitest.Patient(t).Done():
+	case <-apitest.Soon(t).Done():
 		t.Fatal("the watchers were not woken")
 	}
 	if hub.Changed("sms") != sms {
