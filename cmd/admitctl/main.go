@@ -64,7 +64,7 @@ func root(a *cli.App) *cobra.Command {
 		Use:   "admitctl",
 		Short: "Command-line client for admit",
 		Long: `admitctl is the command-line client for admit. It applies and tests policies,
-acquires permits, runs commands under them, schedules due work and manages
+acquires permits, runs commands under them, schedules jobs and manages
 clusters.
 
 Results go to stdout, diagnostics to stderr.`,
@@ -89,6 +89,7 @@ Results go to stdout, diagnostics to stderr.`,
 	root.AddCommand(tenant.Commands(a)...)
 	root.AddCommand(usage.Commands(a)...)
 	root.AddCommand(cli.ExitCodesTopic())
+	groupByTask(root)
 	cli.Group(root)
 	a.AddStaleFlag(root)
 	a.CompleteArguments(root)

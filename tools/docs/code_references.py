@@ -21,7 +21,8 @@ def commands(program: str, *path: str) -> str:
     for flag, meaning in re.findall(r"(?m)^ +(-.*?)  +(.*)", sections.get("Flags", "")):
         if "--help" not in flag:
             parts.append(f"- `{flag}`: " + re.sub(r"[<*[]", r"\\\g<0>", meaning))
-    children = re.findall(r"(?m)^  (\S+)", sections.get("Available Commands", ""))
+    listed = "".join(lines for title, lines in sections.items() if title.endswith("Commands"))
+    children = sorted(re.findall(r"(?m)^  (\S+)", listed))
     children += re.findall(rf"(?m)^  {name} (\S+)", sections.get("Additional help topics", ""))
     return "\n\n".join(parts + [commands(program, *path, c) for c in children if c not in ("help", "completion")])
 

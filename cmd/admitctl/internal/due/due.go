@@ -18,7 +18,8 @@ import (
 func (a *app) dueCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "due",
-		Short:   "Schedule, show, list and cancel due work",
+		Aliases: []string{"jobs"},
+		Short:   "Schedule, show, list and cancel jobs (alias: jobs)",
 		Example: "  admitctl due schedule email --tenant acme --key welcome-1 --in 10m",
 	}
 	cmd.AddCommand(a.dueScheduleCommand(), a.dueListCommand(), a.dueGetCommand(), a.dueFinishedCommand(), a.dueCancelCommand())

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+// helpGroups are the sections of `admitctl --help`. The manual's generator finds them by the word "Commands".
+var helpGroups = []struct {
+	title    string
+	commands []string
+}{
+	{"Policy Commands:", []string{"policy", "replay", "simulate", "tenant"}},
+	{"Permit Commands:", []string{"acquire", "exec", "permit", "release", "renew"}},
+	{"Job and Event Commands:", []string{"dead", "demand", "due", "events", "outbox", "work", "workers"}},
+	{"Troubleshooting Commands:", []string{"debug", "explain", "health", "shed", "top"}},
+	{"Pause and Resume Commands:", []string{"bucket", "group", "lane"}},
+	{"Billing Commands:", []string{"budgets", "ledger", "usage"}},
+	{"Cluster Commands:", []string{"bench", "certs", "cluster", "move", "token"}},
+}
+
+func groupByTask(root *cobra.Command) {
+	for _, group := range helpGroups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
+		for _, cmd := range root.Commands() {
+			if slices.Contains(group.commands, cmd.Name()) {
+				cmd.GroupID = group.title
+			}
+		}
+	}
+}
