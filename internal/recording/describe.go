@@ -14,6 +14,22 @@ type note struct {
 	lines, first int
 }
 
+const badRowsNote = "left out, bad rows"
+
+func (n note) String() string {
+	return fmt.Sprintf("%s: %s (first at line %d)", n.text, count(n.lines, "line"), n.first)
+}
+
+func (r *fileReader) summary() File {
+	f := File{Name: r.name, Description: r.describe()}
+	for _, n := range r.notes {
+		if n.text == badRowsNote {
+			f.BadRows = n.String()
+		}
+	}
+	return f
+}
+
 // note applies a text to the current line. The texts are a fixed few.
 func (r *fileReader) note(text string) {
 	for i := range r.notes {
@@ -41,7 +57,7 @@ func (r *fileReader) describe() []string {
 		lines = append(lines, r.describeFields()...)
 	}
 	for _, n := range r.notes {
-		lines = append(lines, fmt.Sprintf("%s: %s (first at line %d)", n.text, count(n.lines, "line"), n.first))
+		lines = append(lines, n.String())
 	}
 	for _, problem := range r.problems[:min(len(r.problems), 5)] {
 		lines = append(lines, problem.Error())

@@ -58,7 +58,7 @@ func (r *fileReader) read(ctx context.Context, arg string) error {
 			r.out.Sources[i].Tenant = r.ownTenant()
 		}
 	}
-	r.out.Files = append(r.out.Files, File{r.name, r.describe()})
+	r.out.Files = append(r.out.Files, r.summary())
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (r *fileReader) locate(err error) error {
 
 // badRow returns an error only if reading is to stop.
 func (r *fileReader) badRow(err error) error {
-	r.note("left out, bad rows")
+	r.note(badRowsNote)
 	if _, ambiguous := errors.AsType[*input.AmbiguousError](err); ambiguous && !r.SkipBadRows {
 		return err // the other rows would repeat it
 	}

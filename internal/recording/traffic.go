@@ -32,6 +32,8 @@ type File struct {
 	// Name is the argument, or "stdin".
 	Name        string
 	Description []string
+	// BadRows is the line of the description that counts skipped rows, if there were any.
+	BadRows string
 }
 
 // Source is a distinct file, tenant and category. Tenant is a valid ID.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -57,10 +56,8 @@ func (rp *Replay) workload(r *parser, name string, p admission.Policy) (*Workloa
 	pool.Shadow = false
 	for _, f := range rp.Traffic.Files {
 		w.about.Files = append(w.about.Files, f.Name)
-		for _, line := range f.Description {
-			if strings.HasPrefix(line, "left out, bad rows") { // a report may be read without the command's stderr
-				w.about.Notes = slices.Insert(w.about.Notes, 0, f.Name+": "+line+".")
-			}
+		if f.BadRows != "" { // a report may be read without the command's stderr
+			w.about.Notes = slices.Insert(w.about.Notes, 0, f.Name+": "+f.BadRows+".")
 		}
 	}
 	if rp.MaxWait > 0 {

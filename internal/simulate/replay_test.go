@@ -51,7 +51,7 @@ func reportsOf(t *testing.T, rp *Replay) (reports []*Report) {
 		t.Fatal(err)
 	}
 	for _, w := range workloads {
-		r, err := w.Run(100)
+		r, err := w.Run(t.Context(), 100)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -192,7 +192,7 @@ func TestReplayCanBeInterrupted(t *testing.T) {
 	workloads, _ := recorded(t, rowsAfterNoon("tenant", slices.Repeat([]string{"0 a"}, 2*watchEvery)...), "max_active: 1").Workloads()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := workloads[0].RunContext(ctx, 1); !errors.Is(err, context.Canceled) {
+	if _, err := workloads[0].Run(ctx, 1); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 }

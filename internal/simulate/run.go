@@ -52,10 +52,7 @@ var epoch = admission.Wall(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano(
 
 // Run replays the workload and lists the top tenants of each pool. Its error says
 // what the core could not decide.
-func (w *Workload) Run(top int) (*Report, error) { return w.RunContext(context.Background(), top) }
-
-// RunContext is Run until ctx ends.
-func (w *Workload) RunContext(ctx context.Context, top int) (*Report, error) {
+func (w *Workload) Run(ctx context.Context, top int) (*Report, error) {
 	r := newRun(w)
 	r.ctx = ctx
 	if err := r.play(); err != nil {

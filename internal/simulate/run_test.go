@@ -204,7 +204,7 @@ workers: [{name: callers, pool: p, kind: acquire, streams: [a]}]
 		t.Fatal(err)
 	}
 	w.Streams[0].ThrottleRate, w.Streams[0].Bucket = 1, "gone"
-	_, err = w.Run(0)
+	_, err = w.Run(t.Context(), 0)
 	var why *admission.Error
 	if err == nil || !errors.As(err, &why) || why.Reason != admission.InvalidField {
 		t.Errorf("ended with %v", err)

@@ -50,7 +50,7 @@ func (a *app) runWorkload(ctx context.Context, w *simulate.Workload, top int) (*
 	w.Watch = func(at time.Duration) {
 		bar.At(float64(at)/float64(w.Duration), fmt.Sprintf("%s of %s", at.Round(time.Second), w.Duration.Round(time.Millisecond)))
 	}
-	return w.RunContext(ctx, top)
+	return w.Run(ctx, top)
 }
 
 func (a *app) printSimulation(name string, report *simulate.Report, htmlFile string) error {
