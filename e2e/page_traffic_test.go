@@ -31,7 +31,15 @@ pools:
   - {name: trial, scope: TENANT, capacity: 100, one_shot: true}
   tenants:
     overrides: [{id: free, buckets: {monthly: {capacity: 1}}}, {id: guest, buckets: {trial: {capacity: 1}}}]
+- name: mail
+  buckets:
+  - {name: provider, scope: POOL, capacity: 100, refill: 1, period: 8760h}
+  tenants:
+    overrides: [{id: double, weight: 2}]
+- name: queue
 - name: crowd
+  buckets:
+  - {name: trial, scope: TENANT, capacity: 20, refill: 1, period: 8760h}
   limits: {new_tenants_per_second: 10000}
 `
 
@@ -78,6 +86,18 @@ func TestPageTraffic(t *testing.T) {
 				call("plans", tenant, 1, refused, false)
 			}
 		},
+		"contend": func() {
+			call("mail", "modest", 1, 10, true)
+			call("mail", "early", 1, 70, true)
+			call("mail", "double", 1, 20, true)
+			call("mail", "double", 1, 5, false)
+			call("queue", "done", 1, 1, true)
+			call("queue", "backlog", 1, 3, true)
+			unclaimed := &admitv1.ScheduleRequest{Pool: "queue", Entries: []*admitv1.EntrySpec{{Tenant: "backlog", Key: "job"}}}
+			if _, err := c.Schedule(ctx, unclaimed); err != nil {
+				t.Fatal(err)
+			}
+		},
 		"crowd": func() { // more tenants than the leader tracks
 			for batch := range 4 {
 				req := &admitv1.BatchAcquireRequest{}
@@ -89,6 +109,7 @@ func TestPageTraffic(t *testing.T) {
 				}
 			}
 			call("crowd", "late", 1, 20, true)
+			call("crowd", "late", 1, 1, false)
 		},
 		"refuse": func() { call("api", "shop", 1, 1, false) },
 	})

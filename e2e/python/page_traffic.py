@@ -13,6 +13,7 @@ from page_browser import launch, new_page
 from playwright.sync_api import Page, expect, sync_playwright
 
 chromium, url, reader, scoped, folder = sys.argv[1:]
+SERVED = "served in full"
 
 
 def step(name: str) -> None:
@@ -44,7 +45,7 @@ def shows_the_noisy_neighbour(page: Page) -> None:
     expect(page.locator(".shares tr:has(.bar.over) th")).to_have_text(["bulk"])
     summary = page.locator(".summary.refusing")
     expect(summary).to_contain_text(
-        "bulk accounts for 99% of the grants, with 25% of the weight. 425 of 606 calls were refused"
+        "bulk accounts for 99% of the grants, and its fair share is 25%. 425 of 606 calls were refused"
     )
     expect(summary).to_contain_text("below their fair share: quiet (99% of its calls), shop (100% of its calls).")
     expect(page.locator(".traffic [data-field]")).to_have_text(["181", "425"])
@@ -111,7 +112,7 @@ def fits_a_phone(page: Page) -> None:
 
 def divides_cost(page: Page) -> None:
     page.locator("[data-pool=llm]").click()
-    expect_shares(page, {"long": ["90%", "50%", "900", "0"], "short": ["10%", "50%", "100", "0"]})
+    expect_shares(page, {"long": ["90%", SERVED, "900", "0"], "short": ["10%", SERVED, "100", "0"]})
     expect(page.locator(".shares thead")).to_contain_text("share of cost")
     expect(page.locator(".shares .bar.over")).to_have_count(0)  # nobody goes short
     expect(page.locator(".buckets [data-key=monthly]")).to_contain_text("resets on the 1st (Europe/Berlin)")
@@ -136,6 +137,22 @@ def blames_nobody_for_a_spent_quota(page: Page) -> None:
     expect(summary).not_to_contain_text("heavy")
     expect(page.locator(".shares .bar.over")).to_have_count(0)
     page.screenshot(path=f"{folder}/spent.png")
+
+
+def allows_for_demand(page: Page) -> None:
+    step("contend")
+    page.locator("[data-pool=mail] .card-head a").click()
+    expect_shares(
+        page,
+        {
+            "early": ["70%", "30%", "70", "0"],  # never refused, because it came first
+            "double": ["20%", "60%", "20", "5"],
+            "modest": ["10%", SERVED, "10", "0"],
+        },
+    )
+    expect(page.locator(".shares tr:has(.bar.over) th")).to_have_text(["early"])
+    page.locator("[data-pool=queue] .card-head a").click()
+    expect_shares(page, {"backlog": ["75%", "75%", "3", "0"], "done": ["25%", SERVED, "1", "0"]})
 
 
 def admits_approximation(page: Page) -> None:
@@ -177,6 +194,7 @@ def look(page: Page) -> None:
     fits_a_phone(page)
     divides_cost(page)
     blames_nobody_for_a_spent_quota(page)
+    allows_for_demand(page)
     admits_approximation(page)
     page.reload()  # forget the traffic of the first pool
     card_warns(page)

@@ -5,6 +5,7 @@ import { because, count, number, percent, reason, span, tenantName } from "./wor
 import { counts, during, periods } from "./traffic.js";
 import { here } from "./route.js";
 import { ownCause, sharedIn } from "./cause.js";
+import { divide, sum } from "./fair.js";
 
 export const mostTenants = 100; // that TopShed returns by usage
 const mostRows = 12;
@@ -15,8 +16,7 @@ const units = {
   TIME: { name: "slot time", format: (ms) => ms ? span(ms / 1000) : "0" },
 };
 
-// compare works out each tenant's share of the pool's usage, and its weight's share among
-// the tenants that wanted something.
+// compare works out each tenant's share of the pool's usage, and its fair share.
 export function compare(pool, seen) {
   const isShared = sharedIn(pool, seen.policies?.get(pool.pool));
   const traffic = seen.traffic.get(seen.pool), total = counts(traffic, seen.period);
@@ -25,9 +25,11 @@ export function compare(pool, seen) {
   const waiting = new Set(seen.backlog.map((t) => t.tenant));
   const tenants = [...new Set([...counted.keys(), ...listed.keys()])].map((id) => {
     const c = counts(counted.get(id), seen.period), status = listed.get(id);
+    const mayBeRefused = c.refused > 0 || c.maxError > 0 && total.refused > 0;
     return {
       ...c, id, status, counted: counted.has(id), weight: number(counted.get(id)?.weight ?? status?.share.weight),
       byOthers: c.refusals.length > 0 && isShared(c.refusals[0]),
+      wantsMore: mayBeRefused || waiting.has(id) || mayBeWaiting(status, pool, seen),
       share: total.usage > 0 ? Math.min(1, c.usage / total.usage) : 0, competes: c.calls > 0 || c.usage > 0 || waiting.has(id),
     };
   }).sort((a, b) => b.usage - a.usage || b.refused - a.refused || number(b.status?.active) - number(a.status?.active) || (a.id < b.id ? -1 : 1));
@@ -36,15 +38,19 @@ export function compare(pool, seen) {
   // so the known weights divide only what the known tenants used.
   const partial = sum(tenants, "calls") < total.calls && counted.size >= mostTenants;
   const divided = partial && sum(tenants, "share") || 1;
-  const competing = traffic ? tenants.filter((t) => t.competes) : [], weights = sum(competing, "weight");
-  for (const t of competing) if (t.weight) t.fair = divided * t.weight / weights;
+  const competing = traffic ? tenants.filter((t) => t.competes && t.weight) : [];
+  divide(competing, divided);
   const crowdedOut = competing.filter((t) => t.share < t.fair * 0.8 && t.byOthers);
   // Using spare capacity is fine, so a tenant is marked only while others go short.
   for (const t of competing) t.over = crowdedOut.length > 0 && t.share > t.fair * 1.25;
   return { traffic, total, tenants, partial, crowdedOut, period: seen.period, unit: units[traffic?.unit] ?? units.GRANT };
 }
 
-const sum = (rows, field) => rows.reduce((n, row) => n + row[field], 0);
+// mayBeWaiting covers the work that the list of held tenants omits: jobs that only lack a worker, and a list that is cut off.
+function mayBeWaiting(status, pool, seen) {
+  const unlisted = seen.backlog.length >= mostTenants || (pool.lanes ?? []).some((lane) => number(lane.depth) > 0);
+  return unlisted && (!status || number(status.waiting) > 0 || number(status.entries) > number(status.active));
+}
 
 // summary answers in words who waits, who uses the pool and who is refused.
 export function summary({ traffic, total, tenants, partial, crowdedOut, period, unit }, waits) {
@@ -55,7 +61,7 @@ export function summary({ traffic, total, tenants, partial, crowdedOut, period, 
   if (!total.calls && !total.usage) return say("", `No calls were granted or refused ${during(total, period)}.`, before);
 
   const top = tenants.find((t) => t.over) ?? tenants[0];
-  const used = top?.usage > 0 && [name(top), ` accounts for ${percent(top.share)} of the ${unit.name}`, !partial && top.fair < 1 && `, with ${percent(top.fair)} of the weight`, ". "];
+  const used = top?.usage > 0 && [name(top), ` accounts for ${percent(top.share)} of the ${unit.name}`, !partial && top.fair < 1 && `, and its fair share is ${percent(top.fair)}`, ". "];
   if (!total.refused) return say("", used, `No calls were refused ${during(total, period)}.`, before);
 
   const mostRefused = (label, some) => some.length > 0 && [label,
@@ -97,7 +103,7 @@ export function shares({ traffic, total, tenants, partial, period, unit }, seen,
       h("span", { class: "with-bar" },
         bar(t.share, scale, `${percent(t.share)} of the ${unit.name}${t.fair ? `, fair share ${percent(t.fair)}` : ""}`, t.fair, t.over ? "over" : ""),
         h("b", { class: t.over ? "warn" : null, "data-field": "share" }, percent(t.share))),
-      h("span", { "data-field": "fair", title: t.weight ? "weight " + count(t.weight) : null }, t.fair ? percent(t.fair) : "–"),
+      h("span", { "data-field": "fair", title: t.weight ? "weight " + count(t.weight) : null }, t.servedInFull ? "served in full" : t.fair ? percent(t.fair) : "–"),
       h("span", { "data-field": "usage" }, t.maxError > 0 && "≥ ", unit.format(t.usage)),
       h("span", { class: t.refused ? "warn" : null, "data-field": "refused" }, t.maxError > 0 && total.refused > 0 && "≥ ", count(t.refused)),
       mainReason(t),
@@ -123,7 +129,7 @@ export const permits = (t) => h("span", { class: number(t.debt) ? "bad" : null, 
 
 function note(shown, partial) {
   const error = Math.max(0, ...shown.map((t) => t.maxError));
-  return h("p", { class: "note" }, "The mark is the fair share: the tenant’s weight among the tenants that wanted capacity. ",
+  return h("p", { class: "note" }, "The mark is the fair share: tenants that wanted more divide, by weight, what the others left. ",
     error > 0 && `Counts with ≥ are approximate: only the busiest tenants are tracked, and each may have made up to ${count(error)} more calls. `,
     partial && "Fair shares divide the usage of the busiest tenants only.");
 }
