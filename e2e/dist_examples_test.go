@@ -16,7 +16,7 @@ import (
 	"github.com/admitd/admit/e2e/harness"
 )
 
-// TestDistExamples finishes each example's task from its page alone, and must end with the example's files.
+// TestDistExamples finishes each example's task from its page and the release files, and must end with the example's files.
 func TestDistExamples(t *testing.T) {
 	t.Parallel()
 	policies, _ := filepath.Glob(filepath.Join(harness.Root(t), "examples/*/policy.yaml"))
@@ -31,22 +31,30 @@ func TestDistExamples(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			task := newTask(t, newNewcomer(t))
-			if strings.HasSuffix(name, "-go") {
-				task.installGo(t)
-			}
-			for _, b := range blocks(withTab(t, readPage(t, examplePage(name)), "")) {
-				task.follow(t, b)
-			}
+			task.followWithPackages(t, exampleBlocks(t, name))
 			task.checkFiles(t, name)
 		})
 	}
 }
 
 func examplePage(name string) string {
-	if name == "webhooks" {
+	switch name {
+	case "webhooks":
 		return "docs/guides/webhooks.md"
+	case "jobs-python", "jobs-typescript":
+		return "docs/start/ordered-jobs.md"
 	}
 	return "docs/start/" + name + ".md"
+}
+
+// exampleBlocks returns the blocks of an example's page, with the tab that shows the example.
+func exampleBlocks(t *testing.T, name string) []block {
+	t.Helper()
+	var tab string
+	if name == "jobs-typescript" {
+		tab = "TypeScript"
+	}
+	return blocks(withTab(t, readPage(t, examplePage(name)), tab))
 }
 
 // checkFiles compares what the page has left with the example. A page links to its workload, which has its own test.
@@ -99,16 +107,29 @@ func (k *task) follow(t *testing.T, b block) {
 		}
 	case b.lang == "console":
 		for _, c := range b.commands(t) {
-			want := strings.Join(c.want, "\n")
-			if watchesWorker.MatchString(c.text) {
-				harness.Eventually(time.Minute, func() bool { return steady(k.run(t, c.text+" || true")) == steady(want) })
-			}
-			if got := k.run(t, k.local.Replace(c.text)); steady(got) != steady(want) {
-				t.Fatalf("line %d: $ %s\nwant:\n%s\ngot:\n%s", c.line, c.text, want, got)
-			}
+			k.expect(t, c)
 		}
 	default:
 		t.Fatalf("line %d: cannot follow a block of %s without a file name", b.line, b.lang)
+	}
+}
+
+// expect enters a command and compares its output. One that watches a worker is repeated until the output
+// matches, and not again, because the worker may have moved on.
+func (k *task) expect(t *testing.T, c command) {
+	t.Helper()
+	text, want := k.local.Replace(c.text), strings.Join(c.want, "\n")
+	var got string
+	if watchesWorker.MatchString(text) {
+		harness.Eventually(2*time.Minute, func() bool { // a job may first have to wait for its retry
+			got = k.run(t, text+" || true")
+			return steady(got) == steady(want)
+		})
+	} else {
+		got = k.run(t, text)
+	}
+	if steady(got) != steady(want) {
+		t.Fatalf("line %d: $ %s\nwant:\n%s\ngot:\n%s", c.line, c.text, want, got)
 	}
 }
 

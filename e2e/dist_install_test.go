@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,16 +12,75 @@ import (
 
 const installPage = "docs/start/install.md"
 
-// followSection runs the commands of one section, with one of its tabs.
-func (n *newcomer) followSection(t *testing.T, section, tab string) {
+// installCommands returns the commands of one section of the install page, with one of its tabs.
+func installCommands(t *testing.T, section, tab string) []string {
 	t.Helper()
 	_, text, _ := strings.Cut(readPage(t, installPage), "\n## "+section+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
-	if tab != "" {
-		text = withTab(t, text, tab)
+	var commands []string
+	for _, b := range blocks(withTab(t, text, tab)) {
+		commands = append(commands, b.lines...)
 	}
-	for _, b := range blocks(text) {
-		n.run(t, b.lines...)
+	if len(commands) == 0 {
+		t.Fatalf("%s has no commands under %q", installPage, section)
+	}
+	return commands
+}
+
+func (n *newcomer) followSection(t *testing.T, section, tab string) {
+	t.Helper()
+	n.run(t, installCommands(t, section, tab)...)
+}
+
+// followWithPackages follows a task page, but takes admit from the release files. If the page's first block uses the
+// checkout, it must start with the install page's commands, so TestDistInstallFromCheckout runs all that is left out here.
+func (k *task) followWithPackages(t *testing.T, page []block) {
+	t.Helper()
+	install := page[0].lines
+	text := strings.Join(install, "\n")
+	sdkTab, packageTab := "Python", "Python"
+	switch {
+	case strings.Contains(text, "npm "):
+		sdkTab, packageTab = "Node.js", "npm"
+	case strings.Contains(text, "go mod "):
+		sdkTab, packageTab = "Go", "Go"
+		k.installGo(t)
+	}
+	addSDK := installCommands(t, "Add an SDK", sdkTab)
+	if want := strings.Join(addSDK, "\n"); strings.Contains(text, "$CHECKOUT") && !strings.HasPrefix(text, want) {
+		t.Fatalf("line %d: want the commands of %s first:\n%s", page[0].line, installPage, want)
+	}
+	k.followSection(t, "From release files", packageTab)
+	for _, command := range install {
+		if !slices.Contains(addSDK, command) {
+			k.run(t, command)
+		}
+	}
+	for _, b := range page[1:] {
+		k.follow(t, b)
+	}
+}
+
+// TestDistInstallFromCheckout follows a page in each language as it is written, without the release files.
+// It uses a clone of the last commit, because the commands write to the checkout.
+func TestDistInstallFromCheckout(t *testing.T) {
+	t.Parallel()
+	builder := newNewcomer(t)
+	builder.installGo(t)
+	builder.shell.export(t, "REPO=file://"+harness.Root(t))
+	builder.run(t, "unset DIST", `git clone --depth 1 "$REPO" admit && cd admit`)
+	builder.followSection(t, "From a checkout", "")
+	checkout, path := builder.run(t, "printenv CHECKOUT"), builder.run(t, "printenv PATH")
+	for _, name := range []string{"jobs-python", "jobs-typescript", "concurrency-go"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			task := newTask(t, newNewcomer(t))
+			task.shell.export(t, "DIST=", "CHECKOUT="+checkout, "PATH="+path)
+			for _, b := range exampleBlocks(t, name) {
+				task.follow(t, b)
+			}
+			task.checkFiles(t, name)
+		})
 	}
 }
 
@@ -49,7 +109,7 @@ func TestDistPackageManagers(t *testing.T) {
 			}
 			// A build for this machine alone lacks the files that a careless pattern would match.
 			n.run(t, "mkdir .dist", `cp "$DIST"/admitd-*.tgz .dist`, "DIST=$PWD/.dist", `echo unusable > "$DIST"/admitd-server-aix-ppc64-0.tgz`)
-			n.followSection(t, "Node.js", m.tab)
+			n.followSection(t, "From release files", m.tab)
 			n.save(t, "take.mjs", `import { TestNode } from '@admitd/client/testing';
 const node = await TestNode.start('pools: [{name: p}]');
 await node.client.permit('p', { tenant: 'acme' }, async () => console.log('granted'));
@@ -63,10 +123,8 @@ await node.close();`)
 func TestDistInstallFromGit(t *testing.T) {
 	t.Parallel()
 	for tab, commands := range map[string][2]string{
-		"Programs": {"! command -v admitd", "rm -rf admit-source && admitd --version && admitctl --help"},
-		"Python":   {"python3 -m venv venv && . venv/bin/activate", "python -c 'from admit import Client'"},
-		"Node.js":  {"npm init --yes", `rm -rf admit && node -e 'new (require("@admitd/client").Client)()'`},
-		"Go":       {"go mod init example", `echo 'package example; import _ "github.com/admitd/admit/client"' > example.go && go mod tidy && go build`},
+		"Python": {"python3 -m venv venv && . venv/bin/activate", "python -c 'from admit import Client'"},
+		"Go":     {"go mod init example", `echo 'package example; import _ "github.com/admitd/admit/client"' > example.go && go mod tidy && go build`},
 	} {
 		t.Run(tab, func(t *testing.T) {
 			t.Parallel()

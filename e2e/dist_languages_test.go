@@ -20,9 +20,7 @@ func TestDistLanguageTabs(t *testing.T) {
 				}
 				task := newTask(t, newNewcomer(t))
 				task.shell.export(t, "DATABASE_URL="+database)
-				for _, b := range blocks(withTab(t, readPage(t, examplePage(page)), tab)) {
-					task.follow(t, b)
-				}
+				task.followWithPackages(t, blocks(withTab(t, readPage(t, examplePage(page)), tab)))
 			})
 		}
 	}

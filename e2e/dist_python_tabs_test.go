@@ -10,9 +10,7 @@ func TestDistPythonTabs(t *testing.T) {
 			t.Parallel()
 			task := newTask(t, newNewcomer(t))
 			task.shell.export(t, "GUNICORN_CMD_ARGS=--no-control-socket") // it would be in the home directory
-			for _, b := range blocks(withTab(t, readPage(t, examplePage("fastapi")), tab)) {
-				task.follow(t, b)
-			}
+			task.followWithPackages(t, blocks(withTab(t, readPage(t, examplePage("fastapi")), tab)))
 		})
 	}
 }

@@ -14,9 +14,7 @@ func TestDistNodeTabs(t *testing.T) {
 			t.Parallel()
 			task := newTask(t, newNewcomer(t))
 			task.shell.export(t, "NEXT_TELEMETRY_DISABLED=1")
-			for _, b := range blocks(withTab(t, readPage(t, examplePage("express")), tab)) {
-				task.follow(t, b)
-			}
+			task.followWithPackages(t, blocks(withTab(t, readPage(t, examplePage("express")), tab)))
 		})
 	}
 }

@@ -104,7 +104,7 @@ func TestDistInstallAndTestingGuides(t *testing.T) {
 		t.Run(section, func(t *testing.T) {
 			t.Parallel()
 			n := newNewcomer(t)
-			n.followSection(t, section, map[string]string{"Node.js": "npm"}[section])
+			n.followSection(t, "From release files", map[string]string{"Python": "Python", "Node.js": "npm"}[section])
 			for _, b := range blocks(readPage(t, "docs/guides/testing.md")) {
 				if name, text := b.file(); name != "" {
 					n.save(t, name, text)

@@ -23,13 +23,15 @@ type terminal struct {
 	out *bufio.Reader
 }
 
-// patience is how long a terminal may be open; its first commands build the
-// programs.
+// patience is how long a test waits for one slow step.
 const patience = 5 * time.Minute
+
+// terminalLifetime is how long a terminal may be open. Its first commands build or install the programs.
+const terminalLifetime = 3 * patience
 
 func openTerminal(t *testing.T, dir string, env ...string) *terminal {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), terminalLifetime)
 	cmd := exec.CommandContext(ctx, "bash", "--noprofile", "--norc")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), env...)
