@@ -66,9 +66,7 @@ func TestProfiles(t *testing.T) {
 	t.Parallel()
 	for _, name := range profileNames(t) {
 		t.Run(name, func(t *testing.T) {
-			if !*update { // updates rewrite one shared file
-				t.Parallel()
-			}
+			t.Parallel()
 			w := profile(t, name, change{})
 			r := play(t, w)
 			report := r.report(5)
@@ -81,12 +79,12 @@ func TestProfiles(t *testing.T) {
 			if err := report.WriteText(&text); err != nil {
 				t.Fatal(err)
 			}
-			checkDocs(t, name, text.String())
+			golden(t, filepath.Join(profiles, name, "report.txt"), text.String())
 		})
 	}
 }
 
-// checkDocs compares what a profile printed with the docs, or writes it there with
+// checkDocs compares a table of figures with the docs, or writes it there with
 // -update.
 func checkDocs(t *testing.T, name, text string) {
 	t.Helper()
