@@ -34,9 +34,9 @@ class Connection:
         self._blocking_transport, self._async_transport = BlockingTransport(config), AsyncTransport(config)
         nodes, pulse = Nodes(config.addresses, self._blocking_transport), Pulse()
         self._blocking_sessions = BlockingMultiplexer(self._blocking_transport, config.credentials)
-        self.async_sessions = AsyncMultiplexer(self._async_transport, config.credentials)
+        self._async_sessions = AsyncMultiplexer(self._async_transport, config.credentials)
         blocking: Sender = self._blocking_sessions if config.session else self._blocking_transport
-        aio: Sender = self.async_sessions if config.session else self._async_transport
+        aio: Sender = self._async_sessions if config.session else self._async_transport
         fails_over = len(config.addresses) > 1 and config.retry_for
         health = HealthChecker(nodes, self._blocking_transport, [blocking, aio] if fails_over else [])
 
@@ -55,7 +55,7 @@ class Connection:
         self._late_costs = LateCosts(blocking_rpc)
         self._orphans = Orphans(rpc(cleanup, cleanup), cleanup.leave_grpc)
         self.blocking = leases(blocking_rpc, self._blocking_sessions.places)
-        self.aio = leases(rpc(self._async_transport, aio), self.async_sessions.places)
+        self.aio = leases(rpc(self._async_transport, aio), self._async_sessions.places)
         self.blocking_watchdog, self.aio_watchdog = Watchdog(self.blocking), Watchdog(self.aio)
         self.refusals = Refusals()
         # A loop that was left commits when its generator is finalized, which can be after the client closes.
@@ -89,7 +89,7 @@ class Connection:
                 await asyncio.sleep(TICK)
         finally:
             try:
-                await self.async_sessions.close()
+                await self._async_sessions.close()
                 await self._async_transport.close()
             finally:
                 self._close_blocking()  # last, so that a program that ends now cancels its holders without LeaseLost

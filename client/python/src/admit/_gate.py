@@ -132,8 +132,6 @@ class Gate:
 
     async def _admit(self, fields: dict[str, Any], caller_left: Callable[[], bool] | None) -> Permit | None:
         connection, may_wait = self._client._connection, fields["wait"] > 0
-        if isinstance(self._client, AsyncClient):
-            connection.async_sessions.note_web_request()
         try:
             permit = await self._decide(self._watchdog(connection), fields, caller_left if may_wait else None)
         except _Down as down:

@@ -10,7 +10,6 @@ from .._credentials import Credentials
 from .._fork import guard
 from .calls import FIELDS, Call
 from .multiplexer import Multiplexer
-from .session import MAX_IDLE
 from .task_session import TaskSession
 
 _LONGEST_PAUSE = 1.0  # a fork waits about twice as long for a cancelled stream's last event
@@ -19,33 +18,19 @@ _LONGEST_PAUSE = 1.0  # a fork waits about twice as long for a cancelled stream'
 class AsyncMultiplexer(Multiplexer[TaskSession]):
     _transport: AsyncTransport
     _loop: asyncio.AbstractEventLoop | None = None
-    _last_web_request: tuple[asyncio.AbstractEventLoop | None, float] = (None, 0.0)
-    _serving_loop: asyncio.AbstractEventLoop | None = None
 
     def __init__(self, transport: AsyncTransport, credentials: Credentials) -> None:
         super().__init__(credentials)
         self._transport = transport
         transport.stop_sessions = self._stop
 
-    def note_web_request(self) -> None:
-        """Let a loop that serves one request after another send its lone calls on a session too, which is faster.
-
-        Other lone calls stay unary. A script may close its loop without ending the session's tasks, and a test client
-        has a loop for each request.
-        """
-        loop, now = asyncio.get_running_loop(), time.monotonic()
-        last_loop, last_at = self._last_web_request
-        self._serving_loop = loop if loop is last_loop and now - last_at < MAX_IDLE else None
-        self._last_web_request = loop, now
-
     async def send(self, address: str, request: Any, timeout: float) -> tuple[Any, Any]:
         if (field := FIELDS.get(type(request))) is None:
             return await self._transport.send(address, request, timeout)
         self._in_flight.append(None)
         try:
-            loop = asyncio.get_running_loop()
-            if len(self._in_flight) > 1 or loop is self._serving_loop:
-                if loop is not self._loop:  # a stream works only in its own loop
+            if len(self._in_flight) > 1:
+                if (loop := asyncio.get_running_loop()) is not self._loop:  # a stream works only in its own loop
                     guard.add_poller(self)
                     self._loop, self._current = loop, None
                 now, future = time.monotonic(), loop.create_future()
