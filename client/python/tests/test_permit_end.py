@@ -1,6 +1,7 @@
 """What e2e/conformance cannot show of docs/reference/permits.md."""
 
 import asyncio
+import pickle
 import runpy
 import threading
 import time
@@ -157,3 +158,9 @@ def test_reporting_one_name_keeps_the_others() -> None:
             report({f"m{i}": 1 for i in range(31)})
     request = claim._release_request()
     assert dict(request.actual_costs) == dict(request.observed) == {"input": 100, "output": 50}
+
+
+def test_a_claim_with_reported_costs_can_go_to_a_process_pool() -> None:
+    claim = make_claim("job")
+    claim.set_actual_costs({"input": 100})
+    assert pickle.loads(pickle.dumps(claim)).key == "job"

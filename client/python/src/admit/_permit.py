@@ -116,6 +116,10 @@ class Permit(Lease):
         lock: threading.RLock = vars(self).setdefault("_lock", threading.RLock())
         return lock
 
+    def __getstate__(self) -> dict[str, Any]:
+        """Handlers pass their claims to process pools, and a lock cannot be pickled."""
+        return {name: value for name, value in vars(self).items() if name != "_lock"}
+
     def _merged(self, field: str, tokens: dict[str, int]) -> dict[str, int]:
         return named(f"{field} of all calls together", self._report.get(field, {}) | tokens, int)
 
