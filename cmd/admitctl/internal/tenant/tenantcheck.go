@@ -37,10 +37,8 @@ func (a *app) checkAgainstPool(ctx context.Context, c *client.Client, name strin
 	if err != nil {
 		return nil, err
 	}
-	for _, pool := range current.GetPolicy().GetPools() {
-		if pool.GetName() == name {
-			return pool, a.checkRows(pool, file)
-		}
+	if pool := policy.FindPool(current.GetPolicy(), name); pool != nil {
+		return pool, a.checkRows(pool, file)
 	}
 	return nil, nil // the pool is draining, which PutTenants reports
 }
