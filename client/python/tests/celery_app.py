@@ -27,4 +27,4 @@ def record(self, name, fail_once=False):
 
 
 if __name__ == "__main__":
-    queue.dispatch(ttl=2)
+    queue.dispatch(ttl=int(os.environ.get("CLAIM_TTL", 120)))

@@ -134,4 +134,4 @@ if not os.environ.get("OLD_WORKER"):
 
 
 if __name__ == "__main__":
-    queue.dispatch(ttl=2)
+    queue.dispatch(ttl=int(os.environ.get("CLAIM_TTL", 120)))

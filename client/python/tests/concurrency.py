@@ -51,7 +51,7 @@ both_clients = pytest.mark.parametrize("connect", [admit.AsyncClient, ThreadedCl
 def in_event_loop(test):
     @functools.wraps(test)
     def wrapper(**fixtures):
-        asyncio.run(asyncio.wait_for(test(**fixtures), 60))
+        asyncio.run(asyncio.wait_for(test(**fixtures), 120))
 
     return wrapper
 

@@ -75,3 +75,9 @@ def redis_url(spawn, monkeypatch, free_port):
 @pytest.fixture
 def free_port():
     return unused_port()
+
+
+@pytest.fixture
+def short_ttl(monkeypatch):
+    """For Celery tests that wait for a renewal, a resend or an expiry. The others keep their claims through a stall."""
+    monkeypatch.setenv("CLAIM_TTL", "2")

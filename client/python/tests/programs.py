@@ -1,5 +1,6 @@
 """Runs the real programs that the tests need."""
 
+import atexit
 import json
 import os
 import random
@@ -8,7 +9,7 @@ import signal
 import socket
 import subprocess
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 TESTS = Path(__file__).parent
@@ -16,11 +17,17 @@ ROOT = TESTS.parents[2]
 
 # Below the ephemeral range, whose ports a connection may take before a program has bound them.
 _PORTS = iter(random.sample(range(10_000, 15_000), 5_000))
+_markers = ExitStack()
+atexit.register(_markers.close)
 
 
 def unused_port():
+    """Holds the UDP port of the same number, so that no other test process picks a port before its program listens."""
     for port in _PORTS:
-        with suppress(OSError), socket.create_server(("127.0.0.1", port)):
+        with suppress(OSError):
+            marker = _markers.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+            marker.bind(("127.0.0.1", port))
+            socket.create_server(("127.0.0.1", port)).close()
             return port
     raise AssertionError("no port is free")
 

@@ -30,7 +30,7 @@ async def test_decorator_serializes_calls(node):
 async def test_lost_lease_cancels_the_block(node):
     async with admit.AsyncClient() as client:
         with pytest.raises(admit.LeaseLost):
-            async with client.permit("jobs", "acme", ttl=2) as permit:
+            async with client.permit("jobs", "acme", ttl=6) as permit:
                 run("admitctl", "release", permit.token)
                 await asyncio.Event().wait()
         assert not asyncio.current_task().cancelling()
@@ -107,8 +107,8 @@ async def test_middleware(node):
         assert await get("tokens", "acme", rate_only=True, cost=10) == (200, 0)
         assert await get("tokens", "acme", rate_only=True) == (429, pytest.approx(3600, abs=60))
         assert await get("tokens", None) == (200, 0)
-        assert await get("single", "bad\n", fail_open=True) == (400, 0)
-        assert await get("typo", "acme", fail_open=True) == (500, 0)
+        assert await get("single", "bad\n", fail_open=True, timeout=60) == (400, 0)
+        assert await get("typo", "acme", fail_open=True, timeout=60) == (500, 0)
         node.kill_group()
         assert await get("single", "acme") == (503, 0)
         assert await get("single", "acme", fail_open=True) == (200, 0)

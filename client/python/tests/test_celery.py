@@ -1,5 +1,4 @@
 import runpy
-import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -8,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 import redis
 from celery import Celery
-from programs import TESTS, entries, run, until
+from programs import TESTS, entries, run, until, unused_port
 
 import admit
 from admit.celery import FairQueue
@@ -57,7 +56,7 @@ def test_small_tenant_overtakes_a_backlog(site):
 
 
 @pytest.mark.parametrize("victim", ["dispatcher", "worker"])
-def test_kill_loses_no_job(site, victim):
+def test_kill_loses_no_job(site, short_ttl, victim):
     site.store.set("blocked", 1)
     enqueue_all(site)
     processes = {"worker": site.worker(), "dispatcher": site.dispatcher()}
@@ -92,8 +91,7 @@ def test_rejected_job_leaves_no_payload(site):
 
 @pytest.mark.parametrize("scheme", ["sentinel", "rediss", "redis+socket"])
 def test_celery_style_redis_urls(scheme, client, redis_url, spawn, tmp_path):
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        port = server.getsockname()[1]
+    port = unused_port()
     app, direct = Celery(broker=redis_url), redis.Redis.from_url(redis_url + "/3")
     if scheme == "sentinel":
         master = redis_url.rpartition(":")[2]

@@ -67,7 +67,7 @@ def assert_failed_once(site, keys):
     assert site.payloads() == set(keys)
 
 
-def test_only_the_last_attempt_is_a_failure(site):
+def test_only_the_last_attempt_is_a_failure(site, short_ttl):
     site.start()
     # It goes first: behind busy workers its message would be sent again, and each copy fails in before_start.
     refused = site.enqueue(site.echo.s("refused"))
@@ -104,7 +104,7 @@ def test_only_the_last_attempt_is_a_failure(site):
         assert site.runs(key) == runs
 
 
-def test_job_that_succeeds_during_an_outage_is_over(site, node, monkeypatch):
+def test_job_that_succeeds_during_an_outage_is_over(site, short_ttl, node, monkeypatch):
     monkeypatch.setenv("RETRY_FOR", "0")
     site.start()
     keys = [site.enqueue(site.blocked.s(), max_attempts=attempts) for attempts in (1, 2)]
@@ -144,7 +144,7 @@ def test_retry_replace_and_timing(site):
     assert [waiting[later][name] for name in ("route", "cost", "max_attempts")] == ["eu", "3", 4]
 
 
-def test_dropped_messages_hold_up_no_other_tenant(site, monkeypatch):
+def test_dropped_messages_hold_up_no_other_tenant(site, short_ttl, monkeypatch):
     monkeypatch.setenv("OLD_WORKER", "1")
     site.start()
     many = range(8)  # twice the dispatcher's prefetch
@@ -170,7 +170,7 @@ def test_dropped_messages_hold_up_no_other_tenant(site, monkeypatch):
     assert set(map(site.runs, unrouted)) == {1}
 
 
-def test_ordered_jobs_keep_their_place(site):
+def test_ordered_jobs_keep_their_place(site, short_ttl):
     order = {"lock_key": "account", "ordered": True}
     site.enqueue(site.in_order.s("retried", 2), **order)
     dead = site.enqueue(site.in_order.s("dead", 9), max_attempts=2, **order)
@@ -198,7 +198,7 @@ def test_max_hold_and_what_a_retry_keeps(site):
     assert failure_codes("jobs") == {hung: "admit.max_hold"}
 
 
-def test_cancel_and_revoke_a_running_job(site):
+def test_cancel_and_revoke_a_running_job(site, short_ttl):
     site.start()
     cancelled, terminated = site.enqueue(site.waits.s()), site.enqueue(site.waits.s())
     until(lambda: site.runs(cancelled) and site.runs(terminated))

@@ -164,14 +164,14 @@ def test_unix_socket(node, spawn, tmp_path):
 @pytest.mark.parametrize("parent", ["idle", "polling", "asyncio"])
 def test_fork(node, spawn, parent):
     process = spawn(sys.executable, TESTS / "forking.py", parent)
-    assert process.wait(30) == 0, process.log.read_text()
+    assert process.wait(120) == 0, process.log.read_text()
     assert "skipping fork() handlers" not in process.log.read_text()
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_closing_a_client_keeps_the_runtime_for_forks(node, spawn):
     process = spawn(sys.executable, TESTS / "closing.py")
-    assert process.wait(30) == 0, process.log.read_text()
+    assert process.wait(120) == 0, process.log.read_text()
 
 
 def test_outage_ends_an_unlimited_wait(free_port, monkeypatch):

@@ -91,8 +91,9 @@ def unavailable():
 @both_adapters
 @in_event_loop
 async def test_overloaded_is_not_an_outage(admit_node, fail_calls, blocking):
-    async with limited(admit_node(POLICY), blocking, retry_for=1.5) as (stats, get, _):
-        await get("first")
+    async with limited(admit_node(POLICY), blocking, retry_for=1.5) as (stats, get, client):
+        taken = client.take("api", "first")  # connects, with no timeout to fail open at
+        assert taken if blocking else await taken
         fail_calls(lambda _: admit.RpcError("RESOURCE_EXHAUSTED", "OVERLOADED", "busy", 1))  # more than the timeout
         assert await asyncio.gather(*map(get, "abc")) == [(503, RETRY_IN_A_SECOND)] * 3
         assert (stats.failed_open, stats.failed_closed, stats.breaker_open) == (0, 3, False)
@@ -126,10 +127,10 @@ async def test_a_flood_of_bad_tenants_is_not_an_outage(admit_node, fail_calls, b
 async def test_a_tenant_waits_in_only_two_threads(admit_node):
     node = admit_node(POLICY)
     with admit.Client(node.address) as other:
-        async with limited(node, blocking=True, wait=20) as (_, get, _):
+        async with limited(node, blocking=True, wait=60, timeout=60) as (_, get, _):
             with other.permit("api", "other"):
                 requests = [asyncio.ensure_future(get("acme")) for _ in range(4)]
-                refused = asyncio.as_completed(requests, timeout=10)
+                refused = asyncio.as_completed(requests, timeout=30)
                 assert [(await next(refused))[0] for _ in range(2)] == [429, 429]
             assert sorted([(await request)[0] for request in requests]) == [200, 200, 429, 429]
             with other.permit("api", "other"):

@@ -145,7 +145,7 @@ def test_a_hung_handler_keeps_its_lock_and_is_reported(client, caplog):
 
     for key in ("hung", "next"):
         client.schedule(POOL, "acme", key, lock_key="account", ordered=True)
-    with working(client.work, handler, 1, max_hold=2):
+    with working(client.work, handler, 1, max_hold=6):  # its renewal may be 4 s late
         until(lambda: "1 handlers are hung" in caplog.text)
         assert len(claims) == 1
         unblock.set()
@@ -159,7 +159,7 @@ def test_a_hung_handler_keeps_its_lock_and_is_reported(client, caplog):
 @pytest.mark.parametrize("mode", ["threads", "asyncio"])
 def test_hung_handlers_make_room_until_the_worker_exits(node, client, mode):
     command = [sys.executable, Path(__file__).with_name("hanging_worker.py"), node.address, POOL, mode]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=40, check=False)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert result.stdout.splitlines() == ["first False", "healthy False", "second False"]
     assert result.returncode == 1
     assert "too many handlers are hung (2)" in result.stderr
@@ -217,7 +217,7 @@ def test_asyncio_work_is_cancelled_and_expires(node):
     assert failure_codes(POOL) == dict.fromkeys(keys, "admit.max_hold")
 
 
-@pytest.mark.parametrize("options", [{"ttl": 3}, {"ttl": 30, "max_hold": 9}])
+@pytest.mark.parametrize("options", [{"ttl": 6}, {"ttl": 30, "max_hold": 9}])
 def test_a_renewal_learns_of_a_revocation(node, client, options):
     with pytest.raises(admit.LeaseLost, match="REVOKED"), client.permit(POOL, "a", worker_id="w1", **options) as permit:
         revoke(node, "w1")

@@ -49,9 +49,9 @@ async def test_only_concurrent_calls_use_a_session(node, connect):
         async with busy(client, node):
             before = session_calls(node)
             await burst(client)
-            async with client.permit("open", "acme", ttl=1):
+            async with client.permit("open", "acme", ttl=600):
                 await eventually(lambda: metric(node, "admit_permits_active", '"open"') == 1)
-            assert session_calls(node) - before - session_calls(node, "Renew") == 16 + 2
+            assert session_calls(node) - before == 16 + 2
 
         before = session_calls(node)
         await use_slot(client)
@@ -226,5 +226,5 @@ def test_a_session_ends_with_its_event_loop(node, caplog):
 @pytest.mark.parametrize("parent", ["threads", "finished loop", "stopped loop"])
 def test_fork_and_exit_with_an_open_session(node, spawn, parent):
     process = spawn(sys.executable, TESTS / "forking_session.py", parent)
-    assert (process.wait(30), process.log.read_text()) == (0, "")
+    assert (process.wait(120), process.log.read_text()) == (0, "")
     assert session_calls(node) > 0

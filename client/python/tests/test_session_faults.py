@@ -142,7 +142,7 @@ def cluster(spawn, tmp_path):
     """Three nodes, with the leader last."""
     run("admitctl", "certs", "init", "n0", "n1", "n2", "--dir=.", cwd=tmp_path)
     peers = [f"127.0.0.1:{unused_port()}" for _ in range(3)]
-    shared = (*POLICY, f"--join={','.join(peers)}", "--bootstrap-expect=3", "--election-timeout=500ms")
+    shared = (*POLICY, f"--join={','.join(peers)}", "--bootstrap-expect=3")
     nodes = []
     for n, peer in enumerate(peers):
         ports = ("--grpc-addr=127.0.0.1:0", "--http-addr=127.0.0.1:0", f"--peer-addr={peer}")

@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Dead, NothingFound, Throttled } from '@admitd/client';
 import { AddBulkError } from '@admitd/client/bullmq';
-import { bullmq, ids, name, setUp } from './bullmq-site.mjs';
+import { bullmq, ids, name, setUp, shortTtl } from './bullmq-site.mjs';
 import { noRedis, slow, start, until } from './servers.mjs';
 
 const skip = slow('starts Redis and BullMQ workers') || noRedis;
@@ -79,7 +79,7 @@ test('an ordered job keeps its place, and a moved job its lock', { skip }, async
 });
 
 test('a processor that stops after it was abandoned spends its attempt', { skip }, async (t) => {
-  const { node, fair, serve, told } = await setUp(t);
+  const { node, fair, serve, told } = await setUp(t, shortTtl);
   const signals = [];
   serve((job, claim) => {
     signals.push(claim.signal);
@@ -105,7 +105,7 @@ test('two dispatchers report each job that died unseen once', { skip }, async (t
 });
 
 test('a job that succeeds during an outage is over', { skip }, async (t) => {
-  const { node, fair, serve, told, payloads, dead } = await setUp(t, {}, { retryForMs: 0 });
+  const { node, fair, serve, told, payloads, dead } = await setUp(t, { ...shortTtl, clientOptions: { retryForMs: 0 } });
   let [runs, finish] = [0];
   const outage = new Promise((resolve) => (finish = resolve));
   serve(() => (runs++, outage));
@@ -122,7 +122,7 @@ test('a job that succeeds during an outage is over', { skip }, async (t) => {
 });
 
 test('a delayed job waits in admit with its options, and holds no place', { skip }, async (t) => {
-  const { node, fair, serve, told } = await setUp(t, { attempts: 7, backoff: 1000 });
+  const { node, fair, serve, told } = await setUp(t, { defaultJobOptions: { attempts: 7, backoff: 1000 } });
   serve(async (job) => {
     if (job.name === 'now') return 'sent';
     await job.moveToDelayed(Date.now() + 3_600_000, job.token);
@@ -153,7 +153,7 @@ test('job IDs and dedupe', { skip }, async (t) => {
 });
 
 test('remove ends a queued or running job, and cancelJob fails an attempt', { skip }, async (t) => {
-  const { node, fair, queue, serve, told, payloads } = await setUp(t);
+  const { node, fair, queue, serve, told, payloads } = await setUp(t, shortTtl);
   const started = new Set();
   const worker = serve(async (job, claim, signal) => {
     if (claim.attempt > 1) return 'retried';
@@ -200,7 +200,7 @@ test('a payload of the previous release runs, and is not swept', { skip }, async
 });
 
 test('an option that cannot be honoured is refused, with the alternative', { skip }, async (t) => {
-  const { fair, errors, payloads } = await setUp(t, { backoff: 1000, removeOnComplete: true });
+  const { fair, errors, payloads } = await setUp(t, { defaultJobOptions: { backoff: 1000, removeOnComplete: true } });
   assert.deepEqual(errors, [`ignoring a default of queue "jobs": option "backoff" is not supported: set the pool's retry policy`]);
   for (const [options, message] of [
     [{ priority: 1 }, /use a category/], [{ lifo: true }, /use a route/], [{ repeat: { every: 1 } }, /job scheduler/],
@@ -228,7 +228,7 @@ describe('a processor that reaches max_hold', { skip, concurrency: true }, () =>
         if (claim.attempt === 1) await firstRun(claim);
         return claim.attempt;
       }, options);
-      void fair.dispatch({ concurrency: 2, ttlMs: 30_000 }); // a stall could outlast the pool's TTL
+      void fair.dispatch(2);
       await fair.add('send', {}, { tenant, jobId: 'job', maxHoldMs: 6000 });
       await until(() => told.callers.job);
       assert.deepEqual([told.callers.job, errors.filter((error) => error.includes('resultDecides')).length], [[lastAttempt], warnings]);

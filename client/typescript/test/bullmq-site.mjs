@@ -11,8 +11,11 @@ export const name = 'jobs';
 export const ids = (tenant, count) => Array.from({ length: count }, (_, i) => tenant + i);
 const script = fileURLToPath(new URL('bullmq-process.mjs', import.meta.url));
 
-export async function setUp(t, defaultJobOptions, clientOptions) {
-  const pool = { name, permit_ttl: '3s', retry: { base: '0.1s', max_attempts: 3 }, done_retention: '1m' };
+/** For tests that wait for a renewal or an expiry. The others keep their claims through a stall. */
+export const shortTtl = { ttl: '3s' };
+
+export async function setUp(t, { ttl = '120s', defaultJobOptions, clientOptions } = {}) {
+  const pool = { name, permit_ttl: ttl, retry: { base: '0.1s', max_attempts: 3 }, done_retention: '1m' };
   const [node, url] = await Promise.all([startNode([pool]), startRedis()]);
   const errors = [];
   const client = new Client(node.address, { ...clientOptions, onError: (error) => errors.push(error.message) });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@admitd/client';
 import { FairQueue } from '@admitd/client/bullmq';
-import { ids, name, setUp } from './bullmq-site.mjs';
+import { ids, name, setUp, shortTtl } from './bullmq-site.mjs';
 import { noRedis, slow, startNode, until } from './servers.mjs';
 
 const skip = slow('starts Redis and BullMQ workers') || noRedis;
@@ -22,7 +22,7 @@ test('10 jobs of B overtake 2,000 of A', { skip }, async (t) => {
 });
 
 test('a killed dispatcher loses no job, and its stale messages do not run', { skip }, async (t) => {
-  const { fair, add, work, spawn, queued, finished } = await setUp(t);
+  const { fair, add, work, spawn, queued, finished } = await setUp(t, shortTtl);
   await add('A', 8);
   const dispatcher = spawn('dispatcher');
   await queued(4);
@@ -35,7 +35,7 @@ test('a killed dispatcher loses no job, and its stale messages do not run', { sk
 });
 
 test('a killed worker loses no job', { skip }, async (t) => {
-  const { fair, add, work, spawn, finished } = await setUp(t);
+  const { fair, add, work, spawn, finished } = await setUp(t, shortTtl);
   await add('A', 8);
   void fair.dispatch(4);
   const worker = spawn('worker');
@@ -46,7 +46,7 @@ test('a killed worker loses no job', { skip }, async (t) => {
 });
 
 test('a stalled job is not started again under its claim, and a crash spends an attempt', { skip }, async (t) => {
-  const { fair, serve, spawn, told, dead } = await setUp(t);
+  const { fair, serve, spawn, told, dead } = await setUp(t, shortTtl);
   await fair.add('send', {}, { tenant: 'A', jobId: 'once', attempts: 1 });
   await fair.add('send', {}, { tenant: 'A', jobId: 'twice', attempts: 2 });
   void fair.dispatch(4);
@@ -57,7 +57,7 @@ test('a stalled job is not started again under its claim, and a crash spends an 
   worker.kill('SIGKILL');
   const starts = [];
   serve((job, claim) => starts.push(`${job.id} ${claim.attempt}`) && 'sent');
-  await until(() => told.callers.once && told.callers.twice);
+  await until(() => [told.callers, told.callbacks].every((heard) => heard.once && heard.twice));
   assert.deepEqual(starts, ['twice 2']);
   const expected = { once: ['failed: its last claim expired: a process was killed, stalled or could not reach admit'], twice: ['sent'] };
   assert.deepEqual(told, { callers: expected, callbacks: expected });
@@ -65,7 +65,7 @@ test('a stalled job is not started again under its claim, and a crash spends an 
 });
 
 test('a failure spends an attempt, but queueing and a dispatcher restart do not', { skip }, async (t) => {
-  const { fair, queue, add, work, queued, finished } = await setUp(t);
+  const { fair, queue, add, work, queued, finished } = await setUp(t, shortTtl);
   await assert.rejects(fair.add('send', {}, { tenant: 'A', category: 'typo' }), /category/);
   await add('A', 1);
   const stop = new AbortController();

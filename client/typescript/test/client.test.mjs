@@ -165,7 +165,7 @@ test('unscheduling aborts the claim', async (t) => {
     await Promise.all([once(signal, 'abort'), client.unschedule('cancel', { tenant, key })]);
     reason = signal.reason;
     void client.close();
-  }, { ttlMs: 3000 });
+  }, { ttlMs: 6000 });
   assert.deepEqual([reason.name, reason.cancelled], ['LeaseLost', true]);
 });
 

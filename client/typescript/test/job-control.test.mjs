@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -28,9 +28,11 @@ function connect(t, onError = () => {}) {
   return client;
 }
 
+// Loading blocks the event loop, so it must not happen while a permit needs renewing.
+const includeDirs = [fileURLToPath(new URL('../../../proto', import.meta.url))];
+const { PolicyService } = grpc.loadPackageDefinition(loadSync('admit/v1/policy_service.proto', { includeDirs })).admit.v1;
+
 async function revoke(workerId) {
-  const includeDirs = [fileURLToPath(new URL('../../../proto', import.meta.url))];
-  const { PolicyService } = grpc.loadPackageDefinition(loadSync('admit/v1/policy_service.proto', { includeDirs })).admit.v1;
   const stub = new PolicyService(node.address, grpc.credentials.createInsecure());
   await promisify(stub.RevokePermits.bind(stub))({ pool: 'permits', workerId }).finally(() => stub.close());
 }
@@ -102,43 +104,48 @@ for (const [ttlMs, mostRenewals] of [[3000, 4], [30_000, 3]]) {
   });
 }
 
-test('work gets its whole hold', { skip: slow('waits for time limits') }, async (t) => {
-  const client = connect(t);
-  t.mock.method(client.keeper, 'renew', () => {}); // it must not depend on a late renewal
-  await client.schedule('slow', { tenant, key: 'slow', maxHoldMs: 10_000 });
-  void client.work('slow', ({ signal }) => sleep(8700, undefined, { signal }), { ttlMs: 30_000 });
-  await drained('slow');
-  assert.deepEqual(await node.failureCodes('slow'), {});
-});
+describe('long holds', { concurrency: true, skip: slow('waits for time limits') }, () => {
+  /** A permit expires unless it is renewed in the last two thirds of this, which must outlast a stall. */
+  const maxHoldMs = 6000;
 
-test('a hung handler keeps its lock and is reported', { skip: slow('waits for time limits') }, async (t) => {
-  const errors = [];
-  const client = connect(t, (error) => errors.push(error.message));
-  await client.schedule('hung', ['hung', 'next'].map((key) => ({ tenant, key, lockKey: 'account', ordered: true })));
-  void client.work('hung', ({ key }) => key === 'hung' && until(() => errors.length > 0), { concurrency: 2, maxHoldMs: 2000 });
-  await drained('hung');
-  await until(() => errors.length > 0);
-  assert.equal(errors[0], 'attempt 1 of "hung" still runs after a request to stop (MAX_HOLD)');
-  assert.deepEqual(await node.failureCodes('hung'), {});
-});
+  test('work gets its whole hold', async (t) => {
+    const client = connect(t);
+    t.mock.method(client.keeper, 'renew', () => {}); // it must not depend on a late renewal
+    await client.schedule('slow', { tenant, key: 'slow', maxHoldMs: 10_000 });
+    void client.work('slow', ({ signal }) => sleep(8700, undefined, { signal }), { ttlMs: 30_000 });
+    await drained('slow');
+    assert.deepEqual(await node.failureCodes('slow'), {});
+  });
 
-test('an abandoned handler is renewed and released after close', { skip: slow('waits for time limits') }, async (t) => {
-  const client = connect(t);
-  await client.schedule('closed', { tenant, key: 'slow' });
-  await client.work('closed', async () => {
-    await client.close();
-    await sleep(7000);
-  }, { ttlMs: 6000, maxHoldMs: 2000 });
-  await drained('closed');
-  assert.deepEqual(await node.failureCodes('closed'), {});
-  await until(() => client.keeper.cluster.closed);
-});
+  test('a hung handler keeps its lock and is reported', async (t) => {
+    const errors = [];
+    const client = connect(t, (error) => errors.push(error.message));
+    await client.schedule('hung', ['hung', 'next'].map((key) => ({ tenant, key, lockKey: 'account', ordered: true })));
+    void client.work('hung', ({ key }) => key === 'hung' && until(() => errors.length > 0), { concurrency: 2, maxHoldMs });
+    await drained('hung');
+    await until(() => errors.length > 0);
+    assert.equal(errors[0], 'attempt 1 of "hung" still runs after a request to stop (MAX_HOLD)');
+    assert.deepEqual(await node.failureCodes('hung'), {});
+  });
 
-test('renewing for an abandoned handler does not keep the process alive', { skip: slow('waits for time limits') }, async (t) => {
-  await connect(t).schedule('exits', { tenant, key: 'hung' });
-  const program = `const client = new (require('@admitd/client').Client)('${node.address}');
-    client.work('exits', () => new Promise(() => client.close()), { maxHoldMs: 2000 });`;
-  await promisify(execFile)(process.execPath, ['-e', program], { timeout: 60_000 });
+  test('an abandoned handler is renewed and released after close', async (t) => {
+    const client = connect(t);
+    await client.schedule('closed', { tenant, key: 'slow' });
+    await client.work('closed', async () => {
+      await client.close();
+      await sleep(7000);
+    }, { ttlMs: 6000, maxHoldMs });
+    await drained('closed');
+    assert.deepEqual(await node.failureCodes('closed'), {});
+    await until(() => client.keeper.cluster.closed);
+  });
+
+  test('renewing for an abandoned handler does not keep the process alive', async (t) => {
+    await connect(t).schedule('exits', { tenant, key: 'hung' });
+    const program = `const client = new (require('@admitd/client').Client)('${node.address}');
+      client.work('exits', () => new Promise(() => client.close()), { maxHoldMs: ${maxHoldMs} });`;
+    await promisify(execFile)(process.execPath, ['-e', program], { timeout: 180_000 });
+  });
 });
 
 test('a cost after take is reported once for each pool', async (t) => {
@@ -217,7 +224,7 @@ test('a batch that stops at its max_hold expires', async (t) => {
 
 test('a renewal or a release learns of a revocation', async (t) => {
   const client = connect(t);
-  for (const [options, work] of [[{ ttlMs: 3000 }, aborted], [{ ttlMs: 30_000, maxHoldMs: 9000 }, aborted], [{ ttlMs: 60_000 }, () => {}]]) {
+  for (const [options, work] of [[{ ttlMs: 6000 }, aborted], [{ ttlMs: 30_000, maxHoldMs: 9000 }, aborted], [{ ttlMs: 60_000 }, () => {}]]) {
     const revoked = client.permit('permits', { tenant, workerId: 'w1', ...options }, (permit) => Promise.all([work(permit), revoke('w1')]));
     await assert.rejects(revoked, { name: 'LeaseLost', reason: 'REVOKED' });
   }

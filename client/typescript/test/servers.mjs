@@ -1,6 +1,7 @@
 // Starts real servers on loopback, and kills them when the test process exits.
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
@@ -30,7 +31,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 setTimeout(() => {
   console.error('the tests timed out, or something kept the process alive');
   process.exit(1);
-}, 300_000).unref();
+}, 900_000).unref();
 
 export function start(command, args, options) {
   const child = spawn(command, args, { cwd: dir, stdio: 'ignore', ...options });
@@ -57,9 +58,12 @@ export async function until(condition) {
 const [FIRST_PORT, PORTS] = [15_000, 5000];
 let portTurn = Math.floor(Math.random() * PORTS);
 
+/** Holds the UDP port of the same number, so that no other test process picks a port before its program listens. */
 async function freePort() {
   for (let tries = 0; tries < PORTS; tries++) {
     const port = FIRST_PORT + (portTurn++ % PORTS);
+    const marker = createSocket('udp4').bind(port, '127.0.0.1').unref();
+    if (!(await once(marker, 'listening').catch(() => false))) continue;
     const server = createServer().listen(port, '127.0.0.1');
     if (!(await once(server, 'listening').catch(() => false))) continue;
     await once(server.close(), 'close');

@@ -58,7 +58,7 @@ test('renewals and releases use the session', async (t) => {
   const lock = { tenant, lockKey: 'renewed' };
   const count = (call) => sessionCalls(node, `call="${call}"`);
   const before = await count('Release');
-  const { waiter } = await client.permit('locks', { ...lock, ttlMs: 2000 }, async () => {
+  const { waiter } = await client.permit('locks', { ...lock, ttlMs: 6000 }, async () => {
     const waiter = client.permit('locks', lock, () => {});
     await until(() => count('Renew'));
     return { waiter };
