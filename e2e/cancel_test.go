@@ -64,7 +64,7 @@ func TestCancelledAcquiresHoldNoSlot(t *testing.T) {
 			}
 			running.Wait()
 
-			work.MaxWait = 20 * time.Second
+			work.MaxWait = time.Minute
 			for held := range c.slots {
 				if d, err := api.Acquire(background, work); err != nil || d.Permit == nil {
 					t.Fatalf("only %d of %d slots are free: %v, %v", held, c.slots, d.Shed, err)

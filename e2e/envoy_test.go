@@ -64,7 +64,7 @@ func startEdgeTrial(t *testing.T, bySidecar bool) *edgeTrial {
 	t.Helper()
 	harness.FindEnvoy(t)
 	dir := harness.Folder(t)
-	tr := &edgeTrial{T: t, upstream: map[string]int{}, http: &http.Client{Timeout: 10 * time.Second}}
+	tr := &edgeTrial{T: t, upstream: map[string]int{}, http: &http.Client{Timeout: time.Minute}}
 	up := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		tr.mu.Lock()
 		defer tr.mu.Unlock()

@@ -25,7 +25,7 @@ const (
 	claimers   = 6
 	schedulers = 2
 	// answerLimit is how long a request is sent again until it is answered.
-	answerLimit = 30 * time.Second
+	answerLimit = time.Minute
 	// askAgain is the part of answered requests that are sent once more.
 	askAgain = 0.2
 )

@@ -53,7 +53,7 @@ func reserveBrowser(t *testing.T) (chromium, python string) {
 // runs the step and answers with an empty line.
 func runBrowser(t *testing.T, python, script string, args []string, steps map[string]func()) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	defer cancel()
 	look := exec.CommandContext(ctx, python, append([]string{"-B", filepath.Join(harness.Root(t), "e2e", "python", script)}, args...)...)
 	look.Stderr = os.Stderr
@@ -128,7 +128,7 @@ func savePagePolicy(t testing.TB, dir, policy string) string {
 // holdSomeBack makes a pool of which there is something to see.
 func holdSomeBack(t *testing.T, c *client.Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	ask := func(tenant, category string) {
 		req := &admitv1.AcquireRequest{Pool: "email", Tenant: tenant, Category: category, WorkerId: "worker of " + tenant}

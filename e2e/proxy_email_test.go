@@ -80,7 +80,7 @@ func runProxyEmail(t testing.TB, newsletters int) {
 	api := &emailAPI{}
 	target := harness.ServeWithArrivals(t, api)
 	cluster := startProxyCluster(t, fmt.Sprint("email --rps ", emailsPerSecond), "")
-	url := cluster.StartProxy("--target", target, "--pool", "email", "--tenant-header", "X-Tenant", "--max-wait", "3m")
+	url := cluster.StartProxy("--target", target, "--pool", "email", "--tenant-header", "X-Tenant", "--max-wait", "3m", "--decision-timeout", "1m")
 
 	var submitted []string
 	var senders sync.WaitGroup

@@ -122,7 +122,7 @@ func startLLMAccount(t testing.TB, w llmWorkload) *llmAccount {
 		a.keys[tenant] = strings.TrimSpace(c.admitctl("token", "new", tenant, "--file", keysFile, "--role", "worker", "--tenant", tenant))
 	}
 	url := c.StartProxy("--target", server.URL, "--provider", w.provider, "--pool", w.provider,
-		"--provider-key-file", c.write("provider.key", llmAccountKey), "--keys-file", keysFile, "--max-wait", "5m")
+		"--provider-key-file", c.write("provider.key", llmAccountKey), "--keys-file", keysFile, "--max-wait", "5m", "--decision-timeout", "1m")
 	a.cluster, a.sdk = c, startLLMSDK(t, w.provider, url)
 	return a
 }

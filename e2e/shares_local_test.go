@@ -45,11 +45,11 @@ func applyYAML(t *testing.T, leader *harness.Node, text string) {
 	leader.Admitctl("policy", "apply", "--force", file)
 }
 
-func askEnvoy(ctx context.Context, api *client.Client, user string) (*ratelimitv3.RateLimitResponse, error) {
+func askEnvoy(ctx context.Context, api *client.Client, user string, limit time.Duration) (*ratelimitv3.RateLimitResponse, error) {
 	one := func(key, value string) *descriptorv3.RateLimitDescriptor {
 		return &descriptorv3.RateLimitDescriptor{Entries: []*descriptorv3.RateLimitDescriptor_Entry{{Key: key, Value: value}}}
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return ratelimitv3.NewRateLimitServiceClient(api.Conn()).ShouldRateLimit(ctx, &ratelimitv3.RateLimitRequest{
 		Domain: "edge", Descriptors: []*descriptorv3.RateLimitDescriptor{one("generic_key", "site"), one("user", user)},
@@ -139,7 +139,7 @@ func TestLocalGrantsNeverOvershoot(t *testing.T) {
 		for _, api := range envoyEndpoints {
 			workers.Go(func() {
 				run(user, func() (bool, bool) {
-					resp, _ := askEnvoy(ctx, api, user)
+					resp, _ := askEnvoy(ctx, api, user, time.Second)
 					return resp.GetOverallCode() == ratelimitv3.RateLimitResponse_OK, false
 				})
 			})
@@ -200,11 +200,11 @@ func TestEnvoySharesFollowPausesAndPolicyEdits(t *testing.T) {
 				t.Helper()
 				harness.WaitFor(t, 30*time.Second, "a local grant", func() bool {
 					before := sumOf(t, metrics, series)
-					resp, _ = askEnvoy(background, api, "a")
+					resp, _ = askEnvoy(background, api, "a", answerLimit)
 					return sumOf(t, metrics, series) > before
 				})
 				for range 40 { // so that it holds plenty
-					_, _ = askEnvoy(background, api, "a")
+					_, _ = askEnvoy(background, api, "a", answerLimit)
 				}
 				return resp
 			}
@@ -214,7 +214,7 @@ func TestEnvoySharesFollowPausesAndPolicyEdits(t *testing.T) {
 				harness.WaitFor(t, 30*time.Second, "the shares to be returned after "+change, func() bool {
 					return sumOf(t, node.HTTPAddr(), "admit_bucket_lent") == 0
 				})
-				if resp, err := askEnvoy(background, api, "a"); resp.GetOverallCode() != ratelimitv3.RateLimitResponse_OVER_LIMIT {
+				if resp, err := askEnvoy(background, api, "a", answerLimit); resp.GetOverallCode() != ratelimitv3.RateLimitResponse_OVER_LIMIT {
 					t.Fatalf("after %s: %v, %v", change, resp, err)
 				}
 			}

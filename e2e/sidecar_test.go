@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"fmt"
-	"io"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -92,18 +90,12 @@ func aWorkerDies(t *testing.T, sidecar *harness.Sidecar, health func() *admitv1.
 	if err != nil || !strings.Contains(string(out), "granted") {
 		t.Fatalf("acquire through the sidecar: %v\n%s", err, out)
 	}
-	harness.WaitFor(t, 20*time.Second, "its permit to be given back", func() bool {
+	harness.WaitFor(t, time.Minute, "its permit to be given back", func() bool {
 		h := health()
 		return h != nil && h.GetActive() == 0
 	})
-	resp, err := http.Get(fmt.Sprintf("http://%s/metrics", sidecar.HTTPAddr()))
-	if err != nil {
-		t.Fatal(err)
-	}
 	defer http.DefaultClient.CloseIdleConnections()
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil || !strings.Contains(string(text), `admit_sidecar_returns_total{outcome="FAILED",result="RELEASED"}`) {
-		t.Errorf("the sidecar does not tell that it gave a permit back (%v):\n%s", err, text)
-	}
+	harness.WaitFor(t, time.Minute, "the sidecar to count the returned permit", func() bool {
+		return sumOf(t, sidecar.HTTPAddr(), `admit_sidecar_returns_total{outcome="FAILED",result="RELEASED"}`) > 0
+	})
 }

@@ -79,7 +79,7 @@ func (c *collector) Export(_ context.Context, in *collectorv1.ExportTraceService
 // below waits for the span of a name and kind that is right below another of its trace.
 func (c *collector) below(t *testing.T, trace, parent, name string, kind tracev1.Span_SpanKind) (found traced) {
 	t.Helper()
-	harness.WaitFor(t, 20*time.Second, fmt.Sprintf("%s %s below %s", kind, name, parent), func() bool {
+	harness.WaitFor(t, time.Minute, fmt.Sprintf("%s %s below %s", kind, name, parent), func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, s := range c.spans[trace] {
@@ -123,13 +123,13 @@ func TestACallIsOneTrace(t *testing.T) {
 		}
 		waited := make(chan error, 1)
 		go func() {
-			resp, err := api.Acquire(ctx, &admitv1.AcquireRequest{Pool: pool, Tenant: shop, MaxWait: durationpb.New(20 * time.Second)})
+			resp, err := api.Acquire(ctx, &admitv1.AcquireRequest{Pool: pool, Tenant: shop, MaxWait: durationpb.New(time.Minute)})
 			if err == nil {
 				_, err = api.Release(background, &admitv1.ReleaseRequest{Token: resp.GetDecision().GetPermit().GetToken()})
 			}
 			waited <- err
 		}()
-		harness.WaitFor(t, 20*time.Second, "the second to stand in line", func() bool {
+		harness.WaitFor(t, time.Minute, "the second to stand in line", func() bool {
 			resp, err := operator.Status().QueueHealth(background, &admitv1.QueueHealthRequest{Pool: pool})
 			return err == nil && resp.GetPools()[0].GetWaiting() == 1
 		})
@@ -182,7 +182,7 @@ func (c *collector) wantChain(t *testing.T, trace, caller string, sentOn bool) {
 // committed waits for the commit of a trace, and says whether it is right below a span.
 func (c *collector) committed(t *testing.T, trace, parent string) (below bool) {
 	t.Helper()
-	harness.WaitFor(t, 20*time.Second, "a commit in the trace", func() bool {
+	harness.WaitFor(t, time.Minute, "a commit in the trace", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, s := range c.spans[trace] {

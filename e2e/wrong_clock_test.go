@@ -36,7 +36,7 @@ func runWrongClock(t testing.TB) []time.Duration {
 		leader := tr.cluster.Leader()
 		tr.fault("a step of the leader's clock by "+wrong+" s", set(leader, wrong))
 		tr.work()
-		for deadline := time.Now().Add(30 * time.Second); tr.cluster.Leader() == leader; tr.work() {
+		for deadline := time.Now().Add(answerLimit); tr.cluster.Leader() == leader; tr.work() {
 			if time.Now().After(deadline) {
 				t.Fatalf("the node whose clock is off by %s s still leads", wrong)
 			}

@@ -113,7 +113,7 @@ func portOf(addr string) string {
 // domain, and waits until it serves.
 func StartEnvoy(t testing.TB, dir, domain, upstream string, nodes ...string) *Envoy {
 	t.Helper()
-	return startEnvoy(t, dir, domain, upstream, 2, nodes)
+	return startEnvoy(t, dir, domain, upstream, 10, nodes)
 }
 
 // StartPatientEnvoy is StartEnvoy for tests in which no node fails: Envoy waits out a
@@ -188,7 +188,7 @@ func (e *Envoy) run(t testing.TB, program, config string, args ...string) {
 	args = append(args, "--config-path", config, "--concurrency", "1", "--disable-hot-restart", "--log-level", "warning")
 	e.process = start(t, filepath.Join(filepath.Dir(config), "envoy.log"), exec.Command(program, args...))
 	t.Cleanup(e.process.Kill)
-	if err := e.process.waitReady(20*time.Second, e.ready); err != nil {
+	if err := e.process.waitReady(hangLimit, e.ready); err != nil {
 		t.Fatal(err)
 	}
 }

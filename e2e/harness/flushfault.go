@@ -41,7 +41,7 @@ func (n *Node) traceFlushes(fault string, markers ...string) (stop func()) {
 		return bytes.Contains(out, []byte(text))
 	}
 	injected := func() bool { return slices.ContainsFunc(markers, logged) }
-	if err := p.waitReady(startLimit, injected); !injected() {
+	if err := p.waitReady(hangLimit, injected); !injected() {
 		if logged("not permitted") {
 			mark.Missing(t, "strace may not attach to a process; see kernel.yama.ptrace_scope")
 		}

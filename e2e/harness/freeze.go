@@ -19,7 +19,7 @@ func (p *Process) freeze() {
 			return err == nil && (stat.State == "R" || stat.State == "S")
 		})
 	}
-	if !Eventually(10*time.Second, stopped) {
+	if !poll(hangLimit, 10*time.Millisecond, stopped) {
 		p.t.Errorf("%s still runs after SIGSTOP", p.name)
 	}
 }

@@ -16,6 +16,9 @@ import (
 	"time"
 )
 
+// hangLimit bounds a wait that only a hang should outlast, such as for a program to start or stop.
+const hangLimit = time.Minute
+
 // Folder returns a folder for the data and the logs of the test.
 func Folder(t testing.TB) string {
 	t.Helper()
@@ -52,9 +55,13 @@ func WaitFor(t testing.TB, limit time.Duration, what string, cond func() bool) {
 // Eventually waits until cond holds and says whether it did within limit. It
 // looks a thousand times within the limit, but at most every 10 ms.
 func Eventually(limit time.Duration, cond func() bool) bool {
+	return poll(limit, max(limit/1000, 10*time.Millisecond), cond)
+}
+
+func poll(limit, interval time.Duration, cond func() bool) bool {
 	deadline := time.NewTimer(limit)
 	defer deadline.Stop()
-	tick := time.NewTicker(max(limit/1000, 10*time.Millisecond))
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for !cond() {
 		select {

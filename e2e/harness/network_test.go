@@ -47,8 +47,6 @@ func dialAs(t *testing.T, member int, addr string) net.Conn {
 	return conn
 }
 
-const soonEnough = 5 * time.Second
-
 // hears says whether a byte that is sent comes back within limit.
 func hears(t *testing.T, conn net.Conn, limit time.Duration) bool {
 	t.Helper()
@@ -79,11 +77,11 @@ func TestNetworkHoldsOneDirectionOfOnePair(t *testing.T) {
 		if hears(t, mine, 50*time.Millisecond) {
 			t.Errorf("%d still hears %d", to, from)
 		}
-		if !hears(t, other, soonEnough) || !hears(t, client, soonEnough) {
+		if !hears(t, other, hangLimit) || !hears(t, client, hangLimit) {
 			t.Error("others are held back too")
 		}
 		n.Heal()
-		if !receives(t, mine, soonEnough) {
+		if !receives(t, mine, hangLimit) {
 			t.Error("what was held back does not arrive")
 		}
 	}
@@ -98,7 +96,7 @@ func TestNetworkDelays(t *testing.T) {
 	const late = 60 * time.Millisecond
 	n.Delay(1, 0, late)
 	began := time.Now()
-	if !hears(t, conn, soonEnough) || time.Since(began) < late {
+	if !hears(t, conn, hangLimit) || time.Since(began) < late {
 		t.Errorf("the answer came after %v, not %v late", time.Since(began), late)
 	}
 }

@@ -83,7 +83,7 @@ func StartNGINX(t testing.TB, dir string, rate, burst int) *NGINX {
 		n.writeConfig(config, dir, rate, burst)
 		n.process = start(t, filepath.Join(dir, "nginx.log"), exec.Command(program, "-c", config, "-e", filepath.Join(dir, "nginx-error.log"), "-p", dir))
 		t.Cleanup(n.process.Kill)
-		if err = n.process.waitReady(5*time.Second, n.serves); err == nil {
+		if err = n.process.waitReady(hangLimit, n.serves); err == nil {
 			return n
 		}
 	}
@@ -129,7 +129,7 @@ func (n *NGINX) serves() bool {
 }
 
 // Stop ends nginx, after which Requests are complete.
-func (n *NGINX) Stop() { n.process.Stop(10 * time.Second) }
+func (n *NGINX) Stop() { n.process.Stop(hangLimit) }
 
 // Requests returns the requests that were answered so far, in order.
 func (n *NGINX) Requests() []judge.Request {

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 )
 
 // StartGRPCProxy starts an nginx with its default limits in front of a gRPC server, and returns
@@ -29,7 +28,7 @@ http {
 	}
 	process := start(t, filepath.Join(dir, "nginx.log"), exec.Command(program, "-c", config, "-e", filepath.Join(dir, "nginx-error.log"), "-p", dir))
 	t.Cleanup(process.Kill)
-	WaitFor(t, 5*time.Second, "nginx to listen", func() bool {
+	WaitFor(t, hangLimit, "nginx to listen", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		return err == nil && conn.Close() == nil
 	})

@@ -3,7 +3,6 @@ package harness
 import (
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/admitd/admit/e2e/judge"
 )
@@ -11,7 +10,7 @@ import (
 // Tests that expect no 429 rely on nginx enforcing its limit and logging each refusal.
 func TestNGINXLogsRefusals(t *testing.T) {
 	n := StartNGINX(t, Folder(t), 1, 2)
-	WaitFor(t, 30*time.Second, "a 429", func() bool {
+	WaitFor(t, hangLimit, "a 429", func() bool {
 		resp, err := http.Get("http://" + n.Addr + "/send")
 		if err != nil {
 			t.Fatal(err)

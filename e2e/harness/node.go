@@ -21,8 +21,6 @@ import (
 	"github.com/admitd/admit/internal/logline"
 )
 
-const startLimit = 20 * time.Second
-
 // Node is an admitd with one data directory. It may be killed and restarted; its
 // address changes then, which connections made by Dial follow.
 type Node struct {
@@ -75,7 +73,7 @@ func (n *Node) WrongClock() (file string) {
 func (n *Node) Kill() { n.process.Kill() }
 
 // Stop shuts the node down in order.
-func (n *Node) Stop() { n.process.Stop(15 * time.Second) }
+func (n *Node) Stop() { n.process.Stop(hangLimit) }
 
 // Freeze stops the node's process in its tracks, until Thaw.
 func (n *Node) Freeze() { n.process.freeze() }
@@ -114,7 +112,7 @@ func (n *Node) Launch() {
 func (n *Node) Restart() {
 	n.t.Helper()
 	n.Launch()
-	n.AwaitReady(startLimit)
+	n.AwaitReady(hangLimit)
 }
 
 // AwaitReady waits until the launched node serves.

@@ -25,10 +25,22 @@ func freeAddr(t testing.TB, ip string) string {
 	t.Helper()
 	for range ports {
 		addr := net.JoinHostPort(ip, strconv.FormatInt(firstPort+(firstTurn+turns.Add(1))%ports, 10))
-		if l, err := net.Listen("tcp", addr); err == nil && l.Close() == nil {
+		if reserve(t, addr) {
 			return addr
 		}
 	}
 	t.Fatalf("no port is free at %s", ip)
 	return ""
+}
+
+// reserve reports whether addr is free. Until the test ends it holds the UDP port of that number, so that
+// no other test process picks addr before its program listens, or while that restarts.
+func reserve(t testing.TB, addr string) bool {
+	marker, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		return false
+	}
+	t.Cleanup(func() { _ = marker.Close() })
+	l, err := net.Listen("tcp", addr)
+	return err == nil && l.Close() == nil
 }

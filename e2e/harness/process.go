@@ -85,7 +85,7 @@ func (p *Process) Running() bool {
 // waitReady waits until ready holds or the process has ended.
 func (p *Process) waitReady(limit time.Duration, ready func() bool) error {
 	isReady := false
-	Eventually(limit, func() bool {
+	poll(limit, 30*time.Millisecond, func() bool {
 		isReady = ready()
 		return isReady || !p.Running()
 	})

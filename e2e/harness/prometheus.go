@@ -48,7 +48,7 @@ func StartPrometheus(t testing.TB, dir, target string, rules []byte) *Prometheus
 		"--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "tsdb"),
 		"--web.listen-address="+p.addr))
 	t.Cleanup(p.process.Kill)
-	if err := p.process.waitReady(20*time.Second, func() bool { return p.get("/-/ready", nil) }); err != nil {
+	if err := p.process.waitReady(hangLimit, func() bool { return p.get("/-/ready", nil) }); err != nil {
 		t.Fatal(err)
 	}
 	return p

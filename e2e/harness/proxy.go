@@ -21,7 +21,7 @@ func StartProxy(t testing.TB, log string, settings ...string) (proxy *Process, u
 	args := append([]string{"proxy", "--listen", "127.0.0.1:0", "--log-format", "json"}, settings...)
 	proxy = start(t, log, exec.Command(Binary(t, "admitd"), args...))
 	t.Cleanup(proxy.Kill)
-	if err := proxy.waitReady(startLimit, func() bool { return loggedAddr(proxy.log, 0, "listen") != "" }); err != nil {
+	if err := proxy.waitReady(hangLimit, func() bool { return loggedAddr(proxy.log, 0, "listen") != "" }); err != nil {
 		t.Fatal(err)
 	}
 	return proxy, "http://" + loggedAddr(proxy.log, 0, "listen")

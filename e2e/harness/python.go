@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/admitd/admit/internal/dev/mark"
 )
@@ -89,7 +88,7 @@ func (p *Python) StartWorker(args ...string) {
 func (p *Python) Stop() {
 	p.t.Helper()
 	for _, w := range p.workers {
-		w.Stop(20 * time.Second)
+		w.Stop(hangLimit)
 	}
 	p.workers = nil
 }

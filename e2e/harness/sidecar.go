@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // Sidecar is an admitd sidecar that serves on a Unix socket, unless it is told otherwise.
@@ -29,7 +28,7 @@ func StartSidecar(t testing.TB, dir string, upstream []string, settings ...strin
 	}, settings...)
 	s.process = start(t, s.log, exec.Command(Binary(t, "admitd"), args...))
 	t.Cleanup(s.process.Kill)
-	err := s.process.waitReady(startLimit, func() bool {
+	err := s.process.waitReady(hangLimit, func() bool {
 		return s.Addr() != "" && serves(s.Addr())
 	})
 	if err != nil {
@@ -48,4 +47,4 @@ func (s *Sidecar) HTTPAddr() string { return loggedAddr(s.log, 0, "http_addr") }
 func (s *Sidecar) Kill() { s.process.Kill() }
 
 // Stop shuts it down in order.
-func (s *Sidecar) Stop() { s.process.Stop(15 * time.Second) }
+func (s *Sidecar) Stop() { s.process.Stop(hangLimit) }

@@ -37,7 +37,7 @@ func (n *Node) UseSmallDisk(mebibytes int) *SmallDisk {
 	holder := StartProcess(t, filepath.Dir(n.log)+"-mount.log", cmd)
 	d := &SmallDisk{t: t, root: fmt.Sprintf("/proc/%d/root%s", cmd.Process.Pid, dir), mebibytes: mebibytes}
 	n.data = filepath.Join(d.root, "data")
-	if err := holder.waitReady(startLimit, func() bool { _, err := os.Stat(n.data); return err == nil }); err != nil {
+	if err := holder.waitReady(hangLimit, func() bool { _, err := os.Stat(n.data); return err == nil }); err != nil {
 		t.Fatal(err)
 	}
 	return d

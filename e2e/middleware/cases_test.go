@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/admitd/admit/e2e/harness"
 )
 
 type testCase struct {
@@ -136,7 +138,8 @@ func leavesWhileWaiting(body []byte) func(*fixture) {
 		waiter := f.start(request{path: "/hold", wait: "55", body: body})
 		f.awaitWaiter()
 		waiter.leave()
-		time.Sleep(time.Second) // for the application to notice; admit lists a cancelled request for 5 s more
+		time.Sleep(time.Second) // for the SDK to withdraw the request, which admit lists for 5 s more
+		harness.WaitFor(f.t, hangLimit, "the application to end its call", func() bool { return f.metric(openCalls) == 0 })
 		first.finish()
 		f.expect(first.response(), http.StatusOK, limit-1)
 		f.awaitSlotFree()

@@ -14,6 +14,7 @@ import (
 
 var (
 	callMetrics = regexp.MustCompile(`(?m)^(?:admit_session_calls_total\{|grpc_server_handled_total\{.*AdmissionService).* (\d+)$`)
+	openCalls   = regexp.MustCompile(`(?m)^admit_acquires_open\S* (\d+)$`)
 	servedLines = regexp.MustCompile(`(?:served |fail_open=true requests=)(\d+)`)
 )
 
@@ -29,13 +30,17 @@ func sum(pattern *regexp.Regexp, text []byte) (total int64) {
 // calls returns how many calls the node has had, once those in flight have ended.
 func (f *fixture) calls() int64 {
 	time.Sleep(settle)
+	return f.metric(callMetrics)
+}
+
+func (f *fixture) metric(series *regexp.Regexp) int64 {
 	defer http.DefaultClient.CloseIdleConnections()
 	resp, err := http.Get("http://" + f.node.HTTPAddr() + "/metrics")
 	check(f.t, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	check(f.t, err)
-	return sum(callMetrics, text)
+	return sum(series, text)
 }
 
 func (f *fixture) log() []byte {
@@ -56,6 +61,7 @@ func oneCallForEachRateOnlyRequest(f *fixture) {
 			f.t.Fatalf("got %v; want it served", r)
 		}
 	}
+	harness.WaitFor(f.t, hangLimit, "a call for each request", func() bool { return f.metric(callMetrics)-before >= requests })
 	if got := f.calls() - before; got != requests {
 		f.t.Errorf("the node had %d calls for %d requests", got, requests)
 	}

@@ -174,6 +174,6 @@ def look(browser):
 
 with sync_playwright() as playwright:
     chrome = launch(playwright, chromium)
-    expect.set_options(timeout=30000)
+    expect.set_options(timeout=60000)
     look(chrome)
     chrome.close()

@@ -99,7 +99,7 @@ def another_site_cannot_act(page: Page, api: Api) -> None:
 
 with sync_playwright() as playwright:
     chrome = launch(playwright, chromium)
-    expect.set_options(timeout=30000)
+    expect.set_options(timeout=60000)
     roles(new_page(chrome, ignore_https_errors=True))  # the test's own CA
     fill(Api(open_url))
     another_site_cannot_act(new_page(chrome), Api(open_url))

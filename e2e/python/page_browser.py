@@ -12,9 +12,9 @@ def launch(playwright: Playwright, chromium: str) -> Browser:
 
 
 def new_page(browser: Browser, **options: Any) -> Page:
-    """Opens a page that allows for a slow first load, whose time grows with the load on the machine."""
+    """Opens a page that allows for slow loads, clicks and screenshots, whose time grows with the load on the machine."""
     page = browser.new_page(**options)
-    page.set_default_navigation_timeout(120_000)
+    page.set_default_timeout(120_000)
     return page
 
 

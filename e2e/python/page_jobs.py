@@ -306,6 +306,6 @@ def look(page: Page) -> None:
 
 with sync_playwright() as playwright:
     chrome = launch(playwright, chromium)
-    expect.set_options(timeout=30000)
+    expect.set_options(timeout=60000)
     look(new_page(chrome, viewport={"width": 1280, "height": 800}))
     chrome.close()

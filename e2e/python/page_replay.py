@@ -107,7 +107,6 @@ with sync_playwright() as playwright:
     chrome = launch(playwright, chromium)
     expect.set_options(timeout=60000)
     tab, wrong, requests = new_page(chrome, timezone_id="Asia/Tokyo"), [], []
-    tab.set_default_timeout(60000)
     tab.on("pageerror", lambda error: wrong.append(str(error)))
     tab.on("console", lambda message: wrong.append(message.text))
     tab.on("request", lambda request: requests.append(Path(request.url).name))

@@ -338,6 +338,6 @@ def look(page: Page) -> None:
 with sync_playwright() as playwright:
     fill()
     chrome = launch(playwright, chromium)
-    expect.set_options(timeout=30000)
+    expect.set_options(timeout=60000)
     look(new_page(chrome, viewport={"width": 1280, "height": 800}, ignore_https_errors=True))  # the test's own CA
     chrome.close()

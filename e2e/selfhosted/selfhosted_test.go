@@ -103,7 +103,7 @@ func startProxy(t testing.TB, servers []server, firstByte time.Duration, initArg
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := "provider: openai\npool: self-hosted\ntenant_header: X-Tenant\nmax_wait: 10m\ntargets:\n"
+	config := "provider: openai\npool: self-hosted\ntenant_header: X-Tenant\nmax_wait: 10m\ndecision_timeout: 1m\ntargets:\n"
 	for _, s := range servers {
 		config += fmt.Sprintf("- {url: %q, self_hosted: true, max_calls: 64, idle_timeout: 2m}\n", s.url)
 	}
