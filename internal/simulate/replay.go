@@ -103,6 +103,9 @@ func (rp *Replay) misfits(pool *admission.PoolPolicy) (notes []string) {
 	if pool.Shadow {
 		note("The pool is in shadow mode, but the replay enforces its limits.")
 	}
+	if len(pool.Envoy) > 0 {
+		note("The pool's gateway rules are not applied, so a bucket that limits only some paths is charged for every request.")
+	}
 	unknown := slices.IndexFunc(t.Sources, func(s recording.Source) bool { return s.Category != "" && pool.Categories[s.Category] == "" })
 	if unknown >= 0 {
 		note("Requests of a category that the pool lacks, such as %.64q, are replayed without one. A cluster would reject them.", t.Sources[unknown].Category)
@@ -111,6 +114,9 @@ func (rp *Replay) misfits(pool *admission.PoolPolicy) (notes []string) {
 		note("Tenants share the pool by cost, but every recorded request costs 1. To share tokens instead of requests, pass --column cost=COLUMN.")
 	}
 	for _, b := range pool.Buckets {
+		if b.OneShot {
+			note("The one_shot bucket %s is never renewed, because billing periods are not replayed.", b.Name)
+		}
 		if b.AdaptiveMin > 0 && t.HasDurations {
 			note("The adaptive bucket %s starts low and refuses while it grows, but is shown against its capacity. To try a settled limit, remove adaptive.", b.Name)
 		}

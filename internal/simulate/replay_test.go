@@ -134,6 +134,8 @@ func TestReplayReports(t *testing.T) {
 			want: []string{"former 1 1 (100%) tenants.unknown (BLOCKED) 1", "a 1 0"}},
 		"what would mislead is noted": {pool: "fairness: {unit: COST}, buckets: [{name: b, scope: POOL, concurrent: true, charge: PERMIT, capacity: 99, adaptive: {min: 2}}]",
 			csv: rowsAfterNoon("tenant,duration", "0 a,1s"), want: []string{"--column cost=COLUMN", "adaptive bucket b starts low"}},
+		"what is not replayed is noted": {csv: rowsAfterNoon("tenant", "0 a"), want: []string{"gateway rules are not applied", "bucket b is never renewed"},
+			pool: "buckets: [{name: b, scope: TENANT, capacity: 9, one_shot: true}], envoy: {rules: [{name: e, match: {k: v}, tenant: a, buckets: [b]}]}"},
 		"concurrent tokens": {pool: "buckets: [{name: b, scope: POOL, capacity: 10, concurrent: true}]", csv: rowsAfterNoon("tenant,cost,duration", "0 a,2,10s", "5 a,6,5s"),
 			want: []string{"b 50% 8 of 10 at once"}},
 		"keys and meters": {pool: "buckets: [{name: b, scope: KEY, key: user, meter: m, capacity: 10, window: DAY}]",
