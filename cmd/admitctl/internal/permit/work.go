@@ -42,9 +42,9 @@ reaches its max_hold or cannot be renewed in time.
 
 With --graceful, the command and its children then get SIGTERM. Exit with 0 only
 if the job is finished. A shell script should exec its program, or use
-trap '' TERM to finish all its steps. They get SIGKILL when admit reports the
-permit lost, or 5 seconds after max_hold. Without --graceful, they get SIGKILL
-at once.
+set -e; trap '' TERM to go on until a step fails. They get SIGKILL when admit
+reports the permit lost, or 5 seconds after max_hold. Without --graceful, they
+get SIGKILL at once.
 
 A second SIGINT ends admitctl immediately, and so does a second SIGTERM without
 --graceful. Its commands are killed then, and also if admitctl itself is killed;

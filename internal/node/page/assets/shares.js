@@ -130,6 +130,7 @@ export const permits = (t) => h("span", { class: number(t.debt) ? "bad" : null, 
 function note(shown, partial) {
   const error = Math.max(0, ...shown.map((t) => t.maxError));
   return h("p", { class: "note" }, "The mark is the fair share: tenants that wanted more divide, by weight, what the others left. ",
+    shown.some((t) => t.servedInFull) && "Callers that hung up and jobs that missed their deadline are not counted. ",
     error > 0 && `Counts with ≥ are approximate: only the busiest tenants are tracked, and each may have made up to ${count(error)} more calls. `,
     partial && "Fair shares divide the usage of the busiest tenants only.");
 }
