@@ -81,35 +81,6 @@ func profiles() http.Handler {
 	return mux
 }
 
-// readyz with ?voter also waits for the node's promotion, so that a rollout does not take a
-// learner for a part of the quorum.
-func (n *Node) readyz(w http.ResponseWriter, r *http.Request) {
-	switch {
-	case n.draining.Load():
-		say(w, http.StatusServiceUnavailable, "draining")
-	case !n.started.Load():
-		say(w, http.StatusServiceUnavailable, "starting")
-	case n.store.Stalled():
-		say(w, http.StatusServiceUnavailable, "this node cannot commit; see its log")
-	case n.store.Leader().NodeID == "":
-		say(w, http.StatusServiceUnavailable, "this node knows of no leader")
-	case !n.store.Ready():
-		say(w, http.StatusServiceUnavailable, "this node has not caught up with the leader")
-	case r.URL.Query().Has("voter") && !n.store.IsVoter():
-		say(w, http.StatusServiceUnavailable, "this node is not a voter")
-	default:
-		say(w, http.StatusOK, "ready")
-	}
-}
-
-func (n *Node) healthcheck(w http.ResponseWriter, _ *http.Request) {
-	if n.draining.Load() || !n.started.Load() || !n.store.Ready() {
-		w.WriteHeader(http.StatusInternalServerError)
-		return
-	}
-	_, _ = io.WriteString(w, "OK") // without a newline, for probes that compare the body
-}
-
 // serveAPI serves the API once the node has started.
 func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 	api := n.api.Load()

@@ -1,0 +1,59 @@
+package node
+
+import (
+	"io"
+	"net/http"
+	"time"
+)
+
+// leaderWait is how long a probe waits for a leader. No node is ready during a leadership transfer, and
+// a gateway that probed just then would mark the whole cluster as down.
+const leaderWait = time.Second
+
+// readyz with ?voter also waits for the node's promotion, so that a rollout does not take a
+// learner for a part of the quorum.
+func (n *Node) readyz(w http.ResponseWriter, r *http.Request) {
+	ready := n.probeReady()
+	switch {
+	case n.draining.Load():
+		say(w, http.StatusServiceUnavailable, "draining")
+	case !n.started.Load():
+		say(w, http.StatusServiceUnavailable, "starting")
+	case n.store.Stalled():
+		say(w, http.StatusServiceUnavailable, "this node cannot commit; see its log")
+	case !ready && n.store.Leader().NodeID == "":
+		say(w, http.StatusServiceUnavailable, "this node knows of no leader")
+	case !ready:
+		say(w, http.StatusServiceUnavailable, "this node has not caught up with the leader")
+	case r.URL.Query().Has("voter") && !n.store.IsVoter():
+		say(w, http.StatusServiceUnavailable, "this node is not a voter")
+	default:
+		say(w, http.StatusOK, "ready")
+	}
+}
+
+func (n *Node) healthcheck(w http.ResponseWriter, _ *http.Request) {
+	ready := n.probeReady()
+	if !ready {
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
+	_, _ = io.WriteString(w, "OK") // without a newline, for probes that compare the body
+}
+
+// probeReady reports whether the node is ready. It waits only if a leader is all that the node lacks.
+func (n *Node) probeReady() bool {
+	timeout := time.After(leaderWait)
+	for !n.draining.Load() && n.started.Load() && !n.store.Stalled() {
+		changed := n.store.ReadyChanged()
+		if n.store.Leader().NodeID != "" && n.store.Ready() {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-timeout:
+			return false
+		}
+	}
+	return false
+}
