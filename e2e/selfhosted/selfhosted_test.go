@@ -33,13 +33,15 @@ func TestMocks(t *testing.T) {
 			p := startProxy(t, []server{a.server, b.server}, 100*time.Millisecond)
 			l := startLoad(t, 200*time.Millisecond, p.url)
 			harness.WaitFor(t, 5*time.Minute, "both servers to be full", func() bool { return a.wasFull() && b.wasFull() })
-			l.await(t, 250)
+			l.await(t, 125)
+			cold := a.takePeak() + b.takePeak() // slow start overshoots, by an amount that depends on timing
+			l.await(t, 125)
 			var got figures
 			got.add(l, l.began)
-			most := a.mostCalls() + b.mostCalls()
-			harness.Figure(t, "mocks with %d slots: at most %d of %d calls at once; %v", 2*slots, most, flooders, got)
-			if most > flooders/2 {
-				t.Errorf("%d calls were at the servers at once; the queue belongs in admit", most)
+			most := a.takePeak() + b.takePeak()
+			harness.Figure(t, "mocks with %d slots: at most %d of %d calls at once, then %d; %v", 2*slots, cold, flooders, most, got)
+			if cold > flooders*3/4 || most > flooders/2 {
+				t.Errorf("%d calls were at the servers at once, then %d; the queue belongs in admit", cold, most)
 			}
 			killFirst(t, l, p, a.server)
 		})

@@ -107,3 +107,11 @@ func (m *mock) mostCalls() int {
 }
 
 func (m *mock) wasFull() bool { return m.mostCalls() >= slots }
+
+// takePeak returns the most calls at once since it was last called.
+func (m *mock) takePeak() (most int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	most, m.most = m.most, m.calls
+	return most
+}
