@@ -12,7 +12,7 @@ def launch(playwright: Playwright, chromium: str) -> Browser:
 
 
 def new_page(browser: Browser, **options: Any) -> Page:
-    """Opens a page that allows for slow loads, clicks and screenshots, whose time grows with the load on the machine."""
+    """Opens a page that allows for slow loads, clicks and screenshots, which take longer on a busy machine."""
     page = browser.new_page(**options)
     page.set_default_timeout(120_000)
     return page
