@@ -73,6 +73,15 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a blocking call was suspended")
 
 
+def drop_traceback(stream: grpc.RpcError) -> None:
+    """Let a stream that was cancelled be freed at once.
+
+    A stream raises itself, so its traceback is a reference cycle. If that is collected only as the interpreter exits,
+    the stream's finalizer can wait forever for a lock that one of gRPC's stopped daemon threads holds.
+    """
+    stream.__traceback__ = None
+
+
 @cache
 def is_local(address: str) -> bool:
     host = address.rpartition(":")[0].strip("[]").lower()
@@ -314,7 +323,8 @@ class BlockingTransport(Transport):
         threading.Thread(target=watchdog, name="admit-events", daemon=True).start()
         try:
             return next(call, None)
-        except grpc.RpcError:
+        except grpc.RpcError as failure:
+            drop_traceback(failure)
             if call.cancelled():
                 return None
             raise

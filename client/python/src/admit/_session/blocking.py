@@ -15,7 +15,7 @@ from .._credentials import Credentials
 from .._errors import AdmitError, RpcError
 from .._fork import guard
 from .._status import decode
-from .._transport import BlockingTransport
+from .._transport import BlockingTransport, drop_traceback
 from .._wait import may_wait
 from .calls import FIELDS, Call
 from .multiplexer import Multiplexer
@@ -63,6 +63,7 @@ class ThreadSession(Session):
                     self._receive(message.answers, message.leader_addr)
         except grpc.RpcError as failure:
             status = decode(failure)
+            drop_traceback(failure)
         except AdmitError as error:
             status = RpcError("UNIMPLEMENTED", "", str(error))
         except ValueError as error:  # the channel was closed first
