@@ -16,35 +16,22 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// handOverAgain has whoever leads hand the lead over, and waits until another has it.
+// handOverAgain returns once another node leads. HandOver gives up if the others respond too slowly, so it may be asked twice.
 func handOverAgain(t *testing.T, nodes []*Node) {
 	t.Helper()
-	ctx := soon(t)
-	for {
-		if i := leaderOf(nodes); i >= 0 {
-			nodes[i].store.HandOver(ctx)
-			awaitLeader(t, nodes, i)
+	former := -1
+	for ctx := soon(t); ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+		leader := leaderOf(nodes)
+		if leader < 0 {
+			continue
+		}
+		if former >= 0 && leader != former {
 			return
 		}
-		if ctx.Err() != nil {
-			t.Fatal("nobody leads")
-		}
+		former = leader
+		nodes[leader].store.HandOver(ctx)
 	}
-}
-
-// awaitLeader waits until another than the former leads.
-func awaitLeader(t *testing.T, nodes []*Node, former int) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for began := time.Now(); ; <-tick.C {
-		if i := leaderOf(nodes); i >= 0 && i != former {
-			return
-		}
-		if time.Since(began) > time.Minute {
-			t.Fatal("no other leads")
-		}
-	}
+	t.Fatal("no other node leads")
 }
 
 func (c trio) client(t *testing.T, nodes []*Node, opts ...client.Option) *client.Client {
