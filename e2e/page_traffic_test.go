@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -37,6 +39,8 @@ pools:
   tenants:
     overrides: [{id: double, weight: 2}]
 - name: queue
+- name: slots
+  max_active: 2
 - name: crowd
   buckets:
   - {name: trial, scope: TENANT, capacity: 20, refill: 1, period: 8760h}
@@ -62,6 +66,11 @@ func TestPageTraffic(t *testing.T) {
 			if err != nil || (resp.GetDecision().GetShed() == nil) != granted {
 				t.Fatalf("%s in %s: got %v, %v; want granted: %t", tenant, pool, resp, err, granted)
 			}
+		}
+	}
+	schedule := func(pool, tenant string) {
+		if _, err := c.Schedule(ctx, &admitv1.ScheduleRequest{Pool: pool, Entries: []*admitv1.EntrySpec{{Tenant: tenant, Key: "job"}}}); err != nil {
+			t.Fatal(err)
 		}
 	}
 
@@ -93,10 +102,14 @@ func TestPageTraffic(t *testing.T) {
 			call("mail", "double", 1, 5, false)
 			call("queue", "done", 1, 1, true)
 			call("queue", "backlog", 1, 3, true)
-			unclaimed := &admitv1.ScheduleRequest{Pool: "queue", Entries: []*admitv1.EntrySpec{{Tenant: "backlog", Key: "job"}}}
-			if _, err := c.Schedule(ctx, unclaimed); err != nil {
-				t.Fatal(err)
+			schedule("queue", "backlog")
+			for range 2 {
+				resp, err := c.Admission().Acquire(ctx, &admitv1.AcquireRequest{Pool: "slots", Tenant: "holder", Ttl: durationpb.New(5 * time.Minute)})
+				if err != nil || resp.GetDecision().GetShed() != nil {
+					t.Fatalf("got %v, %v; want a slot", resp, err)
+				}
 			}
+			schedule("slots", "waiter")
 		},
 		"crowd": func() { // more tenants than the leader tracks
 			for batch := range 4 {

@@ -153,6 +153,8 @@ def allows_for_demand(page: Page) -> None:
     expect(page.locator(".shares tr:has(.bar.over) th")).to_have_text(["early"])
     page.locator("[data-pool=queue] .card-head a").click()
     expect_shares(page, {"backlog": ["75%", "75%", "3", "0"], "done": ["25%", SERVED, "1", "0"]})
+    page.locator("[data-pool=slots] .card-head a").click()  # nobody is refused, but one tenant holds every slot
+    expect_shares(page, {"holder": ["100%", "50%", "2", "0"], "waiter": ["0%", "50%", "0", "0"]})
 
 
 def admits_approximation(page: Page) -> None:

@@ -4,8 +4,8 @@ import { number, reason } from "./words.js";
 
 const sharedReasons = new Set(["POOL_RATE", "POOL_CAP", "RECLAIM_WAIT"]);
 
-// sharedIn returns a test for the refusals that other tenants' usage can cause. Two reasons have the same name for a
-// pool's bucket and a tenant's, so the pool's buckets decide.
+// sharedIn returns a test for the refusals and waits that other tenants' usage can cause. Two reasons have the same name
+// for a pool's bucket and a tenant's, so the pool's buckets decide.
 export function sharedIn(pool, policy) {
   const oneShot = (scope) => policy?.buckets?.filter((b) => b.one_shot && b.scope === scope).map((b) => b.name);
   const spent = (b) => number(b.level) <= 0 && (oneShot("POOL")?.includes(b.bucket) ?? true);

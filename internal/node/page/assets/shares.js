@@ -23,12 +23,13 @@ export function compare(pool, seen) {
   const listed = new Map((seen.tenants?.tenants ?? []).map((t) => [t.share.id, t]));
   const counted = new Map((traffic?.tenants ?? []).map((t) => [t.tenant ?? "", t]));
   const waiting = new Set(seen.backlog.map((t) => t.tenant));
+  const waitingForOthers = new Set(seen.backlog.filter((t) => t.held.some(isShared)).map((t) => t.tenant));
   const tenants = [...new Set([...counted.keys(), ...listed.keys()])].map((id) => {
     const c = counts(counted.get(id), seen.period), status = listed.get(id);
     const mayBeRefused = c.refused > 0 || c.maxError > 0 && total.refused > 0;
     return {
       ...c, id, status, counted: counted.has(id), weight: number(counted.get(id)?.weight ?? status?.share.weight),
-      byOthers: c.refusals.length > 0 && isShared(c.refusals[0]),
+      byOthers: c.refusals.length > 0 && isShared(c.refusals[0]), waitsForOthers: waitingForOthers.has(id),
       wantsMore: mayBeRefused || waiting.has(id) || mayBeWaiting(status, pool, seen),
       share: total.usage > 0 ? Math.min(1, c.usage / total.usage) : 0, competes: c.calls > 0 || c.usage > 0 || waiting.has(id),
     };
