@@ -41,7 +41,8 @@ func (n *Node) healthcheck(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, "OK") // without a newline, for probes that compare the body
 }
 
-// probeReady reports whether the node is ready. It waits only if a leader is all that the node lacks.
+// probeReady reports whether the node is ready. It waits up to leaderWait if the node knows of no leader,
+// or has not caught up with it.
 func (n *Node) probeReady() bool {
 	timeout := time.After(leaderWait)
 	for !n.draining.Load() && n.started.Load() && !n.store.Stalled() {
