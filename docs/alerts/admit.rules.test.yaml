@@ -263,11 +263,3 @@ tests:
     eval_time: 5m
     exp_samples: [{labels: '{files="tokens"}', value: 1}]
   - {expr: *reloads, eval_time: 12m}
-- name: a leader's disk is slow
-  interval: 1m
-  input_series:
-  - {series: 'admit_slow_disk_transfers_total{job="admit", instance="a"}', values: '0x5 1x80'}
-  promql_expr_test:
-  - {expr: &slowDisk 'count(ALERTS{alertname="AdmitSlowDisk", alertstate="firing"})', eval_time: 4m}
-  - {expr: *slowDisk, eval_time: 10m, exp_samples: [{value: 1}]}
-  - {expr: *slowDisk, eval_time: 75m}

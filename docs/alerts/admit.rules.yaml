@@ -148,13 +148,6 @@ groups:
       summary: "Commit latency (p99) is {{ $value | humanizeDuration }}."
       cure: "Check disk latency in admit_raft_write_seconds, then the network between nodes."
       runbook: docs/operate/runbook.md#admitslowcommits
-  - alert: AdmitSlowDisk
-    expr: increase(admit_slow_disk_transfers_total[1h]) > 0
-    labels: {severity: ticket}
-    annotations:
-      summary: "{{ $labels.instance }} transferred leadership because its disk was slow."
-      cure: "Check admit_raft_write_seconds on that node, and repair or replace its disk."
-      runbook: docs/operate/runbook.md#admitslowdisk
   - alert: AdmitDiskFull
     expr: admit_data_free_bytes / admit_data_size_bytes < 0.1
     for: 5m
