@@ -119,6 +119,9 @@ func TestConversationsSurviveTheFaultsOfAnAccount(t *testing.T) {
 	}
 	config := c.write("proxy.yaml", "tenant_header: X-Tenant\nprovider: openai\npool: openai\ndecision_timeout: 1m\ntargets:\n"+targets)
 	r.proxies = []string{c.StartProxy("--config", config), c.StartProxy("--config", config)}
+	if r.proxies[0] == r.proxies[1] {
+		t.Fatalf("both proxies have the address %s", r.proxies[0])
+	}
 
 	var conversations sync.WaitGroup
 	ctx, stop := context.WithCancel(context.Background())

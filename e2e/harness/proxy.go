@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,16 +16,18 @@ func (c *Cluster) StartProxy(settings ...string) (url string) {
 	return url
 }
 
-// StartProxy starts admitd proxy with a log file of its own.
+// StartProxy starts admitd proxy, which appends to log.
 func StartProxy(t testing.TB, log string, settings ...string) (proxy *Process, url string) {
 	t.Helper()
 	args := append([]string{"proxy", "--listen", "127.0.0.1:0", "--log-format", "json"}, settings...)
+	earlier, _ := os.ReadFile(log) // another proxy's address may be in it
+	listen := func() string { return loggedAddr(log, int64(len(earlier)), "listen") }
 	proxy = start(t, log, exec.Command(Binary(t, "admitd"), args...))
 	t.Cleanup(proxy.Kill)
-	if err := proxy.waitReady(hangLimit, func() bool { return loggedAddr(proxy.log, 0, "listen") != "" }); err != nil {
+	if err := proxy.waitReady(hangLimit, func() bool { return listen() != "" }); err != nil {
 		t.Fatal(err)
 	}
-	return proxy, "http://" + loggedAddr(proxy.log, 0, "listen")
+	return proxy, "http://" + listen()
 }
 
 // Reload sends SIGHUP.
