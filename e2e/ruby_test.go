@@ -50,4 +50,9 @@ func TestRubyWorker(t *testing.T) {
 	jobs.start("7")
 	worker.Stop(time.Minute)
 	jobs.wantOnlyDeadLetter(node, "ArgumentError")
+
+	sidecar.Kill()
+	idle := jobs.startWorker(dir, command("ruby"), sidecar.Addr())
+	jobs.awaitOutput("retrying next_due")
+	idle.Stop(time.Minute)
 }
