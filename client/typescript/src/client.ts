@@ -144,7 +144,7 @@ export class Client {
     const lease = leaseOf(permit);
     if (lease?.spent) { // it has reserved nothing, so its cost is corrected instead
       if (cost !== undefined) permit.setActualCost(cost);
-      if (to.costs) permit.setActualCosts(to.costs);
+      if (to.costs && Object.keys(to.costs).length > 0) permit.setActualCosts(to.costs);
       return;
     }
     const request = { tokens: [permit.token], cost, costs: to.costs, untilReleased: true };

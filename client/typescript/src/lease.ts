@@ -27,7 +27,7 @@ export interface Permit extends Grant {
   setDone(): void;
   /** Replaces the estimated cost when the permit is released. */
   setActualCost(cost: number): void;
-  /** Replaces the estimated costs of these meters when the permit is released. Other meters keep theirs. */
+  /** Replaces the estimated costs of these meters when the permit is released. Other meters keep theirs. `{}` restores every estimate. */
   setActualCosts(costs: Record<string, number>): void;
   /** Lowers these buckets to the tokens that the provider reported as left, when the permit is released. */
   setObserved(remaining: Record<string, number>): void;
@@ -69,6 +69,7 @@ export function stopCause({ result, stopReason, lossReason }: api.RenewResult): 
 
 function merged(name: string, earlier: Record<string, number> | undefined, tokens: Record<string, number>): Record<string, number> {
   check(name, tokens, is.costs);
+  if (Object.keys(tokens).length === 0) return {}; // an empty report withdraws the earlier ones
   const all = { ...earlier, ...tokens };
   check(`${name} of all calls together`, all, is.costs);
   return all;

@@ -87,6 +87,17 @@ test('a late cost with a wrong meter is reported', async () => {
   assert.match(errors.join(), /cannot affect one of \["typo"\]/);
 });
 
+test('an empty report withdraws the earlier ones', async () => {
+  const { keeper, lease, releases } = setUp();
+  await keeper.hold([lease], () => {
+    for (const report of [lease.permit.setActualCosts, lease.permit.setObserved]) {
+      report({ input: 0 });
+      report({});
+    }
+  });
+  assert.deepEqual([releases[0].actualCosts, releases[0].observed], [{}, {}]);
+});
+
 test('reporting one name keeps the others, before and after the release', async () => {
   const { keeper, lease, releases } = setUp();
   const { setActualCosts, setObserved } = lease.permit;

@@ -83,7 +83,10 @@ class Permit(Lease):
         self._set_cost("actual_cost", cost)
 
     def set_actual_costs(self, costs: Mapping[str, int]) -> None:
-        """Replace the estimated costs of these meters when the permit is released. Other meters keep theirs."""
+        """Replace the estimated costs of these meters when the permit is released. Other meters keep theirs.
+
+        An empty mapping restores every meter's estimate.
+        """
         with self._report_lock():
             self._set_cost("actual_costs", self._merged("actual_costs", named("costs", costs, int)))
 
@@ -121,7 +124,8 @@ class Permit(Lease):
         return {name: value for name, value in vars(self).items() if name != "_lock"}
 
     def _merged(self, field: str, tokens: dict[str, int]) -> dict[str, int]:
-        return named(f"{field} of all calls together", self._report.get(field, {}) | tokens, int)
+        earlier = self._report.get(field, {}) if tokens else {}  # an empty report withdraws the earlier ones
+        return named(f"{field} of all calls together", earlier | tokens, int)
 
     def _set_cost(self, field: str, value: object) -> None:
         if self._refunded:
