@@ -120,11 +120,14 @@ func codeBlock(t *testing.T, text string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var found []string
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(data), -1) {
 		if strings.Contains(block[1], text) {
-			return block[1]
+			found = append(found, block[1])
 		}
 	}
-	t.Fatalf("deployment.md has no code block with %q", text)
-	return ""
+	if len(found) != 1 {
+		t.Fatalf("deployment.md has %d code blocks with %q, want one", len(found), text)
+	}
+	return found[0]
 }

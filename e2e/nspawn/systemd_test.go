@@ -104,7 +104,7 @@ func revoke(host shell, nodes []shell) {
 	first.await("admitctl health --token-file reports.token")
 	for i, node := range nodes {
 		node.run("admitctl token revoke reports --file tokens")
-		node.follow("tokens.new")
+		node.follow("/etc/admit/tokens.new")
 		node.await("admitctl health --addr 10.0.0.%d:7420 --token-file reports.token 2>&1 | grep UNAUTHENTICATED", i+1)
 	}
 }
