@@ -264,3 +264,12 @@ func TestAgreeOnPacing(t *testing.T) {
 	}
 	want(t, "some tokens were withheld", withheld > 0, true)
 }
+
+func TestARetryOfASpentGrantHoldsNoLock(t *testing.T) {
+	s := script(t, admission.PoolPolicy{})
+	op := &admission.Acquire{Pool: "p", Tenant: "a", Cost: 1, RateOnly: true, LockKey: "l", RequestID: "id"}
+	s.do(0, op)
+	retry := s.do(0, op)[0].(*admission.AcquireResult).Decision
+	want(t, "replayed", retry.Replayed, true)
+	want(t, "has a lock", retry.Permit.HasLock, false)
+}

@@ -117,11 +117,11 @@ func (n *naive) replay(p *naivePool, op *admission.Acquire, res *admission.Acqui
 		return true
 	}
 	res.Decision.Permit.Lane, _ = p.laneOf(op.Tenant, op.Category) // which may be another by now
+	res.Decision.Permit.HasLock = false
 	if r.permit.State == admission.PermitSpent {
 		return true
 	}
 	res.Decision.Permit.ExpiresIn, res.Decision.Permit.State, res.Decision.Permit.AtMaxHold = 0, admission.PermitLost, false
-	res.Decision.Permit.HasLock = false
 	if e, ok := n.over(r.permit.Token); ok && e.result == admission.LeaseAlreadyReleased {
 		res.Decision.Permit.State = admission.PermitReleased
 	}
