@@ -166,8 +166,8 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	if _, poll := e.Ops[0].(*admission.NextDue); grows && !poll {
 		return func([]admission.Result) {}
 	}
-	if _, poll := e.Ops[0].(*admission.NextDue); !poll && a.wakesJobs(e.T) {
-		return a.foretellAfterWakeup(e)
+	if _, poll := e.Ops[0].(*admission.NextDue); !poll && (a.wakesJobs(e.T) || a.forgetsMarks(e.T)) {
+		return a.foretellAfterUpkeep(e)
 	}
 	switch op := e.Ops[0].(type) {
 	case *admission.Acquire:

@@ -20,8 +20,8 @@ func (a *agreement) wakesJobs(at admission.Instant) bool {
 	})
 }
 
-// foretellAfterWakeup is foretell for a log entry that wakes jobs. It asks a copy of the core that has woken them.
-func (a *agreement) foretellAfterWakeup(e admission.Entry) func([]admission.Result) {
+// foretellAfterUpkeep is foretell for a log entry that wakes jobs or evicts tenants. It asks a copy of the core that has done so.
+func (a *agreement) foretellAfterUpkeep(e admission.Entry) func([]admission.Result) {
 	woken, empty := *a, e
 	empty.Ops = nil
 	woken.core, woken.rows = a.restored(), nil
