@@ -41,6 +41,7 @@ type load struct {
 	rec      *judge.Recorder
 	unknown  atomic.Int64 // tries without an answer
 	paused   sync.RWMutex // lock it to hold the clients between turns
+	late     lateTries
 
 	asking   sync.WaitGroup // acquirers and schedulers
 	claiming sync.WaitGroup
@@ -102,6 +103,9 @@ func (l *load) finish() {
 	}
 	l.stop()
 	l.claiming.Wait()
+	if l.health().GetActive() != 0 {
+		l.late.collect()
+	}
 	if h := l.health(); h.GetActive() != 0 || h.GetEntries() != 0 || h.GetDead() != 0 {
 		l.t.Errorf("permits, entries or dead entries are left: %v", h)
 	}
@@ -198,6 +202,7 @@ func (a *actor) acquire() {
 	}
 	p := resp.GetDecision().GetPermit()
 	if p == nil {
+		a.late.note(t, func() { a.collectPermit(req, t) })
 		pause(upTo(a.rng, 20*time.Millisecond))
 		return
 	}
@@ -233,7 +238,11 @@ func (a *actor) claim() {
 		MaxWait: durationpb.New(100 * time.Millisecond),
 	}
 	resp, t, ok := answer(a, (*client.Client).Admission, admitv1.AdmissionServiceClient.NextDue, req)
-	if !ok || len(resp.GetClaims()) == 0 {
+	if !ok {
+		return
+	}
+	if len(resp.GetClaims()) == 0 {
+		a.late.note(t, func() { a.collectClaims(req, t) })
 		return
 	}
 	a.answered(req.GetRequestId(), t, true, grantsOf(resp)...)
