@@ -10,6 +10,7 @@ import (
 // lateTries has the requests that got nothing after a try without an answer. A refusal is not remembered,
 // so that try can still be granted if it arrives late, as from a node that was cut off. Nobody hears of
 // the permit, and it lasts until its TTL. Sending the request again finds it by its ID.
+// The oracle objects if a refusal came after the grant instead.
 type lateTries struct {
 	mu      sync.Mutex
 	resends []func()

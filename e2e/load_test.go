@@ -103,7 +103,7 @@ func (l *load) finish() {
 	}
 	l.stop()
 	l.claiming.Wait()
-	if l.health().GetActive() != 0 {
+	if givesUpTries := l.tryLimit < answerLimit; givesUpTries && l.health().GetActive() != 0 {
 		l.late.collect()
 	}
 	if h := l.health(); h.GetActive() != 0 || h.GetEntries() != 0 || h.GetDead() != 0 {

@@ -11,7 +11,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/e2e/judge"
@@ -85,6 +84,7 @@ func Check(log []logline.Line, calls []Call, m Model) Verdict {
 	}
 	t.answersAreTheModels()
 	t.effectsHappenOnce()
+	t.retriesFindTheirGrants()
 	t.orderIsReal()
 	t.locksAreLinearizable()
 	return t.verdict
@@ -121,12 +121,12 @@ func effect(op admission.Op, result admission.Result) string {
 	case *admission.Acquire:
 		r := result.(*admission.AcquireResult)
 		if r.Err == nil && r.Decision.Granted() && !r.Decision.Replayed && op.RequestID != "" {
-			return "granted request " + strconv.Quote(op.Pool+" "+op.Tenant+" "+op.RequestID)
+			return grantEffect(op.Pool, op.Tenant, op.RequestID)
 		}
 	case *admission.NextDue:
 		r := result.(*admission.NextDueResult)
 		if r.Err == nil && len(r.Claims) > 0 && !r.Replayed && op.RequestID != "" {
-			return "claimed for request " + strconv.Quote(op.Pool+" "+op.RequestID)
+			return claimEffect(op.Pool, op.RequestID)
 		}
 	case *admission.Release:
 		if r := result.(*admission.ReleaseResult); r.Result == admission.LeaseReleased {
