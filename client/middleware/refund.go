@@ -11,7 +11,8 @@ import (
 )
 
 // WithRefundStatus makes [HTTP] refund a request if refund returns true for its response status, such as a 5xx. A
-// panic before the status is written counts as 500. A grant from [client.WithShares] is never refunded.
+// panic before the status is written counts as 500. A grant from [client.WithShares] is never refunded, nor is
+// RateOnly work that has a RequestID but not Settle.
 func WithRefundStatus(refund func(status int) bool) Option {
 	return func(l *limiter) { l.refundStatus = refund }
 }
