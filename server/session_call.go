@@ -215,7 +215,9 @@ func (c *sessionCall) forwarded(out *admitv1.SessionAnswer) error {
 		a := &admitv1.ReleaseResponse{}
 		response, out.Outcome = a, &admitv1.SessionAnswer_Release{Release: a}
 	}
-	if err := proto.Unmarshal(c.response, response); err != nil {
+	// A scoped caller gets no unknown fields from a newer leader, because this node could not redact them.
+	decode := proto.UnmarshalOptions{DiscardUnknown: identityOf(c.session.ctx).Permissions.Scoped()}
+	if err := decode.Unmarshal(c.response, response); err != nil {
 		return fmt.Errorf("decode the leader's response: %w", err)
 	}
 	return nil
