@@ -88,12 +88,11 @@ export function pauseButton(pool, target, paused) {
   }));
 }
 
-export function cancelButton(pool, { tenant, key, category, every, cadence, stops_order }) {
+export function cancelButton(pool, { tenant, key, category, every, cadence }) {
   const method = "DueWorkService/Unschedule";
   return button(method, "Cancel", "job " + key, () => ({
     question: [["Job ", name(key), " of tenant ", name(tenant), " is removed from pool ", name(pool), ". This cannot be undone."],
       (every || cadence) && "It is a recurring job, and will not run again.",
-      stops_order && "The ordered jobs behind it then run without it.",
       "If it is running, its worker learns of this at its next renewal and keeps the slot until it stops."],
     async run() {
       await write(method, { pool, tenant, key });

@@ -48,7 +48,7 @@ export function jobView({ pool }, { route, found }) {
 function status(why, entry) {
   const { due_in, waits_for } = why.entry, last = entry.history?.at(-1);
   if (stateOf(entry) === "DEAD") return ["Dead since ", time(entry.died_at), `: ${outcome(last)}`, last.failure_code && [" with ", text(last.failure_code)], ". It does not run again unless it is redriven.",
-    entry.stops_order && ` It stops the ordered jobs behind it (${count(entry.successors)}) until it is redriven or cancelled.`];
+    entry.stops_order && ` It stops the ordered jobs behind it (${count(entry.successors)}) until it is redriven, or purged with admitctl dead purge.`];
   if (stateOf(entry) === "CLAIMED") {
     const permit = why.permit?.permit ?? {};
     return ["Running", entry.worker_id && [" on ", text(entry.worker_id)], " since ", time(entry.claimed_at), ". ",
@@ -57,7 +57,7 @@ function status(why, entry) {
   const due = due_in !== undefined && `${number(entry.attempts) ? "The next attempt is due" : "Due"} in ${span(due_in)}. `;
   const group = entry.group_paused && ["Its group ", text(entry.group), " is paused. "];
   const paused = group || reason(why.shed?.reason) === "PAUSED" && because(why.shed.reason) + " ";
-  if (entry.stopped_by) return [paused, "It waits for the dead job ", jobLink(entry.tenant, entry.stopped_by), ", until that is redriven or cancelled."];
+  if (entry.stopped_by) return [paused, "It waits for the dead job ", jobLink(entry.tenant, entry.stopped_by), ", until that is redriven or purged."];
   if (waits_for) return [paused, due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
   if (due) return [paused, due];
   // With jobs ahead, omit when the limit clears: it serves those jobs first, so that is not when this job starts.
@@ -81,7 +81,9 @@ function facts(e) {
 
 function buttons(pool, why, entry) {
   const { tenant, group } = entry, paused = why.limits?.some((l) => l.limit.name === "paused_group");
-  return h("div", { class: "buttons" }, jobButtons(pool, entry), stateOf(entry) === "DEAD" && cancelButton(pool, entry),
+  // The API refuses to cancel a dead job while ordered jobs wait behind it.
+  const cancellable = stateOf(entry) === "DEAD" && number(entry.successors) === 0;
+  return h("div", { class: "buttons" }, jobButtons(pool, entry), cancellable && cancelButton(pool, entry),
     revokeWorkerButton(pool, entry.worker_id),
     // `paused` comes from the explanation's limits, which only a queued job has.
     group && stateOf(entry) === "QUEUED" && pauseButton(pool, { group: { tenant, group } }, paused));

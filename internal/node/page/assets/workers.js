@@ -44,7 +44,7 @@ export function stalled(pool, unpolled) {
     stopping.map((permit) => stillRunning(pool, permit)),
     unpolled.map((l) => [h("b", {}, `No worker has polled lane ${l.lane} for ${span(l.unpolled_for)}`), `, and ${plural(l.startable_jobs, "job")} could start. `]),
     unpolled.length > 0 && ["Start a worker, or see the ", link("workers", "last workers"), ". "],
-    stopped > 0 && [h("b", {}, `Ordered jobs stop at ${plural(stopped, "dead job")}`), ". ", link("dead", "Redrive or cancel"), stopped === 1 ? " it." : " them."]);
+    stopped > 0 && [h("b", {}, `Ordered jobs stop at ${plural(stopped, "dead job")}`), ". ", link("dead", "Redrive or purge"), stopped === 1 ? " it." : " them."]);
 }
 
 export function workerTable(found, none) {
