@@ -30,6 +30,8 @@ type format struct {
 	elapsed  string
 	// timesKnown is true if the format's documentation says whether a time is a request's start or its end.
 	timesKnown bool
+	// wholeSeconds is true if the format logs a request's end without the fraction of the second.
+	wholeSeconds bool
 	// clients are the columns with the client's address. forwarded is a nested JSON column with X-Forwarded-For, named
 	// here so that it is parsed even if no field uses it.
 	clients   []string
@@ -44,7 +46,6 @@ type format struct {
 
 var (
 	plainDefaults = strings.Fields(`time=time time=timestamp time=ts time=datetime time=start_time time=created_at time=time_iso8601 time=time_local time=date time=msec
-		time_s=time_s time_ms=time_ms
 		tenant=tenant tenant=tenant_id category=category pool=pool cost=cost actual_cost=actual_cost
 		duration_s=duration_s duration_ms=duration_ms duration_us=duration_us duration_ns=duration_ns duration=duration`)
 

@@ -31,7 +31,7 @@ func detectW3C(lines []string) *format {
 		switch {
 		case strings.HasPrefix(line, "#Fields:"):
 			return &format{
-				name: name, split: new(w3cLog).split, elapsed: elapsed, timesKnown: true, clients: []string{"client"},
+				name: name, split: new(w3cLog).split, elapsed: elapsed, timesKnown: true, wholeSeconds: true, clients: []string{"client"},
 				defaults: []string{"time=" + w3cTime, "tenant=client", elapsed},
 			}
 		case line != "" && !strings.HasPrefix(line, "#"):

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"regexp"
+	"time"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/input"
@@ -49,7 +50,7 @@ func (r *fileReader) addRow() error {
 		return r.badRow(err)
 	}
 	if r.logsEnd() {
-		at -= max(r.row.duration, 0)
+		at = r.startOf(at, r.row.duration)
 	}
 	valid := r.parseEntries()
 	if !valid {
@@ -106,7 +107,26 @@ func (r *fileReader) loggedTime() (unixNano int64, _ error) {
 		return at, nil
 	}
 	elapsed, err := r.fields.elapsed.number()
+	if r.format.wholeSeconds {
+		return r.startOf(at, elapsed), err
+	}
 	return at - max(elapsed, 0), err
+}
+
+// subSecond matches a time that is more precise than a second: one with a fraction, or Unix time in a smaller unit.
+var subSecond = regexp.MustCompile(`(^\d+|:\d\d)[.,]\d|^\d{13}`)
+
+// startOf returns the start of the row's request, given its end. For an end in whole seconds, it is the second in which
+// the request most likely started. Subtracting the exact duration would move every short request into the second
+// before, and so some into the window before.
+func (r *fileReader) startOf(end, duration int64) int64 {
+	elapsed := time.Duration(max(duration, 0))
+	c := r.fields.time.choose()
+	inMilliseconds := c != nil && c.unit.scale == float64(time.Millisecond)
+	if end%int64(time.Second) == 0 && !inMilliseconds && !subSecond.MatchString(c.text(" ")) {
+		elapsed = elapsed.Round(time.Second)
+	}
+	return end - int64(elapsed)
 }
 
 // parseRow fills in r.row, and returns its first problem.
