@@ -43,7 +43,7 @@ func (x *exchange) chargeUnknown(p *client.Permit, a *attempt) {
 		x.waive(p)
 		return
 	}
-	guess := x.api.Expected()
+	guess := x.beforeResponse()
 	guess.Usage[provider.Output] = a.unseenOutput(x.plan.bill)
 	x.settle(p, a, guess)
 }

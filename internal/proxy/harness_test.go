@@ -230,6 +230,17 @@ func (r *rig) awaitCall() {
 // wantUsed waits for all releases, and checks the usage of the buckets that a request of the tenant meets.
 func (r *rig) wantUsed(tenant, category string, want map[string]int64) {
 	r.t.Helper()
+	got := r.used(tenant, category)
+	for name, n := range want {
+		if used, found := got[name]; !found || used != n {
+			r.t.Errorf("%s has used %v, want %s at %d", tenant, got, name, n)
+		}
+	}
+}
+
+// used returns what a tenant has used of each limit, once every permit has ended.
+func (r *rig) used(tenant, category string) map[string]int64 {
+	r.t.Helper()
 	r.await(0, 0)
 	resp, err := r.admit.Status().Explain(r.t.Context(), &admitv1.ExplainRequest{Pool: "p", Tenant: tenant, Category: category})
 	if err != nil {
@@ -239,11 +250,7 @@ func (r *rig) wantUsed(tenant, category string, want map[string]int64) {
 	for _, l := range resp.GetExplanation().GetLimits() {
 		got[l.GetLimit().GetName()] = l.GetLimit().GetUsed()
 	}
-	for name, n := range want {
-		if used, found := got[name]; !found || used != n {
-			r.t.Errorf("%s has used %v, want %s at %d", tenant, got, name, n)
-		}
-	}
+	return got
 }
 
 func (r *rig) monitoring(path string) response {

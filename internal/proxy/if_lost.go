@@ -35,6 +35,7 @@ func (c *call) costsIfLost(p *plan, target int, seen provider.Report, after time
 func (c *call) beforeResponse() provider.Report {
 	r := c.api.Expected()
 	r.Usage[provider.Output] = 0
+	c.api.AssumeTools(&r)
 	return r
 }
 

@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -28,6 +29,30 @@ func TestHostedToolsSpendABudget(t *testing.T) {
 	r.wantUsed("a", "", map[string]int64{"dollars": 4 * 300_020})
 	if strings.Contains(r.log.String(), "tool_prices") {
 		t.Errorf("the log warns:\n%s", &r.log)
+	}
+}
+
+// The provider finishes such a call and bills it, so its tools are charged as they were reserved.
+func TestACallWithoutAResponsePaysForItsOfferedTools(t *testing.T) {
+	t.Parallel()
+	for name, beginsBody := range map[string]bool{"no headers": false, "half of a body": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, oneDollar, func(w http.ResponseWriter, req *http.Request) {
+				io.Copy(io.Discard, req.Body)
+				if beginsBody {
+					w.Header().Set("Content-Type", "application/json")
+					io.WriteString(w, `{"id": "resp_1", "output": [`)
+					w.(http.Flusher).Flush()
+				}
+				<-req.Context().Done()
+			}).start("provider: openai\ntarget_timeout: 2s\ntool_prices: {image_generation: 0.30, file_search: 0.1}" + prices)
+			r.post("a", "/v1/responses", imageRequest)
+			r.callLines(1)
+			if used := r.used("a", "")["dollars"]; used < 300_000 || used > 301_000 {
+				t.Errorf("the budget has used %d, want one image and a few tokens", used)
+			}
+		})
 	}
 }
 

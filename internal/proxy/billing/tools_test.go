@@ -157,6 +157,20 @@ func TestAStreamThatEndsEarlyPaysForItsTools(t *testing.T) {
 	}
 }
 
+func TestAFailedResponsePaysForItsTools(t *testing.T) {
+	for output, want := range map[string]int64{`{"type": "image_generation_call"}`: 170_000, "": 0} {
+		call := callTo(t, "/v1/responses", `{"model": "m", "web_search_options": {}}`)
+		call.ToolPrices = map[string]float64{"image_generation": 0.17}
+		body := `{"error": {"code": "server_error"}, "output": [` + output + `], "usage": null}`
+		reader := provider.NewUsageReader(call, &http.Response{Body: io.NopCloser(strings.NewReader(body))})
+		io.Copy(io.Discard, reader)
+		report, billed := reader.Report(false, 0)
+		if got := billFor(t, call, "", Target{}).Charge(0, report); billed != (want > 0) || (billed && (got.Money < want || !got.Estimated)) {
+			t.Errorf("%s: billed %t, %+v; want an estimate of at least %d", body, billed, got, want)
+		}
+	}
+}
+
 func TestOnlyARouteWithToolPricesReservesAModelsOwnSearchPrice(t *testing.T) {
 	req := &provider.Request{Method: http.MethodPost, Path: "/v1/responses", Body: []byte(`{"model": "m", "tools": [{"type": "web_search"}]}`)}
 	call, err := provider.Named("openai").Read(req)

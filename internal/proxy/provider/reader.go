@@ -234,10 +234,14 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 	}
 	r.addFees(&report)
 	if !report.Reported {
-		if r.Failed() && seen.textBytes == 0 && !(r.stream && seen.begun) {
+		worked := seen.textBytes > 0 || len(seen.tools.most) > 0 || (r.stream && seen.begun)
+		if r.Failed() && !worked {
 			return report, false
 		}
 		report.Usage[Input] = r.call.Estimate[Input]
+	}
+	if abandoned && !seen.final && !r.stream {
+		r.call.AssumeTools(&report)
 	}
 	var least int64
 	if !seen.hasOutput {

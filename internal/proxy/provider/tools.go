@@ -155,6 +155,21 @@ func (r *UsageReader) addFees(report *Report) {
 	}
 }
 
+// AssumeTools raises a report to one use of each offered tool, as was reserved, if the provider finishes and bills a
+// call whose response is lost.
+func (c *Call) AssumeTools(report *Report) {
+	if c.Stops() {
+		return
+	}
+	for _, name := range c.OfferedTools {
+		if name != WebSearchTool {
+			raise(&report.Tools, name, 1)
+		} else if report.Tools[name] == 0 {
+			report.Usage[WebSearch] = max(report.Usage[WebSearch], 1) // the model's own price can cover this one
+		}
+	}
+}
+
 // OfferedTools returns the tools that the request lets the model use, among those that can have a price: the
 // route's priced ones, and web search, which a model's price can cover. A route without prices reserves no tools.
 func (req *Request) OfferedTools(prices map[string]float64) (names []string) {
