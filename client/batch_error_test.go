@@ -62,6 +62,7 @@ func TestNoErrorOfABatchIsDropped(t *testing.T) {
 		"two for one key":   {errors.Join(client.BatchError{"a": client.ErrNothingFound}, client.BatchError{"a": down}), "a:FAILED b:DONE c:DONE", "DONE"},
 		"beside a 429":      {errors.Join(deadA, client.Throttled{}), "a:DEAD b:THROTTLED c:THROTTLED", "THROTTLED"},
 		"inside a 429":      {&client.Throttled{Err: deadA}, "a:DEAD b:THROTTLED c:THROTTLED", "THROTTLED"},
+		"one job's 429":     {client.BatchError{"a": client.Throttled{}}, "a:THROTTLED b:DONE c:DONE", "DONE"},
 		"inside NotStarted": {client.NotStarted{Err: deadA}, "a:DEAD b:NOT_STARTED c:NOT_STARTED", "FAILED"},
 		"inside Dead":       {client.Dead{Err: client.BatchError{"a": down}}, "a:FAILED b:DEAD c:DEAD", "FAILED"},
 		"a wrong key later": {errors.Join(deadA, client.BatchError{"x": down}), "a:DEAD b:FAILED c:FAILED", "FAILED"},
@@ -70,6 +71,9 @@ func TestNoErrorOfABatchIsDropped(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			handler := func([]*client.Claim) error { return tc.err }
 			handleOnce(t, client.Worker{ResultDecides: true}, handler, tc.jobs)
+			if tc.call == "THROTTLED" { // the call pool waits, not the jobs
+				tc.jobs = strings.ReplaceAll(tc.jobs, "THROTTLED", "NOT_STARTED")
+			}
 			handleOnce(t, client.Worker{CallPool: "calls", Lanes: []string{"bulk"}}, handler, tc.jobs+" p:"+tc.call)
 		})
 	}

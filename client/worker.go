@@ -99,7 +99,7 @@ type Worker struct {
 	// With 0 it polls as soon as it has any room, so one small batch can make the later ones small too.
 	BatchSize int
 	// CallPool names a second pool, which limits calls to the provider. BatchHandler then gets up to BatchSize jobs
-	// from any tenants, in fair order, under one permit of that pool. A [Throttled] error pauses that pool. Jobs of
+	// from any tenants, in fair order, under one permit of that pool. Returning [Throttled] pauses that pool. Jobs of
 	// different tenants can have the same Key, so report a job's own result with [Claim.Fail]. CallPool needs exactly
 	// one lane in Lanes, and implies ResultDecides.
 	CallPool string

@@ -21,7 +21,7 @@ import (
 // waits for the permit. It then fills the call with a poll that does not wait, and refunds the permit if no job is
 // left.
 
-// errNoCall is the reason for releasing a job whose provider call could not start (see Worker.CallPool). Unlike a
+// errNoCall is the reason for releasing a job whose provider call could not start, or got a 429. Unlike a
 // handler's NotStarted, it never costs the job an attempt from feature level 6 on.
 var errNoCall = errors.New("no call could start")
 
@@ -29,9 +29,12 @@ var errNoCall = errors.New("no call could start")
 // has started, so nothing is refunded.
 var errCallFailed = errors.New("the call failed")
 
-// leastThrottleDelay is the least retry delay of a job whose 429 also throttles the call pool. Without it, each 429
-// with no Retry-After would double the job's own delay. That is not needed, because the call pool backs off.
-const leastThrottleDelay = time.Second
+// A call's 429 pauses the call pool, and its jobs return without a delay of their own. An urgent worker is then already
+// waiting in the call pool when the pause ends or an operator lifts it, and so goes before the lower lanes.
+//
+// throttledHold is how long the worker keeps those jobs first. It prevents a busy loop if the 429 pauses nothing, and is
+// well below a second, the shortest usual pause.
+const throttledHold = 250 * time.Millisecond
 
 // nextCall returns a permit of the call pool and its jobs, or neither.
 func (r *run) nextCall(ctx context.Context) (jobs []*Claim, call *Permit, err error) {
@@ -136,38 +139,34 @@ func (t *task) holdCall(ctx context.Context) (end func(handlerResult)) {
 	held := t.Client.keeper.hold(t.call, func(error) {}, func() {})
 	return func(result handlerResult) {
 		t.Client.keeper.letGo(held, false)
-		t.releaseCall(ctx, t.call, result.outcomeOfCall(t.claims))
-	}
-}
-
-// outcomeOfCall returns the outcome of the call's permit. A Throttled error for a single job throttles the call pool
-// too, unless it names a bucket.
-func (r handlerResult) outcomeOfCall(jobs []*Claim) error {
-	whole := releaseOf(r.rest).Outcome
-	if whole == admitv1.Outcome_OUTCOME_THROTTLED {
-		return r.rest
-	}
-	for _, c := range jobs {
-		own := r.outcomeFor(c)
-		if release := releaseOf(own); release.Outcome == admitv1.Outcome_OUTCOME_THROTTLED && release.Bucket == "" {
-			return own
+		t.releaseCall(ctx, t.call, result.outcomeOfCall())
+		if result.callThrottled() {
+			time.Sleep(throttledHold)
 		}
 	}
-	if whole == admitv1.Outcome_OUTCOME_DONE {
-		return nil
-	}
-	return errCallFailed
 }
 
-// outcomeInCall is like outcomeFor, for a job in a CallPool call. If the handler's Throttled error names a bucket, that
-// bucket belongs to the call pool, so it is left out of the job's release.
+// callThrottled reports whether the provider answered the whole call with 429. A 429 for one job concerns only that job.
+func (r handlerResult) callThrottled() bool {
+	return releaseOf(r.rest).Outcome == admitv1.Outcome_OUTCOME_THROTTLED
+}
+
+// outcomeOfCall returns the outcome of the call's permit.
+func (r handlerResult) outcomeOfCall() error {
+	switch {
+	case r.callThrottled():
+		return r.rest
+	case releaseOf(r.rest).Outcome == admitv1.Outcome_OUTCOME_DONE:
+		return nil
+	default:
+		return errCallFailed
+	}
+}
+
+// outcomeInCall is like outcomeFor, for a job in a CallPool call.
 func (r handlerResult) outcomeInCall(c *Claim) error {
-	if release := releaseOf(r.rest); release.Outcome == admitv1.Outcome_OUTCOME_THROTTLED {
-		r.rest = Throttled{RetryAfter: release.RetryAfter}
+	if r.callThrottled() {
+		r.rest = NotStarted{Err: errNoCall}
 	}
-	own := r.outcomeFor(c)
-	if release := releaseOf(own); release.Outcome == admitv1.Outcome_OUTCOME_THROTTLED && release.Bucket == "" {
-		return Throttled{RetryAfter: max(release.RetryAfter, leastThrottleDelay)}
-	}
-	return own
+	return r.outcomeFor(c)
 }

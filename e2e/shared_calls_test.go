@@ -96,9 +96,13 @@ func (n *notifier) checkThrottling() {
 	n.provider.refuseWhen(func() bool { return !recovered.Load() })
 	n.schedule(emailsOf("throttled", 3), "--max-attempts", "1")
 	harness.WaitFor(n.t, campaignPatience(), "a 429 to pause the call pool", func() bool {
-		return n.outcomes("calls").GetThrottled() >= 3 && n.outcomes("email").GetThrottled() >= 3 &&
+		return n.outcomes("calls").GetThrottled() >= 3 &&
 			strings.Contains(n.admitctl("", "explain", "calls", "--tenant", "email", "--category", "notification"), "held: PROVIDER_PAUSED")
 	})
+	// A job's own delay would outlast the pause, and let the lower lanes go first when it ends.
+	if delayed := n.outcomes("email").GetThrottled(); delayed > 0 {
+		n.t.Errorf("%d jobs were released as THROTTLED, want them to wait only for the call pool", delayed)
+	}
 	recovered.Store(true)
 	n.awaitNoJobs("bulk")
 }
@@ -193,7 +197,6 @@ func (n *notifier) checkWeights(until int) {
 	}
 	ratio := float64(sent["business"]) / float64(sent["pro"])
 	harness.Figure(n.t, "weights of 3 to 1 got %.2f to 1", ratio)
-	// A call that is refused with 429 still counts for its tenants.
 	if ratio < 2.7 || ratio > 3.3 {
 		n.t.Errorf("business sent %d emails and pro %d, want 3 to 1", sent["business"], sent["pro"])
 	}

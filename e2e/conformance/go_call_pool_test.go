@@ -53,8 +53,8 @@ func TestGoCallPoolResultsAndCharges(t *testing.T) {
 		case 1:
 			return client.NotStarted{}
 		case 2:
-			batch[0].Fail(client.Throttled{})
 			batch[1].Fail(client.Dead{})
+			return client.Throttled{}
 		default:
 			stop()
 		}

@@ -36,7 +36,7 @@ func send(_ context.Context, batch []*client.Claim) error {
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusTooManyRequests {
 		seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // with 0, admit chooses the delay
-		return client.Throttled{RetryAfter: time.Duration(seconds) * time.Second}
+		return client.Throttled{RetryAfter: time.Duration(seconds) * time.Second, Bucket: "provider"}
 	}
 	if resp.StatusCode/100 != 2 {
 		return fmt.Errorf("HTTP %d", resp.StatusCode)

@@ -16,7 +16,7 @@ pools:
 - name: calls  # the provider's limits; they count calls
   max_active: 10
   fairness: {unit: GRANT}
-  tenants: {defaults: {max_active: 10}}  # all workers are one tenant here
+  tenants: {defaults: {max_active: 10}}  # all workers are one tenant here, so keep both numbers equal
   buckets:
   # 10 calls a second, with a margin for network delays.
   - {name: provider, scope: POOL, capacity: 10, period: 1100ms, sliding: true, charge: PERMIT}

@@ -8,7 +8,7 @@ async function send(batch: Claim[]): Promise<void> {
     body: JSON.stringify(messages),
     signal: AbortSignal.timeout(60_000),
   });
-  if (response.status === 429) throw new Throttled({ retryAfterMs: 1000 * Number(response.headers.get('Retry-After')) });
+  if (response.status === 429) throw new Throttled({ retryAfterMs: 1000 * Number(response.headers.get('Retry-After')), bucket: 'provider' });
   if (!response.ok) throw new Error(`HTTP ${response.status}`);
   const results = (await response.json()) as Record<string, string>;
   batch.forEach((job, i) => {

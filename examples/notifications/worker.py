@@ -16,7 +16,7 @@ def send(batch: list[admit.Claim]) -> None:
     except HTTPError as error:
         if error.code == 429:
             seconds = error.headers.get("Retry-After", "")
-            raise admit.Throttled(int(seconds) if seconds.isdigit() else None) from error
+            raise admit.Throttled(int(seconds) if seconds.isdigit() else None, bucket="provider") from error
         raise
     for message, job in jobs.items():
         result = results.get(message)

@@ -24,8 +24,10 @@ def test_each_job_has_its_own_result_and_only_a_429_spares_a_started_call(admit_
         if len(calls) == 1:
             raise admit.NotStarted
         if len(calls) == 2:
-            jobs["a"].fail(admit.Throttled())
             jobs["b"].fail(admit.Dead())
+            raise admit.Throttled
+        if len(calls) == 3:
+            jobs["a"].fail(admit.Throttled())  # concerns only the job, so the call is charged
         else:
             stop.set()
 
@@ -41,10 +43,10 @@ def test_each_job_has_its_own_result_and_only_a_429_spares_a_started_call(admit_
         client.work_batches("jobs", send, **options)
     else:
         asyncio.run(work_async())
-    assert calls == ["ab", "ab", "a"]
+    assert calls == ["ab", "ab", "a", "a"]
     assert [client.job("jobs", tenant, "k").state for tenant in "ab"] == ["DONE", "DEAD"]
     accounts = [("jobs", "a"), ("jobs", "b"), ("calls", "jobs")]
-    assert [client.quota(*account).buckets["quota"].remaining for account in accounts] == [99, 99, 98]
+    assert [client.quota(*account).buckets["quota"].remaining for account in accounts] == [99, 99, 97]
 
 
 @pytest.mark.parametrize(

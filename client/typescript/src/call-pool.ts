@@ -1,16 +1,17 @@
-import { AdmitError, LeaseLost, RpcError, ShedError, Throttled } from './errors';
+import { AdmitError, LeaseLost, RpcError, ShedError } from './errors';
 import type { Keeper } from './keeper';
 import type { Lease, Outcome } from './lease';
 import { outcomeOf } from './outcome';
+import { sleep } from './time';
 import type { Acquirer } from './wait/acquirer';
 
 /**
- * A job's minimum delay after a 429. If a release states no delay, the server doubles the job's delay with each 429. Here the call
- * pool backs off instead.
+ * How long the worker keeps the jobs of a call that got a 429. It prevents a busy loop if the 429 pauses nothing, and is well below
+ * a second, the shortest usual pause.
  */
-const LEAST_THROTTLE_DELAY_MS = 1000;
+const THROTTLED_HOLD_MS = 250;
 
-const delayOfJob = (retryAfterMs = 0) => Math.max(retryAfterMs, LEAST_THROTTLE_DELAY_MS);
+const givenBack = (): Outcome => ({ outcome: 'NOT_STARTED', keepAttempt: true });
 
 /**
  * Pairs a batch of jobs with a permit from a second pool, which limits provider calls. The worker never holds one while it waits
@@ -66,32 +67,32 @@ export class CallPool {
    * handler's NotStarted is free only three times.
    */
   async giveBack(jobs: Lease[], call?: Lease): Promise<void> {
-    await Promise.all(jobs.map((job) => this.keeper.release(job, { outcome: 'NOT_STARTED', keepAttempt: true })));
+    await Promise.all(jobs.map((job) => this.keeper.release(job, givenBack())));
     if (call) await this.keeper.release(call, { outcome: 'NOT_STARTED' });
   }
 
-  /** Holds the call's permit while the handler runs. It is released before the jobs, so that after a 429 the pause is in force at once. */
+  /**
+   * Holds the call's permit while the handler runs, and releases it before the jobs. A 429 pauses the call pool, and the jobs return
+   * without a delay of their own. An urgent worker is then already waiting in the call pool when the pause ends or an operator lifts
+   * it, and so goes before the lower lanes.
+   */
   async hold(call: Lease, jobs: Lease[], handler: () => Promise<unknown>): Promise<void> {
     let failure: { error: unknown } | undefined;
     call.resultDecides = true;
     await this.keeper.hold([call], async () => {
       await handler().catch((error) => (failure = { error }));
-      call.ownOutcome = outcomeOfCall(failure ? outcomeOf(failure.error) : { outcome: 'DONE' }, jobs);
+      call.ownOutcome = outcomeOfCall(failure ? outcomeOf(failure.error) : { outcome: 'DONE' });
     }).catch((error) => this.keeper.report(`a permit of the call pool "${this.request.pool}" was lost`, error));
-    for (const { ownOutcome } of jobs) {
-      if (concernsCall(ownOutcome)) ownOutcome!.retryAfterMs = delayOfJob(ownOutcome!.retryAfterMs);
-    }
     if (!failure) return;
-    // A bucket that the handler's 429 names is the call pool's, not the jobs'.
-    throw failure.error instanceof Throttled ? new Throttled({ retryAfterMs: delayOfJob(failure.error.retryAfterMs) }) : failure.error;
+    if (outcomeOf(failure.error).outcome === 'THROTTLED') {
+      await sleep(THROTTLED_HOLD_MS, this.request.signal);
+      for (const job of jobs) job.ownOutcome ??= givenBack();
+    }
+    throw failure.error;
   }
 }
 
-/** A 429 reported for one job also throttles the call pool, unless it names a bucket. */
-const concernsCall = (own?: Outcome) => own?.outcome === 'THROTTLED' && !own.bucket;
-
 /** Returns the outcome for the call pool's permit. It is never NOT_STARTED, a refund, because the handler has started. */
-function outcomeOfCall(whole: Outcome, jobs: Lease[]): Outcome {
-  const throttled = whole.outcome === 'THROTTLED' ? whole : jobs.map((job) => job.ownOutcome).find(concernsCall);
-  return throttled ? { ...throttled } : { outcome: whole.outcome === 'DONE' ? 'DONE' : 'FAILED' };
+function outcomeOfCall(whole: Outcome): Outcome {
+  return whole.outcome === 'THROTTLED' ? whole : { outcome: whole.outcome === 'DONE' ? 'DONE' : 'FAILED' };
 }

@@ -17,15 +17,16 @@ test('each job has its own result, and only a 429 spares a started call', async 
     const jobs = Object.fromEntries(batch.map((job) => [job.tenant, job]));
     calls.push(Object.keys(jobs).sort().join(''));
     if (calls.length === 1) throw new NotStarted();
-    if (calls.length > 2) return stop.abort();
-    failClaim(jobs.a, new Throttled());
+    if (calls.length === 3) return failClaim(jobs.a, new Throttled()); // concerns only the job, so the call is charged
+    if (calls.length > 3) return stop.abort();
     failClaim(jobs.b, new Dead());
+    throw new Throttled();
   }, { batchSize: 100, lanes: ['default'], callPool: 'calls', signal: stop.signal });
-  assert.deepEqual(calls, ['ab', 'ab', 'a']);
+  assert.deepEqual(calls, ['ab', 'ab', 'a', 'a']);
   const states = await Promise.all(['a', 'b'].map((tenant) => client.job('jobs', { tenant, key: 'k' })));
   assert.deepEqual(states.map(({ state }) => state), ['DONE', 'DEAD']);
   const quotas = await Promise.all([client.quota('jobs', 'a'), client.quota('jobs', 'b'), client.quota('calls', 'jobs')]);
-  assert.deepEqual(quotas.map(({ buckets }) => buckets.quota.remaining), [99, 99, 98]);
+  assert.deepEqual(quotas.map(({ buckets }) => buckets.quota.remaining), [99, 99, 97]);
 });
 
 test("a handler's own test sees failClaim", () => {

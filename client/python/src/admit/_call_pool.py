@@ -10,9 +10,9 @@ from ._outcome import GivenBack
 from ._permit import Claim, Permit
 
 _WAIT = 1.0  # seconds to wait for a permit; short, so that the worker soon notices that it must stop
-# A job's minimum delay after a 429 that throttles the call pool. Without it, a 429 with no Retry-After would double
-# the job's own delay. The call pool backs off instead.
-_LEAST_THROTTLE_DELAY = 1.0
+# Seconds for which the worker keeps the jobs of a call that got a 429. It prevents a busy loop if the 429 pauses
+# nothing, and is well below a second, the shortest usual pause.
+_THROTTLED_HOLD = 0.25
 
 log = logging.getLogger("admit")
 
@@ -81,28 +81,23 @@ class CallPool:
         if call:
             await self._release([call], NotStarted())
 
-    async def end(self, call: Permit, jobs: list[Claim], error: BaseException | None) -> BaseException | None:
+    async def end(self, call: Permit, error: BaseException | None) -> BaseException | None:
         """Release the permit of a handler that raised `error`, and return the error for its jobs.
 
-        A 429 reported for one job also throttles the call pool, unless it names a bucket. A bucket named by a 429 that
-        the handler raises belongs to the call pool.
+        A 429 pauses the call pool, and the jobs return without a delay of their own. An urgent worker is then already
+        waiting in the call pool when the pause ends or an operator lifts it, and so goes before the lower lanes.
         """
-        throttled = error if isinstance(error, Throttled) else None
-        for job in jobs:
-            if isinstance(job._failure, Throttled) and not job._failure.bucket:
-                throttled = throttled or job._failure
-                job._failure = _for_jobs(job._failure)
+        if isinstance(error, Throttled):
+            await self._release([call], error)
+            await self._leases.rpc.transport.sleep(_THROTTLED_HOLD)
+            return GivenBack()
         # The handler has started, so report any other error, even NotStarted, as a failure without a refund.
         failed = None if error is None or isinstance(error, NothingFound) else AdmitError("the call failed")
-        await self._release([call], throttled or failed)
-        return _for_jobs(error) if isinstance(error, Throttled) else error
+        await self._release([call], failed)
+        return error
 
     async def _release(self, permits: list[Claim] | list[Permit], error: BaseException | None) -> None:
         try:
             await self._leases.release(permits, error)
         except AdmitError as failure:
             log.warning("releasing permits of pool %s failed: %s", permits[0].pool, failure)
-
-
-def _for_jobs(throttled: Throttled) -> Throttled:
-    return Throttled(max(throttled.retry_after or 0, _LEAST_THROTTLE_DELAY))

@@ -16,7 +16,7 @@ log = logging.getLogger("admit")
 
 
 class GivenBack(NotStarted):
-    """A worker with a call pool did not start the job. This spends no attempt, however often it happens."""
+    """A worker with a call pool did not start the job, or its call got a 429. This never spends an attempt."""
 
 
 def shared_stop(batch: Sequence[Permit]) -> pb.StopReason | None:

@@ -256,7 +256,7 @@ class Worker(ABC):
         finally:
             unreleased = self._handling.pop(claims[0].token, None)
             if pool and call:  # first, so that after a 429 the pause is in force before anything else can start
-                error = await pool.end(call, claims, error)
+                error = await pool.end(call, error)
             if unreleased:
                 await self._release(unreleased, error)
 
