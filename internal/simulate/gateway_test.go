@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/admitd/admit/internal/dev/mark"
 	"github.com/admitd/admit/internal/recording"
 )
 
@@ -87,6 +88,7 @@ func TestADescriptorThatNoRuleHasIsADoubt(t *testing.T) {
 
 // Tenant n sends n requests in one minute, and one in the next.
 func TestThePercentilesOfPeaksTellWhomALimitHits(t *testing.T) {
+	mark.Slow(t, "replays 20,000 requests twice")
 	var rows []string
 	for n := 1; n <= 200; n++ {
 		for range n {
