@@ -125,7 +125,7 @@ func TestDistInstallFromGit(t *testing.T) {
 	for tab, commands := range map[string][2]string{
 		"Python":   {"python3 -m venv venv && . venv/bin/activate", "python -c 'from admit import Client'"},
 		"Go":       {"go mod init example", `echo 'package example; import _ "github.com/admitd/admit/client"' > example.go && go mod tidy && go build`},
-		"Programs": {"! command -v admitd admitctl", "admitd --version && admitctl --version"},
+		"Programs": {"! command -v admitd admitctl", "admitd --version && admitctl --help"},
 	} {
 		t.Run(tab, func(t *testing.T) {
 			t.Parallel()
