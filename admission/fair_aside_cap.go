@@ -91,8 +91,7 @@ func (f *flow) late(src source, expected, now Instant) bool {
 	return expected != logtime.Never || !f.awaitsOwnPermits(src, now)
 }
 
-// nextLate returns the next time at which some of the tenant's work becomes late (see flow.late), or Never. The slot that is
-// then reserved can block the tenant's other work, which then loses its set-asides in the pool.
+// nextLate returns the next time at which some of the tenant's work becomes late (see flow.late), or Never.
 func (t *tenant) nextLate(now Instant) Instant {
 	at := logtime.Never
 	for _, f := range t.flows {

@@ -101,6 +101,48 @@ func (f *flow) hasNarrowerLimits(src source, u *limit.Usage, b *limit.Bucket, no
 	return short.mayReserve(b) && !f.behindOnOtherKey(src, u, b, now)
 }
 
+// nextOwnAside returns the next time at which some of the tenant's work begins to reserve one of the tenant's slots or
+// concurrent buckets, or Never. That can block the tenant's later work, which then loses its set-asides in the pool.
+func (t *tenant) nextOwnAside(now Instant) Instant {
+	return min(t.nextLate(now), t.nextNarrowTokens(now))
+}
+
+// nextNarrowTokens returns the next time at which work that is not late has its tokens in the narrow POOL buckets, and
+// so may reserve a concurrent TENANT bucket (see hasNarrowerLimits). It returns Never if there is no other work to
+// reserve it against.
+func (t *tenant) nextNarrowTokens(now Instant) Instant {
+	if !t.pool.buckets.HasConcurrent() || !t.pool.narrow.Any() {
+		return logtime.Never
+	}
+	soonest, heads := logtime.Never, 0
+	for _, f := range t.flows {
+		for src := fromEntries; src < queuedSources; src++ {
+			if !f.hasHead(src) {
+				continue
+			}
+			heads++
+			u := f.headUsage(src)
+			if at, _ := f.narrowTokensAt(&u, now); at > now && !f.late(src, at, now) && f.holdsTenantTokens(&u, now) {
+				soonest = min(soonest, at)
+			}
+		}
+	}
+	if heads < 2 {
+		return logtime.Never
+	}
+	return soonest
+}
+
+// holdsTenantTokens reports whether u needs a concurrent TENANT bucket.
+func (f *flow) holdsTenantTokens(u *limit.Usage, now Instant) bool {
+	for b := range f.buckets(now).Held(u) {
+		if b.Scope() == ScopeTenant {
+			return true
+		}
+	}
+	return false
+}
+
 // firstIn returns the usage and place of a source's first job or waiter that competes for a key. The zero key stands for
 // the TENANT buckets. Jobs compete only if a poll's lease covers them, or if the caller passes awaited.
 func (f *flow) firstIn(src source, awaited bool, key keyID, now Instant) (u limit.Usage, at reserve.Place, ok bool) {

@@ -33,8 +33,8 @@ type tenantSums struct {
 	scanned []int
 	// expiries caches tenant.firstExpiry by rank; 0 means not computed yet.
 	expiries [2 * MaxLanes]Instant
-	// late caches tenant.nextLate; 0 means not computed yet.
-	late Instant
+	// nextAside caches tenant.nextOwnAside; 0 means not computed yet.
+	nextAside Instant
 }
 
 // bucketLedgers maps a bucket's index to its ledger.
@@ -243,14 +243,14 @@ func (o *ownSums) firstExpiry(t *tenant, rank int, now Instant) Instant {
 	return *at
 }
 
-// nextLate is the cached form of tenant.nextLate.
-func (o *ownSums) nextLate(t *tenant, now Instant) Instant {
+// nextOwnAside is the cached form of tenant.nextOwnAside.
+func (o *ownSums) nextOwnAside(t *tenant, now Instant) Instant {
 	if o.scans(t) {
-		return t.nextLate(now)
+		return t.nextOwnAside(now)
 	}
-	at := &o.of(t, now).late
+	at := &o.of(t, now).nextAside
 	if *at == 0 {
-		*at = t.nextLate(now)
+		*at = t.nextOwnAside(now)
 	}
 	return *at
 }

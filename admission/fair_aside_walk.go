@@ -72,7 +72,7 @@ func (setAsideRule) waitersChangeAt(s *State, p *pool) Instant {
 	var ahead setAsides
 	var sums ownSums
 	s.walk(p, nil, &ahead, s.t, func(h head) bool {
-		at = min(at, h.keepsLessAt, sums.nextLate(h.Flow.tenant, s.t))
+		at = min(at, h.keepsLessAt, sums.nextOwnAside(h.Flow.tenant, s.t))
 		switch {
 		case h.stepsAside, h.Flow.behindOwnWork(h.Source, &sums, s.t):
 			at = s.t

@@ -54,6 +54,15 @@ func TestPollWakesWhenWorkBecomesLate(t *testing.T) {
 	})
 }
 
+// In this history a job gets its metered POOL tokens, and so reserves a concurrent TENANT bucket. Its tenant's later
+// waiter, which kept those tokens, then no longer fits.
+func TestPollWakesWhenWorkGetsItsNarrowTokens(t *testing.T) {
+	runQuotas(t, NewTally(), LatestLevel(), quotaKinds{concurrent: true}, 253671390, []uint64{
+		0, 1, 2, 3, 9, 10, 11, 12, 14, 15, 17, 20, 21, 22, 23, 24, 26, 28, 29, 30,
+		33, 35, 37, 38, 41, 43, 48, 49, 54, 56, 59, 60, 65, 67, 70, 71, 76, 79,
+	})
+}
+
 // In this history a waiter times out, and the next one, which stands before its tenant's jobs, lacks its key's tokens.
 func TestALevel2PollWakesForTheJobBehind(t *testing.T) {
 	runQuotas(t, NewTally(), Level2, quotaKinds{}, 26168412, []uint64{

@@ -72,7 +72,7 @@ func (setAsideRule) entriesAt(s *State, q *poll, now Instant, w Wall) Instant {
 		}
 		for _, other := range ahead.ahead[checked:] { // the walk only appends, so the earlier heads are already checked
 			checked++
-			soonest = min(soonest, other.keepsLessAt, sums.nextLate(other.Flow.tenant, now))
+			soonest = min(soonest, other.keepsLessAt, sums.nextOwnAside(other.Flow.tenant, now))
 			if other.Flow.behindOwnWork(other.Source, &sums, now) { // only a dispatch can remove this head, so log the poll now
 				soonest = now
 			} else if other.entries() && !other.polled {
