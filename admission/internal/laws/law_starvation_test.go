@@ -50,6 +50,27 @@ func TestCycleLimitKeepsShares(t *testing.T) {
 	wantShare(t, w, ann)
 }
 
+// A tenant that is owed nearly all tokens loses a round of turns each time that its lower lane fills its cap.
+func TestAFilledCapCostsOneRound(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.MaxActive, w.pool.Fairness.Unit = manySlots, admission.UnitTime
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.bucket().Categories = admission.NewNames(categories[high][:2])
+	first := w.addStream("first", high, []mode{due}, []int64{8})
+	ann := w.addStream("ann", high, []mode{wait}, []int64{8})
+	bob := w.addStream("bob", high, []mode{due}, []int64{1})
+	filler := w.addFiller(first, low, []mode{due})
+	first.work = 10 * time.Millisecond
+	first.from, ann.from, bob.from, filler.from = 2*time.Second, 4*time.Second, time.Second, 2*time.Second
+	w.override(first.tenant).MaxActive = 1
+	w.polls = []admission.NextDue{{MaxItems: 4}}
+
+	between := w.returnFromCap(first, []*stream{first, ann, bob}) + filler.work.Seconds()
+	if grants, owed := w.play()[first.name]/w.use(first), measured.Seconds()/between; grants < owed {
+		t.Errorf("first got %.0f grants, and is owed at least %.1f", grants, owed)
+	}
+}
+
 // protectedWorld has one POOL bucket under protect, and no streams yet.
 func protectedWorld() *world {
 	w := emptyWorld(newTrial(1, nil))
@@ -150,11 +171,23 @@ func noStarvationUnderCap(t *trial) error {
 	t.note("served  %v without the filler, %v with it", alone, served)
 	share := w.share(first, rivals)
 	// It keeps a slot only once it is late, so each of its grants can wait for one job of the filler.
-	between := measured.Seconds()*w.use(first)/min(share*w.supply(high), alone[first.name]) + filler.work.Seconds()
+	fair := measured.Seconds() * w.use(first) / min(share*w.supply(high), alone[first.name])
+	between := max(fair, w.returnFromCap(first, rivals)) + filler.work.Seconds()
 	if owed := measured.Seconds()/between*w.use(first) - w.slack(first, share); served[first.name] < owed {
 		return fmt.Errorf("first got %.0f, and is owed at least %.0f for its share of %.2f", served[first.name], owed, share)
 	}
 	return nil
+}
+
+// returnFromCap returns the seconds of refill that one grant can take when its tenant's cap fills meanwhile. The
+// tokens that were set aside go to others, and the stream returns to the back of the fair queue, whatever its share.
+// rivals include it.
+func (w *world) returnFromCap(s *stream, rivals []*stream) float64 {
+	tokens := w.use(s)
+	for _, rival := range rivals {
+		tokens += w.use(rival)
+	}
+	return measured.Seconds() * tokens / w.supply(s.lane)
 }
 
 // noStarvationBetweenPolls has a worker that polls on a timer, for a tenant whose Acquires would take every slot
