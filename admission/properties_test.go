@@ -189,7 +189,10 @@ func TestDecideAgreesWithApply(t *testing.T) {
 			t.Fatalf("decided a grant, applied %s", shed.Reason)
 		}
 		h.apply(h.later(ahead)) // time passes first, so that nothing is left for the log entry to free
-		if op.Backlog > 0 {     // the leader logs a new backlog, and leaves out one that is known
+		if h.drained() {        // a draining pool or lane is deleted one log entry after it has emptied
+			h.apply(h.later(0))
+		}
+		if op.Backlog > 0 { // the leader logs a new backlog, and leaves out one that is known
 			h.apply(h.later(0, &ReportDemand{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Backlog: op.Backlog}))
 			op.Backlog = 0
 		}

@@ -41,8 +41,12 @@ func refusedJobKeepsItsPlace(t *trial) error {
 	w.addPolls(w.streams, anyFilter...)
 	w.addFeatures()
 	// A sliding bucket fills during a pause, and only one poll's worth of that burst is kept for a lane.
+	// A cycle limit makes a poll smaller too.
 	for i := range w.polls {
 		w.polls[i].MaxItems = 1000
+	}
+	if w.slides() {
+		w.lane(high).TenantCycleLimit = 0
 	}
 	w.noteWorld()
 	r, retryAfter := w.start(), pick(t, admission.Absent, time.Second)
