@@ -74,6 +74,7 @@ func FuzzRestoreRows(f *testing.F) {
 	f.Add(uint(3), uint(2), []byte{1}, uint(1))
 	f.Add(uint(100), uint(0), []byte{}, uint(101))
 	f.Add(uint(520), uint(1), []byte{0, 7}, uint(2))
+	f.Add(uint(1), uint(45), []byte{0xde}, uint(100)) // invalid UTF-8 in an earlier policy
 	f.Fuzz(func(t *testing.T, row, at uint, flips []byte, second uint) {
 		changed := bytes.Clone(rows[row%uint(len(rows))])
 		if len(changed) > 0 {

@@ -40,6 +40,16 @@ var (
 	keyField   = new(storagev1.Row).ProtoReflect().Descriptor().Fields().ByName("key").Number()
 )
 
+// hasMaps reports whether a row must be written by reflection, which can sort maps. Unlike the generated code,
+// reflection refuses invalid UTF-8.
+func hasMaps(m *storagev1.Row) bool {
+	switch m.Kind.(type) {
+	case *storagev1.Row_Policy, *storagev1.Row_Revision, *storagev1.Row_Put:
+		return true
+	}
+	return false
+}
+
 // of returns the storage message for a row. It is valid until the next call.
 func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 	switch r := row.(type) {

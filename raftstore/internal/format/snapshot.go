@@ -87,10 +87,9 @@ func writeRows(f *frameWriter, rows iter.Seq[admission.Row], turn uint64) (count
 			block = block[:0]
 		}
 		block = protowire.AppendVarint(block, uint64(size))
-		switch row.(type) {
-		case admission.PolicyRow, admission.RevisionRow, admission.PutRow: // these contain maps
+		if hasMaps(m) {
 			block, err = deterministic.MarshalAppend(block, m)
-		default:
+		} else {
 			block, err = appendMessage(block, m, size)
 		}
 		if err != nil {

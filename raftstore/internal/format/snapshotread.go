@@ -156,7 +156,11 @@ func (b *block) decodeRows() error {
 			return err
 		}
 		m := own.blank(encoded)
-		if err := m.UnmarshalVT(encoded); err != nil {
+		err := m.UnmarshalVT(encoded)
+		if err == nil && hasMaps(m) {
+			err = proto.Unmarshal(encoded, m) // refuses what the next snapshot could not write
+		}
+		if err != nil {
 			return fmt.Errorf("%w: decode a row: %w", ErrCorrupt, err)
 		}
 		row, err := rowFromStorage(m, &b.entries)
