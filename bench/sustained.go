@@ -15,6 +15,7 @@ import (
 func sustainedGroup(a *admitd.Admit, length time.Duration) run.Group {
 	return run.Group{
 		ID: "sustained", Title: "Sustained load", OnRequest: true,
+		Rounds: sustained.Intervals, For: length / sustained.Intervals,
 		Text: fmt.Sprintf("One Go SDK client with default options and 256 callers runs `Do` against three nodes for %v. This is one run,\n"+
 			"in %d intervals of %v instead of rounds. Latency is that of a whole `Do` at full load.",
 			length, sustained.Intervals, length/sustained.Intervals),

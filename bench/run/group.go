@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"time"
 
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/system"
@@ -12,6 +13,9 @@ type Group struct {
 	ID, Title, Text string
 	// OnRequest leaves the group out of a run that does not name it.
 	OnRequest bool
+	// Rounds and For replace those of the plan, if the group has its own.
+	Rounds int
+	For    time.Duration
 	// Systems are started in this order.
 	Systems []system.System
 	Rows    []Row

@@ -34,6 +34,9 @@ func (p *Plan) Say(format string, args ...any) { fmt.Fprintf(p.Log, format+"\n",
 
 // Run measures the group.
 func (p *Plan) Run(ctx context.Context, g Group) (res result.Group, err error) {
+	if g.Rounds > 0 {
+		p = &Plan{Rounds: g.Rounds, For: g.For, Dir: p.Dir, Log: p.Log}
+	}
 	res = result.Group{
 		ID: g.ID, Title: g.Title, Text: g.Text, At: time.Now().UTC().Truncate(time.Second),
 		Rounds: p.Rounds, Seconds: p.For.Seconds(), Before: machine.LoadAverage(),

@@ -1,8 +1,10 @@
 package run
 
 import (
+	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/bench/result"
 )
@@ -24,6 +26,23 @@ func TestSidesTakeTurnsAtBeingFirst(t *testing.T) {
 	for round, first := range []*turn{a, b, a} {
 		if got := order([]*turn{a, b}, round); got[0] != first || len(got) != 2 {
 			t.Errorf("round %d is begun by another", round)
+		}
+	}
+}
+
+func TestTheResultNamesTheRoundsThatWereRun(t *testing.T) {
+	plan := &Plan{Rounds: 3, For: time.Second, Dir: t.TempDir(), Log: io.Discard}
+	for _, c := range []struct {
+		group   Group
+		rounds  int
+		seconds float64
+	}{
+		{Group{ID: "own", Rounds: 15, For: time.Minute}, 15, 60},
+		{Group{ID: "planned"}, 3, 1},
+	} {
+		got, err := plan.Run(t.Context(), c.group)
+		if err != nil || got.Rounds != c.rounds || got.Seconds != c.seconds {
+			t.Errorf("%s: %d rounds of %v s, %v; want %d of %v s", c.group.ID, got.Rounds, got.Seconds, err, c.rounds, c.seconds)
 		}
 	}
 }
