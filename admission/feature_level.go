@@ -251,6 +251,8 @@ const (
 	countThrottles
 	// spreadSidecarCrashes: a claim that a sidecar releases for a dead worker counts as an expiry for spreadCrashRetries.
 	spreadSidecarCrashes
+	// refuseBeforeRegister: a refused release of a spent grant does not count as activity of its tenant.
+	refuseBeforeRegister
 
 	ruleCount
 )
@@ -345,6 +347,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	countThrottles: Level8,
 
 	spreadSidecarCrashes: Level8,
+
+	refuseBeforeRegister: Level8,
 }
 
 // has reports whether a rule applies at this level.

@@ -47,6 +47,21 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 	return op.Bucket != "" && !found, nil
 }
 
+// throttlesUncharged reports whether throttle would refuse the release of a spent grant, for naming a bucket that the grant
+// did not charge. It changes nothing, so the tenant need not be registered.
+func (s *State) throttlesUncharged(p *permitRow, op *Release) bool {
+	t := p.flow.tenant
+	if op.Outcome != OutcomeThrottled || op.Bucket == "" || (s.tenantOnly(op) && t.pool.buckets.Has(ScopePool, op.Bucket)) {
+		return false
+	}
+	for b := range t.buckets(s.t).Charged(limit.AllScopes, &p.Usage, p.generation) {
+		if b.Name() == op.Bucket {
+			return false
+		}
+	}
+	return true
+}
+
 // throttleJob counts a claimed job's 429 and may delay its retry, depending on which buckets the 429 has paused.
 func (s *State) throttleJob(ref permitRef, retryAfter time.Duration, paused pauseExtent, byKey bool) {
 	s.due.countThrottle(ref)

@@ -61,10 +61,14 @@ func (s *State) releaseSpent(e *endedRow, op *Release) *ReleaseResult {
 	lane, _ := t.laneOf(&TakePart{Category: p.Category})
 	p.flow, p.granted, p.billedUnit = t.flowOn(lane.trackFor(&p.Usage)), e.at, UnitCost
 	p.fence, p.borrowed = e.openFence, was.Borrowed
+	ref, res := permitRef{permit: p}, &ReleaseResult{Result: LeaseReleased, Pool: t.pool.name, Tenant: t.id}
+	if s.featureLevel.has(refuseBeforeRegister) && s.throttlesUncharged(p, op) {
+		res.Err = bucketNotCharged()
+		return res
+	}
 	s.registerFlow(p.flow)
 	defer s.noteIdle(t)
 
-	ref, res := permitRef{permit: p}, &ReleaseResult{Result: LeaseReleased, Pool: t.pool.name, Tenant: t.id}
 	if op.Outcome == OutcomeThrottled {
 		res.BucketIgnored, res.Err = s.throttle(ref, op)
 		if res.Err != nil {

@@ -71,6 +71,18 @@ func TestASpentGrantIsDoneUntilItIsReleased(t *testing.T) {
 	s.wantUsage("a", UsageTotals{Grants: 1, NotStarted: 1, Meters: []MeterTotal{{Name: "money"}}})
 }
 
+func TestARefusedReleaseLeavesAnIdleTenantAlone(t *testing.T) {
+	for level, tenants := range map[FeatureLevel]int{Level7: 1, Level8: 0} {
+		s := tellAt(t, level, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5, Refill: 5, Period: time.Second}}})
+		token := s.acquire(webRequest("a")).Permit.Token
+		s.wait(2 * time.Minute)
+		want(t, "error", s.release(token, throttleKey, func(r *Release) { r.Bucket = "other" }).Err.Error(), bucketNotCharged().Error())
+		want(t, "tenants", s.tenants.Len(), tenants)
+		want(t, "error of the corrected release", s.release(token, throttleKey).Err, nil)
+		want(t, "shed during the pause", s.acquire(webRequest("a")).Shed != nil, true)
+	}
+}
+
 func TestAnIdleTenantDropsItsRefundLayersOverSeveralLogEntries(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5000, Refill: 5000, Period: time.Second}}})
 	ops := make([]Op, 900)
