@@ -50,6 +50,22 @@ func TestCycleLimitKeepsShares(t *testing.T) {
 	wantShare(t, w, ann)
 }
 
+// At a cycle limit of 1, a tenant with small jobs that arrives last still gets one for each job of another tenant.
+func TestCycleLimitCountsJobsUnderProtect(t *testing.T) {
+	w := protectedWorld()
+	w.pool.Fairness.Unit, w.lane(high).TenantCycleLimit = admission.UnitCost, 1
+	small := w.addStream("small", high, []mode{due}, []int64{1})
+	small.from = 2 * time.Second
+	for _, name := range []string{"ann", "bob"} {
+		large := w.addStream(name, high, []mode{due}, []int64{8})
+		large.category, large.from = small.category, 0
+	}
+	w.polls = []admission.NextDue{{MaxItems: 4}}
+	if got := w.play(); got["small"] < got["ann"]/8 {
+		t.Errorf("the tenants got the tokens %v", got)
+	}
+}
+
 // A tenant that is owed nearly all tokens loses a round of turns each time that its lower lane fills its cap.
 func TestAFilledCapCostsOneRound(t *testing.T) {
 	w := emptyWorld(newTrial(1, nil))

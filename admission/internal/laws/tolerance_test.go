@@ -136,9 +136,18 @@ func (w *world) share(s *stream, rivals []*stream) float64 {
 		case protected:
 			most = heaviest
 		}
-		total += float64(w.weight(rival.tenant)) * most / own
+		total += max(float64(w.weight(rival.tenant))*most/own, float64(w.weight(s.tenant))*w.takenAtCycleLimit(s, rival))
 	}
 	return float64(w.weight(s.tenant)) / total
+}
+
+// takenAtCycleLimit returns how many tokens a rival may take for each token of a stream, because a poll's cycle limit
+// holds the stream and protect lets the rival pass it: one job for each poll.
+func (w *world) takenAtCycleLimit(s, rival *stream) float64 {
+	if rival.mode != due || w.lossAtCycleLimit(s) == 0 {
+		return 0
+	}
+	return w.use(rival) / (float64(w.lane(s.lane).TenantCycleLimit) * w.use(s))
 }
 
 // slack returns how far a stream with this share may be from it.
