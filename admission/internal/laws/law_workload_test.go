@@ -171,9 +171,46 @@ func idleLimitsChangeNoWorkload(t *trial) (err error) {
 	after := w.play()
 	t.note("started %v without the idle limits, %v with them", before, after)
 	for _, f := range w.feeds {
-		if slack := float64(f.atOnce()) + w.categoryTurns(f); math.Abs(after[f.name]-before[f.name]) > slack {
+		if slack := float64(f.atOnce()) + w.categoryTurns(f) + w.keptByCategories(f); math.Abs(after[f.name]-before[f.name]) > slack {
 			err = errors.Join(err, fmt.Errorf("%s started %.0f jobs instead of %.0f", f.name, after[f.name], before[f.name]))
 		}
 	}
 	return err
+}
+
+// keptByCategories returns how many of a feed's jobs a sliding bucket can lose to a higher lane whose categories have
+// buckets of their own. Each category keeps a job's token, and a sliding bucket does not make up for that in any period.
+func (w *workload) keptByCategories(f *feed) (jobs float64) {
+	if f.lane == high || !slices.ContainsFunc(w.pool.Buckets, func(b admission.BucketPolicy) bool { return b.Sliding && b.Name == scarce }) {
+		return 0
+	}
+	for _, o := range w.feeds {
+		if o.lane == high && o.mode == due && len(o.categories) > 1 {
+			jobs += float64(len(o.categories)) * (w.duration - w.countFrom).Seconds() / w.period.Seconds()
+		}
+	}
+	return jobs
+}
+
+// Busy workers with a backlog in 20 categories keep no more than 20 jobs' tokens from a lower lane.
+func TestBusyCategoriesKeepOneJobEach(t *testing.T) {
+	for _, scope := range []admission.Scope{admission.ScopePool, admission.ScopeTenant} {
+		want := busyCategories(scope, 14).play()
+		w := busyCategories(scope, 14+20)
+		w.addModelBuckets(w.source("idle"))
+		if got := w.play(); got["bulk"] < want["bulk"] || got["urgent"] < want["urgent"] {
+			t.Errorf("a bucket of scope %v started %v, want at least %v", scope, got, want)
+		}
+	}
+}
+
+// busyCategories has two workers with an urgent backlog in 20 categories, and bulk work for the rest of 14 tokens a second.
+func busyCategories(scope admission.Scope, capacity int64) *workload {
+	w := newWorkload(newTrial(1, nil))
+	w.duration, w.countFrom = 20*time.Second, 5*time.Second
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: scope, Capacity: capacity, Refill: 14, Period: time.Second}}
+	urgent, bulk := w.addFeed("urgent", "app", high, 2, 20), w.addFeed("bulk", "app", low, manyWorkers, 1)
+	urgent.mode, urgent.workers, urgent.hands, urgent.byTenant, urgent.from = due, 2, 1, false, time.Second
+	bulk.mode, bulk.workers, bulk.hands, bulk.from = wait, manyWorkers, 1, 0
+	return w
 }
