@@ -46,6 +46,14 @@ func drawSteps(t *rapid.T) (steps []uint64) {
 	return steps
 }
 
+// In this history an expired permit is released without a cost, and then again with a cost of 0, which a window refunds.
+func TestQuotaLawsAllowASecondLateRelease(t *testing.T) {
+	runQuotas(t, NewTally(), LatestLevel(), quotaKinds{}, 6835, []uint64{
+		0, 3, 6, 9, 10, 16, 17, 20, 22, 26, 28, 29, 31, 34, 35, 36, 38, 39, 41, 44,
+		46, 47, 49, 52, 55, 56, 57, 59, 61, 62, 63, 65, 67, 68, 69, 71, 72, 77, 78,
+	})
+}
+
 // In this history a job becomes late, takes its tenant's last slot from the work ahead, and can then be claimed.
 func TestPollWakesWhenWorkBecomesLate(t *testing.T) {
 	runQuotas(t, NewTally(), LatestLevel(), quotaKinds{}, 29, []uint64{
@@ -251,7 +259,9 @@ func (e lazyEntry) String() string { return describe(Entry(e)) }
 func (r *quotaRun) noteChange(op Op, result Result) {
 	switch op := op.(type) {
 	case *Release:
-		r.audit.settle(op, r.featureLevel)
+		if res := result.(*ReleaseResult); res.Result != LeaseLost || res.SettledLate { // else a later release may still settle it
+			r.audit.settle(op, r.featureLevel)
+		}
 		r.held = slices.DeleteFunc(r.held, func(t Token) bool { return t == op.Token })
 	case TermStart:
 		for key := range r.waiting {
