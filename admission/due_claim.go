@@ -32,11 +32,16 @@ func (d *dispatch) skipSiblings(skipped *flow) {
 }
 
 // serveDue grants the flow's next job to the poll that pollFor picks, or dead-letters the job if it is overdue.
-// checked is the usage that the pool is known to have tokens for; if the next job may take other tokens, nothing is
-// granted.
+// checked is the usage that the pool is known to have tokens for; if the next job may take other tokens, or needs
+// keys that were not checked, nothing is granted.
 func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
+	var checkedQueue *queue
+	if !f.ring.empty() {
+		checkedQueue = f.firstQueue()
+	}
 	switch e, ok := d.head(f); {
 	case !ok, f.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
+	case e.queue != checkedQueue && e.queue.keyed() && d.s.featureLevel.has(recheckAfterStepBack): // likewise
 	case d.s.due.overdue(e):
 		d.deadLettered = min(d.deadLettered+1, overdueLimit)
 		d.s.missDeadline(e)

@@ -253,6 +253,9 @@ const (
 	spreadSidecarCrashes
 	// refuseBeforeRegister: a refused release of a spent grant does not count as activity of its tenant.
 	refuseBeforeRegister
+	// recheckAfterStepBack: if the wall clock steps back and another job becomes its flow's first, that job's lock and order
+	// are checked before it is claimed.
+	recheckAfterStepBack
 
 	ruleCount
 )
@@ -349,6 +352,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	spreadSidecarCrashes: Level8,
 
 	refuseBeforeRegister: Level8,
+	recheckAfterStepBack: Level8,
 }
 
 // has reports whether a rule applies at this level.
