@@ -125,7 +125,6 @@ func TestTheWallStepsBack(t *testing.T) {
 	want(t, "claims at 11 s", fmt.Sprint(keys(s.poll(9))), "[2]")
 }
 
-// Retry delays follow the wall clock too.
 // The first job is no longer due, and the one that takes its place needs a lock that is busy.
 func TestTheWallStepsBackBeforeALockedJob(t *testing.T) {
 	for level, claims := range map[FeatureLevel]int{Level7: 1, Level8: 0} {
@@ -143,6 +142,7 @@ func TestTheWallStepsBackBeforeALockedJob(t *testing.T) {
 	}
 }
 
+// Retry delays follow the wall clock too.
 func TestTheWallStepsBackOverARetry(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{Base: 10 * time.Second}})
 	s.plan(in(0, "a", "k"))
