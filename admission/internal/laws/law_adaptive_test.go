@@ -15,6 +15,16 @@ import (
 // not wear it down, and urgent work still goes first.
 func TestAdaptiveLimitFollowsOnlyLoad(t *testing.T) { checkLaw(t, 12, limitFollowsOnlyLoad) }
 
+// restAtMin is how long a limit stays at 1 after a cut: 136 successes, one at a time.
+const restAtMin = 136 * jobTime
+
+// A healthy tenant's error ends slow start while another tenant's calls all fail. That costs one rest at the minimum.
+func TestAnEarlyCutCostsOneRest(t *testing.T) {
+	if err := newTrial(8613241676280794003, nil).check(limitFollowsOnlyLoad); err != nil {
+		t.Error(err)
+	}
+}
+
 func limitFollowsOnlyLoad(t *trial) (err error) {
 	const capacity, settle, measure = 16, 2 * time.Minute, time.Minute
 	scope := pick(t, admission.ScopePool, admission.ScopePool, admission.ScopeTenant, admission.ScopeKey)
@@ -29,7 +39,10 @@ func limitFollowsOnlyLoad(t *trial) (err error) {
 		})
 	}
 	w.addDisturbances()
-	r := w.start(capacity)
+	r := w.start(capacity / 2)
+	if t.kind == "a failing tenant" && bulk.errors > 0 { // the first cut may be a healthy tenant's, which is not retracted
+		r.phase(restAtMin)
+	}
 	for _, r.capacity = range []int{capacity / 2, capacity} {
 		r.phase(settle)
 		got := r.phase(measure)
