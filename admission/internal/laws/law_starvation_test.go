@@ -35,6 +35,22 @@ func TestSmallJobsKeepTheirTurnInOnePoll(t *testing.T) {
 	wantShare(t, w, small)
 }
 
+// A heavy tenant with a short queue gets its share, when each tenant's worker polls for one job at a time and protect lets
+// waiters pass the jobs.
+func TestOneJobPollsKeepTheirShares(t *testing.T) {
+	w := protectedWorld()
+	w.override("heavy").Weight = 10
+	heavy := w.addStream("heavy", high, []mode{due}, []int64{1})
+	light := w.addStream("light", high, []mode{due}, []int64{1})
+	ann := w.addStream("ann", high, []mode{wait}, []int64{1})
+	bob := w.addStream("bob", high, []mode{wait}, []int64{1})
+	light.from, heavy.from, ann.from, bob.from = 619*time.Millisecond, 2037*time.Millisecond, 3698*time.Millisecond, 3915*time.Millisecond
+	light.category, ann.category, bob.category = heavy.category, heavy.category, heavy.category
+	heavy.backlog = backlog
+	w.polls = []admission.NextDue{{MaxItems: 1, Tenant: "light"}, {MaxItems: 1, Tenant: "heavy"}}
+	wantShare(t, w, heavy)
+}
+
 // Waiters take only cycleLimitLoss from entries that have reached a poll's cycle limit.
 func TestCycleLimitKeepsShares(t *testing.T) {
 	w := protectedWorld()

@@ -76,6 +76,9 @@ func (w *world) start() *run {
 // tenant whose queue ran empty in it would not be queued work any more. A sliding bucket can get all of its
 // tokens back at one instant.
 func (w *world) backlogOf(s *stream) int64 {
+	if s.backlog > 0 {
+		return s.backlog
+	}
 	if w.slides() {
 		return backlog + int64(w.batchSize(s))*capacity/w.tokens(s)
 	}

@@ -50,6 +50,8 @@ type stream struct {
 	keyed, ordered bool
 	// calledOnce means that an Acquire like its work comes before the run, whatever its mode.
 	calledOnce bool
+	// backlog, if set, is how much work it keeps queued, instead of what backlogOf derives.
+	backlog int64
 	// It starts at from. Each permit is held for work, and then released with outcome.
 	from, work time.Duration
 	outcome    admission.Outcome
