@@ -149,11 +149,6 @@ func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll,
 				add(at, false)
 			}
 		}
-		for _, q := range polls {
-			if at, ok := s.leftByFullPoll(q, tr, k); ok && !s.atNodeCap(at.Flow, polls) {
-				add(at, false)
-			}
-		}
 		for i, left := 0, pinnedHeads; i < tr.classes[k].Len(fairqueue.Pinned) && left > 0; i++ {
 			if at := tr.classes[k].PinnedAt(i); !s.atNodeCap(at.Flow, polls) {
 				add(at, false)
@@ -162,18 +157,6 @@ func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll,
 		}
 	}
 	return heads
-}
-
-// leftByFullPoll returns the next job of a single-tenant poll that has just filled up, if it must still count as a head.
-// Under protect, that job can wait for the reserve while the first pinned job is ready. Waiters that saw only the ready
-// one would pass both, and limitSavedTurns would then move the ready one back in every round.
-func (s *State) leftByFullPoll(q *poll, tr *track, k classKind) (position, bool) {
-	l := tr.lane
-	if q.tenant == nil || l.waiters == 0 || !l.pool.protected.Any() || !s.featureLevel.has(fullPollKeepsHead) {
-		return position{}, false
-	}
-	at, ok := q.first(tr, k)
-	return at, ok && q.requests(l) && !q.wants(l) && at.Flow.row.lease.Pins()
 }
 
 // atNodeCap reports whether a poll would claim from the flow if its node were not at its cap. A dispatch

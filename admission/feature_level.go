@@ -256,9 +256,6 @@ const (
 	// recheckAfterStepBack: if the wall clock steps back and another job becomes its flow's first, that job's lock and order
 	// are checked before it is claimed.
 	recheckAfterStepBack
-	// fullPollKeepsHead: under protect, a tenant's jobs keep their set-aside for the rest of the log entry in which the
-	// tenant's own poll filled up.
-	fullPollKeepsHead
 
 	ruleCount
 )
@@ -356,7 +353,6 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	refuseBeforeRegister: Level8,
 	recheckAfterStepBack: Level8,
-	fullPollKeepsHead:    Level8,
 }
 
 // has reports whether a rule applies at this level.

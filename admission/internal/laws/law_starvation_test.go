@@ -35,12 +35,27 @@ func TestSmallJobsKeepTheirTurnInOnePoll(t *testing.T) {
 	wantShare(t, w, small)
 }
 
-// A heavy tenant with a short queue gets its share, when each tenant's worker polls for one job at a time and protect lets
-// waiters pass the jobs.
-func TestOneJobPollsKeepTheirShares(t *testing.T) {
-	w := protectedWorld()
+// A tenant with a short queue can lose its whole share to waiters if its poll is for one job; see passesShortQueues. Each
+// remedy that the reference names restores it.
+func TestRemediesForOneJobPolls(t *testing.T) {
+	for name, remedy := range map[string]func(w *world, heavy *stream){
+		"polls for two jobs":    func(w *world, _ *stream) { w.polls[0].MaxItems, w.polls[1].MaxItems = 2, 2 },
+		"a poll for any tenant": func(w *world, _ *stream) { w.polls = []admission.NextDue{{MaxItems: 1}} },
+		"a long queue":          func(_ *world, heavy *stream) { heavy.backlog = capacity/2 + backlog },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, heavy := oneJobPollsWorld()
+			remedy(w, heavy)
+			wantShare(t, w, heavy)
+		})
+	}
+}
+
+// oneJobPollsWorld has waiters, and two tenants whose workers poll for one job. The heavy one has a short queue.
+func oneJobPollsWorld() (w *world, heavy *stream) {
+	w = protectedWorld()
 	w.override("heavy").Weight = 10
-	heavy := w.addStream("heavy", high, []mode{due}, []int64{1})
+	heavy = w.addStream("heavy", high, []mode{due}, []int64{1})
 	light := w.addStream("light", high, []mode{due}, []int64{1})
 	ann := w.addStream("ann", high, []mode{wait}, []int64{1})
 	bob := w.addStream("bob", high, []mode{wait}, []int64{1})
@@ -48,7 +63,7 @@ func TestOneJobPollsKeepTheirShares(t *testing.T) {
 	light.category, ann.category, bob.category = heavy.category, heavy.category, heavy.category
 	heavy.backlog = backlog
 	w.polls = []admission.NextDue{{MaxItems: 1, Tenant: "light"}, {MaxItems: 1, Tenant: "heavy"}}
-	wantShare(t, w, heavy)
+	return w, heavy
 }
 
 // Waiters take only cycleLimitLoss from entries that have reached a poll's cycle limit.

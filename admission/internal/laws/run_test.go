@@ -83,10 +83,22 @@ func (w *world) backlogOf(s *stream) int64 {
 		return backlog + int64(w.batchSize(s))*capacity/w.tokens(s)
 	}
 	sharesTenant := w.anyStream(func(o *stream) bool { return o != s && o.tenant == s.tenant })
-	if w.pool.Fairness.Protect && !sharesTenant {
-		return backlog * w.weight(s.tenant)
+	switch {
+	case !w.pool.Fairness.Protect || sharesTenant:
+		return backlog
+	case w.passesShortQueues(s):
+		return backlog*w.weight(s.tenant) + capacity/2/w.tokens(s)
 	}
-	return backlog
+	return backlog * w.weight(s.tenant)
+}
+
+// passesShortQueues reports whether a stream of a pool with protect is owed its share only if its queue costs more than
+// the reserve. When another tenant's poll for one job has filled up, that tenant's jobs lose their set-aside, and waiters
+// take what this stream's queue leaves. Each such grant moves the stream back in the fair order.
+func (w *world) passesShortQueues(s *stream) bool {
+	fillsUp := func(op admission.NextDue) bool { return op.MaxItems == 1 && op.Tenant != "" && op.Tenant != s.tenant }
+	return s.mode == due && w.bucket() != nil && slices.ContainsFunc(w.polls, fillsUp) &&
+		w.anyStream(func(o *stream) bool { return o.mode == wait && o.lane == s.lane })
 }
 
 func (s *stream) request(id string) *admission.Acquire {
