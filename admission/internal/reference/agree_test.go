@@ -166,7 +166,7 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	if _, poll := e.Ops[0].(*admission.NextDue); grows && !poll {
 		return func([]admission.Result) {}
 	}
-	if _, poll := e.Ops[0].(*admission.NextDue); !poll && (a.wakesJobs(e.T) || a.forgetsMarks(e.T)) {
+	if _, poll := e.Ops[0].(*admission.NextDue); !poll && (a.wakesJobs(e.T) || a.forgetsMarks(e.T) || a.endsDrain(e)) {
 		return a.foretellAfterUpkeep(e)
 	}
 	switch op := e.Ops[0].(type) {

@@ -20,7 +20,7 @@ func (a *agreement) wakesJobs(at admission.Instant) bool {
 	})
 }
 
-// foretellAfterUpkeep is foretell for a log entry that wakes jobs or evicts tenants. It asks a copy of the core that has done so.
+// foretellAfterUpkeep is foretell for a log entry that wakes jobs, evicts tenants or ends a drain. It asks a copy of the core that has done so.
 func (a *agreement) foretellAfterUpkeep(e admission.Entry) func([]admission.Result) {
 	woken, empty := *a, e
 	empty.Ops = nil
