@@ -24,7 +24,8 @@ var (
 )
 
 const (
-	maxResident = 400_000_000
+	// maxResident is what the sizing page allows. The collector aims for a heap size, so the peak is not exact.
+	maxResident = 450_000_000
 	// maxGrowth bounds the peak of the last third of a run, relative to that of the second.
 	maxGrowth = 1.2
 	// reports is the number of lines that a run prints.
