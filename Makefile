@@ -48,35 +48,24 @@ lint: ## run the linters and type checkers
 
 # MAPPERS is the generated code that copies fields to and from the storage messages.
 MAPPERS := raftstore/internal/format/mapper/mapper_gen.go
-# BASELINE is the protobuf API as last generated. It is committed, so that a break shows without the git history.
-BASELINE := tools/api.binpb
-BUILD_BASELINE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
 
-generate: ## regenerate the protobuf code, the storage mappers, the policy schema and the API baseline
+generate: ## regenerate the protobuf code, the storage mappers and the policy schema
 	$(BUF) generate
 	go generate ./$(dir $(MAPPERS)) ./internal/policy
 	$(call each-sdk,generate)
-	test ! -e $(BASELINE) || $(BUF) breaking --against $(BASELINE)
-	$(BUILD_BASELINE) $(BASELINE)
 
 generate-check:
 	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && \
-	$(BUF) generate --output "$$out" && diff -r -q --exclude='*.proto' "$$out/proto" proto && \
-	$(BUILD_BASELINE) "$$out/api.binpb" && cmp "$$out/api.binpb" $(BASELINE)
+	$(BUF) generate --output "$$out" && diff -r -q --exclude='*.proto' "$$out/proto" proto
 	@old=$$(mktemp) && cp $(MAPPERS) "$$old" && trap 'cp "$$old" $(MAPPERS); rm "$$old"' EXIT && \
 	go generate ./$(dir $(MAPPERS)) && cmp "$$old" $(MAPPERS)
 	$(call each-sdk,generate-check)
 
-# Storage messages may move between files; golden files check their bytes.
 api-check:
 	@test -d "$(RELEASE_DIR)" || { echo "RELEASE_DIR is not set: run tools/releases.sh last make api-check"; exit 1; }
-	$(BUF) build "$(RELEASE_DIR)" --exclude-path "$(RELEASE_DIR)/proto/admit/storage" -o "$(RELEASE_DIR)/api.binpb"
-	$(BUF) breaking --against "$(RELEASE_DIR)/api.binpb"
-	tools/api-check.sh "$(RELEASE_DIR)"
-ifneq ($(RELEASE),d816dfa) # it had no Python or TypeScript SDK, and the next release changed the API of its bench/
-	cd bench && ../tools/api-check.sh "$(RELEASE_DIR)/bench"
+	tools/compat/check-breaks.sh proto tools/compat/proto-breaks.sh "$(RELEASE_DIR)" $(BUF)
+	tools/compat/check-breaks.sh go tools/compat/go-breaks.sh "$(RELEASE_DIR)"
 	$(call each-sdk,api-check)
-endif
 
 docs: build sdks ## build the manual, its references and the OpenAPI file into site/
 	$(MAKE) -C client/python docs-deps

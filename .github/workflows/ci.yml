@@ -25,7 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5.0.0
         with:
-          fetch-depth: 0 # the checks build earlier releases
+          fetch-depth: 0 # the checks build the last release
           persist-credentials: false
       - run: git config --system --add safe.directory '*' # the runner owns the checkout, and the container's user is root
       - uses: actions/setup-go@v6.0.0 # for its build cache

@@ -3,7 +3,6 @@
 package machine
 
 import (
-	"fmt"
 	"os"
 	"regexp"
 	"runtime"
@@ -23,7 +22,6 @@ type Machine struct {
 var (
 	cpuModel    = regexp.MustCompile(`(?m)^model name\s*:\s*(.+)$`)
 	memoryTotal = regexp.MustCompile(`(?m)^MemTotal:\s+(\d+) kB$`)
-	notInNames  = regexp.MustCompile(`[^a-z0-9]+`)
 )
 
 // This looks at the machine. What can't be known stays empty.
@@ -43,14 +41,6 @@ func This() Machine {
 		m.Kernel = strings.TrimSpace(string(text))
 	}
 	return m
-}
-
-// File is the name of the machine's results.
-//
-// Deprecated: all results are in one file, result.FileName.
-func (m Machine) File() string {
-	name := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(m.CPU), "-"), "-")
-	return fmt.Sprintf("%s-%d-cores.json", name, m.Cores)
 }
 
 // LoadAverage is that of the last minute: what else was going on.

@@ -79,10 +79,3 @@ func TestWrittenCountsWhatGoesToTheDisk(t *testing.T) {
 		t.Errorf("%d bytes of %d were counted", after-before, size)
 	}
 }
-
-func TestFileIsNamedAfterTheMachine(t *testing.T) {
-	m := Machine{CPU: "Some(R) CPU @ 2.00GHz", Cores: 2}
-	if got, want := m.File(), "some-r-cpu-2-00ghz-2-cores.json"; got != want {
-		t.Errorf("the file is %q, want %q", got, want)
-	}
-}

@@ -17,7 +17,7 @@ generate-check: deps
 
 # `make api-check` in the repository root sets RELEASE_DIR to a release's source tree.
 api-check: deps
-	node scripts/api-check.mjs "$(RELEASE_DIR)/client/typescript"
+	../../tools/compat/check-breaks.sh typescript node scripts/api-check.mjs "$(RELEASE_DIR)/client/typescript"
 
 # The build is the type check. The web UI has no tools of its own, so it is linted here.
 lint: build

@@ -8,37 +8,30 @@ from pathlib import Path
 FILE = Path(__file__).with_name("differences.toml")
 CHANGELOG = Path(__file__).resolve().parents[2] / "CHANGELOG.md"
 
-KINDS = ("message", "private-name", "race", "wrong-result")
-# 0.2.0 and 0.3.0 changed what the tests of these releases expect. Never add a release here.
-EXEMPT_RELEASES = {"97d4fb88", "03f74471"}
-EXEMPT_KINDS = ("added-output", "changed-behaviour")
+# A program can notice these kinds, so the changelog must list them.
+LISTED_KINDS = ("wrong-result", "accepted-break")
+KINDS = ("message", "private-name", "race", *LISTED_KINDS)
 
 
 @dataclass(frozen=True)
 class Difference:
     kind: str
-    releases: list[str]
     file: str
     old: str
     new: str
     changelog: str = ""
 
     def check(self, changelog: str) -> None:
-        if not isinstance(self.releases, list) or not self.releases:
-            raise ValueError(f"releases is {self.releases!r}; list at least one commit")
-        exempt = set(self.releases) <= EXEMPT_RELEASES
-        if self.kind not in (KINDS + EXEMPT_KINDS if exempt else KINDS):
+        if self.kind not in KINDS:
             raise ValueError(f"kind is {self.kind!r}; unless it is one of {', '.join(KINDS)}, fix the product instead")
-        if exempt:
-            return
         if re.search(r"\b(skip(f|now|if)?|xfail|todo)\b", self.new, re.I):
             raise ValueError(f"new is {self.new!r}; restate the expectation instead of skipping the test")
-        if self.kind == "wrong-result" and not all(self._is_listed_after(r, changelog) for r in self.releases):
-            raise ValueError(f"changelog is {self.changelog!r}; quote the fix's first sentence from CHANGELOG.md")
+        if self.kind in LISTED_KINDS and not self._is_listed(changelog):
+            raise ValueError(f"changelog is {self.changelog!r}; quote a sentence from CHANGELOG.md's newest section")
 
-    def _is_listed_after(self, release: str, changelog: str) -> bool:
-        newer, found, _ = changelog.partition(f"commit {release}")
-        return bool(found) and self.changelog.endswith(".") and f"\n- {self.changelog}" in newer
+    def _is_listed(self, changelog: str) -> bool:
+        newest_section = changelog.split("\n## ")[1]
+        return self.changelog.endswith(".") and self.changelog in newest_section
 
 
 def parse(text: str, changelog: str) -> list[Difference]:

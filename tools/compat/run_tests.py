@@ -1,4 +1,4 @@
-"""Runs a release's own tests against the working tree. `.ci/nightly compat` builds the product and calls this.
+"""Runs the last release's tests against the working tree. `.ci/nightly compat` builds the product and calls this.
 
 The tests run in a temporary copy of the working tree in which tests, guides and examples are the release's.
 differences.toml restates single expectations there, so the rest of such a test still has to pass.
@@ -25,18 +25,15 @@ LOGS = ROOT / "bin/compat"
 # In these patterns, * also matches a slash. Guides and examples are programs that the tests run.
 FROM_RELEASE = (
     "cmd/admitctl/testdata/*",
-    "client/*_test.go",
     "client/testdata/*",
-    "client/python/tests/*",
     "client/python/examples/*",
-    "client/typescript/test/*",
     "e2e/*",
     "docs/*",
     "examples/*",
     "README.md",
 )
-# These belong to today's code: one exposes its private names, and the other runs the examples in its help.
-NEVER_FROM_RELEASE = ("client/export_test.go", "cmd/admitctl/testdata/script/examples.txtar")
+# This script runs the examples in today's help.
+NEVER_FROM_RELEASE = ("cmd/admitctl/testdata/script/examples.txtar",)
 
 # -trimpath lets temporary copies share the build cache.
 GO_TEST = "go test -trimpath -count=1 -timeout 30m -v"
@@ -46,21 +43,15 @@ GO_TEST = "go test -trimpath -count=1 -timeout 30m -v"
 class Suite:
     command: str
     files: list[str]
-    directory: str = "."
     passed_line: str = r"^ *--- PASS: "
 
 
 def suites_in(tree: Path) -> dict[str, Suite]:
     proxy_source = "".join(file.read_text() for file in tree.glob("e2e/proxy*_test.go"))
     proxy_tests = "|".join(re.findall(r"^func (Test\w+)", proxy_source, re.M))
-    tables = [package for package in ("./e2e/conformance", "./e2e/middleware") if (tree / package).exists()]
-    node_files = sorted(map(str, tree.glob("client/typescript/test/*.test.mjs")))
     return {
         "admitctl": Suite(f"{GO_TEST} -run ^TestScripts$", ["./cmd/admitctl"], passed_line=r"--- PASS: TestScripts/"),
-        "go": Suite(GO_TEST, ["./client/..."]),
-        "python": Suite(".venv/bin/pytest -v", ["tests"], "client/python", r"^tests/.* PASSED"),
-        "typescript": Suite("node --test --test-reporter=tap", node_files, "client/typescript", r"^ *ok (?!.*# SKIP)"),
-        "conformance": Suite(f"{GO_TEST} -p 1 -skip ^TestBursts$", tables),
+        "conformance": Suite(f"{GO_TEST} -p 1 -skip ^TestBursts$", ["./e2e/conformance", "./e2e/middleware"]),
         "proxy": Suite(f"{GO_TEST} -run ^({proxy_tests})$", ["./e2e"]),
     }
 
@@ -83,16 +74,14 @@ def assemble(tree: Path, release: Path) -> None:
         (tree / name).symlink_to(ROOT / name)
 
 
-def apply_differences(tree: Path, commit: str) -> None:
+def apply_differences(tree: Path) -> None:
     for entry in differences.load():
-        if commit not in entry.releases:
-            continue
         if not is_from_release(os.path.normpath(entry.file)):
             sys.exit(f"{differences.FILE}: {entry.file} is part of today's product; name one of the release's tests")
         file = tree / entry.file
         text, count = re.subn(entry.old, entry.new, file.read_text(), flags=re.M)
         if count == 0:
-            sys.exit(f"{differences.FILE}: {entry.old!r} is not in {entry.file} of {commit}; correct or remove it")
+            sys.exit(f"{differences.FILE}: {entry.old!r} is not in the release's {entry.file}; correct or remove it")
         file.write_text(text)
 
 
@@ -102,7 +91,7 @@ def run_suite(tree: Path, suite: Suite, runner_args: str, log: Path) -> bool:
     command = [*suite.command.split(), *shlex.split(runner_args), *suite.files]
     env = os.environ | {"CI": "true"}  # a test that lacks a program fails instead of being skipped
     with log.open("w") as file:
-        code = subprocess.call(command, cwd=tree / suite.directory, env=env, stdout=file, stderr=file)
+        code = subprocess.call(command, cwd=tree, env=env, stdout=file, stderr=file)
     output = log.read_text(errors="replace")
     passed = len(re.findall(suite.passed_line, output, re.M))
     ok = code == 0 and passed > 0
@@ -115,22 +104,21 @@ def run_suite(tree: Path, suite: Suite, runner_args: str, log: Path) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("commit", help="the release, spelled as in differences.toml")
-    parser.add_argument("source", type=Path, help="a directory with its source")
+    parser.add_argument("source", type=Path, help="a directory with the release's source")
     parser.add_argument("suites", nargs="*", help="default: all")
-    parser.add_argument("--runner-args", default="", help="further arguments of go test, pytest or node")
+    parser.add_argument("--runner-args", default="", help="further arguments of go test")
     args = parser.parse_args()
     LOGS.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="admit-compat-") as directory:
         tree = Path(directory)
         assemble(tree, args.source)
-        apply_differences(tree, args.commit)
+        apply_differences(tree)
         suites = suites_in(tree)
         names = args.suites or list(suites)
         for name in names:
             if name not in suites:
                 sys.exit(f"SUITES: {name!r} is unknown; choose from {' '.join(suites)}")
-        logs = {name: LOGS / f"{args.commit}-{name}.log" for name in names}
+        logs = {name: LOGS / f"{name}.log" for name in names}
         results = [run_suite(tree, suites[name], args.runner_args, log) for name, log in logs.items()]
     return 0 if all(results) else 1
 

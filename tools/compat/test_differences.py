@@ -3,25 +3,29 @@ import pytest
 import differences
 import run_tests
 
-CHANGELOG = "\n- New fix. More.\ncommit 139b1662\n- Old fix.\ncommit 03f74471"
+CHANGELOG = "# Changelog\n## 2.0\n- New fix. More.\n| New break. | All | Rename |\n## 1.0\n- Old fix.\n"
 
 
-def parse(fields, releases='["03f74471", "139b1662"]', new="160"):
-    entry = f'[[difference]]\nreleases = {releases}\nfile = "a_test.go"\nold = "100"\nnew = "{new}"\n{fields}'
+def parse(fields: str, new: str = "160") -> list[differences.Difference]:
+    entry = f'[[difference]]\nfile = "a_test.go"\nold = "100"\nnew = "{new}"\n{fields}'
     return differences.parse(entry, CHANGELOG)
 
 
-def test_every_entry_is_valid_and_names_known_releases():
-    known = (differences.FILE.parents[1] / "releases.sh").read_text()
-    named = {release for difference in differences.load() for release in difference.releases}
-    assert named and all(release in known for release in named)
+def test_every_entry_is_valid():
+    differences.load()
 
 
 @pytest.mark.parametrize(
     "fields",
-    ['kind = "message"', 'kind = "private-name"', 'kind = "race"', 'kind = "wrong-result"\nchangelog = "New fix."'],
+    [
+        'kind = "message"',
+        'kind = "private-name"',
+        'kind = "race"',
+        'kind = "wrong-result"\nchangelog = "New fix."',
+        'kind = "accepted-break"\nchangelog = "New break."',
+    ],
 )
-def test_the_four_kinds_are_accepted(fields):
+def test_each_kind_is_accepted(fields):
     assert len(parse(fields)) == 1
 
 
@@ -30,19 +34,15 @@ def test_the_four_kinds_are_accepted(fields):
     [
         ("", "missing .* 'kind'"),
         ('kind = "changed-behaviour"', "fix the product"),
-        ('kind = "added-output"', "fix the product"),
-        ('kind = "wrong-result"', "quote the fix"),
-        ('kind = "wrong-result"\nchangelog = "Old fix."', "quote the fix"),
-        ('kind = "wrong-result"\nchangelog = "New"', "quote the fix"),
+        ('kind = "accepted-break"', "quote a sentence"),
+        ('kind = "wrong-result"', "quote a sentence"),
+        ('kind = "wrong-result"\nchangelog = "Old fix."', "quote a sentence"),
+        ('kind = "wrong-result"\nchangelog = "New"', "quote a sentence"),
     ],
 )
 def test_a_break_is_refused(fields, error):
     with pytest.raises(ValueError, match=rf"entry 1 \(a_test.go\): .*{error}"):
         parse(fields)
-
-
-def test_only_older_releases_have_changed_behaviour():
-    assert len(parse('kind = "changed-behaviour"', '["03f74471"]')) == 1
 
 
 @pytest.mark.parametrize("new", ["t.Skip()", "test.skip", "@pytest.mark.xfail"])
@@ -53,6 +53,6 @@ def test_an_entry_cannot_skip_a_test(new):
 
 @pytest.mark.parametrize("file", ["client/worker.go", "e2e/../client/worker.go"])
 def test_an_entry_cannot_edit_the_product(file, monkeypatch, tmp_path):
-    monkeypatch.setattr(differences, "load", lambda: [differences.Difference("message", ["139b1662"], file, "a", "b")])
+    monkeypatch.setattr(differences, "load", lambda: [differences.Difference("message", file, "a", "b")])
     with pytest.raises(SystemExit, match="today's product"):
-        run_tests.apply_differences(tmp_path, "139b1662")
+        run_tests.apply_differences(tmp_path)

@@ -106,7 +106,6 @@ var layers = []layer{
 	{pkg: markPkg, why: leafWhy},
 	{pkg: bubblePkg, why: leafWhy},
 	{pkg: "./internal/dev/simnet", why: "it carries packets, and knows nothing of who sends them"},
-	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
 	{pkg: "./internal/node/page", why: leafWhy},
 	{pkg: "./internal/dev/steps", why: "an instrumented core imports it", tests: []string{"./admission", "./internal/simleader"}},

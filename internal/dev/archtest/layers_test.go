@@ -51,7 +51,7 @@ func TestLayersBite(t *testing.T) {
 		{"the store with a status", goPackage{ImportPath: store, Imports: []string{"google.golang.org/grpc/codes"}},
 			[]string{"the store returns Go errors"}},
 		{"the node with a development tool", goPackage{ImportPath: modulePath + "/internal/node",
-			Imports: []string{modulePath + "/internal/dev/apicheck"}}, []string{"development tools must not ship"}},
+			Imports: []string{modulePath + "/internal/dev/properties"}}, []string{"development tools must not ship"}},
 		{"a part of the store", goPackage{ImportPath: store + "/wal", Imports: []string{raft}}, nil},
 		{"the server over the store", goPackage{ImportPath: modulePath + "/server",
 			Imports: []string{admission, store, api}, Deps: []string{raft}}, nil},
