@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 const (
@@ -80,7 +79,7 @@ func (a *addressCheck) verifyMethod(ctx context.Context, method string) error {
 		return nil // running work may finish
 	case healthv1.Health_Check_FullMethodName, healthv1.Health_Watch_FullMethodName:
 		return nil // a sidecar would mistake a refusal for an outage, and grant from its fallback
-	case admitv1.SessionService_Session_FullMethodName, admitv1alpha1.SessionService_Session_FullMethodName:
+	case admitv1.SessionService_Session_FullMethodName:
 		return nil // a session verifies each Acquire
 	}
 	return a.verify(&call{caller: ctx})

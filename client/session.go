@@ -176,7 +176,7 @@ func (ss *sessions) begin(ctx context.Context) bool {
 func (ss *sessions) usableLocked() *session {
 	if ss.current == nil && ss.ctx.Err() == nil && ss.support.mayOpen(time.Now()) {
 		ss.current = &session{
-			owner: ss, method: ss.support.method(), ping: !ss.support.usable(),
+			owner: ss, ping: !ss.support.usable(),
 			wake: make(chan struct{}, 1), sent: make(map[uint64]*sessionCall),
 		}
 		ss.running.Go(ss.current.run)

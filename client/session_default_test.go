@@ -16,7 +16,6 @@ import (
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/dev/bubble"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // transportRig is a client of a fake whose every Acquire takes 10 ms.
@@ -119,9 +118,9 @@ func TestNoCallNoticesThatSessionsAreUnsupported(t *testing.T) {
 		return func(*transportRig, string, grpc.ServerStream) error { return status.Error(code, "no") }
 	}
 	for name, handle := range map[string]streamHandler{
-		"an older server":      refuse(codes.Unimplemented),
-		"a proxy that denies":  refuse(codes.PermissionDenied),
-		"a proxy that buffers": func(_ *transportRig, _ string, s grpc.ServerStream) error { <-s.Context().Done(); return nil },
+		"a proxy without the route": refuse(codes.Unimplemented),
+		"a proxy that denies":       refuse(codes.PermissionDenied),
+		"a proxy that buffers":      func(_ *transportRig, _ string, s grpc.ServerStream) error { <-s.Context().Done(); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTransport(t, handle, nil, func(r *transportRig) {
@@ -138,21 +137,6 @@ func TestNoCallNoticesThatSessionsAreUnsupported(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestWithSessionFallsBackToTheAlphaName(t *testing.T) {
-	onlyAlpha := func(r *transportRig, method string, stream grpc.ServerStream) error {
-		if method != admitv1alpha1.SessionService_Session_FullMethodName {
-			return status.Error(codes.Unimplemented, "no")
-		}
-		return serveSession(r, method, stream)
-	}
-	withTransport(t, onlyAlpha, []client.Option{client.WithSession()}, func(r *transportRig) {
-		r.burst(r.Context(), 1, anyWork)
-		if n := r.burst(r.Context(), 20, anyWork); n != 20 || len(noted(r.fake, &r.fake.acquires)) != 21 {
-			r.Errorf("the session carried %d of 20 calls, and the server saw %d of 21", n, len(noted(r.fake, &r.fake.acquires)))
-		}
-	})
 }
 
 func TestCallsSurviveAProxyThatResetsStreams(t *testing.T) {

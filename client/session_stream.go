@@ -29,8 +29,7 @@ const (
 
 // session is one stream and the calls on it. sessions.mu guards it.
 type session struct {
-	owner  *sessions
-	method string
+	owner *sessions
 	// ping is set if the stream starts with a ping, to find out whether sessions are supported.
 	ping bool
 	// node is the node that the stream is connected to.
@@ -139,7 +138,7 @@ func (s *session) run() {
 			}
 		}).Stop()
 	}
-	raw, err := s.owner.conn.NewStream(ctx, &admitv1.SessionService_ServiceDesc.Streams[0], s.method, grpc.StaticMethod())
+	raw, err := s.owner.conn.NewStream(ctx, &admitv1.SessionService_ServiceDesc.Streams[0], admitv1.SessionService_Session_FullMethodName, grpc.StaticMethod())
 	if err != nil {
 		s.end(err)
 		return
@@ -171,7 +170,7 @@ func (s *session) end(why error) {
 	defer ss.mu.Unlock()
 	s.retireLocked()
 	if !s.drained && ss.current == nil { // otherwise a newer stream shows whether sessions work
-		ss.support.failed(s.method, why, !s.heard.IsZero(), time.Now())
+		ss.support.failed(why, !s.heard.IsZero(), time.Now())
 		if s.heard.IsZero() {
 			ss.waits.SetLimit(unaryWaits)
 		}

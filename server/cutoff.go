@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/admitd/admit/internal/rpc/hangup"
-	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -63,7 +62,7 @@ func (e *evictor) noteFailure(ctx context.Context, method string, err error) {
 // stream is an interceptor that marks the connections of sessions and event watches for closing in an outage.
 // Those streams can stay open without ever failing, so noteFailure would miss them.
 func (e *evictor) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	if sessionrpc.IsMethod(info.FullMethod) || info.FullMethod == admitv1.EventService_WatchEvents_FullMethodName {
+	if info.FullMethod == admitv1.SessionService_Session_FullMethodName || info.FullMethod == admitv1.EventService_WatchEvents_FullMethodName {
 		e.mark(stream.Context())
 	}
 	return handler(srv, stream)

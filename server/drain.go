@@ -7,8 +7,8 @@ import (
 	grpcmiddleware "github.com/grpc-ecosystem/go-grpc-middleware/v2"
 	"google.golang.org/grpc"
 
-	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/limiter"
 )
@@ -48,7 +48,7 @@ func (d *drain) explain(ctx context.Context, err error) error {
 // stream is an interceptor that cancels a stream when the drain begins. Session and forwarding
 // streams are exempt: they end by themselves once their calls have finished.
 func (d *drain) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	if sessionrpc.IsMethod(info.FullMethod) || info.FullMethod == forwardv1.ForwardService_Forward_FullMethodName {
+	if info.FullMethod == admitv1.SessionService_Session_FullMethodName || info.FullMethod == forwardv1.ForwardService_Forward_FullMethodName {
 		return handler(srv, stream)
 	}
 	ctx, end := d.wait(stream.Context(), true)

@@ -22,7 +22,6 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/admitd/admit/internal/rpc/hangup"
-	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/rpc/sockopt"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
@@ -143,7 +142,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	router.electionTimeout = opts.ElectionTimeout
 	router.evictor = evictor{connections: &s.connections, holder: router.holder, log: log}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain, workers: workers})
-	sessionrpc.Register(api, &sessionService{
+	admitv1.RegisterSessionServiceServer(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug, authorizer: chains.authorizer,
 	})
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, reads: reads, metrics: shares, traffic: traffic})

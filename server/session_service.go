@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
@@ -100,7 +99,7 @@ func (s *session) read() {
 			s.close(err)
 			return
 		}
-		if sessionrpc.IsPing(req) {
+		if len(req.GetCalls())+len(req.GetAbandoned()) == 0 { // a ping
 			s.pinged.Store(true)
 			notify(s.wake)
 			continue

@@ -13,7 +13,6 @@ import (
 
 	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/rpc/repeat"
-	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -75,7 +74,7 @@ func (g *gate) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServer
 	leave, err := g.enter(info.FullMethod)
 	switch {
 	case err != nil:
-	case sessionrpc.IsMethod(info.FullMethod):
+	case info.FullMethod == admitv1.SessionService_Session_FullMethodName:
 		err = handler(srv, stream) // at shutdown, a session ends by itself once its calls have finished
 		leave()
 	default:

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -112,7 +111,7 @@ func (s *session) read() error {
 			return nil
 		case err != nil:
 			return err
-		case sessionrpc.IsPing(req):
+		case len(req.GetCalls())+len(req.GetAbandoned()) == 0: // a ping
 			s.pinged.Store(true)
 			notify(s.wake)
 			continue

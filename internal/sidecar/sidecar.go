@@ -21,7 +21,6 @@ import (
 	"github.com/admitd/admit/internal/reload"
 	"github.com/admitd/admit/internal/rpc/codec"
 	"github.com/admitd/admit/internal/rpc/hangup"
-	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -125,7 +124,7 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	s.envoy = newEnvoyService(up, s.shares, opts.MaxShares > 0, log, monitor)
 	ratelimitv3.RegisterRateLimitServiceServer(s.grpc, s.envoy)
 	admitv1.RegisterAdmissionServiceServer(s.grpc, answers)
-	sessionrpc.Register(s.grpc, &sessions{gate: s.gate, admission: answers})
+	admitv1.RegisterSessionServiceServer(s.grpc, &sessions{gate: s.gate, admission: answers})
 	for _, desc := range []*grpc.ServiceDesc{
 		&admitv1.DueWorkService_ServiceDesc, &admitv1.StatusService_ServiceDesc, &admitv1.EventService_ServiceDesc, &admitv1.UsageService_ServiceDesc,
 	} {

@@ -91,8 +91,6 @@ var layers = []layer{
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/rpc/repeat", why: "it knows the API's requests, and not who answers them",
 		may: []string{"./proto/admit/forward/v1", "./proto/admit/v1", "./proto/admit/v1alpha1"}},
-	{pkg: "./internal/rpc/sessionrpc", why: "nodes and sidecars share it, so it depends only on the API",
-		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/rpc/trim", why: "nodes and sidecars share it, so it depends only on the API",
 		may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/logline", why: "it writes the core's entries as text, and no more",
@@ -152,14 +150,14 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may:   []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/input", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/forwardauth", "./internal/envoy/ratelimit", "./internal/rpc/limitheaders", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
+		may:   []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/input", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/forwardauth", "./internal/envoy/ratelimit", "./internal/rpc/limitheaders", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{"./internal/dev/sample"},
 		never: []ban{
 			{pkg: "./server/internal/apitest", why: "the fake store must not ship", tests: true},
 		}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it grants only what it was lent",
-		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/auth/clientfiles", "./internal/reload", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim", "./internal/saturation"},
+		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/auth/clientfiles", "./internal/reload", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run against a real node
 		},

@@ -132,17 +132,15 @@ type AcquireRequest struct {
 	// Evaluate the request without changing state or waiting. A grant is returned as `would_grant`.
 	DryRun bool `protobuf:"varint,15,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Costs by meter, each 0 to 2^53; at most 32. A bucket with a `meter` charges the amount under that name, or `cost`
-	// if the name is missing. A meter that neither a bucket nor the usage ledger has is INVALID_ARGUMENT. Requires
-	// feature level 2.
+	// if the name is missing. A meter that neither a bucket nor the usage ledger has is INVALID_ARGUMENT.
 	Costs map[string]int64 `protobuf:"bytes,16,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Values for the pool's KEY buckets, each 1 to 256 bytes of UTF-8; at most 32. A KEY bucket whose key is missing is
-	// not charged, and a key that no bucket has charges nothing. Requires feature level 2.
+	// not charged, and a key that no bucket has charges nothing.
 	Keys map[string]string `protobuf:"bytes,17,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Return `limits` with a grant.
 	ReportLimits bool `protobuf:"varint,18,opt,name=report_limits,json=reportLimits,proto3" json:"report_limits,omitempty"`
 	// The longest that the permit can be held, 1 s to 366 d. It then expires even if it is renewed, unless the renewals
-	// set RenewRequest.until_released. If the pool has a max_hold too, the shorter one applies. Requires feature level
-	// 3.
+	// set RenewRequest.until_released. If the pool has a max_hold too, the shorter one applies.
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// How long the request may stay queued across several calls, from now, up to 366 d. It needs a request_id, and has
 	// no effect unless it exceeds max_wait. This call still returns after max_wait, with `shed.queued` set. Send the
@@ -154,18 +152,18 @@ type AcquireRequest struct {
 	// state is then SPENT instead of LIVE, and it counts as DONE. It still has a permit token, so one Release can refund
 	// it or correct its cost while the cluster remembers the permit (see ReleaseResponse.shedding). With a lock_key or
 	// dedupe_key the grant is LIVE as usual. A sidecar may grant a request that does not wait from leased tokens, even
-	// if it has a request_id; such a grant has no permit token. The cluster ignores this field below feature level 6.
+	// if it has a request_id; such a grant has no permit token.
 	ReleaseOptional bool `protobuf:"varint,21,opt,name=release_optional,json=releaseOptional,proto3" json:"release_optional,omitempty"`
 	// Return Shed.denial with a denial.
 	ExplainDenial bool `protobuf:"varint,22,opt,name=explain_denial,json=explainDenial,proto3" json:"explain_denial,omitempty"`
 	// Take this percentage of each charge from the POOL buckets of LIMIT_KIND_RATE, 100 to 10,000, rounded to the
 	// nearest token. Use it while part of the capacity behind those buckets is unavailable: for example, 200 while one
 	// of two provider accounts is down. It also applies to the actual costs. Other buckets, fairness and the usage
-	// ledger count the true amounts. 0 means 100. Ignored below feature level 6.
+	// ledger count the true amounts. 0 means 100.
 	RatePercent int32 `protobuf:"varint,23,opt,name=rate_percent,json=ratePercent,proto3" json:"rate_percent,omitempty"`
 	// What to charge instead of `cost` if the permit ends without a release, 1 to 2^53. It is charged like a
 	// ReleaseRequest.actual_cost with tenant_only, so no POOL bucket is charged more than the estimate, and the usage
-	// ledger shows it as estimated. 0 charges what the permit has reserved. Ignored below feature level 6.
+	// ledger shows it as estimated. 0 charges what the permit has reserved.
 	CostIfLost int64 `protobuf:"varint,24,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
 	// Like cost_if_lost, by meter as in actual_costs: each 0 to 2^53; at most 32.
 	CostsIfLost   map[string]int64 `protobuf:"bytes,25,rep,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
@@ -660,17 +658,17 @@ type RenewRequest struct {
 	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// Lowers the permit's cost, 1 to 2^53, once the work knows that it needs less. The buckets get the difference back
 	// at once, and a release or expiry settles against the lower cost. 0, or a higher cost, changes nothing. Needs
-	// exactly one permit token. Ignored for the claims of a batch, and below feature level 5.
+	// exactly one permit token. Ignored for the claims of a batch.
 	Cost int64 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
 	// Lowers the permit's costs by meter likewise, each 0 to 2^53; at most 32. A meter that the permit did not name is
 	// ignored.
 	Costs map[string]int64 `protobuf:"bytes,4,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Keep the permits, and their locks, for as long as the work runs. A cancelled claim, or a permit past its max_hold,
 	// then returns RENEWED with a stop_reason, and the caller must ask the work to stop. The permit loses its slot and
-	// its tokens in concurrent buckets 5 s after max_hold. Ignored below feature level 6.
+	// its tokens in concurrent buckets 5 s after max_hold.
 	UntilReleased bool `protobuf:"varint,5,opt,name=until_released,json=untilReleased,proto3" json:"until_released,omitempty"`
 	// Replaces the permit's cost_if_lost, unless this is 0. This field, costs_if_lost and ledger_keys need exactly one
-	// permit token, and are ignored for the claims of a batch and below feature level 6.
+	// permit token, and are ignored for the claims of a batch.
 	CostIfLost int64 `protobuf:"varint,6,opt,name=cost_if_lost,json=costIfLost,proto3" json:"cost_if_lost,omitempty"`
 	// Replaces all of the permit's costs_if_lost, unless it is empty.
 	CostsIfLost map[string]int64 `protobuf:"bytes,7,rep,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
@@ -954,26 +952,24 @@ type ReleaseRequest struct {
 	Result Finding `protobuf:"varint,6,opt,name=result,proto3,enum=admit.v1.Finding" json:"result,omitempty"`
 	// Keep this release from holding up other tenants: THROTTLED pauses no POOL bucket, and actual_cost charges no POOL
 	// bucket more than the estimate. A throttled job is delayed instead. The server sets this for a worker credential
-	// that is not allowed to affect POOL buckets. Needs feature level 2.
+	// that is not allowed to affect POOL buckets.
 	TenantOnly bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
 	// Actual costs by meter, each 0 to 2^53; at most 32. They settle the buckets with that meter as actual_cost does.
 	// Such a bucket is settled by actual_cost only if the permit named no cost for its meter. A meter that the permit did
-	// not charge and the usage ledger does not record is ignored (see bucket_ignored). Requires feature level 2.
+	// not charge and the usage ledger does not record is ignored (see bucket_ignored).
 	ActualCosts map[string]int64 `protobuf:"bytes,8,rep,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Tokens that the provider reported as left, by bucket name, each 0 to 2^53; at most 32. Each bucket is lowered to at
 	// most that level, and never raised. A bucket that the permit did not charge is ignored (see bucket_ignored), and so
 	// are a concurrent bucket and, with tenant_only, a POOL bucket. Each amount is taken to describe the time of the
-	// grant: the refill since then is added to it, and it is ignored if the bucket's window has ended. Requires feature
-	// level 2.
+	// grant: the refill since then is added to it, and it is ignored if the bucket's window has ended.
 	Observed map[string]int64 `protobuf:"bytes,9,rep,name=observed,proto3" json:"observed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The call reached the provider, which does not bill it, such as a 400 or a 500. Every window and one_shot bucket
 	// that the permit charged is settled at 0, including those that charge PERMIT, unless actual_costs names its meter.
-	// This field does not affect refilling buckets or fairness, and is ignored for a token lease. Requires feature level
-	// 3.
+	// This field does not affect refilling buckets or fairness, and is ignored for a token lease.
 	Unbilled bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
 	// Why the work failed, such as the type of an exception. Same format as AcquireRequest.tenant, and it must not begin
 	// with "admit.". It is kept in a claimed job's history if the release spends an attempt. INVALID_ARGUMENT with
-	// DONE. Ignored below feature level 3.
+	// DONE.
 	FailureCode string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	// The backend was slow or unreachable, whatever the outcome. It lowers the adaptive buckets that the permit holds, as
 	// THROTTLED does, and is ignored if there are none. It pauses nothing, unless a key keeps failing (see KeyPause).
@@ -981,22 +977,21 @@ type ReleaseRequest struct {
 	// For a token lease (see TokenShare): how many requests were granted from it, 0 to 2^53, for the usage ledger.
 	// Ignored for any other permit.
 	ShareGrants int64 `protobuf:"varint,13,opt,name=share_grants,json=shareGrants,proto3" json:"share_grants,omitempty"`
-	// The real costs are unknown, so the usage ledger shows these as estimated. Ignored below feature level 5.
+	// The real costs are unknown, so the usage ledger shows these as estimated.
 	Estimated bool `protobuf:"varint,14,opt,name=estimated,proto3" json:"estimated,omitempty"`
 	// With FAILED: the work is unfinished because it was asked to stop. After any reason but MAX_HOLD a claimed job is
 	// due again at once, and spends no attempt. After MAX_HOLD the attempt is recorded as EXPIRED, with the code
-	// admit.max_hold. INVALID_ARGUMENT with any other outcome. Ignored below feature level 6.
+	// admit.max_hold. INVALID_ARGUMENT with any other outcome.
 	StopReason StopReason `protobuf:"varint,15,opt,name=stop_reason,json=stopReason,proto3,enum=admit.v1.StopReason" json:"stop_reason,omitempty"`
 	// Replace the costs of an earlier release of this permit with this request's actual_cost, actual_costs, unbilled and
 	// estimated. Send the whole release again: if the permit is still live, this releases it. See
-	// ReleaseResponse.settled_late. Ignored below feature level 6.
+	// ReleaseResponse.settled_late.
 	Amend bool `protobuf:"varint,16,opt,name=amend,proto3" json:"amend,omitempty"`
 	// Keys that were unknown at the grant, such as the account that served a call, in the format of AcquireRequest.keys.
 	// They only select the row of the usage ledger: they charge no bucket, and cannot replace a key of the grant.
-	// Ignored below feature level 6.
 	LedgerKeys map[string]string `protobuf:"bytes,17,rep,name=ledger_keys,json=ledgerKeys,proto3" json:"ledger_keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// With NOT_STARTED: the job is not to blame, so it spends no attempt however often that happens. Without it, only a
-	// job's first three NOT_STARTED are free. INVALID_ARGUMENT with any other outcome. Ignored below feature level 6.
+	// job's first three NOT_STARTED are free. INVALID_ARGUMENT with any other outcome.
 	KeepAttempt   bool `protobuf:"varint,18,opt,name=keep_attempt,json=keepAttempt,proto3" json:"keep_attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1176,7 +1171,7 @@ type ReleaseResponse struct {
 	LossReason LossReason `protobuf:"varint,5,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
 	// With LEASE_LOST, or with ALREADY_RELEASED and `amend`: the reported costs were charged, once, although the permit
 	// had ended. This works while the cluster remembers the permit (see `shedding`). A lower cost is refunded only to
-	// window and one_shot buckets. Requires feature level 6.
+	// window and one_shot buckets.
 	SettledLate   bool `protobuf:"varint,6,opt,name=settled_late,json=settledLate,proto3" json:"settled_late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1467,7 +1462,7 @@ type NextDueRequest struct {
 	// batch-only lanes return nothing (BATCH_ONLY).
 	Batch bool `protobuf:"varint,12,opt,name=batch,proto3" json:"batch,omitempty"`
 	// The longest that each claim can be held, as in AcquireRequest. The shortest of the pool's, the job's and this one
-	// applies. Requires feature level 3.
+	// applies.
 	MaxHold       *durationpb.Duration `protobuf:"bytes,13,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -35,8 +35,7 @@ const (
 // AdmissionService grants, renews and releases permits. Any node accepts any call, and no client library is required.
 //
 // A job is a unit of work that DueWorkService.Schedule stores and NextDue claims. Identifiers call it an entry, as in
-// EntrySpec. Comments describe the latest feature level (the version of the rules that a cluster runs), and name the
-// level that a field needs. docs/reference/grpc.md lists what differs at earlier levels.
+// EntrySpec.
 //
 // A denial is not an error: Acquire and NextDue return OK with a reason, a retry delay and the lane status. A gRPC
 // error means the request could not be decided. Most errors carry an ErrorInfo whose reason is an ErrorReason name
@@ -178,8 +177,7 @@ func (c *admissionServiceClient) ReportDemand(ctx context.Context, in *ReportDem
 // AdmissionService grants, renews and releases permits. Any node accepts any call, and no client library is required.
 //
 // A job is a unit of work that DueWorkService.Schedule stores and NextDue claims. Identifiers call it an entry, as in
-// EntrySpec. Comments describe the latest feature level (the version of the rules that a cluster runs), and name the
-// level that a field needs. docs/reference/grpc.md lists what differs at earlier levels.
+// EntrySpec.
 //
 // A denial is not an error: Acquire and NextDue return OK with a reason, a retry delay and the lane status. A gRPC
 // error means the request could not be decided. Most errors carry an ErrorInfo whose reason is an ErrorReason name

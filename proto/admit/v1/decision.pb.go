@@ -553,7 +553,7 @@ type BucketLimit struct {
 	Remaining int64 `protobuf:"varint,4,opt,name=remaining,proto3" json:"remaining,omitempty"`
 	// Time until the bucket is full again. Unset if time alone does not fill it.
 	FullIn *durationpb.Duration `protobuf:"bytes,5,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
-	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	// Whether the amounts are millionths of a currency unit.
 	Money bool `protobuf:"varint,6,opt,name=money,proto3" json:"money,omitempty"`
 	// In a window or one_shot bucket: how much more would remain if all live permits, including
 	// this one, were refunded.
@@ -564,7 +564,7 @@ type BucketLimit struct {
 	// days. Unset for a one_shot, concurrent or blocked bucket.
 	Window *durationpb.Duration `protobuf:"bytes,9,opt,name=window,proto3" json:"window,omitempty"`
 	// If `remaining` is 0: the time until one token is available. Unset unless that is
-	// less than `full_in`. Set from feature level 7.
+	// less than `full_in`.
 	NextIn        *durationpb.Duration `protobuf:"bytes,10,opt,name=next_in,json=nextIn,proto3" json:"next_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -704,9 +704,9 @@ type Limit struct {
 	// How many live permits hold this limit. 0 for a bucket, unless it is concurrent.
 	Holders int64 `protobuf:"varint,8,opt,name=holders,proto3" json:"holders,omitempty"`
 	// For a window or `one_shot` bucket: the part of `used` that live permits have
-	// reserved and may still refund. The rest is spent. Set from feature level 4.
+	// reserved and may still refund. The rest is spent.
 	Refundable int64 `protobuf:"varint,9,opt,name=refundable,proto3" json:"refundable,omitempty"`
-	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	// Whether the amounts are millionths of a currency unit.
 	Money         bool `protobuf:"varint,10,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

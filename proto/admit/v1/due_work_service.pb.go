@@ -109,7 +109,7 @@ type ScheduleRequest struct {
 	// Idempotency key, unique within the pool; up to 256 bytes. For 10 minutes, a retry
 	// with the same ID and jobs does not apply accepted jobs again, even if they have
 	// finished. Jobs that were SHED, ERROR or `dead` are tried again. The same ID with
-	// different jobs is REQUEST_MISMATCH. Requires feature level 2. It can be forgotten
+	// different jobs is REQUEST_MISMATCH. It can be forgotten
 	// sooner, like AcquireRequest.request_id.
 	RequestId     string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -246,7 +246,7 @@ type ScheduleResult struct {
 	// The job will not run: an identical job failed and is a dead letter, its deadline
 	// comes before it can be claimed, or it is an ordered job that costs too much (see
 	// EntrySpec.cost). Redrive it, or schedule it with `rerun` or with different
-	// fields. Set from feature level 3.
+	// fields.
 	Dead bool `protobuf:"varint,5,opt,name=dead,proto3" json:"dead,omitempty"`
 	// With ERROR: the job is ordered and the pool has stop_at_dead_letter, so this call
 	// also rejects the tenant's later new or changed ordered jobs with its lock_key.
@@ -984,11 +984,9 @@ type DeadFilter struct {
 	// Filter by the last attempt's outcome: FAILED, DEAD, EXPIRED,
 	// DEADLINE_EXCEEDED or NEVER_GRANTABLE. Unset means all.
 	Outcome Outcome `protobuf:"varint,4,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
-	// Filter by the last attempt's failure_code. Empty means all. For Redrive and
-	// PurgeDead it requires feature level 3.
+	// Filter by the last attempt's failure_code. Empty means all.
 	FailureCode string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
-	// Match key_prefix as the whole key. For Redrive and PurgeDead it requires
-	// feature level 3.
+	// Match key_prefix as the whole key.
 	ExactKey      bool `protobuf:"varint,6,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

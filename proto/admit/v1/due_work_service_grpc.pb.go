@@ -55,8 +55,7 @@ type DueWorkServiceClient interface {
 	// the error names it (`entries[3].key`).
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
-	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH,
-	// UPGRADE_REQUIRED).
+	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH).
 	Schedule(ctx context.Context, in *ScheduleRequest, opts ...grpc.CallOption) (*ScheduleResponse, error)
 	// Unschedule removes a job in any state. For a recurring job, it also removes the
 	// failed occurrences that Redrive has requeued; those that are still dead remain.
@@ -73,10 +72,9 @@ type DueWorkServiceClient interface {
 	//
 	// A call cancels up to 250 jobs and scans a bounded number, so it can match
 	// none before the end. Continue until next_page_token is empty. A job that is
-	// scheduled meanwhile may be cancelled or not. Requires feature level 5.
+	// scheduled meanwhile may be cancelled or not.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (UPGRADE_REQUIRED), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
 	CancelEntries(ctx context.Context, in *CancelEntriesRequest, opts ...grpc.CallOption) (*CancelEntriesResponse, error)
 	// ListEntries lists queued and claimed jobs by due_at, then insertion order.
 	// Each page is a consistent view; the jobs may change between pages.
@@ -272,8 +270,7 @@ type DueWorkServiceServer interface {
 	// the error names it (`entries[3].key`).
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
-	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH,
-	// UPGRADE_REQUIRED).
+	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH).
 	Schedule(context.Context, *ScheduleRequest) (*ScheduleResponse, error)
 	// Unschedule removes a job in any state. For a recurring job, it also removes the
 	// failed occurrences that Redrive has requeued; those that are still dead remain.
@@ -290,10 +287,9 @@ type DueWorkServiceServer interface {
 	//
 	// A call cancels up to 250 jobs and scans a bounded number, so it can match
 	// none before the end. Continue until next_page_token is empty. A job that is
-	// scheduled meanwhile may be cancelled or not. Requires feature level 5.
+	// scheduled meanwhile may be cancelled or not.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (UPGRADE_REQUIRED), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
 	CancelEntries(context.Context, *CancelEntriesRequest) (*CancelEntriesResponse, error)
 	// ListEntries lists queued and claimed jobs by due_at, then insertion order.
 	// Each page is a consistent view; the jobs may change between pages.

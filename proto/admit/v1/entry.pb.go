@@ -89,7 +89,7 @@ const (
 	CatchUp_CATCH_UP_UNSPECIFIED CatchUp = 0
 	// Run the oldest 64 missed occurrences, one after the other.
 	CatchUp_CATCH_UP_OLDEST CatchUp = 1
-	// Run only the newest missed occurrence. Requires feature level 3.
+	// Run only the newest missed occurrence.
 	CatchUp_CATCH_UP_LATEST CatchUp = 2
 )
 
@@ -176,25 +176,22 @@ type EntrySpec struct {
 	Recurrence isEntrySpec_Recurrence `protobuf_oneof:"recurrence"`
 	// Do not run the key again while it is claimed, or within the pool's
 	// done_retention after a job with `dedupe` finished with DONE. Cannot be
-	// combined with `rerun` or a recurrence. Requires feature level 2.
+	// combined with `rerun` or a recurrence.
 	Dedupe bool `protobuf:"varint,11,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
 	// If the key is claimed, let that claim finish and then run once more, whatever
 	// its outcome. Several reruns during one claim merge into the last. A dead job
-	// is revived. Cannot be combined with `dedupe` or a recurrence. Requires feature
-	// level 2.
+	// is revived. Cannot be combined with `dedupe` or a recurrence.
 	Rerun bool `protobuf:"varint,12,opt,name=rerun,proto3" json:"rerun,omitempty"`
 	// The bucket tokens that each claim takes, 1 to 2^53. Defaults to 1. A job that a
 	// bucket could never grant is shed as NEVER_GRANTABLE; an `ordered` job in a pool
 	// with stop_at_dead_letter becomes a dead letter instead. Must be 1 in a lane
-	// with batches. Requires feature level 2.
+	// with batches.
 	Cost *int64 `protobuf:"varint,13,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
 	// Costs by meter, as in AcquireRequest. Not allowed in a lane with batches.
-	// Requires feature level 2.
 	Costs map[string]int64 `protobuf:"bytes,14,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// When a queued job becomes a dead letter instead of being claimed. It then
 	// takes no bucket tokens. A running attempt may finish, but is not retried. A
-	// redrive removes the deadline. Cannot be combined with a recurrence. Requires
-	// feature level 2.
+	// redrive removes the deadline. Cannot be combined with a recurrence.
 	//
 	// Types that are valid to be assigned to Deadline:
 	//
@@ -203,9 +200,9 @@ type EntrySpec struct {
 	Deadline isEntrySpec_Deadline `protobuf_oneof:"deadline"`
 	// A lock that each claim holds, shared with AcquireRequest.lock_key: at most
 	// lock_max_active of the tenant's permits hold it at once. Jobs that wait for
-	// it hold up no other key. Same format as `key`. Requires feature level 3.
+	// it hold up no other key. Same format as `key`.
 	LockKey string `protobuf:"bytes,17,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
-	// Values for the pool's KEY buckets, as in AcquireRequest. Requires feature level 3.
+	// Values for the pool's KEY buckets, as in AcquireRequest.
 	Keys map[string]string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Run only after the tenant's earlier `ordered` jobs with this lock_key have
 	// finished or died. The order is that of scheduling, whatever the due times and
@@ -214,8 +211,7 @@ type EntrySpec struct {
 	// With Pool.stop_at_dead_letter, a dead, redriven or changed job keeps its place.
 	// Needs a lock_key, and cannot be combined with a recurrence.
 	Ordered bool `protobuf:"varint,19,opt,name=ordered,proto3" json:"ordered,omitempty"`
-	// The longest that each claim can be held, as in AcquireRequest. Requires feature
-	// level 3.
+	// The longest that each claim can be held, as in AcquireRequest.
 	MaxHold *durationpb.Duration `protobuf:"bytes,20,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// Which occurrences of `every` run after several were missed. INVALID_ARGUMENT without `every`.
 	CatchUp       CatchUp `protobuf:"varint,21,opt,name=catch_up,json=catchUp,proto3,enum=admit.v1.CatchUp" json:"catch_up,omitempty"`

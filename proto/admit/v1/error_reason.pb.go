@@ -105,9 +105,8 @@ const (
 	// FAILED_PRECONDITION. Tokens cannot be leased: a bucket has no `share` or is
 	// blocked, there are no buckets, or the pool is in shadow mode.
 	ErrorReason_ERROR_REASON_NOT_SHARED ErrorReason = 26
-	// FAILED_PRECONDITION. The request needs a higher feature level than the cluster
-	// has: run `admitctl cluster upgrade`. Metadata: `feature`, `required_level`,
-	// `feature_level`.
+	// FAILED_PRECONDITION. The request uses a feature that the cluster enables only once its upgrade is complete. See
+	// `admitctl cluster upgrade`. Metadata: `feature`, `required_level`, `feature_level`.
 	ErrorReason_ERROR_REASON_UPGRADE_REQUIRED ErrorReason = 27
 	// PERMISSION_DENIED. The credential's role or scope does not allow the call.
 	// Nothing was changed. Metadata: `field`, if one is out of scope.

@@ -53,7 +53,7 @@ type Event struct {
 	// The ID that it was published with. Empty for admit's own events.
 	Id string `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`
 	// With admit.entry.dead and admit.permit.expired: the worker_id of the last attempt or
-	// of the permit. Set from feature level 3.
+	// of the permit.
 	WorkerId string `protobuf:"bytes,7,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// With admit.entry.dead and admit.permit.expired: the failure code, as in Attempt.
 	FailureCode string `protobuf:"bytes,8,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`

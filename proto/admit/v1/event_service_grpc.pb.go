@@ -36,7 +36,7 @@ const (
 // recovery the latest offsets are used again, under a new `stream_id`.
 //
 // Every method can return INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE
-// and FAILED_PRECONDITION (EVENTS_DISABLED, UPGRADE_REQUIRED).
+// and FAILED_PRECONDITION (EVENTS_DISABLED).
 type EventServiceClient interface {
 	// Publish appends up to 1000 application events, in order. An event whose `id` is
 	// still retained for its tenant is not appended again, so retries are safe. A
@@ -153,7 +153,7 @@ func (c *eventServiceClient) DeleteConsumer(ctx context.Context, in *DeleteConsu
 // recovery the latest offsets are used again, under a new `stream_id`.
 //
 // Every method can return INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE
-// and FAILED_PRECONDITION (EVENTS_DISABLED, UPGRADE_REQUIRED).
+// and FAILED_PRECONDITION (EVENTS_DISABLED).
 type EventServiceServer interface {
 	// Publish appends up to 1000 application events, in order. An event whose `id` is
 	// still retained for its tenant is not appended again, so retries are safe. A

@@ -728,8 +728,7 @@ type TokenReservation struct {
 	TokensIn *durationpb.Duration `protobuf:"bytes,4,opt,name=tokens_in,json=tokensIn,proto3" json:"tokens_in,omitempty"`
 	// Whether the reservation is ahead of the explained work, and holds it back.
 	Before bool `protobuf:"varint,5,opt,name=before,proto3" json:"before,omitempty"`
-	// The bucket, or "max_active" or "lane_max_active" for slots. This field,
-	// `scope` and `amount` are set from feature level 3.
+	// The bucket, or "max_active" or "lane_max_active" for slots.
 	Limit string `protobuf:"bytes,6,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Whose limit that is.
 	Scope Limit_Scope `protobuf:"varint,7,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`

@@ -446,7 +446,7 @@ type Permit struct {
 	// expires_in ends at the permit's max_hold, so only a Renew with until_released can extend it.
 	AtMaxHold bool `protobuf:"varint,9,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
 	// The permit holds a lock key. Renew it with until_released to keep the lock until
-	// your work has stopped. Set from feature level 7.
+	// your work has stopped.
 	HasLock       bool `protobuf:"varint,10,opt,name=has_lock,json=hasLock,proto3" json:"has_lock,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

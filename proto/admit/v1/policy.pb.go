@@ -87,7 +87,6 @@ const (
 	// One bucket per tenant, for fair use.
 	Bucket_TENANT Bucket_Scope = 2
 	// One bucket per tenant and value of `key`, such as a user or an address.
-	// Requires feature level 2.
 	Bucket_KEY Bucket_Scope = 3
 )
 
@@ -148,7 +147,7 @@ const (
 	Bucket_WEEK Bucket_Window = 3
 	// From midnight at the start of the first day.
 	Bucket_MONTH Bucket_Window = 4
-	// From the start of each minute. Requires feature level 3.
+	// From the start of each minute.
 	Bucket_MINUTE Bucket_Window = 5
 )
 
@@ -478,7 +477,7 @@ type Pool struct {
 	MaxActive *int64 `protobuf:"varint,2,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
 	// The permit TTL if the caller sets none, 1 s to 24 h. Defaults to 30 s.
 	PermitTtl *durationpb.Duration `protobuf:"bytes,3,opt,name=permit_ttl,json=permitTtl,proto3" json:"permit_ttl,omitempty"`
-	// The token buckets, at most 256 (32 below feature level 3), with unique names. A permit is charged
+	// The token buckets, at most 256, with unique names. A permit is charged
 	// atomically to all that apply to it, or denied.
 	Buckets []*Bucket `protobuf:"bytes,4,rep,name=buckets,proto3" json:"buckets,omitempty"`
 	// The lanes, highest priority first, at most 16, with unique names. Defaults to one, `default`.
@@ -508,22 +507,22 @@ type Pool struct {
 	// Rules for Envoy rate limit requests whose domain is this pool's name, or `envoy.domain` if that is set. If
 	// unset, no descriptor matches.
 	Envoy *Envoy `protobuf:"bytes,16,opt,name=envoy,proto3" json:"envoy,omitempty"`
-	// How capacity is divided between tenants. Requires feature level 2.
+	// How capacity is divided between tenants.
 	Fairness *Fairness `protobuf:"bytes,17,opt,name=fairness,proto3" json:"fairness,omitempty"`
-	// Keep a durable stream of the pool's events. Unset means none. Requires feature level 2.
+	// Keep a durable stream of the pool's events. Unset means none.
 	Events *Events `protobuf:"bytes,18,opt,name=events,proto3" json:"events,omitempty"`
 	// How long work may run before it is asked to stop, 1 s to 366 d. Its permit then expires, unless it is renewed with
-	// until_released, as the SDKs do. A change applies to new permits. Unset means no limit. Requires feature level 3.
+	// until_released, as the SDKs do. A change applies to new permits. Unset means no limit.
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
-	// Keep a ledger of daily usage. Unset means none. Requires feature level 4.
+	// Keep a ledger of daily usage. Unset means none.
 	Usage *UsageLedger `protobuf:"bytes,20,opt,name=usage,proto3" json:"usage,omitempty"`
-	// Keep a record of finished jobs. Unset means none. Requires feature level 4.
+	// Keep a record of finished jobs. Unset means none.
 	FinishedJobs *FinishedJobs `protobuf:"bytes,21,opt,name=finished_jobs,json=finishedJobs,proto3" json:"finished_jobs,omitempty"`
 	// Links a job to your logs: an http or https URL of up to 2000 bytes, with {pool}, {tenant} or
-	// {key} after the host. Requires feature level 4.
+	// {key} after the host.
 	JobUrl string `protobuf:"bytes,22,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
 	// An `ordered` job that becomes a dead letter keeps its place, so the later ones wait until it is redriven,
-	// replaced or purged. dead_retention never drops it. A change applies to new dead letters. Requires feature level 5.
+	// replaced or purged. dead_retention never drops it. A change applies to new dead letters.
 	StopAtDeadLetter bool `protobuf:"varint,23,opt,name=stop_at_dead_letter,json=stopAtDeadLetter,proto3" json:"stop_at_dead_letter,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -728,14 +727,14 @@ type Envoy struct {
 	// applies. Unmatched descriptors are allowed.
 	Rules []*EnvoyRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
 	// The Envoy domain that the pool serves, if it is not the pool's name: up to
-	// 256 bytes, unique among the pools' names and domains. Requires feature level 2.
+	// 256 bytes, unique among the pools' names and domains.
 	Domain string `protobuf:"bytes,2,opt,name=domain,proto3" json:"domain,omitempty"`
 	// Enforce the `limit` that a descriptor carries, instead of any rule. Each
 	// distinct descriptor has its own bucket, which can be overdrawn as with a
-	// rule's `overdraw`. Requires feature level 2.
+	// rule's `overdraw`.
 	DescriptorLimits bool `protobuf:"varint,3,opt,name=descriptor_limits,json=descriptorLimits,proto3" json:"descriptor_limits,omitempty"`
 	// Leave out the `RateLimit`, `RateLimit-Policy` and `Retry-After` response
-	// headers. Requires feature level 2.
+	// headers.
 	OmitHeaders   bool `protobuf:"varint,4,opt,name=omit_headers,json=omitHeaders,proto3" json:"omit_headers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -828,8 +827,7 @@ type EnvoyRule struct {
 	Unlimited bool `protobuf:"varint,6,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
 	// Report denials without enforcing them. Tokens are charged only if available.
 	Shadow bool `protobuf:"varint,7,opt,name=shadow,proto3" json:"shadow,omitempty"`
-	// The descriptor's exact entries, 1 to 16, in order. Keys may repeat. Use either this or `match`. Requires
-	// feature level 2.
+	// The descriptor's exact entries, 1 to 16, in order. Keys may repeat. Use either this or `match`.
 	Entries []*EnvoyEntry `protobuf:"bytes,8,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Charge a stated hit count (a descriptor's `hits_addend`, or a request's
 	// above 1) even if the request is denied, down to a debt of one capacity.
@@ -837,7 +835,7 @@ type EnvoyRule struct {
 	// response. All buckets must be KEY buckets.
 	Overdraw bool `protobuf:"varint,9,opt,name=overdraw,proto3" json:"overdraw,omitempty"`
 	// The names of up to 1000 other rules that do not apply to a request in which
-	// this rule matches a descriptor. Requires feature level 2.
+	// this rule matches a descriptor.
 	Replaces []string `protobuf:"bytes,10,rep,name=replaces,proto3" json:"replaces,omitempty"`
 	// Deny a new value while a KEY bucket tracks `limits.keys` values. By default
 	// it is allowed without being counted.
@@ -845,7 +843,7 @@ type EnvoyRule struct {
 	// Keep values such as `ann@example.com` in the tenant ID, so that the rule
 	// charges the same tenant as an SDK. A value that no tenant ID may contain is
 	// still hashed. Changing this moves the affected callers to other tenants,
-	// without their usage. Requires feature level 7.
+	// without their usage.
 	KeepTenantNames bool `protobuf:"varint,12,opt,name=keep_tenant_names,json=keepTenantNames,proto3" json:"keep_tenant_names,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1052,32 +1050,32 @@ type Bucket struct {
 	// Deny all requests that charge this bucket. Cannot be combined with capacity, refill or period.
 	Blocked bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	// Grant the capacity once and never refill. Cannot be combined with refill, period, categories or
-	// scope KEY. With a meter it requires feature level 6.
+	// scope KEY.
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
 	// Lets clients, sidecars and nodes lease tokens. Not allowed with `blocked`, `one_shot`, `sliding`,
 	// `concurrent`, `window`, scope KEY or a PERMIT charge, nor on a POOL bucket with fairness.protect.
 	Share *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
 	// Charge the request's `costs[meter]` instead of its `cost`. 1 to 64 of
-	// `A-Z a-z 0-9 . _ -`. Not with charge PERMIT. Requires feature level 2.
+	// `A-Z a-z 0-9 . _ -`. Not with charge PERMIT.
 	Meter string `protobuf:"bytes,10,opt,name=meter,proto3" json:"meter,omitempty"`
 	// Apply only to these categories of the pool; empty means all. The buckets of a pool can name 256
-	// categories in total (64 below feature level 3). Requires feature level 2.
+	// categories in total.
 	Categories []string `protobuf:"bytes,11,rep,name=categories,proto3" json:"categories,omitempty"`
 	// With scope KEY: the name in the request's `keys`. 1 to 64 of `A-Z a-z 0-9 . _ -`.
 	Key string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
 	// Allow `capacity` per calendar window, restored in full at each boundary, instead of `refill` per
-	// `period`. Requires feature level 2.
+	// `period`.
 	Window Bucket_Window `protobuf:"varint,13,opt,name=window,proto3,enum=admit.v1.Bucket_Window" json:"window,omitempty"`
 	// The IANA time zone of the window, such as America/Los_Angeles. Defaults to UTC.
 	TimeZone string `protobuf:"bytes,14,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	// Allow at most `capacity` in any span of `period`: each token is back one
 	// period after its grant, or up to 1/64 of a period later. Cannot be combined with
-	// `refill`, `window`, `one_shot`, `blocked` or `share`. Requires feature level 3.
+	// `refill`, `window`, `one_shot`, `blocked` or `share`.
 	Sliding bool `protobuf:"varint,15,opt,name=sliding,proto3" json:"sliding,omitempty"`
 	// Tokens return when their permit ends, and `rate_only` requests skip the bucket. Not with `refill`,
-	// `period`, `sliding`, `window`, `one_shot`, `blocked`, `share` or an Envoy rule. Requires feature level 4.
+	// `period`, `sliding`, `window`, `one_shot`, `blocked`, `share` or an Envoy rule.
 	Concurrent bool `protobuf:"varint,16,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
-	// Lets a concurrent bucket find its own limit, up to `capacity`. Requires feature level 4.
+	// Lets a concurrent bucket find its own limit, up to `capacity`.
 	Adaptive *Adaptive `protobuf:"bytes,17,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
 	// With the meter `money` or `money.budget`: the capacity in currency units, such as 50.00. Use it instead
 	// of `capacity`, which counts millionths of a unit. Responses report millionths.
@@ -1359,8 +1357,7 @@ type Lane struct {
 	Batch *Batch `protobuf:"bytes,6,opt,name=batch,proto3" json:"batch,omitempty"`
 	// Declares that the provider's 429s are about your account rather than one job. A job whose 429 pauses a
 	// POOL bucket then gets no retry delay of its own, and is first in the queue when the pause ends. Give such
-	// jobs a deadline: one that always gets 429 keeps pausing this lane and lower lanes. Requires feature level
-	// 8.
+	// jobs a deadline: one that always gets 429 keeps pausing this lane and lower lanes.
 	AccountThrottling bool `protobuf:"varint,7,opt,name=account_throttling,json=accountThrottling,proto3" json:"account_throttling,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -1608,7 +1605,7 @@ type Tenants struct {
 	// How to treat a tenant with no policy or runtime override. Defaults to ADMIT.
 	Unknown Tenants_Unknown `protobuf:"varint,3,opt,name=unknown,proto3,enum=admit.v1.Tenants_Unknown" json:"unknown,omitempty"`
 	// Up to 100 named sets of settings, such as `free` and `pro`, without `id` or `plan`. A plan's settings replace
-	// the defaults, and a tenant's own replace its plan's, field by field. Requires feature level 5.
+	// the defaults, and a tenant's own replace its plan's, field by field.
 	Plans map[string]*Tenant `protobuf:"bytes,4,rep,name=plans,proto3" json:"plans,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The plan of tenants that have none, or whose plan was removed. Unset gives them the defaults alone.
 	DefaultPlan   string `protobuf:"bytes,5,opt,name=default_plan,json=defaultPlan,proto3" json:"default_plan,omitempty"`
@@ -1698,13 +1695,13 @@ type Tenant struct {
 	// The lane for requests without a category. Defaults to the lowest.
 	Lane string `protobuf:"bytes,5,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Overrides for TENANT buckets, by name. Not allowed in defaults; configure the bucket instead. It can also
-	// set the capacity of a window, sliding or non-adaptive concurrent KEY bucket that no Envoy rule names (from
-	// feature level 6): use `NAME` for each of the tenant's keys, or `NAME/VALUE` for one key.
+	// set the capacity of a window, sliding or non-adaptive concurrent KEY bucket that no Envoy rule names:
+	// use `NAME` for each of the tenant's keys, or `NAME/VALUE` for one key.
 	Buckets map[string]*BucketOverride `protobuf:"bytes,6,rep,name=buckets,proto3" json:"buckets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Per lane, the maximum slots the tenant may hold in that lane and lower lanes combined, 1 to 2^31. Omitted
 	// lanes have no cap.
 	LaneMaxActive map[string]int64 `protobuf:"bytes,7,rep,name=lane_max_active,json=laneMaxActive,proto3" json:"lane_max_active,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// One of the pool's plans. Defaults to `default_plan`. Only allowed in overrides. Requires feature level 5.
+	// One of the pool's plans. Defaults to `default_plan`. Only allowed in overrides.
 	Plan          string `protobuf:"bytes,8,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2075,7 +2072,6 @@ type Limits struct {
 	TenantRows *int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3,oneof" json:"tenant_rows,omitempty"`
 	// Key values that each KEY bucket tracks. A value is tracked until its tokens have refilled. A new value
 	// beyond that is shed as CARDINALITY; for Envoy, see EnvoyRule.deny_when_full. Defaults to 2,000,000.
-	// Requires feature level 2.
 	Keys          *int64 `protobuf:"varint,22,opt,name=keys,proto3,oneof" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

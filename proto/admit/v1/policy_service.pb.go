@@ -36,8 +36,7 @@ type ApplyPolicyRequest struct {
 	// Drain removed pools, lanes and categories that are still in use.
 	Drain bool `protobuf:"varint,4,opt,name=drain,proto3" json:"drain,omitempty"`
 	// Allow the policy to erase the usage of window and one_shot buckets, to delete days of a usage
-	// ledger, and to remove a plan that has tenants. It does not imply `drain`. Ignored below feature
-	// level 3.
+	// ledger, and to remove a plan that has tenants. It does not imply `drain`.
 	Force         bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -208,7 +207,7 @@ type ErasedUsage struct {
 	Until *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
 	// The pool drains first, so its work may use more. Only then can `used` be 0.
 	Draining bool `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
-	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	// Whether the amounts are millionths of a currency unit.
 	Money         bool `protobuf:"varint,8,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1075,8 +1074,7 @@ type PolicyRevision struct {
 	// Pools added, removed or changed since the previous revision. For the oldest
 	// retained revision, all its pools.
 	ChangedPools []string `protobuf:"bytes,3,rep,name=changed_pools,json=changedPools,proto3" json:"changed_pools,omitempty"`
-	// The name of the credential that applied it. Empty without authentication. Set
-	// from feature level 2.
+	// The name of the credential that applied it. Empty without authentication.
 	AppliedBy     string `protobuf:"bytes,4,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1155,8 +1153,7 @@ type SetBillingPeriodRequest struct {
 	// a currency unit. It adds to the tenant's capacity until the next period.
 	TopUp int64 `protobuf:"varint,5,opt,name=top_up,json=topUp,proto3" json:"top_up,omitempty"`
 	// The part of `top_up` that you have refunded, as a total: 0 to `top_up`. It is
-	// taken off the capacity again, and the usage stays. Above 0 it requires
-	// feature level 8.
+	// taken off the capacity again, and the usage stays.
 	Refunded      int64 `protobuf:"varint,6,opt,name=refunded,proto3" json:"refunded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1374,7 +1371,7 @@ type ResetBucketResponse struct {
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	// The log position of the decision.
 	Decided *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
-	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	// Whether the amounts are millionths of a currency unit.
 	Money         bool `protobuf:"varint,5,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1539,7 +1536,7 @@ type CreditBucketResponse struct {
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	// The log position of the decision.
 	Decided *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
-	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	// Whether the amounts are millionths of a currency unit.
 	Money         bool `protobuf:"varint,5,opt,name=money,proto3" json:"money,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1974,7 +1971,7 @@ type ResumeRequest_Group struct {
 }
 
 type ResumeRequest_Key struct {
-	// One value of a KEY bucket. This also clears its backoff. Requires feature level 5.
+	// One value of a KEY bucket. This also clears its backoff.
 	Key *KeyTarget `protobuf:"bytes,6,opt,name=key,proto3,oneof"`
 }
 

@@ -84,10 +84,10 @@ type PolicyServiceClient interface {
 	// To roll back, get a revision and apply it, which creates a new revision.
 	ListRevisions(ctx context.Context, in *ListRevisionsRequest, opts ...grpc.CallOption) (*ListRevisionsResponse, error)
 	// MovePool takes one step in moving a pool to another cluster. Each step may be
-	// repeated. It needs feature level 5. A cluster remembers up to 1000 moves.
+	// repeated. A cluster remembers up to 1000 moves.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (MOVE_CONFLICT, UPGRADE_REQUIRED).
+	// (MOVE_CONFLICT).
 	MovePool(ctx context.Context, in *MovePoolRequest, opts ...grpc.CallOption) (*MovePoolResponse, error)
 	// PutTenants sets runtime overrides. Each replaces the tenant's policy override
 	// immediately, and omitted fields take the values of its plan or the defaults.
@@ -105,34 +105,32 @@ type PolicyServiceClient interface {
 	// UpdateTenant atomically changes the settings it names and keeps the others.
 	// It starts from the tenant's runtime override, or else from its override in
 	// the policy, and stores the result as a runtime override, as PutTenants does.
-	// It needs feature level 2. Setting `plan` puts the tenant on that plan at
-	// once, keeps its usage, and admits it to a pool that refuses unknown tenants.
+	// Setting `plan` puts the tenant on that plan at once,
+	// keeps its usage, and admits it to a pool that refuses unknown tenants.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND; UNKNOWN_TENANT if the
-	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED; LIMIT_REACHED and IN_USE as
+	// pool refuses this tenant), FAILED_PRECONDITION (LIMIT_REACHED and IN_USE as
 	// for PutTenants).
 	UpdateTenant(ctx context.Context, in *UpdateTenantRequest, opts ...grpc.CallOption) (*UpdateTenantResponse, error)
 	// SetBillingPeriod renews or tops up a tenant's one_shot bucket. The first
 	// call, and any call with a later `start`, begins a new period: it clears the
 	// usage and replaces the top-up. A call with the current `start` can only raise
 	// `top_up` and `refunded`, and one with an earlier `start` changes nothing. So
-	// calls can be repeated, in any order. Requires feature level 6.
+	// calls can be repeated, in any order.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT),
-	// FAILED_PRECONDITION (UPGRADE_REQUIRED; LIMIT_REACHED for a new tenant).
+	// FAILED_PRECONDITION (LIMIT_REACHED for a new tenant).
 	SetBillingPeriod(ctx context.Context, in *SetBillingPeriodRequest, opts ...grpc.CallOption) (*SetBillingPeriodResponse, error)
 	// ResetBucket makes a bucket full: it clears usage and debt. A pause stays, and
 	// so do tokens that sidecars have leased or that permits hold in a concurrent
 	// bucket. Permits granted before the reset get no refund. Not idempotent: a second
 	// call also clears what was used in between, so an unknown outcome is ABORTED.
-	// Requires feature level 3.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND,
-	// UNKNOWN_TENANT), FAILED_PRECONDITION (UPGRADE_REQUIRED).
+	// UNKNOWN_TENANT).
 	ResetBucket(ctx context.Context, in *ResetBucketRequest, opts ...grpc.CallOption) (*ResetBucketResponse, error)
 	// CreditBucket returns tokens to a bucket, up to the level that ResetBucket
-	// would leave. Not idempotent: an unknown outcome is ABORTED. Requires feature
-	// level 3.
+	// would leave. Not idempotent: an unknown outcome is ABORTED.
 	//
 	// Errors: as for ResetBucket.
 	CreditBucket(ctx context.Context, in *CreditBucketRequest, opts ...grpc.CallOption) (*CreditBucketResponse, error)
@@ -147,7 +145,7 @@ type PolicyServiceClient interface {
 	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
 	// provider's 429; resuming a tenant also resumes its TENANT buckets. Idempotent.
 	//
-	// Errors: as for Pause, and FAILED_PRECONDITION (UPGRADE_REQUIRED) for a key.
+	// Errors: as for Pause.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
 	// ListPausedKeys lists the paused values of a pool's KEY buckets, ordered by
 	// bucket, tenant and value.
@@ -157,10 +155,9 @@ type PolicyServiceClient interface {
 	// RevokePermits makes one permit or a worker's permits expire now. Their slots
 	// and locks are free at once, and a claim spends its attempt. A holder learns
 	// of it at its next Renew or Release, and may work until then. Token leases are
-	// not revoked. Requires feature level 3.
+	// not revoked.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (UPGRADE_REQUIRED), UNAVAILABLE.
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
 	RevokePermits(ctx context.Context, in *RevokePermitsRequest, opts ...grpc.CallOption) (*RevokePermitsResponse, error)
 }
 
@@ -361,10 +358,10 @@ type PolicyServiceServer interface {
 	// To roll back, get a revision and apply it, which creates a new revision.
 	ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error)
 	// MovePool takes one step in moving a pool to another cluster. Each step may be
-	// repeated. It needs feature level 5. A cluster remembers up to 1000 moves.
+	// repeated. A cluster remembers up to 1000 moves.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (MOVE_CONFLICT, UPGRADE_REQUIRED).
+	// (MOVE_CONFLICT).
 	MovePool(context.Context, *MovePoolRequest) (*MovePoolResponse, error)
 	// PutTenants sets runtime overrides. Each replaces the tenant's policy override
 	// immediately, and omitted fields take the values of its plan or the defaults.
@@ -382,34 +379,32 @@ type PolicyServiceServer interface {
 	// UpdateTenant atomically changes the settings it names and keeps the others.
 	// It starts from the tenant's runtime override, or else from its override in
 	// the policy, and stores the result as a runtime override, as PutTenants does.
-	// It needs feature level 2. Setting `plan` puts the tenant on that plan at
-	// once, keeps its usage, and admits it to a pool that refuses unknown tenants.
+	// Setting `plan` puts the tenant on that plan at once,
+	// keeps its usage, and admits it to a pool that refuses unknown tenants.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND; UNKNOWN_TENANT if the
-	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED; LIMIT_REACHED and IN_USE as
+	// pool refuses this tenant), FAILED_PRECONDITION (LIMIT_REACHED and IN_USE as
 	// for PutTenants).
 	UpdateTenant(context.Context, *UpdateTenantRequest) (*UpdateTenantResponse, error)
 	// SetBillingPeriod renews or tops up a tenant's one_shot bucket. The first
 	// call, and any call with a later `start`, begins a new period: it clears the
 	// usage and replaces the top-up. A call with the current `start` can only raise
 	// `top_up` and `refunded`, and one with an earlier `start` changes nothing. So
-	// calls can be repeated, in any order. Requires feature level 6.
+	// calls can be repeated, in any order.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT),
-	// FAILED_PRECONDITION (UPGRADE_REQUIRED; LIMIT_REACHED for a new tenant).
+	// FAILED_PRECONDITION (LIMIT_REACHED for a new tenant).
 	SetBillingPeriod(context.Context, *SetBillingPeriodRequest) (*SetBillingPeriodResponse, error)
 	// ResetBucket makes a bucket full: it clears usage and debt. A pause stays, and
 	// so do tokens that sidecars have leased or that permits hold in a concurrent
 	// bucket. Permits granted before the reset get no refund. Not idempotent: a second
 	// call also clears what was used in between, so an unknown outcome is ABORTED.
-	// Requires feature level 3.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND,
-	// UNKNOWN_TENANT), FAILED_PRECONDITION (UPGRADE_REQUIRED).
+	// UNKNOWN_TENANT).
 	ResetBucket(context.Context, *ResetBucketRequest) (*ResetBucketResponse, error)
 	// CreditBucket returns tokens to a bucket, up to the level that ResetBucket
-	// would leave. Not idempotent: an unknown outcome is ABORTED. Requires feature
-	// level 3.
+	// would leave. Not idempotent: an unknown outcome is ABORTED.
 	//
 	// Errors: as for ResetBucket.
 	CreditBucket(context.Context, *CreditBucketRequest) (*CreditBucketResponse, error)
@@ -424,7 +419,7 @@ type PolicyServiceServer interface {
 	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
 	// provider's 429; resuming a tenant also resumes its TENANT buckets. Idempotent.
 	//
-	// Errors: as for Pause, and FAILED_PRECONDITION (UPGRADE_REQUIRED) for a key.
+	// Errors: as for Pause.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)
 	// ListPausedKeys lists the paused values of a pool's KEY buckets, ordered by
 	// bucket, tenant and value.
@@ -434,10 +429,9 @@ type PolicyServiceServer interface {
 	// RevokePermits makes one permit or a worker's permits expire now. Their slots
 	// and locks are free at once, and a claim spends its attempt. A holder learns
 	// of it at its next Renew or Release, and may work until then. Token leases are
-	// not revoked. Requires feature level 3.
+	// not revoked.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
-	// (UPGRADE_REQUIRED), UNAVAILABLE.
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
 	RevokePermits(context.Context, *RevokePermitsRequest) (*RevokePermitsResponse, error)
 	mustEmbedUnimplementedPolicyServiceServer()
 }

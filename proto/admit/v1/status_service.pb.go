@@ -2326,7 +2326,7 @@ type BucketHealth struct {
 	Concurrent bool `protobuf:"varint,8,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	// Set for an adaptive bucket, whose `capacity` here is its current limit.
 	Adaptive *AdaptiveLimit `protobuf:"bytes,9,opt,name=adaptive,proto3" json:"adaptive,omitempty"`
-	// Whether the amounts are millionths of a currency unit. Set from feature level 4.
+	// Whether the amounts are millionths of a currency unit.
 	Money bool `protobuf:"varint,10,opt,name=money,proto3" json:"money,omitempty"`
 	// In a TenantStatus: the end of the window, or else when the bucket is full again. Unset if time does not refill it.
 	ResetsAt *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=resets_at,json=resetsAt,proto3" json:"resets_at,omitempty"`

@@ -43,10 +43,10 @@ type UsageServiceClient interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).
 	ListBudgets(ctx context.Context, in *ListBudgetsRequest, opts ...grpc.CallOption) (*ListBudgetsResponse, error)
 	// CorrectUsage adds to one row of the ledger, and to the budgets that still count that usage. Not
-	// idempotent: an unknown outcome is ABORTED. Requires feature level 5.
+	// idempotent: an unknown outcome is ABORTED.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND), FAILED_PRECONDITION
-	// (USAGE_DISABLED, UPGRADE_REQUIRED).
+	// (USAGE_DISABLED).
 	CorrectUsage(ctx context.Context, in *CorrectUsageRequest, opts ...grpc.CallOption) (*CorrectUsageResponse, error)
 }
 
@@ -107,10 +107,10 @@ type UsageServiceServer interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), RESOURCE_EXHAUSTED (OVERLOADED).
 	ListBudgets(context.Context, *ListBudgetsRequest) (*ListBudgetsResponse, error)
 	// CorrectUsage adds to one row of the ledger, and to the budgets that still count that usage. Not
-	// idempotent: an unknown outcome is ABORTED. Requires feature level 5.
+	// idempotent: an unknown outcome is ABORTED.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND), FAILED_PRECONDITION
-	// (USAGE_DISABLED, UPGRADE_REQUIRED).
+	// (USAGE_DISABLED).
 	CorrectUsage(context.Context, *CorrectUsageRequest) (*CorrectUsageResponse, error)
 	mustEmbedUnimplementedUsageServiceServer()
 }

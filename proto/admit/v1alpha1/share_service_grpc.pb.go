@@ -58,8 +58,7 @@ type ShareServiceClient interface {
 	// Envoy's requests from leased tokens. It needs the role `dispatcher` or `admin`, as do
 	// LeaseRuleShare and CheckRuleShares.
 	GetRules(ctx context.Context, in *GetRulesRequest, opts ...grpc.CallOption) (*GetRulesResponse, error)
-	// LeaseRuleShare is LeaseShare for the buckets that an Envoy rule names. It
-	// needs feature level 3.
+	// LeaseRuleShare is LeaseShare for the buckets that an Envoy rule names.
 	LeaseRuleShare(ctx context.Context, in *LeaseRuleShareRequest, opts ...grpc.CallOption) (*LeaseRuleShareResponse, error)
 	// CheckRuleShares reports which leases of LeaseRuleShare must be released
 	// early, as during a pause. It changes nothing.
@@ -147,8 +146,7 @@ type ShareServiceServer interface {
 	// Envoy's requests from leased tokens. It needs the role `dispatcher` or `admin`, as do
 	// LeaseRuleShare and CheckRuleShares.
 	GetRules(context.Context, *GetRulesRequest) (*GetRulesResponse, error)
-	// LeaseRuleShare is LeaseShare for the buckets that an Envoy rule names. It
-	// needs feature level 3.
+	// LeaseRuleShare is LeaseShare for the buckets that an Envoy rule names.
 	LeaseRuleShare(context.Context, *LeaseRuleShareRequest) (*LeaseRuleShareResponse, error)
 	// CheckRuleShares reports which leases of LeaseRuleShare must be released
 	// early, as during a pause. It changes nothing.

@@ -53,7 +53,6 @@ var rules = map[string]Rule{
 	admitv1.DueWorkService_Schedule_FullMethodName:       work,
 	admitv1.DueWorkService_Unschedule_FullMethodName:     unschedule,
 	admitv1.SessionService_Session_FullMethodName:        work,
-	admitv1alpha1.SessionService_Session_FullMethodName:  work,
 	admitv1alpha1.ShareService_LeaseShare_FullMethodName: work,
 
 	admitv1.EventService_Publish_FullMethodName:        work,
