@@ -48,19 +48,20 @@ func expectCommand(t *testing.T, addr, line string, wantCode int, want string) {
 	}
 }
 
-func TestAnOlderFollowersListIsReplacedOrMarked(t *testing.T) {
-	list := func(self, leaderAddr string, ids ...string) *admitv1.ListMembersResponse {
-		resp := &admitv1.ListMembersResponse{NodeId: self, LeaderId: "a"}
-		for _, id := range ids {
-			resp.Members = append(resp.Members, &admitv1.Member{NodeId: id, Voter: true, Reachable: true})
-		}
-		resp.Members[0].Leader, resp.Members[0].GrpcAddr = true, leaderAddr
-		return resp
+func TestAListThatNoLeaderConfirmedIsMarked(t *testing.T) {
+	follower := serveMembers(t, &admitv1.ListMembersResponse{NodeId: "b", LeaderId: "a", Members: []*admitv1.Member{
+		{NodeId: "a", Voter: true, Reachable: true, Leader: true},
+		{NodeId: "b", Voter: true, Reachable: true},
+		{NodeId: "c", Voter: true, Reachable: true},
+	}})
+	expectCommand(t, follower, "cluster status", cli.ExitOK, "may be stale: it comes from b")
+	expectCommand(t, follower, "cluster check-restart a", cli.ExitOK, "may be stale: it comes from b")
+}
+
+func TestOnlyASidecarGetsTheHintAboutAddr(t *testing.T) {
+	sidecar, node := serveMembers(t, nil), serveMembers(t, &admitv1.ListMembersResponse{})
+	for _, line := range []string{"health", "tenant update llm acme --weight 2", "cluster backup " + t.TempDir() + "/backup"} {
+		expectCommand(t, sidecar, line, cli.ExitFailure, "set --addr to a node, not a sidecar")
 	}
-	leader := serveMembers(t, list("a", "", "a", "b", "c"))
-	removed := serveMembers(t, list("d", leader, "a", "b", "c", "d"))
-	expectCommand(t, removed, "cluster check-restart --complete a b c", cli.ExitOK, "keeps its quorum")
-	expectCommand(t, removed, "cluster status", cli.ExitOK, "may be stale: it comes from d")
-	withoutLeader := serveMembers(t, list("b", serveMembers(t, nil), "a", "b", "c"))
-	expectCommand(t, withoutLeader, "cluster check-restart a", cli.ExitOK, "may be stale: it comes from b")
+	expectCommand(t, node, "health", cli.ExitFailure, "unknown service admit.v1.StatusService")
 }

@@ -47,7 +47,7 @@ func (e OverrideEdit) Hidden(t *admitv1.TenantStatus, applied bool) (fields []st
 	if t.GetSource() != admitv1.TenantStatus_SOURCE_PUT {
 		return nil
 	}
-	onlyPlan := !applied && !HidesOverride(t, e.was)
+	onlyPlan := !applied && !t.GetFullOverride()
 	unmet := differingSettings(t.GetOwn(), e.is)
 	for _, field := range differingSettings(e.was, e.is) {
 		// If one side lacks a bucket, the difference has the bucket's path and not a field's, so match by prefix.
@@ -59,14 +59,6 @@ func (e OverrideEdit) Hidden(t *admitv1.TenantStatus, applied bool) (fields []st
 		}
 	}
 	return fields
-}
-
-// HidesOverride reports whether a tenant has a runtime override that sets more than its plan. A node of 0.4.0 or
-// earlier does not set TenantStatus.full_override, so this also compares the tenant's settings with inPolicy, its
-// override in the policy.
-func HidesOverride(t *admitv1.TenantStatus, inPolicy *admitv1.Tenant) bool {
-	differs := slices.ContainsFunc(differingSettings(t.GetOwn(), inPolicy), func(field string) bool { return field != "plan" })
-	return t.GetSource() == admitv1.TenantStatus_SOURCE_PUT && (t.GetFullOverride() || differs || t.GetOwn().GetPlan() == "")
 }
 
 func differingSettings(a, b *admitv1.Tenant) (fields []string) {

@@ -14,7 +14,7 @@ import (
 
 // This file finds bucket settings that reduce a batch lane's throughput. A batch is cut to the tokens that each COST
 // bucket has at that moment, and does not wait for more. The findings are suggestions and not warnings, because a
-// warning fails lint, and policies that passed it in earlier releases must still pass. lint_batch_test.go measures each
+// warning fails lint, and policies that passed it in the last release must still pass. lint_batch_test.go measures each
 // mistake and its fix.
 
 func hasBatches(lane admission.LanePolicy) bool { return lane.Batch.Size > 0 }

@@ -37,7 +37,7 @@ func budgetWarnings(pool *admitv1.Pool, t *admitv1.Tenant, inCurrency func(bucke
 func BelowOneCent(n int64) bool { return 0 < n && n < oneCent }
 
 // suggestBudgets reports budget warnings for the plans and overrides. They are only suggestions, because a warning
-// fails lint, and policies that passed it in earlier releases must still pass.
+// fails lint, and policies that passed it in the last release must still pass.
 func (l *linter) suggestBudgets() {
 	check := func(at string, t *admitv1.Tenant) {
 		inCurrency := func(name string) bool { return l.written(l.at + at + ".buckets[" + name + "].money") }

@@ -2,7 +2,7 @@ package simulate
 
 import "testing"
 
-// The invariants hold where features meet. Feature level 2 breaks one in each of these.
+// The invariants hold where features meet.
 func TestFeaturesCombined(t *testing.T) {
 	const lanes = `
   lanes: [{name: high}, {name: low}]

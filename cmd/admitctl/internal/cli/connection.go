@@ -42,18 +42,13 @@ func (c *connection) AddFlags(cmd *cobra.Command) {
 
 // Dial connects to the nodes in --addr.
 func (c *connection) Dial(opts ...client.Option) (*client.Client, error) {
-	return c.DialAddr(c.Addr, opts...)
-}
-
-// DialAddr opens a connection to another address of the cluster, with the same credentials.
-func (c *connection) DialAddr(addr string, opts ...client.Option) (*client.Client, error) {
 	security, err := c.security()
 	if err != nil {
 		return nil, err
 	}
-	conn, err := client.Dial(addr, append(security, opts...)...)
+	conn, err := client.Dial(c.Addr, append(security, opts...)...)
 	if err != nil {
-		return nil, fmt.Errorf("address %q: %w", addr, err)
+		return nil, fmt.Errorf("address %q: %w", c.Addr, err)
 	}
 	return conn, nil
 }

@@ -74,11 +74,10 @@ func (a *app) awaitLeader(ctx context.Context) (*admitv1.ListMembersResponse, er
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	for giveUp := time.Now().Add(a.Timeout / 2); ; time.Sleep(pause) {
-		resp, err := a.listMembersAt(ctx, a.Addr)
+		resp, err := a.listMembersAfresh(ctx)
 		if err != nil {
 			return nil, err
 		}
-		resp = a.preferLeadersList(ctx, resp)
 		if resp.GetLeaderId() != "" || time.Until(giveUp) < pause {
 			return resp, nil
 		}

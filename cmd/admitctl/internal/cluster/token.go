@@ -41,7 +41,7 @@ Roles:
   worker      acquire, renew, release, schedule and claim for its tenants
   dispatcher  the same for all tenants
   billing     the same in its pools, and set their tenants' plans, limits and
-              billing periods; nodes up to 0.3.0 reject a file with this role
+              billing periods
   reader      read only
   metrics     /metrics only
   admin       everything

@@ -30,7 +30,6 @@ func (a *app) deadCommand() *cobra.Command {
 type deadFlags struct {
 	filter admitv1.DeadFilter
 	reason string
-	need   cli.Need
 	key    string
 }
 
@@ -62,7 +61,6 @@ func (f *deadFlags) check(cmd *cobra.Command) error {
 	if f.filter.ExactKey {
 		f.filter.KeyPrefix = f.key
 	}
-	f.need = cli.FlagNeed(cmd, 3, "failure-code", "key")
 	if f.reason == "" {
 		return nil
 	}
@@ -97,9 +95,6 @@ stays until you redrive or purge it, and a purge lets them run without it.`,
 			return err
 		}
 		if err := which.check(cmd); err != nil {
-			return err
-		}
-		if err := which.need.Check(ctx, c); err != nil {
 			return err
 		}
 		all, err := listDead(ctx, c, &admitv1.ListDeadRequest{Pool: args[0], Filter: &which.filter}, &f)

@@ -64,9 +64,6 @@ func (a *app) dueListCommand() *cobra.Command {
 			}
 			req.DueBefore = timestamppb.New(t)
 		}
-		if err := cli.FlagNeed(cmd, 3, "state", "key-prefix").Check(ctx, c); err != nil {
-			return err
-		}
 		all, err := listEntries(ctx, c, req, &f)
 		if err != nil {
 			return err

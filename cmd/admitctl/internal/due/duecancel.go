@@ -25,7 +25,7 @@ out when it next renews or releases, and keeps its slot until then.
 With --all, cancel the queued and claimed jobs that match every one of --tenant,
 --category, --group and --key-prefix that you give. Try --dry-run first. Dead letters
 stay; see "dead purge". Workers go on claiming meanwhile, unless you pause the tenant,
-lane or group. Running it again is safe. Needs feature level 5.`,
+lane or group. Running it again is safe.`,
 		Example: `  admitctl due cancel email --tenant acme --key welcome-2
   admitctl due cancel email --all --tenant acme --key-prefix newsletter/ --dry-run`,
 		Args: cobra.ExactArgs(1),
@@ -92,7 +92,7 @@ func (a *app) cancelAll(ctx context.Context, req *admitv1.CancelEntriesRequest) 
 	if req.GetDryRun() {
 		done = "found"
 	}
-	err := a.inPages(ctx, cli.Need{Level: 5, Option: "--all"}, &cli.ListFlags{}, done, func(ctx context.Context, c *client.Client, _ int32) (int32, string, error) {
+	err := a.inPages(ctx, &cli.ListFlags{}, done, func(ctx context.Context, c *client.Client, _ int32) (int32, string, error) {
 		resp, err := c.DueWork().CancelEntries(ctx, req)
 		total.Cancelled, total.Claimed = total.Cancelled+resp.GetCancelled(), total.Claimed+resp.GetClaimed()
 		total.Examples = append(total.Examples, resp.GetExamples()...)

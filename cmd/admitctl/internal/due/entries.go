@@ -16,7 +16,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/bulk"
-	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/input"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -88,22 +87,14 @@ type namedEntry struct {
 // entryFile is a JSON Lines or CSV file of jobs.
 type entryFile struct {
 	bulk.File[*admitv1.EntrySpec]
-	// need is the option in the file that needs the highest feature level.
-	need cli.Need
 }
 
 func newEntryFile(name string, defaults *admitv1.EntrySpec, format bulk.Format) *entryFile {
-	f := &entryFile{}
-	f.File = bulk.File[*admitv1.EntrySpec]{
-		Schema: entrySchema, Format: format, Name: name, Check: f.check,
+	return &entryFile{bulk.File[*admitv1.EntrySpec]{
+		Schema: entrySchema, Format: format, Name: name,
+		Check:        func(row bulk.Row[*admitv1.EntrySpec]) error { return checkEntry(row.Value) },
 		WithDefaults: func(spec *admitv1.EntrySpec) *admitv1.EntrySpec { return withDefaults(spec, defaults) },
-	}
-	return f
-}
-
-func (f *entryFile) check(row bulk.Row[*admitv1.EntrySpec]) error {
-	f.need = f.need.Or(entryNeed(row.Value))
-	return checkEntry(row.Value)
+	}}
 }
 
 // batches is like Batches, but yields each job with its source location.

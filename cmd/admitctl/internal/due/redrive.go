@@ -34,7 +34,7 @@ just recovered. Jobs dead-lettered while the command runs are skipped.`,
 			return err
 		}
 		all := &admitv1.RedriveResponse{}
-		err := a.inPages(ctx, which.need, &f, "redriven", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
+		err := a.inPages(ctx, &f, "redriven", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
 			resp, err := c.DueWork().Redrive(ctx, &admitv1.RedriveRequest{
 				Pool: args[0], Filter: &which.filter, Limit: limit, PerSecond: perSecond, PageToken: all.NextPageToken,
 			})
@@ -71,7 +71,7 @@ while the command runs are kept.`,
 			return err
 		}
 		all := &admitv1.PurgeDeadResponse{}
-		err := a.inPages(ctx, which.need, &f, "purged", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
+		err := a.inPages(ctx, &f, "purged", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
 			resp, err := c.DueWork().PurgeDead(ctx, &admitv1.PurgeDeadRequest{
 				Pool: args[0], Filter: &which.filter, Limit: limit, PageToken: all.NextPageToken,
 			})
@@ -89,7 +89,7 @@ while the command runs are kept.`,
 // inPages repeats call until the last page or the limit. call returns the count so far and the
 // next page token. The timeout applies to each call separately.
 func (a *app) inPages(
-	ctx context.Context, need cli.Need, f *cli.ListFlags, done string,
+	ctx context.Context, f *cli.ListFlags, done string,
 	call func(ctx context.Context, c *client.Client, limit int32) (int32, string, error),
 ) error {
 	if err := f.Check(); err != nil {
@@ -100,11 +100,6 @@ func (a *app) inPages(
 		return err
 	}
 	defer c.Close()
-	timed, cancel := context.WithTimeout(ctx, a.Timeout)
-	defer cancel()
-	if err := need.Check(timed, c); err != nil {
-		return err
-	}
 	bar := a.NewProgress()
 	defer bar.End()
 	var total int32

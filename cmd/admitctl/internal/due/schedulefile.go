@@ -32,14 +32,6 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		return err
 	}
 	defer c.Close()
-	// Check the feature level for the whole file now, so that a later batch cannot fail on it after earlier ones were
-	// sent.
-	timed, cancel := context.WithTimeout(ctx, a.Timeout)
-	err = file.need.Check(timed, c)
-	cancel()
-	if err != nil {
-		return err
-	}
 
 	s := &fileSender{app: a, client: c, pool: pool, requestID: f.requestID, journal: &journal{}, refused: refusedOrders{}}
 	cluster := s.clusterID(ctx)
@@ -115,8 +107,8 @@ func (s refusedOrders) before(e *admitv1.EntrySpec) *admitv1.ScheduleResult {
 	return s[[2]string{e.GetTenant(), e.GetLockKey()}]
 }
 
-// clusterID returns the cluster's ID from the trailer of a health check. It returns "" for a sidecar, an older node
-// or an unreachable one, and with --request-id.
+// clusterID returns the cluster's ID from the trailer of a health check. It returns "" for a sidecar or an
+// unreachable node, and with --request-id.
 func (s *fileSender) clusterID(ctx context.Context) string {
 	if s.requestID != "" { // there is no journal
 		return ""
@@ -184,9 +176,9 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 	}
 	if len(fresh) > 0 {
 		offset := len(s.all.GetResults())
-		id := requestID{generated: s.journal.requestID(offset, digests)}
+		id := s.journal.requestID(offset, digests)
 		if s.requestID != "" {
-			id = requestID{given: fmt.Sprintf("%s/%d", s.requestID, offset)}
+			id = fmt.Sprintf("%s/%d", s.requestID, offset)
 		}
 		sent, shedding, err := s.sendBatch(ctx, s.client, s.pool, id, fresh)
 		if err != nil {

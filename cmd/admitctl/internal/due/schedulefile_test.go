@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -27,7 +26,6 @@ import (
 // lossyNode applies every call, and loses the response to the second.
 type lossyNode struct {
 	admitv1.UnimplementedDueWorkServiceServer
-	level1 bool
 
 	mu             sync.Mutex
 	ids            map[string]bool
@@ -38,10 +36,6 @@ func (n *lossyNode) Schedule(_ context.Context, req *admitv1.ScheduleRequest) (*
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	id := req.GetRequestId()
-	if n.level1 && id != "" {
-		st, _ := status.New(codes.FailedPrecondition, "level 1").WithDetails(&errdetails.ErrorInfo{Reason: "UPGRADE_REQUIRED"})
-		return nil, st.Err()
-	}
 	if id == "" || !n.ids[id] {
 		n.applied += len(req.GetEntries())
 	}
@@ -67,30 +61,27 @@ func TestResendAfterALostResponse(t *testing.T) {
 	for i := range 2500 {
 		file += fmt.Sprintln(i)
 	}
-	// Without request IDs, only the batch whose response was lost is applied twice.
-	for level1, want := range map[bool]int{false: 2500, true: 3500} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		node, server := &lossyNode{level1: level1, ids: map[string]bool{}}, grpc.NewServer()
-		admitv1.RegisterDueWorkServiceServer(server, node)
-		go func() { _ = server.Serve(l) }()
-		t.Cleanup(server.Stop)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, server := &lossyNode{ids: map[string]bool{}}, grpc.NewServer()
+	admitv1.RegisterDueWorkServiceServer(server, node)
+	go func() { _ = server.Serve(l) }()
+	t.Cleanup(server.Stop)
 
-		for _, fails := range []bool{true, false} {
-			var out bytes.Buffer
-			a := app{&cli.App{Stdin: strings.NewReader(file), Stdout: &out, Stderr: &out, Timeout: time.Minute, Output: cli.OutputText}}
-			a.Addr = l.Addr().String()
-			err := a.scheduleFile(t.Context(), "jobs", &scheduleFlags{file: "-", spec: admitv1.EntrySpec{Tenant: "t"}})
-			if (err != nil) != fails {
-				t.Fatalf("level 1 %t: error %v, output %s", level1, err, &out)
-			}
+	for _, fails := range []bool{true, false} {
+		var out bytes.Buffer
+		a := app{&cli.App{Stdin: strings.NewReader(file), Stdout: &out, Stderr: &out, Timeout: time.Minute, Output: cli.OutputText}}
+		a.Addr = l.Addr().String()
+		err := a.scheduleFile(t.Context(), "jobs", &scheduleFlags{file: "-", spec: admitv1.EntrySpec{Tenant: "t"}})
+		if (err != nil) != fails {
+			t.Fatalf("error %v, output %s", err, &out)
 		}
-		server.GracefulStop()
-		if node.applied != want {
-			t.Errorf("level 1 %t: %d entries applied, want %d", level1, node.applied, want)
-		}
+	}
+	server.GracefulStop()
+	if node.applied != 2500 {
+		t.Errorf("%d entries applied, want 2500", node.applied)
 	}
 }
 

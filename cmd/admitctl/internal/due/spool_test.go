@@ -45,7 +45,6 @@ func jsonLines(n int) (text string, keys []string) {
 // listingNode lists what it accepts, and refuses the call with the number failAt.
 type listingNode struct {
 	admitv1.UnimplementedDueWorkServiceServer
-	admitv1.UnimplementedClusterServiceServer
 	failAt int
 
 	mu        sync.Mutex
@@ -74,7 +73,6 @@ func (n *listingNode) serve(t *testing.T) func(file, id string, stdin io.Reader)
 	}
 	server := grpc.NewServer()
 	admitv1.RegisterDueWorkServiceServer(server, n)
-	admitv1.RegisterClusterServiceServer(server, n)
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(server.Stop)
 	return func(file, id string, stdin io.Reader) (string, error) {

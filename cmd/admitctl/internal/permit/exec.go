@@ -71,7 +71,6 @@ responds, admitctl gives up after --timeout.`,
 			return &cli.UsageError{Problem: "expected POOL -- COMMAND"}
 		}
 		e := &execution{child: child{app: a, argv: args[1:], feedback: report, keep: keep}}
-		e.need = workNeed(cmd)
 		if cmd.Flags().Changed("wait") {
 			e.wait = &wait
 		}
@@ -85,7 +84,6 @@ responds, admitctl gives up after --timeout.`,
 type execution struct {
 	child
 	wait *time.Duration // --wait; nil means no limit
-	need cli.Need
 
 	code int
 	ran  bool
@@ -105,9 +103,6 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 	defer e.passSignals(cancel)()
 	if started.Err() != nil {
 		return e.exitError(ctx, errInterrupted) // the signal arrived before passSignals was listening
-	}
-	if err := e.need.Check(ctx, c); err != nil {
-		return e.exitError(ctx, err)
 	}
 	switch {
 	case e.wait == nil:

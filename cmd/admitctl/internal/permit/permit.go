@@ -58,11 +58,6 @@ func checkMaxHold(cmd *cobra.Command, d time.Duration) error {
 	return nil
 }
 
-// workNeed returns the feature level that the given workFlags need.
-func workNeed(cmd *cobra.Command) cli.Need {
-	return cli.FlagNeed(cmd, 2, "costs", "keys").Or(cli.FlagNeed(cmd, 3, "max-hold"))
-}
-
 func (a *app) acquireCommand() *cobra.Command {
 	var f workFlags
 	var dryRun bool
@@ -91,9 +86,6 @@ unless --settle is set. Exits with 3 if the request is shed, or would be with
 	waits := a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		work, err := f.read(cmd, args[0])
 		if err != nil {
-			return err
-		}
-		if err := workNeed(cmd).Check(ctx, c); err != nil {
 			return err
 		}
 		ask := c.Acquire
@@ -179,7 +171,7 @@ func (a *app) renewCommand() *cobra.Command {
 		Short: "Extend permits",
 		Long: `Extend permits. Exits with 1 if one of them is not renewed.
 
-With --cost, --costs or --money, also lower what one permit has reserved. That needs feature level 5.`,
+With --cost, --costs or --money, also lower what one permit has reserved.`,
 		Example: "  admitctl renew --ttl 5m \"$token\"",
 		Args:    cobra.MinimumNArgs(1),
 	}
@@ -190,9 +182,6 @@ With --cost, --costs or --money, also lower what one permit has reserved. That n
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("ttl") && ttl == 0 {
 			return &cli.UsageError{Problem: "--ttl: expected 1s to 24h, got 0s"}
-		}
-		if err := cli.FlagNeed(cmd, 5, "cost", "costs").Check(ctx, c); err != nil {
-			return err
 		}
 		req.Tokens = args
 		if ttl != 0 {
@@ -303,9 +292,6 @@ ignored with a warning.`,
 			r.RetryAfter = durationpb.New(retryAfter)
 		}
 		r.Token = args[0]
-		if err := cli.FlagNeed(cmd, 2, "actual-costs", "observed").Check(ctx, c); err != nil {
-			return err
-		}
 		var resp *admitv1.ReleaseResponse
 		err := c.Retry(ctx, 0, func(ctx context.Context) (err error) {
 			resp, err = c.Permits().Release(ctx, r)

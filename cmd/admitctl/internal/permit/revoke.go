@@ -58,9 +58,6 @@ Revoking does not keep a worker from taking new permits.`,
 // revokeAll calls RevokePermits until no matching permit is left. It returns the last response,
 // with Revoked set to the total.
 func (a *app) revokeAll(ctx context.Context, c *client.Client, req *admitv1.RevokePermitsRequest) (*admitv1.RevokePermitsResponse, error) {
-	if err := (cli.Need{Level: 3, Option: "permit revoke"}).Check(ctx, c); err != nil {
-		return nil, err
-	}
 	var total int32
 	for {
 		resp, err := c.Policy().RevokePermits(ctx, req)

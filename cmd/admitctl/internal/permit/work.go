@@ -78,9 +78,6 @@ other workers can claim their jobs when the permits expire.`,
 			return err
 		}
 		defer conn.Close()
-		if err := cli.FlagNeed(cmd, 3, "max-hold").Check(ctx, conn); err != nil {
-			return err
-		}
 		watchdog := a.startWatchdog()
 		defer watchdog.close()
 		if c.graceful {

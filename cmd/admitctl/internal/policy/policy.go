@@ -71,11 +71,6 @@ func (f *applyFlags) add(cmd *cobra.Command) {
 }
 
 func (a *app) applyPolicy(ctx context.Context, c *client.Client, req *admitv1.ApplyPolicyRequest) error {
-	if level, field := policy.RequiredLevel(req.GetPolicy()); level >= 5 { // an older node would silently drop the field
-		if err := (cli.Need{Level: level, Option: field}).Check(ctx, c); err != nil {
-			return err
-		}
-	}
 	resp, err := c.Policy().ApplyPolicy(ctx, req)
 	if err != nil {
 		return err

@@ -98,7 +98,7 @@ type erasedUsage struct {
 	Draining bool   `json:"draining" yaml:"draining"`
 }
 
-func (d *policyDiff) addErased(u *admitv1.ErasedUsage, needs string) {
+func (d *policyDiff) addErased(u *admitv1.ErasedUsage) {
 	row := erasedUsage{
 		Pool: u.GetPool(), Bucket: u.GetBucket(), Scope: u.GetScope().String(), Used: u.GetUsed(), Holders: u.GetHolders(), Draining: u.GetDraining(),
 	}
@@ -106,7 +106,7 @@ func (d *policyDiff) addErased(u *admitv1.ErasedUsage, needs string) {
 		row.Until = u.GetUntil().AsTime().Format(time.RFC3339)
 	}
 	d.Erased = append(d.Erased, row)
-	d.Effects = append(d.Effects, policy.Effect{Pool: u.GetPool(), Text: "usage is erased" + needs + ": " + policy.ErasedText(u)})
+	d.Effects = append(d.Effects, policy.Effect{Pool: u.GetPool(), Text: "usage is erased, which needs --force: " + policy.ErasedText(u)})
 }
 
 func (a *app) policyDiffCommand() *cobra.Command {
@@ -155,14 +155,8 @@ func (a *app) diffPolicy(ctx context.Context, c *client.Client, next *admitv1.Po
 	if err := d.addDraining(ctx, c, would.GetDraining()); err != nil {
 		return nil, err
 	}
-	needs := ""
-	if len(would.GetErased()) > 0 { // check whether --force is needed: below feature level 3 it is not
-		if _, err := c.Policy().ApplyPolicy(ctx, &admitv1.ApplyPolicyRequest{Policy: next, DryRun: true, Drain: true}); err != nil {
-			needs = ", which needs --force"
-		}
-	}
 	for _, u := range would.GetErased() {
-		d.addErased(u, needs)
+		d.addErased(u)
 	}
 	return d, nil
 }

@@ -48,9 +48,6 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 	cmd.MarkFlagsOneRequired("tenant", "permit")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		req.Pool, req.Cost = args[0], &cost
-		if err := cli.FlagNeed(cmd, 2, "costs", "keys").Check(ctx, c); err != nil {
-			return err
-		}
 		resp, err := c.Status().Explain(ctx, req)
 		if err != nil {
 			return err

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
@@ -231,11 +229,7 @@ func (a *app) pausedGroups(ctx context.Context, c *client.Client, pool string, f
 	if a.Output != cli.OutputText || f.lane != "" || (f.reason != "" && f.reason != "PAUSED") {
 		return nil, nil
 	}
-	resp, err := c.DueWork().ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: pool, Tenant: f.tenant, SkipEmpty: true, PageSize: 10})
-	if status.Code(err) == codes.Unimplemented { // an older node
-		return nil, nil
-	}
-	return resp, err
+	return c.DueWork().ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: pool, Tenant: f.tenant, SkipEmpty: true, PageSize: 10})
 }
 
 func groupsText(w io.Writer, page *admitv1.ListPausedGroupsResponse) {

@@ -60,7 +60,7 @@ func workerTable(w io.Writer, resp *admitv1.ListWorkersResponse) {
 }
 
 // unpolledLanes returns the pool's lanes with jobs that could start, but that no worker polls for. It is only a
-// hint, so errors are ignored: the caller's role may not allow ListWorkers, or the leader may be too old for it.
+// hint, so errors are ignored: the caller's role may not allow ListWorkers.
 func unpolledLanes(ctx context.Context, c *client.Client, pool string) []*admitv1.UnpolledLane {
 	resp, _ := c.DueWork().ListWorkers(ctx, &admitv1.ListWorkersRequest{Pool: pool, Limit: 1})
 	return resp.GetUnpolled()

@@ -43,11 +43,6 @@ To take a top-up back, keep it in --top-up and add it to --refunded.`,
 					return err
 				}
 			}
-			if req.Refunded > 0 {
-				if err := cli.FlagNeed(cmd, 8, "refunded", "refunded-money").Check(ctx, c); err != nil {
-					return err
-				}
-			}
 			resp, err := c.Policy().SetBillingPeriod(ctx, req)
 			if err != nil {
 				return err

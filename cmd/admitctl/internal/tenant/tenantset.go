@@ -82,9 +82,6 @@ up to 64 MiB.`,
 		if err != nil {
 			return err
 		}
-		if err := cli.FlagNeed(cmd, 5, "plan").Check(ctx, c); err != nil {
-			return err
-		}
 		return a.setTenant(ctx, c, args[0], row)
 	})
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {

@@ -36,9 +36,7 @@ Blocking a bucket removes the tenant's limits for it; --clear bucket:NAME unbloc
 
 In a KEY bucket, --bucket NAME:capacity=N sets the capacity of each of the tenant's keys,
 and --bucket NAME/VALUE:capacity=N that of one key. In place of VALUE, you can copy
-a name that "admitctl budgets" lists, such as user=ann.
-
-Needs feature level 2, --plan level 5, and a KEY bucket level 6.`,
+a name that "admitctl budgets" lists, such as user=ann.`,
 		Example: "  admitctl tenant update email acme --max-active 50\n  admitctl tenant update email acme --clear max-active",
 		Args:    cobra.ExactArgs(2),
 	}
@@ -60,9 +58,6 @@ Needs feature level 2, --plan level 5, and a KEY bucket level 6.`,
 		}
 		if len(rowParts(req.Tenant))+len(req.Clear) == 0 {
 			return &cli.UsageError{Problem: "expected at least one setting to change, such as --max-active N"}
-		}
-		if err := cli.FlagNeed(cmd, 5, "plan").Check(ctx, c); err != nil {
-			return err
 		}
 		return a.updateTenant(ctx, c, req)
 	})
@@ -124,7 +119,7 @@ func (a *app) warnOfOverride(ctx context.Context, c *client.Client, poolName str
 	for _, warning := range policy.BudgetWarnings(pool, asked) {
 		a.Say("warning: %s", warning)
 	}
-	if inPolicy := policy.Overrides(pool)[asked.GetId()]; inPolicy != nil && policy.HidesOverride(now, inPolicy) {
+	if now.GetFullOverride() && policy.Overrides(pool)[asked.GetId()] != nil {
 		a.Say(`warning: this hides the tenant's override in the policy, whose edits have no effect until "admitctl tenant unset %s %s"; edits to a plan still apply`,
 			poolName, asked.GetId())
 	}

@@ -32,8 +32,7 @@ name are then no longer shown as estimated.
 
 A row has a day, a tenant, a category and the keys of the policy's usage.by. Give
 as many as it takes to select one. The call is never retried: if its outcome is
-unknown, check the row with "admitctl usage" before you repeat it. Needs feature
-level 5.`,
+unknown, check the row with "admitctl usage" before you repeat it.`,
 		Example: "  admitctl ledger correct email --day 2027-01-31 --tenant acme --keys model=large --money -0.69",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -49,9 +48,6 @@ level 5.`,
 	cli.Required(cmd, "day", "tenant")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		req.Pool = args[0]
-		if err := (cli.Need{Level: 5, Option: "ledger correct"}).Check(ctx, c); err != nil {
-			return err
-		}
 		resp, err := c.Usage().CorrectUsage(ctx, req)
 		if err != nil {
 			return err
