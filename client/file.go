@@ -1,11 +1,10 @@
 package client
 
 import (
-	"bytes"
 	"crypto/tls"
-	"fmt"
-	"io"
 	"os"
+
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // These limits are copied from internal/input. Importing that package would add YAML and flag
@@ -15,23 +14,15 @@ const (
 	maxTokenBytes = 16 << 10
 )
 
-// readFile returns a file of at most limit bytes, without a byte-order mark.
+// readFile returns the text of a file of at most limit bytes.
 func readFile(path string, limit int) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	data, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
-	switch {
-	case err != nil:
-		return nil, err
-	case len(data) > limit:
-		return nil, fmt.Errorf("%s: expected at most %d bytes, got more", path, limit)
-	case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("\xfe\xff")):
-		return nil, fmt.Errorf("%s is in UTF-16: save it as UTF-8", path)
-	}
-	return bytes.TrimPrefix(data, []byte("\ufeff")), nil
+	data, err := textfile.ReadAll(path, f, limit)
+	return textfile.Decode(data), err
 }
 
 func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {

@@ -29,7 +29,8 @@ func TestCredentialFiles(t *testing.T) {
 		{ca: ca, cert: large, key: ca, want: "at most 4194304 bytes"},
 		{ca: ca, cert: ca, key: large, want: "at most 4194304 bytes"},
 		{ca: ca, token: large, want: "at most 16384 bytes"},
-		{ca: ca, token: write("\xff\xfea\x00"), want: "save it as UTF-8"},
+		{ca: ca, token: write("\xff\xfea\x00")},
+		{ca: ca, token: write("\xff\xfea\x00b"), want: "exactly one bearer token"},
 	} {
 		t.Setenv("ADMIT_ADDR", addr)
 		t.Setenv("ADMIT_CA_CERT", tt.ca)

@@ -1,34 +1,30 @@
 package input
 
 import (
-	"bytes"
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
-	"unicode/utf16"
+
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // MaxErrors is the most errors to show for one file.
 const MaxErrors = 100
 
-// Read returns the text of r without a byte-order mark. It fails as soon as r
-// exceeds limit bytes; name is what the error calls r.
-func Read(name string, r io.Reader, limit int) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > limit {
-		return nil, fmt.Errorf("%s: expected at most %d bytes, got more", name, limit)
-	}
-	return Text(data), nil
+// ErrDamagedText is the error for a value with invalid UTF-8 or U+FFFD, which would name another tenant or key than
+// the one that was meant.
+var ErrDamagedText = errors.New("the text has invalid bytes, or U+FFFD in their place; correct it, and save the file as UTF-8")
+
+// ReadFile returns the text of a file of at most limit bytes. The path may start with ~.
+func ReadFile(path string, limit int) ([]byte, error) {
+	data, err := ReadBytes(path, limit)
+	return textfile.Decode(data), err
 }
 
-// ReadFile is Read for a path, which may start with ~.
-func ReadFile(path string, limit int) ([]byte, error) {
+// ReadBytes is like ReadFile, but does not decode the file.
+func ReadBytes(path string, limit int) ([]byte, error) {
 	path, err := Path(path)
 	if err != nil {
 		return nil, err
@@ -38,7 +34,7 @@ func ReadFile(path string, limit int) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	return Read(path, f, limit)
+	return textfile.ReadAll(path, f, limit)
 }
 
 // IsPipe reports whether a file can be read only once, like a shell's <(command).
@@ -50,33 +46,10 @@ func IsPipe(path string) bool {
 // ReadArg is ReadFile for a command's argument, where "-" means stdin.
 func ReadArg(arg string, stdin io.Reader, limit int) ([]byte, error) {
 	if arg == "-" {
-		return Read("stdin", stdin, limit)
+		data, err := textfile.ReadAll("stdin", stdin, limit)
+		return textfile.Decode(data), err
 	}
 	return ReadFile(arg, limit)
-}
-
-// Text drops a byte-order mark, and converts marked UTF-16 to UTF-8. It leaves
-// invalid UTF-16 unchanged for the parser to reject.
-func Text(data []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte("\xfe\xff")):
-		order = binary.BigEndian
-	}
-	if order == nil || len(data)%2 != 0 {
-		return bytes.TrimPrefix(data, []byte("\ufeff"))
-	}
-	units := make([]uint16, len(data)/2-1)
-	for i := range units {
-		units[i] = order.Uint16(data[2+2*i:])
-	}
-	runes := utf16.Decode(units)
-	if !slices.Equal(utf16.Encode(runes), units) {
-		return data
-	}
-	return []byte(string(runes))
 }
 
 // Path replaces a leading ~ or ~/ with the home directory.

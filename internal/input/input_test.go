@@ -41,7 +41,7 @@ func TestRead(t *testing.T) {
 		data, err := ReadArg("-", strings.NewReader(s), 6)
 		return string(data), err
 	}, map[string]string{
-		"\ufeffabc": "abc", "\xff\xfea\x00b\x00": "ab", "\xfe\xff\x00a": "a", "\xfe\xff\xd8\x00": "\xfe\xff\xd8\x00",
+		"\ufeffabc": "abc", "\xff\xfea\x00b\x00": "ab", "\xfe\xff\x00a": "a", "\xfe\xff\xd8\x00": "\ufffd",
 		"1234567": "error: stdin: expected at most 6 bytes",
 	})
 	t.Setenv("HOME", "/home/ann")

@@ -7,8 +7,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // Limits of one YAML or JSON document.
@@ -35,7 +38,9 @@ func errorAt(node *yaml.Node, format string, args ...any) *SyntaxError {
 // none. Aliases and merge keys are expanded. The top-level keys $schema and x-*,
 // which hold editor hints and anchors, are dropped. The error is a *SyntaxError.
 func Document(data []byte) (*yaml.Node, error) {
-	root, err := parse(Text(data))
+	text, _, _ := textfile.Lines(bytes.NewReader(data)) // reading from memory cannot fail
+	data, _ = io.ReadAll(text)
+	root, err := parse(data)
 	if root == nil || err != nil {
 		return nil, err
 	}
@@ -95,6 +100,9 @@ func (e *expander) expand(node, alias *yaml.Node, depth int) (*yaml.Node, error)
 			out.Line, out.Column = node.Line, node.Column
 		}
 		return out, err
+	}
+	if strings.ContainsRune(node.Value, utf8.RuneError) {
+		return nil, errorAt(node, "%v", ErrDamagedText)
 	}
 	if alias != nil {
 		e.values, e.bytes = e.values+1, e.bytes+len(node.Value)

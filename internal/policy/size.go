@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/textfile"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -61,7 +61,7 @@ func checkFileSize(name string, data []byte) error {
 	if len(data) > MaxFileBytes {
 		return tooManyBytes(name, strconv.Itoa(len(data)))
 	}
-	data, n := input.Text(data), 0
+	data, n := textfile.Decode(data), 0
 	for i, c := range data {
 		// A dash inside a word, as in a UUID, starts no list item.
 		if strings.IndexByte(",:[{?", c) >= 0 || (c == '-' && (i+1 == len(data) || data[i+1] <= ' ' || data[i+1] > '~')) {

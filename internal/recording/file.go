@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // fileReader adds the requests of one file to a builder.
@@ -89,7 +90,7 @@ func (r *fileReader) setFormat(f *format) {
 func (r *fileReader) readRows(ctx context.Context, file io.Reader) error {
 	r.setFormat(csvFormat)
 	text, head, err := decode(file)
-	if err != nil || (trim(head) == "" && len(head) < maxLine) {
+	if err != nil || (trim(head) == "" && len(head) < textfile.HeadBytes) {
 		return err
 	}
 	lines := strings.Split(head, "\n")

@@ -2,7 +2,6 @@ package recording
 
 import (
 	"bufio"
-	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -12,9 +11,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/gjson"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/runes"
-	"golang.org/x/text/transform"
+
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // format is a kind of file.
@@ -98,19 +96,8 @@ func decode(file io.Reader) (text io.Reader, head string, err error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, "", err
 	}
-	text = transform.NewReader(text, unicode.BOMOverride(transform.Nop))
-	start, err := io.ReadAll(io.LimitReader(text, maxLine))
-	text, head = io.MultiReader(bytes.NewReader(start), text), string(start)
-	if strings.Contains(head, "\r") && !strings.Contains(head, "\n") {
-		toLF := func(r rune) rune {
-			if r == '\r' {
-				return '\n'
-			}
-			return r
-		}
-		text, head = transform.NewReader(text, runes.Map(toLF)), strings.Map(toLF, head)
-	}
-	return text, head, err
+	text, start, err := textfile.Lines(text)
+	return text, string(start), err
 }
 
 // detectLines returns the format of lines that have no CSV header, or nil, and the number of lines above the first row.

@@ -5,7 +5,6 @@ package clientfiles
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/admitd/admit/client"
@@ -47,7 +46,7 @@ func (p Paths) checkTLS() error {
 	if err != nil {
 		return err
 	}
-	pem, _ := os.ReadFile(p.CACert) // LoadTLS has checked its size
+	pem, _ := input.ReadFile(p.CACert, input.MaxPEMBytes) // LoadTLS has just read it
 	if bytes.Count(pem, []byte("-----BEGIN")) != bytes.Count(pem, []byte("-----END")) {
 		return fmt.Errorf("%s has an incomplete certificate; copy the file again", p.CACert)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/textfile"
 )
 
 const (
@@ -26,11 +27,17 @@ func Load(file string) (*Set, error) {
 
 // Read returns the text of a tokens file.
 func Read(file string) (string, error) {
-	data, err := input.ReadFile(file, maxFileBytes)
+	data, err := input.ReadBytes(file, maxFileBytes)
 	if err != nil {
 		return "", fmt.Errorf("read the tokens: %w", err)
 	}
-	return string(data), nil
+	// Decode replaces invalid UTF-16 with U+FFFD, which would change a name or a scope. The file's own U+FFFD is valid.
+	raw, text := string(data), string(textfile.Decode(data))
+	own := strings.Count(raw, "\ufffd") + strings.Count(raw, "\xfd\xff") + strings.Count(raw, "\xff\xfd")
+	if strings.Count(text, "\ufffd") > own {
+		return "", fmt.Errorf("%s is not valid UTF-16: correct it, and save it as UTF-8", file)
+	}
+	return text, nil
 }
 
 // Parse reads the text of a tokens file; file is its name in errors. Blank lines and lines

@@ -51,6 +51,18 @@ func TestAFileInUTF16IsRead(t *testing.T) {
 	}
 }
 
+func TestDamagedUTF16DoesNotBecomeAnotherTenant(t *testing.T) {
+	text := []byte{0xff, 0xfe}
+	for _, ascii := range []byte("ci cert role=worker tenant=a") {
+		text = append(text, ascii, 0)
+	}
+	for end, valid := range map[string]bool{"b\x00": true, "\xfd\xff": true, "b": false, "\x00\xd8": false} {
+		if _, err := load(t, string(text)+end); (err == nil) != valid {
+			t.Errorf("a file that ends with %q: got %v", end, err)
+		}
+	}
+}
+
 // The file is of no use to who reads it: neither has it the token, nor is what it
 // has one.
 func TestTheFileDoesNotGiveTokensAway(t *testing.T) {

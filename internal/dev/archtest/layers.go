@@ -60,7 +60,8 @@ var layers = []layer{
 	{pkg: "./proto/...", why: "generated code needs its runtime alone"},
 
 	{pkg: "./internal/clock", why: leafWhy},
-	{pkg: "./internal/input", why: leafWhy},
+	{pkg: "./internal/textfile", why: leafWhy},
+	{pkg: "./internal/input", why: "it reads files, values and flags, and no more", may: []string{"./internal/textfile"}},
 	{pkg: "./internal/logging/...", why: leafWhy},
 	{pkg: "./internal/saturation", why: "it counts and logs, and knows nothing of what is limited", may: []string{"./internal/logging"}},
 	{pkg: "./internal/reload", why: leafWhy},
@@ -68,7 +69,7 @@ var layers = []layer{
 	{pkg: "./internal/auth/certs", why: "it reads and writes certificates, and no more", may: []string{"./internal/input"}},
 	{pkg: "./internal/auth/clientfiles", why: "it reads credentials as the client does", may: []string{"./client", "./internal/input"}},
 	{pkg: "./internal/auth/access", why: leafWhy},
-	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access", "./internal/input"}},
+	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access", "./internal/input", "./internal/textfile"}},
 	{pkg: "./internal/auth/oidc/...", why: "it verifies tokens and reads key files, and no more", may: []string{"./internal/input"}},
 	{pkg: "./internal/agenda", why: leafWhy},
 	{pkg: "./internal/killswitch", why: leafWhy},
@@ -111,7 +112,7 @@ var layers = []layer{
 	{pkg: "./internal/dev/properties", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
-		may: []string{"./admission", "./internal/calendar", "./internal/input", "./proto/admit/v1"}, tests: []string{"./internal/simleader"}},
+		may: []string{"./admission", "./internal/calendar", "./internal/input", "./proto/admit/v1", "./internal/textfile"}, tests: []string{"./internal/simleader"}},
 	{pkg: "./internal/envoy/descriptor", why: "it turns descriptors into the core's words, and no more",
 		may: []string{"./admission"}},
 	{pkg: "./internal/envoy/envoyimport", why: "it turns another's configuration into a policy, without a server",
@@ -125,7 +126,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "the server calls the store, never the other way round", deep: true},
 		}},
 	{pkg: "./client/...", why: clientWhy,
-		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/killswitch", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/limitheaders", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit"},
+		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/killswitch", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/limitheaders", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit", "./internal/textfile"},
 		never: []ban{
 			{pkg: "github.com/hashicorp/...", why: clientWhy, deep: true},
 			{pkg: "./raftstore/...", why: clientWhy, deep: true},
@@ -139,7 +140,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./internal/recording", why: "it reads logs, and decides nothing",
-		may: []string{"./admission", "./internal/envoy/descriptor", "./internal/envoy/forwardauth", "./internal/input"}},
+		may: []string{"./admission", "./internal/envoy/descriptor", "./internal/envoy/forwardauth", "./internal/input", "./internal/textfile"}},
 	{pkg: "./internal/simulate/htmlreport", why: "it shows a report in the web UI's look",
 		may: []string{"./internal/simulate", "./internal/node/page"}},
 	{pkg: "./internal/simulate", why: "a simulation runs on the pure core, without a server",
@@ -194,7 +195,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/input", "./internal/killswitch", "./internal/scenario", "./internal/simulate/...", "./internal/recording", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider", "./internal/logging/..."},
+		may: []string{"./client", "./internal/input", "./internal/killswitch", "./internal/scenario", "./internal/simulate/...", "./internal/recording", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox", "./internal/proxy/provider", "./internal/logging/...", "./internal/textfile"},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 			"./admission", // for the feature levels

@@ -108,6 +108,7 @@ func TestRefusals(t *testing.T) {
 		{head + "- {key: k, rate_limit: {unit: day, requests_per_unit: 10.000}}", "expected a whole number"},
 		{head + "- {key: k, rate_limit: {unit: day, name: a, replaces: [{name: a}]}}", "cannot replace itself"},
 		{"kind: ConfigMap\ndata:\n  a.yaml: |\n    domain: d\n    descriptors: 1", "config.yaml[a.yaml]:2:14: expected a list"},
+		{head + "- {key: k, value: a\ufffd}", "U+FFFD"},
 		{"kind: Service", "found no rate limit configuration"},
 		{"", "found no rate limit configuration"},
 	} {

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
 )
 
@@ -148,6 +151,8 @@ func (r *reader) text(node *yaml.Node) (s string) {
 		r.fail(r.at(node), "expected at most %d bytes, got %d", maxTextBytes, len(node.Value))
 	} else if node.Kind != yaml.ScalarNode || node.Decode(&s) != nil {
 		r.expected(node, "a string")
+	} else if strings.ContainsRune(s, utf8.RuneError) {
+		r.fail(r.at(node), "%v", input.ErrDamagedText)
 	}
 	return s
 }

@@ -157,8 +157,8 @@ func (f *File[M]) csvRow(h *header, cells []string) (M, error) {
 			continue
 		}
 		switch field := h.fields[i]; {
-		case !utf8.ValidString(cell):
-			return row, fmt.Errorf("%s: %.64q is not UTF-8; save the file as CSV UTF-8", field.Name(), cell)
+		case strings.ContainsRune(cell, utf8.RuneError): // also matches invalid UTF-8
+			return row, fmt.Errorf("%s: %.64q is not UTF-8, or has U+FFFD in place of invalid bytes; correct it, and save the file as CSV UTF-8", field.Name(), cell)
 		case field.Kind() == protoreflect.StringKind && roundedNumber.MatchString(cell):
 			return row, fmt.Errorf("%s: %q is a number that a spreadsheet has rounded; format the column as text", field.Name(), cell)
 		}

@@ -41,9 +41,9 @@ type Schema[M proto.Message] struct {
 // Limits are the maximum row counts and sizes of a file.
 type Limits struct {
 	JSONRows, CSVRows int
-	// JSONBytes is the maximum size of a JSON Lines file in UTF-8, which is streamed.
+	// JSONBytes is the maximum size of a JSON Lines file, which is streamed. Sizes count the text in UTF-8.
 	JSONBytes int64
-	// HeldBytes is the maximum size of a file that is read into memory instead, such as CSV. It also limits the
+	// HeldBytes is the maximum size of a CSV file, which is read into memory instead. It also limits the
 	// validated rows kept in memory; the rest go to a temporary file.
 	HeldBytes int
 }

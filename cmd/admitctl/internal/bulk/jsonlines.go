@@ -8,9 +8,12 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 func (f *File[M]) parseJSONLines(r io.Reader) {
@@ -47,6 +50,9 @@ func (f *File[M]) parseJSONLines(r io.Reader) {
 // lenient parser that accepts the same names and value formats as CSV.
 func (f *File[M]) jsonRow(text []byte) (M, error) {
 	row := f.newRow()
+	if bytes.ContainsRune(text, utf8.RuneError) { // also matches invalid UTF-8
+		return row, input.ErrDamagedText
+	}
 	strict := protojson.Unmarshal(text, row)
 	if strict == nil && !f.MoneyInJSON.Match(text) {
 		return row, nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/textfile"
 )
 
 const maxLine = 64 << 10 // in bytes; far more than any valid row needs
@@ -54,49 +55,32 @@ func (i interruptible) Read(p []byte) (int, error) {
 
 var jsonArray = regexp.MustCompile(`^\[\s*[{\]]`)
 
-// Read parses r, storing valid rows and recording invalid ones in Problems. It streams JSON Lines in
-// UTF-8, and reads any other format into memory first.
+// Read parses r, storing valid rows and recording invalid ones in Problems. It streams JSON Lines, and reads CSV
+// into memory first.
 func (f *File[M]) Read(r io.Reader) error {
-	buffered := bufio.NewReaderSize(r, maxLine+1)
-	head, err := buffered.Peek(maxLine)
-	switch {
-	case errors.Is(err, io.EOF): // another read from a terminal would wait for a second EOF
-		buffered = bufio.NewReader(bytes.NewReader(head))
-	case err != nil:
-		return err
-	}
-	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
-	if bytes.HasPrefix(text, []byte("{")) && !bytes.HasPrefix(text, []byte("{\x00")) && bytes.Contains(head, []byte("\n")) {
-		f.parseJSONLines(buffered)
-		return nil
-	}
-	data, err := input.Read(f.Name, buffered, f.HeldBytes)
+	text, head, err := textfile.Lines(bufio.NewReaderSize(r, 64<<10))
 	if err != nil {
 		return err
 	}
-	f.parse(data)
-	return nil
-}
-
-// parse detects the format of a file that is entirely in memory, and parses it.
-func (f *File[M]) parse(data []byte) {
-	if !bytes.Contains(data, []byte("\n")) {
-		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n")) // Excel's Macintosh format
-	}
-	switch text := bytes.TrimSpace(data); {
-	case len(text) == 0:
-	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
+	switch start := bytes.TrimSpace(head); {
+	case bytes.HasPrefix(head, []byte("PK\x03\x04")), bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")):
 		f.Fail(1, errors.New("this is a workbook or an archive; save the sheet as CSV UTF-8"))
-	case bytes.IndexByte(data[:min(len(data), 4)], 0) >= 0:
+	case bytes.IndexByte(head[:min(len(head), 4)], 0) >= 0:
 		f.Fail(1, errors.New("expected text in UTF-8, or in UTF-16 with a byte-order mark"))
-	case jsonArray.Match(text):
+	case jsonArray.Match(start):
 		f.Fail(1, errors.New("expected one JSON object per line, got an array; convert it with jq -c '.[]'"))
-	case !f.linesFit(data):
-	case text[0] == '{':
-		f.parseJSONLines(bytes.NewReader(data))
+	case bytes.HasPrefix(start, []byte("{")):
+		f.parseJSONLines(text)
 	default:
-		f.parseCSV(data)
+		data, err := textfile.ReadAll(f.Name, text, f.HeldBytes)
+		if err != nil {
+			return err
+		}
+		if len(bytes.TrimSpace(data)) > 0 && f.linesFit(data) {
+			f.parseCSV(data)
+		}
 	}
+	return nil
 }
 
 var errLongLine = fmt.Errorf("the line exceeds the limit of %d bytes", maxLine)

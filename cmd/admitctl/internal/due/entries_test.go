@@ -51,6 +51,19 @@ func TestFileSpellings(t *testing.T) {
 	}
 }
 
+func TestJSONLinesAreStreamedInAnyEncoding(t *testing.T) {
+	text := []byte{0xff, 0xfe}
+	for _, ascii := range []byte(strings.Repeat("{\"key\":\"k\"}\r", 100)) {
+		text = append(text, ascii, 0)
+	}
+	f := newEntryFile("f", &admitv1.EntrySpec{Tenant: "t"}, bulk.Format{})
+	defer f.Close()
+	f.HeldBytes = 500
+	if err := f.Read(strings.NewReader(string(text))); err != nil || f.Len() != 100 {
+		t.Errorf("got %d jobs, %v and %q, want 100 jobs", f.Len(), err, f.Problems)
+	}
+}
+
 func TestFileProblems(t *testing.T) {
 	for text, want := range map[string]string{
 		`[{"key":"k"}]`:                          "f:1: expected one JSON object per line, got an array",
@@ -67,9 +80,13 @@ func TestFileProblems(t *testing.T) {
 		"key\n" + strings.Repeat("\"\n\",", 1e5): "f:2: the row exceeds the limit",
 		"key\n1.23457E+11\n":                     `f:2: key: "1.23457E+11" is a number that a spreadsheet has rounded`,
 		"key\nm\xfcller\n":                       `f:2: key: "m\xfcller" is not UTF-8`,
-		"key;cost\nk;10.000\n":                   `f:2: cost: "10.000" is ambiguous`,
-		"key,max_attempts\nk,4294967297\n":       "f:2: max_attempts: expected a whole number that fits",
-		"key,due_in,due_at\nk,1s,2030-01-01\n":   "f:2: due_at: cannot be combined with due_in",
+		"\xff\xfek\x00e\x00y\x00,\x00k\x00e\x00y\x00s\x00\n\x00k\x00,\x00u\x00=\x00\x00\xd8": "f:2: keys: \"u=\ufffd\" is not UTF-8",
+
+		"{\"key\":\"k\"}\r{\"key\":1,\"keys\":{\"u\":\"\xe9\"}}": "f:2: the text has invalid bytes",
+
+		"key;cost\nk;10.000\n":                 `f:2: cost: "10.000" is ambiguous`,
+		"key,max_attempts\nk,4294967297\n":     "f:2: max_attempts: expected a whole number that fits",
+		"key,due_in,due_at\nk,1s,2030-01-01\n": "f:2: due_at: cannot be combined with due_in",
 	} {
 		if f := parseFile(text); len(f.Problems) != 1 || !strings.HasPrefix(f.Problems[0], want) {
 			t.Errorf("%.50q: got %q, want %q", text, f.Problems, want)

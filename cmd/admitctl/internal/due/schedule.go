@@ -60,9 +60,8 @@ With a file, --tenant, --category, --route, --group, --max-attempts, --cost,
 --costs (per meter), --lock, --keys (per key), --max-hold, --catch-up and the
 deadline flags set defaults; --dedupe, --rerun and --ordered apply to every line.
 The whole file is checked first, and then sent in order, in batches of 1000. JSON
-Lines in UTF-8 can have up to 4 GiB and 10,000,000 jobs; large files need
-temporary space in $TMPDIR. CSV can have up to 64 MiB and 1,000,000 jobs, and
-a file in UTF-16 up to 64 MiB.
+Lines can have up to 4 GiB and 10,000,000 jobs; large files need
+temporary space in $TMPDIR. CSV can have up to 64 MiB and 1,000,000 jobs.
 
 If a file is only partly accepted, run the command again on the same machine
 within 20 hours: it skips the accepted jobs, unless you pass --restart.

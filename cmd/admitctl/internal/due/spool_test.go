@@ -139,7 +139,7 @@ func TestLargeFileIsCheckedWhole(t *testing.T) {
 	refused("stdin:5000: the file exceeds the limit of 2500 entries", strings.NewReader(text+`{"key":"a"}`+"\n"+`{"key":"b"}`))
 	refused("the file exceeds the limit of 200000 bytes", strings.NewReader(text), endless('\n'))
 	refused("stdin:4999: the line exceeds the limit", strings.NewReader(text), endless(0))
-	refused("stdin: expected at most 4000 bytes", endless(0))
+	refused("stdin: expected at most 4000 bytes", endless('k'))
 	refused("stdin:12: the file exceeds the limit of 10 entries", strings.NewReader("key\n"+strings.Repeat("k\n", 11)))
 	t.Setenv("TMPDIR", filepath.Join(os.TempDir(), "missing"))
 	refused("set TMPDIR", strings.NewReader(text))
