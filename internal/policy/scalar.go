@@ -3,12 +3,12 @@ package policy
 import (
 	"errors"
 	"math"
+	"math/big"
 	"regexp"
+	"strconv"
 
-	"buf.build/go/protoyaml"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/durationpb"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/admitd/admit/internal/input"
 )
@@ -22,12 +22,10 @@ func parseScalar(text string, field protoreflect.FieldDescriptor) (protoreflect.
 		b, err := input.Bool(text)
 		return protoreflect.ValueOfBool(b), err
 	case protoreflect.MessageKind:
-		// Try protoyaml first. A Duration message has a wider range than time.Duration, so a huge value
-		// parses and gets the field's own range error.
-		if d, err := protoyaml.ParseDuration(text); err == nil && d != nil {
-			return protoreflect.ValueOfMessage(d.ProtoReflect()), nil
-		}
 		d, err := input.Duration(text)
+		if err != nil && wholeDuration.MatchString(text) { // it overflows, so let validation name the field's range
+			d, err = math.MaxInt64, nil
+		}
 		return protoreflect.ValueOfMessage(durationpb.New(d).ProtoReflect()), err
 	case protoreflect.EnumKind:
 		values := field.Enum().Values()
@@ -38,7 +36,7 @@ func parseScalar(text string, field protoreflect.FieldDescriptor) (protoreflect.
 		}
 		n, err := parseInt32(text)
 		if err == nil && values.ByNumber(protoreflect.EnumNumber(n)) == nil {
-			err = errors.New("out of range")
+			err = errRange
 		}
 		return protoreflect.ValueOfEnum(protoreflect.EnumNumber(n)), err
 	case protoreflect.Int32Kind:
@@ -51,23 +49,39 @@ func parseScalar(text string, field protoreflect.FieldDescriptor) (protoreflect.
 	return protoreflect.Value{}, errors.ErrUnsupported
 }
 
-var withSuffix = regexp.MustCompile(`^[\d.]{1,32}[a-zA-Z]{1,3}$`)
-
-// parseInt64 also accepts protoyaml's suffixes, as in 10k and 2Mi.
-func parseInt64(text string) (int64, error) {
-	n, err := input.Decimal(text)
-	if err == nil || !withSuffix.MatchString(text) {
-		return n, err
+var (
+	wholeDuration = regexp.MustCompile(`^\d+[smhdw]$`)
+	withSuffix    = regexp.MustCompile(`^([\d.]{1,32})([a-zA-Z]{1,2})$`)
+	// multipliers are the suffixes of a Kubernetes quantity.
+	multipliers = map[string]int64{
+		"k": 1e3, "M": 1e6, "G": 1e9, "T": 1e12, "P": 1e15, "E": 1e18,
+		"Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40, "Pi": 1 << 50, "Ei": 1 << 60,
 	}
-	var v wrapperspb.Int64Value
-	err = protoyaml.Unmarshal([]byte(text), &v)
-	return v.GetValue(), err
+	errRange = errors.New("out of range")
+)
+
+// parseInt64 also accepts a suffix, as in 10k and 2Mi. It rounds such a number down, so 0.1Ki is 102.
+func parseInt64(text string) (int64, error) {
+	parts := withSuffix.FindStringSubmatch(text)
+	if parts == nil || multipliers[parts[2]] == 0 {
+		return input.Decimal(text)
+	}
+	x, ok := new(big.Rat).SetString(parts[1])
+	if !ok {
+		return 0, strconv.ErrSyntax
+	}
+	x.Mul(x, big.NewRat(multipliers[parts[2]], 1))
+	n := new(big.Int).Quo(x.Num(), x.Denom())
+	if !n.IsInt64() {
+		return 0, errRange
+	}
+	return n.Int64(), nil
 }
 
 func parseInt32(text string) (int32, error) {
 	n, err := parseInt64(text)
 	if n < math.MinInt32 || n > math.MaxInt32 {
-		return 0, errors.New("out of range")
+		return 0, errRange
 	}
 	return int32(n), err
 }

@@ -17,6 +17,7 @@ func TestSpellingsGiveTheSamePolicy(t *testing.T) {
 		"pools: [{name: a, dead_retention: 1w}]":                                                       "pools: [{name: a, dead_retention: 168h}]",
 		"pools: [{name: a, buckets: [{name: b, scope: pool, blocked: True}]}]":                         "pools: [{name: a, buckets: [{name: b, scope: POOL, blocked: true}]}]",
 		"pools: [{name: a, max_active: 10k}, {name: b, maxActive: 2Ki}]":                               "pools: [{name: a, max_active: 10000}, {name: b, max_active: 2048}]",
+		"pools: [{name: a, max_active: 0.5M}, {name: b, max_active: 0.1Ki}]":                           "pools: [{name: a, max_active: 500000}, {name: b, max_active: 102}]",
 		"pools: [{name: a, max_active: 010}, {name: b, max_active: 1e3}]":                              "pools: [{name: a, max_active: 10}, {name: b, max_active: 1000}]",
 		`{"$schema":"s.json","pools"` + "\n" + `:[{"name":"\u0061","categories":{"a\/b":"default"}}]}`: "pools: [{name: a, categories: {a/b: default}}]",
 
@@ -48,8 +49,9 @@ func TestOneMistakeGivesOneError(t *testing.T) {
 		"pools:\n- name:\u00a0a\n  max_active: 1":                                                                                                        "f:2:8: not valid YAML: expected a space after the colon",
 		"pools:\r- {name: a, job_url: \"http://a/\ufffd\"}":                                                                                              "f:2:22: the text has invalid bytes",
 
-		"pools: [{<<: 3}]":   "expected a mapping to merge",
-		"pools: &a [*a, *a]": "at most 100 levels",
+		"pools: [{name: a, max_active: 16Ei}]":              `got "16Ei"`,
+		"pools: [{<<: 3}]":                                  "expected a mapping to merge",
+		"pools: &a [*a, *a]":                                "at most 100 levels",
 		strings.Repeat("[", 200) + strings.Repeat("]", 200): "at most 100 levels",
 		`{"` + strings.Repeat("k", 2000) + `": 1}`:          "a key of at most 1024 bytes",
 		bomb: "at most 200000 values",
