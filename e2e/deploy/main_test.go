@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/admitd/admit/e2e/harness"
 	"github.com/admitd/admit/internal/dev/mark"

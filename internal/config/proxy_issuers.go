@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/spf13/pflag"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/auth/oidc"

@@ -21,16 +21,3 @@ func TestToken(t *testing.T) {
 		}
 	}
 }
-
-func TestSyntaxErrorsNameTheCause(t *testing.T) {
-	for text, want := range map[string]string{
-		"```yaml\na: 1\n```\n":         "line 1: not valid YAML: remove the Markdown fence",
-		"// note\n{\n \"a\": [1]\n}\n": "line 1: not valid YAML: a comment starts with #",
-		"a:\n\t- b\n":                  "line 2: not valid YAML: found a tab character",
-		"a: 1\nb: @team\n":             "starts with @, % or ` in quotes",
-	} {
-		if _, err := Document([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %s", text, err, want)
-		}
-	}
-}

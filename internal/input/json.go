@@ -7,13 +7,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 func isJSON(data []byte) bool { return json.Valid(data) && utf8.Valid(data) }
 
 // jsonParser builds YAML nodes from JSON. The YAML parser rejects some valid JSON,
-// such as \/, surrogate pairs and a line break before a colon.
+// such as surrogate pairs.
 type jsonParser struct {
 	dec                  *json.Decoder
 	data                 []byte

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/admitd/admit/internal/textfile"
 )
@@ -70,7 +71,7 @@ func parse(data []byte) (root *yaml.Node, err error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return nil, syntaxError(data, err)
+			return nil, YAMLError(data, err)
 		case doc.Content[0].Tag == "!!null" && doc.Content[0].Value == "": // only --- and comments
 		case root != nil:
 			return nil, errorAt(&doc, "expected the end of the file, got another document")
@@ -78,6 +79,28 @@ func parse(data []byte) (root *yaml.Node, err error) {
 			root = doc.Content[0]
 		}
 	}
+}
+
+// unfinished matches the parser's names for what lacks its end: a bracket, a quote or the colon after a key.
+var unfinished = regexp.MustCompile(`flow (sequence|mapping)|quoted scalar|simple key`)
+
+// YAMLError converts the YAML parser's error about data.
+func YAMLError(data []byte, err error) *SyntaxError {
+	e, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return &SyntaxError{1, 1, "not valid YAML: " + err.Error()}
+	}
+	at, message := e.Mark, "not valid YAML: "+e.Message
+	switch {
+	case e.Stage == yaml.ReaderStage: // an invalid byte has only an offset
+		before := data[:min(at.Index, len(data))]
+		at.Line = 1 + bytes.Count(before, []byte("\n"))
+		at.Column = 1 + utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])
+	case unfinished.MatchString(e.ContextMsg) && e.ContextMark.Line < at.Line: // the parser may notice it much later
+		message += fmt.Sprintf(" on line %d, %s that starts here", at.Line, e.ContextMsg)
+		at = e.ContextMark
+	}
+	return &SyntaxError{max(at.Line, 1), max(at.Column, 1), message}
 }
 
 // expander expands YAML aliases. It counts the values and bytes that they add, to

@@ -3,7 +3,7 @@ package policy
 import (
 	"regexp"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/input"

@@ -232,5 +232,6 @@ var everywhere = []ban{
 	{pkg: "github.com/jackc/...", except: []string{"./internal/outbox"}, tests: true, why: "only the outbox relay talks to PostgreSQL"},
 	{pkg: "./internal/outbox", except: []string{"./cmd/admitctl/..."}, why: "only admitctl may depend on pgx"},
 	{pkg: "./cmd/...", except: []string{"./cmd/..."}, why: "main packages are the top"},
-	{pkg: "gopkg.in/yaml.v3", why: "go.yaml.in/yaml/v3 is the one that is maintained"},
+	{pkg: "gopkg.in/yaml.v3", why: "go.yaml.in/yaml/v4 is the one that is maintained"},
+	{pkg: "go.yaml.in/yaml/v3", why: "go.yaml.in/yaml/v4 reports the right lines"},
 }

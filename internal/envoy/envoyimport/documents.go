@@ -2,22 +2,19 @@ package envoyimport
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 var (
-	syntaxError = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-	// jsonSlashes removes JSON's escape for a slash, which the YAML parser does not accept.
-	jsonSlashes  = strings.NewReplacer(`\\`, `\\`, `\/`, `/`)
 	rateLimitKey = regexp.MustCompile(`(?i)^rate_?limits?$`)
 	// configKey matches a rate limit configuration, to distinguish it from the other entries of a
 	// ConfigMap.
@@ -34,20 +31,13 @@ func (r *reader) documents(name, text string, read func(*yaml.Node)) {
 	if r.stopped {
 		return
 	}
-	if json.Valid([]byte(text)) {
-		text = jsonSlashes.Replace(text)
-	}
 	for dec := yaml.NewDecoder(strings.NewReader(text)); !r.stopped; {
 		var doc yaml.Node
 		if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
 			return
 		} else if err != nil {
-			message, line := err.Error(), 0
-			if head := syntaxError.FindStringSubmatch(message); head != nil {
-				message = message[len(head[0]):]
-				line, _ = strconv.Atoi(head[1])
-			}
-			r.fail(filePosition{name, max(line, 1), 1}, "not valid YAML: %.200s", message)
+			e := input.YAMLError([]byte(text), err)
+			r.fail(filePosition{name, e.Line, e.Column}, "%.200s", e.Message)
 			return
 		}
 		if root := r.resolve(doc.Content[0]); !isNull(root) {

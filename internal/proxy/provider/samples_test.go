@@ -14,7 +14,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // sample is a call in testdata, with what the proxy must make of it.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -55,5 +55,14 @@ func TestJSONAndYAMLEscapeHiddenCharacters(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestYAMLKeepsALongStringOnOneLine(t *testing.T) {
+	long := strings.Repeat("word ", 40) + "end"
+	var out strings.Builder
+	err := WriteYAML(&out, map[string][]string{"a": {long}}, 2)
+	if want := "a:\n  - " + long + "\n"; err != nil || out.String() != want {
+		t.Errorf("got %q, %v, want %q", &out, err, want)
 	}
 }

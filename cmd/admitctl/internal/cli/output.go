@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -107,12 +107,21 @@ func ToYAML(m proto.Message) ([]byte, error) {
 	clearJSONStyle(doc.Content[0], m.ProtoReflect().Descriptor())
 	quoteHidden(&doc)
 	var out bytes.Buffer
-	enc := yaml.NewEncoder(&out)
-	enc.SetIndent(2)
-	if err := enc.Encode(doc.Content[0]); err != nil {
+	if err := WriteYAML(&out, doc.Content[0], 2); err != nil {
 		return nil, fmt.Errorf("writing YAML: %w", err)
 	}
 	return escapeHidden(out.Bytes(), OutputYAML), nil
+}
+
+// WriteYAML writes v with indent spaces for each level. Unlike yaml.Encoder, it does not fold long strings, so
+// that scripts can search the output line by line.
+func WriteYAML(w io.Writer, v any, indent int) error {
+	data, err := yaml.Dump(v, yaml.WithV3Defaults(), yaml.WithIndent(indent), yaml.WithLineWidth(-1))
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(data)
+	return err
 }
 
 // quoteHidden double-quotes the strings that contain invisible characters, because only that YAML

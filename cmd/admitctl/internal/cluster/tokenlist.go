@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/auth/access"
@@ -85,9 +84,7 @@ func (a *app) printCredentials(list []credential) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode(doc)
 	case cli.OutputYAML:
-		enc := yaml.NewEncoder(a.Stdout)
-		enc.SetIndent(2)
-		return enc.Encode(doc)
+		return cli.WriteYAML(a.Stdout, doc, 2)
 	}
 	cli.Table(a.Stdout, "NAME KIND ID STATUS ROLE EXPIRES SCOPE", func(row func(...any)) {
 		for _, c := range list {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -316,7 +315,7 @@ func (a *app) printValue(v any, text func(w io.Writer)) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode(v)
 	case cli.OutputYAML:
-		return yaml.NewEncoder(a.Stdout).Encode(v)
+		return cli.WriteYAML(a.Stdout, v, 4)
 	}
 	text(cli.TextWriter(a.Stdout))
 	return nil

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/input"
@@ -128,7 +127,7 @@ func (a *app) printReport(report *testReport) error {
 		enc.SetIndent("", "  ")
 		err = enc.Encode(report)
 	case cli.OutputYAML:
-		err = yaml.NewEncoder(a.Stdout).Encode(report)
+		err = cli.WriteYAML(a.Stdout, report, 4)
 	default:
 		for _, line := range report.lines {
 			fmt.Fprintln(cli.TextWriter(a.Stdout), line)

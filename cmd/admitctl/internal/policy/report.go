@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/input"
@@ -65,7 +64,7 @@ func (a *app) printSimulation(name string, report *simulate.Report, htmlFile str
 		enc.SetIndent("", "  ")
 		err = enc.Encode(report)
 	case cli.OutputYAML:
-		err = yaml.NewEncoder(a.Stdout).Encode(report)
+		err = cli.WriteYAML(a.Stdout, report, 4)
 	default:
 		err = report.WriteText(cli.TextWriter(a.Stdout))
 	}

@@ -1,4 +1,4 @@
-# 4:3: not valid YAML: did not find expected ',' or '}'
+# 4:21: not valid YAML: did not find expected ',' or '}'
 pools:
 - name: email
   buckets: [{name: b]

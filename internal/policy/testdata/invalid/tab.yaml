@@ -1,4 +1,4 @@
-# 4:2: not valid YAML: found a tab character that violates indentation
+# 4:1: not valid YAML: found a tab character that violates indentation
 pools:
 - name: email
 	max_active: 40
