@@ -96,11 +96,29 @@ func YAMLError(data []byte, err error) *SyntaxError {
 		before := data[:min(at.Index, len(data))]
 		at.Line = 1 + bytes.Count(before, []byte("\n"))
 		at.Column = 1 + utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])
+	case e.Message == "found character that cannot start any token": // show it, because it may be a tab
+		if line := []rune(lineAt(data, at.Line)); 0 < at.Column && at.Column <= len(line) {
+			message += fmt.Sprintf(": %q", line[at.Column-1])
+		}
+	case strings.Contains(lineAt(data, at.Line-1), ":\u00a0"): // invisible, and the parser fails only on the next line
+		before, _, _ := strings.Cut(lineAt(data, at.Line-1), ":\u00a0")
+		return &SyntaxError{at.Line - 1, utf8.RuneCountInString(before) + 2, "not valid YAML: expected a space after the colon, got a non-breaking space"}
 	case unfinished.MatchString(e.ContextMsg) && e.ContextMark.Line < at.Line: // the parser may notice it much later
 		message += fmt.Sprintf(" on line %d, %s that starts here", at.Line, e.ContextMsg)
 		at = e.ContextMark
 	}
 	return &SyntaxError{max(at.Line, 1), max(at.Column, 1), message}
+}
+
+// lineAt returns the line with the number n, or "".
+func lineAt(data []byte, n int) string {
+	for line := range bytes.Lines(data) {
+		n--
+		if n == 0 {
+			return string(line)
+		}
+	}
+	return ""
 }
 
 // expander expands YAML aliases. It counts the values and bytes that they add, to

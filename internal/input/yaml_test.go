@@ -11,14 +11,14 @@ func TestSyntaxErrorsHaveTheMistakesPosition(t *testing.T) {
 	const head = "# comment\npools:\n- name: a\n"
 	for text, want := range map[string]string{
 		"\n\n\tb: 1\n":             "6:1: not valid YAML: found a tab character",
-		"  b:\n\t- c\n":            "5:1: not valid YAML: found character that cannot start any token",
+		"  b:\n\t- c\n":            "5:1: not valid YAML: found character that cannot start any token: '\\t'",
 		"  b:\n    c: 1\n   d: 1":  "6:4: not valid YAML: did not find expected key",
 		"   b: 1\n":                "4:5: not valid YAML: mapping values are not allowed",
 		"  b: \"x\n  c: 1\n":       "4:6: not valid YAML: found unexpected end of stream on line 6, while scanning a quoted scalar that starts here",
 		"  b: [1, 2\n  c: 1\n":     "4:6: not valid YAML: did not find expected ',' or ']' on line 5",
 		"  b: {c: 1\n- name: d\n":  "4:6: not valid YAML: did not find expected ',' or '}' on line 5",
 		"  b:\u00a01\n\n  c: 1\n":  "4:3: not valid YAML: could not find expected ':'",
-		"  b: @team\n":             "4:6: not valid YAML: found character that cannot start any token",
+		"  b: @team\n":             "4:6: not valid YAML: found character that cannot start any token: '@'",
 		"  b: *c\n":                "4:6: not valid YAML: unknown anchor",
 		"  b: é\x01\n":             "4:7: not valid YAML: control characters",
 		"  b: caf\xe9\n  c: 123\n": "4:10: not valid YAML: invalid trailing UTF-8 octet",

@@ -46,7 +46,7 @@ func TestOneMistakeGivesOneError(t *testing.T) {
 		"pools: [{name: a, max_active: 9K, lanes: [{name: x}, {name: y, leave_slots: 8}]}]":                                                              `got "9K"`,
 		"pools: [{name: a, buckets: [{name: b, scope: POOL, capacity: x, refill: 1, period: 1s}], lanes: [{name: x}, {name: y, leave_tokens: {b: 8}}]}]": `got "x"`,
 		"{\"pools\": [\n  {\"name\": \"a\", \"max_active\": true}]}":                                                                                     "f:2:31: pools[0].max_active",
-		"pools:\n- name:\u00a0a\n  max_active: 1":                                                                                                        "f:3:13: not valid YAML: mapping values are not allowed",
+		"pools:\n- name:\u00a0a\n  max_active: 1":                                                                                                        "f:2:8: not valid YAML: expected a space after the colon",
 		"pools:\r- {name: a, job_url: \"http://a/\ufffd\"}":                                                                                              "f:2:22: the text has invalid bytes",
 
 		"pools: [{name: a, max_active: 16Ei}]":              `got "16Ei"`,
