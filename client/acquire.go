@@ -63,9 +63,9 @@ type Work struct {
 	// WorkerID identifies the permit's holder to operators. Optional.
 	WorkerID string
 	// Costs are the costs by meter, each 0 to 2^53. A bucket whose meter is missing charges
-	// Cost. Needs feature level 2.
+	// Cost.
 	Costs *Amounts
-	// Keys select the KEY buckets to charge. Needs feature level 2.
+	// Keys select the KEY buckets to charge.
 	Keys *Keys
 	// ReportLimits fills in [Permit.Limits]. A sidecar sends work with Costs, Keys or ReportLimits to the
 	// cluster, and never grants it from leased tokens or its outage fallback (see [WithShares]).
@@ -80,22 +80,20 @@ type Work struct {
 	// period.
 	WaitWhileBusy bool
 	// MaxHold limits how long the work may run, even if its permit is renewed, 1 s to 366 d. A permit from Acquire
-	// then expires, and Do asks fn to stop. The pool's max_hold applies if it is shorter, or if this is 0. Needs
-	// feature level 3.
+	// then expires, and Do asks fn to stop. The pool's max_hold applies if it is shorter, or if this is 0.
 	MaxHold time.Duration
 	// ReleaseOptional, with Settle, saves the Release call: Do releases the permit only if fn returns an error
 	// or reports usage, such as a cost. The permit is PERMIT_STATE_SPENT. Such work may be granted from leased tokens
-	// (see [WithShares]), which are never refunded. It is ignored with a RequestID, LockKey or DedupeKey, and by a
-	// cluster below feature level 6.
+	// (see [WithShares]), which are never refunded. It is ignored with a RequestID, LockKey or DedupeKey.
 	ReleaseOptional bool
 	// ExplainDenial requests the Denial of a Shed, which names the limit that matters most.
 	ExplainDenial bool
 	// RatePercent, 100 to 10,000, is the percentage of each cost that the pool's shared rate limits charge. For
 	// example, set it to 200 while one of two provider accounts behind those limits is unavailable. Budgets and
-	// the usage ledger count the true costs. Ignored below feature level 6.
+	// the usage ledger count the true costs.
 	RatePercent int32
 	// CostIfLost, unless 0, and CostsIfLost are charged instead of Cost and Costs if the permit ends without a release, as
-	// after a crash. [Client.UpdatePermit] changes them. Ignored below feature level 6.
+	// after a crash. [Client.UpdatePermit] changes them.
 	CostIfLost  int64
 	CostsIfLost *Amounts
 	// ResultDecides makes Do and TryDo treat nil as DONE, even after a request to stop, as in [Worker]. They
@@ -262,7 +260,7 @@ func (c *Client) RenewWithShedding(ctx context.Context, ttl time.Duration, token
 // LowerCosts lowers what a live permit has reserved, once its work knows that it needs less. The buckets get
 // the difference back at once. A cost argument of 0, a higher amount and a meter that the permit did not name
 // change nothing. LowerCosts also renews the permit, and returns an error if its work should stop. The costs are
-// ignored for the claims of a batch, and below feature level 5.
+// ignored for the claims of a batch.
 func (c *Client) LowerCosts(ctx context.Context, token string, cost int64, costs Amounts) error {
 	return c.UpdatePermit(ctx, token, PermitUpdate{Cost: cost, Costs: costs})
 }
@@ -296,17 +294,16 @@ type Release struct {
 	// Result reports whether a job with a cadence found anything (a hit) or not (a miss), for outcome DONE.
 	// Unspecified means a hit. See [ErrNothingFound].
 	Result admitv1.Finding
-	// ActualCosts settle the estimates in Work.Costs, by meter. Needs feature level 2.
+	// ActualCosts settle the estimates in Work.Costs, by meter.
 	ActualCosts *Amounts
 	// Observed is what the provider reported as left, by bucket name. It can lower a
-	// bucket but never raises one. Needs feature level 2.
+	// bucket but never raises one.
 	Observed *Amounts
 	// Unbilled reports that the provider does not bill the call; see [Permit.SetUnbilled].
-	// Needs feature level 3.
 	Unbilled bool
 	// FailureCode says why the work failed, for a claimed job's history. It is not sent with
 	// DONE. Characters that an identifier cannot have become "_", the reserved prefix "admit."
-	// becomes "_admit.", and the code is cut to 128 bytes. Ignored below feature level 3.
+	// becomes "_admit.", and the code is cut to 128 bytes.
 	FailureCode string
 	// Overloaded reports that the backend was slow; see [Permit.SetOverloaded].
 	Overloaded bool

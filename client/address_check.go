@@ -126,7 +126,7 @@ func (a *addressCheck) run() {
 }
 
 // identity is a node's response to the check. cluster is its cluster ID, which is empty if the node is not
-// serving or is too old to report it.
+// serving.
 type identity struct {
 	addr, cluster string
 	responded     bool

@@ -19,14 +19,13 @@ type BillingPeriod struct {
 	Start time.Time
 	// TopUp is the total of the period's top-ups, in tokens or in millionths of a currency unit.
 	TopUp int64
-	// Refunded is the part of TopUp that you have refunded, as a total. It is taken off the capacity again, and needs
-	// feature level 8.
+	// Refunded is the part of TopUp that you have refunded, as a total. It is taken off the capacity again.
 	Refunded int64
 }
 
 // SetBillingPeriod refills a tenant's bucket if the period is new, and adds the top-up to its capacity until the next
 // period. A repeated or outdated call changes nothing. SetBillingPeriod retries transient failures, and needs the
-// billing or admin role, feature level 6 and a connection to nodes, not to a sidecar.
+// billing or admin role and a connection to nodes, not to a sidecar.
 func (c *Client) SetBillingPeriod(ctx context.Context, pool, tenant string, period BillingPeriod) error {
 	req := &admitv1.SetBillingPeriodRequest{
 		Pool: pool, Tenant: tenant, Bucket: period.Bucket, Start: timestamppb.New(period.Start), TopUp: period.TopUp, Refunded: period.Refunded,
@@ -36,7 +35,7 @@ func (c *Client) SetBillingPeriod(ctx context.Context, pool, tenant string, peri
 		return err
 	})
 	if status.Code(err) == codes.Unimplemented {
-		return fmt.Errorf("a sidecar, or a node without feature level 6, cannot set a billing period; connect to upgraded nodes: %w", err)
+		return fmt.Errorf("a sidecar cannot set a billing period; connect to the cluster's nodes: %w", err)
 	}
 	return err
 }

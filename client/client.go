@@ -88,8 +88,8 @@ const (
 	keepaliveTimeout = 3 * time.Second
 )
 
-// maxResponseBytes exceeds gRPC's default because older servers do not trim large
-// responses, and rejecting one would lose the permits in it.
+// maxResponseBytes exceeds gRPC's default because rejecting a large response
+// would lose the permits in it.
 const maxResponseBytes = 64 << 20
 
 // Dial returns a client for addr, which is host:port or a comma-separated list of nodes

@@ -14,9 +14,7 @@
 // # Terms
 //
 // A job is a unit of work that [Client.Schedule] stores until it is due. The API's identifiers call
-// it an entry, as in EntrySpec. A claim is a due job with the permit to work on it. A feature level
-// is the version of the rules that a cluster runs; docs/reference/grpc.md lists what differs at
-// earlier levels.
+// it an entry, as in EntrySpec. A claim is a due job with the permit to work on it.
 //
 // # Permit lifetime
 //

@@ -63,7 +63,7 @@ func (k *keeper) hold(p *Permit, onStop func(cause error), onLost func()) *lease
 	l := newLease(&k.mu, p, onStop, onLost)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.closed || !p.hold.ends.IsZero() { // the first renewal starts the stop timers, but may come too late
+	if k.closed || !p.holdEnds.IsZero() { // the first renewal starts the stop timers, but may come too late
 		l.startTimers()
 	}
 	k.leases[l] = struct{}{}

@@ -20,7 +20,7 @@ const (
 
 var (
 	errTooLate   = errors.New("it was set more than 10 minutes after the release; set it sooner")
-	errForgotten = errors.New("the cluster has forgotten the permit, or is below feature level 6; set the cost before the permit ends")
+	errForgotten = errors.New("the cluster has forgotten the permit; set the cost before the permit ends")
 )
 
 // settlement keeps a permit's release, to send it again if the work sets a cost afterwards (a "late cost"). One
@@ -39,8 +39,8 @@ type settlement struct {
 }
 
 // FlushCosts waits for the costs that were set after Do or Worker released the permit, and returns an error if the
-// latest were not charged. Such costs replace the earlier ones if they are set within 10 minutes of the release, and
-// need feature level 6. They are sent without this call too, and a failure is also logged.
+// latest were not charged. Such costs replace the earlier ones if they are set within 10 minutes of the release.
+// They are sent without this call too, and a failure is also logged.
 func (p *Permit) FlushCosts(ctx context.Context) error {
 	s := p.settlement.Load()
 	if s == nil {

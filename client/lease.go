@@ -24,23 +24,13 @@ const (
 	leaseReturned
 )
 
-// holdLimit is what the cluster has reported of a permit's max_hold.
-type holdLimit struct {
-	// ends is when the handler is asked to stop because of max_hold, or zero if no such time is known.
-	ends time.Time
-	// expires means that the permit also expires at that time, instead of lasting until its release. That happens if
-	// the cluster ignores, or was not sent, RenewRequest.until_released.
-	expires bool
-}
-
-func holdLimitOf(r *admitv1.RenewResult, asked time.Time) holdLimit {
-	switch {
-	case r.GetAtMaxHold():
-		return holdLimit{ends: stopBy(asked, r.GetExpiresIn().AsDuration(), true), expires: true}
-	case r.GetHoldLeft() != nil:
-		return holdLimit{ends: asked.Add(r.GetHoldLeft().AsDuration())}
+// holdEndOf returns when a permit reaches its max_hold, from the result of a Renew with until_released that was sent
+// at asked. It returns the zero time if the permit has no max_hold.
+func holdEndOf(r *admitv1.RenewResult, asked time.Time) time.Time {
+	if r.GetHoldLeft() == nil {
+		return time.Time{}
 	}
-	return holdLimit{}
+	return asked.Add(r.GetHoldLeft().AsDuration())
 }
 
 // lease is the renewal state of a held permit. Callers of its methods must hold mu, which is the keeper's mutex.
@@ -53,10 +43,11 @@ type lease struct {
 	renewing bool // a Renew is in flight
 
 	// confirmBy is when the handler is asked to stop unless a renewal succeeds. It is zero if the permit is lost,
-	// or expires at its max_hold.
+	// or its grant lasts until its max_hold.
 	confirmBy time.Time
-	hold      holdLimit
-	// timers fire at confirmBy and hold.ends. Most leases end before their first renewal, so the timers usually
+	// holdEnds is when the handler is asked to stop because of max_hold, or zero if no such time is known.
+	holdEnds time.Time
+	// timers fire at confirmBy and holdEnds. Most leases end before their first renewal, so the timers usually
 	// start only then.
 	timers []*time.Timer
 
@@ -72,9 +63,9 @@ type lease struct {
 }
 
 func newLease(mu *sync.Mutex, p *Permit, onStop func(error), onLost func()) *lease {
-	l := &lease{mu: mu, token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), hold: p.hold, onStop: onStop, onLost: onLost}
+	l := &lease{mu: mu, token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), holdEnds: p.holdEnds, onStop: onStop, onLost: onLost}
 	if p.AtMaxHold {
-		l.hold.ends = p.StopBy()
+		l.holdEnds = p.StopBy()
 	} else {
 		l.confirmBy = p.StopBy()
 	}
@@ -84,7 +75,7 @@ func newLease(mu *sync.Mutex, p *Permit, onStop func(error), onLost func()) *lea
 func (l *lease) startTimers() {
 	l.stopTimers()
 	l.askToStopAt(l.confirmBy, ErrPermitLost)
-	l.askToStopAt(l.hold.ends, ErrMaxHold)
+	l.askToStopAt(l.holdEnds, ErrMaxHold)
 }
 
 func (l *lease) stopTimers() {
@@ -131,13 +122,8 @@ func (l *lease) applyRenewal(r *admitv1.RenewResult, asked time.Time) {
 		l.onLost()
 		return
 	}
-	left := r.GetExpiresIn().AsDuration()
-	l.hold = holdLimitOf(r, asked)
-	if l.hold.expires { // the time left shrinks to 0, which must not shorten the renewal interval
-		l.ttl, l.confirmBy = max(l.ttl, left), time.Time{}
-	} else {
-		l.ttl, l.confirmBy = left, stopBy(asked, left, false)
-	}
+	l.ttl = r.GetExpiresIn().AsDuration()
+	l.confirmBy, l.holdEnds = stopBy(asked, l.ttl, false), holdEndOf(r, asked)
 	l.renewAt = asked.Add(l.ttl / 3)
 	l.startTimers()
 }
@@ -161,8 +147,6 @@ type ending struct {
 	// permit reached its max_hold.
 	cause          error
 	seen, pastHold bool
-	// expiring means that the permit has reached its max_hold and is about to expire. See holdLimit.expires.
-	expiring bool
 	// gone means that the job is cancelled or the permit is lost, so its outcome changes nothing.
 	gone bool
 	// resultDecides means that the handler's result alone shows whether it finished, so seen is ignored. See
@@ -171,7 +155,7 @@ type ending struct {
 }
 
 func (l *lease) end(seen bool) ending {
-	e := ending{cause: l.cause, seen: seen || l.told, pastHold: l.pastHold, expiring: l.pastHold && l.hold.expires && l.state != leaseLost}
+	e := ending{cause: l.cause, seen: seen || l.told, pastHold: l.pastHold}
 	e.gone = l.cancelled || l.state == leaseLost
 	l.state = leaseReturned
 	l.stopTimers()

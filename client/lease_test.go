@@ -71,10 +71,10 @@ func TestAClaimLateInAPoll(t *testing.T) {
 		waited *durationpb.Duration
 		want   admitv1.Outcome
 	}{
-		"wait reported":             {&fake{onRenew: unavailable}, durationpb.New(late), admitv1.Outcome_OUTCOME_DONE},
-		"older server":              {&fake{}, nil, admitv1.Outcome_OUTCOME_DONE},
-		"older server, lease lost":  {&fake{onRenew: leaseLost}, nil, admitv1.Outcome_OUTCOME_NOT_STARTED},
-		"older server, unavailable": {&fake{onRenew: unavailable}, nil, admitv1.Outcome_OUTCOME_NOT_STARTED},
+		"wait reported":              {&fake{onRenew: unavailable}, durationpb.New(late), admitv1.Outcome_OUTCOME_DONE},
+		"late response":              {&fake{}, nil, admitv1.Outcome_OUTCOME_DONE},
+		"late response, lease lost":  {&fake{onRenew: leaseLost}, nil, admitv1.Outcome_OUTCOME_NOT_STARTED},
+		"late response, unavailable": {&fake{onRenew: unavailable}, nil, admitv1.Outcome_OUTCOME_NOT_STARTED},
 	} {
 		tc.f.onNextDue = func(ctx context.Context, n int, _ *admitv1.NextDueRequest) ([]*admitv1.Claim, error) {
 			if n > 0 {

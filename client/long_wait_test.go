@@ -21,19 +21,14 @@ import (
 
 func TestWaitOverAMinute(t *testing.T) {
 	for name, tc := range map[string]struct {
-		shed   *admitv1.Shed
-		queued bool
-		waits  []time.Duration
+		shed  *admitv1.Shed
+		waits []time.Duration
 	}{
-		"older server":    {&admitv1.Shed{PollAfter: durationpb.New(time.Second)}, true, []time.Duration{10 * time.Second, 45 * time.Second, 45 * time.Second, 45 * time.Second, 5 * time.Second}},
-		"refill too late": {&admitv1.Shed{RetryAfter: durationpb.New(time.Hour)}, false, []time.Duration{10 * time.Second}},
-		"never grantable": {&admitv1.Shed{}, false, []time.Duration{10 * time.Second}},
+		"refill too late": {&admitv1.Shed{RetryAfter: durationpb.New(time.Hour)}, []time.Duration{10 * time.Second}},
+		"never grantable": {&admitv1.Shed{}, []time.Duration{10 * time.Second}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := &fake{onAcquire: func(_ int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
-				if tc.queued {
-					hold(context.Background(), r.GetMaxWait().AsDuration())
-				}
+			f := &fake{onAcquire: func(int, *admitv1.AcquireRequest) (*admitv1.Decision, error) {
 				return shed(tc.shed), nil
 			}}
 			inBubble(t, f, func(t *testing.T, c *client.Client) {

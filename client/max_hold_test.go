@@ -6,11 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"github.com/admitd/admit/client"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// holding grants and renews for 30 s, but not beyond the request's max_hold. From revokedAt on, the permit is lost.
+// holding grants for 30 s or until the request's max_hold, and renews for 30 s. From revokedAt on, the permit is lost.
 func holding(revokedAt time.Duration) *fake {
 	const ttl = 30 * time.Second
 	f := &fake{}
@@ -23,8 +25,8 @@ func holding(revokedAt time.Duration) *fake {
 		return granted(p), nil
 	}
 	f.onRenew = func(_ context.Context, _ int, r *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
-		resp := renewed(r, min(ttl, left()))
-		resp.Results[0].AtMaxHold = left() <= ttl
+		resp := renewed(r, ttl)
+		resp.Results[0].HoldLeft = durationpb.New(left())
 		if time.Since(f.began) >= revokedAt {
 			resp.Results[0] = &admitv1.RenewResult{Result: admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST, LossReason: admitv1.LossReason_LOSS_REASON_REVOKED}
 		}
@@ -41,8 +43,8 @@ func TestMaxHold(t *testing.T) {
 		ends                     time.Duration
 		renews, releases         int
 	}{
-		"hung":                 {65 * s, never, never, client.ErrMaxHold, 64950 * time.Millisecond, 6, 0},
-		"hung, below the TTL":  {9 * s, never, never, client.ErrMaxHold, 8970 * time.Millisecond, 2, 0},
+		"hung":                 {65 * s, never, never, client.ErrMaxHold, 65 * s, 6, 1},
+		"hung, below the TTL":  {9 * s, never, never, client.ErrMaxHold, 9 * s, 1, 1},
 		"done just in time":    {65 * s, 64900 * time.Millisecond, never, nil, 64900 * time.Millisecond, 6, 1},
 		"revoked near the end": {65 * s, never, 45 * s, client.ErrRevoked, 50 * s, 5, 1},
 	} {

@@ -44,9 +44,9 @@ type Permit struct {
 	unbilled, overloaded, estimated atomic.Bool
 	done                            atomic.Bool
 	failure                         atomic.Pointer[error] // set by Claim.Fail
-	// hold is the max_hold that the cluster reported, if the permit was renewed on arrival. ending and settlement
+	// holdEnds is the end of max_hold, if the permit was renewed on arrival. ending and settlement
 	// are set when the work ends.
-	hold       holdLimit
+	holdEnds   time.Time
 	ending     ending
 	settlement atomic.Pointer[settlement]
 }
@@ -114,7 +114,7 @@ func (p *Permit) SetObserved(left Amounts) {
 
 // SetUnbilled records that the call reached the provider, which does not bill it, such as a 400 or a 500. Do
 // and Worker send it with the release, which refunds every calendar window and one_shot bucket except those with
-// a meter in SetActualCosts. Ignored below feature level 3.
+// a meter in SetActualCosts.
 func (p *Permit) SetUnbilled() {
 	p.unbilled.Store(true)
 	p.amend()
@@ -125,7 +125,7 @@ func (p *Permit) SetUnbilled() {
 func (p *Permit) SetOverloaded() { p.overloaded.Store(true) }
 
 // SetEstimated records that the real costs are unknown. Do and Worker send it with the release, and the
-// usage ledger then shows the permit's costs as estimated. Ignored below feature level 5.
+// usage ledger then shows the permit's costs as estimated.
 func (p *Permit) SetEstimated() {
 	p.estimated.Store(true)
 	p.amend()
@@ -133,7 +133,6 @@ func (p *Permit) SetEstimated() {
 
 // SetLedgerKeys records keys that were unknown at the grant, such as the account that served a call. Do and
 // Worker send them with the release. They only select the row of the usage ledger, and charge no bucket.
-// Ignored below feature level 6.
 func (p *Permit) SetLedgerKeys(keys Keys) { p.ledgerKeys.Store(new(maps.Clone(keys))) }
 
 // Limits returns what the grant left in each bucket that it charged, if Work.ReportLimits

@@ -18,7 +18,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// keeping renews as feature level 6 does, with a max_hold of 35 s.
+// keeping renews as for until_released, with a max_hold of 35 s.
 func keeping(stop admitv1.StopReason) *fake {
 	f := endless(false)
 	f.onRenew = func(_ context.Context, _ int, r *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {

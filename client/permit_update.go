@@ -12,7 +12,7 @@ type PermitUpdate struct {
 	// Cost and Costs lower the reservation; see [Client.LowerCosts].
 	Cost  int64
 	Costs Amounts
-	// CostIfLost and CostsIfLost replace those of [Work]. Ignored below feature level 6.
+	// CostIfLost and CostsIfLost replace those of [Work].
 	CostIfLost  int64
 	CostsIfLost Amounts
 	// LedgerKeys are as for [Permit.SetLedgerKeys], and also apply if the permit is lost.

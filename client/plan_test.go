@@ -15,11 +15,10 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// fakePlans returns its errors before it stores a plan. If it is old, it acts as the releases without plans do.
+// fakePlans returns its errors before it stores a plan.
 type fakePlans struct {
 	admitv1.UnimplementedPolicyServiceServer
 	errs   []error
-	old    bool
 	plan   string
 	period client.BillingPeriod
 }
@@ -28,10 +27,7 @@ func (f *fakePlans) UpdateTenant(_ context.Context, r *admitv1.UpdateTenantReque
 	switch {
 	case len(f.errs) > 0:
 		err, f.errs = f.errs[0], f.errs[1:]
-	case f.old && slices.Contains(r.GetClear(), "plan"):
-		err = status.Error(codes.InvalidArgument,
-			`clear: expected weight, preferred_active, max_active, lane, lane_max_active or buckets.NAME, got "plan"`)
-	case !f.old:
+	case r.GetTenant().GetPlan() != "" || slices.Contains(r.GetClear(), "plan"):
 		f.plan = r.GetTenant().GetPlan()
 	}
 	return &admitv1.UpdateTenantResponse{}, err
@@ -39,16 +35,13 @@ func (f *fakePlans) UpdateTenant(_ context.Context, r *admitv1.UpdateTenantReque
 
 func TestSetPlan(t *testing.T) {
 	for name, tc := range map[string]struct {
-		node          fakePlans
-		plan, message string
-		code          codes.Code
+		node               fakePlans
+		set, plan, message string
+		code               codes.Code
 	}{
-		"lost response": {node: fakePlans{errs: []error{refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0)}}, plan: "pro"},
-		"old node":      {node: fakePlans{old: true}, code: codes.FailedPrecondition, message: "feature level 5"},
-		"old node, closed pool": {
-			node: fakePlans{errs: []error{refusal(codes.NotFound, "UNKNOWN_TENANT", 0)}}, code: codes.FailedPrecondition, message: "feature level 5",
-		},
-		"sidecar": {node: fakePlans{errs: []error{status.Error(codes.Unimplemented, "")}}, code: codes.Unimplemented, message: "sidecar"},
+		"lost response": {node: fakePlans{errs: []error{refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0)}}, set: "pro", plan: "pro"},
+		"default plan":  {node: fakePlans{plan: "pro"}},
+		"sidecar":       {node: fakePlans{errs: []error{status.Error(codes.Unimplemented, "")}}, code: codes.Unimplemented, message: "sidecar"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -58,7 +51,7 @@ func TestSetPlan(t *testing.T) {
 				defer n.stop()
 				c := dialled(t, "node:1", map[string]*fakeNode{"node:1": n})
 				defer c.Close()
-				st := status.Convert(c.SetPlan(t.Context(), "api", "acme", "pro"))
+				st := status.Convert(c.SetPlan(t.Context(), "api", "acme", tc.set))
 				if st.Code() != tc.code || !strings.Contains(st.Message(), tc.message) || tc.node.plan != tc.plan {
 					t.Errorf("got %v and plan %q, want %v with %q and plan %q", st, tc.node.plan, tc.code, tc.message, tc.plan)
 				}
@@ -88,8 +81,8 @@ func TestSetBillingPeriod(t *testing.T) {
 			t.Errorf("after a lost response: got %v and %v, want %v", err, fake.period, period)
 		}
 		err = c.SetBillingPeriod(t.Context(), "api", "acme", period)
-		if err == nil || !strings.Contains(err.Error(), "feature level 6") {
-			t.Errorf("with an old node: got %v", err)
+		if err == nil || !strings.Contains(err.Error(), "sidecar") {
+			t.Errorf("with a sidecar: got %v", err)
 		}
 	})
 }

@@ -30,8 +30,8 @@ func (p *Permit) dueOnArrival(replayed bool) bool {
 }
 
 // refresh renews new permits that are already due for renewal, and updates them.
-// That happens if the response was delayed, an older server did not report its wait, or a replayed permit has
-// little time left. Only the cluster knows whether such a permit is still live.
+// That happens if the response was delayed, or a replayed permit has little time left.
+// Only the cluster knows whether such a permit is still live.
 func (c *Client) refresh(ctx context.Context, by renewer, replayed bool, permits ...*Permit) error {
 	var due []*Permit
 	var tokens []string
@@ -54,7 +54,7 @@ func (c *Client) refresh(ctx context.Context, by renewer, replayed bool, permits
 			if ttl := r.GetExpiresIn().AsDuration(); replayed || p.AtMaxHold || r.GetAtMaxHold() || ttl < p.TTL {
 				p.TTL = ttl
 			}
-			p.Asked, p.AtMaxHold, p.hold = sent, r.GetAtMaxHold(), holdLimitOf(r, sent)
+			p.Asked, p.AtMaxHold, p.holdEnds = sent, r.GetAtMaxHold(), holdEndOf(r, sent)
 		case errors.Is(cause, ErrCancelled):
 			p.State = admitv1.PermitState_PERMIT_STATE_CANCELLED
 		default:

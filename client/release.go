@@ -77,9 +77,6 @@ func (c *Client) conclude(ctx context.Context, p *Permit, err error) report {
 func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	ctx = context.WithoutCancel(ctx)
 	r := c.conclude(ctx, p, err)
-	if r.Outcome == admitv1.Outcome_OUTCOME_FAILED && p.ending.expiring {
-		return ErrMaxHold // let the permit expire: below feature level 6, only an expiry records the code admit.max_hold
-	}
 	err = c.settle(ctx, p, r.withUsage(p))
 	if unanswered(err) {
 		c.settling.Add(1)
@@ -133,16 +130,12 @@ func (c *Client) settle(ctx context.Context, p *Permit, r report) error {
 	rpc := call{caller: ctx, deadline: time.Now().Add(releaseWithin), client: c.lifetime}
 	defer rpc.end()
 	resp, err := c.release(&rpc, p.Token, r, outcomeOnly)
-	if r.Unbilled && upgradeRequired(err) { // feature level 2 lacks Unbilled, but accepts the actual costs
-		r.Unbilled = false
-		resp, err = c.release(&rpc, p.Token, r, outcomeOnly)
-	}
 	if r.LedgerKeys != nil && status.Code(err) == codes.InvalidArgument { // invalid keys must not keep the slot held or lose the costs
 		slog.Warn("admit rejected a release, which is sent again without its ledger keys", "pool", p.Pool, "error", err)
 		r.LedgerKeys = nil
 		resp, err = c.release(&rpc, p.Token, r, outcomeOnly)
 	}
-	if (r.ActualCosts != nil || r.Observed != nil) && (status.Code(err) == codes.InvalidArgument || upgradeRequired(err)) {
+	if (r.ActualCosts != nil || r.Observed != nil) && status.Code(err) == codes.InvalidArgument {
 		// Rejected amounts must not hold the slot or make a finished job run again.
 		r.ActualCosts, r.Observed = nil, nil
 		_, _ = c.release(&rpc, p.Token, r, outcomeOnly) // the first error is the one to fix

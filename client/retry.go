@@ -111,9 +111,8 @@ func (c *Client) try(ctx context.Context, send func(ctx context.Context) error) 
 	return rpc.endAttempt(send(rpc.attemptContext()))
 }
 
-// Attempt is for admit's own sidecar. It is not a stable API. It makes a call once, without a timeout, and ends
-// it with UNAVAILABLE if its node fails while another one is serving.
-func (c *Client) Attempt(ctx context.Context, send func(ctx context.Context) error) error {
+// tryUntimed implements clientlink.Attempt.
+func (c *Client) tryUntimed(ctx context.Context, send func(ctx context.Context) error) error {
 	rpc := call{caller: ctx}
 	rpc.beginAttempt(c.health, 0)
 	_, err := rpc.endAttempt(send(rpc.attemptContext()))

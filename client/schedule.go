@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -14,9 +12,6 @@ import (
 // Schedule adds or updates up to 1000 jobs and retries transient failures. It generates a request
 // ID if req has none, so a retry does not repeat a finished job. Check the status of each result:
 // a job can be shed or fail while the call succeeds.
-//
-// If the cluster's feature level is too low for the generated ID, Schedule sends the request once
-// without it. An ID that the caller set is never dropped.
 func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (resp *admitv1.ScheduleResponse, err error) {
 	detection := min(keepaliveTime+keepaliveTimeout, c.retryFor)
 	withID := req
@@ -31,20 +26,5 @@ func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (re
 		resp, err = c.dueWork.Schedule(ctx, withID)
 		return err
 	})
-	if withID != req && upgradeRequired(err) {
-		return c.dueWork.Schedule(ctx, req)
-	}
 	return resp, err
-}
-
-func upgradeRequired(err error) bool { return reasonOf(err) == "UPGRADE_REQUIRED" }
-
-// reasonOf returns an error's admit reason, or "".
-func reasonOf(err error) string {
-	for _, d := range status.Convert(err).Details() {
-		if info, ok := d.(*errdetails.ErrorInfo); ok {
-			return info.GetReason()
-		}
-	}
-	return ""
 }

@@ -32,7 +32,6 @@ func (f *fakeScheduler) Schedule(ctx context.Context, r *admitv1.ScheduleRequest
 
 func TestScheduleRetries(t *testing.T) {
 	lost := refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0)
-	level1 := refusal(codes.FailedPrecondition, "UPGRADE_REQUIRED", 0)
 	for name, tc := range map[string]struct {
 		id    string
 		errs  []error
@@ -40,12 +39,10 @@ func TestScheduleRetries(t *testing.T) {
 		sent  []string
 		code  codes.Code
 	}{
-		"generated ID":           {errs: []error{lost}, sent: []string{"generated", "generated"}},
-		"caller's ID":            {id: "mine", errs: []error{lost}, sent: []string{"mine", "mine"}},
-		"slow cluster":           {delay: 8 * time.Second, sent: []string{"generated"}},
-		"level 1":                {errs: []error{level1}, sent: []string{"generated", ""}},
-		"level 1, lost response": {errs: []error{level1, lost}, sent: []string{"generated", ""}, code: codes.Unavailable},
-		"level 1, caller's ID":   {id: "mine", errs: []error{level1}, sent: []string{"mine"}, code: codes.FailedPrecondition},
+		"generated ID":     {errs: []error{lost}, sent: []string{"generated", "generated"}},
+		"caller's ID":      {id: "mine", errs: []error{lost}, sent: []string{"mine", "mine"}},
+		"slow cluster":     {delay: 8 * time.Second, sent: []string{"generated"}},
+		"upgrade required": {errs: []error{refusal(codes.FailedPrecondition, "UPGRADE_REQUIRED", 0)}, sent: []string{"generated"}, code: codes.FailedPrecondition},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

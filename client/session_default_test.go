@@ -139,6 +139,18 @@ func TestNoCallNoticesThatSessionsAreUnsupported(t *testing.T) {
 	}
 }
 
+func TestWithSessionFallsBackToUnaryCalls(t *testing.T) {
+	unimplemented := func(*transportRig, string, grpc.ServerStream) error { return status.Error(codes.Unimplemented, "") }
+	withTransport(t, unimplemented, []client.Option{client.WithSession()}, func(r *transportRig) {
+		for range 3 {
+			r.burst(r.Context(), 5, anyWork)
+		}
+		if streams, calls := r.streams.Load(), len(noted(r.fake, &r.fake.acquires)); streams != 1 || calls != 15 {
+			r.Errorf("%d streams and %d calls, want 1 and 15", streams, calls)
+		}
+	})
+}
+
 func TestCallsSurviveAProxyThatResetsStreams(t *testing.T) {
 	reset := func(_ *transportRig, _ string, stream grpc.ServerStream) error {
 		_ = stream.RecvMsg(&admitv1.SessionRequest{})

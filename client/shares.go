@@ -26,15 +26,6 @@ func WithShares() Option {
 	return func(c *config) { c.shares = true }
 }
 
-// MayGrantLocally reports whether tokens that this client has leased could grant the work.
-//
-// Deprecated: set [Work.ReleaseOptional], which works whether the grant is local or from the cluster.
-func (c *Client) MayGrantLocally(w Work) bool {
-	var req admitv1.AcquireRequest
-	w.fill(&req)
-	return c.shares != nil && share.Eligible(&req)
-}
-
 // returnWithin bounds how long Close tries to return leased tokens.
 const returnWithin = 2 * time.Second
 

@@ -16,9 +16,6 @@ import (
 // a response for the work's Timeout, or for the [WithRetryFor] period if that is shorter and not 0.
 var ErrSilent = outage.ErrSilent
 
-// OutageRecord is for admit's own middleware and sidecar. It is not a stable API.
-func (c *Client) OutageRecord() *outage.Record { return c.outage }
-
 // outageInterceptor returns an interceptor that reports to the outage monitor the result of each unary Acquire,
 // BatchAcquire, Renew, Release, BatchRelease and LeaseShare. These calls need a leader, so a response from the
 // cluster shows that it is up. Sessions report their own calls.

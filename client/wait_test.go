@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -90,8 +89,7 @@ func TestDoStaysInLine(t *testing.T) {
 		if n == 1 {
 			return granted(permit("p", 30*time.Second)), nil
 		}
-		hold(context.Background(), r.GetMaxWait().AsDuration())
-		return shed(&admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_CAP, PollAfter: durationpb.New(time.Second)}), nil
+		return stayQueued(r), nil
 	}}
 	inBubble(t, f, func(t *testing.T, c *client.Client) {
 		w := work

@@ -86,7 +86,7 @@ type Worker struct {
 	Log *slog.Logger
 	// MaxHold is how long a handler may run, 1 s to 366 d. The handler's context then
 	// ends with cause ErrMaxHold, and stopping spends the attempt. The shortest of this, the pool's and
-	// the job's max_hold applies. 0 sets none. Needs feature level 3.
+	// the job's max_hold applies. 0 sets none.
 	MaxHold time.Duration
 	// ResultDecides makes nil mean DONE, even after a request to stop, so unfinished work must return an error. Set it in
 	// new programs. Without it, nil counts as unfinished if the handler has seen its context end and has not called

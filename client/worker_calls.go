@@ -22,7 +22,7 @@ import (
 // left.
 
 // errNoCall is the reason for releasing a job whose provider call could not start, or got a 429. Unlike a
-// handler's NotStarted, it never costs the job an attempt from feature level 6 on.
+// handler's NotStarted, it never costs the job an attempt.
 var errNoCall = errors.New("no call could start")
 
 // errCallFailed is the outcome of a Worker.CallPool permit if the handler fails, unless it was Throttled. The handler

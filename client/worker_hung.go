@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// grace is how long a handler has to return after max_hold or a revocation. From feature level 6, admit also
+	// grace is how long a handler has to return after max_hold or a revocation. admit also
 	// waits this long after max_hold before it gives the slot to another job.
 	grace = 5 * time.Second
 	// hungDrain is how long healthy handlers run uninterrupted once a worker is stopping because too many are hung.

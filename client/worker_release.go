@@ -94,7 +94,7 @@ func (r *run) release(ctx context.Context, p *Permit, outcome error) error {
 			"pool", p.Pool, "bucket", throttled.Bucket, "actual_costs", p.actualCosts.Load().Map(), "observed", p.observed.Load().Map())
 		return nil
 	case errors.Is(err, errBucketIgnored):
-	case throttled.Bucket != "" && status.Code(err) == codes.InvalidArgument: // the name is malformed, the permit is CallPool's, or the cluster is at feature level 1
+	case throttled.Bucket != "" && status.Code(err) == codes.InvalidArgument: // the name is malformed, or the permit is CallPool's
 		if r.Client.finish(ctx, p, Throttled{RetryAfter: throttled.RetryAfter}) != nil {
 			return err
 		}

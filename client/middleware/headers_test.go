@@ -30,8 +30,14 @@ func TestDenialHeaders(t *testing.T) {
 		"reserve":      {[]*admitv1.Limit{bucket(10, 4, 4, time.Second)}, [3]string{"10", "2", "1"}},
 		"debt":         {[]*admitv1.Limit{bucket(10, 15, 0, time.Second)}, [3]string{"10", "0", "1"}},
 	} {
+		var buckets []*admitv1.BucketLimit
+		for _, l := range tc.blocking {
+			if l.Name == "rate" {
+				buckets = append(buckets, &admitv1.BucketLimit{Bucket: l.Name, Capacity: l.Capacity})
+			}
+		}
 		h := http.Header{}
-		limitheaders.Describe(h, bucketsOf(&admitv1.Shed{Blocking: tc.blocking}), tc.blocking)
+		limitheaders.Describe(h, buckets, tc.blocking)
 		if got := [3]string{h.Get("RateLimit-Limit"), h.Get("RateLimit-Remaining"), h.Get("RateLimit-Reset")}; got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}

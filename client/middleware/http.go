@@ -52,7 +52,7 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 				w.Header().Set("Retry-After", limitheaders.WholeSeconds(rejected.retryAfter))
 			}
 			if !l.noHeaders {
-				limitheaders.Describe(w.Header(), bucketsOf(rejected.shed), rejected.shed.GetBlocking())
+				limitheaders.Describe(w.Header(), rejected.shed.GetDenial().GetBuckets(), rejected.shed.GetBlocking())
 			}
 			if rejected.shed != nil && l.refusalHandler != nil {
 				l.refusalHandler(w, r, refusalOf(rejected.shed))

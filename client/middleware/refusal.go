@@ -20,7 +20,7 @@ const (
 	Quota Kind = "quota"
 	// Concurrency is a cap on slots, a lock or a concurrent bucket.
 	Concurrency Kind = "concurrency"
-	// Other is anything else, such as a pause. A node of release 0.2.0 or older reports no kind, which is also Other.
+	// Other is anything else, such as a pause.
 	Other Kind = "other"
 )
 
@@ -48,7 +48,7 @@ func WithRefusalError(fail func(context.Context, Refusal) error) Option {
 
 func refusalOf(shed *admitv1.Shed) Refusal {
 	d := shed.GetDenial()
-	if d == nil && len(shed.GetBlocking()) > 0 {
+	if d == nil && len(shed.GetBlocking()) > 0 { // a shed that is still queued, or that a Limiter remembered for an outage
 		d = &admitv1.Denial{Limit: shed.Blocking[0].GetName(), Scope: shed.Blocking[0].GetScope(), ResetsIn: shed.GetRetryAfter()}
 	}
 	r := Refusal{Limit: d.GetLimit(), Kind: Other, Shared: limitheaders.Shared(d.GetScope()), ResetsIn: d.GetResetsIn().AsDuration()}

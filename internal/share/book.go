@@ -78,12 +78,10 @@ func (b *book) take(key Key, cost int64, noted, reportLimits bool) Attempt {
 	defer b.mu.Unlock()
 	now := b.now()
 	a := b.account(key)
-	switch {
-	case a == nil:
+	if a == nil {
 		return Attempt{}
-	case reportLimits && a.grant != nil && len(a.buckets) == 0: // an older server reports no bucket levels
-		return Attempt{onLoss: a.onLoss}
-	case !noted:
+	}
+	if !noted {
 		a.note(cost, now)
 	}
 	b.releaseExpired(a, now)

@@ -9,6 +9,7 @@ import (
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/clientlink"
 	"github.com/admitd/admit/internal/envoy/ratelimit"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
@@ -83,7 +84,7 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 		}
 	}
 	var resp *ratelimitv3.RateLimitResponse
-	err := s.up.Attempt(ctx, func(ctx context.Context) (err error) {
+	err := clientlink.Attempt(ctx, s.up, func(ctx context.Context) (err error) {
 		resp, err = s.cluster.ShouldRateLimit(ctx, in)
 		return err
 	})

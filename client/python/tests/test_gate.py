@@ -14,10 +14,8 @@ from concurrency import eventually, in_event_loop
 import admit
 from admit import _refusals, asgi, wsgi
 from admit._async_transport import AsyncTransport
-from admit._limits import denial_headers
 from admit._transport import BlockingTransport
 from admit.v1.admission_service_pb2 import AcquireRequest, BatchAcquireRequest
-from admit.v1.decision_pb2 import Shed
 
 pytestmark = pytest.mark.slow("runs each case for several frameworks")
 
@@ -235,10 +233,3 @@ async def test_an_outage_keeps_the_reason_and_the_counts(admit_node, caplog, blo
     assert seen[0].resets_in > seen[1].resets_in > 3600
     logged = [sum(map(int, re.findall(rf"{word} (\d+)", caplog.text))) for word in ("served", "rejected", "None for")]
     assert logged == [stats.failed_open, stats.failed_closed, stats.no_tenant] == [3, 1, 1]
-
-
-def test_a_denial_of_an_older_node():
-    blocking = [{"name": "site", "scope": "SCOPE_POOL", "capacity": 5}, {"name": "max_active", "scope": "SCOPE_TENANT"}]
-    shed = Shed(blocking=blocking, retry_after={"seconds": 2})
-    assert admit.Refusal._decode(shed) == admit.Refusal("site", "other", True, 2)
-    assert dict(denial_headers(shed))["ratelimit-policy"] == '"site";q=5'

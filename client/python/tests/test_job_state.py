@@ -3,13 +3,11 @@ import os
 import socket
 import sys
 import threading
-from types import SimpleNamespace
 
 import pytest
 from programs import TESTS
 
 import admit
-from admit._rpc import Rpc
 
 
 @pytest.fixture
@@ -70,16 +68,6 @@ def test_redrive_takes_only_its_key(client):
             client.redrive("jobs", tenant, key)
     assert [client.redrive("jobs", "acme", "order-1") for _ in range(2)] == [True, False]
     assert [client.job("jobs", "acme", key).state for key in ("order-1", "order-10")] == ["QUEUED", "DEAD"]
-
-
-def test_redrive_refuses_a_release_that_matches_prefixes(monkeypatch):
-    async def old_release(_, request):
-        assert type(request).__name__ == "ListDeadRequest"
-        return SimpleNamespace(entries=[SimpleNamespace(key="order-10")]), 0
-
-    monkeypatch.setattr(Rpc, "call", old_release)
-    with admit.Client() as client, pytest.raises(admit.RpcError, match="redrive needs feature level 3"):
-        client.redrive("jobs", "acme", "order-1")
 
 
 def test_async_wait(node):

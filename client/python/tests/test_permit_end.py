@@ -14,7 +14,7 @@ from programs import entries, save_examples
 import admit
 from admit._late_costs import LateCosts
 from admit._limited_log import flush_logs
-from admit._outcome import left_to_expire, outcome_fields
+from admit._outcome import outcome_fields
 from admit.testing import make_claim
 from admit.v1 import permit_pb2 as pb
 from admit.v1.admission_service_pb2 import BatchReleaseResponse, ReleaseResponse, RenewResult
@@ -40,19 +40,16 @@ def test_a_request_to_stop_on_one_claim_keeps_the_whole_batch(client: admit.Clie
     assert set(entries("due", "batches")) == {"a", "c"}
 
 
-@pytest.mark.parametrize("older_cluster", [False, True])
-def test_max_hold_counts_after_an_earlier_request_to_stop(older_cluster: bool) -> None:
+def test_max_hold_counts_after_an_earlier_request_to_stop() -> None:
     claim = make_claim("job")
     claim._ask_to_stop("DRAINED")
-    renewal = RenewResult(at_max_hold=True) if older_cluster else RenewResult(hold_left={"seconds": 1})
-    renewal.result = pb.LEASE_RESULT_RENEWED
+    renewal = RenewResult(result=pb.LEASE_RESULT_RENEWED, hold_left={"seconds": 1})
     claim._renewed(renewal, time.monotonic() - 2)
     with pytest.raises(admit.LeaseLost, match="DRAINED"):
         claim.check()
     claim._outcome = outcome_fields(claim, None, None)
     assert claim._outcome["stop_reason"] == pb.STOP_REASON_MAX_HOLD
     assert claim._grace_from <= time.monotonic()
-    assert left_to_expire(claim) == older_cluster
 
 
 def test_only_the_late_costs_that_fail_are_reported(client: admit.Client, caplog: pytest.LogCaptureFixture) -> None:

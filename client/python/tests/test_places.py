@@ -57,10 +57,8 @@ def test_calls_of_a_wait() -> None:
         return request.max_wait.seconds, request.total_wait.seconds
 
     busy = Shed(poll_after={"seconds": 1})
-    assert call(0) == (10, 100) and wait.continues(Shed(queued=True), took=10)
-    assert call(10) == (10, 90) and not wait.continues(busy, took=0.1)
-    assert call(11) == (10, 89) and wait.continues(busy, took=10)  # a server without total_wait
-    assert call(21) == (45, 79)
-    assert call(54) == (46, 0) and not wait.continues(busy, took=46)
+    assert call(0) == (10, 100) and wait.continues(Shed(queued=True))
+    assert call(10) == (10, 90) and not wait.continues(busy)
+    assert call(89) == (11, 0) and not wait.continues(busy)
     wait = Wait(math.inf)
     assert call(0) == (10, 366 * 86400)

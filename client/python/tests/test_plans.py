@@ -9,7 +9,6 @@ import pytest
 from programs import TESTS, run, until
 
 import admit
-from admit._rpc import Rpc
 
 
 @pytest.fixture
@@ -140,24 +139,6 @@ def test_roles(start_node, tmp_path, monkeypatch):
             app.set_quota("api", "acme", plan="pro")
         admin.set_quota("api", "acme", plan="pro")
         assert app.quota("api", "acme").plan == "pro"
-
-
-@pytest.mark.parametrize("pool", ["api", "closed"])
-def test_a_release_without_plans_never_succeeds(pool, monkeypatch):
-    async def old_release(_, request):
-        if request.pool == "closed":
-            raise admit.RpcError("NOT_FOUND", "UNKNOWN_TENANT", "unknown tenant")
-        if "plan" in request.clear:
-            error = admit.RpcError("INVALID_ARGUMENT", "INVALID_FIELD", 'clear: expected buckets.NAME, got "plan"')
-            error._fields = ("clear",)
-            raise error
-
-    monkeypatch.setattr(Rpc, "call", old_release)
-    with (
-        admit.Client() as client,
-        pytest.raises(admit.RpcError, match="UPGRADE_REQUIRED: a plan needs feature level 5"),
-    ):
-        client.set_quota(pool, "acme", plan="pro", max_active=3)
 
 
 def test_the_messages_are_not_imported_with_the_package():

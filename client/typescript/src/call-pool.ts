@@ -63,7 +63,7 @@ export class CallPool {
   }
 
   /**
-   * Releases jobs whose handler never started, and refunds their call. From feature level 6 this never costs an attempt, whereas a
+   * Releases jobs whose handler never started, and refunds their call. This never costs an attempt, whereas a
    * handler's NotStarted is free only three times.
    */
   async giveBack(jobs: Lease[], call?: Lease): Promise<void> {

@@ -8,7 +8,7 @@ const channelOptions = {
   'grpc.keepalive_timeout_ms': 3000,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 1000,
-  'grpc.max_receive_message_length': 64 << 20, // older servers do not trim large responses
+  'grpc.max_receive_message_length': 64 << 20, // rejecting a large response would lose its permits
   'grpc.enable_retries': 0,
   'grpc.enable_channelz': 0,
   // A sidecar releases a connection's permits when it closes, so it is neither shared nor closed when idle.

@@ -28,12 +28,6 @@ export class RpcError extends AdmitError {
   }
 }
 
-/** Returns an UPGRADE_REQUIRED error on behalf of a node that is too old to report it. */
-export function upgradeRequired(feature: string, level: number): RpcError {
-  const message = `${feature} needs feature level ${level}; restart every node with the new admitd, then run "admitctl cluster upgrade"`;
-  return Object.assign(new RpcError('FAILED_PRECONDITION', message), { reason: 'UPGRADE_REQUIRED' });
-}
-
 /** Events were dropped before they were read. To accept the loss, continue with `fromStart`. */
 export class EventsExpired extends RpcError {
   /** The offset that was needed. */

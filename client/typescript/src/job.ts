@@ -1,6 +1,6 @@
 import { check, checkOptions, is, required } from './check';
 import type { Cluster } from './cluster';
-import { RpcError, upgradeRequired } from './errors';
+import { RpcError } from './errors';
 import type { DeadFilter, Entry, FinishedJob } from './generated';
 import { sleep } from './time';
 
@@ -48,13 +48,8 @@ export async function getJob(cluster: Cluster, pool: string, id: JobId, signal?:
   } catch (error) {
     if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
   }
-  try {
-    const [{ jobs }] = await cluster.call('ListFinished', { pool, ...id }, { signal });
-    if (jobs.length > 0) return fromRecord(jobs[0]);
-  } catch (error) {
-    if (!(error instanceof RpcError && error.code === 'UNIMPLEMENTED')) throw error; // an older admitd that keeps no records
-  }
-  return { ...unknown };
+  const [{ jobs }] = await cluster.call('ListFinished', { pool, ...id }, { signal });
+  return jobs.length > 0 ? fromRecord(jobs[0]) : { ...unknown };
 }
 
 export async function waitForJob(cluster: Cluster, pool: string, id: JobId, options: { signal?: AbortSignal }): Promise<Job> {
@@ -69,9 +64,6 @@ export async function waitForJob(cluster: Cluster, pool: string, id: JobId, opti
 export async function redrive(cluster: Cluster, pool: string, id: JobId): Promise<boolean> {
   checkJob(pool, id);
   const filter = { tenant: id.tenant, keyPrefix: id.key, exactKey: true } as DeadFilter;
-  const [{ entries }] = await cluster.call('ListDead', { pool, filter });
-  // A node that ignores exactKey would redrive the others too.
-  if (entries.some(({ key }) => key !== id.key)) throw upgradeRequired('redrive', 3);
   let [redriven, pageToken] = [0, ''];
   do {
     const [page] = await cluster.call('Redrive', { pool, filter, pageToken });

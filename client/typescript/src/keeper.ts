@@ -114,30 +114,15 @@ export class Keeper {
   /** Reports a failure instead of throwing it, which would hide the result of the work. */
   async release(lease: Lease, outcome: Outcome): Promise<LeaseResult | undefined> {
     const request = this.conclude(lease, outcome);
-    // Below feature level 6, only an expiry records the failure code admit.max_hold, and a release could arrive first. So let the
-    // permit expire.
-    if (lease.expiresAtHold && outcome.outcome === 'FAILED' && (lease.pastHold || outcome.stopReason === 'MAX_HOLD')) return 'LEASE_LOST';
-    const names = Object.keys({ ...request.actualCosts, ...request.observed });
     try {
       const response = await this.send(lease, request, 'first');
       this.lateCosts.check(lease, request, response);
       if (response.result === 'LEASE_LOST') lease.lose(new LeaseLost(false, response.lossReason));
       return response.result;
     } catch (error) {
-      if (request.unbilled && error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED') {
-        this.report('releasing a permit without unbilled', error);
-        lease.usage.unbilled = undefined;
-        return this.release(lease, outcome);
-      }
-      if (names.length > 0 && error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED') {
-        this.report('releasing a permit without actual costs or observed', error);
-        lease.usage.actualCosts = lease.usage.observed = undefined;
-        return this.release(lease, outcome);
-      }
-      if (outcome.outcome === 'THROTTLED' && error instanceof RpcError && error.code === 'INVALID_ARGUMENT') {
-        if (outcome.bucket) this.onError(wrongName(lease, request));
-        else this.report('no bucket could be paused; releasing as FAILED', error); // feature level 1
-        return this.release(lease, outcome.bucket ? { ...outcome, bucket: undefined } : { outcome: 'FAILED' });
+      if (outcome.outcome === 'THROTTLED' && outcome.bucket && error instanceof RpcError && error.code === 'INVALID_ARGUMENT') {
+        this.onError(wrongName(lease, request));
+        return this.release(lease, { ...outcome, bucket: undefined });
       }
       const retried = error instanceof RpcError && error.transient && this.releaseLater(lease, request);
       if (!this.cluster.closed) this.report(`releasing a permit failed; it will ${retried ? 'be retried' : 'expire'}`, error);

@@ -64,7 +64,7 @@ export class LateCosts {
     if (lease.spent && request.outcome === 'NOT_STARTED' && !request.amend) {
       this.logLoss(`a request in pool "${pool}" was not refunded: ${FORGOTTEN}; ${ADVICE}`);
     } else if (request.actualCost !== undefined || request.actualCosts || request.unbilled) {
-      this.logLoss(`an actual cost in pool "${pool}" was not charged: ${FORGOTTEN}, or is below feature level 6; set the cost before the permit ends, ${ADVICE}`);
+      this.logLoss(`an actual cost in pool "${pool}" was not charged: ${FORGOTTEN}; set the cost before the permit ends, ${ADVICE}`);
     }
   }
 

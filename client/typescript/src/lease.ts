@@ -55,8 +55,8 @@ export type Outcome = Partial<api.ReleaseRequest>;
 type State = 'running' | 'stopping' | 'lost';
 
 /**
- * How long work has to return after max_hold or a revocation before it counts as hung. From feature level 6, admit also frees its
- * slot this long after max_hold.
+ * How long work has to return after max_hold or a revocation before it counts as hung. admit also frees its slot
+ * this long after max_hold.
  */
 export const GRACE_MS = 5000;
 /** The longest that the cluster remembers a permit that has ended. */
@@ -134,8 +134,6 @@ export class Lease {
   /** Whether the lease's handler is still running although its worker has stopped. */
   abandoned = false;
   pastHold = false;
-  /** Whether the permit ends at its max_hold, as it does below feature level 6. */
-  expiresAtHold = false;
   private waived = false;
   private start = 0;
   /** The work is asked to stop at confirmBy unless a renewal succeeds first, and at holdEnds, when its max_hold is reached. */
@@ -222,15 +220,14 @@ export class Lease {
     const cause = stopCause(renewal);
     if (renewal.result !== 'RENEWED') return this.lose(cause!);
     this.extend(sent, renewal);
-    this.expiresAtHold = renewal.atMaxHold;
     if (renewal.holdLeftMs !== undefined) this.holdEnds = sent + renewal.holdLeftMs;
     if (cause) this.stop(cause);
   }
 
   private extend(start: number, { expiresInMs = 0, atMaxHold = false }: Extension): void {
     this.start = start;
-    // When the expiry is capped by max_hold, let the work run until then, and keep the renewal interval.
-    this.ttlMs = atMaxHold ? Math.max(this.ttlMs, expiresInMs) : expiresInMs;
+    // When a grant's expiry is capped by max_hold, let the work run until then.
+    this.ttlMs = expiresInMs;
     this.confirmBy = atMaxHold ? Infinity : start + expiresInMs * 0.85;
     if (atMaxHold) this.holdEnds = start + expiresInMs;
   }

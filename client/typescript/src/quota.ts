@@ -1,6 +1,6 @@
 import { check, checkOptions, is, required, type Rule } from './check';
 import type { Cluster } from './cluster';
-import { RpcError, upgradeRequired } from './errors';
+import { RpcError } from './errors';
 import type { BucketHealth, BucketOverride, Tenant } from './generated';
 import { type TenantId, tenantId } from './tenant';
 
@@ -59,7 +59,7 @@ export interface BillingPeriod {
   start: Date;
   /** The total of the period's top-ups. For an amount of money, use `money()`. */
   topUp?: number;
-  /** The part of `topUp` that you have refunded, as a total. Needs feature level 8. */
+  /** The part of `topUp` that you have refunded, as a total. */
   refunded?: number;
 }
 
@@ -94,21 +94,15 @@ export async function setQuota(cluster: Cluster, pool: string, tenant: TenantId,
   const { plan, maxActive, buckets = {} } = options;
   for (const [name, settings] of Object.entries(buckets)) checkBucket(name, settings);
   const clear: string[] = options.clear?.map((name) => (name === 'maxActive' ? 'max_active' : name)) ?? [];
-  if (plan) clear.unshift('plan'); // an older node would silently ignore the plan; this makes it reject the whole call
   const settings = { id: String(tenant), plan, maxActive, buckets } as Tenant;
-  await cluster.call('UpdateTenant', { pool, tenant: settings, clear }).catch((error) => {
-    throw error instanceof RpcError ? explain(error, plan) : error;
-  });
+  await cluster.call('UpdateTenant', { pool, tenant: settings, clear }).catch(explainSidecar('set a quota'));
 }
 
 export async function setBillingPeriod(cluster: Cluster, pool: string, tenant: TenantId, period: BillingPeriod): Promise<void> {
   check('pool', pool, is.string);
   check('tenant', tenant, tenantId);
   checkOptions(period, { bucket: required(is.string), start: required(is.date), topUp: is.cost, refunded: is.cost });
-  await cluster.call('SetBillingPeriod', { pool, tenant: String(tenant), ...period }).catch((error) => {
-    if (!(error instanceof RpcError) || error.code !== 'UNIMPLEMENTED') throw error;
-    throw new RpcError(error.code, 'a sidecar, or a node without feature level 6, cannot set a billing period; connect to upgraded nodes');
-  });
+  await cluster.call('SetBillingPeriod', { pool, tenant: String(tenant), ...period }).catch(explainSidecar('set a billing period'));
 }
 
 function checkBucket(name: string, settings: BucketSettings): void {
@@ -119,11 +113,10 @@ function checkBucket(name: string, settings: BucketSettings): void {
   }
 }
 
-function explain(error: RpcError, plan?: string): RpcError {
-  if (error.code === 'UNIMPLEMENTED') {
-    return new RpcError(error.code, "a sidecar, or a node of the first release, cannot set a quota; connect to the cluster's nodes");
-  }
-  // A node that supports plans would have added the unknown tenant, so UNKNOWN_TENANT means an older node.
-  const refused = plan && error.reason === 'UNKNOWN_TENANT';
-  return refused || (error.invalidFields?.includes('clear') && error.message.includes('got "plan"')) ? upgradeRequired('a plan', 5) : error;
+/** Returns an error handler that explains UNIMPLEMENTED, which comes from a sidecar. */
+function explainSidecar(action: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof RpcError && error.code === 'UNIMPLEMENTED')) throw error;
+    throw new RpcError(error.code, `a sidecar cannot ${action}; connect to the cluster's nodes`);
+  };
 }

@@ -1,6 +1,5 @@
 import { checkOptions, is, required, type Rules } from './check';
 import type { Cluster } from './cluster';
-import { RpcError } from './errors';
 import type { ScheduleResult, Shedding } from './generated';
 import { MAX_BATCH } from './claim-releases';
 
@@ -68,13 +67,8 @@ export function checkEntry(entry: Entry): void {
 }
 
 async function send(cluster: Cluster, pool: string, entries: Entry[]) {
-  const request = { pool, entries };
   const attemptMs = entries.length > LARGE_BATCH ? LARGE_BATCH_MS : undefined;
-  const [response] = await cluster.call('Schedule', { ...request, requestId: cluster.retryId(attemptMs) }, { attemptMs }).catch((error) => {
-    if (!(error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED')) throw error;
-    // Feature level 1 has no request IDs, and without one a retry could repeat a finished job.
-    return cluster.call('Schedule', request, { attemptMs, retryForMs: 0 });
-  });
+  const [response] = await cluster.call('Schedule', { pool, entries, requestId: cluster.retryId(attemptMs) }, { attemptMs });
   return response;
 }
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { after, test } from 'node:test';
 import { Client, Dead } from '@admitd/client';
-import { redrive } from '../dist/job.js';
 import { startNode } from './servers.mjs';
 
 const node = await startNode([{ name: 'jobs', finished_jobs: {}, stop_at_dead_letter: true }, { name: 'unrecorded' }]);
@@ -55,11 +54,6 @@ test('redrive takes only its key', async () => {
   for (const empty of [{ tenant: '' }, { key: '' }]) await assert.rejects(client.redrive('jobs', { ...id, ...empty }), /not empty/);
   assert.deepEqual([await client.redrive('jobs', id), await client.redrive('jobs', id)], [true, false]);
   assert.deepEqual([(await client.job('jobs', id)).state, (await client.job('jobs', longer)).state], ['QUEUED', 'DEAD']);
-});
-
-test('redrive refuses a release that matches prefixes', async () => {
-  const oldRelease = { call: async () => [{ entries: [{ key: 'order-10' }] }] };
-  await assert.rejects(redrive(oldRelease, 'jobs', { tenant: 'shop', key: 'order-1' }), { reason: 'UPGRADE_REQUIRED' });
 });
 
 test('a tenant can be an integer', async () => {

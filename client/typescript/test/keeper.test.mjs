@@ -49,5 +49,5 @@ test('the search for the permit of a cancelled request outlasts an outage', asyn
   const { clock, released, keeper } = inOutage(t);
   await new Orphans(keeper.cluster, keeper.retries, new AbortController().signal).search({});
   await clock.runUntil(70_000);
-  assert.deepEqual(released, [['NOT_STARTED', 0]]);
+  assert.deepEqual(released, [['NOT_STARTED', undefined]]);
 });

@@ -42,13 +42,13 @@ test('a refused request is not overtaken', async () => {
   assert.equal(placed(later), 2);
 });
 
-test('calls last 10 s, or 45 s on a server without total_wait', () => {
+test('calls last 10 s, and continue while the request is queued', () => {
   const wait = new LongWait(Infinity);
   assert.deepEqual(wait.nextCall(), { maxWaitMs: 10_000, totalWaitMs: 366 * 86_400_000 });
   const after = (shed, tookMs) => [wait.classify({ pollAfterMs: 100, ...shed }, tookMs), wait.nextCall().maxWaitMs];
   assert.deepEqual(after({}, 5), ['refused', 10_000]);
-  assert.deepEqual(after({}, 10_000), ['continues', 45_000]);
-  assert.deepEqual(after({ queued: true }, 45_000), ['continues', 10_000]);
+  assert.deepEqual(after({}, 10_000), ['refused', 10_000]);
+  assert.deepEqual(after({ queued: true }, 10_000), ['continues', 10_000]);
   const short = new LongWait(now() + 12_000);
   assert.deepEqual([short.nextCall().totalWaitMs, short.classify({}, 12_000)], [undefined, 'ended']);
 });

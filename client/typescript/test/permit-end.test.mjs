@@ -45,12 +45,6 @@ test('max_hold starts the grace period after an earlier request to stop', async 
   assert.deepEqual([lease.signal.reason.reason, releases[0].stopReason], ['CANCELLED', 'MAX_HOLD']);
 });
 
-test('an older cluster ends the permit at max_hold by itself', async () => {
-  const { keeper, lease, releases } = setUp({ expiresInMs: 20, atMaxHold: true });
-  await assert.rejects(keeper.hold([lease], () => Promise.all([once(lease.signal, 'abort'), keeper.renew([lease])])), { reason: 'MAX_HOLD' });
-  assert.deepEqual(releases, []);
-});
-
 test('a late cost that is not charged is reported', async () => {
   const { keeper, lease, releases, errors } = setUp();
   await keeper.hold([lease], () => {});

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Client, money, RpcError } from '@admitd/client';
-import { setQuota } from '../dist/quota.js';
+import { Client, money } from '@admitd/client';
 import { startBalancer, startNode, startSidecar } from './servers.mjs';
 
 const node = await startNode([{
@@ -111,16 +110,4 @@ test('a sidecar only reads', async (t) => {
   const client = connect(t, await startSidecar(node.address));
   assert.equal((await client.quota('api', 'new')).plan, 'free');
   await assert.rejects(client.setQuota('api', 'new', { plan: 'pro' }), /a sidecar.*connect to the cluster's nodes/);
-});
-
-test('a release without plans never succeeds', async () => {
-  const oldRelease = {
-    async call(_, { pool, clear }) {
-      if (pool === 'closed') throw Object.assign(new RpcError('NOT_FOUND', 'unknown tenant'), { reason: 'UNKNOWN_TENANT' });
-      if (clear.includes('plan')) throw Object.assign(new RpcError('INVALID_ARGUMENT', 'expected buckets.NAME, got "plan"'), { invalidFields: ['clear'] });
-    },
-  };
-  for (const pool of ['api', 'closed']) {
-    await assert.rejects(setQuota(oldRelease, pool, 'acme', { plan: 'pro', maxActive: 3 }), { reason: 'UPGRADE_REQUIRED', message: /level 5/ });
-  }
 });

@@ -79,6 +79,7 @@ var layers = []layer{
 	{pkg: "./internal/rpc/longwait", why: "clients and sidecars share it, so it depends only on the API", may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/rpc/errinfo", why: "it reads the API's errors, and no more", may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/outage", why: "clients and sidecars share it, so it depends only on the API", may: []string{"./internal/rpc/errinfo", "./proto/admit/v1"}},
+	{pkg: "./internal/clientlink", why: "the client imports it", may: []string{"./internal/outage"}},
 	{pkg: "./internal/share", why: "clients, sidecars and nodes share it, so it depends only on the API",
 		may: []string{"./internal/agenda", "./internal/outage", "./internal/rpc/errinfo", "./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/envoy/ratelimit", why: "nodes and sidecars share it, so it needs no store",
@@ -126,7 +127,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "the server calls the store, never the other way round", deep: true},
 		}},
 	{pkg: "./client/...", why: clientWhy,
-		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/killswitch", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/limitheaders", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit", "./internal/textfile"},
+		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/clientlink", "./internal/killswitch", "./internal/outage", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/limitheaders", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit", "./internal/textfile"},
 		never: []ban{
 			{pkg: "github.com/hashicorp/...", why: clientWhy, deep: true},
 			{pkg: "./raftstore/...", why: clientWhy, deep: true},
@@ -158,7 +159,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it grants only what it was lent",
-		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/auth/clientfiles", "./internal/reload", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim", "./internal/saturation"},
+		may: []string{"./client", "./internal/agenda", "./internal/clientlink", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/failurecode", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/auth/clientfiles", "./internal/reload", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim", "./internal/saturation"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run against a real node
 		},

@@ -17,9 +17,6 @@ import (
 const (
 	// Call is how long one call waits. Envoy's default route timeout of 15 s is the shortest in common use.
 	Call = 10 * time.Second
-	// oldServerCall replaces Call for a server without total_wait. It is longer, because there each new call loses
-	// the request's place in the queue.
-	oldServerCall = 45 * time.Second
 	// shortestCall keeps a wait from ending between two calls. A shorter remainder is added to the call before.
 	shortestCall = 2 * time.Second
 	// Longest is the largest total_wait that the API accepts.
@@ -41,21 +38,16 @@ type Wait struct {
 	// Until is when the whole wait ends.
 	Until time.Time
 
-	oldServer bool
 	// queuedAt is when the request was last known not to be granted.
 	queuedAt time.Time
 }
 
 // NextCall returns how long the next call may wait.
 func (w *Wait) NextCall() time.Duration {
-	call := Call
-	if w.oldServer {
-		call = oldServerCall
-	}
-	if left := time.Until(w.Until); left <= call+shortestCall {
+	if left := time.Until(w.Until); left <= Call+shortestCall {
 		return max(left, 0)
 	}
-	return call
+	return Call
 }
 
 // Request returns a copy of req for a call that waits up to maxWait. req must have a request ID.
@@ -75,16 +67,10 @@ func (w *Wait) Request(req *admitv1.AcquireRequest, maxWait time.Duration) *admi
 // Continues reports whether the wait should go on with another call, because the shed only means that this call's
 // max_wait ran out. sent is when the call was sent.
 func (w *Wait) Continues(call *admitv1.AcquireRequest, sent time.Time, shed *admitv1.Shed) bool {
-	if shed == nil || call.GetTotalWait() == nil {
+	if !shed.GetQueued() || call.GetTotalWait() == nil {
 		return false
 	}
-	if !shed.GetQueued() {
-		final := shed.GetRetryAfter() == nil && shed.GetPollAfter() == nil
-		if maxWait := call.GetMaxWait().AsDuration(); final || maxWait == 0 || time.Since(sent) < maxWait*9/10 {
-			return false
-		}
-	}
-	w.oldServer, w.queuedAt = !shed.GetQueued(), sent
+	w.queuedAt = sent
 	return true
 }
 

@@ -92,7 +92,7 @@ class Acquisition:
                 if response.decision.HasField("permit"):
                     return response, sent
                 response, took = self._denied(response), time.monotonic() - sent
-                if not wait.continues(response.decision.shed, took):
+                if not wait.continues(response.decision.shed):
                     await self._back_off(response, ticket, wait, took)
         finally:
             places.leave(ticket)

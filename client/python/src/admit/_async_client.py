@@ -67,10 +67,7 @@ class AsyncClient(BaseClient):
     async def lower_costs(
         self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None
     ) -> None:
-        """Lower the costs that a live permit has reserved. The difference is refunded to the buckets at once.
-
-        The costs are ignored below feature level 5.
-        """
+        """Lower the costs that a live permit has reserved. The difference is refunded to the buckets at once."""
         await self._connection.aio.lower(permit, cost, costs)
 
     async def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
@@ -117,7 +114,7 @@ class AsyncClient(BaseClient):
     ) -> None:
         """Refill a one_shot bucket if `start` is a new period. `top_up` is the total bought in that period.
 
-        `refunded` is the part of that total that you have refunded, and needs feature level 8.
+        `refunded` is the part of that total that you have refunded.
         A repeated or outdated call changes nothing. Needs the billing or admin role.
         """
         await _quota.set_billing_period(self._connection.aio.rpc, pool, tenant, bucket, start, top_up, refunded)

@@ -51,10 +51,7 @@ class Client(BaseClient):
         return run_blocking(self._connection.blocking.acquire(fields, rate_only=True))
 
     def lower_costs(self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None) -> None:
-        """Lower the costs that a live permit has reserved. The difference is refunded to the buckets at once.
-
-        The costs are ignored below feature level 5.
-        """
+        """Lower the costs that a live permit has reserved. The difference is refunded to the buckets at once."""
         run_blocking(self._connection.blocking.lower(permit, cost, costs))
 
     def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
@@ -103,7 +100,7 @@ class Client(BaseClient):
     ) -> None:
         """Refill a one_shot bucket if `start` is a new period. `top_up` is the total bought in that period.
 
-        `refunded` is the part of that total that you have refunded, and needs feature level 8.
+        `refunded` is the part of that total that you have refunded.
         A repeated or outdated call changes nothing. Needs the billing or admin role.
         """
         rpc = self._connection.blocking.rpc

@@ -32,12 +32,6 @@ class RpcError(AdmitError):
         return f"{self.reason or self.code}: {self.message}"
 
 
-def upgrade_required(feature: str, level: int) -> RpcError:
-    """Return an UPGRADE_REQUIRED error on behalf of a node that is too old to report it."""
-    fix = 'restart every node with the new admitd, then run "admitctl cluster upgrade"'
-    return RpcError("FAILED_PRECONDITION", "UPGRADE_REQUIRED", f"{feature} needs feature level {level}; {fix}")
-
-
 class EventsExpired(RpcError):
     """The event at `offset` was dropped before it was read. `first_offset` is the oldest retained."""
 

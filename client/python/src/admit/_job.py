@@ -6,12 +6,11 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal
 
-from ._errors import RpcError, upgrade_required
 from ._options import Duration, check_type, seconds
 from ._rpc import Rpc
 from ._schedule import get_entry
 from .v1 import entry_pb2
-from .v1.due_work_service_pb2 import DeadFilter, ListDeadRequest, RedriveRequest
+from .v1.due_work_service_pb2 import DeadFilter, RedriveRequest
 from .v1.finished_pb2 import FinishedJob, ListFinishedRequest
 
 State = Literal["QUEUED", "RUNNING", "DONE", "DEAD", "CANCELLED", "UNKNOWN"]
@@ -47,12 +46,7 @@ async def get(rpc: Rpc, pool: str, tenant: str, key: str) -> Job:
     # Look for a stored job first. If the key was scheduled again, its finished record describes the earlier run.
     if entry := await get_entry(rpc, pool, tenant, key):
         return _from_entry(entry)
-    try:
-        page, _ = await rpc.call(ListFinishedRequest(pool=pool, tenant=tenant, key=key))
-    except RpcError as error:
-        if error.code != "UNIMPLEMENTED":  # UNIMPLEMENTED comes from an older admitd that keeps no records
-            raise
-        return Job("UNKNOWN")
+    page, _ = await rpc.call(ListFinishedRequest(pool=pool, tenant=tenant, key=key))
     return _from_record(page.jobs[0]) if page.jobs else Job("UNKNOWN")
 
 
@@ -71,9 +65,6 @@ async def wait(rpc: Rpc, pool: str, tenant: str, key: str, timeout: Duration | N
 async def redrive(rpc: Rpc, pool: str, tenant: str, key: str) -> bool:
     _check_names(pool=pool, tenant=tenant, key=key)
     only = DeadFilter(tenant=tenant, key_prefix=key, exact_key=True)
-    dead, _ = await rpc.call(ListDeadRequest(pool=pool, filter=only))
-    if any(entry.key != key for entry in dead.entries):  # the node ignores exact_key, and would redrive these too
-        raise upgrade_required("redrive", 3)
     request, redriven = RedriveRequest(pool=pool, filter=only), False
     while True:
         page, _ = await rpc.call(request)

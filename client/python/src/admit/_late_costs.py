@@ -28,7 +28,7 @@ _lost_refunds = LimitedLog(
 )
 _lost_costs = LimitedLog(
     logging.WARNING,
-    "a permit's actual cost was not charged: the cluster has forgotten the permit, or is below feature level 6; "
+    "a permit's actual cost was not charged: the cluster has forgotten the permit; "
     f"set the cost before the permit ends, {_ADVICE}; lost %d",
 )
 

@@ -59,7 +59,6 @@ class Lease:
     _live = False
     _ttl, _renew_at = 0.0, math.inf
     _confirm_by = _hold_ends = math.inf  # the work is asked to stop when either time passes
-    _expires_at_hold = False  # true if a renewal reported that it expires at max_hold, as below feature level 6
     _stop_reason = _loss_reason = ""  # the first reason of each kind; LeaseLost lists the values
     _past_hold = False
     _grace_from = math.inf  # when max_hold or a revocation started the grace period; work that outlasts it is hung
@@ -83,8 +82,8 @@ class Lease:
 
     def _extend(self, start: float, lease: pb.Permit | RenewResult) -> None:
         left = lease.expires_in.ToNanoseconds() / 1e9
-        if lease.at_max_hold:  # let the work run until max_hold, and keep the renewal interval
-            self._ttl, self._confirm_by, self._hold_ends = max(self._ttl, left), math.inf, start + left
+        if lease.at_max_hold:  # only a grant has this; let the work run until max_hold
+            self._ttl, self._confirm_by, self._hold_ends = left, math.inf, start + left
         else:  # stop at 85% of the TTL, which leaves time to finish before the slot is granted again
             self._ttl, self._confirm_by = left, start + left * 0.85
         self._renew_at = start + self._ttl / 3
@@ -94,7 +93,6 @@ class Lease:
             self._ended(result)
             return
         self._extend(sent, result)
-        self._expires_at_hold = result.at_max_hold
         if result.HasField("hold_left"):
             self._hold_ends = sent + result.hold_left.ToNanoseconds() / 1e9
         if result.stop_reason in _STOP_REQUESTS:

@@ -14,7 +14,7 @@ from ._late_costs import LateCosts, warn_if_forgotten, warn_ignored
 from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit, limit_headers
 from ._options import check_tokens, check_type, for_proto, named
-from ._outcome import left_to_expire, outcome_fields, shared_stop
+from ._outcome import outcome_fields, shared_stop
 from ._permit import Permit
 from ._renewer import Renewer
 from ._wait import MAX_WAIT
@@ -45,8 +45,8 @@ class Leases:
         """Acquire a permit and start renewing it. Each call may take `within` seconds longer than its wait.
 
         With `middleware`, the cluster explains a denial. A rate-only grant then needs no release, but can be refunded
-        by one if it has a permit token. With `settle` too, or below feature level 6, the cluster's grant is a live
-        permit, which must be released.
+        by one if it has a permit token. With `settle` too, the cluster's grant is a live permit, which must be
+        released.
         """
         wait, result_decides = math.inf, False
         if len(fields) > 2:  # more than the pool and the tenant
@@ -161,8 +161,7 @@ class Leases:
             permit._outcome, permit._released_at = outcome_fields(permit, error, stop), time.monotonic()
             # Set this before reading the costs, so that a cost set concurrently is in the release or amends it.
             permit._send_late_cost = self._late_costs.add
-            if not left_to_expire(permit):
-                pending[permit] = permit._release_request()
+            pending[permit] = permit._release_request()
         return pending
 
     async def deliver(
@@ -202,24 +201,10 @@ class Leases:
         try:
             response, _ = await self.rpc.call(request, within=within)
         except RpcError as error:
-            if error.reason == "UPGRADE_REQUIRED" and request.unbilled:
-                log.warning("releasing a permit of pool %s without unbilled: %s", permit.pool, error)
-                request.unbilled = False
-                await self._release_one(permit, request, within)
-                return
-            if error.reason == "UPGRADE_REQUIRED" and (request.actual_costs or request.observed):
-                log.warning("releasing a permit of pool %s without actual costs or observed: %s", permit.pool, error)
-                request.actual_costs.clear()
-                request.observed.clear()
-                await self._release_one(permit, request, within)
-                return
-            if error.code != "INVALID_ARGUMENT" or request.outcome != pb.OUTCOME_THROTTLED:
+            if error.code != "INVALID_ARGUMENT" or request.outcome != pb.OUTCOME_THROTTLED or not request.bucket:
                 raise
-            # Free the slot anyway. At feature level 1, an omitted bucket can be rejected too.
+            # Free the slot anyway.
             log.warning("cannot pause bucket %r of pool %s: %s", request.bucket, permit.pool, error)
-            if not request.bucket:
-                request.outcome = pb.OUTCOME_FAILED
-                request.ClearField("retry_after")
             request.bucket = ""
             await self._release_one(permit, request, within)
             return

@@ -14,20 +14,6 @@ SHARED_SCOPES = (Limit.SCOPE_POOL, Limit.SCOPE_LANE)
 _SCOPES = {number: name.removeprefix("SCOPE_") for name, number in Limit.Scope.items()}
 _MAX_FIELD_INTEGER = 999_999_999_999_999  # in an HTTP structured field
 
-# A denial's blocking limits can have these names and limits.*, which are admit's own limits and not buckets.
-_NOT_BUCKETS = {
-    "max_active",
-    "lane_max_active",
-    "preferred_active",
-    "leave_slots",
-    "paused",
-    "paused_group",
-    "yield",
-    "waiting",
-    "lock_key",
-    "dedupe_key",
-}
-
 
 @dataclass(frozen=True)
 class BucketLimit:
@@ -67,15 +53,7 @@ def limit_headers(buckets: Sequence[decision_pb2.BucketLimit], blocking: Sequenc
 
 
 def denial_headers(shed: decision_pb2.Shed) -> Headers:
-    if shed.HasField("denial"):
-        return limit_headers(shed.denial.buckets, shed.blocking)
-    # A node of release 0.2.0 or older reports only the buckets that block the request.
-    buckets = [
-        decision_pb2.BucketLimit(bucket=limit.name, scope=limit.scope, capacity=limit.capacity)
-        for limit in shed.blocking
-        if limit.name not in _NOT_BUCKETS and not limit.name.startswith("limits.")
-    ]
-    return limit_headers(buckets, shed.blocking)
+    return limit_headers(shed.denial.buckets, shed.blocking)
 
 
 def missing_headers(headers: Headers, own_names: Iterable[str]) -> Headers:

@@ -66,14 +66,6 @@ def outcome_fields(permit: Permit, error: BaseException | None, batch_stop: pb.S
     return {**fields, "failure_code": failure_code(permit._failure_code, error)}
 
 
-def left_to_expire(permit: Permit) -> bool:
-    """Whether to skip the release of a permit that failed at its max_hold, and let it expire instead.
-
-    Below feature level 6, only an expiry records the failure code admit.max_hold, and a release could arrive first.
-    """
-    return permit._expires_at_hold and permit._past_hold and permit._outcome["outcome"] == pb.OUTCOME_FAILED
-
-
 class RepeatWarning:
     """Suggests result_decides in the log, the first time a job returns success but counts as unfinished."""
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, TypedDict
 
-from ._errors import RpcError, upgrade_required
+from ._errors import RpcError
 from ._options import Duration, check_tokens, check_type, for_proto, parse
 from ._rpc import Rpc
 from ._tenant import TenantId, tenant_name
@@ -95,19 +95,14 @@ async def update(rpc: Rpc, pool: str, tenant: TenantId, options: Mapping[str, An
         raise ValueError("plan must be a plan's name, got ''; for the default plan, pass clear=['plan']")
     for setting in clear:
         check_type("an item of clear", setting, str)
-    if plan:
-        clear.insert(0, "plan")  # an older node would silently ignore the plan; this makes it reject the whole call
     buckets = _overrides(options.get("buckets"))
     settings = Tenant(id=tenant_name(tenant), plan=plan, max_active=fields.get("max_active"), buckets=buckets)
     try:
         await rpc.call(UpdateTenantRequest(pool=pool, tenant=settings, clear=clear))
     except RpcError as error:
         if error.code == "UNIMPLEMENTED":
-            message = "a sidecar, or a node of the first release, cannot set a quota; connect to the cluster's nodes"
+            message = "a sidecar cannot set a quota; connect to the cluster's nodes"
             raise RpcError(error.code, error.reason, message) from error
-        # A node that supports plans would have added the unknown tenant, so UNKNOWN_TENANT means an older node.
-        if (plan and error.reason == "UNKNOWN_TENANT") or ("clear" in error._fields and 'got "plan"' in error.message):
-            raise upgrade_required("a plan", 5) from error
         raise
 
 
@@ -131,8 +126,8 @@ async def set_billing_period(
         await rpc.call(request)
     except RpcError as error:
         if error.code == "UNIMPLEMENTED":
-            message = "a sidecar, or a node without feature level 6, cannot set a billing period"
-            raise RpcError(error.code, error.reason, f"{message}; connect to upgraded nodes") from error
+            message = "a sidecar cannot set a billing period; connect to the cluster's nodes"
+            raise RpcError(error.code, error.reason, message) from error
         raise
 
 

@@ -23,15 +23,12 @@ class Refusal:
     """Why a request was denied. The `on_refusal` hook of a web adapter gets it."""
 
     limit: str  #: The name of a bucket, or of a setting such as max_active.
-    kind: Kind  #: Always "other" with a node of release 0.2.0 or older.
+    kind: Kind  #: A quota is a one_shot bucket, or a window of an hour or more.
     shared: bool  #: Whether all tenants share the limit, so that a better plan would not lift it.
     resets_in: float | None  #: Seconds until the limit allows the request, or None if time alone does not help.
 
     @classmethod
     def _decode(cls, shed: pb.Shed) -> Self:
-        if shed.blocking and not shed.HasField("denial"):
-            first = shed.blocking[0]
-            return cls(first.name, "other", first.scope in SHARED_SCOPES, optional_seconds(shed, "retry_after"))
         denial = shed.denial
         kind = _KINDS.get(denial.kind, "other")
         return cls(denial.limit, kind, denial.scope in SHARED_SCOPES, optional_seconds(denial, "resets_in"))

@@ -30,13 +30,7 @@ async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]
         return []
     timeout = ATTEMPT_TIMEOUT + len(request.entries) / 100  # a large batch takes longer in a busy cluster
     request.request_id = rpc.ids.for_retries(timeout)
-    try:
-        response, _ = await rpc.call(request, timeout=timeout)
-    except RpcError as error:
-        if error.reason != "UPGRADE_REQUIRED":
-            raise
-        request.request_id = ""  # feature level 1 has no IDs here, so a retry could repeat a finished job
-        response, _ = await rpc.call(request, timeout=timeout, retry=False)
+    response, _ = await rpc.call(request, timeout=timeout)
     if dead := [entry.key for entry, result in zip(request.entries, response.results, strict=False) if result.dead]:
         log.warning("%d entries of pool %r will not run: they are dead letters, such as %r", len(dead), pool, dead[0])
     return [_result(result, response.shedding) for result in response.results]

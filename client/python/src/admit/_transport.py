@@ -51,7 +51,7 @@ _CHANNEL_OPTIONS = (
     ("grpc.http2.max_pings_without_data", 0),
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 2_000),
-    ("grpc.max_receive_message_length", 64 << 20),  # older nodes do not trim responses
+    ("grpc.max_receive_message_length", 64 << 20),  # rejecting a large response would lose its permits
     ("grpc.use_local_subchannel_pool", 1),  # a forked child must not reuse its parent's sockets
     ("grpc.enable_retries", 0),
     ("grpc.client_idle_timeout_ms", 2**31 - 1),  # never: a sidecar releases the permits of a connection that closes

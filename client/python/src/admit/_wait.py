@@ -9,15 +9,14 @@ from .v1.decision_pb2 import Shed
 CALL = 10.0  # Envoy's default route timeout of 15 s is the shortest in common use
 SHORTEST_CALL = 2.0  # a shorter remainder is added to the previous call, so that no wait ends between two calls
 MAX_WAIT = 60.0  # the longest that a node queues one call
-_OLD_SERVER_CALL = 45.0  # older nodes ignore total_wait and queue each call at the back, so use long calls
 _LONGEST = 366 * 86400
 
 
 class Wait:
-    __slots__ = ("_old_server", "call", "split", "until")
+    __slots__ = ("call", "split", "until")
 
     def __init__(self, until: float) -> None:
-        self.until, self._old_server = until, False
+        self.until = until
         self.call = 0.0  # the max_wait of the latest attempt
         self.split = False  # whether the wait outlasts that attempt
 
@@ -26,14 +25,14 @@ class Wait:
 
         Only an AcquireRequest has total_wait, so any other request's wait must fit in one call.
         """
-        left, call = self.until - now, _OLD_SERVER_CALL if self._old_server else CALL
+        left = self.until - now
         if left >= _LONGEST:
-            request.MergeFromString(_unlimited(call))
-            self.call, self.split = call, True
-            return call
-        if left > call + SHORTEST_CALL:
+            request.MergeFromString(_unlimited())
+            self.call, self.split = CALL, True
+            return CALL
+        if left > CALL + SHORTEST_CALL:
             _set(request.total_wait, left)
-            self.call, self.split = call, True
+            self.call, self.split = CALL, True
         else:
             if self.split:
                 request.ClearField("total_wait")
@@ -44,13 +43,9 @@ class Wait:
             request.ClearField("max_wait")
         return self.call
 
-    def continues(self, shed: Shed, took: float) -> bool:
+    def continues(self, shed: Shed) -> bool:
         """Whether a shed ended only the call, and not the wait."""
-        retryable = shed.HasField("retry_after") or shed.HasField("poll_after")
-        if not self.split or not (shed.queued or (retryable and took >= 0.9 * self.call)):
-            return False
-        self._old_server = not shed.queued
-        return True
+        return self.split and shed.queued
 
     def ended(self, took: float) -> bool:
         """Whether a shed means that the wait's last call timed out, rather than that admit refused to queue it."""
@@ -62,10 +57,10 @@ def may_wait(request: Any) -> bool:
 
 
 @cache
-def _unlimited(call: float) -> bytes:
+def _unlimited() -> bytes:
     """Return the encoded fields of an unlimited wait. Merging them is cheaper than setting them."""
     request = AcquireRequest()
-    _set(request.max_wait, call)
+    _set(request.max_wait, CALL)
     _set(request.total_wait, _LONGEST)
     return request.SerializeToString()
 

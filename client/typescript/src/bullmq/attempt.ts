@@ -156,7 +156,7 @@ class Attempt {
         if (this.settings.retryHung) this.giveUp?.(new Hung());
         resolve(undefined);
       };
-      lease.onGrace = (cause) => (timer = setTimeout(abandon, lease.state === 'lost' || lease.expiresAtHold ? 0 : GRACE_MS, cause));
+      lease.onGrace = (cause) => (timer = setTimeout(abandon, lease.state === 'lost' ? 0 : GRACE_MS, cause));
     });
     return Promise.race([running, hung]).finally(() => clearTimeout(timer));
   }

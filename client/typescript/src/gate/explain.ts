@@ -4,7 +4,7 @@ import type { Denial, Limit, LimitScope, Reason } from '../generated';
 export interface Refusal {
   /** The name of a bucket, or of a setting such as max_active. */
   limit: string;
-  /** A quota is a one_shot bucket, or a window of an hour or more. With a node of release 0.2.0 or older, it is always 'other'. */
+  /** A quota is a one_shot bucket, or a window of an hour or more. */
   kind: 'rate' | 'quota' | 'concurrency' | 'other';
   /** All tenants share the limit, so a better plan would not lift it. */
   shared: boolean;
@@ -24,7 +24,6 @@ const kinds = { RATE: 'rate', QUOTA: 'quota', CONCURRENCY: 'concurrency', UNSPEC
 
 export const isShared = (scope?: LimitScope): boolean => scope === 'POOL' || scope === 'LANE';
 
-export function explain({ denial, limits: [first] }: Denied): Refusal {
-  if (!denial) return { limit: first?.name ?? '', kind: 'other', shared: isShared(first?.scope), resetsInMs: first?.retryAfterMs };
-  return { limit: denial.limit, kind: kinds[denial.kind], shared: isShared(denial.scope), resetsInMs: denial.resetsInMs };
+export function explain({ denial }: Denied): Refusal {
+  return { limit: denial?.limit ?? '', kind: kinds[denial?.kind ?? 'UNSPECIFIED'], shared: isShared(denial?.scope), resetsInMs: denial?.resetsInMs };
 }

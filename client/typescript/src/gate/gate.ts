@@ -10,7 +10,7 @@ import { RequestLog } from '../request-log';
 import type { Acquirer } from '../wait/acquirer';
 import type { Options } from '../wait/acquisition';
 import { type Denied, explain, type Refusal } from './explain';
-import { denialHeaders, describeLimits, type HeaderChanges } from './headers';
+import { describeLimits, type HeaderChanges } from './headers';
 import { Hold, type HoldSettings } from './hold';
 import { checkSettings, type Description, EXEMPT, type MiddlewareOptions, type RequestOptions, toPermitOptions } from './options';
 import { Breaker, type Stats } from './outage';
@@ -198,7 +198,8 @@ export class Gate {
   }
 
   private deny(denied: Denied): Verdict {
-    return refuse(429, denied.reason, denied.retryAfterMs, this.rateLimitHeaders ? denialHeaders(denied) : undefined, explain(denied));
+    const headers = this.rateLimitHeaders ? describeLimits(denied.denial?.buckets ?? [], denied.limits) : undefined;
+    return refuse(429, denied.reason, denied.retryAfterMs, headers, explain(denied));
   }
 
   private whileDown(options: PermitOptions, cause: Error): Verdict {

@@ -1,12 +1,9 @@
 // The RateLimit-* response headers.
 import type { BucketLimit, Limit } from '../generated';
-import { type Denied, isShared } from './explain';
+import { isShared } from './explain';
 
 /** Changes to response headers. An undefined value removes the header, since earlier middleware may have set it. */
 export type HeaderChanges = Record<string, string | undefined>;
-
-// A denial's blocking limits can include these names, which are not buckets.
-const NOT_BUCKET = /^((lane_)?max_active|preferred_active|leave_slots|paused(_group)?|yield|waiting|(lock|dedupe)_key|limits\..*)$/;
 
 /** The largest integer in an HTTP structured field. */
 const MAX_FIELD_INTEGER = 999_999_999_999_999;
@@ -63,10 +60,4 @@ export function describeLimits(buckets: BucketLimit[], blocking: Limit[] = []): 
   const blocker = longestBlocker(blocking, listed) ?? longestBlocker(blocking, buckets);
   if (blocker) return bucketHeaders(listed, stateOf(blocker));
   return bucketHeaders(listed, listed.reduce((a, b) => (fractionLeft(b) < fractionLeft(a) ? b : a)));
-}
-
-/** Returns the headers for a denial. A node of release 0.2.0 or older reports only the buckets that block the request. */
-export function denialHeaders({ denial, limits }: Denied): HeaderChanges | undefined {
-  const toBucket = ({ name, scope, capacity, money }: Limit): BucketLimit => ({ bucket: name, scope, capacity, money, remaining: 0 });
-  return describeLimits(denial?.buckets ?? limits.filter(({ name }) => !NOT_BUCKET.test(name)).map(toBucket), limits);
 }

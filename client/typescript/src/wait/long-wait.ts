@@ -3,8 +3,6 @@ import { now } from '../time';
 
 /** How long one call waits. Envoy's default route timeout of 15 s is the shortest in common use. */
 export const CALL_MS = 10_000;
-/** For a server without total_wait, where each call joins the queue at the back. */
-const OLD_SERVER_CALL_MS = 45_000;
 /** A shorter remainder is added to the call before, so that a wait does not end between two calls. */
 const SHORTEST_CALL_MS = 2000;
 const LONGEST_MS = 366 * 86_400_000;
@@ -16,7 +14,6 @@ export interface CallWait {
 
 /** Splits a wait into calls that are short enough for any load balancer. The request stays queued between them. */
 export class LongWait {
-  private callMs = CALL_MS;
   private last: CallWait = { maxWaitMs: 0 };
 
   constructor(readonly until: number) {}
@@ -26,8 +23,8 @@ export class LongWait {
   }
 
   nextCall(): CallWait {
-    const { leftMs, callMs } = this;
-    this.last = leftMs <= callMs + SHORTEST_CALL_MS ? { maxWaitMs: leftMs } : { maxWaitMs: callMs, totalWaitMs: Math.min(leftMs, LONGEST_MS) };
+    const { leftMs } = this;
+    this.last = leftMs <= CALL_MS + SHORTEST_CALL_MS ? { maxWaitMs: leftMs } : { maxWaitMs: CALL_MS, totalWaitMs: Math.min(leftMs, LONGEST_MS) };
     return this.last;
   }
 
@@ -35,11 +32,9 @@ export class LongWait {
    * Classifies the last call's denial: only that call timed out ('continues'), the whole wait did ('ended'), or the request was
    * not queued ('refused').
    */
-  classify({ queued, retryAfterMs, pollAfterMs }: Partial<Shed>, tookMs: number): 'continues' | 'ended' | 'refused' {
+  classify({ queued }: Partial<Shed>, tookMs: number): 'continues' | 'ended' | 'refused' {
     const { maxWaitMs, totalWaitMs } = this.last;
     if (!totalWaitMs) return tookMs >= maxWaitMs / 2 ? 'ended' : 'refused';
-    if (!queued && (tookMs < maxWaitMs * 0.9 || (retryAfterMs ?? pollAfterMs) === undefined)) return 'refused';
-    this.callMs = queued ? CALL_MS : OLD_SERVER_CALL_MS;
-    return 'continues';
+    return queued ? 'continues' : 'refused';
   }
 }

@@ -77,8 +77,7 @@ export class Orphans {
   private async release(request: Request, dryRunFirst: boolean): Promise<boolean> {
     if (dryRunFirst && !(await this.repeat(request, true))?.replayed) return false;
     const permit = (await this.repeat(request, false))?.permit;
-    const actualCosts = Object.fromEntries(Object.keys(request.costs ?? {}).map((meter) => [meter, 0]));
-    if (permit?.token) await this.cluster.call('Release', { token: permit.token, outcome: 'NOT_STARTED', actualCost: 0, actualCosts }, { retryForMs: 0 });
+    if (permit?.token) await this.cluster.call('Release', { token: permit.token, outcome: 'NOT_STARTED' }, { retryForMs: 0 });
     return permit !== undefined;
   }
 
