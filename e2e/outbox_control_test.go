@@ -3,8 +3,6 @@ package e2e
 import (
 	"context"
 	_ "embed"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -99,20 +97,4 @@ func TestOutboxKeepsOrderThroughShedsAndKills(t *testing.T) {
 			t.Errorf("lock key %d ran %v", lock, keys)
 		}
 	}
-}
-
-func TestOutboxSetsAsideRowsThatNeedAnUpgrade(t *testing.T) {
-	t.Parallel()
-	dir := harness.Folder(t)
-	const backup = "../raftstore/internal/format/testdata/level2/level2-backup.bin"
-	if out, err := exec.Command(harness.Binary(t, "admitd"), "restore", "--data", filepath.Join(dir, "data"), backup).CombinedOutput(); err != nil {
-		t.Fatalf("restore: %v\n%s", err, out)
-	}
-	node := harness.StartNode(t, dir)
-	o := newOutboxFor(t, node.Dial(), []string{"ADMIT_ADDR=" + node.Addr()})
-	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key) VALUES
-		('small', 'acme', 'before', NULL), ('small', 'acme', 'locked', 'account'), ('small', 'acme', 'after', NULL)`)
-	o.drain(1, "--timeout", "20s")
-	o.setAside(map[string]string{"locked": "UPGRADE_REQUIRED"})
-	o.requireEntries("small", "acme/after", "acme/before")
 }

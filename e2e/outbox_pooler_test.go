@@ -98,7 +98,7 @@ func TestOutboxThroughSessionPooling(t *testing.T) {
 	ranOnce(10)
 }
 
-// An older relay leaves its lock on a pooled connection, which the application then uses.
+// Another program leaves the relay's lock on a pooled connection, which the application then uses.
 func TestOutboxEndsOnlyARelaysSession(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
@@ -108,11 +108,11 @@ func TestOutboxEndsOnlyARelaysSession(t *testing.T) {
 	o.check(o.db.QueryRow(background, "SELECT classid::bigint << 32 | objid::bigint FROM "+advisoryLocks+" AND objsubid = 1").Scan(&key))
 	r.Stop(outboxLimit)
 	url := harness.StartPgBouncer(t, o.postgres, "pool_mode = transaction", "default_pool_size = 1")
-	older, err := pgx.Connect(background, url+"?default_query_exec_mode=simple_protocol&client_encoding=UTF8&application_name=admit-outbox")
+	other, err := pgx.Connect(background, url+"?default_query_exec_mode=simple_protocol&client_encoding=UTF8&application_name=admit-outbox")
 	o.check(err)
-	_, err = older.Exec(background, "SELECT pg_advisory_lock($1)", key)
+	_, err = other.Exec(background, "SELECT pg_advisory_lock($1)", key)
 	o.check(err)
-	o.check(older.Close(background))
+	o.check(other.Close(background))
 
 	app := o.application(url)
 	o.insert("jobs", "acme", "a", 1)
@@ -125,13 +125,8 @@ func TestOutboxEndsOnlyARelaysSession(t *testing.T) {
 		}
 	}
 	app.exec("COMMIT")
-
-	// An older relay that is frozen is known by its name and its heartbeat.
 	app.exec("SELECT pg_advisory_unlock_all()")
-	frozen := o.application(o.postgres.URL)
-	frozen.exec("SET application_name = 'admit-outbox'; SELECT pg_advisory_lock($1)", key)
-	frozen.exec("SELECT 1")
-	o.drain(0, "--takeover", "2s")
+	o.drain(0)
 	o.requireEntries("jobs", "acme/a1")
 }
 

@@ -155,7 +155,7 @@ func (r *relay) resend(ctx context.Context, s *session) error {
 		return r.settleSchedule(ctx, s, b, resp)
 	}
 	switch f := failureOf(err); {
-	case f.reason == "INVALID_FIELD" || f.newFeature: // every earlier try was just as invalid
+	case f.reason == "INVALID_FIELD" || f.reason == "UPGRADE_REQUIRED": // every earlier try was just as invalid
 		return r.settle(ctx, s, blame(f, b.rows, b.request.Entries), b)
 	case f.rejected(): // the policy or the credential may have changed since
 		return r.doubt(ctx, s, b, "resending its batch failed with "+f.text())

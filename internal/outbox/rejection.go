@@ -9,15 +9,11 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// relayLevel is the feature level that every call of the relay needs.
-const relayLevel = 2
-
 // failure is the error of a whole Schedule or Publish call.
 type failure struct {
 	*status.Status
 	reason     string
 	field      string // with PERMISSION_DENIED
-	newFeature bool   // a row needs a higher feature level than the relay itself
 	violations []*errdetails.BadRequest_FieldViolation
 }
 
@@ -27,8 +23,6 @@ func failureOf(err error) failure {
 		switch d := d.(type) {
 		case *errdetails.ErrorInfo:
 			f.reason, f.field = d.GetReason(), d.GetMetadata()["field"]
-			level, _ := strconv.Atoi(d.GetMetadata()["required_level"])
-			f.newFeature = f.reason == "UPGRADE_REQUIRED" && level > relayLevel
 		case *errdetails.BadRequest:
 			f.violations = d.GetFieldViolations()
 		}
@@ -53,8 +47,6 @@ func (f failure) undecided() bool {
 	switch f.reason {
 	case "NOT_LEADER", "NO_QUORUM", "OVERLOADED", "SHUTTING_DOWN", "UNAUTHENTICATED", "POOL_MOVED":
 		return true
-	case "UPGRADE_REQUIRED":
-		return !f.newFeature // newFeature counts as rejected, so that the row does not block others
 	case "PERMISSION_DENIED":
 		return f.field == "" // the problem is the credential's role, not a row
 	}
@@ -93,7 +85,7 @@ func blame[T interface{ GetTenant() string }](f failure, ids []int64, specs []T)
 			}
 		}
 	}
-	if unnamed := f.field == "entries" || f.newFeature; len(o.failed) == 0 && (!unnamed || len(ids) == 1) {
+	if unnamed := f.field == "entries" || f.reason == "UPGRADE_REQUIRED"; len(o.failed) == 0 && (!unnamed || len(ids) == 1) {
 		for _, id := range ids {
 			o.fail(id, f.text())
 		}

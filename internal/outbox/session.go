@@ -110,33 +110,23 @@ func (s *session) lock(ctx context.Context) (locked bool, err error) {
 	return true, s.exec(ctx, "LISTEN "+channel)
 }
 
-// relayStatements matches the statements after which an active relay can be idle. evict uses it to recognize a
-// relay's session.
-const relayStatements = `^SELECT 1$|^SELECT pg_try_advisory_lock|^LISTEN ` + channel + `$|retry_at|batch_rows|^DELETE FROM .* WHERE id = ANY\(\$1\)$`
-
 // evict ends the session that holds the lock if it has been silent for too long. Unlike a
 // server-side timeout, this also ends one that is blocked writing to a frozen relay.
 //
-// Holding the lock does not prove that a session is a relay's, because older relays leak the lock
-// onto pooled connections. So evict ends a session only if:
-//
-//   - it holds the marker lock (see markerClass), which older relays do not take; or
-//   - it has the default application_name, and is idle outside a transaction after one of
-//     relayStatements. The name alone can stay on a pooled connection, but a pooled connection in
-//     that state serves no client. PgBouncer may add " - ADDRESS" to the name.
+// Any program can take the lock, so evict ends a session only if it also holds a relay's marker lock (see markerClass).
 func (s *session) evict(ctx context.Context, silence time.Duration) (evicted bool, err error) {
 	var pid int32
 	var name string
 	var ended *bool // nil if the session is not a relay's
 	err = s.get(ctx, `
-		SELECT pid, application_name, CASE WHEN split_part(application_name, ' - ', 1) = $3 AND state = 'idle' AND query ~ $5 OR EXISTS (
+		SELECT pid, application_name, CASE WHEN EXISTS (
 			SELECT FROM pg_locks m WHERE m.pid = a.pid AND m.locktype = 'advisory' AND m.objsubid = 2
-				AND m.classid::int = $4 AND m.objid::int = hashtext(application_name)
+				AND m.classid::int = $3 AND m.objid::int = hashtext(application_name)
 		) THEN pg_terminate_backend(pid) END
 		FROM pg_locks l JOIN pg_stat_activity a USING (pid)
 		WHERE locktype = 'advisory' AND granted AND objsubid = 1 AND (classid::bigint << 32 | objid::bigint) = $1
 			AND datname = current_database() AND state_change < clock_timestamp() - $2::interval`,
-		[]any{s.lockKey, silence, applicationName, markerClass, relayStatements}, &pid, &name, &ended)
+		[]any{s.lockKey, silence, markerClass}, &pid, &name, &ended)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return false, nil

@@ -65,7 +65,7 @@ func (t *budgetTurn) overBudget(ctx context.Context, shed *client.ShedError) *re
 		case b == nil || shed.Shed.GetReason() == admitv1.Reason_REASON_BLOCKED || l.GetUsed()+l.GetAsked()+l.GetReserve() <= l.GetCapacity():
 		case unspent(l) <= 0 && b.GetCharge() != admitv1.Bucket_PERMIT && t.reserveAtMost(b, max(l.GetCapacity()-l.GetReserve(), 1)):
 			return nil // ask for less: only a call that could fit is told when the budget resets
-		case unspent(l) <= 0 || !t.plan.policy.refunds:
+		case unspent(l) <= 0:
 			return spentRefusal(shed, l, b)
 		case unspent(l) < l.GetAsked():
 			tooSmall = append(tooSmall, l)

@@ -75,7 +75,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 			l.rates = append(l.rates, b)
 		}
 	}
-	l.meters, l.shared = billing.NewMeters(charged, p.ledger, p.refunds), leasable > 0 && others == 0
+	l.meters, l.shared = billing.NewMeters(charged, p.ledger), leasable > 0 && others == 0
 	return l
 }
 

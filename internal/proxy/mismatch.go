@@ -46,11 +46,9 @@ func (w *poolWatcher) warnOfMismatch() {
 		case b.GetKey() != "" && !slices.ContainsFunc(reaching, func(r *route) bool { return r.fills(b.GetKey()) || (!r.generic() && p.records(b.GetKey())) }):
 			log.Warn("no request reaches this KEY bucket; add its key to the route's keys", "key", b.GetKey())
 		case !billing.IsBudget(b) || b.GetCharge() == admitv1.Bucket_PERMIT || !slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() }):
-		case !p.refunds:
-			log.Warn("concurrent calls can exceed this budget below feature level 4; run admitctl cluster upgrade")
 		case rate != "":
 			fix := "give it the meter " + billing.Quantity(b.GetMeter()) + billing.BudgetSuffix
-			if billing.MeterOf(b) == billing.NoMeter { // a one_shot bucket has no meter below feature level 6
+			if billing.MeterOf(b) == billing.NoMeter {
 				fix = "give that the meter " + provider.MeterTotal
 			}
 			log.Warn("concurrent calls can exceed this budget, because it shares its meter with a rate limit; "+fix, "rate_limit", rate)

@@ -20,9 +20,6 @@ import (
 const (
 	// policyInterval is how often the proxy reloads a pool's policy.
 	policyInterval = time.Second
-	// refundsLevel is the first feature level at which the cluster queues a request until running calls refund
-	// their unused reservations in a budget.
-	refundsLevel = 4
 	// These are the defaults of a policy.
 	defaultMaxPause         = 15 * time.Minute
 	defaultWaitingPerTenant = 1000
@@ -37,8 +34,6 @@ type pool struct {
 	pacers  pacers
 	buckets []*admitv1.Bucket
 	users   map[string]*bucketUsers
-	// refunds means that the cluster's feature level is at least refundsLevel.
-	refunds bool
 	// maxPause limits how long a provider's refusal holds back other calls.
 	maxPause time.Duration
 	// maxActive is 0 for no limit.
@@ -49,7 +44,7 @@ type pool struct {
 
 func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	buckets := resp.GetPool().GetBuckets()
-	p := &pool{revision: resp.GetRevision(), buckets: buckets, users: map[string]*bucketUsers{}, refunds: resp.GetFeatureLevel() >= refundsLevel}
+	p := &pool{revision: resp.GetRevision(), buckets: buckets, users: map[string]*bucketUsers{}}
 	for _, b := range buckets {
 		p.users[b.GetName()] = new(bucketUsers)
 	}
@@ -175,7 +170,7 @@ func (w *poolWatcher) refresh(ctx context.Context) {
 		}
 	default:
 		last := w.last.Load()
-		changed := last == nil || last.revision != resp.GetRevision() || last.refunds != (resp.GetFeatureLevel() >= refundsLevel)
+		changed := last == nil || last.revision != resp.GetRevision()
 		if changed || w.failure.Load() != nil {
 			old := cmp.Or(last, unknownPool).pacers
 			next := newPool(resp, old)

@@ -195,7 +195,7 @@ func readPools(ctx context.Context, pools map[string]*poolWatcher) error {
 		case codes.Unauthenticated, codes.PermissionDenied:
 			return fmt.Errorf("cluster: the proxy needs a credential with the role dispatcher for the pool %q: %s", name, st.Message())
 		case codes.Unimplemented:
-			return errors.New("cluster: its nodes are too old for the proxy; upgrade them first")
+			return errors.New("cluster: the address does not serve policies; connect to the cluster's nodes, not to a sidecar")
 		}
 	}
 	return nil

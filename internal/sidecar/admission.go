@@ -36,7 +36,7 @@ func (a *admission) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*a
 	resp, err := a.up.acquire(ctx, in)
 	if err == nil {
 		a.shares.Observe(in, resp, asked)
-		places.take(ctx, resp.GetDecision().GetPermit(), in.GetCosts(), asked, in.GetRequestId() != "")
+		places.take(ctx, resp.GetDecision().GetPermit(), asked, in.GetRequestId() != "")
 	}
 	return resp, err
 }
@@ -86,7 +86,7 @@ func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequ
 		if i < len(in.GetRequests()) {
 			req := in.GetRequests()[i]
 			a.shares.Observe(req, r.GetResponse(), asked)
-			places.take(ctx, r.GetResponse().GetDecision().GetPermit(), req.GetCosts(), asked, req.GetRequestId() != "")
+			places.take(ctx, r.GetResponse().GetDecision().GetPermit(), asked, req.GetRequestId() != "")
 		}
 	}
 	return resp, nil
@@ -149,7 +149,7 @@ func (a *admission) NextDue(ctx context.Context, in *admitv1.NextDueRequest) (*a
 		return nil, err
 	}
 	for _, c := range resp.GetClaims() {
-		places.take(ctx, c.GetPermit(), c.GetCosts(), asked, in.GetRequestId() != "")
+		places.take(ctx, c.GetPermit(), asked, in.GetRequestId() != "")
 	}
 	trim.Response(resp)
 	return resp, nil

@@ -85,12 +85,7 @@ func failedRelease(token string) *admitv1.ReleaseRequest {
 	return &admitv1.ReleaseRequest{Token: token, Outcome: admitv1.Outcome_OUTCOME_FAILED, FailureCode: failureWorkerGone}
 }
 
-// refundRelease is the release of a permit that was granted after its caller had left. It sets each meter's cost
-// to 0, because below feature level 3 actual_cost alone does not refund the metered buckets.
-func refundRelease(token string, costs map[string]int64) *admitv1.ReleaseRequest {
-	zeros := make(map[string]int64, len(costs))
-	for meter := range costs {
-		zeros[meter] = 0
-	}
-	return &admitv1.ReleaseRequest{Token: token, Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED, ActualCost: new(int64), ActualCosts: zeros}
+// refundRelease is the release of a permit that was granted after its caller had left. NOT_STARTED refunds every bucket.
+func refundRelease(token string) *admitv1.ReleaseRequest {
+	return &admitv1.ReleaseRequest{Token: token, Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED}
 }

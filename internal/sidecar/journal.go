@@ -37,8 +37,8 @@ type record struct {
 	Recovered     time.Time `json:"recovered,omitzero"`
 	UntilReleased bool      `json:"until_released,omitzero"`
 	KeepLock      bool      `json:"keep_lock,omitzero"`
-	// Release is an encoded ReleaseRequest to deliver. Its record is also Deleted, so that a 0.3.0 sidecar, which
-	// ignores Release, does not renew the permit.
+	// Release is an encoded ReleaseRequest to deliver. Its record is also Deleted, because the permit is
+	// not renewed any more.
 	Release []byte `json:"release,omitzero"`
 }
 

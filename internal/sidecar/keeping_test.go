@@ -26,7 +26,7 @@ func wantEnded(t *testing.T, m *machine, token string, outcome admitv1.Outcome) 
 	if live || p.outcome != outcome {
 		t.Errorf("%s is live: %v, and was released with %v, want %v", token, live, p.outcome, outcome)
 	}
-	if refunded := p.cost != nil && *p.cost == 0; refunded != (outcome == admitv1.Outcome_OUTCOME_NOT_STARTED) {
+	if p.cost != nil { // the outcome alone decides the refund
 		t.Errorf("%s was released at a cost of %v", token, p.cost)
 	}
 	if slices.Contains(m.held(), token) {

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/admitd/admit/internal/rpc/errinfo"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -71,15 +70,11 @@ func (m *passedMethod) unary(srv any, ctx context.Context, decode func(any) erro
 	})
 }
 
-// scheduleWithID adds a request ID, if the cluster supports it, so that the sidecar's
-// retries do not repeat a finished job.
+// scheduleWithID adds a request ID, so that the sidecar's retries do not repeat a finished job.
 func (m *passedMethod) scheduleWithID(ctx context.Context, in *admitv1.ScheduleRequest) (any, error) {
 	withID := proto.CloneOf(in)
 	withID.RequestId = m.up.client.NewRetryID(0)
 	out, err := m.invoke(ctx, withID)
-	if errinfo.Reason(err) == errinfo.UpgradeRequired {
-		return m.invoke(ctx, in)
-	}
 	reportRequestID(ctx, withID.RequestId)
 	return out, err
 }

@@ -2,14 +2,13 @@ package sidecar
 
 import (
 	"context"
-	"maps"
 	"testing"
 	"time"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func TestUndeliveredGrantsRefundTheirMeters(t *testing.T) {
+func TestUndeliveredGrantsAreRefunded(t *testing.T) {
 	req := &admitv1.AcquireRequest{Pool: "llm", Tenant: "acme", Costs: claimCosts}
 	for name, call := range map[string]func(context.Context, *conn){
 		"Acquire": func(ctx context.Context, w *conn) { _, _ = w.Acquire(ctx, req) },
@@ -31,7 +30,7 @@ func TestUndeliveredGrantsRefundTheirMeters(t *testing.T) {
 				goes(time.Millisecond)
 				close(answer)
 				goes(10 * time.Millisecond)
-				wantSettled(t, m, map[string]int64{"input": 0, "output": 0})
+				wantReleasedAs(t, m, admitv1.Outcome_OUTCOME_NOT_STARTED)
 			})
 		})
 	}
@@ -44,14 +43,15 @@ func TestDeliveredGrantsKeepTheirMeters(t *testing.T) {
 		w.acquire(t, &admitv1.AcquireRequest{Pool: "llm", Tenant: "acme", Costs: claimCosts})
 		w.cut()
 		goes(6 * time.Second)
-		wantSettled(t, m, nil)
+		wantReleasedAs(t, m, admitv1.Outcome_OUTCOME_FAILED)
 	})
 }
 
-func wantSettled(t *testing.T, m *machine, want map[string]int64) {
+// wantReleasedAs checks for one release without costs, whose outcome therefore decides the refund.
+func wantReleasedAs(t *testing.T, m *machine, want admitv1.Outcome) {
 	t.Helper()
 	got := seen[*admitv1.BatchReleaseRequest](m.node)
-	if len(got) != 1 || !maps.Equal(got[0].GetRequests()[0].GetActualCosts(), want) {
-		t.Errorf("released %v, want actual costs %v", got, want)
+	if len(got) != 1 || got[0].GetRequests()[0].GetOutcome() != want || len(got[0].GetRequests()[0].GetActualCosts()) > 0 {
+		t.Errorf("released %v, want %v without actual costs", got, want)
 	}
 }

@@ -214,7 +214,7 @@ func TestAnAmendInFlightSurvivesACrash(t *testing.T) {
 	wantDeliveryFrom(t, after, amend)
 }
 
-// The line is the stored format, so never change it. Without "deleted", 0.3.0 would renew the permit after a rollback.
+// The line is the stored format, so never change it.
 func TestJournalFormatOfARelease(t *testing.T) {
 	const line = `{"token":"p1","deleted":true,"release":"CgJwMRAB"}` + "\n"
 	release, dir := &admitv1.ReleaseRequest{Token: "p1", Outcome: outcomeDone}, t.TempDir()

@@ -80,7 +80,7 @@ func (p *permitReservation) leave() {
 
 // take starts tracking a permit that a call was granted, if the permit is live. Its TTL counts from asked plus the
 // time it waited. own means that the worker chose the request_id, and so can get the permit again by retrying.
-func (p *permitReservation) take(ctx context.Context, permit *admitv1.Permit, costs map[string]int64, asked time.Time, own bool) {
+func (p *permitReservation) take(ctx context.Context, permit *admitv1.Permit, asked time.Time, own bool) {
 	if permit.GetToken() == "" || permit.GetState() != admitv1.PermitState_PERMIT_STATE_LIVE {
 		return
 	}
@@ -105,16 +105,16 @@ func (p *permitReservation) take(ctx context.Context, permit *admitv1.Permit, co
 		t.bind(h, w)
 	case known: // the permit keeps its current owner
 	case own: // the worker may retry on another connection
-		t.orphan(h, grantMissed, refundRelease(h.token, costs), now.Add(t.opts.Grace))
+		t.orphan(h, grantMissed, refundRelease(h.token), now.Add(t.opts.Grace))
 	default:
-		t.orphan(h, grantMissed, refundRelease(h.token, costs), now)
+		t.orphan(h, grantMissed, refundRelease(h.token), now)
 	}
 	t.extend(h, permit, leaseStart(permit, asked))
 	t.save(h)
 }
 
 // beginRenew clears keepLock for the permits of a Renew without until_released, so that they end at a cancel or
-// max_hold. SDKs before 0.3.0 renew like that, and never release a permit that has reached its max_hold, so its
+// max_hold. A worker that renews like that need not release a permit that has reached its max_hold, so its
 // lock would otherwise stay held. This applies even if the Renew then fails.
 func (t *table) beginRenew(in *admitv1.RenewRequest) {
 	if in.GetUntilReleased() {

@@ -8,8 +8,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// leaseStart returns the earliest time at which a permit's TTL can have started. An older server
-// reports no wait; the permit is then renewed early, never late.
+// leaseStart returns the earliest time at which a permit's TTL can have started.
 func leaseStart(p *admitv1.Permit, sent time.Time) time.Time {
 	return sent.Add(min(p.GetWaited().AsDuration(), time.Since(sent)))
 }

@@ -31,8 +31,7 @@ func (m *importer) assignBuckets() {
 			enforced = append(enforced, r)
 		}
 	}
-	// Add a rule's own bucket only up to MaxBuckets, because more buckets need feature level 3.
-	room := admission.MaxBuckets - len(sharing)
+	room := admission.MaxPoolBuckets - len(sharing)
 	for _, r := range enforced {
 		name := r.bucketName()
 		if alone := sharing[name] == 1; r.limit.requests > 0 && slices.ContainsFunc(r.Entries, countsEachValue) && (alone || room > 0) {

@@ -34,7 +34,7 @@ func serve(t *testing.T, file string) *service {
 	if len(violations) > 0 {
 		t.Fatal(violations)
 	}
-	s := &service{T: t, Imported: got, state: admission.New(), rules: descriptor.Compile(&core.Pools[0]), pool: core.Pools[0].Name}
+	s := &service{T: t, Imported: got, state: admission.NewAt(admission.LatestLevel()), rules: descriptor.Compile(&core.Pools[0]), pool: core.Pools[0].Name}
 	s.apply(admission.ApplyPolicy{Policy: core, ExpectedRevision: admission.AnyRevision})
 	return s
 }
@@ -360,11 +360,11 @@ func TestWhatIsNotSet(t *testing.T) {
 
 // There may be any number of rules with the same limit, and 256 different ones.
 func TestManyLimits(t *testing.T) {
-	s := serve(t, head+repeated(40, "- {key: k#, rate_limit: "+twice+"}\n")+"- {key: s, shadow_mode: true, rate_limit: "+twice+"}")
-	if n := len(s.Policy.GetPools()[0].GetBuckets()); n != admission.MaxBuckets || len(s.Lost) > 0 {
+	s := serve(t, head+repeated(300, "- {key: k#, rate_limit: "+twice+"}\n")+"- {key: s, shadow_mode: true, rate_limit: "+twice+"}")
+	if n := len(s.Policy.GetPools()[0].GetBuckets()); n != admission.MaxPoolBuckets || len(s.Lost) > 0 {
 		t.Errorf("%d buckets, lost %v", n, s.Lost)
 	}
-	for i := range 40 {
+	for i := range 300 {
 		s.want("each has its own count", s.most(d(fmt.Sprintf("k%d=v", i))), 2)
 	}
 	s = serve(t, head+repeated(257, "- {key: k#, rate_limit: {unit: day, requests_per_unit: 1#}}\n"))

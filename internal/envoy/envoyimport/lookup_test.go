@@ -92,7 +92,7 @@ func TestEachDescriptorMeetsItsLimit(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limits := 0
 		list := configuration(rt, 1, &limits)
-		if limits > admission.MaxBuckets {
+		if limits > admission.MaxPoolBuckets {
 			rt.Skip("more limits than a pool has buckets")
 		}
 		text := "domain: d\ndescriptors: " + written(list) + "\n"

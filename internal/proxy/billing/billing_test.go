@@ -37,7 +37,7 @@ func newBill(t *testing.T, fields string, buckets ...*admitv1.Bucket) *Bill {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bill, err := New(terms, NewMeters(buckets, nil, true), &call, "", "/v1/messages")
+	bill, err := New(terms, NewMeters(buckets, nil), &call, "", "/v1/messages")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestMoneyGoesByWhatWasServed(t *testing.T) {
 		Provider: provider.Named("openai"), Prices: Prices{File: file, Tokens: map[string]Price{"agreed": {{Rates: Rates{provider.Input: 3}}}}},
 		Targets: []Target{{}, {Model: "agreed"}, {Model: "unlisted"}},
 	}
-	bill, err := New(terms, NewMeters(nil, nil, true), &provider.Call{BodyModel: "m"}, "", "")
+	bill, err := New(terms, NewMeters(nil, nil), &provider.Call{BodyModel: "m"}, "", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestACallWithoutALimitReservesItsModelsLimit(t *testing.T) {
 	price := func(limit int64) Price { return Price{{Rates: Rates{provider.Output: 1}, MaxOutput: limit}} }
 	prices := Prices{File: file, Tokens: map[string]Price{"agreed": price(0), "own": price(6000), "bare": price(0), "*": price(7000)}}
 	tokenBudget := &admitv1.Bucket{Name: "tokens", Meter: "output.budget", OneShot: true}
-	meters := NewMeters([]*admitv1.Bucket{moneyBudget, tokenBudget, outputRate}, nil, true)
+	meters := NewMeters([]*admitv1.Bucket{moneyBudget, tokenBudget, outputRate}, nil)
 	for _, c := range []struct {
 		fields, fallback    string
 		setting             int64

@@ -40,7 +40,7 @@ func billFor(t *testing.T, call *provider.Call, fields string, target Target) *B
 	terms := &Terms{Provider: provider.Named("openai"), Targets: []Target{target}, Prices: Prices{
 		File: file, Tokens: map[string]Price{"own": own, "*": own, "free": {{}}, "pro*": own, "llama*": {{}}, "kn*": own},
 	}}
-	bill, err := New(terms, NewMeters([]*admitv1.Bucket{moneyBudget}, nil, true), call, "", "")
+	bill, err := New(terms, NewMeters([]*admitv1.Bucket{moneyBudget}, nil), call, "", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,18 +67,17 @@ type Meters struct {
 type meterUse struct {
 	// budget names one such bucket that is a budget, and rate one that is not. Either may be empty.
 	budget, rate string
-	// poolRate is the smallest capacity of the meter's POOL buckets, or 0. Budgets are left out if requests can
+	// poolRate is the smallest capacity of the meter's POOL buckets, or 0. Budgets are left out, because requests can
 	// wait for refunds. reservesMost means that a call reserves its maximum usage instead of its estimate.
 	poolRate     int64
 	reservesMost bool
 }
 
-// NewMeters describes a category's buckets, and a ledger that may be nil. refunds means that the cluster can queue
-// a request until running calls refund their unused reservations.
-func NewMeters(buckets []*admitv1.Bucket, ledger *admitv1.UsageLedger, refunds bool) *Meters {
+// NewMeters describes a category's buckets, and a ledger that may be nil.
+func NewMeters(buckets []*admitv1.Bucket, ledger *admitv1.UsageLedger) *Meters {
 	m := &Meters{Budgets: map[string]*admitv1.Bucket{}, uses: map[string]meterUse{}}
 	for _, b := range buckets {
-		m.add(b, refunds)
+		m.add(b)
 	}
 	if ledger != nil {
 		m.ledger = append([]string{provider.MeterInput, provider.MeterOutput, meterCacheRead, provider.MeterMoney}, ledger.GetMeters()...)
@@ -86,17 +85,17 @@ func NewMeters(buckets []*admitv1.Bucket, ledger *admitv1.UsageLedger, refunds b
 	return m
 }
 
-func (m *Meters) add(b *admitv1.Bucket, refunds bool) {
+func (m *Meters) add(b *admitv1.Bucket) {
 	use := m.uses[MeterOf(b)]
 	if IsBudget(b) {
 		m.Budgets[b.GetName()], use.budget = b, b.GetName()
 	} else {
 		use.rate = b.GetName()
 	}
-	if b.GetScope() == admitv1.Bucket_POOL && !(IsBudget(b) && refunds) {
+	if b.GetScope() == admitv1.Bucket_POOL && !IsBudget(b) {
 		use.poolRate = min(cmp.Or(use.poolRate, b.GetCapacity()), b.GetCapacity())
 	}
-	use.reservesMost = refunds && use.rate == ""
+	use.reservesMost = use.rate == ""
 	if b.GetCharge() != admitv1.Bucket_PERMIT {
 		m.uses[MeterOf(b)], m.money = use, m.money || Quantity(MeterOf(b)) == provider.MeterMoney
 	}

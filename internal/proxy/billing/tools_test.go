@@ -119,7 +119,7 @@ func TestThePriceFileCanContradictAPatternForADatedName(t *testing.T) {
 	terms := &Terms{Provider: provider.Named("openai"), Targets: []Target{{}}, Prices: Prices{File: file, Tokens: map[string]Price{"m*": discount, "solo*": discount}}}
 	for model, guess := range map[string]bool{"m": false, "m-2024-08-06": false, "m-2025-01-01": false, "m-2024-05-13": true, "solo-2024-05-13": true} {
 		call := callTo(t, "/v1/responses", `{"model": "`+model+`"}`)
-		bill, err := New(terms, NewMeters([]*admitv1.Bucket{moneyBudget}, nil, true), call, "", "")
+		bill, err := New(terms, NewMeters([]*admitv1.Bucket{moneyBudget}, nil), call, "", "")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,7 +20,6 @@ const (
 	Overloaded         = "OVERLOADED"
 	ShuttingDown       = "SHUTTING_DOWN"
 	NotShared          = "NOT_SHARED"
-	UpgradeRequired    = "UPGRADE_REQUIRED"
 	Unauthenticated    = "UNAUTHENTICATED"
 	PermissionsChanged = "PERMISSIONS_CHANGED"
 	UnknownTenant      = "UNKNOWN_TENANT"

@@ -127,13 +127,12 @@ export function revokeWorkerButton(pool, worker_id) {
 }
 
 // redriveButton requeues (redrives) one dead job, or those dead runs of a recurring job that have the same
-// outcome and failure code. exact_key needs feature level 3, so it is sent only if other keys may start with this one.
+// outcome and failure code.
 export function redriveButton(pool, entry) {
   const { outcome, failure_code } = entry.history.at(-1);
   return button("DueWorkService/Redrive", "Redrive", "job " + entry.key, async () => {
-    const filter = { tenant: entry.tenant, lane: entry.lane, key_prefix: entry.key, outcome, failure_code };
-    let found = await matching(pool, filter);
-    if (found.more || found.entries.some((e) => e.key !== entry.key)) found = await matching(pool, Object.assign(filter, { exact_key: true }));
+    const filter = { tenant: entry.tenant, lane: entry.lane, key_prefix: entry.key, exact_key: true, outcome, failure_code };
+    const found = await matching(pool, filter);
     if (found.entries.length === 0) throw new Error("This job is no longer dead.");
     return redrive(pool, filter, found);
   });

@@ -64,14 +64,9 @@ export async function readFirst(method, request = {}) {
 // write changes the cluster. It is never retried.
 export const write = post;
 
-// readPermissions fetches what this user may do. An older node has no such endpoint, and then nothing is allowed.
+// readPermissions fetches what this user may do.
 export async function readPermissions() {
-  try {
-    permissions = await send("permissions", {});
-  } catch (failure) {
-    if (failure.status !== 404) throw failure;
-    permissions = {};
-  }
+  permissions = await send("permissions", {});
 }
 
 // may reports whether the user may call a method, for a job of `category` if one is given.
