@@ -124,7 +124,7 @@ func TestALoweredLimitEvictsWithoutTraffic(t *testing.T) {
 
 // Level 2 ignores the mark and evicts nothing. Its IDs can be evicted after the upgrade.
 func TestRequestIDsAcrossTheUpgrade(t *testing.T) {
-	s := tellAtLevel2(t, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 2}})
+	s := tellAt(t, Level2, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 2}})
 	s.acquire(withID("a", "live"))
 	idCalls["Acquire"](s, "a", retryMark+"x")
 	s.wait(time.Minute)

@@ -97,28 +97,6 @@ func TestReplayReturnsCurrentPermitState(t *testing.T) {
 	want(t, "fence of an expired permit", s.acquire(req("lost")).Permit.Fence, lost.Permit.Fence)
 }
 
-// At level 2, a pool at limits.request_ids refuses a new ID with an exact retry_after. Requests without an ID
-// are not affected.
-func TestRequestIDLimitHasExactRetryAfter(t *testing.T) {
-	s := tellAtLevel2(t, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 1}})
-	req := func(id string) *Acquire { return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id} }
-	s.acquire(req("one"))
-	s.wait(time.Minute)
-	shed := s.acquire(req("two")).Shed
-	if shed == nil || shed.Reason != Cardinality || shed.RetryAfter != idempotency.Window-time.Minute {
-		t.Fatalf("second id: %+v, want it shed until the first is forgotten", shed)
-	}
-	s.granted("a")
-	at := s.t.Add(shed.RetryAfter)
-	if d := s.Decide(at, req("two")).Decision; d.Shed != nil {
-		t.Errorf("decided when the first is forgotten: shed %s, want a grant", d.Shed.Reason)
-	}
-	s.wait(shed.RetryAfter)
-	if d := s.acquire(req("two")); d.Shed != nil {
-		t.Errorf("applied when the first is forgotten: shed %s, want a grant", d.Shed.Reason)
-	}
-}
-
 // A field missing from the digest lets a different request replay an earlier grant.
 func TestAcquireDigestCoversEveryField(t *testing.T) {
 	exempt := map[string]string{

@@ -62,29 +62,10 @@ func TestWaitersAreServedInParts(t *testing.T) {
 	check(t, s.State)
 }
 
-// At level 1, a refund to a one_shot bucket serves its waiter. Later levels end the wait earlier:
-// see TestOneShotWaitersCanBeServed.
-func TestLevel1RefundServesOneShotWaiter(t *testing.T) {
-	s := &story{T: t, State: NewAt(Level1)}
-	s.put(PoolPolicy{MaxActive: 2, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 10, OneShot: true}}})
-	first := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 6}).Permit
-	second := s.granted("b")
-	s.acquire(&Acquire{Pool: "p", Tenant: "c", Cost: 3, MaxWait: time.Minute})
-	s.acquire(&Acquire{Pool: "p", Tenant: "d", Cost: 1, RateOnly: true})
-	s.release(second.Token)
-	want(t, "waits that end while tokens lack", len(s.Ended()), 0)
-	if shed := s.acquire(&Acquire{Pool: "p", Tenant: "e", Cost: 1}).Shed; shed == nil {
-		t.Error("a new request overtook the waiter")
-	}
-	s.release(first.Token, func(r *Release) { r.ActualCost = 5 })
-	want(t, "waits that end", len(s.Ended()), 1)
-	want(t, "granted", s.Ended()[0].Result.Decision.Granted(), true)
-}
-
 // A wait that times out reports what blocked it. If its tokens arrive between the previous log
 // entry and its deadline, it is granted.
 func TestAWaitThatEndsWasHeld(t *testing.T) {
-	s := New()
+	s := NewAt(LatestLevel())
 	rate := BucketPolicy{Name: "rate", Scope: ScopePool, Capacity: 3, Refill: 1, Period: time.Second}
 	p := Policy{Pools: []PoolPolicy{{Name: "p", Buckets: []BucketPolicy{rate}}}}
 	at := func(index uint64, t time.Duration, ops ...Op) []WaitEnd {
@@ -109,7 +90,7 @@ func TestAWaitThatEndsWasHeld(t *testing.T) {
 
 // A wait ends at once if a tenant's new override makes it impossible to grant.
 func TestOverrideEndsUngrantableWaits(t *testing.T) {
-	s := New()
+	s := NewAt(LatestLevel())
 	fair := BucketPolicy{Name: "fair", Scope: ScopeTenant, Capacity: 2, Refill: 1, Period: time.Second}
 	p := PoolPolicy{Name: "p", MaxActive: 1, Buckets: []BucketPolicy{fair}}
 	s.Apply(Entry{Index: 1, Ops: []Op{ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}, ExpectedRevision: AnyRevision}}})
@@ -189,24 +170,6 @@ func TestEntriesHideNoReservation(t *testing.T) {
 	if shed == nil || shed.RetryAfter != Absent {
 		t.Errorf("behind a reservation: %+v", shed)
 	}
-}
-
-// At level 2, a poll moves a waiter forward to the position of its tenant's due entries. A wait that times
-// out behind it reports POOL_RATE, although it would have been first without the poll.
-func TestTimeoutReportsWaiterMovedAheadByPoll(t *testing.T) {
-	s := tellAt(t, Level2, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
-	s.plan(in(0, "a", "k"))
-	s.acquire(&Acquire{Pool: "p", Tenant: "c", Cost: 3})
-	short := inLineFor("b", 1)
-	short.MaxWait = time.Second
-	key := s.acquire(short).Waiter
-	s.acquire(inLineFor("a", 2))
-	s.entry(Entry{Index: s.index + 1, T: s.t.Add(time.Second), W: s.w.Add(time.Second), Ops: []Op{&NextDue{Pool: "p", MaxItems: 1}}})
-	ended := s.Ended()
-	if len(ended) != 1 || ended[0].Waiter != key || ended[0].Result.Decision.Shed == nil {
-		t.Fatalf("ended: %+v, want the wait of b, in vain", ended)
-	}
-	want(t, "why", ended[0].Result.Decision.Shed.Reason, PoolRate)
 }
 
 // Within a tenant and lane, waiters go before due entries and new requests, even after one of them

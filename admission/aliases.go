@@ -121,18 +121,13 @@ const (
 const (
 	MaxTokens     = policy.MaxTokens
 	MaxSlots      = policy.MaxSlots
-	MinTTL        = policy.MinTTL
-	MaxTTL        = policy.MaxTTL
 	MaxPeriod     = policy.MaxPeriod
 	MaxPools      = policy.MaxPools
 	MaxLanes      = policy.MaxLanes
-	MaxCategories = policy.MaxCategories
-	MaxOverrides  = policy.MaxOverrides
 	MaxTenantRows = policy.MaxTenantRows // per PutTenants
 	MaxWeight     = policy.MaxWeight
 	MaxAttempts   = policy.MaxAttempts
 	MaxItems      = policy.MaxItems
-	MaxCadences   = policy.MaxCadences
 	MinEvery      = policy.MinEvery
 	MaxEnvoyRules = policy.MaxEnvoyRules
 )
@@ -164,11 +159,8 @@ func ValidID(s string) bool { return ident.Valid(s) }
 // IsIDRune reports whether an identifier may contain r at the latest feature level.
 func IsIDRune(r rune) bool { return ident.ValidRune(r) }
 
-// The most buckets in a pool: MaxPoolBuckets from feature level 3, and MaxBuckets below it.
-const (
-	MaxBuckets     = policy.LegacyMaxBuckets
-	MaxPoolBuckets = policy.MaxBuckets
-)
+// MaxPoolBuckets is the most buckets that a pool may have.
+const MaxPoolBuckets = policy.MaxBuckets
 
 // The types of adaptive limits.
 type (

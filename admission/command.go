@@ -16,7 +16,7 @@ type Entry struct {
 	// Ops are the operations. A log entry without any is a tick, which advances time and does the work that has come
 	// due.
 	Ops []Op
-	// Boundaries are the calendar window ends that State.MissingBoundaries requested. They need Level2.
+	// Boundaries are the calendar window ends that State.MissingBoundaries requested.
 	Boundaries []Boundary
 }
 
@@ -43,10 +43,9 @@ type ApplyPolicy struct {
 	// Drain allows the removal of pools and lanes that are in use. They accept no new work, and are deleted
 	// once they are empty.
 	Drain bool
-	// AppliedBy names the caller in the policy history. It needs Level2.
+	// AppliedBy names the caller in the policy history.
 	AppliedBy string
-	// Force allows a policy that erases the usage of window or one_shot buckets. It needs Level3; below that,
-	// every policy may.
+	// Force allows a policy that erases the usage of window or one_shot buckets.
 	Force bool
 }
 
@@ -85,7 +84,7 @@ type Pause struct {
 	// Tenant is set for TargetGroup and TargetKey.
 	Tenant string
 	Resume bool
-	// Value is set for TargetKey, which can only be resumed, and whose Name is the KEY bucket. It needs Level5.
+	// Value is set for TargetKey, which can only be resumed, and whose Name is the KEY bucket.
 	Value string
 }
 
@@ -122,17 +121,14 @@ type Acquire struct {
 	// Nonce is 64 random bits for the permit's token.
 	Nonce uint64
 	// MaxHold, if set, is the longest the permit may be held; only Renew.UntilReleased extends it further. The
-	// pool's max_hold applies if it is shorter. It needs Level3.
+	// pool's max_hold applies if it is shorter.
 	MaxHold time.Duration
 	// ReleaseOptional, with RateOnly and Settle, asks for a grant that is already spent (not live), so the caller
-	// need not release it but still may, to correct the cost. It is ignored with a LockKey or DedupeKey. It needs
-	// Level6; see DropHints.
+	// need not release it but still may, to correct the cost. It is ignored with a LockKey or DedupeKey.
 	ReleaseOptional bool
-	// RatePercent, unless 0, scales the charge in POOL rate buckets to this percentage. It needs Level6; see
-	// DropHints.
+	// RatePercent, unless 0, scales the charge in POOL rate buckets to this percentage.
 	RatePercent int32
 	// CostIfLost, unless 0, and CostsIfLost are the costs to settle if the permit ends without a release.
-	// They need Level6; see DropHints.
 	CostIfLost  int64
 	CostsIfLost Amounts
 }
@@ -197,14 +193,13 @@ type Renew struct {
 	Tokens []Token
 	// TTL 0 renews each permit by its own TTL.
 	TTL time.Duration
-	// Cost, unless 0, and Costs lower each permit's estimated costs. They need Level5; see DropHints.
+	// Cost, unless 0, and Costs lower each permit's estimated costs.
 	Cost  int64
 	Costs Amounts
-	// UntilReleased also extends permits whose holder has been asked to stop, by a cancel or by max_hold. It
-	// needs Level6; see DropHints.
+	// UntilReleased also extends permits whose holder has been asked to stop, by a cancel or by max_hold.
 	UntilReleased bool
 	// CostIfLost and CostsIfLost (see Acquire) and LedgerKeys (see Release), unless zero, replace each permit's
-	// values, except in a batch. They need Level6; see DropHints.
+	// values, except in a batch.
 	CostIfLost  int64
 	CostsIfLost Amounts
 	LedgerKeys  Keys
@@ -287,7 +282,7 @@ type LeaseShare struct {
 	Node Node
 	// Nonce is 64 random bits for the permit's token.
 	Nonce uint64
-	// Buckets, unless empty, limits the lease to the named buckets, as in a Take. It needs Level3.
+	// Buckets, unless empty, limits the lease to the named buckets, as in a Take.
 	Buckets Names
 }
 
@@ -308,27 +303,24 @@ type Release struct {
 	// none, every POOL bucket that it charged, except concurrent ones; see State.throttle.
 	Bucket string
 	// TenantOnly keeps the release from blocking other tenants: it pauses no POOL bucket, and charges none
-	// more than the estimate. It needs Level2.
+	// more than the estimate.
 	TenantOnly bool
 	// Unbilled means that the provider did not bill the call. Window and one_shot buckets are then refunded
-	// in full, except those whose meter is in ActualCosts. It needs Level3.
+	// in full, except those whose meter is in ActualCosts.
 	Unbilled bool
-	// FailureCode is kept in the claimed job's history if the release uses up an attempt. It needs Level3;
-	// see DropHints.
+	// FailureCode is kept in the claimed job's history if the release uses up an attempt.
 	FailureCode string
-	// Overloaded reports overload to the adaptive buckets that the permit holds, which may lower their limits. It
-	// needs Level4; see DropHints.
+	// Overloaded reports overload to the adaptive buckets that the permit holds, which may lower their limits.
 	Overloaded bool
-	// ShareGrants is how many requests a token lease granted, for the usage ledger. It needs Level4; see DropHints.
+	// ShareGrants is how many requests a token lease granted, for the usage ledger.
 	ShareGrants int64
-	// Estimated marks the costs as estimates in the usage ledger. It needs Level5; see DropHints.
+	// Estimated marks the costs as estimates in the usage ledger.
 	Estimated bool
 	// Stopped, with OutcomeFailed, is the reason for which the holder was asked to stop before it finished.
-	// It needs Level6; see DropHints.
 	Stopped StopReason
-	// Amend replaces the costs of an earlier release of the permit. It needs Level6; see DropHints.
+	// Amend replaces the costs of an earlier release of the permit.
 	Amend bool
-	// LedgerKeys add to the permit's keys in the usage ledger. They need Level6; see DropHints.
+	// LedgerKeys add to the permit's keys in the usage ledger.
 	LedgerKeys Keys
 }
 
@@ -359,7 +351,7 @@ type EntrySpec struct {
 	// most one is set, and neither with Every or Cadence.
 	DeadlineAt Wall
 	DeadlineIn time.Duration
-	// LockKey, Keys and MaxHold are as in Acquire. They and the fields below need Level3.
+	// LockKey, Keys and MaxHold are as in Acquire.
 	LockKey string
 	Keys    Keys
 	MaxHold time.Duration
@@ -397,7 +389,6 @@ type DeadFilter struct {
 	// Outcome is how the last attempt ended.
 	Outcome Outcome
 	// FailureCode selects by the last attempt's failure code. ExactKey requires the key to equal KeyPrefix.
-	// In a Redrive or PurgeDead, both need Level3.
 	FailureCode string
 	ExactKey    bool
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // CancelEntries removes the queued and claimed jobs that match every filter that is set, a bounded number at
-// a time. It needs Level5. Its result is a *CancelResult.
+// a time. Its result is a *CancelResult.
 type CancelEntries struct {
 	Pool                               string
 	Tenant, Category, Group, KeyPrefix string
@@ -15,8 +15,6 @@ type CancelEntries struct {
 }
 
 func (*CancelEntries) isOp() {}
-
-func (*CancelEntries) requiredLevel() (FeatureLevel, string) { return Level5, "CancelEntries" }
 
 // CancelCursor is the next job to examine. The zero value is the start.
 //

@@ -325,7 +325,7 @@ func TestDeadOccurrencesCountAgainstEntryLimits(t *testing.T) {
 
 func TestOversizedEntriesDieInBoundedSteps(t *testing.T) {
 	lower := &PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: TenantPolicy{ID: "a", Buckets: map[string]BucketOverride{"b": {Capacity: 4}}}}}}
-	for name, level := range map[string]FeatureLevel{"by an override": Level3, "by the upgrade": Level2} {
+	for name, level := range map[string]FeatureLevel{"by an override": LatestLevel(), "by the upgrade": Level2} {
 		t.Run(name, func(t *testing.T) {
 			s := &story{T: t, State: NewAt(level), quick: true}
 			s.w = birth
@@ -338,7 +338,7 @@ func TestOversizedEntriesDieInBoundedSteps(t *testing.T) {
 			dead := func() int { return s.pools.byName("p").deadLetters.Len() }
 			if s.do(lower); level == Level2 {
 				want(t, "dead letters at level 2", dead(), 0)
-				s.do(Upgrade{Level: Level3})
+				s.do(Upgrade{Level: LatestLevel()})
 			}
 			want(t, "dead letters after one log entry", dead(), oversizedLimit)
 			s.State = restored(t, s.State)

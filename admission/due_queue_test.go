@@ -127,19 +127,17 @@ func TestTheWallStepsBack(t *testing.T) {
 
 // The first job is no longer due, and the one that takes its place needs a lock that is busy.
 func TestTheWallStepsBackBeforeALockedJob(t *testing.T) {
-	for level, claims := range map[FeatureLevel]int{Level7: 1, Level8: 0} {
-		s := tellAt(t, level, PoolPolicy{})
-		s.plan(locked("holder", "l"))
-		want(t, "claims of the holder", len(s.poll(1)), 1)
-		first, second := in(0, "a", "first"), locked("second", "l")
-		first.Route = "r"
-		s.plan(first)
-		s.w = s.w.Add(-time.Second)
-		s.plan(second)
-		want(t, "claims while the lock is held", len(s.poll(1)), claims)
-		s.wait(time.Second)
-		want(t, "claims when the first job is due again", len(s.poll(2)), 1)
-	}
+	s := tell(t, PoolPolicy{})
+	s.plan(locked("holder", "l"))
+	want(t, "claims of the holder", len(s.poll(1)), 1)
+	first, second := in(0, "a", "first"), locked("second", "l")
+	first.Route = "r"
+	s.plan(first)
+	s.w = s.w.Add(-time.Second)
+	s.plan(second)
+	want(t, "claims while the lock is held", len(s.poll(1)), 0)
+	s.wait(time.Second)
+	want(t, "claims when the first job is due again", len(s.poll(2)), 1)
 }
 
 // Retry delays follow the wall clock too.

@@ -13,9 +13,9 @@ const (
 
 // scheduledAhead returns a state whose entries were scheduled during a jump, and a function that applies a log
 // entry a millisecond later, on the corrected clock.
-func scheduledAhead(t *testing.T, level FeatureLevel, specs ...EntrySpec) (*State, func(*State)) {
+func scheduledAhead(t *testing.T, specs ...EntrySpec) (*State, func(*State)) {
 	t.Helper()
-	s := NewAt(level)
+	s := NewAt(LatestLevel())
 	s.Apply(Entry{Index: 1, T: 1, W: rightTime, Ops: []Op{ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "p"}}}, ExpectedRevision: AnyRevision}}})
 	s.Apply(Entry{Index: 2, T: 1, W: yearAhead, Ops: []Op{&Schedule{Pool: "p", Entries: specs}}})
 	if s.EntryCount() != len(specs) {
@@ -40,7 +40,7 @@ func TestRepairIsBoundedAndKeepsTheOrder(t *testing.T) {
 	for i := range specs {
 		specs[i] = EntrySpec{Tenant: "t" + strconv.Itoa(i%3), Key: strconv.Itoa(i), Relative: true}
 	}
-	s, tick := scheduledAhead(t, Level4, specs...)
+	s, tick := scheduledAhead(t, specs...)
 	for left := len(specs); left > 0; {
 		tick(s)
 		moved := left - dueTimes(s)[yearAhead]
@@ -64,18 +64,17 @@ func TestRepairIsBoundedAndKeepsTheOrder(t *testing.T) {
 	}
 }
 
-func TestRepairMovesRelativeTimesFromLevel4(t *testing.T) {
-	for level, stay := range map[FeatureLevel]int{Level3: 3, Level4: 2} {
-		s, tick := scheduledAhead(t, level,
-			EntrySpec{Tenant: "a", Key: "relative", Relative: true},
-			EntrySpec{Tenant: "a", Key: "absolute", DueAt: yearAhead},
-			EntrySpec{Tenant: "a", Key: "starts next year", DueAt: yearAhead, Every: time.Minute},
-		)
-		if tick(s); dueTimes(s)[yearAhead] != stay || (s.jumps == ClockRow{}) != (level == Level3) {
-			t.Errorf("level %d has due times %v and stores %+v, want %d next year", level, dueTimes(s), s.jumps, stay)
-		}
-		if depth := s.Health(s.t, s.w, "p")[0].Lanes[0].Depth; level == Level4 && depth != 1 {
-			t.Errorf("%d entries count as due, want 1", depth)
-		}
+func TestRepairMovesRelativeTimes(t *testing.T) {
+	s, tick := scheduledAhead(t,
+		EntrySpec{Tenant: "a", Key: "relative", Relative: true},
+		EntrySpec{Tenant: "a", Key: "absolute", DueAt: yearAhead},
+		EntrySpec{Tenant: "a", Key: "starts next year", DueAt: yearAhead, Every: time.Minute},
+	)
+	tick(s)
+	if dueTimes(s)[yearAhead] != 2 || s.jumps == (ClockRow{}) {
+		t.Errorf("the state has due times %v and stores %+v, want 2 next year", dueTimes(s), s.jumps)
+	}
+	if depth := s.Health(s.t, s.w, "p")[0].Lanes[0].Depth; depth != 1 {
+		t.Errorf("%d entries count as due, want 1", depth)
 	}
 }

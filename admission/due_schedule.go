@@ -255,7 +255,7 @@ func (op *Schedule) digest() uint64 {
 				strconv.FormatInt(int64(e.DeadlineAt), 10), e.DeadlineIn.String(),
 			)
 		}
-		if e.level3Field() != "" {
+		if e.LockKey != "" || e.Ordered || e.Keys != "" || e.MaxHold != 0 || e.CatchUpLatest {
 			sum = digestOf(
 				strconv.FormatUint(sum, 16), e.LockKey, string(e.Keys), e.MaxHold.String(),
 				strconv.FormatBool(e.Ordered), strconv.FormatBool(e.CatchUpLatest),

@@ -153,21 +153,11 @@ func TestAJobThatAlwaysGets429HoldsItsOwnLane(t *testing.T) {
 	want(t, "the other tenant's codes that are sent", 601-len(s.unsent), 262)
 }
 
-func TestAccountThrottlingNeedsLevel8(t *testing.T) {
-	op := ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "p", Lanes: []LanePolicy{{Name: "urgent", AccountThrottling: true}}}}}}
-	if Level7.Check(op) == nil || Level8.Check(op) != nil {
-		t.Errorf("level 7 returns %v, and level 8 %v", Level7.Check(op), Level8.Check(op))
-	}
-}
-
 func TestReadsShowAThrottledJob(t *testing.T) {
-	for _, c := range []struct {
-		level             FeatureLevel
-		accountThrottling bool
-	}{{Level7, false}, {Level8, false}, {Level8, true}} {
+	for _, accountThrottling := range []bool{false, true} {
 		p := mailPool(10, "urgent", "bulk")
-		p.Lanes[0].AccountThrottling = c.accountThrottling
-		s := tellAt(t, c.level, p)
+		p.Lanes[0].AccountThrottling = accountThrottling
+		s := tell(t, p)
 		check := func(when string, throttles int32, retrying int64, age time.Duration) {
 			t.Helper()
 			e, _ := s.Explain(s.t, s.w, &ExplainQuery{Request: Acquire{Pool: "p", Tenant: "a"}, Key: "k"})

@@ -137,12 +137,9 @@ type StreamRange struct {
 	First, Next uint64
 }
 
-// EventRange returns the retained range of a pool's stream. It fails with UpgradeRequired, PoolNotFound, PoolMoved
+// EventRange returns the retained range of a pool's stream. It fails with PoolNotFound, PoolMoved
 // or EventsDisabled, as do Events and Consumers.
 func (s *State) EventRange(pool string) (StreamRange, *Error) {
-	if err := s.featureLevel.Require(ruleLevels[eventStreams], "events"); err != nil {
-		return StreamRange{}, err
-	}
 	p := s.pools.byName(pool)
 	log, err := s.streamOf(p, pool)
 	if err != nil {

@@ -237,7 +237,6 @@ func TestAPoolWithoutEventsHasNoStream(t *testing.T) {
 	s.granted("a")
 	s.tick()
 	want(s, "stream", s.pools.byName("p").events.Exists(), false)
-	want(s, "level 1", Level1.Check(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Events: withEvents}}}}).meta("feature"), "events")
 }
 
 // BenchmarkEventMemory reports the heap that a full stream holds for each event, with

@@ -67,7 +67,7 @@ func (h *head) dispatchWouldRemove(sums *ownSums, now Instant) bool {
 
 // waitersChangeAt returns the earliest time at which a dispatch could grant or park a waiter, or change a set-aside,
 // without any new request, or Never.
-func (setAsideRule) waitersChangeAt(s *State, p *pool) Instant {
+func (s *State) waitersChangeAt(p *pool) Instant {
 	at := logtime.Never
 	var ahead setAsides
 	var sums ownSums

@@ -4,7 +4,7 @@ import "github.com/admitd/admit/admission/internal/limit"
 
 // reservation is the strategy by which waiting work keeps tokens and slots from later work. Old logs must
 // still replay, so there are three: level2Rule for feature levels 1 and 2, level3Rule, and setAsideRule from
-// level 4 on. FeatureLevel.reservation is the one place that chooses between them.
+// level 4 on. FeatureLevel.reservation is the one place that chooses between them. Reads assume the last.
 //
 // A limitCheck is passed by value, because a pointer would move every one to the heap.
 type reservation interface {
@@ -37,34 +37,17 @@ type reservation interface {
 	refusal(s *State, w *waiter) *Shed
 
 	// check runs a limit check outside a dispatch. checkShare does so for a token lease, and shareRoom
-	// returns how many of a bucket's tokens the lease may take. explain runs the check for the work at a
-	// source's position.
+	// returns how many of a bucket's tokens the lease may take.
 	check(c limitCheck) limitCheck
 	checkShare(c limitCheck) limitCheck
 	shareRoom(c limitCheck, b limit.Bucket) int64
-	explain(c limitCheck, src source) (limitCheck, *Reservation)
-
-	// waitersChangeAt returns when, without other traffic, a log entry could next grant or park one of the
-	// pool's waiters.
-	waitersChangeAt(s *State, p *pool) Instant
-	// entriesAt returns when a poll should be logged for the jobs that are due already.
-	entriesAt(s *State, q *poll, now Instant, w Wall) Instant
-	// stopsPolls reports whether a waiter has reserved the pool's tokens, so that no job can be claimed.
-	stopsPolls(s *State, p *pool, now Instant) bool
-
-	// findHeld fills in a shedding report's tracks, and checkHeld runs the limit check for one of its rows. behind
-	// reports whether the jobs of a lane's class may be waiting behind work that has tokens set aside.
-	findHeld(v *shedView)
-	checkHeld(v *shedView, c limitCheck) limitCheck
-	behind(v *shedView, l *lane, k classKind) bool
 }
 
 // setAsideRule is the current implementation of reservation. Its methods are spread over the files of the
 // features that they belong to.
 type setAsideRule struct{}
 
-func (setAsideRule) releasing(*State, permitRef)            {}
-func (setAsideRule) stopsPolls(*State, *pool, Instant) bool { return false }
+func (setAsideRule) releasing(*State, permitRef) {}
 
 func (l FeatureLevel) reservation() reservation {
 	switch {

@@ -16,10 +16,17 @@ const (
 	Level6 FeatureLevel = 6
 	Level7 FeatureLevel = 7
 	Level8 FeatureLevel = 8
+	Level9 FeatureLevel = 9
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level8 }
+func LatestLevel() FeatureLevel { return Level9 }
+
+// FloorLevel returns the lowest feature level at which this version serves requests: that of the previous release.
+//
+// A state below the floor is only replayed. Apply, Snapshot and Restore work at every level, but the reads and the
+// level gates assume the floor's rules.
+func FloorLevel() FeatureLevel { return LatestLevel() - 1 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with FeatureLevel.has. The
 // earlier behaviour is either in a legacy_ file or next to the check. CHANGELOG.md describes the changes for
@@ -61,8 +68,6 @@ const (
 	// yieldToAdmissible: a lane yields (stops granting in favour of higher lanes) only to backlog that its tenants'
 	// own limits would admit.
 	yieldToAdmissible
-	// eventStreams: event streams can be read.
-	eventStreams
 
 	// Level 3.
 
@@ -120,8 +125,6 @@ const (
 	// evictRequestIDs: a full request ID table evicts IDs whose permits have ended, from the tenant with the most
 	// IDs. An ID that carries its own retry period (see idempotency.RetryFor) is dropped early.
 	evictRequestIDs
-	// throttlePublish: a tenant that would push out the recent events of others is told to wait.
-	throttlePublish
 
 	// protectSlotsByLane: fairness.protect divides slots by weight, within one lane and class (see classKind).
 	protectSlotsByLane
@@ -242,8 +245,6 @@ const (
 	// scaleAsGranted: a permit with RatePercent settles as it was charged, even if a bucket has since started or
 	// stopped being a rate limit; see limit.Bucket.IsRate.
 	scaleAsGranted
-	// reportNextToken: the reported level of an empty bucket includes the time until its next token.
-	reportNextToken
 
 	// Level 8.
 
@@ -276,7 +277,6 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	blameNewerWaiter:       Level2,
 	waitersKeepCategory:    Level2,
 	yieldToAdmissible:      Level2,
-	eventStreams:           Level2,
 
 	setAside:             Level3,
 	orderWithinTenant:    Level3,
@@ -296,7 +296,6 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	deadLetterOversized:  Level3,
 	tableOverflow:        Level3,
 	evictRequestIDs:      Level3,
-	throttlePublish:      Level3,
 	protectSlotsByLane:   Level3,
 	guardUsage:           Level3,
 
@@ -343,14 +342,11 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	reportLocks:     Level7,
 	keepRecentEnded: Level7,
-	reportNextToken: Level7,
 	recordTakeOnce:  Level7,
 	scaleAsGranted:  Level7,
 
-	countThrottles: Level8,
-
+	countThrottles:       Level8,
 	spreadSidecarCrashes: Level8,
-
 	refuseBeforeRegister: Level8,
 	recheckAfterStepBack: Level8,
 }
@@ -381,87 +377,3 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 
 // HashesMessages reports whether the digest that nodes compare includes Error.Message at this level.
 func (l FeatureLevel) HashesMessages() bool { return !l.has(unhashedMessages) }
-
-// GuardsUsage reports whether a policy that would erase usage needs ApplyPolicy.Force at this level.
-func (l FeatureLevel) GuardsUsage() bool { return l.has(guardUsage) }
-
-// Upgrade raises the feature level to Level, which must not exceed LatestLevel. It never
-// lowers it. Its result is an *UpgradeResult.
-type Upgrade struct {
-	Level FeatureLevel
-}
-
-// UpgradeResult holds the feature level before and after an Upgrade.
-type UpgradeResult struct {
-	From, To FeatureLevel
-}
-
-func (Upgrade) isOp() {}
-
-// NewAt returns an empty state at a feature level. Use New to replay a log: every log
-// starts at level 1 and records its own upgrades.
-func NewAt(level FeatureLevel) *State {
-	s := New()
-	s.upgrade(Upgrade{Level: level})
-	return s
-}
-
-// FeatureLevel returns the feature level in force.
-func (s *State) FeatureLevel() FeatureLevel { return s.featureLevel }
-
-func (s *State) upgrade(op Upgrade) *UpgradeResult {
-	from := s.featureLevel
-	s.featureLevel = max(from, op.Level)
-	for _, p := range s.pools.list {
-		p.featureLevel = s.featureLevel
-		p.buckets.SetRules(s.featureLevel.bucketRules())
-	}
-	gains := func(r rule) bool { return !from.has(r) && s.featureLevel.has(r) }
-	if gains(keyCapacities) { // must come first: reconfiguring a pool below would apply the dormant capacities
-		s.clearDormantKeyCapacities()
-	}
-	if gains(boundedRefunds) {
-		s.backfillRefunds()
-	}
-	if gains(waitForRefunds) { // must precede the reconfiguring below, which updates these counts
-		for _, p := range s.pools.list {
-			s.countReserved(p)
-		}
-	}
-	if gains(evictRequestIDs) {
-		for _, p := range s.pools.list {
-			p.seen.Grants.DropSuperseded()
-		}
-	}
-	if gains(shedExhaustedWaiters) {
-		for _, p := range s.pools.list {
-			s.indexWaiterCosts(p)
-			s.endExhausted(p)
-		}
-	}
-	if gains(boundedKeeping) {
-		s.stampWaits()
-		for _, p := range s.pools.list {
-			s.fair.markPoolDirty(p)
-		}
-	}
-	if gains(queuesByKeysRead) {
-		for _, p := range s.pools.list {
-			if p.keyedEntries > 0 {
-				p.startSweep()
-			}
-		}
-	}
-	if gains(setAside) {
-		for _, p := range s.pools.list {
-			s.adoptSetAside(p)
-		}
-	}
-	if gains(boundedSetAsides) || gains(wakeByBucket) {
-		for _, p := range s.pools.list {
-			s.wakeAll(p) // work is parked again under the new rules, unless its bucket is now paced
-			s.fair.markPoolDirty(p)
-		}
-	}
-	return &UpgradeResult{From: from, To: s.featureLevel}
-}

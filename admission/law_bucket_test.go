@@ -225,7 +225,7 @@ func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 		return
 	}
 	_, share := g.op.(*LeaseShare)
-	idle := h.FeatureLevel() >= Level3 && !share && op.ActualCost <= 0
+	idle := !share && op.ActualCost <= 0
 	for _, spec := range h.poolPolicy(g.Pool).Buckets {
 		b := r.bucket(h, g.Pool, spec, g.Tenant)
 		i, booked := b.grants[op.Token]
@@ -256,9 +256,7 @@ func (b *bucketHistory) addEstimate(h *history, name string, token Token, tokens
 	if b.grants == nil {
 		b.grants = map[Token]int{}
 	}
-	if h.FeatureLevel() >= Level2 {
-		b.grants[token] = len(b.events)
-	}
+	b.grants[token] = len(b.events)
 	b.add(h, name, tokens)
 }
 
@@ -360,7 +358,7 @@ func TestOneShotWaitersCanBeServed(t *testing.T) {
 				l.book(&Release{Token: l.open[0].token, Outcome: OutcomeDone, ActualCost: one[int64](t, "actual cost", 0, 9), RetryAfter: Absent})
 				l.open = l.open[1:]
 			},
-			"upgrade": func(*rapid.T) { l.book(Upgrade{Level: Level2}) },
+			"upgrade": func(*rapid.T) { l.book(Upgrade{Level: LatestLevel()}) },
 			"restart": func(t *rapid.T) { l.State = restored(t, l.State) },
 		})
 	})

@@ -128,7 +128,7 @@ func (l *lives) retry(h *history, x *life, outcome Outcome, at Wall) {
 			wait = x.base << n
 		}
 		x.state, x.soonest, x.latest = entryQueued, at.Add(wait/2), at.Add(wait)
-		if outcome == OutcomeExpired && h.featureLevel >= Level5 { // the reference model has the exact delay after crashes
+		if outcome == OutcomeExpired { // the reference model has the exact delay after crashes
 			x.latest = at.Add(x.max)
 		}
 	case x.rhythm.recurs():

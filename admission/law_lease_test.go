@@ -165,7 +165,7 @@ type grantContext struct {
 func (l throttling) see(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		op, ok := op.(*Release)
-		if !ok || op.Outcome != OutcomeThrottled || h.featureLevel < Level2 {
+		if !ok || op.Outcome != OutcomeThrottled {
 			continue
 		}
 		g, res := l[op.Token], results[i].(*ReleaseResult)
@@ -194,9 +194,6 @@ func (l throttling) see(h *history, e Entry, results []Result) {
 // throttled bounds an entry's delay after a 429: at most max_pause beyond the pause, and at least a
 // second in a pool that has no bucket to slow its workers.
 func (x *life) throttled(h *history) {
-	if h.featureLevel < Level2 {
-		return
-	}
 	policy := h.poolPolicy(x.pool)
 	x.latest = max(x.latest, h.w.Add(2*cmp.Or(policy.MaxPause, 15*time.Minute)))
 	if len(policy.Buckets) == 0 {
@@ -227,7 +224,7 @@ func (l lateCalls) see(h *history, e Entry, results []Result) {
 		}
 	}
 	for _, g := range h.grants {
-		if g.lasting() && h.featureLevel >= Level2 {
+		if g.lasting() {
 			l[g.Token] = recentGrant{g.Pool, g.Tenant, h.t, h.revision}
 		}
 	}
@@ -255,9 +252,7 @@ func oneBucket(b BucketPolicy) Policy {
 }
 
 func newLedger(t *rapid.T, b BucketPolicy) *ledger {
-	l := &ledger{history: begin(t, NewTally(), oneBucket(b))}
-	l.do(Upgrade{Level: Level2})
-	return l
+	return &ledger{history: begin(t, NewTally(), oneBucket(b))}
 }
 
 func (l *ledger) do(op Op) Result {
@@ -345,7 +340,7 @@ func TestRefundsOfPermitsFromBeforeTheUpgrade(t *testing.T) {
 	recent := acquire(60)
 	s.wait(10 * time.Second)
 	acquire(50)
-	s.do(Upgrade{Level: Level2})
+	s.do(Upgrade{Level: LatestLevel()})
 	want(t, "level after a refund that time has covered", refund(covered), 0)
 	want(t, "level after a refund that time has covered in part", refund(recent), 50)
 }

@@ -51,7 +51,7 @@ func (a *quotaAudit) follow(p *PoolPolicy, w Wall) {
 	}
 }
 
-func (a *quotaAudit) settle(op *Release, level FeatureLevel) {
+func (a *quotaAudit) settle(op *Release) {
 	spent := op.ActualCost > 0
 	for _, actual := range op.ActualCosts.All() {
 		spent = spent || actual > 0
@@ -61,7 +61,7 @@ func (a *quotaAudit) settle(op *Release, level FeatureLevel) {
 		if !named && !c.metered && op.ActualCost != Absent {
 			actual, named = op.ActualCost, true
 		}
-		if level >= Level3 && !spent && (op.Outcome == OutcomeNotStarted || op.Outcome == OutcomeThrottled && c.window != 0) {
+		if !spent && (op.Outcome == OutcomeNotStarted || op.Outcome == OutcomeThrottled && c.window != 0) {
 			c.tokens = 0
 		} else if named && !c.fixed {
 			c.tokens = min(c.tokens, actual)
@@ -148,40 +148,4 @@ func (s *State) pending(entries bool) (all []pendingWork) {
 // lacksKey reports whether one of its KEY buckets cannot give it its tokens.
 func (w *pendingWork) lacksKey(now Instant) bool {
 	return w.demand.tenant.keysReadyAt(&w.usage, now) > now
-}
-
-// lacksWhatIsNeeded reports whether w lacks a POOL or TENANT bucket that other needs as well.
-func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
-	t := w.demand.tenant
-	short := w.demand.lane.shortage(w.demand, &w.usage, now)
-	for b := range t.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, &w.usage) {
-		ownShort := b.Scope() == ScopeTenant && t == other.demand.tenant && b.ReadyAt(b.Charge(), 0) > now
-		if _, needed := b.ChargeFor(&other.usage); needed && (short.Has(&b) || ownShort) {
-			return true
-		}
-	}
-	return false
-}
-
-// heldInVain reports whether w could be granted: it has all that it needs, and no other pending
-// work waits for one of its buckets. That is the rule of level 2; package laws checks the current one.
-func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
-	if s.featureLevel > Level2 {
-		return false
-	}
-	f := w.demand
-	noSlot := !w.slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
-	if w.excused || f.tenant.paused() || f.lane.yielding || noSlot || w.lacksKey(s.t) || w.lacksWhatIsNeeded(w, s.t) {
-		return false
-	}
-	return !slices.ContainsFunc(all, func(other pendingWork) bool {
-		// Work from before a change of policy keeps its queue.
-		stale := other.demand.track.category != f.lane.pool.namedCategory(other.usage.Category)
-		// A queued waiter is parked for a key only once it has its category's and its tenant's
-		// tokens.
-		tenantLacks, _ := other.demand.tenant.rateReason(&other.usage, s.t)
-		aside := other.lacksKey(s.t) && !other.demand.lane.shortage(other.demand, &other.usage, s.t).Overlaps(f.lane.pool.buckets.Selective()) &&
-			(!other.inLine || tenantLacks == ReasonNone)
-		return stale || !aside && other.lacksWhatIsNeeded(w, s.t)
-	})
 }

@@ -133,19 +133,6 @@ func TestDedupeExpiresBeforeCleanup(t *testing.T) {
 	want(t, "after the second run", s.plan(last)[0].Status, ScheduleDuplicate)
 }
 
-func TestScheduleOptionsRequireLevel2(t *testing.T) {
-	for field, op := range map[string]*Schedule{
-		"":           {Entries: []EntrySpec{{}}},
-		"request_id": {RequestID: "r"},
-		"dedupe":     {Entries: []EntrySpec{{}, {Dedupe: true}}},
-		"rerun":      {Entries: []EntrySpec{{}, {Rerun: true}}},
-	} {
-		level, got := RequiredLevel(op)
-		want(t, "field", got, field)
-		want(t, field+" requires level 2", level == Level2, field != "")
-	}
-}
-
 // rhythm models when an entry recurs, from its spec and its claims.
 type rhythm struct {
 	every   time.Duration

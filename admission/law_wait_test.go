@@ -114,9 +114,7 @@ func (waits) see(h *history, _ Entry, _ []Result) {
 	})
 	want(h, "waiters", h.waiters.rows.Len(), len(h.waits))
 	for key, w := range h.waits {
-		if h.FeatureLevel() >= Level2 {
-			h.checkServable(w.op, key)
-		}
+		h.checkServable(w.op, key)
 	}
 	for _, end := range h.Ended() {
 		d, w := end.Result.Decision, h.ends[end.Waiter]

@@ -55,15 +55,6 @@ func (p *pool) legacyShareFronts(now Instant) {
 	}
 }
 
-func (level2Rule) waitersChangeAt(s *State, p *pool) Instant {
-	now := s.t
-	at := p.categoryTokensAt(now)
-	if first, waits := p.firstWaiter(now); waits { // the waiter ahead of it may have ended
-		at = min(at, tokensReadyAt(first, now))
-	}
-	return at
-}
-
 func (level2Rule) ownHold(f *flow, src source, _ *ownSums, now Instant) (Reason, Instant) {
 	var l limitList
 	n := f.headNeed(src)
@@ -157,11 +148,6 @@ func usageAt(p position) *limit.Usage {
 // shortageAt returns the POOL buckets that the waiter at a position lacks.
 func shortageAt(p position, now Instant) limit.Mask {
 	return p.Flow.lane.shortage(p.Flow, usageAt(p), now)
-}
-
-// tokensReadyAt returns when the waiter at a position will have the pool's tokens.
-func tokensReadyAt(p position, now Instant) Instant {
-	return p.Flow.lane.tokensAt(p.Flow, usageAt(p), now)
 }
 
 // wouldBeBehind reports whether a new request of the flow would be behind a position.
@@ -266,18 +252,6 @@ func (p *pool) firstHead(now Instant, selected func(*queueHead) bool) (position,
 	return position{}, false
 }
 
-// categoryTokensAt returns when the first reservation of a category bucket ends.
-func (p *pool) categoryTokensAt(now Instant) Instant {
-	at := logtime.Never
-	if !p.buckets.Selective().Any() {
-		return at
-	}
-	for _, h := range p.heads(now) {
-		at = min(at, h.Flow.lane.firstTokensAt(h.Flow, usageAt(h.position), h.lacks, now))
-	}
-	return at
-}
-
 // reservers returns the waiters ahead of the request n that reserve a category's bucket which n needs.
 func (f *flow) reservers(n *need, now Instant) []queueHead {
 	p := f.lane.pool
@@ -336,29 +310,6 @@ func (l *lane) shortage(f *flow, u *limit.Usage, now Instant) (short limit.Mask)
 		}
 	}
 	return short
-}
-
-// tokensAt returns when all POOL buckets will have the usage's tokens for the lane, if nothing else takes tokens.
-func (l *lane) tokensAt(f *flow, u *limit.Usage, now Instant) Instant {
-	at := now
-	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		at = max(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
-	}
-	return at
-}
-
-// firstTokensAt returns when the first of the POOL buckets that the usage lacks will have its tokens.
-func (l *lane) firstTokensAt(f *flow, u *limit.Usage, lacks limit.Mask, now Instant) Instant {
-	at := logtime.Never
-	if !lacks.Any() {
-		return at
-	}
-	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		if lacks.Has(&b) {
-			at = min(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
-		}
-	}
-	return at
 }
 
 // overtakes reports whether a call that does not wait may pass a waiter that lacks these buckets. It may if they

@@ -186,13 +186,6 @@ func TestThrottledReleaseChoosesBetweenRateAndAdaptiveBuckets(t *testing.T) {
 	s.shed("b", ProviderPaused)
 }
 
-func TestOverloadedIsIgnoredBelowLevel4(t *testing.T) {
-	op := &Release{Overloaded: true}
-	want(t, "refused", Level3.Check(op) != nil, true)
-	Level3.DropHints(op)
-	want(t, "refused as a hint", Level3.Check(op) != nil, false)
-}
-
 func TestAdaptiveLimitDoublesAtTheStartAndAfterAnOutage(t *testing.T) {
 	s := tell(t, adaptivePool(ScopePool, 1, 100))
 	for range 2 {

@@ -102,8 +102,3 @@ func TestConcurrentSurplus(t *testing.T) {
 	want(t, "alone", fmt.Sprint(s.Surplus(s.t, ops, 0)), "[false false true false]")
 	want(t, "beside a release", fmt.Sprint(s.Surplus(s.t, ops, 1)), "[false false false false]")
 }
-
-func TestConcurrentNeedsLevel4(t *testing.T) {
-	level, field := RequiredLevel(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{cappedPool(ScopePool, 1)}}})
-	want(t, "gate", fmt.Sprintf("%s at %d", field, level), "concurrent at 4")
-}

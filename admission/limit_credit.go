@@ -8,7 +8,7 @@ import (
 
 // CreditBucket is an operator's return of tokens to one bucket. It acts like a refill: it ends no pause, does
 // not take back leased tokens, and reduces what live permits can be refunded. It does not change a concurrent
-// bucket. It needs Level3. Its result is a *CreditResult.
+// bucket. Its result is a *CreditResult.
 type CreditBucket struct {
 	Pool, Bucket string
 	// Tenant is set for a TENANT or KEY bucket, and Key is the value for a KEY bucket.
@@ -19,13 +19,6 @@ type CreditBucket struct {
 }
 
 func (*CreditBucket) isOp() {}
-
-func (op *CreditBucket) requiredLevel() (FeatureLevel, string) {
-	if op.Fill {
-		return Level3, "ResetBucket"
-	}
-	return Level3, "CreditBucket"
-}
 
 // CreditResult is the result of CreditBucket.
 type CreditResult struct {

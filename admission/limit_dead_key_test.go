@@ -99,7 +99,6 @@ func TestResumingAKeyServesItsWaiters(t *testing.T) {
 	wrong := resumeHost("h")
 	wrong.Name = "typo"
 	want(t, "unknown bucket", s.do(wrong)[0].(*PauseResult).Err.Reason, TargetNotFound)
-	want(t, "refused at level 4", Level4.Check(resumeHost("h")) != nil, true)
 	s.wait(time.Hour + 8*time.Second)
 	want(t, "paused keys after an idle hour", len(s.pausedKeys()), 0)
 }

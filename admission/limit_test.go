@@ -71,32 +71,11 @@ func TestTheOlderWaiterWinsATieBetweenCategories(t *testing.T) {
 	}
 }
 
-func TestLevel1RejectsThrottledWithoutOneMatchingBucket(t *testing.T) {
-	bucket := func(name string) BucketPolicy {
-		return BucketPolicy{Name: name, Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Second}
-	}
-	for _, buckets := range [][]BucketPolicy{nil, {bucket("one"), bucket("two")}} {
-		for _, name := range []string{"", "typo"} {
-			s := &story{T: t, State: NewAt(Level1)}
-			s.put(PoolPolicy{Buckets: buckets})
-			s.plan(in(0, "a", "k"))
-			token := s.poll(1)[0].Permit.Token
-			throttled := func(r *Release) { r.Outcome, r.Bucket = OutcomeThrottled, name }
-			want(t, "rejected at level 1", s.release(token, throttled).Err != nil, true)
-			s.do(Upgrade{Level: Level2})
-			want(t, "at level 2", *s.release(token, throttled),
-				ReleaseResult{Result: LeaseReleased, Pool: "p", Tenant: "a", BucketIgnored: name != ""})
-		}
-	}
-}
-
 func TestTenantOnlyIgnoresThePoolBucketThatItNames(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "shared", Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Second}}})
 	s.plan(in(0, "a", "k"))
 	res := s.release(s.poll(1)[0].Permit.Token, func(r *Release) { r.Outcome, r.Bucket, r.TenantOnly = OutcomeThrottled, "shared", true })
 	want(t, "result", *res, ReleaseResult{Result: LeaseReleased, Pool: "p", Tenant: "a", BucketIgnored: true})
-	want(t, "rejected at level 1", Level1.Check(&Release{TenantOnly: true}) != nil, true)
-	want(t, "others at level 1", Level1.Check(&Release{}) == nil, true)
 }
 
 func descriptorPool() PoolPolicy {
@@ -108,7 +87,7 @@ func descriptorPool() PoolPolicy {
 }
 
 func TestKeyedTakesAreLoggedAndRestored(t *testing.T) {
-	s := NewAt(Level2)
+	s := NewAt(LatestLevel())
 	apply := func(at time.Duration, op Op) Result {
 		return s.Apply(Entry{Index: s.index + 1, T: Instant(at), Ops: []Op{op}})[0]
 	}
@@ -136,33 +115,6 @@ func TestKeyedTakesAreLoggedAndRestored(t *testing.T) {
 			t.Errorf("step %d: logged %v, refused %v", i, !final, result.Refused)
 		}
 		s = restored(t, s)
-	}
-}
-
-func TestEnvoyOptionsNeedLevel2(t *testing.T) {
-	ops := []Op{&Take{Parts: []TakePart{{Key: "k"}}}, &Take{Parts: []TakePart{{Overdraw: true}}}}
-	for _, p := range []PoolPolicy{
-		{EnvoyOptions: EnvoyOptions{Domain: "a/b"}},
-		{EnvoyOptions: EnvoyOptions{DescriptorLimits: true}},
-		{EnvoyOptions: EnvoyOptions{OmitHeaders: true}},
-		{Envoy: []EnvoyRule{{Entries: []EnvoyEntry{{Key: "k"}}}}},
-		{Envoy: []EnvoyRule{{Replaces: []string{"r"}}}},
-		{Envoy: []EnvoyRule{{Overdraw: true}}},
-		{Envoy: []EnvoyRule{{DenyWhenFull: true}}},
-	} {
-		ops = append(ops, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}})
-	}
-	for _, op := range ops {
-		if Level1.Check(op) == nil {
-			t.Errorf("level 1 accepts %+v", op)
-		}
-	}
-}
-
-func TestKeepTenantNamesNeedsLevel7(t *testing.T) {
-	op := ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Envoy: []EnvoyRule{{KeepTenantNames: true}}}}}}
-	if Level6.Check(op) == nil || Level7.Check(op) != nil {
-		t.Errorf("level 6 returns %v, and level 7 %v", Level6.Check(op), Level7.Check(op))
 	}
 }
 

@@ -24,21 +24,12 @@ func modelPool(models int, perSecond int64) PoolPolicy {
 
 func modelName(i int) string { return fmt.Sprint("model-", i) }
 
-func TestManyBucketsNeedLevel3(t *testing.T) {
-	apply := func(level FeatureLevel, buckets int) (gate, result *Error) {
+func TestAPoolHasAtMost256Buckets(t *testing.T) {
+	for buckets, invalid := range map[int]bool{256: false, 257: true} {
 		p := modelPool(86, 1)
 		p.Name, p.Buckets = "p", p.Buckets[:buckets]
 		op := ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}, ExpectedRevision: AnyRevision}
-		return level.Check(op), NewAt(level).Apply(Entry{Index: 1, T: 1, W: birth, Ops: []Op{op}})[0].(*PolicyResult).Err
-	}
-	for _, c := range []struct {
-		level          FeatureLevel
-		buckets        int
-		gated, invalid bool
-	}{{Level2, 32, false, false}, {Level2, 33, true, true}, {Level3, 256, false, false}, {Level3, 257, false, true}} {
-		if gate, result := apply(c.level, c.buckets); (gate != nil) != c.gated || (result != nil) != c.invalid {
-			t.Errorf("%d buckets at level %d: the gate returns %v, and Apply %v", c.buckets, c.level, gate, result)
-		}
+		want(t, "invalid", NewAt(LatestLevel()).CheckPolicy(op).Err != nil, invalid)
 	}
 }
 

@@ -48,7 +48,7 @@ type PoolMove struct {
 }
 
 // MovePool takes a pool to the next phase, or with NotMoving aborts its move. Repeating an earlier step leaves the
-// phase as it is. It needs Level5. Its result is a *MoveResult.
+// phase as it is. Its result is a *MoveResult.
 type MovePool struct {
 	Pool  string
 	Phase MovePhase
@@ -59,8 +59,6 @@ type MovePool struct {
 }
 
 func (*MovePool) isOp() {}
-
-func (*MovePool) requiredLevel() (FeatureLevel, string) { return Level5, "MovePool" }
 
 // MoveResult is the result of MovePool.
 type MoveResult struct {

@@ -54,16 +54,14 @@ func TestALateRefundLeavesARateAlone(t *testing.T) {
 }
 
 func TestABusyTenantDoesNotPushOutAnothersEndedPermit(t *testing.T) {
-	for level, known := range map[FeatureLevel]LeaseResult{Level5: LeaseLost, Level6: LeaseAlreadyReleased, Level7: LeaseAlreadyReleased} {
-		s := tellAt(t, level, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 4}})
-		token := s.granted("quiet").Token
-		s.release(token)
-		for range 20 {
-			s.release(s.granted("busy").Token)
-		}
-		want(t, "ended permits", s.permits.ended.Len(), 4)
-		want(t, "the quiet tenant's", s.release(token).Result, known)
+	s := tell(t, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 4}})
+	token := s.granted("quiet").Token
+	s.release(token)
+	for range 20 {
+		s.release(s.granted("busy").Token)
 	}
+	want(t, "ended permits", s.permits.ended.Len(), 4)
+	want(t, "the quiet tenant's", s.release(token).Result, LeaseAlreadyReleased)
 }
 
 func TestALateCostOfABatchPartGoesToItsOwnCategory(t *testing.T) {

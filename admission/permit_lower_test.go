@@ -112,17 +112,6 @@ func TestABatchIsNotLowered(t *testing.T) {
 	s.wantBudget("a released batch", 2, 0)
 }
 
-func TestLevel5FieldsAreDroppedOrRefusedBelowIt(t *testing.T) {
-	for _, op := range []Op{&Renew{Cost: 1}, &Renew{Costs: "money=1,"}, &Release{Estimated: true}} {
-		Level5.DropHints(op)
-		want(t, "allowed at level 5", Level5.Check(op), nil)
-		want(t, "refused at level 4", Level4.Check(op) != nil, true)
-		Level4.DropHints(op)
-		want(t, "allowed without its hints", Level4.Check(op), nil)
-	}
-	want(t, "a correction is refused at level 4", Level4.Check(&CorrectUsage{}) != nil, true)
-}
-
 func TestABudgetShowsWhoWaitsForItsReservations(t *testing.T) {
 	for scope, tenant := range map[Scope]string{ScopePool: "", ScopeTenant: "a"} {
 		s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: scope, Capacity: 1000, OneShot: true}}})

@@ -74,7 +74,7 @@ func (pt *permitTable) lossOf(t Token) LossReason {
 	return 0
 }
 
-// Revoke makes live permits expire now, except token leases. It needs Level3, and its result is a *RevokeResult.
+// Revoke makes live permits expire now, except token leases. Its result is a *RevokeResult.
 type Revoke struct {
 	Pool string
 	// Fence selects one permit. The fence of a claim in a batch selects the whole batch. If Fence is 0, WorkerID
@@ -84,8 +84,6 @@ type Revoke struct {
 }
 
 func (*Revoke) isOp() {}
-
-func (*Revoke) requiredLevel() (FeatureLevel, string) { return Level3, "RevokePermits" }
 
 // RevokeResult is the result of Revoke.
 type RevokeResult struct {

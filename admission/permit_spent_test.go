@@ -72,15 +72,13 @@ func TestASpentGrantIsDoneUntilItIsReleased(t *testing.T) {
 }
 
 func TestARefusedReleaseLeavesAnIdleTenantAlone(t *testing.T) {
-	for level, tenants := range map[FeatureLevel]int{Level7: 1, Level8: 0} {
-		s := tellAt(t, level, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5, Refill: 5, Period: time.Second}}})
-		token := s.acquire(webRequest("a")).Permit.Token
-		s.wait(2 * time.Minute)
-		want(t, "error", s.release(token, throttleKey, func(r *Release) { r.Bucket = "other" }).Err.Error(), bucketNotCharged().Error())
-		want(t, "tenants", s.tenants.Len(), tenants)
-		want(t, "error of the corrected release", s.release(token, throttleKey).Err, nil)
-		want(t, "shed during the pause", s.acquire(webRequest("a")).Shed != nil, true)
-	}
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5, Refill: 5, Period: time.Second}}})
+	token := s.acquire(webRequest("a")).Permit.Token
+	s.wait(2 * time.Minute)
+	want(t, "error", s.release(token, throttleKey, func(r *Release) { r.Bucket = "other" }).Err.Error(), bucketNotCharged().Error())
+	want(t, "tenants", s.tenants.Len(), 0)
+	want(t, "error of the corrected release", s.release(token, throttleKey).Err, nil)
+	want(t, "shed during the pause", s.acquire(webRequest("a")).Shed != nil, true)
 }
 
 func TestAnIdleTenantDropsItsRefundLayersOverSeveralLogEntries(t *testing.T) {
@@ -123,23 +121,21 @@ func TestADenialNamesTheLimitThatMatters(t *testing.T) {
 }
 
 func TestACrowdOfTenantsDoesNotPushOutRunningRequests(t *testing.T) {
-	for level, refundable := range map[FeatureLevel]int{Level6: 1, Level7: 10} {
-		s := tellAt(t, Level6, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 20}})
-		for _, tenant := range "abcdefghijklmnopqrst" {
-			s.acquire(webRequest(string(tenant)))
-		}
-		s.do(Upgrade{Level: level})
-		var running []Token
-		for range 10 {
-			running = append(running, s.acquire(webRequest("acme")).Permit.Token)
-			s.State = restored(s, s.State)
-		}
-		refunded := 0
-		for _, token := range running {
-			if s.release(token, refunding).Result == LeaseReleased {
-				refunded++
-			}
-		}
-		want(t, "refunded requests", refunded, refundable)
+	s := tellAt(t, Level6, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 20}})
+	for _, tenant := range "abcdefghijklmnopqrst" {
+		s.acquire(webRequest(string(tenant)))
 	}
+	s.do(Upgrade{Level: LatestLevel()})
+	var running []Token
+	for range 10 {
+		running = append(running, s.acquire(webRequest("acme")).Permit.Token)
+		s.State = restored(s, s.State)
+	}
+	refunded := 0
+	for _, token := range running {
+		if s.release(token, refunding).Result == LeaseReleased {
+			refunded++
+		}
+	}
+	want(t, "refunded requests", refunded, 10)
 }

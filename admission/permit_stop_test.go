@@ -93,18 +93,6 @@ func TestOnlyAnInterruptedJobSpendsNoAttempt(t *testing.T) {
 	want(t, "attempt", attempt, Attempt{Number: 1, Outcome: OutcomeExpired, EndedAt: s.w, FailureCode: FailureMaxHold})
 }
 
-func TestStopFieldsAreDroppedBelowLevel6(t *testing.T) {
-	for _, op := range []Op{
-		&Renew{UntilReleased: true}, &Release{Stopped: StopShutdown}, &Release{Amend: true}, &Release{LedgerKeys: "a=1:b,"},
-		&Acquire{CostIfLost: 1}, &Acquire{CostsIfLost: "a=1,"}, &Renew{CostIfLost: 1}, &Renew{CostsIfLost: "a=1,"}, &Renew{LedgerKeys: "a=1:b,"},
-	} {
-		Level6.DropHints(op)
-		want(t, "refused at level 5", Level5.Check(op) != nil, true)
-		Level5.DropHints(op)
-		want(t, "refused without its hints", Level5.Check(op) != nil, false)
-	}
-}
-
 func TestAnOverduePermitsRefusalPausesOnlyItsAdaptiveBucket(t *testing.T) {
 	for _, name := range []string{"", "own"} {
 		s := tell(t, PoolPolicy{MaxHold: 2 * time.Second, Buckets: []BucketPolicy{
@@ -120,16 +108,14 @@ func TestAnOverduePermitsRefusalPausesOnlyItsAdaptiveBucket(t *testing.T) {
 	}
 }
 
-func TestAPermitReportsItsLockFromLevel7(t *testing.T) {
-	for level, reported := range map[FeatureLevel]bool{Level6: false, Level7: true} {
-		s := tellAt(t, level, PoolPolicy{})
-		s.plan(ordered("charge"))
-		want(t, "a claim with a lock", s.claims("charge")[0].Permit.HasLock, reported)
-		s.plan(in(0, "a", "other"))
-		want(t, "a claim without one", s.claims("other")[0].Permit.HasLock, false)
-		op := Acquire{Pool: "p", Tenant: "a", Cost: 1, LockKey: "report", RequestID: "1"}
-		want(t, "a grant", s.acquire(new(op)).Permit.HasLock, reported)
-		s.State = restored(s, s.State)
-		want(t, "its replay after a restore", s.acquire(new(op)).Permit.HasLock, reported)
-	}
+func TestAPermitReportsItsLock(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	s.plan(ordered("charge"))
+	want(t, "a claim with a lock", s.claims("charge")[0].Permit.HasLock, true)
+	s.plan(in(0, "a", "other"))
+	want(t, "a claim without one", s.claims("other")[0].Permit.HasLock, false)
+	op := Acquire{Pool: "p", Tenant: "a", Cost: 1, LockKey: "report", RequestID: "1"}
+	want(t, "a grant", s.acquire(new(op)).Permit.HasLock, true)
+	s.State = restored(s, s.State)
+	want(t, "its replay after a restore", s.acquire(new(op)).Permit.HasLock, true)
 }

@@ -140,18 +140,16 @@ func TestExpiryIsBounded(t *testing.T) {
 
 // Frequent log entries each expire a few permits, and one pool's mass expiry does not delay another's.
 func TestExpiryIsPaced(t *testing.T) {
-	for level, expired := range map[FeatureLevel][2]int64{Level4: {MaxExpiries, 0}, Level5: {16 + 1 + 25, 1}} {
-		s := NewAt(level)
-		ops := []Op{ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "a"}, {Name: "b"}}}}}
-		ask := func(pool string) Op { return &Acquire{Pool: pool, Tenant: "t", Cost: 1, TTL: time.Second} }
-		for range MaxExpiries {
-			ops = append(ops, ask("a"))
-		}
-		s.Apply(Entry{Index: 1, Ops: append(ops, ask("b"))})
-		s.Apply(Entry{Index: 2, T: Instant(995 * time.Millisecond)})
-		s.Apply(Entry{Index: 3, T: Instant(time.Second), Ops: []Op{ask("b")}})
-		want(t, "expired in each pool", [2]int64{s.pools.byName("a").expired, s.pools.byName("b").expired}, expired)
+	s := NewAt(LatestLevel())
+	ops := []Op{ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "a"}, {Name: "b"}}}}}
+	ask := func(pool string) Op { return &Acquire{Pool: pool, Tenant: "t", Cost: 1, TTL: time.Second} }
+	for range MaxExpiries {
+		ops = append(ops, ask("a"))
 	}
+	s.Apply(Entry{Index: 1, Ops: append(ops, ask("b"))})
+	s.Apply(Entry{Index: 2, T: Instant(995 * time.Millisecond)})
+	s.Apply(Entry{Index: 3, T: Instant(time.Second), Ops: []Op{ask("b")}})
+	want(t, "expired in each pool", [2]int64{s.pools.byName("a").expired, s.pools.byName("b").expired}, [2]int64{16 + 1 + 25, 1})
 }
 
 // Every permit token round-trips through its string form, which is URL-safe.

@@ -57,7 +57,7 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 	left, draining := s.removedBy(&op.Policy)
 	var erased []ErasedUsage
 	if s.featureLevel.has(guardUsage) {
-		erased = s.ErasedBy(op.Policy)
+		erased = s.erasedBy(op.Policy)
 	}
 	res.Err = s.checkRemoval(&op, left)
 	if !op.Force {

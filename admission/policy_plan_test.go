@@ -72,40 +72,6 @@ func (s *story) restoreFromSnapshot() {
 	s.State = restored
 }
 
-func TestSwitchingPlansGainsNothingAtLevel5(t *testing.T) {
-	for _, detour := range [][]string{{"free"}, {"team", "free"}, {"free", "team"}} {
-		for _, every := range []time.Duration{0, time.Second, 20 * time.Second, 61 * time.Second} {
-			s := tellAt(t, Level5, poolWithPlans())
-			var switching, staying int64
-			s.moveTo("stays", "pro")
-			for range 10 {
-				s.moveTo("switches", "pro")
-				switching += s.drainRate("switches")
-				staying += s.drainRate("stays")
-				if switching > staying {
-					t.Fatalf("through %v every %v: got %d tokens, and %d by staying on the largest plan", detour, every, switching, staying)
-				}
-				for _, plan := range detour {
-					s.moveTo("switches", plan)
-					switching += s.drainRate("switches")
-				}
-				s.restoreFromSnapshot()
-				s.wait(every)
-			}
-		}
-	}
-}
-
-func TestADowngradeLeavesADebtThatAResetForgivesAtLevel5(t *testing.T) {
-	s := tellAt(t, Level5, poolWithPlans())
-	s.moveTo("a", "team")
-	s.drainRate("a")
-	s.moveTo("a", "free")
-	want(t, "the wait for 91 tokens at 10 a minute", s.shed("a", TenantRate).RetryAfter, 546*time.Second)
-	s.do(&CreditBucket{Pool: "p", Bucket: "rate", Tenant: "a", Fill: true})
-	want(t, "tokens after a reset", s.drainRate("a"), 10)
-}
-
 func TestADowngradeLeavesAtMostOnePeriodsDebt(t *testing.T) {
 	for _, c := range []struct{ reserved, actual, level int64 }{{1000, 1000, -10}, {5, 900, -10}, {15, 15, -5}, {1000, 0, 10}} {
 		s := tell(t, poolWithPlans())
@@ -116,23 +82,6 @@ func TestADowngradeLeavesAtMostOnePeriodsDebt(t *testing.T) {
 		s.release(token, func(r *Release) { r.ActualCost = c.actual })
 		want(t, fmt.Sprint("the rate after ", c), s.rateOf("a").Level, c.level)
 		s.wantQuota(1e6 - c.actual)
-	}
-}
-
-func TestACostSettlesAlikeAfterADetourAtLevel5(t *testing.T) {
-	blocked := TenantPolicy{Buckets: map[string]BucketOverride{"rate": {Blocked: true}}}
-	for _, detour := range []string{"free", "blocked"} {
-		for _, c := range []struct{ reserved, actual int64 }{{1000, 0}, {1000, 1000}, {5, 900}, {500, 900}} {
-			s := tellAt(t, Level5, withPlan(poolWithPlans(), "blocked", blocked))
-			s.moveTo("a", "pro")
-			token := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: c.reserved}).Permit.Token
-			s.moveTo("a", detour)
-			s.restoreFromSnapshot()
-			s.release(token, func(r *Release) { r.ActualCost = c.actual })
-			s.moveTo("a", "free")
-			s.moveTo("a", "pro")
-			want(t, fmt.Sprint("tokens through ", detour, c), s.rateOf("a").Level, 1000-c.actual)
-		}
 	}
 }
 
@@ -148,13 +97,6 @@ func TestAPlanWithTenantsIsRemovedOnlyByForce(t *testing.T) {
 	want(t, "the capacity on the default plan", s.rateOf("a").Capacity, 10)
 	s.put(poolWithPlans())
 	want(t, "the capacity once the plan is back", s.rateOf("a").Capacity, 1000)
-}
-
-func TestClearingAPlanIsStillInvalidAtLevel4(t *testing.T) {
-	s := tellAt(t, Level4, PoolPolicy{})
-	if err := s.do(&UpdateTenant{Pool: "p", Tenant: TenantPolicy{ID: "a"}, Clear: []string{"plan"}})[0].(*PutTenantsResult).Err; err == nil {
-		t.Error("a logged error became a success")
-	}
 }
 
 func planTenant(i int) string { return fmt.Sprintf("t%06d", i) }

@@ -12,8 +12,8 @@ import (
 // From Level3 on, this file keeps a policy from erasing the usage of window and one_shot buckets unless it is
 // forced, and a runtime override from erasing it at all.
 
-// ErasedBy returns the usage that applying a valid policy would erase, at any feature level.
-func (s *State) ErasedBy(next Policy) (erased []ErasedUsage) {
+// erasedBy returns the usage that applying a valid policy would erase.
+func (s *State) erasedBy(next Policy) (erased []ErasedUsage) {
 	for _, p := range s.pools.list {
 		cfg := policy.FindPool(&next, p.name)
 		if cfg == nil && p.draining {

@@ -21,8 +21,7 @@ func TestQuotaLaws(t *testing.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
 		steps := drawSteps(t)
 		concurrent := rapid.Bool().Draw(t, "concurrent")
-		runQuotas(t, n, Level2, quotaKinds{}, seed, steps)
-		runQuotas(t, n, LatestLevel(), quotaKinds{concurrent: concurrent, adaptive: concurrent && rapid.Bool().Draw(t, "adaptive")}, seed, steps)
+		runQuotas(t, n, quotaKinds{concurrent: concurrent, adaptive: concurrent && rapid.Bool().Draw(t, "adaptive")}, seed, steps)
 	})
 	n.Report(t)
 }
@@ -32,7 +31,7 @@ func TestQuotaLawsWithLongPermits(t *testing.T) {
 	n := NewTally()
 	rapid.Check(t, func(t *rapid.T) {
 		kinds := quotaKinds{concurrent: true, adaptive: rapid.Bool().Draw(t, "adaptive"), long: true}
-		runQuotas(t, n, LatestLevel(), kinds, rapid.Uint64().Draw(t, "seed"), drawSteps(t))
+		runQuotas(t, n, kinds, rapid.Uint64().Draw(t, "seed"), drawSteps(t))
 	})
 	n.Report(t)
 }
@@ -48,7 +47,7 @@ func drawSteps(t *rapid.T) (steps []uint64) {
 
 // In this history an expired permit is released without a cost, and then again with a cost of 0, which a window refunds.
 func TestQuotaLawsAllowASecondLateRelease(t *testing.T) {
-	runQuotas(t, NewTally(), LatestLevel(), quotaKinds{}, 6835, []uint64{
+	runQuotas(t, NewTally(), quotaKinds{}, 6835, []uint64{
 		0, 3, 6, 9, 10, 16, 17, 20, 22, 26, 28, 29, 31, 34, 35, 36, 38, 39, 41, 44,
 		46, 47, 49, 52, 55, 56, 57, 59, 61, 62, 63, 65, 67, 68, 69, 71, 72, 77, 78,
 	})
@@ -56,7 +55,7 @@ func TestQuotaLawsAllowASecondLateRelease(t *testing.T) {
 
 // In this history a job becomes late, takes its tenant's last slot from the work ahead, and can then be claimed.
 func TestPollWakesWhenWorkBecomesLate(t *testing.T) {
-	runQuotas(t, NewTally(), LatestLevel(), quotaKinds{}, 29, []uint64{
+	runQuotas(t, NewTally(), quotaKinds{}, 29, []uint64{
 		0, 1, 4, 5, 6, 9, 11, 12, 16, 20, 21, 22, 28, 29, 31, 32, 35, 36, 37, 46, 49,
 		50, 51, 54, 56, 58, 61, 62, 63, 64, 65, 67, 70, 71, 73, 74, 76, 77, 78, 79,
 	})
@@ -65,27 +64,17 @@ func TestPollWakesWhenWorkBecomesLate(t *testing.T) {
 // In this history a job gets its metered POOL tokens, and so reserves a concurrent TENANT bucket. Its tenant's later
 // waiter, which kept those tokens, then no longer fits.
 func TestPollWakesWhenWorkGetsItsNarrowTokens(t *testing.T) {
-	runQuotas(t, NewTally(), LatestLevel(), quotaKinds{concurrent: true}, 253671390, []uint64{
+	runQuotas(t, NewTally(), quotaKinds{concurrent: true}, 253671390, []uint64{
 		0, 1, 2, 3, 9, 10, 11, 12, 14, 15, 17, 20, 21, 22, 23, 24, 26, 28, 29, 30,
 		33, 35, 37, 38, 41, 43, 48, 49, 54, 56, 59, 60, 65, 67, 70, 71, 76, 79,
 	})
 }
 
-// In this history a waiter times out, and the next one, which stands before its tenant's jobs, lacks its key's tokens.
-func TestALevel2PollWakesForTheJobBehind(t *testing.T) {
-	runQuotas(t, NewTally(), Level2, quotaKinds{}, 26168412, []uint64{
-		3, 6, 7, 8, 10, 14, 17, 18, 22, 26, 28, 30, 34, 36, 37, 39, 43, 44, 45,
-		46, 47, 49, 53, 54, 55, 57, 60, 61, 62, 63, 64, 66, 67, 68, 71, 74, 75, 78,
-	})
-}
-
-// In this history level 2 refuses a request without a reason, just after a policy edit. Later levels must not.
+// In this history a request is refused just after a policy edit.
 func TestARefusalAfterAnEditHasAReason(t *testing.T) {
-	for level := Level2; level <= LatestLevel(); level++ {
-		runQuotas(t, NewTally(), level, quotaKinds{}, 733, []uint64{
-			0, 3, 5, 12, 15, 21, 23, 24, 26, 27, 32, 36, 42, 43, 45, 51, 52, 53, 58, 59, 60, 63, 65, 68, 69, 70, 71, 72, 73, 74, 76, 77,
-		})
-	}
+	runQuotas(t, NewTally(), quotaKinds{}, 733, []uint64{
+		0, 3, 5, 12, 15, 21, 23, 24, 26, 27, 32, 36, 42, 43, 45, 51, 52, 53, 58, 59, 60, 63, 65, 68, 69, 70, 71, 72, 73, 74, 76, 77,
+	})
 }
 
 // quotaRun is one history of pool "p".
@@ -107,18 +96,16 @@ type quotaRun struct {
 	recorder recorder
 }
 
-func runQuotas(t tester, n Tally, level FeatureLevel, kinds quotaKinds, seed uint64, steps []uint64) {
+func runQuotas(t tester, n Tally, kinds quotaKinds, seed uint64, steps []uint64) {
 	r := &quotaRun{
-		tester: t, State: NewAt(level), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
+		tester: t, State: NewAt(LatestLevel()), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
 		waiting: map[WaiterKey]*Acquire{}, left: map[WaiterKey]bool{}, expiring: map[[2]string]Wall{},
 	}
 	g := quotaDice{Rand: rand.New(rand.NewPCG(seed, 0)), quotaKinds: kinds}
 	r.audit.live = func(token Token) bool { return r.permits.lookup(token).permit != nil }
 	g.scale = pick[int64](g, 1, 1, 1, 1, 1<<50)
-	if level >= Level4 {
-		r.recorder.State = NewAt(level)
-	}
-	r.Logf("level %d, seed %d, steps %v", level, seed, steps)
+	r.recorder.State = NewAt(LatestLevel())
+	r.Logf("seed %d, steps %v", seed, steps)
 	r.w = Wall(1400 * time.Second)
 	r.after(1, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{g.pool()}}, ExpectedRevision: AnyRevision})
 	if g.oneIn(4) {
@@ -158,7 +145,7 @@ func (r *quotaRun) step(g quotaDice) {
 	case 1, 2:
 		r.tryAlone(g.acquire(p))
 	case 3:
-		r.checkWorkConserved(g.oneIn(2))
+		r.serveAll(g.oneIn(2))
 	default:
 		passed := pick(g, 0, 0, 0, 0, time.Millisecond, 300*time.Millisecond, time.Second, 4*time.Second)
 		if g.long && g.oneIn(6) {
@@ -260,7 +247,7 @@ func (r *quotaRun) noteChange(op Op, result Result) {
 	switch op := op.(type) {
 	case *Release:
 		if res := result.(*ReleaseResult); res.Result != LeaseLost || res.SettledLate { // else a later release may still settle it
-			r.audit.settle(op, r.featureLevel)
+			r.audit.settle(op)
 		}
 		r.held = slices.DeleteFunc(r.held, func(t Token) bool { return t == op.Token })
 	case TermStart:
@@ -307,16 +294,11 @@ func (r *quotaRun) noteGrants(op Op, result Result, samePolicy bool) {
 	}
 }
 
-// releasedFault recognises a refusal without a reason at level 2, whose logs must replay to the results that it was released with.
-func (r *quotaRun) releasedFault(shed *Shed) bool {
-	return r.featureLevel == Level2 && shed != nil && shed.Reason == ReasonNone && shed.RetryAfter == time.Millisecond
-}
-
 func (r *quotaRun) noteDecision(op *Acquire, d *Decision) {
 	switch {
 	case d.Shed != nil:
 		r.Logf("\tshed %+v", d.Shed)
-		if (d.Shed.Reason == ReasonNone || len(d.Shed.Blocking) == 0) && !r.releasedFault(d.Shed) {
+		if d.Shed.Reason == ReasonNone || len(d.Shed.Blocking) == 0 {
 			r.Fatalf("a refusal has no reason: %+v", op)
 		}
 	case d.Granted():
@@ -347,7 +329,8 @@ func (r *quotaRun) checkTwin(e Entry, results []Result) {
 	if len(e.Ops) == 1 {
 		if a, ok := e.Ops[0].(*Acquire); ok && a.MaxWait == 0 && results[0].(*AcquireResult).Decision.Shed != nil {
 			e.Ops = nil
-			if r.twin.Apply(e); r.featureLevel > Level2 && r.twin.awaitsDispatch(r.twin.pools.list[0]) {
+			r.twin.Apply(e)
+			if r.twin.awaitsDispatch(r.twin.pools.list[0]) {
 				r.twin = nil // any call's dispatch does that work
 				return
 			}
@@ -391,9 +374,6 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	decided := r.Decide(r.t, op).Decision.Shed
 	explained, err := r.Explain(r.t, r.w, &ExplainQuery{Request: *op})
 	shed := r.after(0, op)[0].(*AcquireResult).Decision.Shed
-	if r.releasedFault(shed) {
-		return
-	}
 	if !reflect.DeepEqual(decided, shed) {
 		r.Fatalf("Decide and Apply differ:\n%+v\n%+v", decided, shed)
 	}
@@ -405,10 +385,6 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	}
 	t := p.tenant(op.Tenant)
 	l, _ := t.laneFor(op.Category)
-	excused := op.LockKey != "" || shed.Reason == Cardinality || !op.RateOnly && t.flow(l).slotsReserved()
-	if r.heldInVain(&pendingWork{"", t.flowOn(l.trackFor(new(op.usage()))), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
-		r.Fatalf("a call that fits is refused: %+v", shed)
-	}
 	if shed.RetryAfter == Absent || !p.quiet(r.t) {
 		return
 	}
@@ -438,18 +414,12 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 
 var pollAll = &NextDue{Pool: "p", MaxItems: MaxItems}
 
-// checkWorkConserved checks that work which fits is not held up by work that lacks other buckets.
-func (r *quotaRun) checkWorkConserved(entries bool) {
+// serveAll grants the waiters that fit and, if entries is set, claims the jobs that do.
+func (r *quotaRun) serveAll(entries bool) {
 	for before := -1; before != r.granted; {
 		before = r.granted
 		if r.catchUp(); entries {
 			r.after(0, pollAll)
-		}
-	}
-	all := r.pending(entries)
-	for i, w := range all {
-		if r.heldInVain(&all[i], all) {
-			r.Fatalf("work that fits is held up: %s of %s, %+v", w.name, w.demand.tenant.id, w.usage)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestAFloodRefusesOnlyItsTenant(t *testing.T) {
 // The counts by tenant are kept at level 2 too, so the overflow opens with the upgrade.
 func TestTablesOverflowFromLevel3(t *testing.T) {
 	for _, table := range sharedTables {
-		s := tellAtLevel2(t, table.policy(2))
+		s := tellAt(t, Level2, table.policy(2))
 		want(t, table.limit, table.add(s, "a", "", "1"), ReasonNone)
 		want(t, table.limit, table.add(s, "a", "", "2"), ReasonNone)
 		want(t, table.limit+" at level 2", table.add(s, "b", "", "3"), Cardinality)
@@ -112,13 +112,4 @@ func TestTablesOverflowFromLevel3(t *testing.T) {
 		want(t, table.limit+" of the tenant that filled it", table.add(s, "a", "", "4"), Cardinality)
 		want(t, table.limit+" at level 3", table.add(s, "b", "", "5"), ReasonNone)
 	}
-}
-
-// tellAtLevel2 is tell for a cluster that has not been upgraded.
-func tellAtLevel2(t *testing.T, p PoolPolicy) *story {
-	t.Helper()
-	s := &story{T: t, State: NewAt(Level2)}
-	s.w = birth
-	s.put(p)
-	return s
 }

@@ -132,7 +132,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	op = &fresh
 	a := &pendingAcquire{op: op, flow: p.tenant(op.Tenant).flowOn(lane.trackFor(new(op.usage())))}
 	c := s.fullLimitCheck(e, a.flow, op.need(), sourceCount)
-	e.run(c, sourceCount)
+	e.Reserved = c.explain(sourceCount)
 	c.checkTables(a)
 	e.conclude(c)
 	if d := s.Decide(e.At, op); d.Decision.Shed == nil && !p.shadow && !c.asides.stale {
@@ -145,7 +145,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 // source src.
 func (s *State) explainNeed(e *Explanation, f *flow, n need, src source) {
 	c := s.fullLimitCheck(e, f, n, src)
-	e.run(c, src)
+	e.Reserved = c.explain(src)
 	e.conclude(c)
 }
 
@@ -160,10 +160,6 @@ func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *lim
 		e.Line.Own = s.waiters.ownAhead(f, n.seq)
 	}
 	return c
-}
-
-func (e *Explanation) run(c *limitCheck, src source) {
-	*c, e.Reserved = c.pool.reservation().explain(*c, src)
 }
 
 func (e *Explanation) conclude(c *limitCheck) {
@@ -275,7 +271,7 @@ type EntryState struct {
 	// WaitsFor is the key of the ordered job that must run first, or empty. If it is set, Ahead counts the ordered jobs
 	// before this one.
 	WaitsFor string
-	// Throttles counts the job's consecutive 429s. Below Level8 it counts only those that doubled its delay.
+	// Throttles counts the job's consecutive 429s.
 	Throttles int32
 }
 
@@ -316,7 +312,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 			e.Entry.WaitsFor, e.Entry.Ahead = row.predecessors()
 			c.add(LockBusy, Limit{Name: "ordered", Scope: ScopeTenant, Capacity: 1, Used: e.Entry.Ahead, Asked: 1}, logtime.Never)
 		}
-		e.run(c, fromEntries)
+		e.Reserved = c.explain(fromEntries)
 		e.conclude(c)
 		return nil
 	case entryClaimed:
@@ -326,13 +322,13 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	return nil
 }
 
-// need returns what a queued job requires in order to be granted. With the orderWithinTenant rule, only the flow's
+// need returns what a queued job requires in order to be granted. Only the flow's
 // first job is ordered among the tenant's waiters, by flowRow.entryArrival. The other jobs rank last, like a new
 // request.
 func (e *dueEntry) need() need {
 	f := e.flow()
 	n := need{Usage: e.usage(), lock: e.terms().lock, seq: f.row.entryArrival}
-	if f.lane.pool.featureLevel.has(orderWithinTenant) && (f.ring.empty() || f.firstEntry().seq != e.seq) {
+	if f.ring.empty() || f.firstEntry().seq != e.seq {
 		n.seq = notWaiting
 	}
 	if q := e.queue; q.row != nil && q.first.seq == e.seq {

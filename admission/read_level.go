@@ -33,7 +33,7 @@ type TakeLevel struct {
 	// Window is the period over which the bucket allows Capacity tokens, or 0 if there is none.
 	Window time.Duration
 	// NextIn is the time until the next token is available. It is set only if Left is 0 and the time is less than
-	// FullIn, and never below Level7.
+	// FullIn.
 	NextIn time.Duration
 }
 
@@ -71,7 +71,7 @@ func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	}
 	v.Refundable = max(min(b.Reserved(), b.Unspent()), 0)
 	v.FullIn = fullIn(b, at)
-	if v.Left == 0 && t.pool.featureLevel.has(reportNextToken) {
+	if v.Left == 0 {
 		if next := untilMillis(at, max(b.ReadyAt(1, t.displayedReserve(l, b)), at)); next > 0 && next < v.FullIn {
 			v.NextIn = next
 		}

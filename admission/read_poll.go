@@ -52,14 +52,15 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 			soonest = min(soonest, at.Add(max(due.Sub(w), 0)))
 		}
 	}
-	soonest = min(soonest, q.pool.reservation().entriesAt(s, q, at, w))
+	soonest = min(soonest, s.entriesAt(q, at, w))
 	if soonest == logtime.Never {
 		return 0, false
 	}
 	return max(soonest.Sub(at), 0), true
 }
 
-func (setAsideRule) entriesAt(s *State, q *poll, now Instant, w Wall) Instant {
+// entriesAt returns when a poll should be logged for the jobs that are due already.
+func (s *State) entriesAt(q *poll, now Instant, w Wall) Instant {
 	var ahead setAsides
 	p, soonest, checked := q.pool, logtime.Never, 0
 	var sums ownSums
@@ -141,9 +142,6 @@ func (s *State) HasRoom(at Instant, op *NextDue) bool {
 		return false
 	}
 	at = max(at, s.t)
-	if q.pool.reservation().stopsPolls(s, q.pool, at) {
-		return false
-	}
 	for _, tr := range q.pool.tracks {
 		if q.wants(tr.lane) && tr.sharedReason(entitled, false, sharedLimits, at) == ReasonNone {
 			return true

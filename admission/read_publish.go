@@ -10,7 +10,7 @@ import (
 // events too. Apply does not enforce the delay.
 func (s *State) PublishDelay(at Instant, op *Publish) time.Duration {
 	log, err := s.streamOf(s.pools.open(op.Pool), op.Pool)
-	if err != nil || len(op.Events) == 0 || !s.featureLevel.has(throttlePublish) {
+	if err != nil || len(op.Events) == 0 {
 		return 0
 	}
 	tenant := op.Events[0].Tenant

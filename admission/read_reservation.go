@@ -18,14 +18,14 @@ type Reservation struct {
 	TokensIn time.Duration
 	// Before reports whether the work is ahead of the subject of the query, and blocks it.
 	Before bool
-	// Limit and Scope name the bucket or the cap, and Amount is how much of it is set aside. They are zero below
-	// Level3.
+	// Limit and Scope name the bucket or the cap, and Amount is how much of it is set aside.
 	Limit  string
 	Scope  Scope
 	Amount int64
 }
 
-func (setAsideRule) explain(c limitCheck, src source) (limitCheck, *Reservation) {
+// explain runs the check for the work at a source's position, and returns what is set aside ahead of it.
+func (c *limitCheck) explain(src source) *Reservation {
 	var polls []*poll
 	if src == fromEntries { // check the job as a poll for its lane would
 		polls = append(polls, c.pool.anyPoll())
@@ -33,7 +33,7 @@ func (setAsideRule) explain(c limitCheck, src source) (limitCheck, *Reservation)
 	}
 	c.findAhead(polls)
 	c.run()
-	return c, c.reservation()
+	return c.reservation()
 }
 
 // reservation returns the queued work that blocks the checked request by having tokens or a slot set aside. It

@@ -104,14 +104,13 @@ type shedView struct {
 	// for each tenant's own limits. Both are built on first use.
 	asides *setAsides
 	sums   ownSums
-	legacy legacyShedView
 	// tracks has the blocking reasons of each track that has work, in the order of pool.tracks.
 	tracks []trackReasons
 }
 
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{s: s, pool: p, at: max(at, s.t), w: w}
-	p.reservation().findHeld(v)
+	v.findHeld()
 	return v
 }
 
@@ -280,7 +279,7 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 	}
 	var c limitCheck
 	c.begin(v.s, f, n, v.at)
-	c = v.pool.reservation().checkHeld(v, c)
+	v.checkHeld(&c)
 	if c.reason == ReasonNone || (f.queued == [2]int64{} && !f.has(fromEntries)) {
 		return Absent
 	}

@@ -101,7 +101,7 @@ func (r *trackReasons) add(k classKind, rateOnly bool, why Reason) {
 
 // findHeld fills v.tracks with the reasons that block each busy track. It examines the first waiter or job of
 // every fair queue, whether or not a poll is waiting for it.
-func (setAsideRule) findHeld(v *shedView) {
+func (v *shedView) findHeld() {
 	p := v.pool
 	for _, l := range p.lanes {
 		for _, tr := range l.busy {
@@ -168,7 +168,7 @@ func (h *head) reason(now Instant) (why Reason) {
 
 // checkHeld runs the limit check for one held flow. It computes the pool's set-asides on the first call, and reuses
 // them for the report's other rows.
-func (setAsideRule) checkHeld(v *shedView, c limitCheck) limitCheck {
+func (v *shedView) checkHeld(c *limitCheck) {
 	if v.asides == nil {
 		v.asides = new(v.s.asidesBefore(v.pool, rank{turn: math.MaxInt}, nil, v.at))
 	}
@@ -178,5 +178,4 @@ func (setAsideRule) checkHeld(v *shedView, c limitCheck) limitCheck {
 	// whichever tenant gets it.
 	c.asides.ignored = c.flow.class(c.rank.class())
 	c.run()
-	return c
 }

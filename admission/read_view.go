@@ -65,14 +65,15 @@ func (v *shedView) trackView(tr *track) trackView {
 	alike := !l.pool.weighsEntries() && !l.pool.protected.Any() // otherwise the time depends on the job
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
-		if alike && !l.yielding && !l.stopped() && l.slotFor(k) && !l.pool.reservation().behind(v, l, k) {
+		if alike && !l.yielding && !l.stopped() && l.slotFor(k) && !v.behind(l, k) {
 			view.readyAt[k] = tr.oneItemAt(v.at)
 		}
 	}
 	return view
 }
 
-func (setAsideRule) behind(v *shedView, l *lane, k classKind) bool {
+// behind reports whether the jobs of a lane's class may be waiting behind work that has tokens set aside.
+func (v *shedView) behind(l *lane, k classKind) bool {
 	awaited := func(up *lane) bool { return up.awaited(v.at) }
 	return v.pool.waiting > 0 || slices.ContainsFunc(v.pool.lanes[:l.rank], awaited) || (k == borrowing && l.queued[entitled] > 0 && awaited(l))
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/admitd/admit/admission/internal/usage"
 )
 
-// CorrectUsage is an operator's correction of one row of a usage ledger, and of the budgets that counted it. It needs
-// Level5, and its result is a *CorrectionResult.
+// CorrectUsage is an operator's correction of one row of a usage ledger, and of the budgets that counted it. Its
+// result is a *CorrectionResult.
 type CorrectUsage struct {
 	Pool string
 	// Row selects the row to correct. It needs the tenant, and enough of the category and the keys to match only one
@@ -26,8 +26,6 @@ type CorrectUsage struct {
 }
 
 func (*CorrectUsage) isOp() {}
-
-func (*CorrectUsage) requiredLevel() (FeatureLevel, string) { return Level5, "CorrectUsage" }
 
 // CorrectionResult has the row and the budgets that a CorrectUsage has changed.
 type CorrectionResult struct {

@@ -128,17 +128,6 @@ func TestAResetAppliesToEarlierDaysAndNotToLaterOnes(t *testing.T) {
 	}
 }
 
-func TestLevel4KeepsNothingForCorrections(t *testing.T) {
-	s := tellAt(t, Level4, PoolPolicy{Usage: UsagePolicy{Enabled: true}, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1000, OneShot: true}}})
-	s.passes(0, 0)
-	s.spendOn("large", 2400)
-	want(t, "excess", s.pool().buckets.Row().Pool[0].Excess, 0)
-	s.resetBudget()
-	for r := range s.pool().usage.Snapshot().Resets() {
-		t.Errorf("level 4 cannot store %+v", r)
-	}
-}
-
 func TestAFoldedRowKeepsWhatWasBeforeAReset(t *testing.T) {
 	s := ledgerStory(t, PoolPolicy{
 		Usage:   UsagePolicy{By: "model,user,", RowsPerDay: 2},
@@ -171,7 +160,7 @@ func TestABudgetReportsAllThatWasSpent(t *testing.T) {
 		s.wantSpent(2400)
 		s.release(running, settledAt(100))
 		s.wantSpent(2500)
-		want(s, "erased with the pool", s.ErasedBy(Policy{})[0].Used, 2500)
+		want(s, "erased with the pool", s.erasedBy(Policy{})[0].Used, 2500)
 	})
 }
 

@@ -164,11 +164,10 @@ func TestAFullDayKeepsEveryTenant(t *testing.T) {
 	testmark.Slow(t, "creates thousands of tenants")
 	const tenants = 10_050
 	for _, c := range []struct {
-		level      FeatureLevel
 		rowsPerDay int64
 		kept       bool
-	}{{Level5, 0, true}, {Level4, 0, false}, {Level5, 10_000, false}} {
-		s := tellAt(t, c.level, PoolPolicy{Usage: UsagePolicy{Enabled: true, RowsPerDay: c.rowsPerDay}})
+	}{{0, true}, {10_000, false}} {
+		s := tell(t, PoolPolicy{Usage: UsagePolicy{Enabled: true, RowsPerDay: c.rowsPerDay}})
 		s.quick = true
 		s.passes(0, 0)
 		for i := range tenants {

@@ -9,21 +9,16 @@ func TestTheLedgerHasATakeOnceForEachTenant(t *testing.T) {
 	part := func(tenant string, tokens int64) TakePart {
 		return TakePart{Tenant: tenant, Buckets: []string{"b"}, Tokens: tokens}
 	}
-	for level, wanted := range map[FeatureLevel]struct{ tenant, pool UsageTotals }{
-		Level6: {UsageTotals{Grants: 3, Cost: 5}, UsageTotals{Grants: 7, Cost: 8}},
-		Level7: {UsageTotals{Grants: 1, Cost: 3}, UsageTotals{Grants: 3, Cost: 5}},
-	} {
-		s := tellAt(t, level, PoolPolicy{
-			Usage: UsagePolicy{Enabled: true}, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 100, Refill: 1, Period: time.Hour}},
-		})
-		s.passes(0, 0)
-		s.taken(part("", 1), part("a", 1), part("b", 1), part("a", 5), part("a", 2))
-		s.taken(part("a", -1), part("a", -2), part("", -1))
-		s.taken(part("", 1), part("", 1))
-		s.taken(part("a", 1), part("", 1000)) // refused
-		s.wantUsage("a", wanted.tenant)
-		s.wantUsage("", wanted.pool)
-	}
+	s := tell(t, PoolPolicy{
+		Usage: UsagePolicy{Enabled: true}, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 100, Refill: 1, Period: time.Hour}},
+	})
+	s.passes(0, 0)
+	s.taken(part("", 1), part("a", 1), part("b", 1), part("a", 5), part("a", 2))
+	s.taken(part("a", -1), part("a", -2), part("", -1))
+	s.taken(part("", 1), part("", 1))
+	s.taken(part("a", 1), part("", 1000)) // refused
+	s.wantUsage("a", UsageTotals{Grants: 1, Cost: 3})
+	s.wantUsage("", UsageTotals{Grants: 3, Cost: 5})
 }
 
 func TestATakeIsRecordedUnderItsLastCategory(t *testing.T) {

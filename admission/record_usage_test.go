@@ -154,11 +154,3 @@ func TestBudgetEventsFollowWhatIsSpent(t *testing.T) {
 	s.taken(TakePart{Tenant: "c", Buckets: []string{"b"}, Tokens: 100})
 	wantEvents("the next window", "warning a b;warning c b;spent c b;")
 }
-
-func TestRecordsNeedLevel4(t *testing.T) {
-	for _, p := range []PoolPolicy{{Usage: UsagePolicy{Enabled: true}}, {FinishedJobs: FinishedJobsPolicy{Enabled: true}}, {JobURL: "https://a/"}} {
-		if Level3.Check(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}}) == nil {
-			t.Errorf("level 3 accepts %+v", p)
-		}
-	}
-}

@@ -28,25 +28,18 @@ type BillingPeriod struct {
 	// TopUp is the total of the extra tokens that the tenant has bought in this period. TopUp minus Refunded is added
 	// to the capacity until the next period.
 	TopUp int64
-	// Refunded is the part of TopUp that was refunded. It needs Level8.
+	// Refunded is the part of TopUp that was refunded.
 	Refunded int64
 }
 
 // SetBillingPeriod starts a later billing period, or raises the totals of the current one. Otherwise it changes
-// nothing. It needs Level6, and its result is a *PutTenantsResult.
+// nothing. Its result is a *PutTenantsResult.
 type SetBillingPeriod struct {
 	Pool, Tenant string
 	Period       BillingPeriod
 }
 
 func (*SetBillingPeriod) isOp() {}
-
-func (op *SetBillingPeriod) requiredLevel() (FeatureLevel, string) {
-	if op.Period.Refunded != 0 {
-		return Level8, "refunded"
-	}
-	return Level6, "SetBillingPeriod"
-}
 
 // maxPeriodLead is how far in the future a period may start. A start that is too late, such as the period's end passed
 // by mistake, would make the renewals before it look outdated.

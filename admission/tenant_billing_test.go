@@ -97,11 +97,6 @@ func TestARefundedTopUpShedsOnlyTheWaitersThatNoLongerFit(t *testing.T) {
 	want(t, "the quota left", s.Tenant(s.t, "p", "a").Levels[0].Level, 8)
 }
 
-func TestARefundedTopUpNeedsLevel8(t *testing.T) {
-	want(t, "a refund is refused at level 7", Level7.Check(refundedPeriod(1, 5, 1)) != nil, true)
-	want(t, "a top-up is refused at level 7", Level7.Check(billingPeriod(1, 5)) != nil, false)
-}
-
 func TestABillingPeriodLasts(t *testing.T) {
 	for name, event := range map[string]func(*story){
 		"idleness": func(s *story) {
@@ -181,12 +176,10 @@ func TestRefusedBillingPeriods(t *testing.T) {
 			t.Errorf("%+v: got %v, want %v", op, err, reason)
 		}
 	}
-	want(t, "refused at level 5", Level5.Check(other) != nil, true)
 }
 
 func TestAOneShotBucketShedsWaitersByItsMeter(t *testing.T) {
 	p := PoolPolicy{MaxActive: 1, Buckets: []BucketPolicy{{Name: "quota", Scope: ScopeTenant, Capacity: 100, OneShot: true, Meter: "money"}}}
-	want(t, "refused at level 5", Level5.Check(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}}) != nil, true)
 	s := tell(t, p)
 	s.granted("holds-the-slot")
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, Costs: "money=60,", MaxWait: time.Minute})

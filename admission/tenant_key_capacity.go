@@ -11,8 +11,6 @@ import (
 // This file updates queued work after a tenant's capacities in KEY buckets change. The stored keys need no update; see
 // internal/limit/key_capacity.go.
 
-const keyCapacityFeature = "an override of a KEY bucket"
-
 // OverriddenBucket returns the bucket that a name in TenantPolicy.Buckets refers to. The name is the bucket's, or
 // BUCKET/VALUE for one key of a KEY bucket.
 func OverriddenBucket(name string) string {
@@ -21,15 +19,8 @@ func OverriddenBucket(name string) string {
 }
 
 // checkOverride runs policy.CheckOverride with the rules of this feature level.
-//
-// Whether an override is for a KEY bucket depends on the policy, so no feature gate can keep it out of the log. Below
-// the required level it therefore fails as it does on an earlier release, and at most the message mentions the level.
 func (l FeatureLevel) checkOverride(cfg *PoolPolicy, t *TenantPolicy, seen map[string]bool) []Violation {
-	bad := policy.CheckOverride(cfg, t, seen, l.has(extendedIDs), l.has(keyCapacities))
-	if len(bad) > 0 && !l.has(keyCapacities) && !l.HashesMessages() && policy.NamesKeyBucket(cfg, *t) {
-		bad[0].Message += "; " + l.Require(ruleLevels[keyCapacities], keyCapacityFeature).Message
-	}
-	return bad
+	return policy.CheckOverride(cfg, t, seen, l.has(extendedIDs), l.has(keyCapacities))
 }
 
 // unparkResized requeues the parked waiters (see parking) whose keys have a new capacity. before has the previous

@@ -156,23 +156,16 @@ func TestKeyCapacityRefusals(t *testing.T) {
 	want(t, "a key in a plan", s.policyError(AnyRevision, p), PolicyInvalid)
 }
 
-func TestKeyCapacityNeedsLevel6(t *testing.T) {
+func TestAnUpgradeClearsDormantKeyCapacities(t *testing.T) {
 	s := tellAt(t, Level5, PoolPolicy{Buckets: []BucketPolicy{hourWindow(ScopeTenant, 10)}})
 	s.resize("b", 500)
-	p := keyBudgetPool()
-	s.put(p)
+	s.put(keyBudgetPool())
 	s.nextHour(time.Hour)
-	if err := s.overrideBuckets(capacityIn("b/u", 20)); err == nil || !strings.Contains(err.Message, "feature level 6") {
-		t.Errorf("got %v", err)
-	}
-	p.Overrides = []TenantPolicy{{ID: "a", Buckets: capacityIn("b", 20)}}
-	level, _ := RequiredLevel(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}})
-	want(t, "the policy's level", level, Level6)
 	from := s.retained().Next
 	s.spendAs("a", "u", 10)
 	want(t, "events", s.retained().Next, from)
 
-	s.do(Upgrade{Level: Level6})
+	s.do(Upgrade{Level: LatestLevel()})
 	s.restoreFromSnapshot()
 	s.wantKey("a", "u", 10, 0) // not the 500 of the former TENANT bucket
 }

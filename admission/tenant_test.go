@@ -157,7 +157,6 @@ func TestRetryAfterAllowsForNewTenantRate(t *testing.T) {
 func TestUpdateChangesOnlyWhatItNames(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := begin(t, NewTally(), policies.Draw(t, "policy"))
-		h.Apply(Entry{Index: h.index + 1, T: h.t, W: h.w, Ops: []Op{Upgrade{Level: Level2}}})
 		for range 10 {
 			h.Apply(h.next(t, 6))
 			put := h.drawPut(t)

@@ -44,6 +44,9 @@ type fsm struct {
 	// upgraded is called with the state's feature level after an upgrade, and with a snapshot's level
 	// before it replaces the state.
 	upgraded func(admission.FeatureLevel) error
+	// level is st's feature level, for callers that must not wait for the lock. levelChanged is called after it changes.
+	level        atomic.Uint32
+	levelChanged func()
 
 	// lastApply is how long the latest entry took to apply, in nanoseconds.
 	lastApply atomic.Int64
@@ -123,6 +126,7 @@ func (f *fsm) apply(l *raft.Log) error {
 			return f.stop(l.Index, err)
 		}
 		f.raised.Store(!isFirst) // a new cluster's first entry sets the level, and needs no snapshot
+		f.publishLevel()
 	}
 	f.entries++
 	f.bytes += int64(len(l.Data))
@@ -136,6 +140,11 @@ func (f *fsm) apply(l *raft.Log) error {
 	f.lastApply.Store(int64(took))
 	f.metrics.applySeconds.Observe(took.Seconds())
 	return nil
+}
+
+func (f *fsm) publishLevel() {
+	f.level.Store(uint32(f.st.FeatureLevel()))
+	f.levelChanged()
 }
 
 // stop fails the node after an error in the log entry at index. No later log entry or snapshot may
@@ -204,6 +213,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.st, f.replay.base = st, st.Index()
+	f.publishLevel()
 	f.digests.Reset(format.Check{Index: st.Index(), Digest: results})
 	f.entries, f.bytes = 0, 0
 	f.raised.Store(false)

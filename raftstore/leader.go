@@ -61,9 +61,8 @@ func (s *Store) begin() (end func()) {
 	tending, leaveMembers := context.WithCancel(context.Background())
 	if s.cluster != nil {
 		running.Go(func() { s.cluster.promote(tending) })
-	} else {
-		s.warnPendingUpgrade() // a cluster member warns once it has caught up
 	}
+	running.Go(func() { t.raiseWhenSupported(tending) })
 	s.setTerm(t)
 	s.log.Info("became the leader", "node_id", s.nodeID, "term", s.raft.CurrentTerm())
 	return func() {

@@ -81,9 +81,13 @@ func openTerm(s *Store) (*term, error) {
 		sheds:    make(map[admission.SheddingQuery]*admission.Shedding),
 	}
 	t.polls, t.waits, t.reports = newPolls(t), newWaits(t), newReports()
+	level, err := s.openingLevel()
+	if err != nil {
+		return nil, fmt.Errorf("open a term: %w", err)
+	}
 	gap := s.gap(s.openingClocks())
 	t.start = s.clk.Now()
-	if err := t.propose(gap); err != nil {
+	if err := t.propose(gap, level); err != nil {
 		return nil, fmt.Errorf("open a term: %w", err)
 	}
 	if s.raft.CurrentTerm() != number {
@@ -94,14 +98,14 @@ func openTerm(s *Store) (*term, error) {
 }
 
 // propose proposes the TermStart that opens the term, and waits until it is applied. gap is the
-// time without a leader.
-func (t *term) propose(gap time.Duration) error {
+// time without a leader. The same log entry raises the feature level, if it is below level.
+func (t *term) propose(gap time.Duration, level admission.FeatureLevel) error {
 	op, err := format.AppendOp(nil, admission.TermStart{Gap: gap})
 	if err != nil {
 		return err
 	}
 	ops := [][]byte{op}
-	if level := t.s.bootstrapLevel(); level > admission.Level1 {
+	if level > t.s.featureLevel() {
 		upgrade, err := format.AppendOp(nil, admission.Upgrade{Level: level})
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -65,7 +66,7 @@ func (s *Store) describe(server raft.Server, said map[string]peer.Info) Member {
 	m := Member{NodeID: string(server.ID), Voter: server.Suffrage == raft.Voter, LastContact: -1}
 	switch {
 	case m.NodeID == s.nodeID:
-		m.Reachable, m.LastContact, m.MaxLevel = true, 0, s.cfg.maxLevel
+		m.Reachable, m.LastContact, m.MaxLevel, m.HoldsLevel = true, 0, s.cfg.maxLevel, s.cfg.HoldLevel
 		m.Applied, m.Digest = s.fsm.decided()
 		m.PeerAddr, m.GRPCAddr = s.cfg.peerAddr(), s.cfg.grpcAddr()
 		m.NotReady, m.ClockSkew = !s.Ready(), s.clockSkew()
@@ -80,7 +81,7 @@ func (s *Store) describe(server raft.Server, said map[string]peer.Info) Member {
 	in, answered := said[m.NodeID]
 	m.Reachable, m.Applied, m.Digest, m.NotReady = answered, in.Applied, in.Digest, in.NotReady
 	if answered {
-		m.MaxLevel, m.ClockSkew = supportedLevel(in), time.Duration(in.ClockSkew)
+		m.MaxLevel, m.HoldsLevel, m.ClockSkew = admission.FeatureLevel(in.MaxLevel), in.HoldsLevel, time.Duration(in.ClockSkew)
 		m.NotReady = m.NotReady || (s.term.Load() != nil && !s.keepsUp(server.ID))
 	}
 	return m

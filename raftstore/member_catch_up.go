@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -27,8 +28,8 @@ func (m *membership) trackLag() {
 		reached, known := m.reachLeader(max(timeout, time.Until(current.Add(maxLag*timeout))))
 		switch {
 		case reached:
-			if current.IsZero() {
-				m.s.warnPendingUpgrade()
+			if old, ok := errors.AsType[*OldDataError](m.s.Readable()); ok && current.IsZero() {
+				m.s.log.Warn("this node cannot serve yet", "reason", old)
 			}
 			current = asked
 			m.setCaughtUp(true)

@@ -67,6 +67,8 @@ type Member struct {
 	Digest *uint64
 	// MaxLevel is the highest feature level that its binary supports, or 0 if it is unreachable.
 	MaxLevel admission.FeatureLevel
+	// HoldsLevel is its Config.HoldLevel.
+	HoldsLevel bool
 	// NotReady is set if the member reported that it has no leader, has not caught up or cannot commit. The leader
 	// also sets it for a reachable member that does not keep up with the log.
 	NotReady bool

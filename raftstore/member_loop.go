@@ -73,7 +73,8 @@ func newMembership(s *Store) (*membership, error) {
 // Hello returns this node's identity for a peer handshake.
 func (m *membership) Hello() peer.Hello {
 	id := m.s.ident.Get()
-	return peer.Hello{NodeID: id.NodeID, ClusterID: id.ClusterID, Levels: peer.Levels{Min: id.Version, Max: int(m.s.cfg.maxLevel)}}
+	levels := peer.Levels{Min: max(id.Version, int(m.s.cfg.minLevel)), Max: int(m.s.cfg.maxLevel)}
+	return peer.Hello{NodeID: id.NodeID, ClusterID: id.ClusterID, Levels: levels}
 }
 
 // Admit authorizes a member's Raft connection. If this node has no cluster, a connection addressed
@@ -130,8 +131,8 @@ func (m *membership) info() peer.Info {
 	id := m.s.ident.Get()
 	in := peer.Info{
 		NodeID: id.NodeID, ClusterID: id.ClusterID, PeerAddr: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr,
-		Founded: id.Standing == disk.Member, Expect: m.cfg.Expect,
-		Wall: m.s.clk.Now().Wall.UnixNano(), MaxLevel: int(m.s.cfg.maxLevel), NotReady: true, ClockSkew: int64(m.guard.skew(m.s.clk.Now())),
+		Founded: id.Standing == disk.Member, Expect: m.cfg.Expect, MaxLevel: int(m.s.cfg.maxLevel), HoldsLevel: m.s.cfg.HoldLevel,
+		Wall: m.s.clk.Now().Wall.UnixNano(), NotReady: true, ClockSkew: int64(m.guard.skew(m.s.clk.Now())),
 	}
 	in.Applied, in.Digest = m.s.fsm.decided()
 	if r := m.s.running(); r != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,66 +14,72 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/internal/format"
-	"github.com/admitd/admit/raftstore/peer"
 )
 
-// featureLevel returns the feature level of the applied state.
-func (s *Store) featureLevel() (level admission.FeatureLevel) {
-	s.fsm.read(func(st *admission.State) { level = st.FeatureLevel() })
-	return level
-}
+// This file raises the feature level. That cannot be undone, so a backup is always saved first.
+//
+// A leader raises it in the first entry of its term if it need not ask the other members: to the floor, which every
+// member that can connect supports, and further if it has no other member. Otherwise it waits until they all report the
+// new level (raiseWhenSupported), or until an operator asks (upgrade).
 
-// FeatureLevel returns the highest feature level that this node has seen its cluster at. After a restart the
-// applied state can be at a lower level, until a leader commits the log again.
-func (s *Store) FeatureLevel() admission.FeatureLevel {
-	return max(s.featureLevel(), admission.FeatureLevel(s.ident.Get().Version))
-}
-
-// supportedLevel returns the highest level that a member's binary supports.
-func supportedLevel(in peer.Info) admission.FeatureLevel {
-	return max(admission.FeatureLevel(in.MaxLevel), admission.Level1)
-}
-
-// bootstrapLevel returns the feature level for a new cluster: the highest that all
-// responding members support. It returns 0 if the cluster already has data.
-func (s *Store) bootstrapLevel() admission.FeatureLevel {
-	if s.fsm.index() > 0 {
-		return 0
+// openingLevel returns the feature level that a term begins with.
+func (s *Store) openingLevel() (admission.FeatureLevel, error) {
+	if s.fsm.index() == 0 {
+		return s.bootstrapLevel(), nil
 	}
+	level := max(s.featureLevel(), s.cfg.minLevel)
+	if len(s.servers()) == 1 && !s.cfg.HoldLevel {
+		level = s.cfg.maxLevel
+	}
+	err := s.saveRollbackBackup(context.Background(), level)
+	if err == nil {
+		return level, nil
+	}
+	if s.featureLevel() < s.cfg.minLevel {
+		s.fail(err)
+		return 0, err
+	}
+	return s.featureLevel(), nil // raiseWhenSupported tries once more, and reports the error
+}
+
+// bootstrapLevel returns the feature level for a new cluster: the highest that all responding members support.
+func (s *Store) bootstrapLevel() admission.FeatureLevel {
 	level := s.cfg.maxLevel
 	if s.cluster != nil {
 		for _, in := range s.cluster.ask(s.cluster.ctx, s.cluster.members()) {
-			level = min(level, supportedLevel(in))
+			level = min(level, admission.FeatureLevel(in.MaxLevel))
 		}
 	}
 	return level
 }
 
-// requireLevel keeps operations out of the log that an older binary could not replay.
-// The feature level never falls, so the check still holds when they are applied.
-//
-// notLeading is the error of Store.leading, and is returned if no request is rejected.
-func (s *Store) requireLevel(notLeading error, reqs ...Request) error {
-	level := admission.Level1 // a lower bound; reading the level takes a lock
-	for _, r := range reqs {
-		required, _ := admission.RequiredLevel(r.Op)
-		if required <= level || (notLeading != nil && !s.leaderBelow(notLeading, required)) {
+// raiseWhenSupported runs on the leader until the feature level is the latest, or ctx ends. It waits until every member
+// is ready, because a member that cannot start with the new version must still be able to go back.
+func (t *term) raiseWhenSupported(ctx context.Context) {
+	s, level := t.s, t.s.cfg.maxLevel
+	tick := time.NewTicker(s.cfg.electionTimeout())
+	defer tick.Stop()
+	for logged := ""; s.featureLevel() < level; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		members, _ := s.Members(ctx)
+		if waiting := blockers(members, level, true); waiting != "" {
+			if waiting != logged && ctx.Err() == nil {
+				s.log.Info("upgrade pending", "feature_level", s.featureLevel(), "max_feature_level", level, "reason", waiting)
+			}
+			logged = waiting
 			continue
 		}
-		level = s.featureLevel()
-		level.DropHints(r.Op)
-		if err := level.Check(r.Op); err != nil {
-			return err
+		_, err := t.upgrade(ctx, []Request{{Op: admission.Upgrade{Level: level}}})
+		if errors.Is(err, errNoBackup) && ctx.Err() == nil {
+			// Trying again could fill the disk that the log needs.
+			s.log.Error("the feature level stays as it is; fix the cause, then run `admitctl cluster upgrade`", "error", err)
+			return
 		}
 	}
-	return notLeading
-}
-
-// leaderBelow reports whether err names a leader whose binary is not known to support level. A request must not be
-// forwarded to it: it would ignore the fields it does not know.
-func (s *Store) leaderBelow(err error, level admission.FeatureLevel) bool {
-	other, ok := errors.AsType[*NotLeaderError](err)
-	return ok && s.cluster != nil && s.cluster.port.Book().MaxLevel(other.LeaderID) < int(level)
 }
 
 func isUpgrade(r Request) bool {
@@ -79,16 +87,19 @@ func isUpgrade(r Request) bool {
 	return ok
 }
 
-// upgrade decides requests that raise the feature level. It runs as a membership change, so that
-// no member joins between the check and the log entry.
+// upgrade decides requests that raise the feature level. The log entry is written as a membership change, so that
+// no member joins after the last check.
 func (t *term) upgrade(ctx context.Context, reqs []Request) (answers []Answer, err error) {
+	level := reqs[slices.IndexFunc(reqs, isUpgrade)].Op.(admission.Upgrade).Level
+	if err := t.s.checkSupport(ctx, level); err != nil {
+		return nil, err
+	}
+	if err := t.s.saveRollbackBackup(ctx, level); err != nil {
+		return nil, err
+	}
 	err = t.s.change(ctx, func(time.Duration) (raft.Future, error) {
-		for _, r := range reqs {
-			if op, ok := r.Op.(admission.Upgrade); ok {
-				if err := t.s.checkSupport(ctx, op.Level); err != nil {
-					return nil, err
-				}
-			}
+		if err := t.s.checkSupport(ctx, level); err != nil {
+			return nil, err
 		}
 		answers, err = t.decide(ctx, reqs, make([]Answer, len(reqs)))
 		return nil, err
@@ -96,8 +107,7 @@ func (t *term) upgrade(ctx context.Context, reqs []Request) (answers []Answer, e
 	return answers, err
 }
 
-// checkSupport returns an error that names every member, voter or not, that blocks an
-// upgrade to level.
+// checkSupport returns an error that names every member, voter or not, that blocks an upgrade to level.
 func (s *Store) checkSupport(ctx context.Context, level admission.FeatureLevel) error {
 	if err := format.CheckLevel(uint32(level)); err != nil {
 		return fmt.Errorf("%w: there is no feature level %d", ErrMembership, level)
@@ -109,45 +119,53 @@ func (s *Store) checkSupport(ctx context.Context, level admission.FeatureLevel) 
 	if err != nil {
 		return err
 	}
-	var blockers []string
+	if blocked := blockers(members, level, false); blocked != "" {
+		return fmt.Errorf("%w: cannot upgrade to feature level %d: %s", ErrMembership, level, blocked)
+	}
+	return nil
+}
+
+// blockers describes the members that keep the cluster from a level, or returns "". An operator's request overrides a
+// hold and does not wait for readiness; an automatic upgrade respects both.
+func blockers(members []Member, level admission.FeatureLevel, automatic bool) string {
+	var all []string
 	for _, m := range members {
 		switch {
 		case !m.Reachable:
-			blockers = append(blockers, m.NodeID+" is unreachable (start or remove it)")
+			all = append(all, m.NodeID+" is unreachable (start or remove it)")
 		case m.MaxLevel < level:
-			blockers = append(blockers, fmt.Sprintf("%s supports only level %d (restart it with the new admitd)", m.NodeID, m.MaxLevel))
+			all = append(all, fmt.Sprintf("%s supports only level %d (restart it with the new admitd)", m.NodeID, m.MaxLevel))
+		case automatic && m.HoldsLevel:
+			all = append(all, m.NodeID+" has hold_feature_level (run `admitctl cluster upgrade`)")
+		case automatic && m.NotReady:
+			all = append(all, m.NodeID+" is not ready")
 		}
 	}
-	if len(blockers) > 0 {
-		return fmt.Errorf("%w: cannot upgrade to feature level %d: %s", ErrMembership, level, strings.Join(blockers, "; "))
-	}
-	return nil
+	return strings.Join(all, "; ")
 }
 
-// noteLevel marks the data directory with the feature level, so that binaries that do not support it refuse to
-// open the directory.
-func (s *Store) noteLevel(level admission.FeatureLevel) error {
-	if int(level) <= s.ident.Get().Version {
+// errNoBackup is an ErrMembership, so that the operator who asked for the upgrade sees the cause.
+var errNoBackup = fmt.Errorf("%w: cannot save the backup that precedes an upgrade", ErrMembership)
+
+// saveRollbackBackup saves the state in the data directory, if it is below level. The release that it came from can
+// restore the file.
+func (s *Store) saveRollbackBackup(ctx context.Context, level admission.FeatureLevel) error {
+	s.savingBackup.Lock()
+	defer s.savingBackup.Unlock()
+	current := s.featureLevel()
+	if current >= level {
 		return nil
 	}
-	if err := s.ident.Change(func(id *disk.Identity) { id.Version = int(level) }); err != nil {
-		return err
+	image := s.fsm.image()
+	if image.Header().FeatureLevel > current { // a concurrent upgrade has just saved the backup, and finished
+		return nil
 	}
-	s.log.Info("feature level raised", "feature_level", level)
-	s.reportLevel()
+	path, err := disk.SaveRollbackBackup(s.cfg.Dir, int(current), func(w io.Writer) error {
+		return WriteBackup(ctx, w, image, func() {})
+	})
+	if err != nil {
+		return fmt.Errorf("%w: %w", errNoBackup, err)
+	}
+	s.log.Info("saved a backup for a rollback", "path", path, "feature_level", current)
 	return nil
-}
-
-func (s *Store) reportLevel() {
-	level := max(s.ident.Get().Version, disk.DataVersion)
-	s.metrics.featureLevel.Set(float64(level))
-	s.metrics.upgradePending.Set(float64(min(int(s.cfg.maxLevel)-level, 1)))
-}
-
-func (s *Store) warnPendingUpgrade() {
-	// Before its first entry a new cluster has no level yet.
-	if s.fsm.index() > 0 && s.featureLevel() < s.cfg.maxLevel {
-		s.log.Warn("upgrade pending: run `admitctl cluster upgrade` once every node runs this version",
-			"feature_level", s.featureLevel(), "max_feature_level", s.cfg.maxLevel)
-	}
 }

@@ -105,7 +105,7 @@ func TestWithoutTheLeadThePointsTimeCounts(t *testing.T) {
 	if at != last+7 || w != 9 {
 		t.Errorf("shows %d and %d", at, w)
 	}
-	if p, err := n.Picture(ReadPoint{T: last + 7, W: 9}, "mail"); err != nil || p.At != last+7 {
+	if p, err := n.PoolView(ReadPoint{T: last + 7, W: 9}, "mail"); err != nil || p.At != last+7 {
 		t.Errorf("pictures %v, %v", p, err)
 	}
 	if _, err := n.ReadPoint(t.Context()); !errors.Is(err, ErrNoQuorum) {

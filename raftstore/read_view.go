@@ -11,6 +11,7 @@ import (
 
 // View calls fn with the applied state, under the read lock. On the leader, fn gets the current
 // time; on other nodes, the time of the last log entry. fn must not block or retain the state.
+// Like Image and PoolView, it shows an empty state until the node is Readable.
 func (s *Store) View(fn func(st *admission.State, at admission.Instant, w admission.Wall)) {
 	s.ViewAt(ReadPoint{}, fn)
 }
@@ -21,7 +22,7 @@ func (s *Store) ViewAt(p ReadPoint, fn func(st *admission.State, at admission.In
 	t := s.term.Load()
 	s.fsm.read(func(st *admission.State) {
 		at, w := s.present(st, t, p)
-		fn(st, at, w)
+		fn(s.served(st), at, w)
 	})
 }
 
@@ -38,13 +39,17 @@ func (s *Store) present(st *admission.State, t *term, p ReadPoint) (admission.In
 }
 
 // Image returns an immutable point-in-time view of the applied state, for long reads.
-func (s *Store) Image() *admission.Image { return s.fsm.image() }
+func (s *Store) Image() *admission.Image {
+	s.fsm.mu.Lock() // State.Snapshot needs the write lock
+	defer s.fsm.mu.Unlock()
+	return s.served(s.fsm.st).Snapshot()
+}
 
 // Ready reports whether this node can serve requests. A leader is ready once it has opened its term and applied
-// all earlier log entries. A follower is ready once it knows the leader and has caught up. A stalled node (see
-// Stalled) is not ready.
+// all earlier log entries. A follower is ready once it knows the leader and has caught up. A node that is stalled (see
+// Stalled) or not Readable is not ready.
 func (s *Store) Ready() bool {
-	if s.stall.stuck.Load() {
+	if s.stall.stuck.Load() || s.featureLevel() < s.cfg.minLevel {
 		return false
 	}
 	if s.term.Load() != nil {
@@ -104,14 +109,14 @@ func (s *Store) countRefusal(err error) error {
 	return err
 }
 
-// Picture returns an immutable view of a pool's waiting work and the limits that hold it back, now or at a point
+// PoolView returns an immutable view of a pool's waiting work and the limits that hold it back, now or at a point
 // that this node has reached. It is cheap to create however much work waits, and safe for long reads.
-func (s *Store) Picture(point ReadPoint, pool string) (*admission.View, error) {
+func (s *Store) PoolView(point ReadPoint, pool string) (*admission.View, error) {
 	t := s.term.Load()
 	s.fsm.mu.Lock() // State.View needs the write lock, like State.Snapshot
 	defer s.fsm.mu.Unlock()
 	at, w := s.present(s.fsm.st, t, point)
-	p, err := s.fsm.st.View(at, w, pool)
+	p, err := s.served(s.fsm.st).View(at, w, pool)
 	if err != nil {
 		return nil, err
 	}

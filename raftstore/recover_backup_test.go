@@ -54,9 +54,9 @@ func fileContents(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-func TestRestoreKeepsTheLevelAndNeverRepeatsAFence(t *testing.T) {
+func TestRestoreRaisesTheLevelAndNeverRepeatsAFence(t *testing.T) {
 	t.Parallel()
-	for _, level := range []admission.FeatureLevel{admission.Level1, admission.Level3, admission.LatestLevel()} {
+	for _, level := range []admission.FeatureLevel{admission.FloorLevel(), admission.LatestLevel()} {
 		n := startNode(t, Config{Dir: t.TempDir(), maxLevel: level}, clock.System())
 		n.applyPolicy(testPolicy())
 		file := tempFile(t, n.backup())
@@ -70,8 +70,8 @@ func TestRestoreKeepsTheLevelAndNeverRepeatsAFence(t *testing.T) {
 			fence := restored.acquire("acme").Decision.Permit.Fence
 			restored.restart()
 			next := restored.acquire("acme").Decision.Permit.Fence
-			if fence <= last || next <= fence || restored.featureLevel() != level {
-				t.Errorf("fences %d, %d, %d at level %d; want them to grow at level %d", last, fence, next, restored.featureLevel(), level)
+			if fence <= last || next <= fence || restored.featureLevel() != admission.LatestLevel() {
+				t.Errorf("fences %d, %d, %d at level %d; want them to grow at the latest level", last, fence, next, restored.featureLevel())
 			}
 			last = next
 		}

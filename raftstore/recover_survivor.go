@@ -74,7 +74,7 @@ func openSurvivor(dir string) (_ *survivor, err error) {
 		fatal:    func(error) {},
 		applied:  func(admission.Entry, uint64, []admission.Result) {},
 		checked:  func(format.Check, uint64) {},
-		upgraded: func(admission.FeatureLevel) error { return nil },
+		upgraded: func(admission.FeatureLevel) error { return nil }, levelChanged: func() {},
 	}
 	s.fsm.metrics, err = newMetrics(prometheus.NewRegistry())
 	return s, err

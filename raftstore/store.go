@@ -58,7 +58,9 @@ type Store struct {
 	transfers transfers
 	// changing is a semaphore held during a membership change, a leadership transfer or an upgrade.
 	changing chan struct{}
-	confirms confirms
+	// savingBackup is held by saveRollbackBackup, which writes to a fixed temporary file.
+	savingBackup sync.Mutex
+	confirms     confirms
 	// grown signals snapshotLoop to take a snapshot.
 	grown chan struct{}
 
@@ -136,7 +138,8 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 		changed: make(chan struct{}), changing: make(chan struct{}, 1),
 	}
 	s.fsm = &fsm{clk: clk, metrics: m, st: admission.New(), alone: cfg.Cluster == nil, fatal: s.fail, applied: s.applied, checked: s.compare, grown: s.noteGrowth,
-		upgraded: s.noteLevel, restored: func() { s.heard.note(clk.Now()) }}
+		upgraded: s.noteLevel, levelChanged: s.noteChange, restored: func() { s.heard.note(clk.Now()) }}
+	s.fsm.publishLevel()
 	s.fsm.backlog.minGrowth = s.cfg.minGrowth
 	if s.lock, err = disk.LockDir(cfg.Dir); err != nil {
 		return nil, err

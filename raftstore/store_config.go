@@ -28,9 +28,12 @@ type Config struct {
 	// Cluster makes the node a member of a cluster. If it is nil, the node runs in single-node mode
 	// and has no peer port.
 	Cluster *Cluster
+	// HoldLevel keeps this node's cluster from raising its feature level above the floor by itself, so that the previous
+	// release can still be started on its data. An Upgrade request raises it all the same.
+	HoldLevel bool
 
-	// maxLevel is the highest feature level that the node offers. Tests lower it.
-	maxLevel admission.FeatureLevel
+	// minLevel and maxLevel bound the feature levels at which the node serves. Tests lower them to play an earlier release.
+	minLevel, maxLevel admission.FeatureLevel
 	// minGrowth is the fewest new jobs that justify an early snapshot. Tests lower it.
 	minGrowth int
 	// stuckTicks replaces defaultStuckTicks in tests.
@@ -46,6 +49,7 @@ func (c Config) withDefaults() Config {
 		c.Cluster = &cluster
 	}
 	c.WriteLimit = cmp.Or(c.WriteLimit, max(time.Minute, 3*c.electionTimeout()))
+	c.minLevel = cmp.Or(c.minLevel, admission.FloorLevel())
 	c.maxLevel = cmp.Or(c.maxLevel, admission.LatestLevel())
 	c.minGrowth = cmp.Or(c.minGrowth, 100_000)
 	c.stuckTicks = cmp.Or(c.stuckTicks, defaultStuckTicks)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -213,6 +214,8 @@ func wantFrozen(t *testing.T, name, got string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The files list the level at which they were written, and a node raises it.
+	want = regexp.MustCompile(`feature level \d+`).ReplaceAll(want, fmt.Appendf(nil, "feature level %d", admission.LatestLevel()))
 	if got != string(want) {
 		t.Errorf("the contents differ from %s\ngot:\n%s\nwant:\n%s", path, got, want)
 	}

@@ -22,7 +22,7 @@ import (
 // A ReportDemand must be the only request. One report per second is logged for each tenant and
 // lane; others wait for their turn, or are skipped if they add nothing.
 //
-// An Upgrade fails with ErrMembership unless every member supports its level. A request
+// An Upgrade fails with ErrMembership unless every member supports its level and a backup can be saved. A request
 // above the cluster's feature level fails the call with an *admission.Error.
 //
 // Errors: *NotLeaderError, ErrNoQuorum, *OverloadedError, ErrShuttingDown, and

@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -137,34 +136,6 @@ func TestTickBuriesAnEntryAtItsDeadline(t *testing.T) {
 	got := receive(t, n.poll(t.Context(), 2, 0))
 	if got.err != nil || len(got.claims) != 1 || got.claims[0].Cost != 20 {
 		t.Errorf("claims %+v, %v; want only the costly entry", got.claims, got.err)
-	}
-}
-
-func TestQuotasNeedLevel2(t *testing.T) {
-	t.Parallel()
-	n := startNode(t, Config{Dir: t.TempDir(), maxLevel: admission.Level1}, clock.NewManual(noon))
-	n.applyPolicy(testPolicy())
-	before := n.index()
-	fair := testPolicy()
-	fair.Pools[0].Fairness.Unit = admission.UnitCost
-	schedule := func(e admission.EntrySpec) admission.Op {
-		e.Tenant, e.Key = "acme", "k"
-		return &admission.Schedule{Pool: "mail", Entries: []admission.EntrySpec{e}}
-	}
-	for _, op := range []admission.Op{
-		admission.ApplyPolicy{Policy: dailyPolicy(admission.ScopePool)}, admission.ApplyPolicy{Policy: policyWith(perUser)},
-		admission.ApplyPolicy{Policy: fair}, userOp("acme", "u"), &admission.Acquire{Pool: "mail", Tenant: "acme", Cost: 1, Costs: "in=1,"},
-		&admission.Release{ActualCosts: "in=1,"}, &admission.Release{Observed: "b=1,"},
-		schedule(admission.EntrySpec{Cost: 1}), schedule(admission.EntrySpec{Costs: "in=1,"}),
-		schedule(admission.EntrySpec{DeadlineAt: 1}), schedule(admission.EntrySpec{DeadlineIn: time.Second}),
-	} {
-		_, err := n.Do(t.Context(), Request{Op: op})
-		if e, ok := errors.AsType[*admission.Error](err); !ok || e.Reason != admission.UpgradeRequired {
-			t.Errorf("%+v: %v, want UPGRADE_REQUIRED", op, err)
-		}
-	}
-	if logged := n.index() - before; logged != 0 {
-		t.Errorf("rejected operations wrote %d entries", logged)
 	}
 }
 

@@ -14,8 +14,7 @@ import (
 )
 
 // This file adds the valid categories to UNKNOWN_CATEGORY errors. The node that the caller is connected to does
-// that, because only it knows whether the caller may read them. The engine cannot add them: below feature level 3,
-// its error messages are part of the hash by which nodes compare their results, so they must not change.
+// that, because only it knows whether the caller may read them.
 
 // validCategories returns the list of a pool's categories, as text to append to an error message, or "" if the
 // caller may not read the pool's policy.
@@ -25,7 +24,7 @@ func (a *authorizer) validCategories(ctx context.Context, pool string) (text str
 		return ""
 	}
 	var current admission.Policy
-	_ = a.scopes.View(ctx, true, func(st *admission.State) { current, _, _ = st.Policy() }) // a stale read cannot fail
+	_ = a.scopes.View(ctx, true, func(st *admission.State) { current, _, _ = st.Policy() }) // if it fails, none is listed
 	for i := range current.Pools {
 		if current.Pools[i].Name == pool {
 			return input.ValidCategories(slices.Sorted(maps.Keys(current.Pools[i].Categories)))

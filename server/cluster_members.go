@@ -16,8 +16,7 @@ import (
 //
 // A follower's own copy can lag behind a change that has already returned, and a removed node may
 // never learn of its removal. That copy is still returned if no leader responds, because operators
-// need it most in an outage. Its leader_id is then cleared, because clients that predate
-// from_leader have no other way to recognize a stale list.
+// need it most in an outage. Its leader_id is then cleared, since no leader confirmed it.
 func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembersRequest) (*admitv1.ListMembersResponse, error) {
 	router := s.reads.router
 	for arrived := time.Now(); ; {
@@ -43,7 +42,7 @@ func (s *clusterService) listMembersOnce(ctx context.Context) (*admitv1.ListMemb
 	if err != nil {
 		return nil, err
 	}
-	resp := convert.WriteMembers(s.members.NodeID(), s.level(), members)
+	resp := convert.WriteMembers(s.members.NodeID(), s.members.FeatureLevel(), members)
 	resp.FromLeader = resp.GetLeaderId() == resp.GetNodeId() && s.members.Age() == 0
 	if fromLeader != nil && knowsAllVoters(members, fromLeader) {
 		adoptMembership(resp, fromLeader)
@@ -86,7 +85,7 @@ func knowsAllVoters(own []raftstore.Member, leader *admitv1.ListMembersResponse)
 }
 
 // adoptMembership gives own the leader's members and roles. It keeps the results of this
-// node's probes, since an older leader leaves out fields such as max_feature_level. A member is
+// node's probes. A member is
 // ready only if the leader also finds it so.
 func adoptMembership(own, leader *admitv1.ListMembersResponse) {
 	probed := own.GetMembers()

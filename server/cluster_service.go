@@ -31,22 +31,9 @@ type clusterService struct {
 	admitv1.UnsafeClusterServiceServer
 	members Store
 	reads   reads
-	level   func() admission.FeatureLevel
 	log     *slog.Logger
 	// backups counts the Backup calls in flight.
 	backups atomic.Int32
-}
-
-// featureLevelOf returns the store's FeatureLevel method. If the store has none, it returns a function that reads
-// the level from the state. The method is not in Store, because adding it would break existing implementations.
-func featureLevelOf(store Store) func() admission.FeatureLevel {
-	if s, ok := store.(interface{ FeatureLevel() admission.FeatureLevel }); ok {
-		return s.FeatureLevel
-	}
-	return func() (level admission.FeatureLevel) {
-		store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { level = st.FeatureLevel() })
-		return level
-	}
 }
 
 func (s *clusterService) Upgrade(ctx context.Context, _ *admitv1.UpgradeRequest) (*admitv1.UpgradeResponse, error) {

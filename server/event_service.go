@@ -22,8 +22,6 @@ type eventService struct {
 	store Store
 	reads reads
 	hub   *eventhub.Hub
-	// clusterID returns the cluster's ID, which is part of each event stream's ID. See streamID.
-	clusterID func() string
 }
 
 func (s *eventService) Publish(ctx context.Context, in *admitv1.PublishRequest) (*admitv1.PublishResponse, error) {

@@ -9,16 +9,7 @@ import (
 // streamID returns the ID of a pool's event stream. Offsets are comparable only within one ID: a cluster that was
 // restored from a backup reuses the offsets after it, and so does a pool that is removed and added again.
 func (s *eventService) streamID(r admission.StreamRange) string {
-	return fmt.Sprintf("%s-%d", s.clusterID(), r.ID)
-}
-
-// clusterIDOf returns the store's ClusterID method. If the store has none, the ID is empty. The method is not in
-// Store, because adding it would break existing implementations.
-func clusterIDOf(store Store) func() string {
-	if s, ok := store.(interface{ ClusterID() string }); ok {
-		return s.ClusterID
-	}
-	return func() string { return "" }
+	return fmt.Sprintf("%s-%d", s.store.ClusterID(), r.ID)
 }
 
 // checkStream fails if a caller's offset comes from another stream. An empty ID passes.

@@ -22,8 +22,7 @@ const forwardAuthTimeout = 10 * time.Second
 
 // forwardAuthMark is an unknown protobuf field that marks a RateLimitRequest as coming from forward auth, since
 // Envoy's message has no field for that. writeRateLimit then returns the RateLimit headers of package limitheaders
-// instead of Envoy's. The mark travels with the request because those headers need the leader's bucket levels. An
-// older leader ignores it.
+// instead of Envoy's. The mark travels with the request because those headers need the leader's bucket levels.
 var forwardAuthMark = protowire.AppendVarint(protowire.AppendTag(nil, brokenField-1, protowire.VarintType), 1)
 
 // serveForwardAuth handles the subrequest by which nginx, Caddy or Traefik asks whether to let a request through.

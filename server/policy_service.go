@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"math"
 	"unicode"
@@ -32,7 +31,7 @@ func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicy
 	op.AppliedBy = historyName(identityOf(ctx).Name)
 	var previous admission.Policy
 	s.viewLocal(func(st *admission.State, _ admission.Instant, _ admission.Wall) { previous, _, _ = st.Policy() })
-	answer, res, err := s.logPolicy(ctx, op)
+	answer, res, err := do[*admission.PolicyResult](ctx, s.store, op)
 	if err != nil {
 		return nil, err
 	}
@@ -51,23 +50,6 @@ func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicy
 // viewLocal runs fn on this node's state, without asking the leader.
 func (s *policyService) viewLocal(fn func(*admission.State, admission.Instant, admission.Wall)) {
 	s.reads.replica.ViewAt(raftstore.ReadPoint{}, fn)
-}
-
-// logPolicy applies a policy through the Raft log. If the cluster's feature level is too low for Force or
-// AppliedBy, it tries again without them.
-func (s *policyService) logPolicy(ctx context.Context, op admission.ApplyPolicy) (raftstore.Answer, *admission.PolicyResult, error) {
-	answer, res, err := do[*admission.PolicyResult](ctx, s.store, op)
-	if e, ok := errors.AsType[*admission.Error](err); ok && e.Reason == admission.UpgradeRequired {
-		switch {
-		case op.Force: // below level 3, no policy needs force
-			op.Force = false
-			return s.logPolicy(ctx, op)
-		case op.AppliedBy != "": // level 1 cannot store the caller's name
-			op.AppliedBy = ""
-			return s.logPolicy(ctx, op)
-		}
-	}
-	return answer, res, err
 }
 
 // maxHistoryName is how many characters of a caller's name the policy history keeps.
@@ -90,12 +72,7 @@ func historyName(name string) string {
 func (s *policyService) checkPolicy(ctx context.Context, op admission.ApplyPolicy) (*admitv1.ApplyPolicyResponse, error) {
 	var res *admission.PolicyResult
 	_, err := s.reads.view(ctx, false, func(st *admission.State, _ admission.Instant, _ admission.Wall) {
-		guarded := st.FeatureLevel().GuardsUsage()
-		op.Force = op.Force && guarded
 		res = st.CheckPolicy(op)
-		if res.Changed && !guarded {
-			res.Erased = st.ErasedBy(op.Policy) // this level does not refuse to erase usage, so warn
-		}
 	})
 	if err != nil {
 		return nil, err

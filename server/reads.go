@@ -22,7 +22,7 @@ type reads struct {
 // node's state.
 func (r reads) reach(ctx context.Context, stale bool) (p raftstore.ReadPoint, old convert.Age, err error) {
 	if stale {
-		return p, convert.Given(r.replica.Age()), nil
+		return p, convert.Given(r.replica.Age()), r.replica.Readable()
 	}
 	// Wait here for a leader if there is none. router.route does that for unary calls, but streams bypass it.
 	for arrived := time.Now(); ; {
@@ -41,6 +41,9 @@ func (r reads) catchUp(ctx context.Context) (raftstore.ReadPoint, error) {
 		if err == nil {
 			err = r.replica.Reach(ctx, p)
 		}
+	}
+	if err == nil { // a leader of the previous release may serve a level that this one does not
+		err = r.replica.Readable()
 	}
 	return p, err
 }
@@ -75,14 +78,14 @@ func (r reads) imageAt(ctx context.Context, stale bool) (im *admission.Image, at
 	return r.replica.Image(), at, old, nil
 }
 
-// picture returns an immutable view of the work that is held back in a pool, for long reads.
-func (r reads) picture(ctx context.Context, stale bool, pool string) (*admission.View, convert.Age, error) {
+// poolView returns an immutable view of the work that is held back in a pool, for long reads.
+func (r reads) poolView(ctx context.Context, stale bool, pool string) (*admission.View, convert.Age, error) {
 	p, old, err := r.reach(ctx, stale)
 	if err != nil {
 		return nil, nil, err
 	}
-	picture, err := r.replica.Picture(p, pool)
-	return picture, old, err
+	view, err := r.replica.PoolView(p, pool)
+	return view, old, err
 }
 
 // longReads limits the concurrency of reads that scan the whole state. Many at once would leave no

@@ -144,7 +144,7 @@ func (r *router) forwardUnary(ctx context.Context, leader *raftstore.NotLeaderEr
 	}
 	// SetTrailer fails only if the response cannot be sent either.
 	_ = grpc.SetTrailer(ctx, metadata.Pairs(leaderTrailer, leader.LeaderAddr))
-	return trimForwarded(m, answer)
+	return encoded(answer), nil
 }
 
 // forward sends a call to the leader and returns the encoded response. Closing stop cancels the

@@ -122,7 +122,6 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}
-	clusterID, level := clusterIDOf(store), featureLevelOf(store) // before the store is wrapped
 	debug := debuglog.New(log)
 	store = debuggedStore{store, debug}
 	traces := tracing.New(opts.Traces, tracing.Codes{Call: spanStatus, Hop: hopCode})
@@ -148,11 +147,11 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, reads: reads, metrics: shares, traffic: traffic})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads, workers))
 	s.events = eventhub.New(store)
-	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events, clusterID: clusterID})
+	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
 	admitv1.RegisterUsageServiceServer(api, &usageService{longReads: newLongReads(reads), store: store, log: log})
-	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, level: level, reads: reads, log: log})
+	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
 	s.shares = share.New(loopback{api, chains.own()}, share.Options{
 		MaxKeys: share.DefaultMaxKeys, Node: &admitv1.NodeShare{Id: share.NewNodeID(), Owned: 1, Total: 1}, Log: log,
 	})
@@ -163,7 +162,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 		forwardv1.RegisterForwardServiceServer(api, newForwardService(store, traffic, api, gate, drain, forwards))
 	}
 	s.health = newHealthReporter(store, &router.link, slices.AppendSeq([]string{envoyHealthName}, maps.Keys(g.GetServiceInfo())), opts.Starting)
-	grpc_health_v1.RegisterHealthServer(g, identifiedHealth{s.health.server, clusterID})
+	grpc_health_v1.RegisterHealthServer(g, identifiedHealth{s.health.server, store.ClusterID})
 	reflection.Register(g)
 	calls.InitializeMetrics(g)
 	s.health.start()

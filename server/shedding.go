@@ -18,24 +18,24 @@ import (
 // sheddingChunk is the most rows in one message of the GetShedding stream.
 const sheddingChunk = 1000
 
-// begin reserves one of the maxPictures read slots, or fails. The caller must call done.
+// begin reserves one of the maxViews read slots, or fails. The caller must call done.
 func (s *statusService) begin() (done func(), err error) {
 	select {
-	case s.pictures <- struct{}{}:
-		return func() { <-s.pictures }, nil
+	case s.views <- struct{}{}:
+		return func() { <-s.views }, nil
 	default:
 		s.reads.router.limits.Reached(saturation.Reports)
-		return nil, &raftstore.OverloadedError{Queue: "pictures", RetryAfter: retryLater}
+		return nil, &raftstore.OverloadedError{Queue: "views", RetryAfter: retryLater}
 	}
 }
 
-// picture returns a point-in-time view of the work that a pool's limits are holding back. It fails if maxPictures
+// poolView returns a point-in-time view of the work that a pool's limits are holding back. It fails if maxViews
 // are already being read. The caller must call done.
-func (s *statusService) picture(ctx context.Context, stale bool, pool string) (p *admission.View, old convert.Age, done func(), err error) {
+func (s *statusService) poolView(ctx context.Context, stale bool, pool string) (p *admission.View, old convert.Age, done func(), err error) {
 	if done, err = s.begin(); err != nil {
 		return nil, nil, nil, err
 	}
-	if p, old, err = s.reads.picture(ctx, stale, pool); err != nil {
+	if p, old, err = s.reads.poolView(ctx, stale, pool); err != nil {
 		done()
 		return nil, nil, nil, err
 	}
@@ -47,7 +47,7 @@ func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.
 	if err != nil {
 		return err
 	}
-	p, old, done, err := s.picture(stream.Context(), in.GetStale(), q.Pool)
+	p, old, done, err := s.poolView(stream.Context(), in.GetStale(), q.Pool)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (s *statusService) TopShed(ctx context.Context, in *admitv1.TopShedRequest)
 }
 
 func (s *statusService) topHeld(ctx context.Context, stale bool, pool string, f admission.HeldFilter, n int) (*admitv1.TopShedResponse, error) {
-	p, old, done, err := s.picture(ctx, stale, pool)
+	p, old, done, err := s.poolView(ctx, stale, pool)
 	if err != nil {
 		return nil, err
 	}

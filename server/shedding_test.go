@@ -9,12 +9,12 @@ import (
 	"github.com/admitd/admit/server/internal/apitest"
 )
 
-// So many pictures are read at the same time, and no more.
+// So many views are read at the same time, and no more.
 func TestPicturesAreBounded(t *testing.T) {
 	store := apitest.NewStore()
 	s := newStatusService(reads{store, &router{}}, nil, nil, "")
-	for range maxPictures {
-		s.pictures <- struct{}{}
+	for range maxViews {
+		s.views <- struct{}{}
 	}
 	_, err := s.TopShed(apitest.Soon(t), &admitv1.TopShedRequest{Pool: "p"})
 	if told := tell(t, statusError(err, true)); told.code != codes.ResourceExhausted || told.retry == 0 {

@@ -69,6 +69,7 @@ func newStatus(err error, retrySafe bool) *status.Status {
 		undecided  *admission.Error
 		notLeader  *raftstore.NotLeaderError
 		overloaded *raftstore.OverloadedError
+		oldData    *raftstore.OldDataError
 		denied     *authz.DeniedError
 	)
 	switch {
@@ -90,6 +91,9 @@ func newStatus(err error, retrySafe bool) *status.Status {
 	case errors.As(err, &notLeader):
 		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_NOT_LEADER, "this node is not the leader",
 			meta("leader_addr", notLeader.LeaderAddr, "leader_id", notLeader.LeaderID), retryIn(retryElsewhere))
+	case errors.As(err, &oldData): // another node may be able to serve
+		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_UPGRADE_REQUIRED, oldData.Error(),
+			meta("feature_level", strconv.Itoa(int(oldData.Level))), retryIn(retryLater))
 	case errors.As(err, &overloaded):
 		return overloadedStatus(overloaded.RetryAfter)
 	case errors.Is(err, raftstore.ErrUnknownMember):

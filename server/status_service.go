@@ -20,16 +20,16 @@ type statusService struct {
 	history *lanehistory.History
 	debug   *debuglog.Logger
 	nodeID  string
-	// pictures is a semaphore for long reads of a point-in-time view: of held-back work, or of the list of
+	// views is a semaphore for long reads of a point-in-time view: of held-back work, or of the list of
 	// permits.
-	pictures chan struct{}
+	views chan struct{}
 }
 
-// maxPictures limits concurrent point-in-time views: each keeps old versions of the state's rows from being freed.
-const maxPictures = 8
+// maxViews limits concurrent point-in-time views: each keeps old versions of the state's rows from being freed.
+const maxViews = 8
 
 func newStatusService(reads reads, past *lanehistory.History, debug *debuglog.Logger, nodeID string) *statusService {
-	return &statusService{reads: reads, history: past, debug: debug, nodeID: nodeID, pictures: make(chan struct{}, maxPictures)}
+	return &statusService{reads: reads, history: past, debug: debug, nodeID: nodeID, views: make(chan struct{}, maxViews)}
 }
 
 func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealthRequest) (*admitv1.QueueHealthResponse, error) {

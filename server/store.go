@@ -20,6 +20,12 @@ type Store interface {
 	ReadyChanged() <-chan struct{}
 	// Leader returns the current leader, or zero if none is known. It does not block.
 	Leader() raftstore.Leader
+	// ClusterID returns the ID of this node's cluster, or "" if it has none yet.
+	ClusterID() string
+	// FeatureLevel returns the highest feature level that this node has seen its cluster at.
+	FeatureLevel() admission.FeatureLevel
+	// ObserveCommits has fn called with the state after each log entry that this node proposed.
+	ObserveCommits(fn func(*admission.State))
 
 	Replica
 	Membership
@@ -46,6 +52,8 @@ type Replica interface {
 	// ReadPoint returns the current log position and time, after a quorum has
 	// confirmed that this node is the leader. It fails on other nodes.
 	ReadPoint(ctx context.Context) (raftstore.ReadPoint, error)
+	// Readable returns an error while this node's state must not be shown, not even to a stale read.
+	Readable() error
 	// Reach blocks until this node has applied the log up to p.
 	Reach(ctx context.Context, p raftstore.ReadPoint) error
 	// Age returns how long ago this node last knew the leader's log position, or
@@ -57,7 +65,7 @@ type Replica interface {
 	ViewAt(p raftstore.ReadPoint, fn func(st *admission.State, at admission.Instant, w admission.Wall))
 	// Image returns an immutable point-in-time view of the state, without copying it.
 	Image() *admission.Image
-	// Picture returns an immutable view of the work that is held back in a pool, at
+	// PoolView returns an immutable view of the work that is held back in a pool, at
 	// the time that ViewAt would use. It is safe for long reads.
-	Picture(p raftstore.ReadPoint, pool string) (*admission.View, error)
+	PoolView(p raftstore.ReadPoint, pool string) (*admission.View, error)
 }

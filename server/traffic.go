@@ -43,12 +43,9 @@ func newTrafficCounter(store Store) *trafficCounter {
 	})}
 }
 
-// start subscribes to the ends of permits, if the store reports them, and calls Recorder.Settle periodically until
-// ctx ends.
+// start subscribes to the ends of permits, and calls Recorder.Settle periodically until ctx ends.
 func (t *trafficCounter) start(ctx context.Context) {
-	if s, ok := t.store.(interface{ ObserveCommits(func(*admission.State)) }); ok {
-		s.ObserveCommits(t.countPermitEnds)
-	}
+	t.store.ObserveCommits(t.countPermitEnds)
 	recorder := t.recorder
 	t.settling.Go(func() {
 		tick := time.NewTicker(traffic.SampleInterval)

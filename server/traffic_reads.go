@@ -61,7 +61,7 @@ func (s *forwardService) Traffic(ctx context.Context, in *forwardv1.TrafficReque
 }
 
 // poolTraffic returns the leader's counts. It returns nil if there is no leader, or the
-// leader is too slow or too old to report them. The rest of a read is useful without them.
+// leader is too slow to report them. The rest of a read is useful without them.
 func (r *router) poolTraffic(ctx context.Context, in *admitv1.TopShedRequest) *admitv1.PoolTraffic {
 	if r.forwarder == nil || r.traffic.leads() {
 		out, _ := r.traffic.top(in) // the caller has validated it

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -19,9 +18,8 @@ import (
 // mixedCluster has members of several versions. Upgrade raises it to the leader's level.
 type mixedCluster struct {
 	admitv1.UnimplementedClusterServiceServer
-	members  []uint32
-	leader   uint32
-	upgrades atomic.Int32
+	members       []uint32
+	level, leader uint32
 }
 
 func (c *mixedCluster) ListMembers(context.Context, *admitv1.ListMembersRequest) (*admitv1.ListMembersResponse, error) {
@@ -33,31 +31,30 @@ func (c *mixedCluster) ListMembers(context.Context, *admitv1.ListMembersRequest)
 }
 
 func (c *mixedCluster) Upgrade(context.Context, *admitv1.UpgradeRequest) (*admitv1.UpgradeResponse, error) {
-	c.upgrades.Add(1)
-	return &admitv1.UpgradeResponse{PreviousFeatureLevel: 1, FeatureLevel: c.leader}, nil
+	return &admitv1.UpgradeResponse{PreviousFeatureLevel: c.level, FeatureLevel: c.leader}, nil
 }
 
-func TestUpgradeFailsBelowTheLatestLevel(t *testing.T) {
+func TestUpgradeFailsIfAnOldLeaderCanRaiseNothing(t *testing.T) {
 	own := uint32(scenario.FeatureLevel())
 	for name, tc := range map[string]struct {
-		members  []uint32
-		leader   uint32
-		code     int
-		output   string
-		upgrades int32
+		members       []uint32
+		level, leader uint32
+		code          int
+		output        string
 	}{
-		"an old leader":             {[]uint32{own, own - 1}, own - 1, cli.ExitFailure, ": n1 supports only", 0},
-		"only old nodes":            {[]uint32{own - 1}, own - 1, cli.ExitFailure, "n0 supports only", 0},
-		"a newer follower":          {[]uint32{own, own + 1}, own, cli.ExitFailure, "n0 supports only", 0},
-		"a leader of unknown level": {[]uint32{own, 0}, own - 1, cli.ExitFailure, "the leader runs an older version", 1},
-		"only newer nodes":          {[]uint32{own + 1}, own + 1, 0, "upgraded from", 1},
+		"an old leader":    {[]uint32{own, own - 1}, own - 1, own - 1, cli.ExitFailure, "admitd on n1 first"},
+		"only old nodes":   {[]uint32{own - 1}, own - 1, own - 1, cli.ExitFailure, "admitd on n0 first"},
+		"a newer follower": {[]uint32{own, own + 1}, own, own, cli.ExitFailure, "admitd on n0 first"},
+		"only newer nodes": {[]uint32{own + 1}, own, own + 1, 0, "upgraded from"},
+		// This is the step that lets a follower with old data serve.
+		"an old leader below its own level": {[]uint32{own, own - 1}, own - 2, own - 1, 0, fmt.Sprintf("upgraded from feature level %d to %d", own-2, own-1)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
 				t.Fatal(err)
 			}
-			server, cluster := grpc.NewServer(), &mixedCluster{members: tc.members, leader: tc.leader}
+			server, cluster := grpc.NewServer(), &mixedCluster{members: tc.members, level: tc.level, leader: tc.leader}
 			admitv1.RegisterClusterServiceServer(server, cluster)
 			go func() { _ = server.Serve(l) }()
 			defer server.Stop()
@@ -66,9 +63,6 @@ func TestUpgradeFailsBelowTheLatestLevel(t *testing.T) {
 			code := run([]string{"--addr", l.Addr().String(), "cluster", "upgrade"}, strings.NewReader(""), &out, &out)
 			if code != tc.code || !strings.Contains(out.String(), tc.output) {
 				t.Errorf("exit code %d with %q, want %d with %q", code, &out, tc.code, tc.output)
-			}
-			if got := cluster.upgrades.Load(); got != tc.upgrades {
-				t.Errorf("%d Upgrade calls, want %d", got, tc.upgrades)
 			}
 		})
 	}

@@ -79,7 +79,7 @@ groups:
     labels: {severity: ticket}
     annotations:
       summary: The cluster has run below the feature level of its binaries for a day.
-      cure: "When you no longer need a rollback, run admitctl cluster upgrade."
+      cure: "Finish the upgrade on every node. If the level is held and you need no rollback, run admitctl cluster upgrade."
       runbook: docs/operate/runbook.md#admitupgradepending
   - alert: AdmitTopLaneGrowing
     expr: |

@@ -137,13 +137,25 @@ func TestHelmKeepsBackupsForAnEmptyValue(t *testing.T) {
 	}
 }
 
+// The previous release refuses an unknown key in its file, but ignores the variable.
+func TestHelmHoldsTheFeatureLevelWithAVariable(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]bool{"true": true, "false": false} {
+		manifests := output(t, helmTemplate(t, "--set=holdFeatureLevel="+value))
+		if got := strings.Contains(manifests, "ADMIT_HOLD_FEATURE_LEVEL"); got != want || strings.Contains(manifests, "hold_feature_level") {
+			t.Errorf("holdFeatureLevel=%s renders:\n%s", value, manifests)
+		}
+	}
+}
+
 func TestHelmRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{
-		"replicas=2":        "replicas",
-		"replica=5":         "replica",
-		"image.repository=": "image.repository is required",
-		"config.data=/tmp":  "config.data is set by the chart",
+		"config.hold_feature_level=true": "set holdFeatureLevel instead",
+		"replicas=2":                     "replicas",
+		"replica=5":                      "replica",
+		"image.repository=":              "image.repository is required",
+		"config.data=/tmp":               "config.data is set by the chart",
 
 		"config.log_levl=debug":            "log_levl",
 		"config.backup_interval=hourly":    "backup_interval",

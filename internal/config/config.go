@@ -36,6 +36,9 @@ type Config struct {
 	// PolicyFile is applied at the first start, when no policy was ever applied. A proxy applies it to its
 	// embedded node at every start. Empty means the sample policy.
 	PolicyFile string `yaml:"policy_file"`
+	// HoldFeatureLevel keeps the cluster at the previous release's feature level until `admitctl cluster upgrade`, so that
+	// it can be rolled back.
+	HoldFeatureLevel bool `yaml:"hold_feature_level"`
 
 	// BackupDir receives a backup every BackupInterval, and the newest BackupKeep are kept. Empty means no
 	// scheduled backups.

@@ -23,6 +23,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.BoolVar(&c.HTTPReadOnly, "http-read-only", c.HTTPReadOnly, "limit the JSON API to the reads that the web UI needs")
 	f.BoolVar(&c.Profiles, "profiles", c.Profiles, "serve pprof profiles at /debug/pprof on --http-addr")
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy file to apply on the first start (default: a sample policy)")
+	f.BoolVar(&c.HoldFeatureLevel, "hold-feature-level", c.HoldFeatureLevel, "after an upgrade, keep the data usable by the previous release until admitctl cluster upgrade is run")
 
 	f.StringVar(&c.BackupDir, "backup-dir", c.BackupDir, "directory for scheduled backups (default: none are taken)")
 	f.DurationVar(&c.BackupInterval, "backup-interval", c.BackupInterval, "time between scheduled backups")

@@ -29,6 +29,7 @@ type Proxy struct {
 
 	// These configure the embedded node: a single node that runs inside the proxy's process if Cluster is empty.
 	Data, PolicyFile, GRPCAddr, HTTPAddr string
+	HoldFeatureLevel                     bool
 
 	// PIDFile, unless empty, turns on restarts by SIGUSR2.
 	PIDFile string
@@ -99,6 +100,7 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy that the embedded node applies at each start and on SIGHUP (default: a sample policy)")
 	f.StringVar(&c.Data, "data", c.Data, "data directory of the embedded node")
+	f.BoolVar(&c.HoldFeatureLevel, "hold-feature-level", c.HoldFeatureLevel, "after an upgrade, keep the embedded node's data usable by the previous release until admitctl cluster upgrade is run")
 	f.StringVar(&c.GRPCAddr, "grpc-addr", c.GRPCAddr, "loopback address of the embedded node's API; a free port if the default is taken")
 	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "loopback address of the embedded node's web UI; a free port if the default is taken")
 
@@ -161,6 +163,7 @@ func (c Proxy) WithRoutesOf(next Proxy) (_ Proxy, needsRestart bool) {
 func (c Proxy) Node() Config {
 	node := DefaultConfig()
 	node.Data, node.PolicyFile, node.GRPCAddr, node.HTTPAddr = c.Data, c.PolicyFile, c.GRPCAddr, c.HTTPAddr
+	node.HoldFeatureLevel = c.HoldFeatureLevel
 	return node
 }
 

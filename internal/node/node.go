@@ -160,7 +160,8 @@ func (n *Node) GRPCAddr() string { return n.grpcListener.Addr().String() }
 func (n *Node) HTTPAddr() string { return n.httpListener.Addr().String() }
 
 func (n *Node) openStore(context.Context) (err error) {
-	n.store, err = raftstore.Open(raftstore.Config{Dir: n.cfg.Data, WriteLimit: n.cfg.DiskTimeout, Cluster: n.cluster()}, n.log, n.reg, clock.System())
+	cfg := raftstore.Config{Dir: n.cfg.Data, WriteLimit: n.cfg.DiskTimeout, Cluster: n.cluster(), HoldLevel: n.cfg.HoldFeatureLevel}
+	n.store, err = raftstore.Open(cfg, n.log, n.reg, clock.System())
 	if err != nil {
 		return fmt.Errorf("data: %w", storeError{err})
 	}

@@ -74,17 +74,6 @@ func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
 	}
 	op := admission.ApplyPolicy{Policy: first, ExpectedRevision: 0, AppliedBy: appliedAtStartup}
 	answers, err := n.store.Do(ctx, raftstore.Request{Op: op})
-	if needsUpgrade(err) {
-		op.Policy = n.forLevel(first)
-		if n.cfg.PolicyFile == "" {
-			refillInsteadOfSliding(op.Policy) // sliding buckets need feature level 3
-		}
-		answers, err = n.store.Do(ctx, raftstore.Request{Op: op})
-	}
-	if needsUpgrade(err) {
-		op.AppliedBy = "" // feature level 1 cannot store AppliedBy
-		answers, err = n.store.Do(ctx, raftstore.Request{Op: op})
-	}
 	var other *raftstore.NotLeaderError
 	switch {
 	case errors.As(err, &other), errors.Is(err, raftstore.ErrNoQuorum), errors.Is(err, raftstore.ErrOutcomeUnknown):
@@ -118,11 +107,8 @@ func (n *Node) ApplyPolicyFile(ctx context.Context, force bool) error {
 		return err
 	}
 	previous, _ := n.Policy()
-	op := admission.ApplyPolicy{Policy: n.forLevel(next), ExpectedRevision: admission.AnyRevision, AppliedBy: "(policy_file)", Drain: true, Force: force}
+	op := admission.ApplyPolicy{Policy: next, ExpectedRevision: admission.AnyRevision, AppliedBy: "(policy_file)", Drain: true, Force: force}
 	answers, err := n.store.Do(ctx, raftstore.Request{Op: op})
-	if needsUpgrade(err) {
-		return fmt.Errorf("apply %s: %w. That command needs a running node, so start with the previous policy file first", n.cfg.PolicyFile, err)
-	}
 	if err != nil {
 		return fmt.Errorf("apply %s: %w", n.cfg.PolicyFile, err)
 	}
@@ -136,36 +122,6 @@ func (n *Node) ApplyPolicyFile(ctx context.Context, force bool) error {
 		policy.LogHiddenEdits(n.log, previous, op.Policy, n.store.View)
 	}
 	return nil
-}
-
-// forLevel returns p without the optional fields that need a higher feature level than the cluster's, and logs
-// their names. That lets a node whose level has not been raised yet start with a policy from a newer `admitctl
-// policy init`.
-func (n *Node) forLevel(p admission.Policy) admission.Policy {
-	var level admission.FeatureLevel
-	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) { level = st.FeatureLevel() })
-	p, omitted := policy.ForLevel(p, level)
-	if len(omitted) > 0 {
-		n.log.Warn("leaving out policy fields that need a higher feature level; to use them, run `admitctl cluster upgrade` and apply the file again",
-			"fields", omitted, "feature_level", level, "policy_file", n.cfg.PolicyFile)
-	}
-	return p
-}
-
-func needsUpgrade(err error) bool {
-	e, ok := errors.AsType[*admission.Error](err)
-	return ok && e.Reason == admission.UpgradeRequired
-}
-
-// refillInsteadOfSliding converts each sliding-window bucket in p to a refilling bucket with the same rate.
-func refillInsteadOfSliding(p admission.Policy) {
-	for _, pool := range p.Pools {
-		for i := range pool.Buckets {
-			if b := &pool.Buckets[i]; b.Sliding {
-				b.Sliding, b.Refill = false, b.Capacity
-			}
-		}
-	}
 }
 
 // Policy returns the policy in force and its revision, 0 before the first.

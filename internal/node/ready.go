@@ -1,11 +1,14 @@
 package node
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/admitd/admit/raftstore"
 )
 
 // leaderWait is how long a probe waits for a leader. A leadership transfer can briefly leave no node
@@ -20,7 +23,7 @@ func (n *Node) readyz(w http.ResponseWriter, r *http.Request) {
 	case n.draining.Load():
 		writeText(w, http.StatusServiceUnavailable, "draining")
 	case !n.started.Load():
-		writeText(w, http.StatusServiceUnavailable, "starting")
+		writeText(w, http.StatusServiceUnavailable, n.startingText())
 	case n.store.Stalled():
 		writeText(w, http.StatusServiceUnavailable, "this node cannot commit; see its log")
 	case !ready && n.store.Leader().NodeID == "":
@@ -34,6 +37,16 @@ func (n *Node) readyz(w http.ResponseWriter, r *http.Request) {
 	default:
 		writeText(w, http.StatusOK, "ready")
 	}
+}
+
+// startingText says why the node has not started, if waiting may not help.
+func (n *Node) startingText() string {
+	if n.api.Load() != nil { // the store is open
+		if old, ok := errors.AsType[*raftstore.OldDataError](n.store.Readable()); ok {
+			return old.Error()
+		}
+	}
+	return "starting"
 }
 
 func (n *Node) healthcheck(w http.ResponseWriter, _ *http.Request) {

@@ -23,13 +23,13 @@ type Info struct {
 	Applied   uint64 `json:"applied"`
 	// Digest is the hash of all results up to Applied, if it is known.
 	Digest *uint64 `json:"digest,omitempty"`
-	// MaxLevel is the highest feature level that its binary supports. Level 1 binaries omit it.
+	// MaxLevel is the highest feature level that its binary supports.
 	MaxLevel int `json:"max_level,omitempty"`
-	// NotReady is set if the node has no leader, has not caught up or cannot commit. Binaries below feature level
-	// 3 omit it.
+	// HoldsLevel is set if the node's settings forbid raising the feature level unasked.
+	HoldsLevel bool `json:"holds_level,omitempty"`
+	// NotReady is set if the node has no leader, has not caught up or cannot commit.
 	NotReady bool `json:"not_ready,omitempty"`
-	// ClockSkew is how many nanoseconds Wall is ahead of the cluster's, or 0 if it is close. Binaries below
-	// feature level 4 omit it.
+	// ClockSkew is how many nanoseconds Wall is ahead of the cluster's, or 0 if it is close.
 	ClockSkew int64 `json:"clock_skew,omitempty"`
 }
 
@@ -49,7 +49,7 @@ type Request struct {
 	Join bool `json:"join,omitempty"`
 	// DigestAt asks for the hash of the node's results up to this log index, to detect divergence.
 	DigestAt uint64 `json:"digest_at,omitempty"`
-	// CheckLeader asks whether the leader of this term is lost. Older nodes ignore it.
+	// CheckLeader asks whether the leader of this term is lost.
 	CheckLeader uint64 `json:"check_leader,omitempty"`
 }
 

@@ -69,6 +69,9 @@ func (p *Port) dial(ctx context.Context, want byte, to, addr string) (_ *tlsConn
 		if isTLSRejection(err) && p.due(&p.warned) {
 			p.cfg.Log.Warn("the TLS handshake with a member failed; check peer_cert and peer_ca on both nodes", "peer_addr", addr, "error", err)
 		}
+		if errors.As(err, new(*levelsError)) && p.due(&p.warned) {
+			p.cfg.Log.Warn("cannot connect to a member", "peer_addr", addr, "error", err)
+		}
 		return nil, w, errors.Join(fmt.Errorf("connect to the node at %s: %w", addr, err), c.Close())
 	}
 	p.book.note(w.Hello)
@@ -101,6 +104,9 @@ func (p *Port) introduce(ctx context.Context, c *tlsConn, want byte, to string) 
 		return w, err
 	}
 	p.checkCluster(self, w.Hello)
+	if !self.Levels.overlap(w.Levels) {
+		return w, &levelsError{self.Levels, w.Levels}
+	}
 	if w.Refused != "" {
 		return w, &RefusedError{w.Refused}
 	}

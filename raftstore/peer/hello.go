@@ -21,15 +21,11 @@ const (
 	wantCall = 2
 )
 
-// Levels is a range of feature levels.
+// Levels is a range of feature levels. Two nodes connect only if their ranges overlap.
 type Levels struct {
 	Min int `json:"min"`
 	Max int `json:"max"`
 }
-
-// FeatureLevel is the level assumed for a Node whose Hello has no Levels. Two
-// nodes connect only if their ranges overlap.
-const FeatureLevel = 1
 
 func (l Levels) overlap(m Levels) bool { return l.Min <= m.Max && m.Min <= l.Max }
 
@@ -58,6 +54,14 @@ type RefusedError struct{ Reason string }
 
 // Error gives the reason.
 func (e *RefusedError) Error() string { return "refused: " + e.Reason }
+
+// levelsError reports that two nodes serve no feature level in common.
+type levelsError struct{ self, other Levels }
+
+func (e *levelsError) Error() string {
+	return fmt.Sprintf("feature levels %d to %d do not overlap this node's levels %d to %d; run the newer version on both nodes",
+		e.other.Min, e.other.Max, e.self.Min, e.self.Max)
+}
 
 func writeHello(w io.Writer, want byte, h Hello) error {
 	if _, err := w.Write([]byte{magic[0], magic[1], magic[2], magic[3], version, want}); err != nil {
@@ -88,8 +92,7 @@ func fits(self, other Hello) error {
 	case differentClusters(self, other):
 		return fmt.Errorf("this is cluster %s, not %s", self.ClusterID, other.ClusterID)
 	case !self.Levels.overlap(other.Levels):
-		return fmt.Errorf("feature levels %d to %d do not overlap this node's levels %d to %d",
-			other.Levels.Min, other.Levels.Max, self.Levels.Min, self.Levels.Max)
+		return &levelsError{self.Levels, other.Levels}
 	}
 	return nil
 }

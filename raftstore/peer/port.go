@@ -169,6 +169,9 @@ func (p *Port) tell(conn net.Conn, why error) {
 	if p.due(&p.told) {
 		level = slog.LevelInfo
 	}
+	if errors.As(why, new(*levelsError)) && p.due(&p.warned) {
+		level = slog.LevelWarn
+	}
 	p.cfg.Log.Log(p.ctx, level, "rejected a peer connection", "remote_addr", conn.RemoteAddr().String(), "error", why)
 }
 
@@ -276,8 +279,5 @@ func (p *Port) answer(ctx context.Context, c *tlsConn, from Hello) error {
 func (p *Port) hello() Hello {
 	h := p.cfg.Node.Hello()
 	h.PeerAddr, h.GRPCAddr = p.cfg.Advertise, p.cfg.GRPCAddr
-	if h.Levels == (Levels{}) {
-		h.Levels = Levels{Min: FeatureLevel, Max: FeatureLevel}
-	}
 	return h
 }

@@ -41,7 +41,7 @@ type link struct {
 	wake chan struct{}
 	// failures tracks consecutive failures to open a stream to the leader. See also checkReached.
 	failures failureStreak
-	// reached is the ID of the node at the other end of the open stream. It is nil without a stream, or if that node is too old to report it.
+	// reached is the ID of the node at the other end of the open stream. It is nil without a stream.
 	reached atomic.Pointer[string]
 
 	mu sync.Mutex

@@ -34,30 +34,30 @@ const (
 	Protect                               // fairness for callers that do not wait
 	Allowances                            // more TENANT and one_shot buckets, so that work often waits for them
 	Contention                            // one pool with few limits, where tenants compete for buckets
-	Sliding                               // sliding buckets, in a history that begins at level 3 or later
-	Holds                                 // max_hold, Revoke, failure codes and catch_up, from level 3
-	EntryKeys                             // locks, keys and order of jobs, from level 3
-	Concurrent                            // concurrent buckets, in a history that begins at level 4 or later
-	Adaptive                              // concurrent buckets that learn their limit, and releases that report overload, from level 4
+	Sliding                               // sliding buckets
+	Holds                                 // max_hold, Revoke, failure codes and catch_up
+	EntryKeys                             // locks, keys and order of jobs
+	Concurrent                            // concurrent buckets
+	Adaptive                              // concurrent buckets that learn their limit, and releases that report overload
 
-	Plans           // plans, and tenants that change theirs, from level 5
+	Plans           // plans, and tenants that change theirs
 	Events          // event streams, Publish and consumers
 	ScheduleOptions // request IDs, dedupe and rerun in a Schedule
 	Updates         // UpdateTenant
 	TenantOnly      // releases that must not affect other tenants
-	Credits         // CreditBucket, and SetBillingPeriod from level 6
+	Credits         // CreditBucket, and SetBillingPeriod
 	InvalidPolicies // policy changes that fail validation
 	LargePools      // pools of more than five slots
 	LingerRewind    // the wall clock steps back while a lane may wait for a full batch, or by a whole window
 	ManyBuckets     // 31 or 63 extra POOL buckets, so that the others get high indexes
-	EarlierLevels   // a history that begins below the latest feature level, and is upgraded
+	EarlierLevels   // a history that begins at the lowest feature level that is served, and is upgraded
 	ClockJumps      // the wall clock jumps far and returns, and windows change their time zone
-	Moves           // MovePool, from level 5
-	SpentGrants     // grants with an optional release, from level 6
+	Moves           // MovePool
+	SpentGrants     // grants with an optional release
 
 	// All is every feature.
 	All Features = 1<<iota - 1
-	// Quotas is the set of features that only histories beginning at level 2 or later use. Each history draws a subset,
+	// Quotas is the set of features of which each history draws a subset,
 	// so that one feature's refusals do not hide the others.
 	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention | Sliding | Holds | EntryKeys | Concurrent | Adaptive
 )
@@ -105,23 +105,17 @@ func New(t *rapid.T, allowed Features) *Generator {
 	g := &Generator{t: t, features: allowed &^ Quotas}
 	g.level = admission.LatestLevel()
 	if g.Uses(EarlierLevels) {
-		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level5, admission.Level4, admission.Level3, admission.Level2, admission.Level1)
+		g.level = pick(g, "level", g.level, g.level, g.level, admission.FloorLevel())
 	}
-	if allowed&Quotas == 0 || g.level < admission.Level3 || !g.oneIn(16, "many buckets") {
+	if allowed&Quotas == 0 || !g.oneIn(16, "many buckets") {
 		g.features &^= ManyBuckets
 	}
-	if allowed&Quotas != 0 && g.level >= admission.Level2 && !g.oneIn(5, "no quotas") {
+	if allowed&Quotas != 0 && !g.oneIn(5, "no quotas") {
 		for f := Meters; f&Quotas != 0; f <<= 1 {
 			if !g.oneIn(3, "without a quota feature") {
 				g.features |= f & allowed
 			}
 		}
-	}
-	if g.level < admission.Level4 {
-		g.features &^= Adaptive
-	}
-	if g.level < admission.Level3 {
-		g.features &^= Holds | EntryKeys
 	}
 	return g
 }
@@ -156,7 +150,7 @@ func (g *Generator) Next(t *rapid.T, s *admission.State, most int) admission.Ent
 		if g.Uses(Contention) && g.oneIn(2, "one more") {
 			e.Ops = append(e.Ops, g.op())
 		}
-		if s.FeatureLevel() >= admission.Level6 && g.sometimes(Holds, 4, "outlasts max_hold") {
+		if g.sometimes(Holds, 4, "outlasts max_hold") {
 			e.Ops = append(e.Ops, g.keepAll()...)
 		}
 		if g.oneIn(40, "upgrade") {

@@ -37,16 +37,16 @@ func (g *Generator) op() admission.Op {
 	if (kind == "event" && !g.Uses(Events)) || (kind == "UpdateTenant" && !g.Uses(Updates)) {
 		kind = "Acquire"
 	}
-	if kind == "Pause" && g.s.FeatureLevel() >= admission.Level5 && g.sometimes(Moves, 2, "moves") {
+	if kind == "Pause" && g.sometimes(Moves, 2, "moves") {
 		return g.movePool()
 	}
-	if kind == "PurgeDead" && g.s.FeatureLevel() >= admission.Level5 && g.sometimes(EntryKeys, 2, "cancels") {
+	if kind == "PurgeDead" && g.sometimes(EntryKeys, 2, "cancels") {
 		return g.cancelEntries()
 	}
-	if (kind == "Release" || kind == "Pause") && g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Credits, 6, "credit") {
+	if (kind == "Release" || kind == "Pause") && g.sometimes(Credits, 6, "credit") {
 		kind = "CreditBucket"
 	}
-	if (kind == "Release" || kind == "PutTenants") && g.s.FeatureLevel() >= admission.Level6 && g.sometimes(Credits, 4, "billing") {
+	if (kind == "Release" || kind == "PutTenants") && g.sometimes(Credits, 4, "billing") {
 		if op := g.billingPeriod(); op != nil {
 			return op
 		}
@@ -90,7 +90,7 @@ func (g *Generator) opOf(kind string) admission.Op {
 			Pool: pool, Tenant: g.tenant(), Category: g.category(pool), Tokens: pick[int64](g, "tokens", 1, 2, 3, 5, 40),
 			Node: g.node("n1", "n2", "n3"), Nonce: g.nonce(),
 		}
-		if g.level >= admission.Level3 && g.oneIn(3, "named") {
+		if g.oneIn(3, "named") {
 			op.Buckets = admission.NewNames(list(g, "buckets", 1, 2, func() string { return g.bucketName(pool) }))
 		}
 		return op
@@ -245,7 +245,7 @@ func (g *Generator) putTenants() *admission.PutTenants {
 func (g *Generator) updateTenant() *admission.UpdateTenant {
 	pool := g.pool()
 	return &admission.UpdateTenant{Pool: pool, Tenant: g.tenantPolicy(g.policyOf(pool), g.tenant()), Clear: list(g, "clear", 0, 2, func() string {
-		if g.usesPlans() && g.oneIn(5, "clears the plan") {
+		if g.Uses(Plans) && g.oneIn(5, "clears the plan") {
 			return "plan"
 		}
 		bucket := "buckets." + pick(g, "bucket", g.bucketName(pool), g.bucketName(pool), keyBuckets[0])
@@ -254,7 +254,7 @@ func (g *Generator) updateTenant() *admission.UpdateTenant {
 }
 
 func (g *Generator) pause() admission.Pause {
-	if g.s.FeatureLevel() >= admission.Level5 && g.sometimes(Keys, 3, "resumes a key") {
+	if g.sometimes(Keys, 3, "resumes a key") {
 		return g.resumeKey()
 	}
 	op := admission.Pause{Pool: g.pool(), Resume: !g.oneIn(3, "pause")}

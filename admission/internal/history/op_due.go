@@ -14,7 +14,7 @@ func (g *Generator) schedule() *admission.Schedule {
 			op.Entries[i].Tenant, op.Entries[i].Category = op.Entries[0].Tenant, op.Entries[0].Category
 		}
 	}
-	if g.Uses(ScheduleOptions) && g.s.FeatureLevel() >= admission.Level2 && !g.oneIn(3, "no options") {
+	if g.Uses(ScheduleOptions) && !g.oneIn(3, "no options") {
 		return g.withOptions(op)
 	}
 	return op

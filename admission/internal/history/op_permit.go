@@ -23,7 +23,7 @@ func (g *Generator) acquire() *admission.Acquire {
 		Backlog: rarely[int64](g, 4, "backlog", 1, 2, 3, 4, 5, admission.Absent, admission.Absent),
 	}
 	op.Category, op.Settle = g.category(op.Pool), op.RateOnly && g.oneIn(2, "settle")
-	if g.Uses(SpentGrants) && g.s.FeatureLevel() >= admission.Level6 && g.oneIn(5, "release_optional") {
+	if g.Uses(SpentGrants) && g.oneIn(5, "release_optional") {
 		op.RateOnly, op.Settle, op.ReleaseOptional = true, true, true
 	}
 	if g.oneIn(2, "waits") {
@@ -38,10 +38,8 @@ func (g *Generator) acquire() *admission.Acquire {
 	}
 	if g.Uses(Meters) {
 		op.Costs = g.costs(op.Pool)
-		if g.s.FeatureLevel() >= admission.Level6 {
-			op.RatePercent = rarely[int32](g, 4, "rate_percent", 133, 150, 200)
-			op.CostIfLost, op.CostsIfLost = g.ifLost()
-		}
+		op.RatePercent = rarely[int32](g, 4, "rate_percent", 133, 150, 200)
+		op.CostIfLost, op.CostsIfLost = g.ifLost()
 	}
 	if g.Uses(Keys) { // of few tenants, so that they collide
 		op.Keys = g.keys()
@@ -143,14 +141,14 @@ func (g *Generator) token() admission.Token {
 
 func (g *Generator) renew() *admission.Renew {
 	op := &admission.Renew{TTL: g.ttl(), Tokens: list(g, "tokens", 1, 3, g.token)}
-	if g.s.FeatureLevel() >= admission.Level5 && g.oneIn(2, "lowers") {
+	if g.oneIn(2, "lowers") {
 		op.Cost = pick[int64](g, "cost", 1, 1, 2, 0, 50)
 		if g.Uses(Meters) {
 			op.Costs = g.amounts(meters, 0, 1, 1, 2, 50)
 		}
 	}
-	op.UntilReleased = g.s.FeatureLevel() >= admission.Level6 && g.oneIn(2, "until_released")
-	if g.s.FeatureLevel() >= admission.Level6 && g.Uses(Meters) {
+	op.UntilReleased = g.oneIn(2, "until_released")
+	if g.Uses(Meters) {
 		op.CostIfLost, op.CostsIfLost = g.ifLost()
 		op.LedgerKeys = g.ledgerKeys()
 	}
@@ -187,17 +185,15 @@ func (g *Generator) release() *admission.Release {
 	if op.Outcome != admission.OutcomeDone && g.sometimes(Holds, 2, "has a failure code") {
 		op.FailureCode = pick(g, "failure_code", "Timeout", "Refused")
 	}
-	if op.Outcome == admission.OutcomeFailed && g.s.FeatureLevel() >= admission.Level8 && g.sometimes(Holds, 2, "its worker is gone") {
+	if op.Outcome == admission.OutcomeFailed && g.sometimes(Holds, 2, "its worker is gone") {
 		op.FailureCode = "sidecar.worker_gone"
 	}
-	if g.s.FeatureLevel() >= admission.Level6 {
-		op.Amend, op.LedgerKeys = g.oneIn(2, "amend"), g.ledgerKeys()
-		if op.Outcome == admission.OutcomeFailed {
-			op.Stopped = rarely(g, 2, "stop_reason", admission.StopShutdown, admission.StopMaxHold, admission.StopUnconfirmed, admission.StopCancelled)
-		}
+	op.Amend, op.LedgerKeys = g.oneIn(2, "amend"), g.ledgerKeys()
+	if op.Outcome == admission.OutcomeFailed {
+		op.Stopped = rarely(g, 2, "stop_reason", admission.StopShutdown, admission.StopMaxHold, admission.StopUnconfirmed, admission.StopCancelled)
 	}
 	op.Overloaded = g.sometimes(Adaptive, 3, "overloaded")
-	op.Unbilled = g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Windows|Allowances, 3, "unbilled")
+	op.Unbilled = g.sometimes(Windows|Allowances, 3, "unbilled")
 	if g.sometimes(Meters, 2, "actual_costs") {
 		op.ActualCosts = g.amounts(meters, 0, 2, 1, 5, 50)
 	}
@@ -254,8 +250,6 @@ func (g *Generator) billingPeriod() *admission.SetBillingPeriod {
 		Bucket: pick(g, "bucket", names...), Start: pick(g, "start", 1, 2, 2, 3, g.wall, g.wall.Add(48*time.Hour)),
 		TopUp: pick[int64](g, "top_up", 0, 0, 1, 3, 40),
 	}}
-	if g.s.FeatureLevel() >= admission.Level8 {
-		op.Period.Refunded = pick(g, "refunded", 0, 0, 1, op.Period.TopUp/2, op.Period.TopUp)
-	}
+	op.Period.Refunded = pick(g, "refunded", 0, 0, 1, op.Period.TopUp/2, op.Period.TopUp)
 	return op
 }

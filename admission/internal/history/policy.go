@@ -44,7 +44,7 @@ func (g *Generator) applyPolicy() admission.ApplyPolicy {
 	case !g.oneIn(8, "same policy"):
 		changed := admission.Policy{Pools: slices.Clone(p.Pools)}
 		change := pick(g, "change", g.setBuckets, g.setLanes, g.reorderLanes, g.setTenants, g.setLimits, g.setSlots, g.setCadences, g.moveCategory)
-		if g.usesPlans() && g.oneIn(3, "edits plans") {
+		if g.Uses(Plans) && g.oneIn(3, "edits plans") {
 			change = g.setPlans
 		}
 		change(&changed.Pools[g.number("pool", 0, int64(len(p.Pools)-1))])
@@ -54,7 +54,7 @@ func (g *Generator) applyPolicy() admission.ApplyPolicy {
 		}
 	}
 	return admission.ApplyPolicy{
-		Policy: p, Drain: g.oneIn(2, "drain"), Force: g.s.FeatureLevel().GuardsUsage() && !g.oneIn(3, "unforced"),
+		Policy: p, Drain: g.oneIn(2, "drain"), Force: !g.oneIn(3, "unforced"),
 		ExpectedRevision: pick(g, "expected_revision", admission.AnyRevision, admission.AnyRevision, admission.AnyRevision, revision, revision, revision-1),
 	}
 }
@@ -98,7 +98,7 @@ func (g *Generator) poolPolicy(name string) admission.PoolPolicy {
 			Max:         pick(g, "max", 0, 5*time.Second),
 		},
 	}
-	p.StopAtDeadLetter = g.level >= admission.Level5 && g.sometimes(EntryKeys, 2, "stop_at_dead_letter")
+	p.StopAtDeadLetter = g.sometimes(EntryKeys, 2, "stop_at_dead_letter")
 	if g.Uses(Events) && !g.oneIn(3, "no events") {
 		p.Events = admission.EventsPolicy{Enabled: true, MaxCount: rarely[int64](g, 4, "max_count", 20), MaxAge: pick(g, "max_age", 0, time.Minute)}
 	}
@@ -182,27 +182,27 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 		b.Capacity, b.Refill, b.Period, b.Blocked = 0, 0, 0, true
 	case g.oneIn(10, "one_shot") || g.sometimes(Allowances, 6, "one_shot"):
 		b.Refill, b.Period, b.OneShot = 0, 0, true
-		if g.level >= admission.Level6 && g.Uses(Meters) && !b.PerPermit {
+		if g.Uses(Meters) && !b.PerPermit {
 			b.Meter = pick(g, "meter", "", "in", "out")
 		}
 		return b
 	}
 	if !b.Blocked && g.sometimes(Windows, 2, "calendar") {
 		b.Refill, b.Period, b.Calendar.Window = 0, 0, pick(g, "window", admission.WindowHour, admission.WindowDay)
-		if g.level >= admission.Level3 && g.oneIn(3, "minute") {
+		if g.oneIn(3, "minute") {
 			b.Calendar.Window = admission.WindowMinute
 		}
 		if b.Calendar.Window == admission.WindowDay && g.sometimes(ClockJumps, 2, "time zone") {
 			b.Calendar = tokyoDay
 		}
 	}
-	if !b.Blocked && g.level >= admission.Level4 && g.sometimes(Concurrent, 2, "concurrent") {
+	if !b.Blocked && g.sometimes(Concurrent, 2, "concurrent") {
 		b.Refill, b.Period, b.Calendar, b.Concurrent = 0, 0, admission.Calendar{}, true
 		if g.Uses(Adaptive) {
 			b.AdaptiveMin = min(pick[int64](g, "adaptive min", 1, 1, 2, 0), b.Capacity)
 		}
 	}
-	if b.Refill > 0 && g.level >= admission.Level3 && g.sometimes(Sliding, 2, "sliding") {
+	if b.Refill > 0 && g.sometimes(Sliding, 2, "sliding") {
 		b.Refill, b.Sliding = 0, true
 	}
 	if protected := p.Fairness.Protect && scope == admission.ScopePool; shared && b.Refill > 0 && !protected && !g.oneIn(10, "no token share") {
@@ -283,7 +283,7 @@ func (g *Generator) lanePolicy(p *admission.PoolPolicy, name string) admission.L
 		}
 		l.Yield = y
 	}
-	l.AccountThrottling = g.level >= admission.Level8 && g.oneIn(2, "account_throttling")
+	l.AccountThrottling = g.oneIn(2, "account_throttling")
 	return l
 }
 
@@ -315,11 +315,9 @@ func (g *Generator) setTenants(p *admission.PoolPolicy) {
 	p.RefuseUnknown = !g.Uses(Contention) && g.oneIn(6, "refuse_unknown")
 }
 
-func (g *Generator) usesPlans() bool { return g.Uses(Plans) && g.level >= admission.Level5 }
-
 func (g *Generator) setPlans(p *admission.PoolPolicy) {
 	p.Plans, p.DefaultPlan = nil, ""
-	if !g.usesPlans() || g.oneIn(3, "no plans") {
+	if !g.Uses(Plans) || g.oneIn(3, "no plans") {
 		return
 	}
 	all := map[string]admission.TenantPolicy{}
@@ -364,7 +362,7 @@ func (g *Generator) tenantPolicy(p *admission.PoolPolicy, id string) admission.T
 		if id != "" && b.Scope == admission.ScopeTenant && g.oneIn(2, "own bucket") {
 			t.Buckets = setKey(t.Buckets, b.Name, g.bucketOverride(b))
 		}
-		if id != "" && b.Scope == admission.ScopeKey && g.level >= admission.Level6 {
+		if id != "" && b.Scope == admission.ScopeKey {
 			g.addKeyCapacities(&t, b)
 		}
 	}

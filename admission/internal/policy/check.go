@@ -18,7 +18,7 @@ const (
 	MaxPeriod        = 366 * 24 * time.Hour
 	MaxPools         = 1000
 	MaxBuckets       = 256
-	LegacyMaxBuckets = 32 // below feature level 3
+	legacyMaxBuckets = 32 // below feature level 3
 	MaxLanes         = 16
 	MaxCategories    = 1000
 	MaxOverrides     = 10_000
@@ -46,7 +46,7 @@ type checker struct {
 	// causesOnly omits violations that only follow from another invalid field. Check leaves it off, because logged
 	// results must replay the same.
 	causesOnly bool
-	// fewBuckets applies the limits of feature levels 1 and 2; see ManyBuckets.
+	// fewBuckets applies the limits of feature levels 1 and 2.
 	fewBuckets bool
 	// plainOneShots refuses a meter on a one_shot bucket, as feature levels below 6 do.
 	plainOneShots bool

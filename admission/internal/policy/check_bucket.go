@@ -20,7 +20,7 @@ func (p *Pool) validScopes(names ...string) bool {
 func (c *checker) buckets(at string, p *Pool) {
 	most := MaxBuckets
 	if c.fewBuckets {
-		most = LegacyMaxBuckets
+		most = legacyMaxBuckets
 	}
 	c.count(at+".buckets", len(p.Buckets), most)
 	names := map[string]bool{}
@@ -109,20 +109,6 @@ func (c *checker) bucketNumbers(at string, b *Bucket) {
 // maxBucketCategories bounds the categories that a pool's buckets name. Each gets fair queues of its own (a track in
 // package admission), and every grant visits those.
 const maxBucketCategories, legacyMaxBucketCategories = 256, 64
-
-// ManyBuckets describes the first count in a policy that exceeds what feature levels 1 and 2 allow: a pool's buckets,
-// or the categories that they name. It returns "" if there is none.
-func ManyBuckets(p Policy) string {
-	for i := range p.Pools {
-		switch pool := &p.Pools[i]; {
-		case len(pool.Buckets) > LegacyMaxBuckets:
-			return fmt.Sprintf("a pool with more than %d buckets", LegacyMaxBuckets)
-		case len(slices.Collect(BucketCategories(pool).All())) > legacyMaxBucketCategories:
-			return fmt.Sprintf("a pool with more than %d categories in its buckets", legacyMaxBucketCategories)
-		}
-	}
-	return ""
-}
 
 // quotas checks meters, categories, keys, windows and fairness, and their combinations with other fields.
 func (c *checker) quotas(at string, p *Pool) {

@@ -36,17 +36,9 @@ func KeyBucket(buckets []Bucket, name string) *Bucket {
 	return nil
 }
 
-// NamesKeyBucket reports whether a tenant's settings refer to a KEY bucket of the pool.
-func NamesKeyBucket(p *Pool, t Tenant) bool {
+// namesKeyBucket reports whether a tenant's settings refer to a KEY bucket of the pool.
+func namesKeyBucket(p *Pool, t Tenant) bool {
 	return slices.ContainsFunc(collection.SortedKeys(t.Buckets), func(name string) bool { return KeyBucket(p.Buckets, name) != nil })
-}
-
-// HasKeyCapacity reports whether a plan or an override refers to a KEY bucket.
-func HasKeyCapacity(p Policy) bool {
-	return slices.ContainsFunc(p.Pools, func(pool Pool) bool {
-		return slices.ContainsFunc(pool.Overrides, func(t Tenant) bool { return NamesKeyBucket(&pool, t) }) ||
-			slices.ContainsFunc(collection.SortedKeys(pool.Plans), func(plan string) bool { return NamesKeyBucket(&pool, pool.Plans[plan]) })
-	})
 }
 
 // OnlyCapacity reports whether an override sets nothing but a capacity, which is required for a KEY bucket.
@@ -79,7 +71,7 @@ func CheckKeyCount(p *Pool, t *Tenant) []Violation {
 }
 
 func (c *checker) keyCount(at string, p *Pool, t *Tenant) {
-	if n := len(t.Buckets) + len(t.LaneMaxActive); n > MaxOverrideNames && !c.uniformKeys && NamesKeyBucket(p, *t) {
+	if n := len(t.Buckets) + len(t.LaneMaxActive); n > MaxOverrideNames && !c.uniformKeys && namesKeyBucket(p, *t) {
 		c.add(at+".buckets", "at most %d keys, buckets and lanes, found %d; move keys with the same capacity to a tenant of their own", MaxOverrideNames, n)
 	}
 }

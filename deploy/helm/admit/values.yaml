@@ -32,6 +32,10 @@ quorumCheck:
   # The image tag of that Job, if image.tag is a release without `admitctl cluster check-restart`.
   imageTag: ""
 
+# Keep the data usable by the previous release after an upgrade, until you run `admitctl cluster upgrade`.
+# Set it in the same `helm upgrade` as the new image. Otherwise the cluster raises its feature level when the rollout ends.
+holdFeatureLevel: false
+
 # Other admitd settings (admitd --help). A change restarts the pods one at a time.
 config:
   log_format: json

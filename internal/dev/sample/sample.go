@@ -19,7 +19,7 @@ func Tenant(i int) string { return fmt.Sprintf("tenant-%04d", i) }
 // called each model once a day.
 func Usage(days, tenants int, until time.Time, zone string) *admission.State {
 	const day = 24 * time.Hour
-	s, first := admission.NewAt(admission.Level4), until.Add(-time.Duration(days-1)*day)
+	s, first := admission.NewAt(admission.LatestLevel()), until.Add(-time.Duration(days-1)*day)
 	apply := func(d int, ops ...admission.Op) {
 		since := time.Duration(d) * day
 		w := admission.Wall(first.Add(since).UnixNano())

@@ -73,10 +73,11 @@ type ClusterServiceClient interface {
 	// node_id is empty and no other voter is up.
 	Transfer(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*TransferResponse, error)
 	// Upgrade raises the cluster to the highest feature level that the leader supports.
-	// It cannot be undone: older binaries no longer open the data or join the cluster.
+	// A cluster does that by itself, unless a node has hold_feature_level. It cannot be undone:
+	// older binaries no longer open the data or join the cluster. The leader first saves a backup.
 	//
 	// Errors: FAILED_PRECONDITION (MEMBERSHIP) if a member is unreachable or does not
-	// support that level.
+	// support that level, or if the backup cannot be saved.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
 	// Backup streams a point-in-time copy of the state, for `admitd restore`.
 	// Without `stale`, it includes every change acknowledged before the call. Any
@@ -219,10 +220,11 @@ type ClusterServiceServer interface {
 	// node_id is empty and no other voter is up.
 	Transfer(context.Context, *TransferRequest) (*TransferResponse, error)
 	// Upgrade raises the cluster to the highest feature level that the leader supports.
-	// It cannot be undone: older binaries no longer open the data or join the cluster.
+	// A cluster does that by itself, unless a node has hold_feature_level. It cannot be undone:
+	// older binaries no longer open the data or join the cluster. The leader first saves a backup.
 	//
 	// Errors: FAILED_PRECONDITION (MEMBERSHIP) if a member is unreachable or does not
-	// support that level.
+	// support that level, or if the backup cannot be saved.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
 	// Backup streams a point-in-time copy of the state, for `admitd restore`.
 	// Without `stale`, it includes every change acknowledged before the call. Any

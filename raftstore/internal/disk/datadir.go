@@ -24,6 +24,7 @@ import (
 //	superseded  present once the node has met a cluster recovered from its own
 //	wal/        the log
 //	snapshots/  the snapshots
+//	level-N.backup  the state just before it was raised from feature level N
 //
 // A recovery adds its own directories; see Replace.
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-func TestLevel5OperationsSurviveTheLog(t *testing.T) {
+func TestCorrectionsSurviveTheLog(t *testing.T) {
 	for _, op := range []admission.Op{
 		&admission.Renew{Tokens: []admission.Token{{}}, Cost: 3, Costs: "money=5,"},
 		&admission.Release{Outcome: admission.OutcomeDone, Estimated: true},
@@ -21,14 +21,11 @@ func TestLevel5OperationsSurviveTheLog(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(e.Ops, []admission.Op{op}) {
 			t.Errorf("got %+v, %v; want %+v", e.Ops, err, op)
 		}
-		if admission.Level4.Check(op) == nil {
-			t.Errorf("%T may be logged at level 4, whose nodes cannot decode it", op)
-		}
 	}
 }
 
 func TestEstimatesSurviveASnapshot(t *testing.T) {
-	st := admission.NewAt(admission.Level5)
+	st := admission.NewAt(admission.LatestLevel())
 	apply := func(op admission.Op) admission.Result {
 		return st.Apply(admission.Entry{Index: st.Index() + 1, W: admission.Wall(noon.UnixNano()), Ops: []admission.Op{op}})[0]
 	}

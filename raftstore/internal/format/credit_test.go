@@ -18,8 +18,5 @@ func TestCreditsAndUnbilledSurviveTheLog(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(e.Ops, []admission.Op{op}) {
 			t.Errorf("got %+v, %v; want %+v", e.Ops, err, op)
 		}
-		if admission.Level2.Check(op) == nil {
-			t.Errorf("%T may be logged at level 2, whose nodes cannot decode it", op)
-		}
 	}
 }

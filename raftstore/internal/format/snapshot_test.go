@@ -12,7 +12,6 @@ import (
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
 	"github.com/admitd/admit/raftstore/internal/format/mapper"
-	"github.com/admitd/admit/raftstore/peer"
 )
 
 // busyState is a state with rows of every kind.
@@ -320,7 +319,7 @@ func TestDamagedSnapshotsAreRefused(t *testing.T) {
 
 func TestSnapshotsOfNewerVersionsAreRefused(t *testing.T) {
 	for _, h := range []*storagev1.SnapshotHeader{
-		{FormatVersion: snapshotFormat + 1, FeatureLevel: peer.FeatureLevel},
+		{FormatVersion: snapshotFormat + 1, FeatureLevel: uint32(admission.LatestLevel())},
 		{FormatVersion: snapshotFormat, FeatureLevel: uint32(admission.LatestLevel()) + 1},
 	} {
 		var b bytes.Buffer

@@ -221,17 +221,6 @@ func TestPoolScopeHidesOtherPools(t *testing.T) {
 	}
 }
 
-func TestTenantScopeNeedsLevel2(t *testing.T) {
-	store := NewStore()
-	store.State = admission.New()
-	g := &guarded{t: t}
-	h := startWith(t, store, server.Options{Guard: newRoleGuard()}, insecure.NewCredentials())
-	_, err := h.Acquire(g.as("worker"), &admitv1.AcquireRequest{Pool: "email", Tenant: "acme"})
-	if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "cluster upgrade") {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestRevocationEndsOpenCalls(t *testing.T) {
 	for want, change := range map[codes.Code]func(*roleGuard){
 		codes.Unauthenticated: func(g *roleGuard) { g.Delete("secret-dispatcher") },

@@ -32,7 +32,7 @@ func TestEnvoyDoesNotFailOpenForAMovedPool(t *testing.T) {
 			}
 		}
 	}
-	apply(admission.Upgrade{Level: admission.Level5})
+	apply(admission.Upgrade{Level: admission.LatestLevel()})
 	apply(admission.ApplyPolicy{Policy: core, ExpectedRevision: admission.AnyRevision})
 	for phase := admission.MovePaused; phase <= admission.MoveDeleting; phase++ {
 		apply(&admission.MovePool{Pool: "edge", Phase: phase, To: "new:7420"})

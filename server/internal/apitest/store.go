@@ -28,6 +28,8 @@ type Store struct {
 	changed chan struct{}
 	// fail is the error that Do and ReadPoint return, if it is set.
 	fail error
+	// Unreadable is what Readable returns. Set it before the first call.
+	Unreadable error
 	// leader is what Leader returns.
 	leader raftstore.Leader
 	// reached are the points that reads waited for.
@@ -170,6 +172,12 @@ func (f *Store) Reach(ctx context.Context, p raftstore.ReadPoint) error {
 	return nil
 }
 
+func (f *Store) Readable() error { return f.Unreadable }
+
+func (f *Store) ClusterID() string { return "" }
+
+func (f *Store) FeatureLevel() admission.FeatureLevel { return admission.LatestLevel() }
+
 func (f *Store) Age() time.Duration { return f.age }
 
 func (f *Store) ViewAt(p raftstore.ReadPoint, fn func(*admission.State, admission.Instant, admission.Wall)) {
@@ -184,7 +192,7 @@ func (f *Store) Image() *admission.Image {
 	return f.State.Snapshot()
 }
 
-func (f *Store) Picture(p raftstore.ReadPoint, pool string) (*admission.View, error) {
+func (f *Store) PoolView(p raftstore.ReadPoint, pool string) (*admission.View, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	picture, err := f.State.View(max(f.at, p.T), max(f.wall, p.W), pool)

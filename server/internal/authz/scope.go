@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strings"
-	"sync/atomic"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/reflection/grpc_reflection_v1"
@@ -23,8 +22,6 @@ import (
 type Scopes struct {
 	// View runs fn on this node's state. Unless stale, the node first catches up with the leader.
 	View func(ctx context.Context, stale bool, fn func(*admission.State)) error
-	// upgraded caches that the cluster has reached feature level 2. The level never goes down. See requireLevel2.
-	upgraded atomic.Bool
 }
 
 // Check returns a *DeniedError if any part of req is out of scope. Otherwise it narrows
@@ -34,9 +31,6 @@ func (s *Scopes) Check(ctx context.Context, p *access.Permissions, req any) erro
 		return nil
 	}
 	c := check{Scopes: s, Permissions: p, ctx: ctx}
-	if len(p.Tenants)+len(p.Categories) > 0 {
-		c.requireLevel2()
-	}
 	c.request(req)
 	return c.err
 }
@@ -260,31 +254,15 @@ func (c *check) isolate(id *string, tenant string) {
 	}
 }
 
-// requireLevel2 fails the check below feature level 2. A tenant scope relies on ReleaseRequest.tenant_only, which
-// keeps a release from pausing the pool's shared buckets, and a level 1 leader would ignore that field.
-func (c *check) requireLevel2() {
-	if c.upgraded.Load() {
-		return
-	}
-	var level admission.FeatureLevel
-	c.lookUp(func(st *admission.State) (conclusive bool) {
-		level = st.FeatureLevel()
-		return level >= admission.Level2
-	})
-	if level >= admission.Level2 {
-		c.upgraded.Store(true)
-	} else if c.err == nil {
-		c.err = level.Require(admission.Level2, "a credential with a tenant or category scope")
-	}
-}
-
 // lookUp runs fn on this node's possibly stale state. If that is not conclusive, it catches up
 // with the leader and runs fn again.
 func (c *check) lookUp(fn func(*admission.State) (conclusive bool)) {
+	if c.err != nil {
+		return
+	}
 	conclusive := false
-	for _, stale := range []bool{true, false} {
-		if c.err == nil && !conclusive {
-			c.err = c.View(c.ctx, stale, func(st *admission.State) { conclusive = fn(st) })
-		}
+	_ = c.View(c.ctx, true, func(st *admission.State) { conclusive = fn(st) }) // a failed read is not conclusive
+	if !conclusive {
+		c.err = c.View(c.ctx, false, func(st *admission.State) { fn(st) })
 	}
 }

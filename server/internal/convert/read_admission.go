@@ -155,7 +155,7 @@ func (c Checker) stopReason(in *admitv1.ReleaseRequest) admission.StopReason {
 	case in.GetKeepAttempt() && in.GetOutcome() != admitv1.Outcome_OUTCOME_NOT_STARTED:
 		c.Fail("keep_attempt", "requires outcome NOT_STARTED, got %s; omit it or change the outcome", in.GetOutcome())
 	case in.GetKeepAttempt():
-		return admission.StopShutdown // from feature level 6, this undoes the claim, so the attempt is not counted
+		return admission.StopShutdown // this undoes the claim, so the attempt is not counted
 	}
 	return admission.StopReason(reason)
 }

@@ -2,14 +2,11 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/scenario"
@@ -21,9 +18,10 @@ func (a *app) clusterUpgradeCommand() *cobra.Command {
 		Use:   "upgrade",
 		Short: "Raise the cluster to the latest feature level",
 		Long: `Raise the cluster to the latest feature level, after every node has been restarted
-with the new admitd. It is refused while a member is unreachable or supports a
-lower level than another member or this admitctl. It cannot be undone: older versions
-no longer open the data.`,
+with the new admitd. A cluster does that by itself, unless a node has
+hold_feature_level. It is refused while a member is unreachable or runs the previous
+release. It cannot be undone, but the leader first saves a backup that the previous
+release can restore, and logs its path.`,
 		Example: "  admitctl cluster upgrade",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
@@ -31,73 +29,55 @@ no longer open the data.`,
 			if err != nil {
 				return err
 			}
-			target, err := upgradeTarget(members.GetMembers())
+			resp, err := c.Cluster().Upgrade(ctx, &admitv1.UpgradeRequest{})
 			if err != nil {
 				return err
 			}
-			resp, err := c.Cluster().Upgrade(ctx, &admitv1.UpgradeRequest{})
-			switch {
-			case status.Code(err) == codes.Unimplemented:
-				return errors.New("cannot upgrade: this node or the leader supports only feature level 1; restart every node with the new admitd first")
-			case err != nil:
-				return err
-			case resp.GetFeatureLevel() < target:
-				return fmt.Errorf("the cluster is at feature level %d, not %d, because the leader runs an older version; restart it with the new admitd, then upgrade again",
-					resp.GetFeatureLevel(), target)
-			case resp.GetPreviousFeatureLevel() == resp.GetFeatureLevel():
-				a.Say("already at feature level %d", resp.GetFeatureLevel())
+			// A leader of the previous release raises the level only to its own, and reports success.
+			switch level, target := resp.GetFeatureLevel(), latestLevel(members); {
+			case resp.GetPreviousFeatureLevel() < level:
+				a.Say("upgraded from feature level %d to %d", resp.GetPreviousFeatureLevel(), level)
+			case level < target:
+				return fmt.Errorf("cannot upgrade to feature level %d: start the new admitd on %s first (MEMBERSHIP)",
+					target, strings.Join(membersUpTo(members, level), ", "))
 			default:
-				a.Say("upgraded from feature level %d to %d", resp.GetPreviousFeatureLevel(), resp.GetFeatureLevel())
+				a.Say("already at feature level %d", level)
 			}
 			return a.Print(resp, func(io.Writer) {})
 		}),
 	}
 }
 
-// upgradeTarget returns the highest feature level that admitctl or any member supports, and fails if a member is
-// known not to support it. This cannot be left to the leader: an old leader would upgrade only to its own highest
-// level, and report success.
-func upgradeTarget(members []*admitv1.Member) (uint32, error) {
-	target := uint32(scenario.FeatureLevel())
-	for _, m := range members {
-		target = max(target, m.GetMaxFeatureLevel())
-	}
-	var behind []string
-	for _, m := range members {
-		if level := m.GetMaxFeatureLevel(); level > 0 && level < target { // 0 is unknown
-			behind = append(behind, fmt.Sprintf("%s supports only level %d", m.GetNodeId(), level))
-		}
-	}
-	if len(behind) > 0 {
-		return 0, fmt.Errorf("cannot upgrade to feature level %d: %s; restart every node with the new admitd first (MEMBERSHIP)",
-			target, strings.Join(behind, ", "))
-	}
-	return target, nil
-}
-
-// featureLevelText reports the cluster's feature level and any pending upgrade.
-func featureLevelText(resp *admitv1.ListMembersResponse) string {
-	if len(resp.GetMembers()) == 0 {
-		return "this node has no data yet, and is waiting for a cluster"
-	}
-	if resp.GetUpgradePending() {
-		return pendingUpgradeText(resp)
-	}
-	// Servers that support only level 1 leave the field unset.
-	return fmt.Sprintf("feature level %d", max(resp.GetFeatureLevel(), 1))
-}
-
-// pendingUpgradeText describes a pending upgrade and its next step.
-func pendingUpgradeText(resp *admitv1.ListMembersResponse) string {
-	var behind []string
+// latestLevel returns the highest feature level that admitctl or any member supports.
+func latestLevel(resp *admitv1.ListMembersResponse) uint32 {
+	level := uint32(scenario.FeatureLevel())
 	for _, m := range resp.GetMembers() {
-		if m.GetMaxFeatureLevel() <= resp.GetFeatureLevel() {
-			behind = append(behind, m.GetNodeId())
+		level = max(level, m.GetMaxFeatureLevel())
+	}
+	return level
+}
+
+// membersUpTo returns the IDs of the members that are not known to support more than level.
+func membersUpTo(resp *admitv1.ListMembersResponse, level uint32) (ids []string) {
+	for _, m := range resp.GetMembers() {
+		if m.GetMaxFeatureLevel() <= level {
+			ids = append(ids, m.GetNodeId())
 		}
 	}
-	next := "run `admitctl cluster upgrade` (it cannot be rolled back)"
-	if len(behind) > 0 {
-		next = "start the new admitd on " + strings.Join(behind, ", ") + ", then " + next
+	return ids
+}
+
+// featureLevelText reports the cluster's feature level, and the next step of a pending upgrade.
+func featureLevelText(resp *admitv1.ListMembersResponse) string {
+	switch {
+	case len(resp.GetMembers()) == 0:
+		return "this node has no data yet, and is waiting for a cluster"
+	case !resp.GetUpgradePending():
+		return fmt.Sprintf("feature level %d", resp.GetFeatureLevel())
+	}
+	next := "if it does not rise by itself, as with hold_feature_level, run `admitctl cluster upgrade` (it cannot be rolled back)"
+	if behind := membersUpTo(resp, resp.GetFeatureLevel()); len(behind) > 0 {
+		next = "start the new admitd on " + strings.Join(behind, ", ")
 	}
 	return fmt.Sprintf("upgrade pending: the cluster is at feature level %d; %s", resp.GetFeatureLevel(), next)
 }

@@ -6,12 +6,6 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func TestUnsetFeatureLevelMeansOne(t *testing.T) {
-	if got, want := featureLevelText(&admitv1.ListMembersResponse{Members: []*admitv1.Member{{}}}), "feature level 1"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 func TestNodeWithoutDataHasNoFeatureLevel(t *testing.T) {
 	if got, want := featureLevelText(&admitv1.ListMembersResponse{}), "this node has no data yet, and is waiting for a cluster"; got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -56,6 +56,10 @@ spec:
             - name: ADMIT_BACKUP_DIR
               value: {{ include "admit.backupDir" . }}
             {{- end }}
+            {{- if .Values.holdFeatureLevel }}
+            # Not in admitd.yaml, where the release that it lets you roll back to would refuse it.
+            - {name: ADMIT_HOLD_FEATURE_LEVEL, value: "true"}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

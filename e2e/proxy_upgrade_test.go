@@ -1,0 +1,39 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// The embedded node raises the level of its data before it applies the policy, whose usage ledger level 3 lacked.
+func TestProxyStartsWithANewStarterOnOldData(t *testing.T) {
+	t.Parallel()
+	dir, addr := harness.Folder(t), harness.FreeAddr(t)
+	data, log := filepath.Join(dir, "data"), filepath.Join(dir, "proxy.log")
+	run := func(program string, args ...string) string {
+		t.Helper()
+		out, err := exec.Command(harness.Binary(t, program), args...).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s %v: %v: %s", program, args, err, out)
+		}
+		return string(out)
+	}
+	run("admitd", "restore", "--data", data, filepath.Join(harness.Root(t), "raftstore/internal/format/testdata/level3/level3-backup.bin"))
+	policy := savePagePolicy(t, dir, run("admitctl", "policy", "init", "openai", "--rpm", "123", "--tpm", "200000"))
+	harness.StartProxy(t, log, "--data", data, "--grpc-addr", addr, "--http-addr", "127.0.0.1:0", "--force",
+		"--target", "http://127.0.0.1:1", "--provider", "openai", "--pool", "openai", "--policy-file", policy, "--tenant-header", "X-Tenant")
+	if got := run("admitctl", "--addr", addr, "policy", "get"); !strings.Contains(got, "refill: 123") || !strings.Contains(got, "usage:") {
+		t.Errorf("want the file's limits and its ledger, got:\n%s", got)
+	}
+	if got := run("admitctl", "--addr", addr, "cluster", "upgrade"); !strings.Contains(got, "already at feature level") {
+		t.Errorf("the level was not raised: %s", got)
+	}
+	if logged, _ := os.ReadFile(log); !strings.Contains(string(logged), filepath.Join(data, "level-3.backup")) {
+		t.Errorf("the log does not name the backup:\n%s", logged)
+	}
+}
