@@ -38,7 +38,7 @@ func digestOf(spec *admitv1.EntrySpec) (digest, error) {
 // journal is a local file that records which jobs of an input file the cluster has accepted, so that running "due
 // schedule -f" again after a failure skips them. It is deleted once every job is accepted.
 //
-// The API's request IDs (idempotency keys) alone are not enough: they last 10 minutes, need feature level 2, do
+// The API's request IDs (idempotency keys) alone are not enough: they last 10 minutes, do
 // not survive an edit of the file, and cannot distinguish a retry from a file that is sent again on purpose.
 //
 // The zero journal records nothing.
