@@ -47,7 +47,25 @@ func TestFrozenJournalDeliversPendingReleases(t *testing.T) {
 		{Token: "AQAAAAAAAAAAAA0AAAAB6dTZTcl_bNE", Outcome: admitv1.Outcome_OUTCOME_FAILED, FailureCode: "smtp.550"},
 		{Token: "AQAAAAAAAAAAAA4AAAABMNiDQDPqM4M", Outcome: admitv1.Outcome_OUTCOME_THROTTLED, Bucket: "provider", RetryAfter: durationpb.New(30 * time.Second)},
 	}
-	dir := copyFrozenJournal(t, "permits-0.4.0.jsonl")
+	wantFrozenReleases(t, "permits-0.4.0.jsonl", want)
+}
+
+// See record_journal in raftstore/testdata/record/files.sh.
+func TestFrozenJournalOf050(t *testing.T) {
+	at := func(nanos int) time.Time { return time.Date(2027, 1, 4, 18, 44, 8, nanos, time.UTC) }
+	wantFrozenPermits(t, "permits-0.5.0.jsonl", []record{
+		{Token: "AQAAAAAAAAAAAAcAAAABpyDZ6pnzH_k", TTL: time.Hour, Born: at(150118787), PID: 23287, Recovered: at(388127016), KeepLock: true},
+		{Token: "AQAAAAAAAAAAAAwAAAABFpoV3T6CkRc", TTL: 15 * time.Second, Born: at(614304870), PID: 23342, UntilReleased: true},
+	})
+	wantFrozenReleases(t, "permits-0.5.0.jsonl", []*admitv1.ReleaseRequest{
+		{Token: "AQAAAAAAAAAAAAsAAAABvwhS-CZ5Luc", Outcome: admitv1.Outcome_OUTCOME_FAILED, FailureCode: "smtp.550"},
+	})
+}
+
+// wantFrozenReleases compares the releases that a sidecar delivers after it has loaded a frozen journal.
+func wantFrozenReleases(t *testing.T, name string, want []*admitv1.ReleaseRequest) {
+	t.Helper()
+	dir := copyFrozenJournal(t, name)
 	onAMachine(t, Options{RecoveryTimeout: time.Hour}, func(t *testing.T, m *machine) {
 		m.node.grant("")
 		j := testJournal(t, dir)

@@ -51,6 +51,25 @@ var frozenFiles = []struct {
 			{Name: "laptop", Certificate: true, Revoked: true},
 		},
 	},
+	{
+		path:  "testdata/tokens-0.5.0.txt",
+		token: "admit_o_8lzVgUTkhKa7Ap3wWj5_DOF1r63Lm4bMgx64HbK8c", owner: "webhook",
+		entries: []Entry{
+			{Name: "no-role"},
+			{Name: "ops", Permissions: &access.Permissions{Role: access.Admin}},
+			{Name: "mailer", Expires: time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC), Permissions: &access.Permissions{
+				Role: access.Worker, Pools: access.Scope{"email"}, Tenants: access.Scope{"acme", "ann@example.com"},
+				Categories: access.Scope{"otp"}, PoolFeedback: true,
+			}},
+			{Name: "gateway", Permissions: &access.Permissions{Role: access.Dispatcher, Pools: access.Scope{"edge"}}},
+			{Name: "webhook", Permissions: &access.Permissions{Role: access.Billing, Pools: access.Scope{"api", "jobs"}}},
+			{Name: "prometheus", Permissions: &access.Permissions{Role: access.Metrics}},
+			{Name: "Jo Doe", Certificate: true, Permissions: &access.Permissions{Role: access.Reader, Tenants: access.Scope{"acme"}}},
+			{Name: "no-role-cert", Certificate: true},
+			{Name: AnyCertificate, Certificate: true, Permissions: &access.Permissions{Role: access.Metrics}},
+			{Name: "laptop", Certificate: true, Revoked: true},
+		},
+	},
 }
 
 func TestFrozenFileGrantsTheSamePermissions(t *testing.T) {

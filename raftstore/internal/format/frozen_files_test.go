@@ -25,6 +25,8 @@ func TestFrozenSnapshotsRestore(t *testing.T) {
 		"level6/restored-snapshot.bin": {Index: 16473},
 		"level7/node-snapshot.bin":     {Index: 432, Digest: 0x19100f66eb0eab85},
 		"level7/restored-snapshot.bin": {Index: 493},
+		"level8/node-snapshot.bin":     {Index: 481, Digest: 0x8301c85be010bb68},
+		"level8/restored-snapshot.bin": {Index: 573},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := readFrozenFile(t, name)
@@ -46,7 +48,7 @@ func TestFrozenSnapshotsRestore(t *testing.T) {
 func TestFrozenBackupForksAsReleased(t *testing.T) {
 	for level, firstFence := range map[string]int64{
 		"level2": 1798272078966064, "level3": 1798512179541776, "level4": 1798630277712833, "level5": 1798740046325258,
-		"level6": 1798809961142389, "level7": 1798917524789696,
+		"level6": 1798809961142389, "level7": 1798917524789696, "level8": 1799088642956158,
 	} {
 		backup := readFrozenFile(t, level+"/"+level+"-backup.bin")
 		state, err := ReadBackup(bytes.NewReader(backup), int64(len(backup)))

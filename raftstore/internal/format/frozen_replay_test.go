@@ -16,18 +16,20 @@ import (
 	"github.com/admitd/admit/internal/dev/mark"
 )
 
-// frozenSets lists the sets of logs in each release's directory under testdata.
-var frozenSets = []struct {
-	dir  string
-	sets []string
-}{
-	{"level1", []string{"budgets", "corrected", "scenarios", "random"}},
-	{"level2", []string{"budgets", "cases", "directed", "mixed", "node", "random", "reference", "rules", "scenarios", "upgrades"}},
-	{"level3", []string{"budgets", "cases", "directed", "laws", "node", "random", "resumed", "scenarios", "upgrades"}},
-	{"level4", []string{"budgets", "cases", "directed", "laws", "node", "random", "scenarios", "upgrades"}},
-	{"level5", []string{"budgets", "cases", "directed", "laws", "node", "random", "scenarios", "upgrades"}},
-	{"level6", []string{"budgets", "cases", "corrected", "directed", "ended", "laws", "node", "random", "scenarios", "upgrades"}},
-	{"level7", []string{"node", "random", "rules", "scenarios", "throttled", "upgrades"}},
+// lastFrozenLevel is the feature level of the last release.
+const lastFrozenLevel = admission.Level8
+
+// frozenSets returns the paths, without extension, of the sets of logs in a release's directory under testdata.
+func frozenSets(t *testing.T, dir string) (bases []string) {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join("testdata", dir, "*.txt"))
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found no logs in testdata/%s (error: %v)", dir, err)
+	}
+	for _, path := range paths {
+		bases = append(bases, strings.TrimSuffix(path, ".txt"))
+	}
+	return bases
 }
 
 // TestFrozenLogsReplay replays logs recorded with each release. A failure means that
@@ -35,10 +37,11 @@ var frozenSets = []struct {
 // See README.md in each release's directory.
 func TestFrozenLogsReplay(t *testing.T) {
 	mark.Slow(t, "replays every release's logs")
-	for _, release := range frozenSets {
-		for _, set := range release.sets {
-			for _, log := range readFrozenLogs(t, filepath.Join("testdata", release.dir, set)) {
-				t.Run(release.dir+"/"+set+"/"+log.name, func(t *testing.T) {
+	for level := admission.Level1; level <= lastFrozenLevel; level++ {
+		dir := fmt.Sprint("level", level)
+		for _, base := range frozenSets(t, dir) {
+			for _, log := range readFrozenLogs(t, base) {
+				t.Run(dir+"/"+filepath.Base(base)+"/"+log.name, func(t *testing.T) {
 					t.Parallel()
 					t.Run("continuous", func(t *testing.T) { log.replay(t, false) })
 					t.Run("restored", func(t *testing.T) { log.replay(t, true) })
