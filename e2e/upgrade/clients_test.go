@@ -1,224 +1,93 @@
 package upgrade
 
 import (
-	"context"
-	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
-	"time"
+	"testing"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
-
-	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
-	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func (c *cluster) command(v version, args ...string) *exec.Cmd {
-	return exec.Command(v.admitctl, append([]string{"--addr", c.addrs, "--timeout", timeout.String()}, args...)...)
+// releasedClient is one of the programs in testdata/clients, running on the release's SDK or admitctl with its default
+// settings. Its arguments are its tenant and the provider's address.
+//
+// Until SIGTERM, it schedules jobs under a permit, and works on jobs of any tenant. It prints "scheduled PATH" and
+// "sent PATH" for each, and exits at the first error.
+type releasedClient struct {
+	*harness.Process
+	t         *testing.T
+	name, log string
 }
 
-func (c *cluster) admitctl(v version, args ...string) (stdout string, err error) {
-	var stderr strings.Builder
-	cmd := c.command(v, args...)
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+func (c *cluster) startReleasedClients(provider string) []releasedClient {
+	t := c.t
+	t.Helper()
+	source := releaseSource(t)
+	programs := filepath.Join(harness.Root(t), "e2e", "upgrade", "testdata", "clients")
+	goClient := filepath.Join(c.dir, "go-client")
+	out, err := exec.Command("go", "build", "-C", source, "-o", goClient, filepath.Join(programs, "client.go")).CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("%s admitctl %s: %w: %s", v.name, strings.Join(args, " "), err, &stderr)
+		t.Fatalf("build client.go with the release's SDK: %v\n%s", err, out)
 	}
-	return strings.TrimSpace(string(out)), nil
+
+	socket := "unix:" + filepath.Join(c.dir, "sidecar.sock")
+	c.StartClient("sidecar", exec.Command(c.release.admitd, "sidecar", "--listen", socket, "--http-addr", "", "--upstream", c.addrs))
+	c.retry("call the sidecar", func() error {
+		_, err := c.admitctl(c.release, "acquire", "calls", "--tenant", "acme", "--dry-run", "--addr", socket)
+		return err
+	})
+
+	start := func(name, env string, command ...string) releasedClient {
+		cmd := c.ClientCommand(command[0], append(command[1:], name, provider)...)
+		cmd.Env = append(cmd.Env, env)
+		return releasedClient{c.StartClient(name, cmd), t, name, filepath.Join(c.dir, name+".log")}
+	}
+	return []releasedClient{
+		start("go", "ADMIT_ADDR="+c.addrs, goClient),
+		start("behind-sidecar", "ADMIT_ADDR="+socket, goClient),
+		start("python", "PYTHONPATH="+filepath.Join(source, "client", "python", "src"), harness.PythonSDK(t), filepath.Join(programs, "client.py")),
+		start("typescript", "SDK="+filepath.Join(source, "client", "typescript"), "node", filepath.Join(programs, "client.cjs")),
+		start("admitctl", "ADMITCTL="+c.release.admitctl, "bash", filepath.Join(programs, "client.sh")),
+	}
 }
 
-func (c *cluster) mustAdmitctl(v version, args ...string) string {
+// printed returns the paths of the jobs that the client has "scheduled" or "sent".
+func (c releasedClient) printed(verb string) (paths []string) {
 	c.t.Helper()
-	out, err := c.admitctl(v, args...)
+	for line := range strings.Lines(c.output()) {
+		if path, ok := strings.CutPrefix(line, verb+" "); ok {
+			paths = append(paths, strings.TrimSpace(path))
+		}
+	}
+	return paths
+}
+
+func (c releasedClient) output() string {
+	c.t.Helper()
+	out, err := os.ReadFile(c.log)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return out
+	return string(out)
 }
 
-// checkCLI runs commands that the release has. They must work at every step.
-func (c *cluster) checkCLI(v version) {
-	c.t.Helper()
-	token, key := c.mustAdmitctl(v, "acquire", "calls", "--tenant", "acme"), client.NewRequestID()
-	for _, step := range []struct{ args, want string }{
-		{"renew " + token, ""},
-		{"permit list calls", "acme"},
-		{"release " + token, ""},
-		{"exec calls --tenant acme --lock l --dedupe " + key + " -- echo admitted", "admitted"},
-		{"due schedule calls --tenant acme --in 1h --key " + key, ""},
-		{"due list calls", key},
-		{"due cancel calls --tenant acme --key " + key, ""},
-		{"dead list calls", ""},
-		{"tenant set calls beta --max-active 5", ""},
-		{"tenant pause calls beta", ""},
-		{"explain calls --tenant beta", "PAUSED"},
-		{"tenant resume calls beta", ""},
-		{"tenant list calls", "beta"},
-		{"demand report calls --tenant beta --backlog 3", ""},
-		{"policy apply " + c.policy, ""},
-		{"health", "email"},
-		{"cluster status", "node-3"},
-	} {
-		if out := c.mustAdmitctl(v, strings.Fields(step.args)...); !strings.Contains(out, step.want) {
-			c.t.Errorf("%s admitctl %s: output lacks %q:\n%s", v.name, step.args, step.want, out)
-		}
+// awaitClients waits until each client has scheduled and sent more jobs than it can have had in flight.
+func awaitClients(t *testing.T, clients []releasedClient) {
+	t.Helper()
+	const inFlight = 2
+	wantScheduled, wantSent := make([]int, len(clients)), make([]int, len(clients))
+	for i, c := range clients {
+		wantScheduled[i], wantSent[i] = len(c.printed("scheduled"))+inFlight, len(c.printed("sent"))+inFlight
 	}
-}
-
-// checkQuotas puts level 2 operations in the log and their state in the snapshots, so that
-// the digests compare both versions on them.
-func (c *cluster) checkQuotas(v version) {
-	c.t.Helper()
-	id := client.NewRequestID()
-	acquire := strings.Fields("acquire quotas --tenant acme --costs input=30 --keys user=" + id)
-	c.mustAdmitctl(v, "release", c.mustAdmitctl(v, acquire...), "--actual-costs", "input=10")
-	if _, err := c.admitctl(v, acquire...); err == nil || !strings.Contains(err.Error(), "KEY_RATE") {
-		c.t.Errorf("%s admitctl: a second request with one key got %v, want KEY_RATE", v.name, err)
-	}
-	c.mustAdmitctl(v, "events", "publish", "quotas", "--type", "checked", "--tenant", id, "--id", id)
-	if out := c.mustAdmitctl(v, "events", "quotas", "--tenant", id, "--from", "start", "--limit", "1"); !strings.Contains(out, "checked") {
-		c.t.Errorf("%s admitctl events: output lacks the published event:\n%s", v.name, out)
-	}
-}
-
-// checkSliding spends and resets a sliding bucket, and leaves an ordered entry. It needs feature level 3.
-func (c *cluster) checkSliding(v version) {
-	c.t.Helper()
-	acquire := strings.Fields("acquire sliding --tenant acme --max-hold 1h --wait 200ms")
-	c.mustAdmitctl(v, "release", c.mustAdmitctl(v, acquire...))
-	if _, err := c.admitctl(v, acquire...); err == nil || !strings.Contains(err.Error(), "POOL_RATE") {
-		c.t.Errorf("%s admitctl: a second request in the hour got %v, want POOL_RATE", v.name, err)
-	}
-	c.mustAdmitctl(v, "bucket", "reset", "sliding", "hourly")
-	c.mustAdmitctl(v, strings.Fields("due schedule sliding --tenant acme --in 1h --lock order --ordered --key "+client.NewRequestID())...)
-}
-
-// checkConcurrent fills a concurrent bucket, signals to an adaptive one and reads the ledger. It needs feature level 4.
-func (c *cluster) checkConcurrent(v version) {
-	c.t.Helper()
-	tenant := client.NewRequestID()
-	acquire := strings.Fields("acquire gpus --cost 5 --keys endpoint=a --wait 200ms --tenant " + tenant)
-	token := c.mustAdmitctl(v, acquire...)
-	if _, err := c.admitctl(v, acquire...); err == nil || !strings.Contains(err.Error(), "POOL_CAP") {
-		c.t.Errorf("%s admitctl: a request for 5 of the last 3 tokens got %v, want POOL_CAP", v.name, err)
-	}
-	c.mustAdmitctl(v, "release", token, "--overloaded")
-	if out := c.mustAdmitctl(v, "usage", "gpus", "--tenant", tenant); !strings.Contains(out, tenant) {
-		c.t.Errorf("%s admitctl usage: output lacks the tenant:\n%s", v.name, out)
-	}
-}
-
-// checkPlans changes a tenant's plan, lowers a reservation, pauses and resumes a key, and cancels jobs in bulk.
-// It needs feature level 5.
-func (c *cluster) checkPlans(v version) {
-	c.t.Helper()
-	tenant := client.NewRequestID()
-	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
-	acquire := "acquire plans --cost 50 --keys endpoint=a --tenant " + tenant
-	run("tenant update plans " + tenant + " --plan pro")
-	token := run(acquire) // more than the default plan allows
-	run("renew " + token + " --cost 20")
-	run("release " + token + " --outcome THROTTLED --bucket per-endpoint --retry-after 10m")
-	paused := run("bucket paused-keys plans --tenant " + tenant)
-	if !strings.Contains(paused, "per-endpoint") {
-		c.t.Errorf("%s admitctl bucket paused-keys: output lacks the throttled key:\n%s", v.name, paused)
-	}
-	run("bucket resume plans per-endpoint --key a --tenant " + tenant)
-	run("release " + run(acquire))
-	run("tenant update plans " + tenant + " --plan free")
-	run("due schedule plans --key remind-1 --in 1h --keys endpoint=a --tenant " + tenant)
-	run("due cancel plans --all --key-prefix remind --tenant " + tenant)
-}
-
-// checkBilling raises one key's capacity, spends a top-up and starts the next billing period. It needs feature level 6.
-func (c *cluster) checkBilling(v version) {
-	c.t.Helper()
-	tenant := client.NewRequestID()
-	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
-	period := "bucket billing-period billing quota --top-up 40 --tenant " + tenant
-	acquire := "acquire billing --cost 50 --keys user=ann --tenant " + tenant
-	run("tenant update billing " + tenant + " --bucket personal/ann:capacity=100")
-	run(period + " --start 2025-03-17T00:00:00Z")
-	run("release " + run(acquire)) // needs both the key's capacity and the top-up
-	run(period + " --start 2025-04-17T00:00:00Z")
-	run("release " + run(acquire)) // needs the renewal
-}
-
-// checkThrottledJob has a provider refuse a job twice, so that the job gets a delay of its own, and then accept it. The
-// job has a lock key, which its claims report from feature level 7.
-func (c *cluster) checkThrottledJob(v version) {
-	c.t.Helper()
-	tenant := client.NewRequestID()
-	c.mustAdmitctl(v, strings.Fields("due schedule throttled --key login --lock user --tenant "+tenant)...)
-	poll := &admitv1.NextDueRequest{Pool: "throttled", Tenant: tenant, MaxWait: durationpb.New(30 * time.Second)}
-	for _, outcome := range []string{"THROTTLED", "THROTTLED", "DONE"} {
-		resp, err := c.api.Admission().NextDue(c.t.Context(), poll)
-		if err != nil || len(resp.GetClaims()) != 1 {
-			c.t.Fatalf("claim the job: %v, %v", resp, err)
-		}
-		permit := resp.GetClaims()[0].GetPermit()
-		if !permit.GetHasLock() {
-			c.t.Errorf("the claim of a job with a lock key lacks has_lock: %v", permit)
-		}
-		c.mustAdmitctl(v, "release", permit.GetToken(), "--outcome", outcome)
-	}
-}
-
-// checkGoClient makes calls that the release has, with and without a session.
-func (c *cluster) checkGoClient() {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
-	defer cancel()
-	work := client.Work{Pool: "calls", Tenant: "acme"}
-	for _, api := range []*client.Client{c.api, c.Dial(client.WithSession(), client.WithRetryFor(timeout))} {
-		if d, err := api.DryRun(ctx, work); err != nil || d.Shed != nil {
-			c.t.Errorf("DryRun: %+v, %v", d, err)
-		}
-		ran := false
-		if err := api.Do(ctx, work, func(context.Context, *client.Permit) error { ran = true; return nil }); err != nil || !ran {
-			c.t.Errorf("Do: ran %t, error %v", ran, err)
-		}
-		if _, err := api.ReportDemand(ctx, client.Demand{Pool: "calls", Tenant: "beta", Backlog: 1}); err != nil {
-			c.t.Errorf("ReportDemand: %v", err)
-		}
-	}
-}
-
-// level2Request sends the node a request that needs feature level 2.
-func (c *cluster) level2Request(node int) error {
-	_, err := admitv1.NewDueWorkServiceClient(c.conns[node]).Schedule(c.t.Context(), &admitv1.ScheduleRequest{
-		Pool: "calls", Entries: []*admitv1.EntrySpec{{Tenant: "gamma", Key: "once", Dedupe: true}},
-	})
-	return err
-}
-
-// checkLevel2 expects a level 2 request to be refused at level 1, and accepted above it.
-func (c *cluster) checkLevel2(nodes ...int) {
-	c.t.Helper()
-	for _, node := range nodes {
-		if c.level >= 2 {
-			c.retry("a level 2 request", func() error { return c.level2Request(node) })
-			continue
-		}
-		var got *status.Status
-		harness.WaitFor(c.t, timeout, "a response to a level 2 request", func() bool {
-			got = status.Convert(c.level2Request(node))
-			return got.Code() != codes.Unavailable
-		})
-		var reason string
-		for _, detail := range got.Details() {
-			if info, ok := detail.(*errdetails.ErrorInfo); ok {
-				reason = info.GetReason()
+	for i, c := range clients {
+		harness.WaitFor(t, timeout, "the release's "+c.name+" client to schedule and send more", func() bool {
+			if !c.Running() {
+				out := c.output()
+				t.Fatalf("the release's %s client exited:\n%s", c.name, out[max(len(out)-2000, 0):])
 			}
-		}
-		if got.Code() != codes.FailedPrecondition || reason != "UPGRADE_REQUIRED" {
-			c.t.Errorf("level 2 request to node-%d (leader node-%d): %v, reason %q; want FailedPrecondition, UPGRADE_REQUIRED",
-				node+1, c.Leader()+1, got, reason)
-		}
+			return len(c.printed("scheduled")) > wantScheduled[i] && len(c.printed("sent")) > wantSent[i]
+		})
 	}
 }

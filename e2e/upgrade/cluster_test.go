@@ -1,10 +1,8 @@
 package upgrade
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -20,22 +18,30 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+const policyFile = "testdata/policy.yaml"
+
 // cluster is three nodes and what an operator does with them.
 type cluster struct {
 	*harness.Cluster
-	t     *testing.T
-	addrs string
-	api   *client.Client
+	t                *testing.T
+	dir              string
+	release, current version
+	addrs            string
+	api              *client.Client
 	// conns reach one node each. They neither retry calls nor follow the leader.
-	conns  []*grpc.ClientConn
-	level  int    // the cluster's feature level
-	policy string // the applied policy file, which the release can read
+	conns []*grpc.ClientConn
+	// released is the release's feature level.
+	released int
 }
 
-func startCluster(t *testing.T, dir string, v version) *cluster {
+// startCluster starts three nodes of the release, and applies the policy.
+func startCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{t: t, Cluster: harness.StartCluster(t, dir, 3,
-		harness.With("--election-timeout", "2s"), func(n *harness.Node) { n.UseBinary(v.admitd) })}
+	c := &cluster{t: t}
+	c.release, c.current = versions(t)
+	c.dir = harness.Folder(t)
+	c.Cluster = harness.StartCluster(t, c.dir, 3,
+		harness.With("--election-timeout", "2s"), func(n *harness.Node) { n.UseBinary(c.release.admitd) })
 	var addrs []string
 	for _, n := range c.Nodes {
 		conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -50,25 +56,29 @@ func startCluster(t *testing.T, dir string, v version) *cluster {
 		c.conns, addrs = append(c.conns, conn), append(addrs, n.Addr())
 	}
 	c.addrs, c.api = strings.Join(addrs, ","), c.Dial(client.WithRetryFor(timeout))
-	c.policy = "testdata/policy.yaml"
-	c.mustAdmitctl(v, "policy", "apply", c.policy)
-	// A new cluster has its level by its first write. A level 1 binary does not report one.
-	c.level = max(int(c.status(c.Leader()).GetFeatureLevel()), 1)
-	for level := 2; level <= c.level; level++ {
-		c.addPools(v, fmt.Sprintf("testdata/level%d.yaml", level))
-	}
+	c.mustAdmitctl(c.release, "policy", "apply", policyFile)
+	c.released = int(c.status(c.Leader()).GetFeatureLevel())
 	return c
 }
 
-func (c *cluster) addPools(v version, file string) {
+func (c *cluster) admitctl(v version, args ...string) (stdout string, err error) {
+	var stderr strings.Builder
+	cmd := exec.Command(v.admitctl, append([]string{"--addr", c.addrs, "--timeout", timeout.String()}, args...)...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s admitctl %s: %w: %s", v.name, strings.Join(args, " "), err, &stderr)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+func (c *cluster) mustAdmitctl(v version, args ...string) string {
 	c.t.Helper()
-	base, baseErr := os.ReadFile(c.policy)
-	added, addedErr := os.ReadFile(file)
-	c.policy = filepath.Join(c.t.TempDir(), "policy.yaml")
-	if err := errors.Join(baseErr, addedErr, os.WriteFile(c.policy, append(base, added...), 0o600)); err != nil {
+	out, err := c.admitctl(v, args...)
+	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.mustAdmitctl(v, "policy", "apply", c.policy)
+	return out
 }
 
 // retry repeats a call until it succeeds: an election can interrupt any call.
@@ -117,15 +127,18 @@ func (c *cluster) transferTo(node int) {
 	})
 }
 
-func (c *cluster) checkLevel(level int, pending bool) {
+// checkLevel waits until every node reports the feature level. A level never falls, so this also detects an early raise.
+func (c *cluster) checkLevel(want int) {
 	c.t.Helper()
 	for i := range c.Nodes {
-		c.retry(fmt.Sprintf("want feature level %d, upgrade pending %t", level, pending), func() error {
-			if s := c.status(i); int(s.GetFeatureLevel()) != level || s.GetUpgradePending() != pending {
-				return fmt.Errorf("got %v", s)
-			}
-			return nil
+		var got int
+		harness.WaitFor(c.t, timeout, fmt.Sprintf("node-%d to reach feature level %d", i+1, want), func() bool {
+			got = int(c.status(i).GetFeatureLevel())
+			return got >= want
 		})
+		if got != want {
+			c.t.Fatalf("node-%d is at feature level %d, want %d", i+1, got, want)
+		}
 	}
 }
 
@@ -158,12 +171,12 @@ func (c *cluster) checkDigests() {
 	})
 }
 
-func (c *cluster) entries(pool string) (int64, error) {
-	resp, err := c.api.Status().QueueHealth(c.t.Context(), &admitv1.QueueHealthRequest{Pool: pool})
+func poolHealth(t *testing.T, api *client.Client, pool string) (*admitv1.PoolHealth, error) {
+	resp, err := api.Status().QueueHealth(t.Context(), &admitv1.QueueHealthRequest{Pool: pool})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return resp.GetPools()[0].GetEntries(), nil
+	return resp.GetPools()[0], nil
 }
 
 const storedEntries = 1000
@@ -197,11 +210,19 @@ func (c *cluster) storeData() (check func()) {
 		if err != nil || renewed[0].GetResult() != admitv1.LeaseResult_LEASE_RESULT_RENEWED {
 			c.t.Fatalf("renew the stored permit: %v, %v", renewed, err)
 		}
-		var n int64
-		c.retry("count the stored entries", func() (err error) { n, err = c.entries("stored"); return err })
-		if n != storedEntries {
-			c.t.Fatalf("%d stored entries, want %d", n, storedEntries)
-		}
+		c.checkStoredJobs(c.api)
+	}
+}
+
+func (c *cluster) checkStoredJobs(api *client.Client) {
+	c.t.Helper()
+	var health *admitv1.PoolHealth
+	c.retry("count the stored jobs", func() (err error) {
+		health, err = poolHealth(c.t, api, "stored")
+		return err
+	})
+	if health.GetEntries() != storedEntries {
+		c.t.Fatalf("%d stored jobs, want %d", health.GetEntries(), storedEntries)
 	}
 }
 

@@ -24,31 +24,25 @@ const (
 	backlog = 200
 )
 
-// load is a producer, and workers that send each job to nginx: a Python worker per
-// node, a Go worker and the release's `admitctl work`.
+// load is producers, and workers that send each job to nginx. The release's SDKs, sidecar and admitctl do both. The
+// test itself adds a producer that keeps the backlog, and a worker with the current Go SDK.
 type load struct {
 	*cluster
 	provider                   *harness.NGINX
-	python                     *harness.Python
-	cliWorker                  *harness.Process
+	clients                    []releasedClient
 	stopProducer, stopGoWorker func()
 	// The jobs by path at the provider. Only the producer uses these until it stops.
 	submitted    map[string]time.Time
 	acknowledged map[string]bool
 }
 
-func startLoad(c *cluster, dir string, release version) *load {
+func startLoad(c *cluster) *load {
 	c.t.Helper()
 	l := &load{
 		cluster: c, submitted: map[string]time.Time{}, acknowledged: map[string]bool{},
-		provider: harness.StartNGINX(c.t, filepath.Join(dir, "nginx"), providerRate, providerBurst),
-		python:   harness.NewPython(c.t, filepath.Join(dir, "python")),
+		provider: harness.StartNGINX(c.t, filepath.Join(c.dir, "nginx"), providerRate, providerBurst),
 	}
-	for _, n := range c.Nodes {
-		l.python.StartWorker("--admit", n.Addr(), "--provider", l.provider.Addr, "--pool", "email", "--threads", "2")
-	}
-	l.cliWorker = harness.StartProcess(c.t, filepath.Join(dir, "work.log"), c.command(release, "work", "email", "--",
-		"sh", "-c", `curl -fsS --noproxy '*' "http://$0/$ADMIT_TENANT/$ADMIT_KEY"`, l.provider.Addr))
+	l.clients = c.startReleasedClients(l.provider.Addr)
 	l.stopGoWorker = l.background(func(ctx context.Context) {
 		w := &client.Worker{Client: c.api, Pool: "email", Concurrency: 2, Handler: l.send}
 		if err := w.Run(ctx); err != nil {
@@ -83,14 +77,14 @@ func (l *load) send(_ context.Context, claim *client.Claim) error {
 	return nil
 }
 
-// produce refills the backlog through each node in turn. It never retries, because at
-// level 1 a retry after the job has finished schedules the job again.
+// produce refills the backlog through each node in turn. It has no request IDs, so it never
+// retries: that could schedule a finished job again.
 func (l *load) produce(ctx context.Context) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for round := 0; ctx.Err() == nil; round++ {
 		<-tick.C
-		if n, err := l.entries("email"); err != nil || n >= backlog {
+		if health, err := poolHealth(l.t, l.api, "email"); err != nil || health.GetEntries() >= backlog {
 			continue
 		}
 		req := &admitv1.ScheduleRequest{Pool: "email"}
@@ -105,9 +99,11 @@ func (l *load) produce(ctx context.Context) {
 	}
 }
 
-// awaitProgress waits for more sends than the permits already granted account for.
+// awaitProgress waits for more sends than the permits already granted account for, and for each of the release's
+// clients to schedule and send more.
 func (l *load) awaitProgress() {
 	l.t.Helper()
+	awaitClients(l.t, l.clients)
 	want := len(l.provider.Requests()) + 3*providerBurst
 	harness.WaitFor(l.t, timeout, "the workers to send more", func() bool { return len(l.provider.Requests()) >= want })
 }
@@ -117,13 +113,22 @@ func (l *load) awaitProgress() {
 func (l *load) finish() {
 	l.t.Helper()
 	l.stopProducer()
+	for _, c := range l.clients {
+		c.Stop(timeout)
+		scheduled := c.printed("scheduled")
+		for _, path := range scheduled {
+			l.submitted[path], l.acknowledged[path] = time.Now(), true
+		}
+		harness.Figure(l.t, "the release's %s client scheduled %d jobs and sent %d", c.name, len(scheduled), len(c.printed("sent")))
+	}
 	harness.WaitFor(l.t, timeout, "the queue to drain", func() bool {
-		n, err := l.entries("email")
-		return err == nil && n == 0
+		health, err := poolHealth(l.t, l.api, "email")
+		if health.GetDead() > 0 {
+			l.t.Fatalf("jobs failed:\n%s", l.mustAdmitctl(l.current, "dead", "list", "email"))
+		}
+		return err == nil && health.GetEntries() == 0
 	})
 	l.stopGoWorker()
-	l.cliWorker.Stop(timeout)
-	l.python.Stop()
 	l.provider.Stop()
 	s := judge.TallySends(l.provider.Requests(), l.submitted)
 	lost := slices.DeleteFunc(s.Lost, func(path string) bool { return !l.acknowledged[path] })

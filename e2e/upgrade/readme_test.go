@@ -18,7 +18,7 @@ import (
 // each version, and expects the same exit code from every command that is not an error with the release.
 func TestReleaseReadme(t *testing.T) {
 	release, current := versions(t)
-	source := filepath.Dir(filepath.Dir(release.admitd))
+	source := releaseSource(t)
 	readme, err := os.ReadFile(filepath.Join(source, "README.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -57,9 +57,6 @@ func TestReleaseStartScripts(t *testing.T) {
 	} {
 		t.Run(starter, func(t *testing.T) {
 			init := "policy init " + starter + " --pool api"
-			if exec.Command(release.admitctl, strings.Fields(init)...).Run() != nil {
-				t.Skip("the release does not have this starter")
-			}
 			provider, _, _ := strings.Cut(starter, " ")
 			flag := map[string]string{"openai": "--provider openai", "anthropic": "--provider anthropic", "self-hosted": "--provider openai"}[provider]
 			commands := []string{
