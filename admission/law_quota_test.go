@@ -114,38 +114,3 @@ func (b *auditedBucket) verify(t tester, charges []*auditedCharge) {
 		}
 	}
 }
-
-// pendingWork is a waiter, a due entry or a call that was just refused.
-type pendingWork struct {
-	name     string
-	demand   *flow
-	usage    limit.Usage
-	slotless bool
-	// excused is set if something other than slots and buckets may hold it.
-	excused bool
-	// inLine is set for a waiter that is not parked.
-	inLine bool
-}
-
-// pending returns the attached waiters and, if entries is set, the due entries.
-func (s *State) pending(entries bool) (all []pendingWork) {
-	for _, row := range s.waiters.rows.Items() {
-		if w := row.waiter; w.attached() {
-			all = append(all, pendingWork{"a waiter", w.flow, w.Usage, w.Slotless, w.lock != nil, !w.row.parked()})
-		}
-	}
-	for _, i := range s.due.entries.Items() {
-		if e := i.row; entries && e.state == entryQueued {
-			// An entry that was due before the wall clock stepped back keeps its position.
-			if due := max(e.first, e.due) <= s.w; due || e.queue.row != nil && e.place() == e.queue.head {
-				all = append(all, pendingWork{"entry " + e.key, e.flow(), e.usage(), false, !due, false})
-			}
-		}
-	}
-	return all
-}
-
-// lacksKey reports whether one of its KEY buckets cannot give it its tokens.
-func (w *pendingWork) lacksKey(now Instant) bool {
-	return w.demand.tenant.keysReadyAt(&w.usage, now) > now
-}

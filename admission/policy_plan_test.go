@@ -40,16 +40,6 @@ func (s *story) moveTo(tenant, plan string) {
 	}
 }
 
-// drainRate takes all that the tenant's bucket "rate" holds, and returns the amount.
-func (s *story) drainRate(tenant string) int64 {
-	s.Helper()
-	n := max(s.rateOf(tenant).Level, 0)
-	if n > 0 && s.acquire(&Acquire{Pool: "p", Tenant: tenant, Cost: n, RateOnly: true}).Shed != nil {
-		s.Fatalf("%d tokens were refused", n)
-	}
-	return n
-}
-
 func (s *story) rateOf(tenant string) BucketHealth {
 	s.Helper()
 	status, err := s.TenantStatus(s.t, "p", tenant)
