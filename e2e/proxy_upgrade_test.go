@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,5 +36,30 @@ func TestProxyStartsWithANewStarterOnOldData(t *testing.T) {
 	}
 	if logged, _ := os.ReadFile(log); !strings.Contains(string(logged), filepath.Join(data, "level-3.backup")) {
 		t.Errorf("the log does not name the backup:\n%s", logged)
+	}
+}
+
+func TestProxyThatCannotStartLeavesOldDataAlone(t *testing.T) {
+	t.Parallel()
+	dir := harness.Folder(t)
+	data, admitd := filepath.Join(dir, "data"), harness.Binary(t, "admitd")
+	backup := filepath.Join(harness.Root(t), "raftstore/internal/format/testdata/level3/level3-backup.bin")
+	if out, err := exec.Command(admitd, "restore", "--data", data, backup).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	for cause, flags := range map[string][]string{
+		"not valid YAML":         {"--listen", "127.0.0.1:0", "--policy-file", savePagePolicy(t, dir, "pools: [")},
+		"address already in use": {"--listen", taken.Addr().String()},
+	} {
+		args := []string{"proxy", "--data", data, "--grpc-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0", "--target", "http://127.0.0.1:1", "--pool", "p", "--tenant", "t"}
+		out, err := exec.Command(admitd, append(args, flags...)...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), cause) || strings.Contains(string(out), "feature level raised") {
+			t.Errorf("want %q before the level rises, got %v: %s", cause, err, out)
+		}
 	}
 }

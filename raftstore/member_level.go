@@ -16,8 +16,8 @@ type OldDataError struct{ Level admission.FeatureLevel }
 
 // Error names the level and the fix.
 func (e *OldDataError) Error() string {
-	return fmt.Sprintf("this node's data is at feature level %d, and this version serves from level %d; restart every member with this "+
-		"version, or run `admitctl cluster upgrade` if the others run the previous release", e.Level, admission.FloorLevel())
+	return fmt.Sprintf("this node's data is at feature level %d, and this version serves from level %d; take a backup, then restart every "+
+		"member with this version, or run `admitctl cluster upgrade` if the others' version supports level %[2]d", e.Level, admission.FloorLevel())
 }
 
 // featureLevel returns the feature level of the applied state.

@@ -144,8 +144,13 @@ func blockers(members []Member, level admission.FeatureLevel, automatic bool) st
 	return strings.Join(all, "; ")
 }
 
-// errNoBackup is an ErrMembership, so that the operator who asked for the upgrade sees the cause.
-var errNoBackup = fmt.Errorf("%w: cannot save the backup that precedes an upgrade", ErrMembership)
+var errNoBackup error = noBackupError{}
+
+// noBackupError is an ErrMembership, so that the operator who asked for the upgrade sees the cause.
+type noBackupError struct{}
+
+func (noBackupError) Error() string { return "cannot save the backup that precedes an upgrade" }
+func (noBackupError) Unwrap() error { return ErrMembership }
 
 // saveRollbackBackup saves the state in the data directory, if it is below level. The release that it came from can
 // restore the file.

@@ -111,12 +111,31 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 	if len(cfg.Cluster) > 0 {
 		return serve(ctx, nil)
 	}
+	if err := checkStart(cfg); err != nil {
+		return err
+	}
 	return withEmbeddedNode(ctx, cfg.Node(), log, func(ctx context.Context, n *node.Node) error {
 		if err := n.ApplyPolicyFile(ctx, force); err != nil {
 			return fmt.Errorf("%w. For another account, use another --data", err)
 		}
 		return serve(ctx, n)
 	})
+}
+
+// checkStart finds the faults that would stop a proxy after its embedded node has started. By then the node has raised
+// its feature level, and the previous release could not take over.
+func checkStart(cfg config.Proxy) error {
+	for setting, addr := range map[string]string{"listen": cfg.Listen, "metrics_addr": cfg.MetricsAddr} {
+		if addr == "" {
+			continue
+		}
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			return fmt.Errorf("%s: %w", setting, err)
+		}
+		_ = l.Close() // the proxy opens it again
+	}
+	return errors.Join(proxy.Check(cfg.Config), node.Check(cfg.Node()))
 }
 
 func reloadRoutes(ctx context.Context, p *proxy.Proxy, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) {

@@ -29,6 +29,7 @@ x-settings: &settings
   ADMIT_TLS_CERT: /run/secrets/node.crt
   ADMIT_TLS_KEY: /run/secrets/node.key
   ADMIT_TOKENS_FILE: /run/secrets/tokens
+  ADMIT_HOLD_FEATURE_LEVEL: ${ADMIT_HOLD_FEATURE_LEVEL:-false}
 
 services:
   node-1:

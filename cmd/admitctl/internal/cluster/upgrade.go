@@ -21,7 +21,10 @@ func (a *app) clusterUpgradeCommand() *cobra.Command {
 with the new admitd. A cluster does that by itself, unless a node has
 hold_feature_level. It is refused while a member is unreachable or runs the previous
 release. It cannot be undone, but the leader first saves a backup that the previous
-release can restore, and logs its path.`,
+release can restore, and logs its path.
+
+A leader of the previous release raises older data to its own level, and saves no
+backup, so take one first.`,
 		Example: "  admitctl cluster upgrade",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
