@@ -179,6 +179,8 @@ func (s *State) applyProducerOp(op Op) Result {
 		return s.unschedule(op)
 	case *CancelEntries:
 		return s.cancelEntries(op)
+	case *RunNow:
+		return s.runNow(op)
 	case *ReportDemand:
 		return s.reportDemand(op)
 	case *Redrive:

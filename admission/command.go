@@ -341,9 +341,11 @@ type EntrySpec struct {
 	Cadence string
 	// MaxAttempts 0 means the limit in the pool's retry policy. It applies to each occurrence of a recurring job.
 	MaxAttempts int32
-	// Dedupe skips the job if one with its key is running, or had Dedupe and succeeded recently. Rerun, if the job
-	// is running, runs it once more afterwards. At most one of Dedupe, Rerun, Every and Cadence is set.
+	// Dedupe skips the job if one with its key is running, or had Dedupe and succeeded recently. Rerun makes a run start
+	// after this call even if an equal job is running or dead. At most one of Dedupe, Rerun, Every and Cadence is set.
 	Dedupe, Rerun bool
+	// NoRerun opts out of Rerun, which a job without any of those four otherwise gets.
+	NoRerun bool
 	// Cost 0 means 1. Costs are the amounts to charge, by meter name.
 	Cost  int64
 	Costs Amounts

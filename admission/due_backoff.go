@@ -1,18 +1,69 @@
 package admission
 
 import (
+	"cmp"
 	"hash/fnv"
 	"time"
 )
 
-// backoff returns the delay after a job's n-th failed attempt: base·2^(n-1), capped at max. Half is fixed and
+// This file computes how long a job waits after a failed attempt.
+
+// legacyAttempts is the default of max_attempts without the jobsFollowPolicy rule.
+const legacyAttempts = 5
+
+// adoptPolicy gives the job its lane's current retry settings, and the current numbers of its cadence. It keeps a cadence
+// that the policy no longer has. The row must be writable.
+func (e *dueEntry) adoptPolicy() {
+	l := e.flow().lane
+	if !l.pool.featureLevel.has(jobsFollowPolicy) {
+		return
+	}
+	e.retry, e.maxAttempts = l.retry, cmp.Or(e.givenAttempts, l.retry.Attempts(e.recur != nil || e.occurrence != 0))
+	if r := e.recur; r != nil && r.cadence != nil {
+		if c := l.pool.cadences[r.cadence.Name]; c != nil && *c != *r.cadence {
+			next := *r
+			next.cadence = c
+			e.recur = &next
+		}
+	}
+}
+
+// backoff returns the delay after the job's n-th failed attempt: base·2^(n-1), capped at max. Half is fixed and
 // half comes from a hash ("equal jitter"), so jobs that fail together do not retry together.
-func backoff(r *RetryPolicy, key string, n int32) time.Duration {
+func (e *dueEntry) backoff(n int32) time.Duration {
+	r, key := e.retry, e.name()
+	if !e.flow().lane.pool.featureLevel.has(retriesFitJob) {
+		key = e.key
+	}
 	d := r.Max
 	if shift := n - 1; shift < 40 && r.Base<<shift>>shift == r.Base {
 		d = min(r.Base<<shift, r.Max)
 	}
 	return d/2 + jitter(key, n, d-d/2)
+}
+
+// beforeDeadline shortens a delay that starts at from to at most half of the time that the job then has left, so that it
+// is tried again soon after an outage ends. It does not go below a tenth of the job's lifetime, or the job would spend all
+// its attempts in its last second.
+func (e *dueEntry) beforeDeadline(from Wall, d time.Duration) time.Duration {
+	deadline := e.deadline()
+	if deadline == 0 || !e.flow().lane.pool.featureLevel.has(retriesFitJob) {
+		return d
+	}
+	half, tenth := deadline.Sub(from)/2, max(deadline.Sub(e.firstDue()), 0)/10
+	least, most := max(half-half/4, tenth), half
+	if half < tenth {
+		most = tenth + tenth/4
+	}
+	return min(d, least+e.jitter(most-least))
+}
+
+// name identifies the job within its pool.
+func (e *dueEntry) name() string { return e.flow().tenant.id + " " + e.key }
+
+// jitter returns a pseudo-random duration from 0 to most, which differs between jobs and between a job's tries.
+func (e *dueEntry) jitter(most time.Duration) time.Duration {
+	return jitter(e.name(), e.attempts<<16|int32(e.throttled), most)
 }
 
 // jitter returns a pseudo-random duration from 0 to most that depends only on the key and the attempt number n.
@@ -27,8 +78,7 @@ func jitter(key string, n int32, most time.Duration) time.Duration {
 // if that is longer and a sidecar ended the claim.
 const crashSpread = 8
 
-// failureWorkerGone is the code with which a sidecar releases a dead worker's claims as FAILED. It does not start
-// with ReservedFailurePrefix, because older nodes would reject a release with such a code.
+// failureWorkerGone is the code with which a sidecar releases a dead worker's claims as FAILED.
 const failureWorkerGone = "sidecar.worker_gone"
 
 // crashDelay returns a pseudo-random retry delay for a job whose last two attempts both lost their worker,
@@ -45,7 +95,7 @@ func (s *State) crashDelay(e *dueEntry, by *permitRow) time.Duration {
 	if past[n-1].Outcome == OutcomeFailed { // a sidecar ends the claim early, which must not narrow the spread
 		length = max(length, by.ttl)
 	}
-	return jitter(e.flow().tenant.id+" "+e.key, e.attempts, crashSpread*min(length, e.retry.Max/crashSpread))
+	return jitter(e.name(), e.attempts, crashSpread*min(length, e.retry.Max/crashSpread))
 }
 
 // lostWorker reports whether an attempt ended because its worker died. Which outcomes count depends on the

@@ -6,7 +6,7 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// CancelEntries removes the queued and claimed jobs that match every filter that is set, a bounded number at
+// CancelEntries removes the jobs, in any state, that match every filter that is set, a bounded number at
 // a time. Its result is a *CancelResult.
 type CancelEntries struct {
 	Pool                               string
@@ -53,8 +53,8 @@ func (s *State) cancelEntries(op *CancelEntries) *CancelResult {
 	}
 	var found []entryItem
 	res := &CancelResult{}
-	res.Next = s.scanToCancel(p, op, func(e *dueEntry) bool {
-		if op.From.Heads || !e.terms().ordered || e.queue.keys.follows {
+	res.Next = s.scanMatching(p, op, func(e *dueEntry) bool {
+		if op.From.Heads || !e.hasPlaceInOrder() || e.hasPredecessor() {
 			found = append(found, e.item())
 		}
 		return len(found) < MaxCancel
@@ -80,7 +80,7 @@ func (s *State) CheckCancel(op *CancelEntries) (res CancelResult, examples []Lis
 	if p == nil {
 		return CancelResult{Err: s.moves.notServed(op.Pool)}, nil
 	}
-	next := s.scanToCancel(p, op, func(e *dueEntry) bool {
+	next := s.scanMatching(p, op, func(e *dueEntry) bool {
 		res.Cancelled++
 		if e.state == entryClaimed {
 			res.Claimed++
@@ -94,9 +94,9 @@ func (s *State) CheckCancel(op *CancelEntries) (res CancelResult, examples []Lis
 	return res, examples
 }
 
-// scanToCancel visits the matching jobs from the cursor on, until visit returns false or cancelScanLimit is
+// scanMatching visits the matching jobs from the cursor on, until visit returns false or cancelScanLimit is
 // reached. It returns the cursor to continue from, or zero at the end.
-func (s *State) scanToCancel(p *pool, op *CancelEntries, visit func(*dueEntry) bool) (next CancelCursor) {
+func (s *State) scanMatching(p *pool, op *CancelEntries, visit func(*dueEntry) bool) (next CancelCursor) {
 	from, last := entryItem{tenant: op.From.Tenant, key: op.From.Key, occurrence: op.From.Occurrence}, ^uint64(0)
 	if op.Tenant != "" {
 		last = p.tenant(op.Tenant).num // 0 if it is unknown
@@ -129,5 +129,6 @@ func (s *State) scanToCancel(p *pool, op *CancelEntries, visit func(*dueEntry) b
 }
 
 func (op *CancelEntries) matches(e *dueEntry) bool {
-	return e.state != entryDead && (op.Category == "" || op.Category == e.category) && (op.Group == "" || op.Group == e.queue.group)
+	inScope := e.state != entryDead || e.flow().lane.pool.featureLevel.has(cancelIsFinal)
+	return inScope && (op.Category == "" || op.Category == e.category) && (op.Group == "" || op.Group == e.queue.group)
 }

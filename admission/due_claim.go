@@ -121,8 +121,10 @@ func (d *dispatch) beginAttempt(f *flow, e *dueEntry) *dueEntry {
 	d.s.due.dequeue(e)
 	e = d.s.due.writeEntry(e)
 	e.state = entryClaimed
+	e.adoptPolicy()
 	d.s.due.skipMissed(e)
 	e.attempts++
+	d.s.due.runBegan(f.tenant, e.key)
 	return e
 }
 

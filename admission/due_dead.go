@@ -50,14 +50,33 @@ func (s *State) deadLetter(e *dueEntry, at Wall) {
 		s.markDead(e)
 		e.joinOrder()
 		e.indexDead(true)
+		s.keepOneDeadLetter(e)
 		return
 	}
 	dead := *e
 	dead.occurrence, dead.recur = e.seq, nil
 	s.markDead(&dead)
 	s.due.insertEntry(&dead)
+	s.keepOneDeadLetter(&dead)
 	s.trimOccurrences(e)
 	s.due.recur(e, false, at)
+}
+
+// keepOneDeadLetter drops the key's other dead occurrences after one has died, if its job has a cadence or CatchUpLatest.
+// Any run of such a job makes up for those that failed, so a redrive should add only one.
+func (s *State) keepOneDeadLetter(newest *dueEntry) {
+	if newest.occurrence == 0 || !s.featureLevel.has(cancelIsFinal) {
+		return
+	}
+	all := s.due.occurrences(newest.flow().tenant, newest.key)
+	if r := all[0].recur; r == nil || (r.cadence == nil && !r.latest) {
+		return
+	}
+	for _, e := range all[1:] {
+		if e.state == entryDead && e.occurrence != newest.occurrence {
+			s.removeEntry(e)
+		}
+	}
 }
 
 // keptOccurrences is the number of failed occurrences kept per key, including redriven ones.
@@ -120,7 +139,7 @@ const (
 
 // redrive queues dead letters again. Each keeps its settings except the deadline, gets all its attempts back, and is
 // positioned like a newly scheduled job, unless it has kept its position among ordered jobs. A redriven occurrence
-// runs alongside the recurring job that has the same key.
+// is an extra run of the recurring job that has the same key.
 func (s *State) redrive(op *Redrive) *DeadResult {
 	v := s.scanDead(op.Pool, op.Filter, op.Limit, op.From)
 	start := max(s.w, op.From.Due)

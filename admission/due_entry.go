@@ -24,6 +24,8 @@ type dueIndex struct {
 	pausedGroups collection.Tree[pausedGroup]
 	// pausedEntries counts the queued jobs of each paused group that has any.
 	pausedEntries collection.Map[groupKey, int64]
+	// cancelledRuns counts the live cancelled claims of each key that has any.
+	cancelledRuns collection.Map[runKey, int64]
 	// newKeyed counts the queues with a lock key or request keys that this log entry has created. promoteAll adds
 	// to its budget for each one created so far.
 	newKeyed int
@@ -64,8 +66,7 @@ type dueEntry struct {
 	// dedupe means that finishing with DONE records a receipt, so that scheduling the key again with Dedupe
 	// is reported as a duplicate.
 	dedupe bool
-	// throttles counts the consecutive 429s that doubled the job's delay. throttled counts all consecutive 429s
-	// (from feature level 8), and is only reported, never used in decisions.
+	// throttles counts the consecutive 429s that doubled the job's delay. throttled counts all consecutive 429s.
 	throttles uint8
 	throttled uint16
 	// givenAttempts and given are max_attempts and the due time or delay as the caller sent them. They
@@ -154,6 +155,7 @@ func (x *dueIndex) insertEntry(e *dueEntry) {
 		p.costlyEntries++
 	}
 	e.countKeyed(1)
+	e.countOccurrence(1)
 	e.joinOrder()
 	p.categoryUse[e.category]++
 	if e.state == entryDead {
@@ -171,6 +173,7 @@ func (s *State) removeEntry(e *dueEntry) {
 // jobs, or if a replacement takes over its position there.
 func (s *State) dropEntry(e *dueEntry) {
 	e.countKeyed(-1)
+	e.countOccurrence(-1)
 	s.due.entries.Delete(e.item())
 	f := e.flow()
 	p := f.tenant.pool
@@ -198,6 +201,12 @@ func (e *dueEntry) countKeyed(n int64) {
 	if t := e.flow().tenant; e.terms().keyed() {
 		t.keyedEntries += n
 		t.pool.keyedEntries += n
+	}
+}
+
+func (e *dueEntry) countOccurrence(n int64) {
+	if e.occurrence != 0 {
+		e.flow().tenant.otherRuns += n
 	}
 }
 

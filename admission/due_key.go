@@ -22,8 +22,14 @@ import (
 type queueKeys struct {
 	lock string
 	keys Keys
-	// follows means that every job in the queue waits for an earlier ordered job; see due_order.go.
+	// follows means that every job in the queue waits for another one: an earlier ordered job (see due_order.go), or a
+	// run of its own key (see due_overlap.go).
 	follows bool
+}
+
+// queueKeys returns the keys that select the queue of a job that is not running.
+func (x *dueIndex) queueKeys(t *tenant, key string, of terms, category string, seq uint64) queueKeys {
+	return queueKeys{lock: of.lock, keys: t.pool.keysRead(category, of.keys), follows: t.hasPredecessor(of, seq) || x.keyRuns(t, key)}
 }
 
 func (k queueKeys) compare(o queueKeys) int {

@@ -49,15 +49,17 @@ func firstOrdered(all collection.Tree[orderedEntry], tenant uint64, lock string)
 	return first, ok && first.tenant == tenant && first.lock == lock
 }
 
-// queueKeys returns the keys that select a job's queue: its lock key, the request keys that its buckets use, and
-// whether it waits for an earlier ordered job.
-func (t *tenant) queueKeys(of terms, category string, seq uint64) queueKeys {
-	k := queueKeys{lock: of.lock, keys: t.pool.keysRead(category, of.keys)}
-	if of.ordered {
-		first, ok := t.firstOrdered(of.lock)
-		k.follows = ok && first.seq < seq
+// hasPredecessor reports whether a job with these terms and this seq is behind an earlier ordered job.
+func (t *tenant) hasPredecessor(of terms, seq uint64) bool {
+	if !of.ordered {
+		return false
 	}
-	return k
+	first, ok := t.firstOrdered(of.lock)
+	return ok && first.seq < seq
+}
+
+func (e *dueEntry) hasPredecessor() bool {
+	return e.hasPlaceInOrder() && e.flow().tenant.hasPredecessor(e.terms(), e.orderKey().seq)
 }
 
 // refusedOrders records, by tenant and lock key, the orders in which a Schedule call has refused a job. The
@@ -99,7 +101,8 @@ func (s *State) hasPlace(p *pool, spec *EntrySpec) bool {
 	if old == nil || !s.featureLevel.has(shedEverySuccessor) {
 		return old != nil
 	}
-	return old.sameAs(spec) && old.state != entryDead && !spec.Rerun
+	waits := old.state == entryQueued && s.featureLevel.has(rerunByDefault) // a rerun leaves such a job as it is
+	return old.sameAs(spec) && old.state != entryDead && (waits || !s.reruns(spec))
 }
 
 func (e *dueEntry) joinOrder() {
@@ -148,7 +151,7 @@ func (x *dueIndex) leaveOrder(e *dueEntry) {
 	}
 	next := x.entry(t, first.key)
 	to := next.queue.name()
-	to.keys.follows = false
+	to.keys.follows = x.keyRuns(t, next.key)
 	x.move(next, to)
 }
 

@@ -194,7 +194,7 @@ func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
 func (x *dueIndex) enqueue(e *dueEntry) {
 	to := e.queue.name()
 	to.flow = x.flowFor(e)
-	to.keys = to.flow.tenant.queueKeys(e.terms(), e.category, e.seq)
+	to.keys = x.queueKeys(to.flow.tenant, e.key, e.terms(), e.category, e.seq)
 	x.setQueue(e, to)
 	e.delayed = e.due > e.first
 	x.link(e)

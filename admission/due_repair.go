@@ -95,13 +95,13 @@ func (r timeRepair) entry(e dueEntry) dueEntry {
 	} else {
 		e.due = e.first
 	}
-	if was := e.recur; was != nil && was.behind > 0 && was.resume > r.now.Add(was.every) {
+	if was := e.recur; was != nil && was.behind > 0 && was.resume > r.now.Add(was.every) && !r.awaitsFirstTick(&e) {
 		next := *was
 		next.behind, next.resume = 0, 0 // its next claim recounts the missed occurrences
 		e.recur = &next
 	}
 	if again := e.pendingRerun(); again != nil && again.due > again.spec.due(r.now) {
-		e.setRerun(again.spec, again.spec.due(r.now))
+		e.setRerun(rerun{again.spec, again.spec.due(r.now), again.cadence})
 	}
 	if t := e.terms(); t.deadlineIn > 0 && t.deadlineAt > e.scheduledAt(r.now).Add(t.deadlineIn) {
 		next := *e.extra
@@ -109,6 +109,20 @@ func (r timeRepair) entry(e dueEntry) dueEntry {
 		e.extra = &next
 	}
 	return e
+}
+
+// awaitsFirstTick reports whether RunNow has put an occurrence before the one that Schedule asked for, which may be far off.
+func (r timeRepair) awaitsFirstTick(e *dueEntry) bool {
+	return e.flow().lane.pool.featureLevel >= Level9 && e.recur.behind == 1 && e.recur.resume <= e.scheduledAt(r.origin)
+}
+
+// longestThrottle bounds the delay that a 429 may have given the job. A provider's retry_after is not stored.
+func (e *dueEntry) longestThrottle() time.Duration {
+	p := e.flow().lane.pool
+	if e.throttled > 0 && p.featureLevel.has(retriesFitJob) {
+		return p.maxRetryAfter + p.maxPause
+	}
+	return p.maxPause
 }
 
 // scheduledAt returns the due time that the job would get if it were scheduled at that time.
@@ -125,7 +139,7 @@ func (r timeRepair) first(e *dueEntry) Wall {
 	scheduled := max(r.origin, e.scheduledAt(r.origin))
 	switch rec := e.recur; {
 	case e.sentBack(): // its delay is not stored
-		return r.origin.Add(e.flow().tenant.pool.maxPause)
+		return r.origin.Add(e.longestThrottle())
 	case e.extra != nil && e.extra.redriven: // its delay from Redrive.PerSecond is not stored
 		return max(r.origin, e.first.Add(-r.back))
 	case rec == nil:
@@ -160,13 +174,12 @@ func (r timeRepair) occurrence(e *dueEntry) Wall {
 	return e.first.Add(-excess * rec.every)
 }
 
-// retry returns when a failed or throttled job is due again. A provider's retry_after is not stored, but was capped
-// at max_pause.
+// retry returns when a failed or throttled job is due again.
 func (r timeRepair) retry(e *dueEntry) Wall {
 	if e.state != entryQueued || !e.delayed { // it has waited already
 		return min(e.due, r.now)
 	}
-	latest := r.now.Add(max(backoff(e.retry, e.key, max(e.attempts, 1)), e.flow().tenant.pool.maxPause))
+	latest := r.now.Add(max(e.backoff(max(e.attempts, 1)), e.longestThrottle()))
 	if shifted := e.due.Add(-r.back); e.due > latest {
 		return min(max(shifted, r.now), latest)
 	}

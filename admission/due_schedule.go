@@ -1,8 +1,28 @@
 package admission
 
-import "strconv"
+import (
+	"cmp"
+	"strconv"
+)
 
 // This file applies Schedule and Unschedule, which add, replace and remove jobs.
+
+// RequiredLevel implements GatedOp.
+func (op *Schedule) RequiredLevel() (FeatureLevel, string) {
+	for i := range op.Entries {
+		if op.Entries[i].NoRerun {
+			return ruleLevels[rerunByDefault], "rerun: false"
+		}
+	}
+	return 0, ""
+}
+
+// reruns reports whether a spec that equals a running or dead job starts another run.
+func (c *counters) reruns(spec *EntrySpec) bool {
+	return spec.Rerun || (c.featureLevel.has(rerunByDefault) && !spec.NoRerun && !spec.Dedupe && !spec.recurs())
+}
+
+func (spec *EntrySpec) recurs() bool { return spec.Every > 0 || spec.Cadence != "" }
 
 // schedule upserts jobs. Each has its own result, but a refused ordered job can fail its successors; see
 // scheduleInOrder.
@@ -26,7 +46,11 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	t := p.tenant(spec.Tenant)
 	old := s.due.entry(t, spec.Key)
 	running := old != nil && old.state == entryClaimed
-	if old != nil && old.sameAs(spec) {
+	if running && old.pendingRerun() != nil && !spec.Dedupe && s.featureLevel.has(rerunByDefault) {
+		if res, kept := s.keepRecurring(old, spec); kept {
+			return res
+		}
+	} else if old != nil && old.sameAs(spec) {
 		if res, kept := s.keepEqual(old, spec); kept {
 			return res
 		}
@@ -51,8 +75,8 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 		return refused
 	}
 	switch {
-	case spec.Rerun && running:
-		s.due.writeEntry(old).setRerun(*spec, spec.due(s.w))
+	case running && (spec.Rerun || s.featureLevel.has(rerunByDefault)):
+		s.due.writeEntry(old).setRerun(rerun{*spec, spec.due(s.w), p.cadences[spec.Cadence]})
 		return ScheduledEntry{Status: ScheduleRerun, dead: oversized || s.tooLate(spec)}
 	case spec.Dedupe && (old == nil || !old.dedupe) && t.entryDedupeKeysFull(lane):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
@@ -72,7 +96,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 func (s *State) keepEqual(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kept bool) {
 	unchanged := ScheduledEntry{Status: ScheduleUnchanged}
 	switch {
-	case spec.Rerun && old.state != entryQueued:
+	case s.reruns(spec) && old.state != entryQueued:
 		return unchanged, false
 	case old.state == entryClaimed || !s.featureLevel.has(scheduleMeansRun):
 		return unchanged, true
@@ -81,15 +105,31 @@ func (s *State) keepEqual(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kep
 		return unchanged, !old.diedQueued() || s.tooLate(spec)
 	case s.due.overdue(old), s.due.oversized(old):
 		return unchanged, false
-	case spec.Rerun && spec.DeadlineIn > 0 && s.due.extendDeadline(old, spec.deadline(s.w)):
+	case s.reruns(spec) && spec.DeadlineIn > 0 && s.due.extendDeadline(old, spec.deadline(s.w)):
 		return ScheduledEntry{Status: ScheduleReplaced}, true
 	}
 	unchanged.dead = old.deadline() != 0 && old.deadline() <= old.due
 	return unchanged, true
 }
 
+// keepRecurring is keepEqual for a running job that has a pending rerun. Any spec replaces that rerun, except a recurring
+// one that repeats it, or that goes back to the running job's fields.
+func (s *State) keepRecurring(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kept bool) {
+	switch {
+	case !spec.recurs():
+		return ScheduledEntry{}, false
+	case old.sameAs(spec):
+		s.due.writeEntry(old).dropRerun()
+		return ScheduledEntry{Status: ScheduleReplaced}, true
+	}
+	return ScheduledEntry{Status: ScheduleUnchanged}, old.pendingRerun().spec == *spec
+}
+
 // queueEntry adds a new job to the index and to its queue. seq is its order of arrival, or 0 to go last.
 func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence, seq uint64) {
+	if s.featureLevel.has(jobsSkipTenantRate) {
+		s.registerUncounted(f.tenant)
+	}
 	s.registerFlow(f)
 	s.setIdle(f.tenant, 0, false)
 	if seq == 0 {
@@ -98,22 +138,20 @@ func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence
 	}
 	e := s.due.newEntry(f, spec, due, seq)
 	e.recur = recur
+	e.adoptPolicy()
 	s.due.insertEntry(e)
 	s.due.enqueue(e)
 }
 
-// newEntry builds a job from a spec. Its retry policy is fixed now; later policies do not change it.
+// newEntry builds a job from a spec.
 func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall, seq uint64) *dueEntry {
 	p := f.tenant.pool
-	attempts := spec.MaxAttempts
-	if attempts == 0 {
-		attempts = p.retry.MaxAttempts
-	}
+	attempts := cmp.Or(spec.MaxAttempts, p.retry.MaxAttempts, legacyAttempts)
 	return &dueEntry{
 		version: x.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
 		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
-		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: f.tenant.queueKeys(spec.terms(), spec.Category, seq)}),
+		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: x.queueKeys(f.tenant, spec.Key, spec.terms(), spec.Category, seq)}),
 		key:   spec.Key, category: spec.Category,
 		due: due, first: due, seq: seq,
 	}
@@ -172,7 +210,7 @@ func (s *State) entryRefusal(t *tenant, l *lane) Reason {
 	switch {
 	case p.entries >= l.allowance(p.limits.Entries) || t.entries >= l.allowance(p.limits.EntriesPerTenant):
 		return QueueFull
-	case !t.mayRegister(l, s.t):
+	case !t.mayRegister(l, s.t) && (t.crowdedOut(0, l) || !s.featureLevel.has(jobsSkipTenantRate)):
 		return Cardinality
 	}
 	return ReasonNone
@@ -196,8 +234,8 @@ func (s *State) stopEntry(e *dueEntry) {
 	}
 }
 
-// unschedule removes a job in any state, and its redriven occurrences. Dead occurrences stay. It refuses a dead
-// letter that blocks ordered jobs; see checkUnschedule.
+// unschedule removes a job in any state, and its failed occurrences. It refuses a dead letter that blocks ordered jobs;
+// see checkUnschedule.
 func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -208,7 +246,7 @@ func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	}
 	res, found := &UnscheduleResult{}, false
 	for _, e := range s.due.occurrences(p.tenant(op.Tenant), op.Key) {
-		if e.occurrence == 0 || e.state != entryDead {
+		if e.occurrence == 0 || e.state != entryDead || s.featureLevel.has(cancelIsFinal) {
 			found = true
 			s.recordCancelled(e)
 			res.WasClaimed = s.withdraw(e) || res.WasClaimed

@@ -181,6 +181,7 @@ func (s *State) deadLetterQueued(e *dueEntry, outcome Outcome, at Wall) {
 	s.due.dequeue(e)
 	s.fair.markDirty(e.flow())
 	e = s.due.writeEntry(e)
+	e.adoptPolicy()
 	s.due.skipMissed(e) // as for a claim, to bound the catch-up on missed occurrences
 	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: outcome, EndedAt: at})
 	s.recordFinished(e, finished.Dead, nil)

@@ -22,48 +22,65 @@ func (x *dueIndex) countThrottle(ref permitRef) {
 	}
 }
 
-// throttlesOf returns the job's number of consecutive 429s. At feature levels without the countThrottles rule,
-// only those that doubled its delay count.
-func (x *dueIndex) throttlesOf(e *dueEntry) int32 {
-	if x.featureLevel.has(countThrottles) {
-		return int32(e.throttled)
+// defaultMaxRetryAfter is the longest retry_after that a job waits for, unless the policy states a max_pause.
+const defaultMaxRetryAfter = 24 * time.Hour
+
+// throttleJob counts a claimed job's 429 and may delay its retry, depending on which buckets the 429 has paused. byKey means
+// that the 429 is attributed to one of its adaptive KEY buckets.
+func (x *dueIndex) throttleJob(ref permitRef, retryAfter time.Duration, paused pauseExtent, byKey bool) {
+	x.countThrottle(ref)
+	if !x.featureLevel.has(retriesFitJob) {
+		x.legacyThrottleJob(ref, retryAfter, paused, byKey)
+		return
 	}
-	return int32(e.throttles)
+	e, p := x.writeEntry(x.claimed(ref)), ref.permit.flow.lane.pool
+	// The retry_after of a shared bucket says nothing about this job, and an operator may end the pause early.
+	longest := p.maxRetryAfter
+	if paused == poolPause || retryAfter == Absent {
+		longest = p.maxPause
+	}
+	asked := max(retryAfter, 0)
+	switch {
+	case byKey: // the key's other jobs are a better test of whether it has recovered
+		e.doubleBackoff()
+		e.waitWithin(x.w, asked, adaptive.Backoff(x.t.Sub(ref.permit.granted), int64(e.throttles)), longest)
+		e.losePlace()
+	case paused == noPause && retryAfter == Absent: // nothing else keeps workers from retrying it in a hot loop
+		e.waitWithin(x.w, limit.FirstBackoff, limit.FirstBackoff<<e.throttles-limit.FirstBackoff, longest)
+		e.doubleBackoff()
+	case paused == noPause:
+		e.waitWithin(x.w, max(asked, limit.FirstBackoff), 0, longest)
+	case paused == poolPause && ref.permit.flow.lane.accountThrottling: // the job waits only for the pause
+	case e.throttles > 0:
+		// From the second 429 in a row the job itself may be the cause, so it waits beyond the pause. Otherwise it would
+		// run first when each pause ends, and trigger the next.
+		e.doubleBackoff()
+		e.waitWithin(x.w, min(asked, longest), limit.FirstBackoff<<e.throttles, longest+p.maxPause)
+	default:
+		e.doubleBackoff()
+		if min(asked, longest) > p.maxPause { // the pause ends sooner
+			e.waitWithin(x.w, asked, 0, longest)
+		}
+	}
 }
 
-// delayThrottled moves a claimed job's due time, so that workers do not retry it in a hot loop when no bucket
-// holds them back.
-func (x *dueIndex) delayThrottled(ref permitRef, retryAfter time.Duration) {
-	e := x.writeEntry(x.claimed(ref))
-	if retryAfter == Absent {
-		retryAfter = limit.FirstBackoff << e.throttles
-		e.throttles = min(e.throttles+1, maxThrottleDoublings)
-	}
-	delay := min(max(retryAfter, limit.FirstBackoff), e.flow().tenant.pool.maxPause)
-	e.due = max(e.due, x.w.Add(delay))
-}
+func (e *dueEntry) doubleBackoff() { e.throttles = min(e.throttles+1, maxThrottleDoublings) }
 
-// delayIfRepeated handles a job whose 429 has paused a bucket. From the second consecutive 429 on, the job
-// itself may be the cause, so it is delayed beyond the pause. Otherwise it would run first when each pause
-// ends, and trigger the next pause.
-func (x *dueIndex) delayIfRepeated(ref permitRef, retryAfter time.Duration) {
-	e := x.writeEntry(x.claimed(ref))
-	e.throttles = min(e.throttles+1, maxThrottleDoublings)
-	if e.throttles > 1 {
-		longest := e.flow().tenant.pool.maxPause
-		e.due = max(e.due, x.w.Add(min(max(retryAfter, 0), longest)+min(limit.FirstBackoff<<e.throttles, longest)))
+// waitWithin delays a throttled job by at most longest: by least, and then by backoff, give or take a quarter. Without a
+// backoff it adds up to a quarter of least, so that jobs which were refused together come back apart. Neither addition exceeds
+// max_pause. The row must be writable.
+func (e *dueEntry) waitWithin(now Wall, least, backoff, longest time.Duration) {
+	if least > longest { // it is cut anyway, so leave room for jitter
+		least = longest - longest/10
 	}
-}
-
-// sendBack handles a job's 429 that is attributed to one of its adaptive KEY buckets. It delays the job by
-// retryAfter plus a backoff, up to max_pause, and calls losePlace to move it behind the key's other jobs.
-func (x *dueIndex) sendBack(ref permitRef, retryAfter time.Duration) {
-	e := x.writeEntry(x.claimed(ref))
-	e.throttles = min(e.throttles+1, maxThrottleDoublings)
-	longest := e.flow().tenant.pool.maxPause
-	delay := min(max(retryAfter, 0), longest) + adaptive.Backoff(x.t.Sub(ref.permit.granted), int64(e.throttles))
-	e.due = max(e.due, x.w.Add(min(delay, longest)))
-	e.losePlace()
+	room := min(longest-least, e.flow().lane.pool.maxPause)
+	more := e.jitter(min(least/4, room))
+	if backoff > 0 {
+		backoff = min(backoff, room-room/5)
+		more = backoff - backoff/4 + e.jitter(backoff/2)
+	}
+	from := now.Add(least)
+	e.due = max(e.due, from.Add(e.beforeDeadline(from, min(more, room))))
 }
 
 // losePlace moves a job that was throttled or overloaded its key behind the jobs that are due before its
@@ -92,7 +109,7 @@ func (x *dueIndex) aheadOfUntried(e *dueEntry) (found bool) {
 		return false
 	}
 	name := e.queue.name()
-	name.keys = name.flow.tenant.queueKeys(e.terms(), e.category, e.seq)
+	name.keys = queueKeys{lock: e.terms().lock, keys: name.flow.tenant.pool.keysRead(e.category, e.terms().keys), follows: e.hasPredecessor()}
 	q, left := x.otherQueues.Get(name), untriedLook
 	if q == nil {
 		return false

@@ -258,6 +258,21 @@ const (
 	// are checked before it is claimed.
 	recheckAfterStepBack
 
+	// Level 9.
+
+	// rerunByDefault: Schedule of a running job runs it again afterwards unless the spec opts out, and never cancels its claim.
+	rerunByDefault
+	// oneRunPerKey: a job is parked while another run of its key is live; see due_overlap.go.
+	oneRunPerKey
+	// jobsSkipTenantRate: limits.new_tenants_per_second neither refuses jobs nor is charged by them.
+	jobsSkipTenantRate
+	// jobsFollowPolicy: a job takes its retry settings and its cadence from the current policy, and a lane can have its own retry.
+	jobsFollowPolicy
+	// cancelIsFinal: a cancel removes dead letters too, and a job whose runs stand in for each other keeps only one.
+	cancelIsFinal
+	// retriesFitJob: a retry's delay respects the job's deadline and its own retry_after, and has jitter by tenant and key.
+	retriesFitJob
+
 	ruleCount
 )
 
@@ -349,6 +364,13 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	spreadSidecarCrashes: Level8,
 	refuseBeforeRegister: Level8,
 	recheckAfterStepBack: Level8,
+
+	rerunByDefault:     Level9,
+	oneRunPerKey:       Level9,
+	jobsSkipTenantRate: Level9,
+	jobsFollowPolicy:   Level9,
+	cancelIsFinal:      Level9,
+	retriesFitJob:      Level9,
 }
 
 // has reports whether a rule applies at this level.

@@ -18,7 +18,7 @@ func (Upgrade) isOp() {}
 // further. Stored logs replay it, so it must not change once its level is released.
 func migrations() []func(*State) {
 	return []func(*State){
-		Level9: nil,
+		Level9: (*State).parkOverlappingRuns,
 	}
 }
 

@@ -42,7 +42,7 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 		_, paused = s.pauseCharged(p, "", op.RetryAfter)
 	}
 	if ref.entry() != "" && !ref.cancelled() {
-		s.throttleJob(ref, op.RetryAfter, paused, byKey)
+		s.due.throttleJob(ref, op.RetryAfter, paused, byKey)
 	}
 	return op.Bucket != "" && !found, nil
 }
@@ -60,20 +60,6 @@ func (s *State) throttlesUncharged(p *permitRow, op *Release) bool {
 		}
 	}
 	return true
-}
-
-// throttleJob counts a claimed job's 429 and may delay its retry, depending on which buckets the 429 has paused.
-func (s *State) throttleJob(ref permitRef, retryAfter time.Duration, paused pauseExtent, byKey bool) {
-	s.due.countThrottle(ref)
-	switch {
-	case byKey && s.featureLevel.has(sendThrottledBack):
-		s.due.sendBack(ref, retryAfter)
-	case paused == noPause:
-		s.due.delayThrottled(ref, retryAfter)
-	case paused == poolPause && ref.permit.flow.lane.accountThrottling: // the job waits only for the pause
-	case s.featureLevel.has(delayRepeatedThrottles):
-		s.due.delayIfRepeated(ref, retryAfter)
-	}
 }
 
 // endBackoff resets the backoff of the permit's POOL buckets after a successful call. Without it, a provider

@@ -149,6 +149,9 @@ func (s *State) expire(p *pool, budget int) (ended int) {
 func (s *State) endRef(ref permitRef, done bool) {
 	ref.permit.flow.tenant.pool.seen.Grants.End(ref.token().requestTablePermit())
 	s.spendCharges(ref)
+	if ref.entry() != "" {
+		s.due.runEnded(ref)
+	}
 	if ref.part != nil {
 		s.permits.parts.Delete(partItem{permitKey: ref.part.token.key()})
 		if s.permits.firstPart(ref.permit) != nil {

@@ -117,6 +117,7 @@ func (ref permitRef) asGranted() permitRef {
 // exclusively, whatever lock_max_active is.
 func (s *State) cancelClaim(e *dueEntry) {
 	s.permits.cancel(e.claim)
+	s.due.countCancelledRun(e.flow().tenant, e.key, 1)
 	if e.terms().ordered && s.featureLevel.has(cancelledClaimsKeepOrder) {
 		p := s.permits.writePermit(s.permits.get(e.claim))
 		p.exclusive = true

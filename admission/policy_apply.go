@@ -26,6 +26,16 @@ func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	return res
 }
 
+// RequiredLevel implements GatedOp.
+func (op ApplyPolicy) RequiredLevel() (FeatureLevel, string) {
+	for i := range op.Policy.Pools {
+		if slices.ContainsFunc(op.Policy.Pools[i].Lanes, func(l LanePolicy) bool { return l.Retry != RetryPolicy{} }) {
+			return Level9, "a lane's retry"
+		}
+	}
+	return 0, ""
+}
+
 // CheckPolicy returns the result that an ApplyPolicy would have, without changing the state.
 func (s *State) CheckPolicy(op ApplyPolicy) *PolicyResult {
 	if err := s.featureLevel.Check(op); err != nil {
@@ -146,6 +156,7 @@ func (s *State) configurePool(p *pool) {
 	p.draining, p.refuseUnknown, p.shadow = own == nil, cfg.RefuseUnknown, cfg.Shadow
 	p.lockMax, p.limits, p.retry = cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
 	p.permitTTL, p.maxHold, p.maxPause = cfg.PermitTTL, cfg.MaxHold, cfg.MaxPause
+	p.maxRetryAfter = cmp.Or(s.effectivePolicy(p).MaxPause, defaultMaxRetryAfter)
 	p.doneRetention, p.deadRetention = cfg.DoneRetention, cfg.DeadRetention
 	p.stopAtDeadLetter = cfg.StopAtDeadLetter
 	p.newTenants.SetRate("limits.new_tenants_per_second", cfg.Limits.NewTenantsPerSecond, s.t)
@@ -192,7 +203,7 @@ func (p *pool) configureLanes(cfg *PoolPolicy) {
 			l = newLane(p, lc.Name)
 		}
 		l.rank, leaveSlots[rank], l.cycleLimit, l.batch = rank, lc.LeaveSlots, lc.TenantCycleLimit, lc.Batch
-		l.accountThrottling = lc.AccountThrottling
+		l.accountThrottling, l.retry = lc.AccountThrottling, new(cfg.RetryIn(&lc))
 		l.setYield(lc.Yield)
 		p.yields = p.yields || l.yield != nil
 		l.leaveTokens = l.leaveTokens[:0]

@@ -57,6 +57,8 @@ type poolConfig struct {
 	// lockMax is how many permits may hold one lock key.
 	lockMax                      int64
 	permitTTL, maxHold, maxPause time.Duration
+	// maxRetryAfter is the longest retry_after that a job waits for by itself.
+	maxRetryAfter                time.Duration
 	doneRetention, deadRetention time.Duration
 	retry                        *RetryPolicy
 	cadences                     map[string]*CadencePolicy

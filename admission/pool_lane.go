@@ -25,6 +25,8 @@ type lane struct {
 
 	// accountThrottling means that a job whose 429 pauses a POOL bucket waits only for that pause.
 	accountThrottling bool
+	// retry is shared with the lane's jobs, so it is immutable.
+	retry *RetryPolicy
 
 	// track is the lane's default set of fair queues, and the first of tracks; see the track type. clocks has the
 	// fair queueing virtual time that the tracks share, by classKind.

@@ -300,7 +300,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 		return s.entryGone(q.Request.Pool, q.Request.Tenant, q.Key)
 	}
 	f := row.flow()
-	e.Entry = &EntryState{ListedEntry: s.listed(row), DueIn: row.due.Sub(w), Throttles: s.due.throttlesOf(row)}
+	e.Entry = &EntryState{ListedEntry: s.listed(row), DueIn: row.due.Sub(w), Throttles: int32(row.throttled)}
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.due.turnOf(row)
@@ -308,7 +308,10 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 		if row.queue.paused {
 			c.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 		}
-		if row.queue.keys.follows {
+		if s.due.keyRuns(f.tenant, row.key) {
+			c.add(LockBusy, Limit{Name: "same_key", Scope: ScopeTenant, Capacity: 1, Used: 1, Asked: 1}, logtime.Never)
+		}
+		if row.hasPredecessor() {
 			e.Entry.WaitsFor, e.Entry.Ahead = row.predecessors()
 			c.add(LockBusy, Limit{Name: "ordered", Scope: ScopeTenant, Capacity: 1, Used: e.Entry.Ahead, Asked: 1}, logtime.Never)
 		}

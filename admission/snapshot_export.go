@@ -112,6 +112,9 @@ func (i entryItem) export() DueEntryRow {
 	}
 	if r := e.pendingRerun(); r != nil {
 		row.Rerun, row.RerunDue = r.spec, r.due
+		if r.cadence != nil {
+			row.RerunCadence = *r.cadence
+		}
 	}
 	if h := e.extra; h != nil {
 		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.deadSince

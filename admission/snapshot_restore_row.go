@@ -141,7 +141,7 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.SentBack, row.CameDue, nil, e.terms(), row.OrderSeq}
 	}
 	if row.Rerun.Key != "" {
-		e.setRerun(row.Rerun, row.RerunDue)
+		e.setRerun(rerun{row.Rerun, row.RerunDue, r.cadence(row.RerunCadence)})
 	}
 	e.retry = r.retry(row.Retry)
 	key := queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}}
@@ -173,14 +173,18 @@ func (r *restorer) recurrence(row *DueEntryRow) *recurrence {
 	if row.Every == 0 && row.Cadence.Name == "" {
 		return nil
 	}
-	rec := &recurrence{every: row.Every, latest: row.CatchUpLatest, behind: row.Behind, resume: row.Resume, misses: row.Misses, repeated: row.Repeated}
-	if row.Cadence.Name != "" {
-		if r.cadences[row.Cadence] == nil {
-			r.cadences[row.Cadence] = new(row.Cadence)
-		}
-		rec.cadence = r.cadences[row.Cadence]
+	return &recurrence{
+		every: row.Every, latest: row.CatchUpLatest, behind: row.Behind, resume: row.Resume, misses: row.Misses, repeated: row.Repeated,
+		cadence: r.cadence(row.Cadence),
 	}
-	return rec
+}
+
+// cadence interns a cadence, so that jobs share equal ones. It returns nil for one without a name.
+func (r *restorer) cadence(c CadencePolicy) *CadencePolicy {
+	if c.Name != "" && r.cadences[c] == nil {
+		r.cadences[c] = new(c)
+	}
+	return r.cadences[c]
 }
 
 // retry interns a retry policy, so that jobs share equal ones.
@@ -208,6 +212,9 @@ func (r *restorer) addPermit(row PermitRow) error {
 	if p.entry != "" && !p.cancelled && r.s.due.claimed(permitRef{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
 	}
+	if p.cancelled {
+		r.s.due.countCancelledRun(f.tenant, p.entry, 1)
+	}
 	r.s.insertPermit(p)
 	return nil
 }
@@ -223,6 +230,9 @@ func (r *restorer) addPart(row PartRow) error {
 	}
 	if !part.cancelled && r.s.due.claimed(permitRef{p, part}) == nil {
 		return fmt.Errorf("claims unknown entry %q", part.entry)
+	}
+	if part.cancelled {
+		r.s.due.countCancelledRun(p.flow.tenant, part.entry, 1)
 	}
 	r.s.permits.parts.Set(partItem{part.token.key(), part})
 	return nil

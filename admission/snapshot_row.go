@@ -247,7 +247,7 @@ type QueueRow struct {
 	SizeLeast int64
 	Parking   ParkingRow
 	// LockKey and Keys are shared by all the queue's jobs, which may have more keys; see DueEntryRow.UnreadKeys.
-	// Follows means that the jobs wait for earlier ordered jobs.
+	// Follows means that the jobs wait for earlier ordered jobs, or for other runs of their keys.
 	LockKey string
 	Keys    Keys
 	Follows bool
@@ -336,6 +336,8 @@ type DueEntryRow struct {
 	OrderSeq uint64
 	// Throttled counts the job's 429s in a row, from Level8.
 	Throttled uint32
+	// RerunCadence is the cadence that Rerun names, as it was at the time of that call.
+	RerunCadence CadencePolicy
 }
 
 func (PolicyRow) isRow()      {}

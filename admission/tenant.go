@@ -22,6 +22,8 @@ type tenant struct {
 	active  slots.Counts
 	permits int64 // including those that hold no slot
 	entries int64 // including dead letters
+	// otherRuns counts its failed occurrences and cancelled claims: all that can share a key with a job.
+	otherRuns int64
 	// highestCost is an upper bound on the costs of the tenant's queued jobs that have costs. It only lets the
 	// engine skip scans and changes no result, so its value may differ between replicas.
 	highestCost int64
@@ -112,10 +114,17 @@ func (p *pool) countUnconfigured(t *tenant, n int64) {
 
 // register adds a temporary tenant to the state.
 func (s *State) register(t *tenant) {
+	if !t.registered() {
+		s.countNewTenant(t)
+		s.registerUncounted(t)
+	}
+}
+
+// registerUncounted is register without a charge to limits.new_tenants_per_second.
+func (s *State) registerUncounted(t *tenant) {
 	if t.registered() {
 		return
 	}
-	s.countNewTenant(t)
 	s.seq++
 	s.insertTenant(t, &tenantRow{version: s.version, tenant: t, account: t.pool.buckets.NewAccount(s.seq)}, s.seq)
 }

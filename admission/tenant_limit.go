@@ -29,7 +29,7 @@ func (t *tenant) fullLimitsWith(others, fresh int64, l *lane, now Instant) (limi
 	if t.resident() || !t.unconfigured() {
 		return nil
 	}
-	if p.unconfigured+others >= l.allowance(p.limits.Tenants) {
+	if t.crowdedOut(others, l) {
 		limits = append(limits, fullLimit{l.memoryLimit("limits.tenants", ScopePool, p.limits.Tenants, p.unconfigured+others), logtime.Never})
 	}
 	if t.registered() {
@@ -41,6 +41,11 @@ func (t *tenant) fullLimitsWith(others, fresh int64, l *lane, now Instant) (limi
 		limits = append(limits, fullLimit{rate, b.ReadyAt(1+fresh, rate.Reserve)})
 	}
 	return limits
+}
+
+// crowdedOut reports whether limits.tenants has no room for a tenant that needs some, beside others that enter with it.
+func (t *tenant) crowdedOut(others int64, l *lane) bool {
+	return t.pool.unconfigured+others >= l.allowance(t.pool.limits.Tenants)
 }
 
 // returnsAt returns the earliest instant, from at on, when the tenant limits would admit a retry. A tenant

@@ -82,6 +82,11 @@ func classify(op admission.Op) (class, flowKey, int) {
 		return schedules, flowKey{pool: op.Pool, tenant: op.Filter.Tenant}, admission.MaxRedrive
 	case *admission.CancelEntries:
 		return schedules, flowKey{pool: op.Pool, tenant: op.Tenant}, admission.MaxRedrive
+	case *admission.RunNow:
+		if op.Key != "" {
+			return schedules, flowKey{pool: op.Pool, tenant: op.Tenant}, 1
+		}
+		return schedules, flowKey{pool: op.Pool, tenant: op.Tenant}, admission.MaxRedrive
 	case admission.Unschedule:
 		return schedules, flowKey{pool: op.Pool, tenant: op.Tenant}, 1
 	case *admission.PutTenants:

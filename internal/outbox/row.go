@@ -102,7 +102,7 @@ func (c *columns) validText() bool {
 func (c *columns) entry() (e *admitv1.EntrySpec, err error) {
 	e = &admitv1.EntrySpec{
 		Tenant: c.tenant.String, Key: c.key.String, Category: c.category.String, Route: c.route.String, Group: c.group.String,
-		MaxAttempts: c.maxAttempts.Int32, Dedupe: c.dedupe.Bool, Rerun: c.rerun.Bool, LockKey: c.lockKey.String, Ordered: c.ordered.Bool,
+		MaxAttempts: c.maxAttempts.Int32, Dedupe: c.dedupe.Bool, LockKey: c.lockKey.String, Ordered: c.ordered.Bool,
 	}
 	if c.cost.Valid {
 		e.Cost = proto.Int64(c.cost.Int64)

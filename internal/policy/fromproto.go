@@ -49,7 +49,7 @@ func (c *converter) pool(path string, p *admitv1.Pool) admission.PoolPolicy {
 		MaxPause:         duration(p.GetMaxPause()),
 		Limits:           limits(p.GetLimits()),
 		Cadences:         convert(p.GetCadences(), path+".cadences", cadence),
-		StopAtDeadLetter: p.GetStopAtDeadLetter(),
+		StopAtDeadLetter: p.StopAtDeadLetter == nil || p.GetStopAtDeadLetter(),
 		LockMaxActive:    positive(p.LockMaxActive),
 		DoneRetention:    duration(p.GetDoneRetention()),
 		DeadRetention:    duration(p.GetDeadRetention()),
@@ -246,6 +246,7 @@ func lane(_ string, l *admitv1.Lane) admission.LanePolicy {
 		Yield:             yield(l.GetYield()),
 		Batch:             batch(l.GetBatch()),
 		AccountThrottling: l.GetAccountThrottling(),
+		Retry:             retry(l.GetRetry()),
 	}
 }
 

@@ -31,16 +31,26 @@ func usageMessage(u admission.UsagePolicy) *admitv1.UsageLedger {
 	}
 }
 
+// defaultFinishedJobs is the record of a pool that does not mention it. This default, like that of stop_at_dead_letter, is
+// filled in here and not by the engine, so that a stored policy keeps its meaning until it is applied again.
+var defaultFinishedJobs = admission.FinishedJobsPolicy{Enabled: true, MaxCount: 10_000}
+
 func finishedJobs(f *admitv1.FinishedJobs) admission.FinishedJobsPolicy {
-	if f == nil {
+	switch {
+	case f == nil:
+		return defaultFinishedJobs
+	case f.MaxCount != nil && f.GetMaxCount() == 0:
 		return admission.FinishedJobsPolicy{}
 	}
 	return admission.FinishedJobsPolicy{Enabled: true, MaxCount: positive(f.MaxCount), MaxAge: duration(f.GetMaxAge())}
 }
 
 func finishedJobsMessage(f admission.FinishedJobsPolicy) *admitv1.FinishedJobs {
-	if !f.Enabled {
+	switch {
+	case f == defaultFinishedJobs:
 		return nil
+	case !f.Enabled:
+		return &admitv1.FinishedJobs{MaxCount: new(int64(0))}
 	}
 	return &admitv1.FinishedJobs{MaxCount: optional(f.MaxCount), MaxAge: optionalDuration(f.MaxAge)}
 }

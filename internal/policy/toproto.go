@@ -30,7 +30,7 @@ func poolMessage(p admission.PoolPolicy) *admitv1.Pool {
 		MaxPause:         optionalDuration(p.MaxPause),
 		Limits:           limitsMessage(p.Limits),
 		Cadences:         messages(p.Cadences, cadenceMessage),
-		StopAtDeadLetter: p.StopAtDeadLetter,
+		StopAtDeadLetter: unlessTrue(p.StopAtDeadLetter),
 		LockMaxActive:    optional(p.LockMaxActive),
 		DoneRetention:    optionalDuration(p.DoneRetention),
 		DeadRetention:    optionalDuration(p.DeadRetention),
@@ -151,6 +151,7 @@ func laneMessage(l admission.LanePolicy) *admitv1.Lane {
 		Yield:             yieldMessage(l.Yield),
 		Batch:             batchMessage(l.Batch),
 		AccountThrottling: l.AccountThrottling,
+		Retry:             retryMessage(l.Retry),
 	}
 }
 
@@ -219,6 +220,14 @@ func TenantToProto(t admission.TenantPolicy) *admitv1.Tenant {
 		}
 	}
 	return out
+}
+
+// unlessTrue returns a setting whose default is true, or nil if it has that value.
+func unlessTrue(on bool) *bool {
+	if on {
+		return nil
+	}
+	return &on
 }
 
 func retryMessage(r admission.RetryPolicy) *admitv1.Retry {

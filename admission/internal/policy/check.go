@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -168,7 +169,7 @@ func (c *checker) pool(at string, p *Pool) {
 	c.categories(at, p)
 	c.tenants(at, p)
 	c.cadences(at, p)
-	c.retry(at+".retry", &p.Retry)
+	c.retry(at+".retry", &p.Retry, defaultRetryBase)
 	c.limits(at+".limits", &p.Limits)
 	c.envoy(at+".envoy", p)
 	c.quotas(at, p)
@@ -185,6 +186,7 @@ func (c *checker) lanes(at string, p *Pool) {
 		c.once(names, at+".name", l.Name)
 		c.between(at+".tenant_cycle_limit", l.TenantCycleLimit, 1, MaxItems)
 		c.batch(at+".batch", &l.Batch)
+		c.retry(at+".retry", &l.Retry, cmp.Or(p.Retry.Base, defaultRetryBase))
 		switch {
 		case l.LeaveSlots < 0:
 			c.add(at+".leave_slots", "0 or more")
@@ -261,12 +263,13 @@ func (c *checker) laneName(field string, p *Pool, name string) {
 	}
 }
 
-func (c *checker) retry(at string, r *Retry) {
+// retry checks retry settings. base applies if they have none.
+func (c *checker) retry(at string, r *Retry, base time.Duration) {
 	c.between(at+".max_attempts", int64(r.MaxAttempts), 1, MaxAttempts)
 	c.duration(at+".base", r.Base, time.Millisecond, maxRetryBase)
 	c.duration(at+".max", r.Max, time.Millisecond, maxRetryMax)
-	if d := r.withDefaults(); d.Max < d.Base {
-		c.ifValid(d.Base <= maxRetryBase && d.Max >= time.Millisecond).add(at+".max", "at least base, which is %s", FormatDuration(d.Base))
+	if base = cmp.Or(r.Base, base); r.Max != 0 && r.Max < base {
+		c.ifValid(base <= maxRetryBase && r.Max >= time.Millisecond).add(at+".max", "at least base, which is %s", FormatDuration(base))
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 // defaultLane is the only lane of a pool that names none.
 const defaultLane = "default"
 
-// WithDefaults returns a copy of the pool with defaults filled in, except in tenants' settings, Envoy settings and
-// buckets' time zones.
+// WithDefaults returns a copy of the pool with defaults filled in, except in tenants' settings, Envoy settings,
+// buckets' time zones, lanes' Retry and Retry.MaxAttempts, which depends on the job.
 func WithDefaults(pool *Pool) *Pool {
 	p := *pool
 	p.PermitTTL = cmp.Or(p.PermitTTL, 30*time.Second)
@@ -37,12 +37,32 @@ func WithDefaults(pool *Pool) *Pool {
 	return &p
 }
 
+const defaultRetryBase = time.Second
+
+// The default attempts. With the default delays, 25 last about 10 hours. A recurring job gets fewer, because its next
+// occurrence is a retry too, and should not wait behind a delay of an hour.
+const defaultAttempts, defaultRecurringAttempts = 25, 5
+
 func (r Retry) withDefaults() Retry {
-	return Retry{
-		MaxAttempts: cmp.Or(r.MaxAttempts, 5),
-		Base:        cmp.Or(r.Base, time.Second),
-		Max:         cmp.Or(r.Max, max(time.Hour, r.Base)),
+	r.Base = cmp.Or(r.Base, defaultRetryBase)
+	r.Max = cmp.Or(r.Max, max(time.Hour, r.Base))
+	return r
+}
+
+// RetryIn returns the retry settings of a lane's jobs: the lane's own, or else the pool's, or else the defaults. MaxAttempts
+// stays 0 if neither sets it; see Attempts.
+func (p *Pool) RetryIn(l *Lane) Retry {
+	pool := p.Retry.withDefaults()
+	base := cmp.Or(l.Retry.Base, pool.Base)
+	return Retry{MaxAttempts: cmp.Or(l.Retry.MaxAttempts, pool.MaxAttempts), Base: base, Max: cmp.Or(l.Retry.Max, max(pool.Max, base))}
+}
+
+// Attempts returns MaxAttempts, or its default for that kind of job.
+func (r Retry) Attempts(recurring bool) int32 {
+	if recurring {
+		return cmp.Or(r.MaxAttempts, defaultRecurringAttempts)
 	}
+	return cmp.Or(r.MaxAttempts, defaultAttempts)
 }
 
 func (c Cadence) withDefaults() Cadence {

@@ -59,7 +59,7 @@ func (r EnvoyRule) equal(s EnvoyRule) bool {
 func (l Lane) equal(m Lane) bool {
 	yields := (l.Yield == nil && m.Yield == nil) || (l.Yield != nil && m.Yield != nil && *l.Yield == *m.Yield)
 	return yields && l.Name == m.Name && l.LeaveSlots == m.LeaveSlots && l.TenantCycleLimit == m.TenantCycleLimit && l.Batch == m.Batch &&
-		maps.Equal(l.LeaveTokens, m.LeaveTokens) && l.AccountThrottling == m.AccountThrottling
+		maps.Equal(l.LeaveTokens, m.LeaveTokens) && l.AccountThrottling == m.AccountThrottling && l.Retry == m.Retry
 }
 
 // TenantsEqual is Equal for tenants.
@@ -101,7 +101,8 @@ func Describe(w io.Writer, p Policy) {
 			}
 			fmt.Fprintf(w, "%t %+v ", l.Yield != nil, yield)
 			l.Yield = nil
-			fmt.Fprintln(w, strings.Replace(fmt.Sprintf("%+v", l), " AccountThrottling:false}", "}", 1))
+			text := strings.Replace(fmt.Sprintf("%+v", l), fmt.Sprintf(" Retry:%+v}", Retry{}), "}", 1)
+			fmt.Fprintln(w, strings.Replace(text, " AccountThrottling:false}", "}", 1))
 		}
 		for _, t := range tenants {
 			DescribeTenant(w, t)

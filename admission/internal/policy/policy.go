@@ -195,6 +195,8 @@ type Lane struct {
 	Yield *Yield
 	// AccountThrottling means that a 429 which pauses a POOL bucket is not the job's fault, so the job gets no delay of its own.
 	AccountThrottling bool
+	// Retry overrides the fields that it sets in the pool's Retry; see Pool.RetryIn.
+	Retry Retry
 }
 
 // Batch is how many of one tenant's jobs may share a permit.

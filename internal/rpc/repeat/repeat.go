@@ -27,14 +27,14 @@ func Safe(req any) bool {
 	case *admitv1.NextDueRequest:
 		return r.GetRequestId() != ""
 	case *admitv1.ScheduleRequest:
-		// Sending a rerun twice adds a run. Other jobs run twice only if they finished in between,
-		// and existing clients without a request_id rely on those being retried.
-		return r.GetRequestId() != "" || !slices.ContainsFunc(r.GetEntries(), (*admitv1.EntrySpec).GetRerun)
+		return r.GetRequestId() != "" || !slices.ContainsFunc(r.GetEntries(), reruns)
 	case *admitv1.ApplyPolicyRequest:
 		// Without a revision, a retry could undo a change that was applied in between.
 		return r.ExpectedRevision != nil || r.GetDryRun()
 	case *admitv1.CancelEntriesRequest:
 		return r.GetDryRun() // a repeat would cancel further jobs, and omit the first call's count
+	case *admitv1.RunEntriesNowRequest:
+		return r.GetDryRun() // like RunNow, a repeat would run a recurring job once more
 	case *admitv1.RevokePermitsRequest:
 		return r.GetFence() != 0 // without a fence, a repeat could revoke a worker's new permits
 	case *admitv1.RenewRequest, *admitv1.ReleaseRequest, *admitv1.BatchReleaseRequest, *admitv1.UnscheduleRequest,
@@ -57,4 +57,9 @@ func Safe(req any) bool {
 	default:
 		return false
 	}
+}
+
+// reruns reports whether each Schedule of the job adds a run. The others have opted out of that, or recur.
+func reruns(e *admitv1.EntrySpec) bool {
+	return !e.GetDedupe() && e.GetRecurrence() == nil && (e.Rerun == nil || e.GetRerun())
 }

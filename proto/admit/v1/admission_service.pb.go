@@ -938,7 +938,8 @@ type ReleaseRequest struct {
 	// above 0, NOT_STARTED refunds every bucket, and THROTTLED refunds every window and one_shot bucket, including those
 	// that charge PERMIT.
 	ActualCost *int64 `protobuf:"varint,3,opt,name=actual_cost,json=actualCost,proto3,oneof" json:"actual_cost,omitempty"`
-	// With THROTTLED: the delay the provider requested, 0 to 366 d, capped at the pool's max_pause. Defaults to 1 s,
+	// With THROTTLED: the delay the provider requested, 0 to 366 d. A bucket pauses for at most the pool's max_pause. A
+	// job waits for up to 24 h, unless the policy sets max_pause or the 429 paused a POOL bucket. Defaults to 1 s,
 	// doubling while throttling continues, up to 8 s in a POOL bucket. INVALID_ARGUMENT with any other outcome.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// With THROTTLED: the bucket to pause, which the permit must have charged. A KEY bucket pauses only for the permit's

@@ -33,8 +33,8 @@ const (
 	ScheduleResult_STATUS_SCHEDULED ScheduleResult_Status = 1
 	// The same job was there already; nothing changed.
 	ScheduleResult_STATUS_UNCHANGED ScheduleResult_Status = 2
-	// The job replaced one with different fields or one that never got to run,
-	// or a rerun revived a dead job or restarted its deadline_in.
+	// The job replaced one with different fields or a dead one, or restarted its
+	// deadline_in, or undid the change that a running recurring job was waiting for.
 	ScheduleResult_STATUS_REPLACED ScheduleResult_Status = 3
 	// The job was rejected, because the pool or tenant is at a limit or its cost is
 	// too high; see `reason`.
@@ -43,7 +43,7 @@ const (
 	ScheduleResult_STATUS_ERROR ScheduleResult_Status = 5
 	// With `dedupe`: the key is running or finished recently; nothing changed.
 	ScheduleResult_STATUS_DUPLICATE ScheduleResult_Status = 6
-	// With `rerun`: the key is running, and runs once more when that claim ends.
+	// The key is running. The job takes its place when that claim ends.
 	ScheduleResult_STATUS_RERUN ScheduleResult_Status = 7
 )
 
@@ -243,10 +243,9 @@ type ScheduleResult struct {
 	Error *ItemError `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// The status comes from an earlier call with this request_id; nothing changed.
 	Replayed bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
-	// The job will not run: an identical job failed and is a dead letter, its deadline
-	// comes before it can be claimed, or it is an ordered job that costs too much (see
-	// EntrySpec.cost). Redrive it, or schedule it with `rerun` or with different
-	// fields.
+	// The job will not run: its deadline comes before it can be claimed, it is an ordered
+	// job that costs too much (see EntrySpec.cost), or it has `dedupe` or `rerun: false` and
+	// an identical job is a dead letter.
 	Dead bool `protobuf:"varint,5,opt,name=dead,proto3" json:"dead,omitempty"`
 	// With ERROR: the job is ordered and the pool has stop_at_dead_letter, so this call
 	// also rejects the tenant's later new or changed ordered jobs with its lock_key.
@@ -630,6 +629,299 @@ func (x *CancelEntriesResponse) GetDecided() *LogPosition {
 	return nil
 }
 
+// RunNowRequest identifies a job.
+type RunNowRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The job's tenant. Required.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The job's key. Required.
+	Key           string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunNowRequest) Reset() {
+	*x = RunNowRequest{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunNowRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunNowRequest) ProtoMessage() {}
+
+func (x *RunNowRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunNowRequest.ProtoReflect.Descriptor instead.
+func (*RunNowRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *RunNowRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *RunNowRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *RunNowRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+// RunNowResponse confirms that the job is due or running.
+type RunNowResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A worker holds a claim on the job, so nothing changed.
+	Running bool `protobuf:"varint,1,opt,name=running,proto3" json:"running,omitempty"`
+	// The log position of the decision.
+	Decided       *LogPosition `protobuf:"bytes,2,opt,name=decided,proto3" json:"decided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunNowResponse) Reset() {
+	*x = RunNowResponse{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunNowResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunNowResponse) ProtoMessage() {}
+
+func (x *RunNowResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunNowResponse.ProtoReflect.Descriptor instead.
+func (*RunNowResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *RunNowResponse) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
+func (x *RunNowResponse) GetDecided() *LogPosition {
+	if x != nil {
+		return x.Decided
+	}
+	return nil
+}
+
+// RunEntriesNowRequest selects the jobs that match every filter that is set. At least one is required.
+type RunEntriesNowRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// Filter by tenant.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Filter by the category as scheduled.
+	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
+	// Filter by group.
+	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
+	// Filter by key prefix, in the same format as a key.
+	KeyPrefix string `protobuf:"bytes,5,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	// Count the jobs without changing them.
+	DryRun bool `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The previous next_page_token, or empty to start. A token that was not
+	// issued for this request is INVALID_ARGUMENT.
+	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunEntriesNowRequest) Reset() {
+	*x = RunEntriesNowRequest{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunEntriesNowRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunEntriesNowRequest) ProtoMessage() {}
+
+func (x *RunEntriesNowRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunEntriesNowRequest.ProtoReflect.Descriptor instead.
+func (*RunEntriesNowRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RunEntriesNowRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *RunEntriesNowRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *RunEntriesNowRequest) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *RunEntriesNowRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *RunEntriesNowRequest) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
+}
+
+func (x *RunEntriesNowRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *RunEntriesNowRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// RunEntriesNowResponse reports the progress of a RunEntriesNow.
+type RunEntriesNowResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many jobs this call made due, or with dry_run found. Those that were due already do not count.
+	MadeDue int64 `protobuf:"varint,1,opt,name=made_due,json=madeDue,proto3" json:"made_due,omitempty"`
+	// The token for the next call. Empty when the scan is complete.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// With dry_run: up to 10 of the jobs.
+	Examples []*Entry `protobuf:"bytes,3,rep,name=examples,proto3" json:"examples,omitempty"`
+	// The log position of the decision. Unset with dry_run.
+	Decided       *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunEntriesNowResponse) Reset() {
+	*x = RunEntriesNowResponse{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunEntriesNowResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunEntriesNowResponse) ProtoMessage() {}
+
+func (x *RunEntriesNowResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunEntriesNowResponse.ProtoReflect.Descriptor instead.
+func (*RunEntriesNowResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RunEntriesNowResponse) GetMadeDue() int64 {
+	if x != nil {
+		return x.MadeDue
+	}
+	return 0
+}
+
+func (x *RunEntriesNowResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *RunEntriesNowResponse) GetExamples() []*Entry {
+	if x != nil {
+		return x.Examples
+	}
+	return nil
+}
+
+func (x *RunEntriesNowResponse) GetDecided() *LogPosition {
+	if x != nil {
+		return x.Decided
+	}
+	return nil
+}
+
 // ListEntriesRequest selects jobs.
 type ListEntriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -661,7 +953,7 @@ type ListEntriesRequest struct {
 
 func (x *ListEntriesRequest) Reset() {
 	*x = ListEntriesRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -673,7 +965,7 @@ func (x *ListEntriesRequest) String() string {
 func (*ListEntriesRequest) ProtoMessage() {}
 
 func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[7]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -686,7 +978,7 @@ func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesRequest.ProtoReflect.Descriptor instead.
 func (*ListEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{7}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListEntriesRequest) GetPool() string {
@@ -777,7 +1069,7 @@ type ListEntriesResponse struct {
 
 func (x *ListEntriesResponse) Reset() {
 	*x = ListEntriesResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -789,7 +1081,7 @@ func (x *ListEntriesResponse) String() string {
 func (*ListEntriesResponse) ProtoMessage() {}
 
 func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[8]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -802,7 +1094,7 @@ func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesResponse.ProtoReflect.Descriptor instead.
 func (*ListEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{8}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListEntriesResponse) GetEntries() []*Entry {
@@ -851,7 +1143,7 @@ type GetEntryRequest struct {
 
 func (x *GetEntryRequest) Reset() {
 	*x = GetEntryRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -863,7 +1155,7 @@ func (x *GetEntryRequest) String() string {
 func (*GetEntryRequest) ProtoMessage() {}
 
 func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[9]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -876,7 +1168,7 @@ func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryRequest.ProtoReflect.Descriptor instead.
 func (*GetEntryRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{9}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetEntryRequest) GetPool() string {
@@ -923,7 +1215,7 @@ type GetEntryResponse struct {
 
 func (x *GetEntryResponse) Reset() {
 	*x = GetEntryResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1227,7 @@ func (x *GetEntryResponse) String() string {
 func (*GetEntryResponse) ProtoMessage() {}
 
 func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[10]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1240,7 @@ func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryResponse.ProtoReflect.Descriptor instead.
 func (*GetEntryResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{10}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetEntryResponse) GetEntry() *Entry {
@@ -994,7 +1286,7 @@ type DeadFilter struct {
 
 func (x *DeadFilter) Reset() {
 	*x = DeadFilter{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1298,7 @@ func (x *DeadFilter) String() string {
 func (*DeadFilter) ProtoMessage() {}
 
 func (x *DeadFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[11]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1311,7 @@ func (x *DeadFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadFilter.ProtoReflect.Descriptor instead.
 func (*DeadFilter) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{11}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeadFilter) GetTenant() string {
@@ -1085,7 +1377,7 @@ type ListDeadRequest struct {
 
 func (x *ListDeadRequest) Reset() {
 	*x = ListDeadRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1389,7 @@ func (x *ListDeadRequest) String() string {
 func (*ListDeadRequest) ProtoMessage() {}
 
 func (x *ListDeadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[12]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1402,7 @@ func (x *ListDeadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{12}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListDeadRequest) GetPool() string {
@@ -1168,7 +1460,7 @@ type ListDeadResponse struct {
 
 func (x *ListDeadResponse) Reset() {
 	*x = ListDeadResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1472,7 @@ func (x *ListDeadResponse) String() string {
 func (*ListDeadResponse) ProtoMessage() {}
 
 func (x *ListDeadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[13]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1485,7 @@ func (x *ListDeadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{13}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListDeadResponse) GetEntries() []*Entry {
@@ -1253,7 +1545,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1265,7 +1557,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[14]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1278,7 +1570,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{14}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RedriveRequest) GetPool() string {
@@ -1331,7 +1623,7 @@ type RedriveResponse struct {
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1635,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[15]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1648,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{15}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RedriveResponse) GetRedriven() int32 {
@@ -1398,7 +1690,7 @@ type PurgeDeadRequest struct {
 
 func (x *PurgeDeadRequest) Reset() {
 	*x = PurgeDeadRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1410,7 +1702,7 @@ func (x *PurgeDeadRequest) String() string {
 func (*PurgeDeadRequest) ProtoMessage() {}
 
 func (x *PurgeDeadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1423,7 +1715,7 @@ func (x *PurgeDeadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeDeadRequest.ProtoReflect.Descriptor instead.
 func (*PurgeDeadRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{16}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PurgeDeadRequest) GetPool() string {
@@ -1469,7 +1761,7 @@ type PurgeDeadResponse struct {
 
 func (x *PurgeDeadResponse) Reset() {
 	*x = PurgeDeadResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1481,7 +1773,7 @@ func (x *PurgeDeadResponse) String() string {
 func (*PurgeDeadResponse) ProtoMessage() {}
 
 func (x *PurgeDeadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1494,7 +1786,7 @@ func (x *PurgeDeadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeDeadResponse.ProtoReflect.Descriptor instead.
 func (*PurgeDeadResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{17}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PurgeDeadResponse) GetPurged() int32 {
@@ -1540,7 +1832,7 @@ type ListPausedGroupsRequest struct {
 
 func (x *ListPausedGroupsRequest) Reset() {
 	*x = ListPausedGroupsRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[18]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1844,7 @@ func (x *ListPausedGroupsRequest) String() string {
 func (*ListPausedGroupsRequest) ProtoMessage() {}
 
 func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[18]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1857,7 @@ func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausedGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListPausedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{18}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListPausedGroupsRequest) GetPool() string {
@@ -1628,7 +1920,7 @@ type ListPausedGroupsResponse struct {
 
 func (x *ListPausedGroupsResponse) Reset() {
 	*x = ListPausedGroupsResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[19]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1932,7 @@ func (x *ListPausedGroupsResponse) String() string {
 func (*ListPausedGroupsResponse) ProtoMessage() {}
 
 func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[19]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1945,7 @@ func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausedGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListPausedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{19}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListPausedGroupsResponse) GetGroups() []*PausedGroup {
@@ -1697,7 +1989,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[20]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1709,7 +2001,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[20]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1722,7 +2014,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{20}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListWorkersRequest) GetPool() string {
@@ -1754,7 +2046,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[21]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1766,7 +2058,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[21]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1779,7 +2071,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{21}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -1822,7 +2114,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1834,7 +2126,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1847,7 +2139,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{22}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Worker) GetId() string {
@@ -1901,7 +2193,7 @@ type UnpolledLane struct {
 
 func (x *UnpolledLane) Reset() {
 	*x = UnpolledLane{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +2205,7 @@ func (x *UnpolledLane) String() string {
 func (*UnpolledLane) ProtoMessage() {}
 
 func (x *UnpolledLane) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2218,7 @@ func (x *UnpolledLane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnpolledLane.ProtoReflect.Descriptor instead.
 func (*UnpolledLane) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{23}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UnpolledLane) GetLane() string {
@@ -2004,7 +2296,29 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\aclaimed\x18\x02 \x01(\x03R\aclaimed\x12&\n" +
 	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\x12+\n" +
 	"\bexamples\x18\x04 \x03(\v2\x0f.admit.v1.EntryR\bexamples\x12/\n" +
-	"\adecided\x18\x05 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xc9\x02\n" +
+	"\adecided\x18\x05 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"M\n" +
+	"\rRunNowRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\"[\n" +
+	"\x0eRunNowResponse\x12\x18\n" +
+	"\arunning\x18\x01 \x01(\bR\arunning\x12/\n" +
+	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xcb\x01\n" +
+	"\x14RunEntriesNowRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
+	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\x05 \x01(\tR\tkeyPrefix\x12\x17\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\"\xb8\x01\n" +
+	"\x15RunEntriesNowResponse\x12\x19\n" +
+	"\bmade_due\x18\x01 \x01(\x03R\amadeDue\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12+\n" +
+	"\bexamples\x18\x03 \x03(\v2\x0f.admit.v1.EntryR\bexamples\x12/\n" +
+	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xc9\x02\n" +
 	"\x12ListEntriesRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -2108,12 +2422,14 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\fUnpolledLane\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12%\n" +
 	"\x0estartable_jobs\x18\x02 \x01(\x03R\rstartableJobs\x12<\n" +
-	"\funpolled_for\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vunpolledFor2\xbc\x06\n" +
+	"\funpolled_for\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vunpolledFor2\xcb\a\n" +
 	"\x0eDueWorkService\x12A\n" +
 	"\bSchedule\x12\x19.admit.v1.ScheduleRequest\x1a\x1a.admit.v1.ScheduleResponse\x12G\n" +
 	"\n" +
 	"Unschedule\x12\x1b.admit.v1.UnscheduleRequest\x1a\x1c.admit.v1.UnscheduleResponse\x12P\n" +
-	"\rCancelEntries\x12\x1e.admit.v1.CancelEntriesRequest\x1a\x1f.admit.v1.CancelEntriesResponse\x12J\n" +
+	"\rCancelEntries\x12\x1e.admit.v1.CancelEntriesRequest\x1a\x1f.admit.v1.CancelEntriesResponse\x12;\n" +
+	"\x06RunNow\x12\x17.admit.v1.RunNowRequest\x1a\x18.admit.v1.RunNowResponse\x12P\n" +
+	"\rRunEntriesNow\x12\x1e.admit.v1.RunEntriesNowRequest\x1a\x1f.admit.v1.RunEntriesNowResponse\x12J\n" +
 	"\vListEntries\x12\x1c.admit.v1.ListEntriesRequest\x1a\x1d.admit.v1.ListEntriesResponse\x12A\n" +
 	"\bGetEntry\x12\x19.admit.v1.GetEntryRequest\x1a\x1a.admit.v1.GetEntryResponse\x12A\n" +
 	"\bListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12M\n" +
@@ -2136,7 +2452,7 @@ func file_admit_v1_due_work_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_due_work_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(ScheduleResult_Status)(0),       // 0: admit.v1.ScheduleResult.Status
 	(*ScheduleRequest)(nil),          // 1: admit.v1.ScheduleRequest
@@ -2146,95 +2462,106 @@ var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(*UnscheduleResponse)(nil),       // 5: admit.v1.UnscheduleResponse
 	(*CancelEntriesRequest)(nil),     // 6: admit.v1.CancelEntriesRequest
 	(*CancelEntriesResponse)(nil),    // 7: admit.v1.CancelEntriesResponse
-	(*ListEntriesRequest)(nil),       // 8: admit.v1.ListEntriesRequest
-	(*ListEntriesResponse)(nil),      // 9: admit.v1.ListEntriesResponse
-	(*GetEntryRequest)(nil),          // 10: admit.v1.GetEntryRequest
-	(*GetEntryResponse)(nil),         // 11: admit.v1.GetEntryResponse
-	(*DeadFilter)(nil),               // 12: admit.v1.DeadFilter
-	(*ListDeadRequest)(nil),          // 13: admit.v1.ListDeadRequest
-	(*ListDeadResponse)(nil),         // 14: admit.v1.ListDeadResponse
-	(*RedriveRequest)(nil),           // 15: admit.v1.RedriveRequest
-	(*RedriveResponse)(nil),          // 16: admit.v1.RedriveResponse
-	(*PurgeDeadRequest)(nil),         // 17: admit.v1.PurgeDeadRequest
-	(*PurgeDeadResponse)(nil),        // 18: admit.v1.PurgeDeadResponse
-	(*ListPausedGroupsRequest)(nil),  // 19: admit.v1.ListPausedGroupsRequest
-	(*ListPausedGroupsResponse)(nil), // 20: admit.v1.ListPausedGroupsResponse
-	(*ListWorkersRequest)(nil),       // 21: admit.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),      // 22: admit.v1.ListWorkersResponse
-	(*Worker)(nil),                   // 23: admit.v1.Worker
-	(*UnpolledLane)(nil),             // 24: admit.v1.UnpolledLane
-	(*EntrySpec)(nil),                // 25: admit.v1.EntrySpec
-	(*Shedding)(nil),                 // 26: admit.v1.Shedding
-	(*LogPosition)(nil),              // 27: admit.v1.LogPosition
-	(Reason)(0),                      // 28: admit.v1.Reason
-	(*ItemError)(nil),                // 29: admit.v1.ItemError
-	(*Entry)(nil),                    // 30: admit.v1.Entry
-	(*timestamppb.Timestamp)(nil),    // 31: google.protobuf.Timestamp
-	(EntryState)(0),                  // 32: admit.v1.EntryState
-	(*durationpb.Duration)(nil),      // 33: google.protobuf.Duration
-	(Outcome)(0),                     // 34: admit.v1.Outcome
-	(*PausedGroup)(nil),              // 35: admit.v1.PausedGroup
-	(*ListFinishedRequest)(nil),      // 36: admit.v1.ListFinishedRequest
-	(*ListFinishedResponse)(nil),     // 37: admit.v1.ListFinishedResponse
+	(*RunNowRequest)(nil),            // 8: admit.v1.RunNowRequest
+	(*RunNowResponse)(nil),           // 9: admit.v1.RunNowResponse
+	(*RunEntriesNowRequest)(nil),     // 10: admit.v1.RunEntriesNowRequest
+	(*RunEntriesNowResponse)(nil),    // 11: admit.v1.RunEntriesNowResponse
+	(*ListEntriesRequest)(nil),       // 12: admit.v1.ListEntriesRequest
+	(*ListEntriesResponse)(nil),      // 13: admit.v1.ListEntriesResponse
+	(*GetEntryRequest)(nil),          // 14: admit.v1.GetEntryRequest
+	(*GetEntryResponse)(nil),         // 15: admit.v1.GetEntryResponse
+	(*DeadFilter)(nil),               // 16: admit.v1.DeadFilter
+	(*ListDeadRequest)(nil),          // 17: admit.v1.ListDeadRequest
+	(*ListDeadResponse)(nil),         // 18: admit.v1.ListDeadResponse
+	(*RedriveRequest)(nil),           // 19: admit.v1.RedriveRequest
+	(*RedriveResponse)(nil),          // 20: admit.v1.RedriveResponse
+	(*PurgeDeadRequest)(nil),         // 21: admit.v1.PurgeDeadRequest
+	(*PurgeDeadResponse)(nil),        // 22: admit.v1.PurgeDeadResponse
+	(*ListPausedGroupsRequest)(nil),  // 23: admit.v1.ListPausedGroupsRequest
+	(*ListPausedGroupsResponse)(nil), // 24: admit.v1.ListPausedGroupsResponse
+	(*ListWorkersRequest)(nil),       // 25: admit.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),      // 26: admit.v1.ListWorkersResponse
+	(*Worker)(nil),                   // 27: admit.v1.Worker
+	(*UnpolledLane)(nil),             // 28: admit.v1.UnpolledLane
+	(*EntrySpec)(nil),                // 29: admit.v1.EntrySpec
+	(*Shedding)(nil),                 // 30: admit.v1.Shedding
+	(*LogPosition)(nil),              // 31: admit.v1.LogPosition
+	(Reason)(0),                      // 32: admit.v1.Reason
+	(*ItemError)(nil),                // 33: admit.v1.ItemError
+	(*Entry)(nil),                    // 34: admit.v1.Entry
+	(*timestamppb.Timestamp)(nil),    // 35: google.protobuf.Timestamp
+	(EntryState)(0),                  // 36: admit.v1.EntryState
+	(*durationpb.Duration)(nil),      // 37: google.protobuf.Duration
+	(Outcome)(0),                     // 38: admit.v1.Outcome
+	(*PausedGroup)(nil),              // 39: admit.v1.PausedGroup
+	(*ListFinishedRequest)(nil),      // 40: admit.v1.ListFinishedRequest
+	(*ListFinishedResponse)(nil),     // 41: admit.v1.ListFinishedResponse
 }
 var file_admit_v1_due_work_service_proto_depIdxs = []int32{
-	25, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
+	29, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
 	3,  // 1: admit.v1.ScheduleResponse.results:type_name -> admit.v1.ScheduleResult
-	26, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
-	27, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
+	30, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
+	31, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
 	0,  // 4: admit.v1.ScheduleResult.status:type_name -> admit.v1.ScheduleResult.Status
-	28, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
-	29, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
-	27, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
-	30, // 8: admit.v1.CancelEntriesResponse.examples:type_name -> admit.v1.Entry
-	27, // 9: admit.v1.CancelEntriesResponse.decided:type_name -> admit.v1.LogPosition
-	31, // 10: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
-	32, // 11: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
-	30, // 12: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
-	33, // 13: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
-	30, // 14: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
-	33, // 15: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
-	34, // 16: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
-	12, // 17: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	30, // 18: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
-	33, // 19: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
-	12, // 20: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
-	27, // 21: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
-	12, // 22: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	27, // 23: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
-	35, // 24: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
-	33, // 25: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
-	23, // 26: admit.v1.ListWorkersResponse.workers:type_name -> admit.v1.Worker
-	24, // 27: admit.v1.ListWorkersResponse.unpolled:type_name -> admit.v1.UnpolledLane
-	33, // 28: admit.v1.Worker.last_poll:type_name -> google.protobuf.Duration
-	33, // 29: admit.v1.UnpolledLane.unpolled_for:type_name -> google.protobuf.Duration
-	1,  // 30: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
-	4,  // 31: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
-	6,  // 32: admit.v1.DueWorkService.CancelEntries:input_type -> admit.v1.CancelEntriesRequest
-	8,  // 33: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
-	10, // 34: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
-	13, // 35: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
-	36, // 36: admit.v1.DueWorkService.ListFinished:input_type -> admit.v1.ListFinishedRequest
-	15, // 37: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
-	17, // 38: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
-	19, // 39: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
-	21, // 40: admit.v1.DueWorkService.ListWorkers:input_type -> admit.v1.ListWorkersRequest
-	2,  // 41: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
-	5,  // 42: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
-	7,  // 43: admit.v1.DueWorkService.CancelEntries:output_type -> admit.v1.CancelEntriesResponse
-	9,  // 44: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
-	11, // 45: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
-	14, // 46: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
-	37, // 47: admit.v1.DueWorkService.ListFinished:output_type -> admit.v1.ListFinishedResponse
-	16, // 48: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
-	18, // 49: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
-	20, // 50: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
-	22, // 51: admit.v1.DueWorkService.ListWorkers:output_type -> admit.v1.ListWorkersResponse
-	41, // [41:52] is the sub-list for method output_type
-	30, // [30:41] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	32, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
+	33, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
+	31, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
+	34, // 8: admit.v1.CancelEntriesResponse.examples:type_name -> admit.v1.Entry
+	31, // 9: admit.v1.CancelEntriesResponse.decided:type_name -> admit.v1.LogPosition
+	31, // 10: admit.v1.RunNowResponse.decided:type_name -> admit.v1.LogPosition
+	34, // 11: admit.v1.RunEntriesNowResponse.examples:type_name -> admit.v1.Entry
+	31, // 12: admit.v1.RunEntriesNowResponse.decided:type_name -> admit.v1.LogPosition
+	35, // 13: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
+	36, // 14: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
+	34, // 15: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
+	37, // 16: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
+	34, // 17: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
+	37, // 18: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
+	38, // 19: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
+	16, // 20: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
+	34, // 21: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
+	37, // 22: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
+	16, // 23: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
+	31, // 24: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
+	16, // 25: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
+	31, // 26: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
+	39, // 27: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
+	37, // 28: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
+	27, // 29: admit.v1.ListWorkersResponse.workers:type_name -> admit.v1.Worker
+	28, // 30: admit.v1.ListWorkersResponse.unpolled:type_name -> admit.v1.UnpolledLane
+	37, // 31: admit.v1.Worker.last_poll:type_name -> google.protobuf.Duration
+	37, // 32: admit.v1.UnpolledLane.unpolled_for:type_name -> google.protobuf.Duration
+	1,  // 33: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
+	4,  // 34: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
+	6,  // 35: admit.v1.DueWorkService.CancelEntries:input_type -> admit.v1.CancelEntriesRequest
+	8,  // 36: admit.v1.DueWorkService.RunNow:input_type -> admit.v1.RunNowRequest
+	10, // 37: admit.v1.DueWorkService.RunEntriesNow:input_type -> admit.v1.RunEntriesNowRequest
+	12, // 38: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
+	14, // 39: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
+	17, // 40: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
+	40, // 41: admit.v1.DueWorkService.ListFinished:input_type -> admit.v1.ListFinishedRequest
+	19, // 42: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
+	21, // 43: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
+	23, // 44: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
+	25, // 45: admit.v1.DueWorkService.ListWorkers:input_type -> admit.v1.ListWorkersRequest
+	2,  // 46: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
+	5,  // 47: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
+	7,  // 48: admit.v1.DueWorkService.CancelEntries:output_type -> admit.v1.CancelEntriesResponse
+	9,  // 49: admit.v1.DueWorkService.RunNow:output_type -> admit.v1.RunNowResponse
+	11, // 50: admit.v1.DueWorkService.RunEntriesNow:output_type -> admit.v1.RunEntriesNowResponse
+	13, // 51: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
+	15, // 52: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
+	18, // 53: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
+	41, // 54: admit.v1.DueWorkService.ListFinished:output_type -> admit.v1.ListFinishedResponse
+	20, // 55: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
+	22, // 56: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
+	24, // 57: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
+	26, // 58: admit.v1.DueWorkService.ListWorkers:output_type -> admit.v1.ListWorkersResponse
+	46, // [46:59] is the sub-list for method output_type
+	33, // [33:46] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_due_work_service_proto_init() }
@@ -2254,7 +2581,7 @@ func file_admit_v1_due_work_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_due_work_service_proto_rawDesc), len(file_admit_v1_due_work_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,6 +22,8 @@ const (
 	DueWorkService_Schedule_FullMethodName         = "/admit.v1.DueWorkService/Schedule"
 	DueWorkService_Unschedule_FullMethodName       = "/admit.v1.DueWorkService/Unschedule"
 	DueWorkService_CancelEntries_FullMethodName    = "/admit.v1.DueWorkService/CancelEntries"
+	DueWorkService_RunNow_FullMethodName           = "/admit.v1.DueWorkService/RunNow"
+	DueWorkService_RunEntriesNow_FullMethodName    = "/admit.v1.DueWorkService/RunEntriesNow"
 	DueWorkService_ListEntries_FullMethodName      = "/admit.v1.DueWorkService/ListEntries"
 	DueWorkService_GetEntry_FullMethodName         = "/admit.v1.DueWorkService/GetEntry"
 	DueWorkService_ListDead_FullMethodName         = "/admit.v1.DueWorkService/ListDead"
@@ -42,14 +44,13 @@ const (
 type DueWorkServiceClient interface {
 	// Schedule upserts up to 1000 jobs independently, in order.
 	//
-	// Idempotent by key: a job with the same fields as last submitted is UNCHANGED
-	// (due_in is compared as a duration), unless it never got to run (see
-	// STATUS_REPLACED). A changed job replaces the old one immediately: an existing
-	// claim becomes CANCELLED, and a dead job is revived. EntrySpec.dedupe and rerun
-	// change these rules.
+	// A run starts after every accepted job, and two runs of one key never overlap. A
+	// queued job with the same fields is UNCHANGED (due_in is compared as a duration),
+	// and one with other fields is replaced, as is a dead job. A claimed job finishes
+	// first, and then runs again with the new fields. A recurring job with the same fields
+	// is always UNCHANGED. EntrySpec.dedupe and rerun change these rules.
 	//
-	// A finished job is removed, so scheduling its key again runs it again. Set
-	// request_id to make retries safe, and see EntrySpec.dedupe and rerun.
+	// Set request_id, or a retry of the call can run a job once more.
 	//
 	// A malformed job fails the whole call before anything is scheduled, and
 	// the error names it (`entries[3].key`).
@@ -58,16 +59,15 @@ type DueWorkServiceClient interface {
 	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH).
 	Schedule(ctx context.Context, in *ScheduleRequest, opts ...grpc.CallOption) (*ScheduleResponse, error)
 	// Unschedule removes a job in any state. For a recurring job, it also removes the
-	// failed occurrences that Redrive has requeued; those that are still dead remain.
-	// An existing claim becomes CANCELLED and keeps its slot until it is released or
-	// expires.
+	// failed occurrences. An existing claim becomes CANCELLED. It keeps its slot, and
+	// holds back the key's next run, until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it may
 	// be gone already), FAILED_PRECONDITION (IN_USE: it is a dead letter that
 	// blocks later ordered jobs), UNAVAILABLE.
 	Unschedule(ctx context.Context, in *UnscheduleRequest, opts ...grpc.CallOption) (*UnscheduleResponse, error)
-	// CancelEntries is Unschedule for the queued and claimed jobs that match a
-	// filter. Dead jobs stay; see PurgeDead. Cancelling an ordered job never
+	// CancelEntries is Unschedule for the jobs that match a filter, whether
+	// queued, claimed or dead. Cancelling an ordered job never
 	// starts a later one that matches too.
 	//
 	// A call cancels up to 250 jobs and scans a bounded number, so it can match
@@ -76,6 +76,19 @@ type DueWorkServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
 	CancelEntries(ctx context.Context, in *CancelEntriesRequest, opts ...grpc.CallOption) (*CancelEntriesResponse, error)
+	// RunNow makes a delayed, retrying or recurring job due at once. The job keeps its
+	// attempts, its deadline and its schedule: with `every` this is an extra occurrence,
+	// and a cadence continues from this run. It still waits for its limits. A job that
+	// is due or claimed is left as it is.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it has
+	// finished, was cancelled or is dead), UNAVAILABLE, ABORTED (OUTCOME_UNKNOWN).
+	RunNow(ctx context.Context, in *RunNowRequest, opts ...grpc.CallOption) (*RunNowResponse, error)
+	// RunEntriesNow is RunNow for the queued jobs that match a filter, with the
+	// limits and paging of CancelEntries.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	RunEntriesNow(ctx context.Context, in *RunEntriesNowRequest, opts ...grpc.CallOption) (*RunEntriesNowResponse, error)
 	// ListEntries lists queued and claimed jobs by due_at, then insertion order.
 	// Each page is a consistent view; the jobs may change between pages.
 	//
@@ -98,11 +111,12 @@ type DueWorkServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListFinished(ctx context.Context, in *ListFinishedRequest, opts ...grpc.CallOption) (*ListFinishedResponse, error)
-	// Redrive requeues dead jobs, longest dead first. Each keeps its retry
-	// settings and category, has its attempts reset, and queues as if scheduled
+	// Redrive requeues dead jobs, longest dead first. Each keeps its
+	// category, has its attempts reset, and queues as if scheduled
 	// now, unless later ordered jobs are waiting behind it (see
 	// Pool.stop_at_dead_letter). An occurrence of a recurring job runs once more
-	// in addition to the job, with the same key and that occurrence's due_at.
+	// in addition to the job, with the same key and that occurrence's due_at, but
+	// never at the same time as another run of that key.
 	//
 	// A call redrives at most `limit` jobs and scans a bounded number, so it
 	// can match none before the end. Continue until next_page_token is empty.
@@ -161,6 +175,26 @@ func (c *dueWorkServiceClient) CancelEntries(ctx context.Context, in *CancelEntr
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CancelEntriesResponse)
 	err := c.cc.Invoke(ctx, DueWorkService_CancelEntries_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *dueWorkServiceClient) RunNow(ctx context.Context, in *RunNowRequest, opts ...grpc.CallOption) (*RunNowResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RunNowResponse)
+	err := c.cc.Invoke(ctx, DueWorkService_RunNow_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *dueWorkServiceClient) RunEntriesNow(ctx context.Context, in *RunEntriesNowRequest, opts ...grpc.CallOption) (*RunEntriesNowResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RunEntriesNowResponse)
+	err := c.cc.Invoke(ctx, DueWorkService_RunEntriesNow_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -257,14 +291,13 @@ func (c *dueWorkServiceClient) ListWorkers(ctx context.Context, in *ListWorkersR
 type DueWorkServiceServer interface {
 	// Schedule upserts up to 1000 jobs independently, in order.
 	//
-	// Idempotent by key: a job with the same fields as last submitted is UNCHANGED
-	// (due_in is compared as a duration), unless it never got to run (see
-	// STATUS_REPLACED). A changed job replaces the old one immediately: an existing
-	// claim becomes CANCELLED, and a dead job is revived. EntrySpec.dedupe and rerun
-	// change these rules.
+	// A run starts after every accepted job, and two runs of one key never overlap. A
+	// queued job with the same fields is UNCHANGED (due_in is compared as a duration),
+	// and one with other fields is replaced, as is a dead job. A claimed job finishes
+	// first, and then runs again with the new fields. A recurring job with the same fields
+	// is always UNCHANGED. EntrySpec.dedupe and rerun change these rules.
 	//
-	// A finished job is removed, so scheduling its key again runs it again. Set
-	// request_id to make retries safe, and see EntrySpec.dedupe and rerun.
+	// Set request_id, or a retry of the call can run a job once more.
 	//
 	// A malformed job fails the whole call before anything is scheduled, and
 	// the error names it (`entries[3].key`).
@@ -273,16 +306,15 @@ type DueWorkServiceServer interface {
 	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH).
 	Schedule(context.Context, *ScheduleRequest) (*ScheduleResponse, error)
 	// Unschedule removes a job in any state. For a recurring job, it also removes the
-	// failed occurrences that Redrive has requeued; those that are still dead remain.
-	// An existing claim becomes CANCELLED and keeps its slot until it is released or
-	// expires.
+	// failed occurrences. An existing claim becomes CANCELLED. It keeps its slot, and
+	// holds back the key's next run, until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it may
 	// be gone already), FAILED_PRECONDITION (IN_USE: it is a dead letter that
 	// blocks later ordered jobs), UNAVAILABLE.
 	Unschedule(context.Context, *UnscheduleRequest) (*UnscheduleResponse, error)
-	// CancelEntries is Unschedule for the queued and claimed jobs that match a
-	// filter. Dead jobs stay; see PurgeDead. Cancelling an ordered job never
+	// CancelEntries is Unschedule for the jobs that match a filter, whether
+	// queued, claimed or dead. Cancelling an ordered job never
 	// starts a later one that matches too.
 	//
 	// A call cancels up to 250 jobs and scans a bounded number, so it can match
@@ -291,6 +323,19 @@ type DueWorkServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
 	CancelEntries(context.Context, *CancelEntriesRequest) (*CancelEntriesResponse, error)
+	// RunNow makes a delayed, retrying or recurring job due at once. The job keeps its
+	// attempts, its deadline and its schedule: with `every` this is an extra occurrence,
+	// and a cadence continues from this run. It still waits for its limits. A job that
+	// is due or claimed is left as it is.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it has
+	// finished, was cancelled or is dead), UNAVAILABLE, ABORTED (OUTCOME_UNKNOWN).
+	RunNow(context.Context, *RunNowRequest) (*RunNowResponse, error)
+	// RunEntriesNow is RunNow for the queued jobs that match a filter, with the
+	// limits and paging of CancelEntries.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
+	RunEntriesNow(context.Context, *RunEntriesNowRequest) (*RunEntriesNowResponse, error)
 	// ListEntries lists queued and claimed jobs by due_at, then insertion order.
 	// Each page is a consistent view; the jobs may change between pages.
 	//
@@ -313,11 +358,12 @@ type DueWorkServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListFinished(context.Context, *ListFinishedRequest) (*ListFinishedResponse, error)
-	// Redrive requeues dead jobs, longest dead first. Each keeps its retry
-	// settings and category, has its attempts reset, and queues as if scheduled
+	// Redrive requeues dead jobs, longest dead first. Each keeps its
+	// category, has its attempts reset, and queues as if scheduled
 	// now, unless later ordered jobs are waiting behind it (see
 	// Pool.stop_at_dead_letter). An occurrence of a recurring job runs once more
-	// in addition to the job, with the same key and that occurrence's due_at.
+	// in addition to the job, with the same key and that occurrence's due_at, but
+	// never at the same time as another run of that key.
 	//
 	// A call redrives at most `limit` jobs and scans a bounded number, so it
 	// can match none before the end. Continue until next_page_token is empty.
@@ -360,6 +406,12 @@ func (UnimplementedDueWorkServiceServer) Unschedule(context.Context, *Unschedule
 }
 func (UnimplementedDueWorkServiceServer) CancelEntries(context.Context, *CancelEntriesRequest) (*CancelEntriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CancelEntries not implemented")
+}
+func (UnimplementedDueWorkServiceServer) RunNow(context.Context, *RunNowRequest) (*RunNowResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RunNow not implemented")
+}
+func (UnimplementedDueWorkServiceServer) RunEntriesNow(context.Context, *RunEntriesNowRequest) (*RunEntriesNowResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RunEntriesNow not implemented")
 }
 func (UnimplementedDueWorkServiceServer) ListEntries(context.Context, *ListEntriesRequest) (*ListEntriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListEntries not implemented")
@@ -456,6 +508,42 @@ func _DueWorkService_CancelEntries_Handler(srv interface{}, ctx context.Context,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(DueWorkServiceServer).CancelEntries(ctx, req.(*CancelEntriesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DueWorkService_RunNow_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RunNowRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DueWorkServiceServer).RunNow(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DueWorkService_RunNow_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DueWorkServiceServer).RunNow(ctx, req.(*RunNowRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DueWorkService_RunEntriesNow_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RunEntriesNowRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DueWorkServiceServer).RunEntriesNow(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DueWorkService_RunEntriesNow_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DueWorkServiceServer).RunEntriesNow(ctx, req.(*RunEntriesNowRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -622,6 +710,14 @@ var DueWorkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CancelEntries",
 			Handler:    _DueWorkService_CancelEntries_Handler,
+		},
+		{
+			MethodName: "RunNow",
+			Handler:    _DueWorkService_RunNow_Handler,
+		},
+		{
+			MethodName: "RunEntriesNow",
+			Handler:    _DueWorkService_RunEntriesNow_Handler,
 		},
 		{
 			MethodName: "ListEntries",

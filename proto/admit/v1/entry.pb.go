@@ -161,13 +161,13 @@ type EntrySpec struct {
 	//	*EntrySpec_DueAt
 	//	*EntrySpec_DueIn
 	Due isEntrySpec_Due `protobuf_oneof:"due"`
-	// Attempts before the job is dead, 1 to 1000. 0 means the pool's
-	// retry.max_attempts. A recurring job counts them for each occurrence.
+	// Attempts before the job is dead, 1 to 1000. 0 means the
+	// retry.max_attempts of its lane or pool. A recurring job counts them for each occurrence.
 	MaxAttempts int32 `protobuf:"varint,8,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
 	// How the job recurs. If unset, DONE finishes it. A recurring job continues until
 	// unscheduled. An occurrence that fails permanently leaves a separate dead job
-	// with the same key. Each key retains at most 64 of these, including redriven
-	// ones; beyond that, the longest dead is dropped.
+	// with the same key. A job with a cadence or CATCH_UP_LATEST keeps only the newest.
+	// Any other keeps at most 64, including redriven ones, and drops the longest dead.
 	//
 	// Types that are valid to be assigned to Recurrence:
 	//
@@ -176,12 +176,14 @@ type EntrySpec struct {
 	Recurrence isEntrySpec_Recurrence `protobuf_oneof:"recurrence"`
 	// Do not run the key again while it is claimed, or within the pool's
 	// done_retention after a job with `dedupe` finished with DONE. Cannot be
-	// combined with `rerun` or a recurrence.
+	// combined with `rerun: true` or a recurrence.
 	Dedupe bool `protobuf:"varint,11,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
-	// If the key is claimed, let that claim finish and then run once more, whatever
-	// its outcome. Several reruns during one claim merge into the last. A dead job
-	// is revived. Cannot be combined with `dedupe` or a recurrence.
-	Rerun bool `protobuf:"varint,12,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	// Whether a run starts after this call even if an equal job is claimed or dead. A claim
+	// finishes first, whatever its outcome, and several calls during one claim merge into the
+	// last. Defaults to true, except with `dedupe`. Set it to false in a program that repeats
+	// calls for work that it has already scheduled. It has no effect with a recurrence: an equal
+	// call then changes nothing.
+	Rerun *bool `protobuf:"varint,12,opt,name=rerun,proto3,oneof" json:"rerun,omitempty"`
 	// The bucket tokens that each claim takes, 1 to 2^53. Defaults to 1. A job that a
 	// bucket could never grant is shed as NEVER_GRANTABLE; an `ordered` job in a pool
 	// with stop_at_dead_letter becomes a dead letter instead. Must be 1 in a lane
@@ -205,10 +207,9 @@ type EntrySpec struct {
 	// Values for the pool's KEY buckets, as in AcquireRequest.
 	Keys map[string]string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Run only after the tenant's earlier `ordered` jobs with this lock_key have
-	// finished or died. The order is that of scheduling, whatever the due times and
-	// lanes, and a retry keeps its place. A job moves to the end of the order when it
-	// is redriven or changed. So does a rerun, if the running claim ends as DONE.
-	// With Pool.stop_at_dead_letter, a dead, redriven or changed job keeps its place.
+	// finished. The order is that of scheduling, whatever the due times and lanes. A
+	// job keeps its place when it is retried, dead, redriven or changed; see also
+	// Pool.stop_at_dead_letter. A rerun goes last if the running claim ends as DONE.
 	// Needs a lock_key, and cannot be combined with a recurrence.
 	Ordered bool `protobuf:"varint,19,opt,name=ordered,proto3" json:"ordered,omitempty"`
 	// The longest that each claim can be held, as in AcquireRequest.
@@ -349,8 +350,8 @@ func (x *EntrySpec) GetDedupe() bool {
 }
 
 func (x *EntrySpec) GetRerun() bool {
-	if x != nil {
-		return x.Rerun
+	if x != nil && x.Rerun != nil {
+		return *x.Rerun
 	}
 	return false
 }
@@ -1142,7 +1143,7 @@ var File_admit_v1_entry_proto protoreflect.FileDescriptor
 
 const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbb\a\n" +
+	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xca\a\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -1155,9 +1156,9 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\x05every\x18\t \x01(\v2\x19.google.protobuf.DurationH\x01R\x05every\x12\x1a\n" +
 	"\acadence\x18\n" +
 	" \x01(\tH\x01R\acadence\x12\x16\n" +
-	"\x06dedupe\x18\v \x01(\bR\x06dedupe\x12\x14\n" +
-	"\x05rerun\x18\f \x01(\bR\x05rerun\x12\x17\n" +
-	"\x04cost\x18\r \x01(\x03H\x03R\x04cost\x88\x01\x01\x124\n" +
+	"\x06dedupe\x18\v \x01(\bR\x06dedupe\x12\x19\n" +
+	"\x05rerun\x18\f \x01(\bH\x03R\x05rerun\x88\x01\x01\x12\x17\n" +
+	"\x04cost\x18\r \x01(\x03H\x04R\x04cost\x88\x01\x01\x124\n" +
 	"\x05costs\x18\x0e \x03(\v2\x1e.admit.v1.EntrySpec.CostsEntryR\x05costs\x12=\n" +
 	"\vdeadline_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampH\x02R\n" +
 	"deadlineAt\x12<\n" +
@@ -1179,7 +1180,8 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"recurrenceB\n" +
 	"\n" +
-	"\bdeadlineB\a\n" +
+	"\bdeadlineB\b\n" +
+	"\x06_rerunB\a\n" +
 	"\x05_cost\"\x89\x03\n" +
 	"\x05Claim\x12(\n" +
 	"\x06permit\x18\x01 \x01(\v2\x10.admit.v1.PermitR\x06permit\x12\x10\n" +

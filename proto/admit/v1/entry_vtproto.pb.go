@@ -162,9 +162,9 @@ func (m *EntrySpec) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x68
 	}
-	if m.Rerun {
+	if m.Rerun != nil {
 		i--
-		if m.Rerun {
+		if *m.Rerun {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -1007,7 +1007,7 @@ func (m *EntrySpec) SizeVT() (n int) {
 	if m.Dedupe {
 		n += 2
 	}
-	if m.Rerun {
+	if m.Rerun != nil {
 		n += 2
 	}
 	if m.Cost != nil {
@@ -1790,7 +1790,8 @@ func (m *EntrySpec) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.Rerun = bool(v != 0)
+			b := bool(v != 0)
+			m.Rerun = &b
 		case 13:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Cost", wireType)

@@ -488,7 +488,8 @@ type Pool struct {
 	Tenants *Tenants `protobuf:"bytes,7,opt,name=tenants,proto3" json:"tenants,omitempty"`
 	// Retry settings for failed jobs. Optional.
 	Retry *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
-	// The longest that a provider's 429 may pause a bucket, 1 s to 24 h. Defaults to 15 min.
+	// The longest that a provider's 429 may pause a bucket, 1 s to 24 h. Defaults to 15 min. If set, it also
+	// caps the retry_after that a job waits for, which is otherwise up to 24 h.
 	MaxPause *durationpb.Duration `protobuf:"bytes,9,opt,name=max_pause,json=maxPause,proto3" json:"max_pause,omitempty"`
 	// Limits on the pool's stored state. Optional.
 	Limits *Limits `protobuf:"bytes,10,opt,name=limits,proto3" json:"limits,omitempty"`
@@ -516,14 +517,15 @@ type Pool struct {
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// Keep a ledger of daily usage. Unset means none.
 	Usage *UsageLedger `protobuf:"bytes,20,opt,name=usage,proto3" json:"usage,omitempty"`
-	// Keep a record of finished jobs. Unset means none.
+	// The record of finished jobs. Unset keeps the last 10,000, for up to 7 d.
 	FinishedJobs *FinishedJobs `protobuf:"bytes,21,opt,name=finished_jobs,json=finishedJobs,proto3" json:"finished_jobs,omitempty"`
 	// Links a job to your logs: an http or https URL of up to 2000 bytes, with {pool}, {tenant} or
 	// {key} after the host.
 	JobUrl string `protobuf:"bytes,22,opt,name=job_url,json=jobUrl,proto3" json:"job_url,omitempty"`
 	// An `ordered` job that becomes a dead letter keeps its place, so the later ones wait until it is redriven,
-	// replaced or purged. dead_retention never drops it. A change applies to new dead letters.
-	StopAtDeadLetter bool `protobuf:"varint,23,opt,name=stop_at_dead_letter,json=stopAtDeadLetter,proto3" json:"stop_at_dead_letter,omitempty"`
+	// replaced or purged. dead_retention never drops it. A change applies to new dead letters. Defaults to
+	// true. With false, the later jobs run without it, and a job that is redriven or changed goes last.
+	StopAtDeadLetter *bool `protobuf:"varint,23,opt,name=stop_at_dead_letter,json=stopAtDeadLetter,proto3,oneof" json:"stop_at_dead_letter,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -713,8 +715,8 @@ func (x *Pool) GetJobUrl() string {
 }
 
 func (x *Pool) GetStopAtDeadLetter() bool {
-	if x != nil {
-		return x.StopAtDeadLetter
+	if x != nil && x.StopAtDeadLetter != nil {
+		return *x.StopAtDeadLetter
 	}
 	return false
 }
@@ -1359,8 +1361,10 @@ type Lane struct {
 	// POOL bucket then gets no retry delay of its own, and is first in the queue when the pause ends. Give such
 	// jobs a deadline: one that always gets 429 keeps pausing this lane and lower lanes.
 	AccountThrottling bool `protobuf:"varint,7,opt,name=account_throttling,json=accountThrottling,proto3" json:"account_throttling,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Retry settings for this lane's jobs. Each field that is unset is the pool's.
+	Retry         *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lane) Reset() {
@@ -1440,6 +1444,13 @@ func (x *Lane) GetAccountThrottling() bool {
 		return x.AccountThrottling
 	}
 	return false
+}
+
+func (x *Lane) GetRetry() *Retry {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
 }
 
 // Batch groups a tenant's due jobs under one permit. A batch uses one slot,
@@ -1886,11 +1897,12 @@ func (x *BucketOverride) GetRefillMoney() string {
 
 // Retry configures backoff for jobs whose attempt fails or expires. The
 // delay after the n-th failure is base * 2^(n-1), capped at max. Half is fixed;
-// half is jitter derived from the key and attempt number. A job that loses its worker twice in a
-// row may wait longer, up to max.
+// half is jitter derived from the tenant, key and attempt number. A job that loses its worker twice in a
+// row may wait longer, up to max. A job with a deadline waits at most half of the time that it has left,
+// but is not hurried below a tenth of its lifetime. An edit applies from each job's next outcome.
 type Retry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Attempts before the job is dead, 1 to 1000. Defaults to 5.
+	// Attempts before the job is dead, 1 to 1000. Defaults to 25, and to 5 for each occurrence of a recurring job.
 	MaxAttempts *int32 `protobuf:"varint,1,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"`
 	// The first wait, 1 ms to 24 h. Defaults to 1 s.
 	Base *durationpb.Duration `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
@@ -1953,7 +1965,8 @@ func (x *Retry) GetMax() *durationpb.Duration {
 
 // Cadence is an adaptive interval for recurring jobs. The delay is base after a
 // hit (a run that found something to do), and base * factor^n after n
-// consecutive misses, capped at max. See ReleaseRequest.result.
+// consecutive misses, capped at max. See ReleaseRequest.result. An edit applies from each
+// job's next outcome.
 type Cadence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The cadence name. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
@@ -2066,7 +2079,7 @@ type Limits struct {
 	// Concurrent token leases. Defaults to 10,000. At the limit, LeaseShare is shed with CARDINALITY.
 	Shares *int64 `protobuf:"varint,10,opt,name=shares,proto3,oneof" json:"shares,omitempty"`
 	// The rate and burst of new tenants, excluding those with an override or still tracked. Defaults to 1,000. At
-	// the limit, new tenants are shed with CARDINALITY and a retry delay.
+	// the limit, new tenants are shed with CARDINALITY and a retry delay. Schedule is exempt.
 	NewTenantsPerSecond *int64 `protobuf:"varint,20,opt,name=new_tenants_per_second,json=newTenantsPerSecond,proto3,oneof" json:"new_tenants_per_second,omitempty"`
 	// Runtime overrides. Defaults to 100,000. At the limit, PutTenants returns LIMIT_REACHED.
 	TenantRows *int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3,oneof" json:"tenant_rows,omitempty"`
@@ -2315,7 +2328,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x17admit/v1/adaptive.proto\x1a\x16admit/v1/records.proto\x1a\x1egoogle/protobuf/duration.proto\".\n" +
 	"\x06Policy\x12$\n" +
-	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xee\t\n" +
+	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\x8b\n" +
+	"\n" +
 	"\x04Pool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -2343,8 +2357,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x12+\n" +
 	"\x05usage\x18\x14 \x01(\v2\x15.admit.v1.UsageLedgerR\x05usage\x12;\n" +
 	"\rfinished_jobs\x18\x15 \x01(\v2\x16.admit.v1.FinishedJobsR\ffinishedJobs\x12\x17\n" +
-	"\ajob_url\x18\x16 \x01(\tR\x06jobUrl\x12-\n" +
-	"\x13stop_at_dead_letter\x18\x17 \x01(\bR\x10stopAtDeadLetter\x1a=\n" +
+	"\ajob_url\x18\x16 \x01(\tR\x06jobUrl\x122\n" +
+	"\x13stop_at_dead_letter\x18\x17 \x01(\bH\x02R\x10stopAtDeadLetter\x88\x01\x01\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"C\n" +
@@ -2354,7 +2368,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x06SHADOW\x10\x02B\r\n" +
 	"\v_max_activeB\x12\n" +
-	"\x10_lock_max_active\"\x9a\x01\n" +
+	"\x10_lock_max_activeB\x16\n" +
+	"\x14_stop_at_dead_letter\"\x9a\x01\n" +
 	"\x05Envoy\x12)\n" +
 	"\x05rules\x18\x01 \x03(\v2\x13.admit.v1.EnvoyRuleR\x05rules\x12\x16\n" +
 	"\x06domain\x18\x02 \x01(\tR\x06domain\x12+\n" +
@@ -2444,7 +2459,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x04OPEN\x10\x02\x12\b\n" +
 	"\x04SAFE\x10\x03B\x06\n" +
 	"\x04_maxB\a\n" +
-	"\x05_safe\"\x86\x03\n" +
+	"\x05_safe\"\xad\x03\n" +
 	"\x04Lane\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vleave_slots\x18\x02 \x01(\x03R\n" +
@@ -2453,7 +2468,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x12tenant_cycle_limit\x18\x04 \x01(\x03H\x00R\x10tenantCycleLimit\x88\x01\x01\x12%\n" +
 	"\x05yield\x18\x05 \x01(\v2\x0f.admit.v1.YieldR\x05yield\x12%\n" +
 	"\x05batch\x18\x06 \x01(\v2\x0f.admit.v1.BatchR\x05batch\x12-\n" +
-	"\x12account_throttling\x18\a \x01(\bR\x11accountThrottling\x1a>\n" +
+	"\x12account_throttling\x18\a \x01(\bR\x11accountThrottling\x12%\n" +
+	"\x05retry\x18\b \x01(\v2\x0f.admit.v1.RetryR\x05retry\x1a>\n" +
 	"\x10LeaveTokensEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x15\n" +
@@ -2660,29 +2676,30 @@ var file_admit_v1_policy_proto_depIdxs = []int32{
 	27, // 31: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
 	16, // 32: admit.v1.Lane.yield:type_name -> admit.v1.Yield
 	15, // 33: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	31, // 34: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	31, // 35: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	31, // 36: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
-	18, // 37: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
-	18, // 38: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
-	5,  // 39: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	28, // 40: admit.v1.Tenants.plans:type_name -> admit.v1.Tenants.PlansEntry
-	29, // 41: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	30, // 42: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	31, // 43: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	31, // 44: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	31, // 45: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	31, // 46: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	31, // 47: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	6,  // 48: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
-	31, // 49: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
-	18, // 50: admit.v1.Tenants.PlansEntry.value:type_name -> admit.v1.Tenant
-	19, // 51: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	20, // 34: admit.v1.Lane.retry:type_name -> admit.v1.Retry
+	31, // 35: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	31, // 36: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	31, // 37: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	18, // 38: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
+	18, // 39: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
+	5,  // 40: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
+	28, // 41: admit.v1.Tenants.plans:type_name -> admit.v1.Tenants.PlansEntry
+	29, // 42: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	30, // 43: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	31, // 44: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	31, // 45: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	31, // 46: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	31, // 47: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	31, // 48: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 49: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	31, // 50: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
+	18, // 51: admit.v1.Tenants.PlansEntry.value:type_name -> admit.v1.Tenant
+	19, // 52: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	53, // [53:53] is the sub-list for method output_type
+	53, // [53:53] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }

@@ -50,9 +50,9 @@ func (m *Pool) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.StopAtDeadLetter {
+	if m.StopAtDeadLetter != nil {
 		i--
-		if m.StopAtDeadLetter {
+		if *m.StopAtDeadLetter {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -859,6 +859,16 @@ func (m *Lane) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Retry != nil {
+		size, err := m.Retry.MarshalToSizedBufferVT(dAtA[:i])
+		if err != nil {
+			return 0, err
+		}
+		i -= size
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+		i--
+		dAtA[i] = 0x42
 	}
 	if m.AccountThrottling {
 		i--
@@ -1746,7 +1756,7 @@ func (m *Pool) SizeVT() (n int) {
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
-	if m.StopAtDeadLetter {
+	if m.StopAtDeadLetter != nil {
 		n += 3
 	}
 	n += len(m.unknownFields)
@@ -2003,6 +2013,10 @@ func (m *Lane) SizeVT() (n int) {
 	}
 	if m.AccountThrottling {
 		n += 2
+	}
+	if m.Retry != nil {
+		l = m.Retry.SizeVT()
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3171,7 +3185,8 @@ func (m *Pool) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.StopAtDeadLetter = bool(v != 0)
+			b := bool(v != 0)
+			m.StopAtDeadLetter = &b
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -5005,6 +5020,42 @@ func (m *Lane) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.AccountThrottling = bool(v != 0)
+		case 8:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Retry", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			if m.Retry == nil {
+				m.Retry = &Retry{}
+			}
+			if err := m.Retry.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

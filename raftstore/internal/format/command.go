@@ -120,6 +120,8 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_Redrive{Redrive: mapper.RedriveToStorage(op)}}, nil
 	case *admission.PurgeDead:
 		return &storagev1.Op{Kind: &storagev1.Op_PurgeDead{PurgeDead: mapper.PurgeDeadToStorage(op)}}, nil
+	case *admission.RunNow:
+		return &storagev1.Op{Kind: &storagev1.Op_RunNow{RunNow: mapper.RunNowToStorage(op)}}, nil
 	case *admission.CancelEntries:
 		return &storagev1.Op{Kind: &storagev1.Op_CancelEntries{CancelEntries: mapper.CancelEntriesToStorage(op)}}, nil
 	case *admission.Publish:
@@ -180,6 +182,8 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		return mapper.RedriveFromStorage(k.Redrive), nil
 	case *storagev1.Op_PurgeDead:
 		return mapper.PurgeDeadFromStorage(k.PurgeDead), nil
+	case *storagev1.Op_RunNow:
+		return mapper.RunNowFromStorage(k.RunNow), nil
 	case *storagev1.Op_CancelEntries:
 		return mapper.CancelEntriesFromStorage(k.CancelEntries), nil
 	case *storagev1.Op_Publish:

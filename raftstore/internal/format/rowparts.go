@@ -122,4 +122,7 @@ func fillEntry(m *storagev1.EntryRow, retry *storagev1.RetryPolicy, r *admission
 	if r.Cadence.Name != "" {
 		m.Cadence = mapper.CadencePolicyToStorage(r.Cadence)
 	}
+	if r.RerunCadence.Name != "" {
+		m.RerunCadence = mapper.CadencePolicyToStorage(r.RerunCadence)
+	}
 }

@@ -52,6 +52,7 @@ var rules = map[string]Rule{
 	admitv1.AdmissionService_ReportDemand_FullMethodName: work,
 	admitv1.DueWorkService_Schedule_FullMethodName:       work,
 	admitv1.DueWorkService_Unschedule_FullMethodName:     unschedule,
+	admitv1.DueWorkService_RunNow_FullMethodName:         unschedule,
 	admitv1.SessionService_Session_FullMethodName:        work,
 	admitv1alpha1.ShareService_LeaseShare_FullMethodName: work,
 
@@ -97,6 +98,7 @@ var rules = map[string]Rule{
 
 	admitv1.DueWorkService_Redrive_FullMethodName:       administer,
 	admitv1.DueWorkService_CancelEntries_FullMethodName: administer,
+	admitv1.DueWorkService_RunEntriesNow_FullMethodName: administer,
 	admitv1.DueWorkService_PurgeDead_FullMethodName:     administer,
 	admitv1.StatusService_DebugPool_FullMethodName:      administer,
 	admitv1.PolicyService_ApplyPolicy_FullMethodName:    administer,

@@ -77,6 +77,8 @@ func (c *check) request(req any) {
 	case *admitv1.UnscheduleRequest:
 		c.read(r.GetPool(), r.GetTenant())
 		c.entries("key", r.GetPool(), &admitv1.EntrySpec{Tenant: r.GetTenant(), Key: r.GetKey()})
+	case *admitv1.RunNowRequest:
+		c.request(&admitv1.UnscheduleRequest{Pool: r.GetPool(), Tenant: r.GetTenant(), Key: r.GetKey()})
 	case *ratelimitv3.RateLimitRequest:
 		c.domain(r.GetDomain())
 		c.anyCategory("descriptors")

@@ -26,6 +26,7 @@ const (
 	finishedKind  = 'f'
 	pausedKeyKind = 'k'
 	cancelKind    = 'c'
+	runNowKind    = 'n'
 	sumBytes      = 8
 
 	invalidPage = "is invalid; pass the previous next_page_token and keep the same filters"

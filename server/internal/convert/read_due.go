@@ -29,7 +29,8 @@ func (c Checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 		Route:    c.optional(c.identity, "route", in.GetRoute()),
 		Group:    c.optional(c.identity, "group", in.GetGroup()),
 		Dedupe:   in.GetDedupe(),
-		Rerun:    in.GetRerun(),
+		Rerun:    in.GetRerun() && in.GetRecurrence() == nil,
+		NoRerun:  in.Rerun != nil && !in.GetRerun() && !in.GetDedupe() && in.GetRecurrence() == nil,
 		Costs:    c.amounts("costs", in.GetCosts()),
 		LockKey:  c.optional(c.identity, "lock_key", in.GetLockKey()),
 		Keys:     c.keys("keys", in.GetKeys()),
@@ -44,8 +45,6 @@ func (c Checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 	switch recurring := in.GetRecurrence() != nil; {
 	case e.Dedupe && (e.Rerun || recurring):
 		c.Fail("dedupe", "cannot be combined with rerun, every or cadence; set only one")
-	case e.Rerun && recurring:
-		c.Fail("rerun", "cannot be combined with every or cadence; set only one")
 	case e.Ordered && recurring:
 		c.Fail("ordered", "cannot be combined with every or cadence, since a recurring entry never finishes; keep only lock_key")
 	case e.Ordered && in.GetLockKey() == "":

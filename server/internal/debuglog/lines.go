@@ -39,6 +39,8 @@ func describe(op admission.Op, result admission.Result) described {
 		d.pool = op.Pool
 	case *admission.CancelEntries:
 		d.pool, d.tenant = op.Pool, op.Tenant
+	case *admission.RunNow:
+		d.pool, d.tenant = op.Pool, op.Tenant
 	case *admission.Publish:
 		d.pool = op.Pool
 	case *admission.CommitOffset:
@@ -117,6 +119,8 @@ func (d described) line(req raftstore.Request, a raftstore.Answer, err error) []
 		return append(append(out, slog.Int("entries", r.Count)), undecided(r.Err)...)
 	case *admission.CancelResult:
 		return append(append(out, slog.Int64("entries", r.Cancelled)), undecided(r.Err)...)
+	case *admission.RunNowResult:
+		return append(append(out, slog.Int64("entries", r.Advanced)), undecided(r.Err)...)
 	case *admission.PutTenantsResult:
 		return append(append(out, slog.Int("tenants", r.Changed)), undecided(r.Err)...)
 	case *admission.CreditResult:

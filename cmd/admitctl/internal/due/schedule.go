@@ -109,7 +109,7 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	flags.DurationVar(&f.deadlineIn, "deadline-in", 0, "deadline as a delay after the due time, 1ms to 8784h (default: none)")
 	flags.StringVar(&f.deadlineAt, "deadline-at", "", "deadline as a time, such as 2030-01-31T12:05:00Z")
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
-	flags.BoolVar(&f.spec.Rerun, "rerun", false, "if the key is running, let it finish and then run it once more")
+	flags.Bool("rerun", true, "if the key is running, let it finish and then run it once more")
 	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes creates no duplicates")
 	cli.AllowEmpty(cmd, "route", "group") // "admitctl work" sets ADMIT_ROUTE and ADMIT_GROUP even if they are empty
 	cli.Complete(cmd, "catch-up", "OLDEST", "LATEST")

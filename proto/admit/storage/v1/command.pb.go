@@ -215,6 +215,7 @@ type Op struct {
 	//	*Op_CancelEntries
 	//	*Op_MovePool
 	//	*Op_SetBillingPeriod
+	//	*Op_RunNow
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -500,6 +501,15 @@ func (x *Op) GetSetBillingPeriod() *SetBillingPeriod {
 	return nil
 }
 
+func (x *Op) GetRunNow() *RunNow {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_RunNow); ok {
+			return x.RunNow
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -639,6 +649,11 @@ type Op_SetBillingPeriod struct {
 	SetBillingPeriod *SetBillingPeriod `protobuf:"bytes,34,opt,name=set_billing_period,json=setBillingPeriod,proto3,oneof"`
 }
 
+type Op_RunNow struct {
+	// Makes jobs due at once.
+	RunNow *RunNow `protobuf:"bytes,35,opt,name=run_now,json=runNow,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -692,6 +707,8 @@ func (*Op_CancelEntries) isOp_Kind() {}
 func (*Op_MovePool) isOp_Kind() {}
 
 func (*Op_SetBillingPeriod) isOp_Kind() {}
+
+func (*Op_RunNow) isOp_Kind() {}
 
 // Revoke expires permits at an operator's request.
 type Revoke struct {
@@ -2774,7 +2791,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\x94\r\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xc9\r\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2809,7 +2826,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\rcorrect_usage\x18\x1f \x01(\v2\x1e.admit.storage.v1.CorrectUsageH\x00R\fcorrectUsage\x12H\n" +
 	"\x0ecancel_entries\x18  \x01(\v2\x1f.admit.storage.v1.CancelEntriesH\x00R\rcancelEntries\x129\n" +
 	"\tmove_pool\x18! \x01(\v2\x1a.admit.storage.v1.MovePoolH\x00R\bmovePool\x12R\n" +
-	"\x12set_billing_period\x18\" \x01(\v2\".admit.storage.v1.SetBillingPeriodH\x00R\x10setBillingPeriodB\x06\n" +
+	"\x12set_billing_period\x18\" \x01(\v2\".admit.storage.v1.SetBillingPeriodH\x00R\x10setBillingPeriod\x123\n" +
+	"\arun_now\x18# \x01(\v2\x18.admit.storage.v1.RunNowH\x00R\x06runNowB\x06\n" +
 	"\x04kind\"O\n" +
 	"\x06Revoke\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
@@ -3038,10 +3056,11 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*DeleteConsumer)(nil),   // 34: admit.storage.v1.DeleteConsumer
 	(*CorrectUsage)(nil),     // 35: admit.storage.v1.CorrectUsage
 	(*CancelEntries)(nil),    // 36: admit.storage.v1.CancelEntries
-	(*BillingPeriod)(nil),    // 37: admit.storage.v1.BillingPeriod
-	(*Policy)(nil),           // 38: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),     // 39: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),         // 40: admit.storage.v1.Calendar
+	(*RunNow)(nil),           // 37: admit.storage.v1.RunNow
+	(*BillingPeriod)(nil),    // 38: admit.storage.v1.BillingPeriod
+	(*Policy)(nil),           // 39: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),     // 40: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),         // 41: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
@@ -3074,24 +3093,25 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	36, // 27: admit.storage.v1.Op.cancel_entries:type_name -> admit.storage.v1.CancelEntries
 	26, // 28: admit.storage.v1.Op.move_pool:type_name -> admit.storage.v1.MovePool
 	4,  // 29: admit.storage.v1.Op.set_billing_period:type_name -> admit.storage.v1.SetBillingPeriod
-	37, // 30: admit.storage.v1.SetBillingPeriod.period:type_name -> admit.storage.v1.BillingPeriod
-	38, // 31: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	11, // 32: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	39, // 33: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	39, // 34: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	14, // 35: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	27, // 36: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	18, // 37: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	21, // 38: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	21, // 39: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	23, // 40: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	18, // 41: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	40, // 42: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	43, // [43:43] is the sub-list for method output_type
-	43, // [43:43] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	37, // 30: admit.storage.v1.Op.run_now:type_name -> admit.storage.v1.RunNow
+	38, // 31: admit.storage.v1.SetBillingPeriod.period:type_name -> admit.storage.v1.BillingPeriod
+	39, // 32: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	11, // 33: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	40, // 34: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	40, // 35: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	14, // 36: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	27, // 37: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	18, // 38: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	21, // 39: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	21, // 40: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	23, // 41: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	18, // 42: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	41, // 43: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	44, // [44:44] is the sub-list for method output_type
+	44, // [44:44] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -3132,6 +3152,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_CancelEntries)(nil),
 		(*Op_MovePool)(nil),
 		(*Op_SetBillingPeriod)(nil),
+		(*Op_RunNow)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -151,6 +151,8 @@ type EntrySpec struct {
 	Ordered bool `protobuf:"varint,21,opt,name=ordered,proto3" json:"ordered,omitempty"`
 	// If a job with `every` has missed several occurrences, only the newest one runs. Level 3.
 	CatchUpLatest bool `protobuf:"varint,22,opt,name=catch_up_latest,json=catchUpLatest,proto3" json:"catch_up_latest,omitempty"`
+	// An equal job that is running or dead does not run again. Level 9.
+	NoRerun       bool `protobuf:"varint,23,opt,name=no_rerun,json=noRerun,proto3" json:"no_rerun,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -335,6 +337,13 @@ func (x *EntrySpec) GetOrdered() bool {
 func (x *EntrySpec) GetCatchUpLatest() bool {
 	if x != nil {
 		return x.CatchUpLatest
+	}
+	return false
+}
+
+func (x *EntrySpec) GetNoRerun() bool {
+	if x != nil {
+		return x.NoRerun
 	}
 	return false
 }
@@ -714,7 +723,7 @@ func (x *PurgeDead) GetFrom() *DeadCursor {
 	return nil
 }
 
-// CancelEntries removes the queued and claimed jobs that match. Level 5.
+// CancelEntries removes the jobs that match, from level 9 also the dead ones. Level 5.
 type CancelEntries struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool.
@@ -879,6 +888,106 @@ func (x *CancelCursor) GetOccurrence() uint64 {
 	return 0
 }
 
+// RunNow makes the queued jobs that match due at once. Level 9.
+type RunNow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant, or empty for all.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The category, or empty for all.
+	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
+	// The group, or empty for all.
+	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
+	// The start of the key, or empty for all.
+	KeyPrefix string `protobuf:"bytes,5,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	// Where to continue.
+	From *CancelCursor `protobuf:"bytes,6,opt,name=from,proto3" json:"from,omitempty"`
+	// The key of one job of the tenant, or empty to use the filters.
+	Key           string `protobuf:"bytes,7,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunNow) Reset() {
+	*x = RunNow{}
+	mi := &file_admit_storage_v1_due_command_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunNow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunNow) ProtoMessage() {}
+
+func (x *RunNow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_due_command_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunNow.ProtoReflect.Descriptor instead.
+func (*RunNow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_due_command_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RunNow) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *RunNow) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *RunNow) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *RunNow) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *RunNow) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
+}
+
+func (x *RunNow) GetFrom() *CancelCursor {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *RunNow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 var File_admit_storage_v1_due_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_due_command_proto_rawDesc = "" +
@@ -890,7 +999,7 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x16\n" +
-	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xc0\x04\n" +
+	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xdb\x04\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -916,7 +1025,8 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"\x04keys\x18\x13 \x01(\tR\x04keys\x12\x19\n" +
 	"\bmax_hold\x18\x14 \x01(\x03R\amaxHold\x12\x18\n" +
 	"\aordered\x18\x15 \x01(\bR\aordered\x12&\n" +
-	"\x0fcatch_up_latest\x18\x16 \x01(\bR\rcatchUpLatest\"J\n" +
+	"\x0fcatch_up_latest\x18\x16 \x01(\bR\rcatchUpLatest\x12\x19\n" +
+	"\bno_rerun\x18\x17 \x01(\bR\anoRerun\"J\n" +
 	"\n" +
 	"Unschedule\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -962,7 +1072,16 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"occurrence\x18\x04 \x01(\x04R\n" +
-	"occurrenceB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"occurrence\"\xcb\x01\n" +
+	"\x06RunNow\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
+	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\x05 \x01(\tR\tkeyPrefix\x122\n" +
+	"\x04from\x18\x06 \x01(\v2\x1e.admit.storage.v1.CancelCursorR\x04from\x12\x10\n" +
+	"\x03key\x18\a \x01(\tR\x03keyB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_due_command_proto_rawDescOnce sync.Once
@@ -976,7 +1095,7 @@ func file_admit_storage_v1_due_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_due_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_due_command_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admit_storage_v1_due_command_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_admit_storage_v1_due_command_proto_goTypes = []any{
 	(*Schedule)(nil),      // 0: admit.storage.v1.Schedule
 	(*EntrySpec)(nil),     // 1: admit.storage.v1.EntrySpec
@@ -987,6 +1106,7 @@ var file_admit_storage_v1_due_command_proto_goTypes = []any{
 	(*PurgeDead)(nil),     // 6: admit.storage.v1.PurgeDead
 	(*CancelEntries)(nil), // 7: admit.storage.v1.CancelEntries
 	(*CancelCursor)(nil),  // 8: admit.storage.v1.CancelCursor
+	(*RunNow)(nil),        // 9: admit.storage.v1.RunNow
 }
 var file_admit_storage_v1_due_command_proto_depIdxs = []int32{
 	1, // 0: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
@@ -995,11 +1115,12 @@ var file_admit_storage_v1_due_command_proto_depIdxs = []int32{
 	3, // 3: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
 	4, // 4: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
 	8, // 5: admit.storage.v1.CancelEntries.from:type_name -> admit.storage.v1.CancelCursor
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	8, // 6: admit.storage.v1.RunNow.from:type_name -> admit.storage.v1.CancelCursor
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_due_command_proto_init() }
@@ -1013,7 +1134,7 @@ func file_admit_storage_v1_due_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_due_command_proto_rawDesc), len(file_admit_storage_v1_due_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -971,8 +971,10 @@ type LanePolicy struct {
 	Batch *BatchPolicy `protobuf:"bytes,6,opt,name=batch,proto3" json:"batch,omitempty"`
 	// Whether a job whose 429 pauses a POOL bucket gets no delay of its own. Level 8.
 	AccountThrottling bool `protobuf:"varint,7,opt,name=account_throttling,json=accountThrottling,proto3" json:"account_throttling,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The retry settings that replace the pool's. Absent means none. Level 9.
+	Retry         *RetryPolicy `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LanePolicy) Reset() {
@@ -1052,6 +1054,13 @@ func (x *LanePolicy) GetAccountThrottling() bool {
 		return x.AccountThrottling
 	}
 	return false
+}
+
+func (x *LanePolicy) GetRetry() *RetryPolicy {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
 }
 
 // BatchPolicy says how many jobs of one tenant may share a permit.
@@ -1760,7 +1769,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\vidle_return\x18\x03 \x01(\x03R\n" +
 	"idleReturn\x12\x17\n" +
 	"\aon_loss\x18\x04 \x01(\rR\x06onLoss\x12\x12\n" +
-	"\x04safe\x18\x05 \x01(\x03R\x04safe\"\x9a\x03\n" +
+	"\x04safe\x18\x05 \x01(\x03R\x04safe\"\xcf\x03\n" +
 	"\n" +
 	"LanePolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
@@ -1770,7 +1779,8 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x12tenant_cycle_limit\x18\x04 \x01(\x03R\x10tenantCycleLimit\x123\n" +
 	"\x05yield\x18\x05 \x01(\v2\x1d.admit.storage.v1.YieldPolicyR\x05yield\x123\n" +
 	"\x05batch\x18\x06 \x01(\v2\x1d.admit.storage.v1.BatchPolicyR\x05batch\x12-\n" +
-	"\x12account_throttling\x18\a \x01(\bR\x11accountThrottling\x1a>\n" +
+	"\x12account_throttling\x18\a \x01(\bR\x11accountThrottling\x123\n" +
+	"\x05retry\x18\b \x01(\v2\x1d.admit.storage.v1.RetryPolicyR\x05retry\x1a>\n" +
 	"\x10LeaveTokensEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"M\n" +
@@ -1891,15 +1901,16 @@ var file_admit_storage_v1_policy_proto_depIdxs = []int32{
 	18, // 17: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
 	9,  // 18: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
 	8,  // 19: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
-	19, // 20: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
-	20, // 21: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
-	10, // 22: admit.storage.v1.PoolPolicy.PlansEntry.value:type_name -> admit.storage.v1.TenantPolicy
-	11, // 23: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	12, // 20: admit.storage.v1.LanePolicy.retry:type_name -> admit.storage.v1.RetryPolicy
+	19, // 21: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
+	20, // 22: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	10, // 23: admit.storage.v1.PoolPolicy.PlansEntry.value:type_name -> admit.storage.v1.TenantPolicy
+	11, // 24: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_policy_proto_init() }

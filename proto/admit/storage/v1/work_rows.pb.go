@@ -74,7 +74,7 @@ type EntryRow struct {
 	Letter uint64 `protobuf:"varint,22,opt,name=letter,proto3" json:"letter,omitempty"`
 	// The fixed interval of a recurring job in nanoseconds, or 0.
 	Every int64 `protobuf:"varint,23,opt,name=every,proto3" json:"every,omitempty"`
-	// The cadence, fixed when it was scheduled, or none.
+	// The cadence, as the policy last gave it to the job, or none.
 	Cadence *CadencePolicy `protobuf:"bytes,24,opt,name=cadence,proto3" json:"cadence,omitempty"`
 	// While a job with `every` catches up on missed occurrences: how many are still to run, including
 	// the current one. Otherwise 0.
@@ -140,8 +140,10 @@ type EntryRow struct {
 	// place among the ordered jobs. Otherwise 0. Level 5.
 	OrderSeq uint64 `protobuf:"varint,62,opt,name=order_seq,json=orderSeq,proto3" json:"order_seq,omitempty"`
 	// Its consecutive 429s, up to 65,535. Unlike `throttles`, it includes those that did not double
-	// its delay, and is only reported. Level 8.
-	Throttled     uint32 `protobuf:"varint,63,opt,name=throttled,proto3" json:"throttled,omitempty"`
+	// its delay. Level 8.
+	Throttled uint32 `protobuf:"varint,63,opt,name=throttled,proto3" json:"throttled,omitempty"`
+	// The cadence that the rerun names, or none. Level 9.
+	RerunCadence  *CadencePolicy `protobuf:"bytes,64,opt,name=rerun_cadence,json=rerunCadence,proto3" json:"rerun_cadence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -545,6 +547,13 @@ func (x *EntryRow) GetThrottled() uint32 {
 		return x.Throttled
 	}
 	return 0
+}
+
+func (x *EntryRow) GetRerunCadence() *CadencePolicy {
+	if x != nil {
+		return x.RerunCadence
+	}
+	return nil
 }
 
 // Attempt is a failed attempt at a job.
@@ -2303,7 +2312,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xfd\v\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc3\f\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -2365,7 +2374,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"queue_keys\x18< \x01(\tR\tqueueKeys\x12\x1b\n" +
 	"\tsent_back\x18= \x01(\bR\bsentBack\x12\x1b\n" +
 	"\torder_seq\x18> \x01(\x04R\borderSeq\x12\x1c\n" +
-	"\tthrottled\x18? \x01(\rR\tthrottled\"\x91\x01\n" +
+	"\tthrottled\x18? \x01(\rR\tthrottled\x12D\n" +
+	"\rrerun_cadence\x18@ \x01(\v2\x1f.admit.storage.v1.CadencePolicyR\frerunCadence\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
@@ -2588,19 +2598,20 @@ var file_admit_storage_v1_work_rows_proto_depIdxs = []int32{
 	1,  // 1: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
 	14, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
 	15, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
-	16, // 4: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
-	16, // 5: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
-	17, // 6: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
-	10, // 7: admit.storage.v1.WaiterRow.parking:type_name -> admit.storage.v1.ParkingRow
-	16, // 8: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
-	8,  // 9: admit.storage.v1.EndedRow.settlement:type_name -> admit.storage.v1.Settlement
-	16, // 10: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
-	11, // 11: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	14, // 4: admit.storage.v1.EntryRow.rerun_cadence:type_name -> admit.storage.v1.CadencePolicy
+	16, // 5: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
+	16, // 6: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
+	17, // 7: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
+	10, // 8: admit.storage.v1.WaiterRow.parking:type_name -> admit.storage.v1.ParkingRow
+	16, // 9: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
+	8,  // 10: admit.storage.v1.EndedRow.settlement:type_name -> admit.storage.v1.Settlement
+	16, // 11: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
+	11, // 12: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_work_rows_proto_init() }

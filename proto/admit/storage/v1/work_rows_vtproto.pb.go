@@ -49,6 +49,18 @@ func (m *EntryRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RerunCadence != nil {
+		size, err := m.RerunCadence.MarshalToSizedBufferVT(dAtA[:i])
+		if err != nil {
+			return 0, err
+		}
+		i -= size
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0x82
+	}
 	if m.Throttled != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Throttled))
 		i--
@@ -2090,6 +2102,10 @@ func (m *EntryRow) SizeVT() (n int) {
 	if m.Throttled != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Throttled))
 	}
+	if m.RerunCadence != nil {
+		l = m.RerunCadence.SizeVT()
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -3958,6 +3974,42 @@ func (m *EntryRow) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 64:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RerunCadence", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			if m.RerunCadence == nil {
+				m.RerunCadence = &CadencePolicy{}
+			}
+			if err := m.RerunCadence.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -62,6 +62,13 @@ func batchOrNil(b admission.BatchPolicy) *storagev1.BatchPolicy {
 	return &storagev1.BatchPolicy{Size: b.Size, Only: b.Only, Linger: int64(b.Linger)}
 }
 
+func retryOrNil(r admission.RetryPolicy) *storagev1.RetryPolicy {
+	if r == (admission.RetryPolicy{}) {
+		return nil
+	}
+	return &storagev1.RetryPolicy{MaxAttempts: r.MaxAttempts, Base: int64(r.Base), Max: int64(r.Max)}
+}
+
 func usageOrNil(u admission.UsagePolicy) *storagev1.UsagePolicy {
 	if u == (admission.UsagePolicy{}) {
 		return nil

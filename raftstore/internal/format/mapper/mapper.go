@@ -48,6 +48,10 @@ type Mappers interface {
 	PurgeDeadFromStorage(*storagev1.PurgeDead) *admission.PurgeDead
 	CancelEntriesToStorage(*admission.CancelEntries) *storagev1.CancelEntries
 	CancelEntriesFromStorage(*storagev1.CancelEntries) *admission.CancelEntries
+	RunNowToStorage(*admission.RunNow) *storagev1.RunNow
+	RunNowFromStorage(*storagev1.RunNow) *admission.RunNow
+	// goverter:map Retry | retryOrNil
+	LanePolicyToStorage(admission.LanePolicy) *storagev1.LanePolicy
 	PublishToStorage(*admission.Publish) *storagev1.Publish
 	PublishFromStorage(*storagev1.Publish) *admission.Publish
 	DeleteConsumerToStorage(*admission.DeleteConsumer) *storagev1.DeleteConsumer
@@ -156,7 +160,7 @@ type Mappers interface {
 	FillKeyRow(m *storagev1.KeyRow, source admission.KeyRow)
 	KeyRowFromStorage(*storagev1.KeyRow) admission.KeyRow
 	// goverter:update m
-	// goverter:ignore Retry Rerun Cadence
+	// goverter:ignore Retry Rerun Cadence RerunCadence
 	FillEntryRow(m *storagev1.EntryRow, source *admission.DueEntryRow)
 	EntryRowFromStorage(*storagev1.EntryRow) admission.DueEntryRow
 	// goverter:update m

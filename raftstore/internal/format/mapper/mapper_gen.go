@@ -528,6 +528,7 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.SentBack = (*source).SentBack
 		admissionDueEntryRow.OrderSeq = (*source).OrderSeq
 		admissionDueEntryRow.Throttled = (*source).Throttled
+		admissionDueEntryRow.RerunCadence = pStoragev1CadencePolicyToPolicyCadence((*source).RerunCadence)
 	}
 	return admissionDueEntryRow
 }
@@ -555,6 +556,7 @@ func EntrySpecToStorage(source admission.EntrySpec) *v1.EntrySpec {
 	storagev1EntrySpec.MaxHold = timeDurationToInt64(source.MaxHold)
 	storagev1EntrySpec.Ordered = source.Ordered
 	storagev1EntrySpec.CatchUpLatest = source.CatchUpLatest
+	storagev1EntrySpec.NoRerun = source.NoRerun
 	return &storagev1EntrySpec
 }
 func EventRowFromStorage(source *v1.EventRow) admission.EventRow {
@@ -722,6 +724,18 @@ func KeyRowFromStorage(source *v1.KeyRow) admission.KeyRow {
 		admissionKeyRow.Excess = (*source).Excess
 	}
 	return admissionKeyRow
+}
+func LanePolicyToStorage(source admission.LanePolicy) *v1.LanePolicy {
+	var storagev1LanePolicy v1.LanePolicy
+	storagev1LanePolicy.Name = source.Name
+	storagev1LanePolicy.LeaveSlots = source.LeaveSlots
+	storagev1LanePolicy.LeaveTokens = source.LeaveTokens
+	storagev1LanePolicy.TenantCycleLimit = source.TenantCycleLimit
+	storagev1LanePolicy.Yield = pPolicyYieldToPStoragev1YieldPolicy(source.Yield)
+	storagev1LanePolicy.Batch = batchOrNil(source.Batch)
+	storagev1LanePolicy.AccountThrottling = source.AccountThrottling
+	storagev1LanePolicy.Retry = retryOrNil(source.Retry)
+	return &storagev1LanePolicy
 }
 func LayerRowFromStorage(source *v1.LayerRow) admission.LayerRow {
 	var admissionLayerRow admission.LayerRow
@@ -1119,7 +1133,7 @@ func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 	if source.Lanes != nil {
 		storagev1PoolPolicy.Lanes = make([]*v1.LanePolicy, len(source.Lanes))
 		for j := 0; j < len(source.Lanes); j++ {
-			storagev1PoolPolicy.Lanes[j] = policyLaneToPStoragev1LanePolicy(source.Lanes[j])
+			storagev1PoolPolicy.Lanes[j] = LanePolicyToStorage(source.Lanes[j])
 		}
 	}
 	storagev1PoolPolicy.Categories = source.Categories
@@ -1677,6 +1691,36 @@ func RevokeToStorage(source *admission.Revoke) *v1.Revoke {
 		pStoragev1Revoke = &storagev1Revoke
 	}
 	return pStoragev1Revoke
+}
+func RunNowFromStorage(source *v1.RunNow) *admission.RunNow {
+	var pAdmissionRunNow *admission.RunNow
+	if source != nil {
+		var admissionRunNow admission.RunNow
+		admissionRunNow.Pool = (*source).Pool
+		admissionRunNow.Tenant = (*source).Tenant
+		admissionRunNow.Category = (*source).Category
+		admissionRunNow.Group = (*source).Group
+		admissionRunNow.KeyPrefix = (*source).KeyPrefix
+		admissionRunNow.From = pStoragev1CancelCursorToAdmissionCancelCursor((*source).From)
+		admissionRunNow.Key = (*source).Key
+		pAdmissionRunNow = &admissionRunNow
+	}
+	return pAdmissionRunNow
+}
+func RunNowToStorage(source *admission.RunNow) *v1.RunNow {
+	var pStoragev1RunNow *v1.RunNow
+	if source != nil {
+		var storagev1RunNow v1.RunNow
+		storagev1RunNow.Pool = (*source).Pool
+		storagev1RunNow.Tenant = (*source).Tenant
+		storagev1RunNow.Category = (*source).Category
+		storagev1RunNow.Group = (*source).Group
+		storagev1RunNow.KeyPrefix = (*source).KeyPrefix
+		storagev1RunNow.From = admissionCancelCursorToPStoragev1CancelCursor((*source).From)
+		storagev1RunNow.Key = (*source).Key
+		pStoragev1RunNow = &storagev1RunNow
+	}
+	return pStoragev1RunNow
 }
 func ScheduleFromStorage(source *v1.Schedule) *admission.Schedule {
 	var pAdmissionSchedule *admission.Schedule
@@ -2535,6 +2579,7 @@ func pStoragev1EntrySpecToAdmissionEntrySpec(source *v1.EntrySpec) admission.Ent
 		admissionEntrySpec.MaxAttempts = (*source).MaxAttempts
 		admissionEntrySpec.Dedupe = (*source).Dedupe
 		admissionEntrySpec.Rerun = (*source).Rerun
+		admissionEntrySpec.NoRerun = (*source).NoRerun
 		admissionEntrySpec.Cost = (*source).Cost
 		admissionEntrySpec.Costs = admission.Amounts((*source).Costs)
 		admissionEntrySpec.DeadlineAt = admission.Wall((*source).DeadlineAt)
@@ -2643,6 +2688,7 @@ func pStoragev1LanePolicyToPolicyLane(source *v1.LanePolicy) admission.LanePolic
 		policyLane.Batch = pStoragev1BatchPolicyToPolicyBatch((*source).Batch)
 		policyLane.Yield = pStoragev1YieldPolicyToPPolicyYield((*source).Yield)
 		policyLane.AccountThrottling = (*source).AccountThrottling
+		policyLane.Retry = pStoragev1RetryPolicyToPolicyRetry((*source).Retry)
 	}
 	return policyLane
 }
@@ -2988,17 +3034,6 @@ func policyEnvoyRuleToPStoragev1EnvoyRule(source admission.EnvoyRule) *v1.EnvoyR
 	storagev1EnvoyRule.DenyWhenFull = source.DenyWhenFull
 	storagev1EnvoyRule.KeepTenantNames = source.KeepTenantNames
 	return &storagev1EnvoyRule
-}
-func policyLaneToPStoragev1LanePolicy(source admission.LanePolicy) *v1.LanePolicy {
-	var storagev1LanePolicy v1.LanePolicy
-	storagev1LanePolicy.Name = source.Name
-	storagev1LanePolicy.LeaveSlots = source.LeaveSlots
-	storagev1LanePolicy.LeaveTokens = source.LeaveTokens
-	storagev1LanePolicy.TenantCycleLimit = source.TenantCycleLimit
-	storagev1LanePolicy.Yield = pPolicyYieldToPStoragev1YieldPolicy(source.Yield)
-	storagev1LanePolicy.Batch = batchOrNil(source.Batch)
-	storagev1LanePolicy.AccountThrottling = source.AccountThrottling
-	return &storagev1LanePolicy
 }
 func policyLimitsToPStoragev1LimitsPolicy(source admission.LimitsPolicy) *v1.LimitsPolicy {
 	var storagev1LimitsPolicy v1.LimitsPolicy

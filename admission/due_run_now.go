@@ -1,0 +1,112 @@
+package admission
+
+// RunNow makes queued jobs due at once: the one with Key, or else those that match the filters of a
+// CancelEntries, a bounded number at a time. A job keeps its attempts and its deadline, and a recurring one its
+// schedule. Running and dead jobs are left alone. Its result is a *RunNowResult.
+type RunNow struct {
+	Pool                               string
+	Tenant, Category, Group, KeyPrefix string
+	From                               CancelCursor
+	// Key, with Tenant, replaces the other filters.
+	Key string
+}
+
+func (*RunNow) isOp() {}
+
+// RequiredLevel implements GatedOp.
+func (*RunNow) RequiredLevel() (FeatureLevel, string) { return Level9, "RunNow" }
+
+// RunNowResult is the result of RunNow.
+type RunNowResult struct {
+	// Advanced counts the jobs that were not due before.
+	Advanced int64
+	// Running means that the job with Key is claimed.
+	Running bool
+	// Next is the cursor for the next call, or zero when the scan is complete.
+	Next CancelCursor
+	Err  *Error
+}
+
+func (op *RunNow) filter() *CancelEntries {
+	return &CancelEntries{op.Pool, op.Tenant, op.Category, op.Group, op.KeyPrefix, op.From}
+}
+
+func (s *State) runNow(op *RunNow) *RunNowResult {
+	p := s.pools.open(op.Pool)
+	if p == nil {
+		return &RunNowResult{Err: s.moves.notServed(op.Pool)}
+	}
+	if op.Key != "" {
+		return s.runKeyNow(p, op.Tenant, op.Key)
+	}
+	var found []*dueEntry
+	next := s.scanMatching(p, op.filter(), func(e *dueEntry) bool {
+		if e.waitsAt(s.w) {
+			found = append(found, e)
+		}
+		return len(found) < MaxCancel
+	})
+	for _, e := range found {
+		s.due.makeDue(e)
+	}
+	return &RunNowResult{Advanced: int64(len(found)), Next: next}
+}
+
+func (s *State) runKeyNow(p *pool, tenant, key string) *RunNowResult {
+	e := s.due.entry(p.tenant(tenant), key)
+	switch {
+	case e == nil:
+		return &RunNowResult{Err: entryNotFound(p.name, tenant, key)}
+	case e.state == entryDead:
+		err := entryNotFound(p.name, tenant, key)
+		err.Message = "the job is a dead letter; redrive it, or schedule it again"
+		return &RunNowResult{Err: err}
+	case e.waitsAt(s.w):
+		s.due.makeDue(e)
+		return &RunNowResult{Advanced: 1}
+	}
+	return &RunNowResult{Running: e.state == entryClaimed}
+}
+
+// CheckRunNow is a dry run of a RunNow without a key, at wall time w. It also returns a few of the jobs. MaxCancel does
+// not apply, so a full scan takes fewer calls.
+func (s *State) CheckRunNow(w Wall, op *RunNow) (res RunNowResult, examples []ListedEntry) {
+	p := s.pools.open(op.Pool)
+	if p == nil {
+		return RunNowResult{Err: s.moves.notServed(op.Pool)}, nil
+	}
+	next := s.scanMatching(p, op.filter(), func(e *dueEntry) bool {
+		if !e.waitsAt(w) {
+			return true
+		}
+		res.Advanced++
+		if len(examples) < cancelExamples {
+			examples = append(examples, s.listed(e))
+		}
+		return true
+	})
+	res.Next = next
+	return res, examples
+}
+
+func (e *dueEntry) waitsAt(w Wall) bool { return e.state == entryQueued && e.due > w }
+
+// makeDue moves a queued job's due time to the present. For a job with fixed intervals, this is an extra occurrence.
+func (x *dueIndex) makeDue(e *dueEntry) {
+	x.dequeue(e)
+	x.fair.markDirty(e.flow())
+	e = x.writeEntry(e)
+	if r := e.recur; r != nil && r.every > 0 && r.behind == 0 && e.first > x.w {
+		next := *r
+		next.behind, next.resume = 1, e.first
+		e.recur = &next
+	}
+	deadline := e.deadline()
+	e.first = min(e.first, x.w)
+	if e.deadline() != deadline { // deadline_in counts from the due time
+		next := *e.extra
+		next.terms.deadlineAt = deadline
+		e.extra = &next
+	}
+	x.queueAgain(e, x.w)
+}
