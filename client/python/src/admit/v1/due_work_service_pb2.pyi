@@ -121,6 +121,54 @@ class CancelEntriesResponse(_message.Message):
     decided: _log_position_pb2.LogPosition
     def __init__(self, cancelled: _Optional[int] = ..., claimed: _Optional[int] = ..., next_page_token: _Optional[str] = ..., examples: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
+class RunNowRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "key")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    key: str
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ...) -> None: ...
+
+class RunNowResponse(_message.Message):
+    __slots__ = ("running", "decided")
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    DECIDED_FIELD_NUMBER: _ClassVar[int]
+    running: bool
+    decided: _log_position_pb2.LogPosition
+    def __init__(self, running: _Optional[bool] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+
+class RunEntriesNowRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "category", "group", "key_prefix", "dry_run", "page_token")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    CATEGORY_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    DRY_RUN_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    category: str
+    group: str
+    key_prefix: str
+    dry_run: bool
+    page_token: str
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., group: _Optional[str] = ..., key_prefix: _Optional[str] = ..., dry_run: _Optional[bool] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class RunEntriesNowResponse(_message.Message):
+    __slots__ = ("made_due", "next_page_token", "examples", "decided")
+    MADE_DUE_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    EXAMPLES_FIELD_NUMBER: _ClassVar[int]
+    DECIDED_FIELD_NUMBER: _ClassVar[int]
+    made_due: int
+    next_page_token: str
+    examples: _containers.RepeatedCompositeFieldContainer[_entry_pb2.Entry]
+    decided: _log_position_pb2.LogPosition
+    def __init__(self, made_due: _Optional[int] = ..., next_page_token: _Optional[str] = ..., examples: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+
 class ListEntriesRequest(_message.Message):
     __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key")
     POOL_FIELD_NUMBER: _ClassVar[int]

@@ -239,7 +239,7 @@ class TokenShare(_message.Message):
     def __init__(self, max: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., idle_return: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., on_loss: _Optional[_Union[TokenShare.OnLoss, str]] = ..., safe: _Optional[int] = ...) -> None: ...
 
 class Lane(_message.Message):
-    __slots__ = ("name", "leave_slots", "leave_tokens", "tenant_cycle_limit", "batch", "account_throttling")
+    __slots__ = ("name", "leave_slots", "leave_tokens", "tenant_cycle_limit", "batch", "account_throttling", "retry")
     class LeaveTokensEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -254,13 +254,15 @@ class Lane(_message.Message):
     YIELD_FIELD_NUMBER: _ClassVar[int]
     BATCH_FIELD_NUMBER: _ClassVar[int]
     ACCOUNT_THROTTLING_FIELD_NUMBER: _ClassVar[int]
+    RETRY_FIELD_NUMBER: _ClassVar[int]
     name: str
     leave_slots: int
     leave_tokens: _containers.ScalarMap[str, int]
     tenant_cycle_limit: int
     batch: Batch
     account_throttling: bool
-    def __init__(self, name: _Optional[str] = ..., leave_slots: _Optional[int] = ..., leave_tokens: _Optional[_Mapping[str, int]] = ..., tenant_cycle_limit: _Optional[int] = ..., batch: _Optional[_Union[Batch, _Mapping]] = ..., account_throttling: _Optional[bool] = ..., **kwargs) -> None: ...
+    retry: Retry
+    def __init__(self, name: _Optional[str] = ..., leave_slots: _Optional[int] = ..., leave_tokens: _Optional[_Mapping[str, int]] = ..., tenant_cycle_limit: _Optional[int] = ..., batch: _Optional[_Union[Batch, _Mapping]] = ..., account_throttling: _Optional[bool] = ..., retry: _Optional[_Union[Retry, _Mapping]] = ..., **kwargs) -> None: ...
 
 class Batch(_message.Message):
     __slots__ = ("size", "only", "linger")
