@@ -228,7 +228,7 @@ func TestTheDocumentedServiceConfig(t *testing.T) {
 		for _, service := range []grpc.ServiceDesc{admitv1.AdmissionService_ServiceDesc, admitv1.DueWorkService_ServiceDesc} {
 			for _, m := range service.Methods {
 				want := int32(5)
-				if m.MethodName == "Redrive" || m.MethodName == "PurgeDead" || m.MethodName == "CancelEntries" {
+				if m.MethodName == "Redrive" || m.MethodName == "PurgeDead" || m.MethodName == "CancelEntries" || m.MethodName == "RunNow" || m.MethodName == "RunEntriesNow" {
 					want = 1
 				}
 				err := conn.Invoke(t.Context(), "/"+service.ServiceName+"/"+m.MethodName, &emptypb.Empty{}, &emptypb.Empty{})

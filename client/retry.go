@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -41,6 +43,8 @@ type retryPlan struct {
 	longestAttempt time.Duration
 	// untimed means that an attempt has no timeout of its own.
 	untimed bool
+	// unrepeatable means that an attempt is retried only if it is known to have had no effect.
+	unrepeatable bool
 	// afterFailure, if set, ends the retries this long after the first failure.
 	afterFailure time.Duration
 	// spent is the part of the retry period that was used up before this call. See waitLimits.outageSince.
@@ -88,7 +92,7 @@ func (c *Client) attempts(rpc *call, plan retryPlan, send func() error) error {
 			continue
 		}
 		atLeast, again := retriable(err)
-		if !again && !silent {
+		if (!again && !silent) || (plan.unrepeatable && !hadNoEffect(err)) {
 			return err
 		}
 		if limit := time.Now().Add(plan.afterFailure - plan.spent); plan.afterFailure > 0 && limit.Before(giveUp) {
@@ -145,6 +149,18 @@ func retriable(err error) (atLeast time.Duration, again bool) {
 	again = st.Code() == codes.Unavailable ||
 		(st.Code() == codes.ResourceExhausted && reason == "OVERLOADED")
 	return atLeast, again
+}
+
+// hadNoEffect reports whether a call that failed with a retriable error is known to have changed nothing.
+func hadNoEffect(err error) bool {
+	st := status.Convert(err)
+	for _, d := range st.Details() {
+		if info, ok := d.(*errdetails.ErrorInfo); ok {
+			return slices.Contains([]string{"NOT_LEADER", "NO_QUORUM", "SHUTTING_DOWN", "OVERLOADED"}, info.GetReason())
+		}
+	}
+	// gRPC shows only in its message that a call was never sent.
+	return st.Code() == codes.Unavailable && strings.Contains(st.Message(), "Error while dialing")
 }
 
 // makeAbortedRetryable makes an unknown outcome retryable, by turning ABORTED into UNAVAILABLE. It is for

@@ -1,7 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -10,8 +14,8 @@ import (
 )
 
 // Schedule adds or updates up to 1000 jobs and retries transient failures. It generates a request
-// ID if req has none, so a retry does not repeat a finished job. Check the status of each result:
-// a job can be shed or fail while the call succeeds.
+// ID if req has none, so a retry does not repeat a finished job. If any job is refused, it returns
+// a [*ScheduleError] together with the response; the other jobs are scheduled.
 func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (resp *admitv1.ScheduleResponse, err error) {
 	detection := min(keepaliveTime+keepaliveTimeout, c.retryFor)
 	withID := req
@@ -26,5 +30,36 @@ func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (re
 		resp, err = c.dueWork.Schedule(ctx, withID)
 		return err
 	})
+	if err == nil && slices.ContainsFunc(resp.GetResults(), isRefused) {
+		err = &ScheduleError{Entries: req.GetEntries(), Results: resp.GetResults()}
+	}
 	return resp, err
+}
+
+// ScheduleError reports that some jobs of a [Client.Schedule] call were refused, and the others were scheduled.
+type ScheduleError struct {
+	// Entries are all jobs of the call.
+	Entries []*admitv1.EntrySpec
+	// Results has the result of each. A refused job has STATUS_SHED or STATUS_ERROR.
+	Results []*admitv1.ScheduleResult
+}
+
+// Error returns how many jobs were refused, and the key and reason of the first.
+func (e *ScheduleError) Error() string {
+	refused, first := 0, ""
+	for i, r := range e.Results {
+		if !isRefused(r) {
+			continue
+		}
+		refused++
+		if first == "" && i < len(e.Entries) {
+			why := cmp.Or(r.GetError().GetMessage(), strings.TrimPrefix(r.GetReason().String(), "REASON_"))
+			first = fmt.Sprintf("; the first is %q: %s", e.Entries[i].GetKey(), why)
+		}
+	}
+	return fmt.Sprintf("%d of %d jobs were refused%s", refused, len(e.Results), first)
+}
+
+func isRefused(r *admitv1.ScheduleResult) bool {
+	return r.GetStatus() == admitv1.ScheduleResult_STATUS_SHED || r.GetStatus() == admitv1.ScheduleResult_STATUS_ERROR
 }

@@ -69,3 +69,28 @@ func TestScheduleRetries(t *testing.T) {
 		})
 	}
 }
+
+func (f *fakeScheduler) RunNow(_ context.Context, r *admitv1.RunNowRequest) (*admitv1.RunNowResponse, error) {
+	f.ids = append(f.ids, r.GetKey())
+	if n := len(f.ids); n <= len(f.errs) {
+		return nil, f.errs[n-1]
+	}
+	return &admitv1.RunNowResponse{}, nil
+}
+
+func TestRunNowRetriesOnlyACallWithoutEffect(t *testing.T) {
+	for reason, calls := range map[string]int{"NO_QUORUM": 2, "SHUTTING_DOWN": 2, "OUTCOME_UNKNOWN": 1} {
+		bubble.Test(t, func(t *testing.T) {
+			f, n := &fakeScheduler{errs: []error{refusal(codes.Unavailable, reason, 0)}}, newNode()
+			admitv1.RegisterDueWorkServiceServer(n.server, f)
+			n.start()
+			defer n.stop()
+			c := dialled(t, "passthrough:///fake", map[string]*fakeNode{"fake": n})
+			defer c.Close()
+
+			if _, err := c.RunNow(t.Context(), "email", "acme", "job"); len(f.ids) != calls || (err == nil) != (calls == 2) {
+				t.Errorf("%s: got %v after %d calls, want %d calls", reason, err, len(f.ids), calls)
+			}
+		})
+	}
+}

@@ -28,6 +28,7 @@ type command struct {
 	Count       int    `json:"count,omitempty"`
 	Tenants     int    `json:"tenants,omitempty"`
 	Pool        string `json:"pool,omitempty"`
+	Rerun       *bool  `json:"rerun,omitempty"`
 }
 
 // driver is a process that calls one SDK on command and prints what happens.

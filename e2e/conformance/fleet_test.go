@@ -39,7 +39,7 @@ func newFleet(t *testing.T, pools []string, settings string) *fleet {
 	f.sidecar = harness.StartSidecar(t, harness.Folder(t), []string{f.node}).Addr()
 	policy := []string{"name: calls, permit_ttl: " + fleetTTL.String()}
 	for _, pool := range pools {
-		policy = append(policy, "name: "+pool+", lanes: [{name: bulk, batch: {size: 4}}], finished_jobs: {}, permit_ttl: "+fleetTTL.String()+", "+settings)
+		policy = append(policy, "name: "+pool+", lanes: [{name: bulk, batch: {size: 4}}], permit_ttl: "+fleetTTL.String()+", "+settings)
 		f.makeBooks(pool)
 	}
 	f.applyPolicy(t, policy...)

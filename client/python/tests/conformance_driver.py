@@ -38,6 +38,9 @@ def report(name):
     except admit.ShedError as e:
         details = f"limit={e.limits[0].name} retry={e.retry_after / 3600:.0f}h lanes={len(e.shedding.lanes)}"
         emit(name, "shed", e.reason, details)
+    except admit.ScheduleError as e:
+        statuses = " ".join("SHED" if isinstance(result, admit.ShedError) else result for result in e.results)
+        emit(name, f"{statuses}: {e}")
     except admit.EventsExpired as e:
         emit(name, f"expired offset={e.offset} first={e.first_offset}")
     except Exception as e:
@@ -64,7 +67,13 @@ def call(client, command, job):
             pool, tenants = command.get("pool") or POOL, command["tenants"]
             return [client.permit(pool, f"{command['id']}-{n % tenants}") for n in range(command["count"])]
         case "schedule":
-            return client.schedule(POOL, "acme", command["id"], due_at=datetime.fromtimestamp(command["at"], ZONE))
+            due_at = datetime.fromtimestamp(command["at"], ZONE)
+            return client.schedule(POOL, "acme", command["id"], due_at=due_at, rerun=command.get("rerun"))
+        case "bulk":
+            keys = [f"{command['id']}{n}" for n in range(command["count"])]
+            return client.schedule_many(POOL, [{"tenant": "acme", "key": key} for key in keys])
+        case "run_now":
+            return client.run_now(POOL, "acme", command["id"])
         case "work":
             return client.work(POOL, handle, command["concurrency"], ttl=ttl, stop=stop)
         case "batch":
@@ -173,6 +182,8 @@ def main_sync():
                 with closing(result):
                     for event in result:
                         job(f"{event.key}@{event.offset}", None)
+            elif command["op"] == "run_now":
+                emit(command["id"], result)
 
     with admit.Client(session=SESSION) as client:
         read_commands(lambda command: threading.Thread(target=run, args=[command]).start())
@@ -196,6 +207,8 @@ async def main_asyncio():
                 async with aclosing(result):
                     async for event in result:
                         await async_job(f"{event.key}@{event.offset}", None)
+            elif command["op"] == "run_now":
+                emit(command["id"], await result)
             else:
                 await result
 

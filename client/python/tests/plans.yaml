@@ -11,8 +11,7 @@ pools:
       free: {max_active: 2}
       pro: {buckets: {monthly: {capacity: 5000}}}
 - name: jobs
-  finished_jobs: {}
-  stop_at_dead_letter: true
 - name: unrecorded
+  finished_jobs: {max_count: 0}
 - name: prepaid
   buckets: [{name: credit, scope: TENANT, one_shot: true, meter: money, money: "2.00"}]

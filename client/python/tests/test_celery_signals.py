@@ -11,6 +11,7 @@ from types import SimpleNamespace
 
 import celery
 import pytest
+import redis
 from celery.exceptions import NotRegistered, TaskRevokedError
 from programs import TESTS, entries, failure_codes, run, until
 
@@ -231,7 +232,9 @@ def test_task_ids_and_dedupe(site):
 def test_bulk_enqueue_and_sweep(site, client):
     jobs = [{"tenant": f"t{i % 3}", "signature": site.echo.s(i).set(task_id=f"k{i}")} for i in range(1500)]
     jobs[7]["category"] = "typo"
-    results = site.queue.enqueue_many([*jobs, jobs[1499]])
+    with pytest.raises(admit.ScheduleError, match="2 of 1501 jobs were refused; the first is 'k7'") as refused:
+        site.queue.enqueue_many([*jobs, jobs[1499]])
+    results = refused.value.results
     assert (results[7].reason, type(results[1500])) == ("UNKNOWN_CATEGORY", DuplicateTask)
     keys = {f"k{i}" for i in range(1500) if i != 7}
     assert {result for result in results if isinstance(result, str)} == keys == site.payloads()
@@ -245,6 +248,42 @@ def test_bulk_enqueue_and_sweep(site, client):
     assert site.payloads() == keys - {"k0"}
     assert site.outcome("k0") == TaskRevokedError
     assert not site.store.exists("admit:jobs:missing")
+
+
+def test_bulk_enqueue_reports_a_part_that_fails(site, monkeypatch):
+    def add_once(part):
+        monkeypatch.setattr(site.queue._jobs, "add", fail)
+        return add(part)
+
+    def fail(_part):
+        raise redis.ConnectionError("gone")
+
+    add = site.queue._jobs.add
+    monkeypatch.setattr(site.queue._jobs, "add", add_once)
+    jobs = [{"tenant": "acme", "signature": site.echo.s(i).set(task_id=f"k{i}")} for i in range(1002)]
+    with pytest.raises(admit.ScheduleError, match=r"2 of 1002 .* 'k1000': Redis failed: gone") as refused:
+        site.queue.enqueue_many(jobs)
+    assert set(refused.value.results[:1000]) == site.payloads()
+
+
+def test_racing_producers_run_a_task_once(site, client, monkeypatch):
+    job = site.echo.s("once").set(task_id="k")
+    site.queue.enqueue("acme", job)
+    with client.claim("jobs"):
+        monkeypatch.setattr(site.queue._jobs, "_is_scheduled", lambda payload: False)  # it looked a moment earlier
+        site.queue.enqueue("acme", job)
+    assert not entries("due", "jobs")
+
+
+def test_a_dead_letter_that_succeeded_does_not_stop_its_order(site, client):
+    first, second = (site.enqueue(site.echo.s(n), lock_key="order", ordered=True) for n in (1, 2))
+    with client.claim("jobs") as claimed:  # as if the release of its last attempt was lost
+        claimed.claims[0].fail(admit.Dead())
+    store = site.queue._jobs.store
+    payload = store.get(first)
+    store.swap(payload, payload.encode(first, "acme", payload.signature, done=True))
+    site.start()
+    assert (site.outcome(second), site.runs(first)) == ([2, "acme"], 0)
 
 
 def test_payload_of_the_previous_release_runs(site, client):

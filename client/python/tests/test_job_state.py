@@ -100,3 +100,31 @@ def test_a_forked_worker_has_its_own_name(node, spawn, client):
     assert process.wait(90) == 0, process.log.read_text()
     pids = [client.job("jobs", "acme", key).worker_id.rpartition(":")[2] for key in ("parent", "child")]
     assert pids == [str(process.pid), process.expect(r"child (\d+)")[1]]
+
+
+def test_run_now_passes_a_node_that_is_down(node, client, free_port):
+    client.schedule("jobs", "acme", "a", due_in=3600)
+    with admit.Client(f"127.0.0.1:{free_port},{node.address}") as other:
+        assert other.run_now("jobs", "acme", "a") == "QUEUED"
+
+
+@pytest.mark.slow("outlasts a lease")
+def test_claim_renews_its_jobs_and_gives_each_its_outcome(client):
+    async def main():
+        async with admit.AsyncClient() as dispatcher, dispatcher.claim("jobs", ttl=3) as claimed:
+            await asyncio.sleep(4)
+            by_tenant = {claim.tenant: claim for claim in claimed.claims}
+            by_tenant["done"].set_done()
+            by_tenant["dead"].fail(admit.Dead())
+            raise KeyError
+
+    with client.claim("jobs") as idle:
+        assert (idle.claims, len(idle.shedding.lanes)) == ((), 1)
+    tenants = ("done", "dead", "failed")
+    client.schedule_many("jobs", [{"tenant": tenant, "key": "a"} for tenant in tenants])
+    with pytest.raises(KeyError):
+        asyncio.run(main())
+    jobs = [client.job("jobs", tenant, "a") for tenant in tenants]
+    assert [f"{job.state} {job.failure_code}" for job in jobs] == ["DONE ", "DEAD Dead", "QUEUED KeyError"]
+    with pytest.raises(ValueError, match="size must be from 1 to 1000, got 0"), client.claim("jobs", 0):
+        pass

@@ -4,7 +4,7 @@ import protobuf from 'protobufjs';
 
 const services = {
   AdmissionService: ['Acquire', 'Renew', 'Release', 'BatchRelease', 'NextDue'],
-  DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead', 'ListFinished', 'Redrive'],
+  DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead', 'ListFinished', 'Redrive', 'RunNow'],
   EventService: ['Publish', 'WatchEvents', 'CommitOffset'],
   PolicyService: ['UpdateTenant', 'SetBillingPeriod'],
   SessionService: ['Session'],

@@ -1,8 +1,8 @@
 // Divides a batch handler's error among its jobs. No part may be dropped, because a job that gets no error counts as DONE.
+import type { Batch } from './claim';
 import { AdmitError, BatchError } from './errors';
 import { failClaim } from './fail-claim';
 import { membersOf } from './outcome';
-import type { Batch } from './worker';
 
 const isBatchError = (error: unknown): error is BatchError => error instanceof BatchError;
 

@@ -9,19 +9,18 @@ import { check, checkOptions, is, required } from './check';
 import type { Client } from './client';
 import { rejected, ScheduleError, ShedError } from './errors';
 import type { ScheduleResult } from './generated';
-import { MAX_BATCH } from './claim-releases';
 import { RepeatWarning } from './outcome';
-import { checkEntry } from './schedule';
+import { checkEntry, sendInParts } from './schedule';
 import { timeOrderedId } from './time';
 import { claimRules, type HandlerOptions, handlerRules, type WorkOptions, workSettings } from './work-options';
-import type { Claim } from './worker';
+import type { Claim } from './claim';
 
 export type { JobOptions };
 
-/** Some jobs were rejected and the others were added. `keys` and `results` are in job order. */
+/** Some jobs were refused and the others were added. `keys` and `results` are in job order. */
 export class AddBulkError extends ScheduleError {
-  constructor(readonly keys: string[], results: ScheduleResult[]) {
-    super(results);
+  constructor(keys: string[], results: ScheduleResult[], options?: { cause?: unknown }) {
+    super(results, keys, options);
   }
 }
 
@@ -42,7 +41,7 @@ export class FairQueue {
     const job = this.prepare(name, data, options);
     const { results, shedding } = await this.jobs.add([job]);
     if (results[0].status === 'SHED') throw new ShedError(results[0], shedding);
-    if (rejected(results[0])) throw new ScheduleError(results);
+    if (rejected(results[0])) throw new ScheduleError(results, [job.entry.key]);
     return job.entry.key;
   }
 
@@ -50,10 +49,9 @@ export class FairQueue {
   async addBulk(jobs: { name: string; data: unknown; opts: JobOptions }[]): Promise<string[]> {
     check('jobs', jobs, { expected: 'an array', test: Array.isArray });
     const prepared = jobs.map(({ name, data, opts }) => this.prepare(name, data, opts));
-    const results = [];
-    for (let i = 0; i < prepared.length; i += MAX_BATCH) results.push(...(await this.jobs.add(prepared.slice(i, i + MAX_BATCH))).results);
+    const { results, failure } = await sendInParts(prepared, (part) => this.jobs.add(part));
     const keys = prepared.map(({ entry }) => entry.key);
-    if (results.some(rejected)) throw new AddBulkError(keys, results);
+    if (results.some(rejected)) throw new AddBulkError(keys, results, failure);
     return keys;
   }
 

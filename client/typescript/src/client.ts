@@ -1,5 +1,7 @@
 import { type PermitOptions, permitRules, type TakeOptions, takeRules } from './acquire';
 import { check, checkOptions, either, is, required } from './check';
+import type { Claim } from './claim';
+import { type Claimed, claimOnce, type ClaimOptions } from './claim-once';
 import { Cluster } from './cluster';
 import { Credentials, type SecurityOptions } from './credentials';
 import { PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
@@ -9,7 +11,7 @@ import type { MiddlewareOptions } from './gate/options';
 import { Refusals } from './gate/refusals';
 import { Stacked } from './gate/stacked';
 import type { PublishResult, ScheduleResult, UsageRow } from './generated';
-import { getJob, type Job, type JobId, redrive, waitForJob } from './job';
+import { getJob, type Job, type JobId, redrive, runNow, waitForJob } from './job';
 import { Keeper } from './keeper';
 import { type Grant, leaseOf, type Permit, stopCause } from './lease';
 import { type BillingPeriod, getQuota, type Quota, type QuotaOptions, setBillingPeriod, setQuota } from './quota';
@@ -19,7 +21,7 @@ import { type Entry, schedule } from './schedule';
 import { usage, type UsageOptions } from './usage';
 import { Acquirer } from './wait/acquirer';
 import { type BatchOptions, batchRules, type WorkOptions, workRules, type WorkSettings, workSettings } from './work-options';
-import { type Claim, Worker } from './worker';
+import { Worker } from './worker';
 
 export interface ClientOptions extends SecurityOptions {
   /** How long to retry transient failures, counted from the first consecutive failure. Default: 15 s. */
@@ -86,14 +88,15 @@ export class Client {
 
   /** Adds or updates a job. Throws ShedError if admit has no room to store it, or could never grant its cost. */
   schedule(pool: string, entry: WithTenantId<Entry>): Promise<ScheduleResult>;
-  /** Adds or updates jobs, 1,000 per call. Throws ScheduleError if any is rejected. */
+  /** Adds or updates jobs, 1,000 per call. Throws ScheduleError if any is refused. */
   schedule(pool: string, entries: WithTenantId<Entry>[]): Promise<ScheduleResult[]>;
   async schedule(pool: string, entries: WithTenantId<Entry> | WithTenantId<Entry>[]): Promise<ScheduleResult | ScheduleResult[]> {
     check('pool', pool, is.string);
     const many = Array.isArray(entries);
-    const { results, shedding } = await schedule(this.keeper.cluster, pool, (many ? entries : [entries]).map(withTenantName<Entry>));
+    const jobs = (many ? entries : [entries]).map(withTenantName<Entry>);
+    const { results, shedding, failure } = await schedule(this.keeper.cluster, pool, jobs);
     if (!many && results[0].status === 'SHED') throw new ShedError(results[0], shedding);
-    if (results.some(rejected)) throw new ScheduleError(results);
+    if (results.some(rejected)) throw new ScheduleError(results, jobs.map(({ key }) => key), failure);
     return many ? results : results[0];
   }
 
@@ -107,7 +110,7 @@ export class Client {
     });
   }
 
-  /** Returns the state of the latest job with this key. DONE and CANCELLED need the pool's `finished_jobs`. */
+  /** Returns the state of the latest job with this key. */
   job(pool: string, id: WithTenantId<JobId>): Promise<Job> {
     return getJob(this.keeper.cluster, pool, withTenantName<JobId>(id));
   }
@@ -120,6 +123,14 @@ export class Client {
   /** Queues a dead letter again, and returns whether there was one. Needs the admin role. */
   redrive(pool: string, id: WithTenantId<JobId>): Promise<boolean> {
     return redrive(this.keeper.cluster, pool, withTenantName<JobId>(id));
+  }
+
+  /**
+   * Makes a delayed, retrying or recurring job due at once. Returns QUEUED, or RUNNING if it was running already. Throws RpcError
+   * with the reason ENTRY_NOT_FOUND if the job has finished, was cancelled or is dead.
+   */
+  runNow(pool: string, id: WithTenantId<JobId>): Promise<'QUEUED' | 'RUNNING'> {
+    return runNow(this.keeper.cluster, pool, withTenantName<JobId>(id));
   }
 
   /** Returns a tenant's plan and limits, and what is left of them. It takes no tokens. */
@@ -199,6 +210,16 @@ export class Client {
   async workBatches(pool: string, handler: (claims: Claim[]) => unknown, options: BatchOptions | number): Promise<void> {
     check('handler', handler, is.work);
     await this.runWorker(pool, (claims) => handler(claims), { ...workSettings(options, batchRules), batch: true });
+  }
+
+  /**
+   * Claims due jobs without waiting, and holds them while `work` runs. Each job is DONE when `work` returns, unless `failClaim` gave it
+   * another outcome. An error is the outcome of every job that has neither that nor `setDone`.
+   */
+  async claim(pool: string, options: ClaimOptions, work: (claimed: Claimed) => unknown): Promise<void> {
+    check('pool', pool, is.string);
+    check('work', work, is.work);
+    await claimOnce(this.keeper, pool, options, work);
   }
 
   /** @internal */

@@ -59,6 +59,8 @@ interface CallOptions extends Patience {
   heldSince?: number;
   attemptMs?: number;
   retryForMs?: number;
+  /** With false, an attempt is retried only if it is known to have had no effect. */
+  repeatable?: boolean;
   signal?: AbortSignal;
 }
 
@@ -101,11 +103,11 @@ export class Cluster {
     return `admit-retry-${Math.ceil(ms / 1000)}s-${timeOrderedId()}`;
   }
 
-  /** Returns the response and when its attempt was sent. The request must be safe to repeat. */
+  /** Returns the response and when its attempt was sent. */
   async call<M extends keyof Methods>(
     method: M,
     request: Input<Methods[M]['request']>,
-    { waitMs = 0, wait, heldSince, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, backOff, signal }: CallOptions = {},
+    { waitMs = 0, wait, heldSince, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, repeatable = true, backOff, signal }: CallOptions = {},
   ): Promise<[response: Methods[M]['response'], sent: number]> {
     const stub = stubs[method];
     const shareable = this.useSessions && isSessionMethod(stub);
@@ -145,6 +147,7 @@ export class Cluster {
           continue;
         }
         const delay = this.failed(node, error, attempt);
+        if (!repeatable && !hadNoEffect(error)) throw error;
         if (backOff) {
           await backOff(error, delay);
           continue;
@@ -254,6 +257,11 @@ export class Cluster {
     this.current = node;
     this.places.dispatch();
   }
+}
+
+/** Whether a call with this transient error changed nothing. grpc-js shows only in its message that a call was never sent. */
+function hadNoEffect({ reason, message }: RpcError): boolean {
+  return ['NOT_LEADER', 'NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED'].includes(reason) || message.startsWith('UNAVAILABLE: No connection established');
 }
 
 /**

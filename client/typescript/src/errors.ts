@@ -68,11 +68,15 @@ export class ShedError extends AdmitError {
 
 export const rejected = ({ status }: ScheduleResult) => status === 'SHED' || status === 'ERROR';
 
-/** Some jobs were rejected and the others were scheduled. `results` is in the same order. */
+/**
+ * Some jobs were refused and the others were scheduled. `results` and `keys` are in job order. If one of several calls failed,
+ * its error is the `cause`, and its jobs and the later ones have the status ERROR.
+ */
 export class ScheduleError extends AdmitError {
-  constructor(readonly results: ScheduleResult[]) {
-    const failed = results.filter(rejected);
-    super(`${failed.length} of ${results.length} entries were rejected: ${failed[0].error?.message ?? failed[0].reason}`);
+  constructor(readonly results: ScheduleResult[], readonly keys: string[] = [], options?: { cause?: unknown }) {
+    const first = results.findIndex(rejected);
+    const why = results[first].error?.message ?? results[first].reason;
+    super(`${results.filter(rejected).length} of ${results.length} jobs were refused; the first is ${JSON.stringify(keys[first] ?? first)}: ${why}`, options);
   }
 }
 
@@ -88,7 +92,7 @@ const losses = {
   EXPIRED: 'the lease was lost',
   MAX_HOLD: 'the permit reached its max_hold',
   REVOKED: 'the permit was revoked',
-  CANCELLED: 'the entry was unscheduled or replaced',
+  CANCELLED: 'the job was cancelled',
 };
 
 /** The work must stop: its permit may have expired, reached its max_hold or was revoked, or its job was `cancelled`. */

@@ -1,4 +1,4 @@
-import type { Claim } from './worker';
+import type { Claim } from './claim';
 
 /** The key of the function that receives a claim's failure. It is no member of Claim, which applications implement too. */
 export const onFail = Symbol('onFail');

@@ -12,6 +12,7 @@ export interface Methods {
   ListDead: { request: ListDeadRequest; response: ListDeadResponse };
   ListFinished: { request: ListFinishedRequest; response: ListFinishedResponse };
   Redrive: { request: RedriveRequest; response: RedriveResponse };
+  RunNow: { request: RunNowRequest; response: RunNowResponse };
   Publish: { request: PublishRequest; response: PublishResponse };
   WatchEvents: { request: WatchEventsRequest; response: WatchEventsResponse };
   CommitOffset: { request: CommitOffsetRequest; response: CommitOffsetResponse };
@@ -21,7 +22,7 @@ export interface Methods {
   GetTenant: { request: GetTenantRequest; response: GetTenantResponse };
   GetUsage: { request: GetUsageRequest; response: GetUsageResponse };
 }
-export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","BatchRelease":"/admit.v1.AdmissionService/BatchRelease","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","ListFinished":"/admit.v1.DueWorkService/ListFinished","Redrive":"/admit.v1.DueWorkService/Redrive","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset","UpdateTenant":"/admit.v1.PolicyService/UpdateTenant","SetBillingPeriod":"/admit.v1.PolicyService/SetBillingPeriod","Session":"/admit.v1.SessionService/Session","GetTenant":"/admit.v1.StatusService/GetTenant","GetUsage":"/admit.v1.UsageService/GetUsage"};
+export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","BatchRelease":"/admit.v1.AdmissionService/BatchRelease","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","ListFinished":"/admit.v1.DueWorkService/ListFinished","Redrive":"/admit.v1.DueWorkService/Redrive","RunNow":"/admit.v1.DueWorkService/RunNow","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset","UpdateTenant":"/admit.v1.PolicyService/UpdateTenant","SetBillingPeriod":"/admit.v1.PolicyService/SetBillingPeriod","Session":"/admit.v1.SessionService/Session","GetTenant":"/admit.v1.StatusService/GetTenant","GetUsage":"/admit.v1.UsageService/GetUsage"};
 export interface AcquireRequest { pool: string; tenant: string; category: string; cost?: number; ttlMs?: number; maxWaitMs?: number; lockKey: string; dedupeKey: string; requestId: string; issuedAt?: Date; rateOnly: boolean; settle: boolean; backlog: number; workerId: string; dryRun: boolean; costs: Record<string, number>; keys: Record<string, string>; reportLimits: boolean; maxHoldMs?: number; totalWaitMs?: number; releaseOptional: boolean; explainDenial: boolean; ratePercent: number; costIfLost: number; costsIfLost: Record<string, number> }
 export interface AcquireResponse { decision?: Decision; shedding?: Shedding; decided?: LogPosition; source: DecisionSource; limits: BucketLimit[]; warning: string }
 export interface RenewRequest { tokens: string[]; ttlMs?: number; cost: number; costs: Record<string, number>; untilReleased: boolean; costIfLost: number; costsIfLost: Record<string, number>; ledgerKeys: Record<string, string> }
@@ -44,6 +45,8 @@ export interface ListFinishedRequest { pool: string; tenant: string; key: string
 export interface ListFinishedResponse { jobs: FinishedJob[]; nextPageToken: string; recorded: boolean; url: string; logIndex: number; ageMs?: number }
 export interface RedriveRequest { pool: string; filter?: DeadFilter; limit: number; perSecond: number; pageToken: string }
 export interface RedriveResponse { redriven: number; nextPageToken: string; decided?: LogPosition }
+export interface RunNowRequest { pool: string; tenant: string; key: string }
+export interface RunNowResponse { running: boolean; decided?: LogPosition }
 export interface PublishRequest { pool: string; events: EventSpec[] }
 export interface PublishResponse { results: PublishResult[]; shedding?: Shedding }
 export interface WatchEventsRequest { pool: string; types: string[]; tenant: string; fromOffset?: number; fromStart?: boolean; consumer?: string; streamId: string }
@@ -143,6 +146,8 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"ListFinishedResponse":{"fields":{"jobs":{"rule":"repeated","type":"FinishedJob","id":1},"nextPageToken":{"type":"string","id":2},"recorded":{"type":"bool","id":3},"url":{"type":"string","id":4},"logIndex":{"type":"uint64","id":5},"age":{"type":"google.protobuf.Duration","id":6}}}}],
   ["admit.v1",{"RedriveRequest":{"fields":{"pool":{"type":"string","id":1},"filter":{"type":"DeadFilter","id":2},"limit":{"type":"int32","id":3},"perSecond":{"type":"int32","id":4},"pageToken":{"type":"string","id":5}}}}],
   ["admit.v1",{"RedriveResponse":{"fields":{"redriven":{"type":"int32","id":1},"nextPageToken":{"type":"string","id":2},"decided":{"type":"LogPosition","id":3}}}}],
+  ["admit.v1",{"RunNowRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"key":{"type":"string","id":3}}}}],
+  ["admit.v1",{"RunNowResponse":{"fields":{"running":{"type":"bool","id":1},"decided":{"type":"LogPosition","id":2}}}}],
   ["admit.v1",{"PublishRequest":{"fields":{"pool":{"type":"string","id":1},"events":{"rule":"repeated","type":"EventSpec","id":2}}}}],
   ["admit.v1",{"PublishResponse":{"fields":{"results":{"rule":"repeated","type":"PublishResult","id":1},"shedding":{"type":"Shedding","id":2}}}}],
   ["admit.v1",{"WatchEventsRequest":{"oneofs":{"start":{"oneof":["fromOffset","fromStart","consumer"]}},"fields":{"pool":{"type":"string","id":1},"types":{"rule":"repeated","type":"string","id":2},"tenant":{"type":"string","id":3},"fromOffset":{"type":"uint64","id":4},"fromStart":{"type":"bool","id":5},"consumer":{"type":"string","id":6},"streamId":{"type":"string","id":7}}}}],

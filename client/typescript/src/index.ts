@@ -15,4 +15,5 @@ export type { TenantId } from './tenant';
 export type { Entry } from './schedule';
 export { money, type UsageOptions } from './usage';
 export type { BatchOptions, HandlerOptions, WorkOptions } from './work-options';
-export type { Claim } from './worker';
+export type { Claim } from './claim';
+export type { Claimed, ClaimOptions } from './claim-once';

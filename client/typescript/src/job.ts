@@ -73,6 +73,12 @@ export async function redrive(cluster: Cluster, pool: string, id: JobId): Promis
   return redriven > 0;
 }
 
+export async function runNow(cluster: Cluster, pool: string, id: JobId): Promise<'QUEUED' | 'RUNNING'> {
+  checkJob(pool, id);
+  const [{ running }] = await cluster.call('RunNow', { pool, ...id }, { repeatable: false });
+  return running ? 'RUNNING' : 'QUEUED';
+}
+
 function fromEntry({ state, attempts, workerId, history, stoppedBy, dueAt, diedAt }: Entry): Job {
   const last = history.at(-1);
   return {

@@ -1,5 +1,6 @@
 import { checkOptions, is, required, type Rules } from './check';
 import type { Cluster } from './cluster';
+import { RpcError } from './errors';
 import type { ScheduleResult, Shedding } from './generated';
 import { MAX_BATCH } from './claim-releases';
 
@@ -32,7 +33,7 @@ export interface Entry {
   lockKey?: string;
   /** Values for the pool's KEY buckets. */
   keys?: Record<string, string>;
-  /** Runs only after the earlier ordered jobs with this `lockKey` are done or, without `stop_at_dead_letter`, dead-lettered. */
+  /** Runs only after the earlier ordered jobs with this `lockKey` are done. */
   ordered?: boolean;
   /** The longest that each claim can be held, even with renewals. */
   maxHoldMs?: number;
@@ -44,7 +45,7 @@ export interface Entry {
   cadence?: string;
   /** Skips a key that is running, or was recently done by a job that also had `dedupe`. */
   dedupe?: boolean;
-  /** Runs a claimed key once more when its claim ends. */
+  /** With false, an equal job is left alone if it is running or dead. Default: true, unless `dedupe` is set. */
   rerun?: boolean;
 }
 
@@ -66,7 +67,16 @@ export function checkEntry(entry: Entry): void {
   }
 }
 
-async function send(cluster: Cluster, pool: string, entries: Entry[]) {
+interface Scheduled {
+  results: ScheduleResult[];
+  shedding?: Shedding;
+  /** Set if a call failed after earlier ones had succeeded. */
+  failure?: { cause: unknown };
+}
+
+/** Schedules up to 1,000 jobs in one call. */
+export async function send(cluster: Cluster, pool: string, entries: Entry[]): Promise<Scheduled> {
+  if (entries.length === 0) return { results: [] };
   const attemptMs = entries.length > LARGE_BATCH ? LARGE_BATCH_MS : undefined;
   const [response] = await cluster.call('Schedule', { pool, entries, requestId: cluster.retryId(attemptMs) }, { attemptMs });
   return response;
@@ -74,25 +84,40 @@ async function send(cluster: Cluster, pool: string, entries: Entry[]) {
 
 const orderOf = (entry: Entry): string => JSON.stringify([entry.tenant, entry.lockKey]);
 
-export async function schedule(cluster: Cluster, pool: string, entries: Entry[]) {
-  entries.forEach(checkEntry);
+function failedCall(cause: unknown): ScheduleResult {
+  const reason = cause instanceof RpcError ? cause.reason || cause.code : '';
+  return { status: 'ERROR', reason: 'UNSPECIFIED', error: { reason, message: String(cause), field: '' }, replayed: false, dead: false };
+}
+
+/** Sends jobs 1,000 at a time, and returns a result for each. It throws only if the first call fails, which hides no result. */
+export async function sendInParts<Job extends { entry: Entry }>(jobs: Job[], sendPart: (part: Job[]) => Promise<Scheduled>): Promise<Scheduled> {
   const results: ScheduleResult[] = [];
   let shedding: Shedding | undefined;
-  // After an ordered job is refused, its successors in later batches are not sent, because they could run before it. A
+  // After an ordered job is refused, its successors in later parts are not sent, because they could run before it. A
   // NEVER_GRANTABLE job holds them back only if its result has stopsOrder.
   const refused = new Map<string, ScheduleResult>();
-  for (let i = 0; i < entries.length; i += MAX_BATCH) {
-    const batch = entries.slice(i, i + MAX_BATCH);
-    const held = batch.map((entry) => (entry.ordered ? refused.get(orderOf(entry)) : undefined));
-    const fresh = batch.filter((_, j) => !held[j]);
-    const response = fresh.length > 0 ? await send(cluster, pool, fresh) : { results: [], shedding };
+  for (let i = 0; i < jobs.length; i += MAX_BATCH) {
+    const part = jobs.slice(i, i + MAX_BATCH);
+    const held = part.map(({ entry }) => (entry.ordered ? refused.get(orderOf(entry)) : undefined));
+    let response;
+    try {
+      response = await sendPart(part.filter((_, j) => !held[j]));
+    } catch (cause) {
+      if (i === 0) throw cause;
+      return { results: results.concat(jobs.slice(i).map(() => failedCall(cause))), shedding, failure: { cause } };
+    }
     let next = 0;
-    for (const [j, entry] of batch.entries()) {
+    for (const [j, { entry }] of part.entries()) {
       const result = held[j] ?? response.results[next++];
       if (result.stopsOrder || (entry.ordered && result.status === 'SHED' && result.reason !== 'NEVER_GRANTABLE')) refused.set(orderOf(entry), result);
       results.push(result);
     }
-    shedding = response.shedding;
+    shedding = response.shedding ?? shedding;
   }
   return { results, shedding };
+}
+
+export function schedule(cluster: Cluster, pool: string, entries: Entry[]): Promise<Scheduled> {
+  entries.forEach(checkEntry);
+  return sendInParts(entries.map((entry) => ({ entry })), (part) => send(cluster, pool, part.map(({ entry }) => entry)));
 }

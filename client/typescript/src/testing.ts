@@ -10,7 +10,7 @@ import { AdmitError } from './errors';
 import { onFail } from './fail-claim';
 import { Lease } from './lease';
 import { now } from './time';
-import type { Claim } from './worker';
+import type { Claim } from './claim';
 
 const START_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT = 64 << 10;

@@ -1,14 +1,13 @@
-import { hostname } from 'node:os';
 import { offAbort, onAbort } from './abort';
 import { failByKey, hasBatchError } from './batch-error';
 import { CallPool } from './call-pool';
+import { type Batch, type Claim, leasesOf, processName, receiveClaims, reportFailure } from './claim';
 import { MAX_BATCH } from './claim-releases';
 import { ATTEMPT_MS } from './connection';
 import { AdmitError, Drained, type LeaseLost, RpcError } from './errors';
-import { onFail } from './fail-claim';
 import type { Keeper } from './keeper';
-import { GRACE_MS, Lease, type Permit } from './lease';
-import { Hung, outcomeOf, RepeatWarning } from './outcome';
+import { GRACE_MS, type Lease } from './lease';
+import { Hung, RepeatWarning } from './outcome';
 import { now, sleep } from './time';
 import type { Acquirer } from './wait/acquirer';
 import { CALL_MS } from './wait/long-wait';
@@ -21,30 +20,6 @@ const HUNG_DRAIN_MS = 10_000;
 const AWAIT_RELEASES_MS = 30_000;
 /** The worker stops once this many times its concurrency in handlers are hung. */
 const HUNG_PER_SLOT = 10;
-
-/** A due job and the permit to work on it. */
-export interface Claim extends Permit {
-  readonly key: string;
-  readonly category: string;
-  readonly route: string;
-  readonly group: string;
-  readonly dueAt: Date;
-  /** Starts at 1. */
-  readonly attempt: number;
-  /** Later occurrences of this recurring job are also due. */
-  readonly catchUp: boolean;
-  /** The costs as scheduled. */
-  readonly cost: number;
-  readonly costs: Record<string, number>;
-}
-
-/** Returns HOST:PID, the default worker ID. The host name is trimmed, because it can be too long for a worker ID. */
-const processName = () => `${Buffer.from(hostname()).toString('utf8', 0, 64).replaceAll('\uFFFD', '')}:${process.pid}`;
-
-/** The claims of one handler call. They share a permit of their own pool, or one of the `callPool`. */
-export type Batch = { lease: Lease; claim: Claim }[];
-
-const leasesOf = (batch: Batch) => batch.map(({ lease }) => lease);
 
 export class Worker {
   readonly done: Promise<void>;
@@ -152,23 +127,9 @@ export class Worker {
       return cluster.call('NextDue', request, { retryForMs: ATTEMPT_MS });
     });
     this.unanswered = undefined;
-    const batches = new Map<number | Lease, Batch>();
-    const leases = claims.map(({ permit, batch, dueAt, ...entry }) => {
-      const lease = new Lease(permit!, sent, shedding);
-      lease.claimed = true;
-      lease.resultDecides = this.options.resultDecides;
-      lease.onRepeat = () => this.repeatWarning.log(entry.key);
-      const members = batches.get(batch) ?? [];
-      const fail = (error: unknown) => {
-        lease.ownOutcome = outcomeOf(error);
-        this.reportFailure(entry, error);
-      };
-      members.push({ lease, claim: Object.assign(lease.permit, entry, { dueAt: dueAt!, cost: entry.cost || 1, [onFail]: fail }) });
-      batches.set(batch || lease, members);
-      return lease;
-    });
-    await this.keeper.confirm(leases).catch((error) => this.keeper.report('renewing new claims failed', error));
-    return [...batches.values()];
+    const batches = await receiveClaims(this.keeper, claims, shedding, sent, this.options.resultDecides);
+    for (const { lease, claim } of batches.flat()) lease.onRepeat = () => this.repeatWarning.log(claim.key);
+    return batches;
   }
 
   /** Runs the handler for a batch and releases it. `call` is the batch's permit from the call pool, if any. */
@@ -186,16 +147,11 @@ export class Worker {
         await this.keeper.hold(leases, () => new Promise((resolve, reject) => void this.invoke(batch, reject).then(resolve, reject)));
       }
     } catch (error) {
-      this.reportFailure(batch[0].claim, error);
+      reportFailure(this.keeper, batch[0].claim, error);
     } finally {
       this.handling.delete(batch);
       this.vacate(batch);
     }
-  }
-
-  private reportFailure({ key, attempt }: Pick<Claim, 'key' | 'attempt'>, error: unknown): void {
-    const { outcome } = outcomeOf(error);
-    if (outcome === 'FAILED' || outcome === 'DEAD') this.keeper.report(`attempt ${attempt} of "${key}" failed`, error);
   }
 
   private vacate(batch: Batch): void {

@@ -189,6 +189,25 @@ test('addBulk reports each job, and sweep removes what was unscheduled', { skip 
   assert.equal(await redis.exists(`bull:${name}:admit:missing`), 0);
 });
 
+test('racing producers run a job once', { skip }, async (t) => {
+  const { node, client, fair } = await setUp(t);
+  await fair.add('send', {}, { tenant, jobId: 'job' });
+  fair.jobs.isScheduled = async () => false; // it looked a moment earlier
+  await client.claim(name, {}, () => fair.add('send', {}, { tenant, jobId: 'job' }));
+  assert.deepEqual(await node.entries(name), []);
+});
+
+test('a dead letter that succeeded does not stop its order', { skip }, async (t) => {
+  const { client, fair, work, finished } = await setUp(t);
+  for (const id of ['first', 'second']) await fair.add('send', { id }, { tenant, jobId: id, lockKey: 'order', ordered: true });
+  await assert.rejects(client.claim(name, {}, () => Promise.reject(new Dead())), Dead); // as if its last release was lost
+  const payload = await fair.jobs.store.get('first');
+  await fair.jobs.store.swap(payload, payload.with({ done: true }));
+  work();
+  void fair.dispatch(1);
+  await finished(['second']);
+});
+
 test('a payload of the previous release runs, and is not swept', { skip }, async (t) => {
   const { client, fair, redis, work, finished } = await setUp(t);
   await redis.hset(`bull:${name}:admit:payloads`, 'old', JSON.stringify({ name: 'send', data: { id: 'old' } }));

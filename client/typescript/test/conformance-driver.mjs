@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import express from 'express';
 import { admission } from '../dist/express.js';
-import { Client, EventsExpired, LeaseLost, ShedError, Throttled } from '../dist/index.js';
+import { Client, EventsExpired, LeaseLost, ScheduleError, ShedError, Throttled } from '../dist/index.js';
 
 const [pool, tenant] = [process.argv[2], 'acme'];
 const client = new Client(undefined, { session: !process.env.DRIVER_UNARY });
@@ -46,7 +46,9 @@ function call(command) {
       return client.permit(pool, { tenant, workerId: id, cost: 800, costs: { output: 600 }, costIfLost: 50, costsIfLost: { output: 30 } }, (permit) => job(id, permit));
     case 'cost': return Promise.resolve(permits.get(id).setActualCost(command.count));
     case 'burst': return burst(command);
-    case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000) });
+    case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000), rerun: command.rerun });
+    case 'bulk': return client.schedule(pool, Array.from({ length: command.count }, (_, i) => ({ tenant, key: id + i })));
+    case 'run_now': return client.runNow(pool, { tenant, key: id }).then((state) => console.log(id, state));
     case 'work': return client.work(pool, (claim) => handle([claim]), worker);
     case 'batch': return client.workBatches(pool, handle, worker);
     case 'publish': return client.publish(pool, { type, tenant, key: id });
@@ -59,6 +61,7 @@ function describe(error) {
     const hours = Math.round(error.retryAfterMs / 3_600_000);
     return `shed ${error.reason} limit=${error.limits[0].name} retry=${hours}h lanes=${error.shedding.lanes.length}`;
   }
+  if (error instanceof ScheduleError) return `${error.results.map(({ status }) => status).join(' ')}: ${error.message}`;
   if (error instanceof EventsExpired) return `expired offset=${error.offset} first=${error.firstOffset}`;
   if (error instanceof LeaseLost) return 'lost';
   if (error instanceof Throttled) return 'throttled';

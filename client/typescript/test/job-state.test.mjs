@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { after, test } from 'node:test';
-import { Client, Dead } from '@admitd/client';
-import { startNode } from './servers.mjs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client, Dead, failClaim, RpcError, ScheduleError } from '@admitd/client';
+import { freePort, slow, startNode } from './servers.mjs';
 
-const node = await startNode([{ name: 'jobs', finished_jobs: {}, stop_at_dead_letter: true }, { name: 'unrecorded' }]);
+const node = await startNode([{ name: 'jobs', tenants: { defaults: { max_active: 3 } } }, { name: 'unrecorded', finished_jobs: { max_count: 0 } }]);
 const client = new Client(node.address, { onError() {} });
 after(() => client.close());
 
@@ -70,4 +71,38 @@ test('a later call does not pass a rejected ordered job', async () => {
   const step = (key, category) => ({ tenant: 'rejected', key, category, lockKey: 'order', ordered: true });
   await assert.rejects(client.schedule('jobs', [step('charge', 'typo'), ...Array.from({ length: 1000 }, (_, i) => step(`ship-${i}`))]));
   assert.equal((await client.job('jobs', { tenant: 'rejected', key: 'ship-999' })).state, 'UNKNOWN');
+});
+
+test('a call that fails after others keeps every result', async (t) => {
+  const { cluster } = client.keeper;
+  const [call, lost] = [cluster.call.bind(cluster), new RpcError('UNAVAILABLE', 'down')];
+  let calls = 0;
+  t.mock.method(cluster, 'call', (...args) => (calls++ === 1 ? Promise.reject(lost) : call(...args)));
+  const error = await client.schedule('jobs', Array.from({ length: 2001 }, (_, i) => ({ tenant: 'parts', key: `k${i}` }))).catch((error) => error);
+  assert(error instanceof ScheduleError);
+  assert.match(error.message, /^1001 of 2001 jobs were refused; the first is "k1000": .*UNAVAILABLE: down/);
+  assert.deepEqual([error.results[999].status, error.results[2000].error.reason, error.cause, calls], ['SCHEDULED', 'UNAVAILABLE', lost, 2]);
+});
+
+test('runNow passes a node that is down', async (t) => {
+  const other = new Client([`127.0.0.1:${await freePort()}`, node.address]);
+  t.after(() => other.close());
+  const id = { tenant: 'now', key: 'a' };
+  await client.schedule('jobs', { ...id, dueInMs: 3_600_000 });
+  assert.equal(await other.runNow('jobs', id), 'QUEUED');
+});
+
+test('claim renews its jobs, and gives each its outcome', { skip: slow('outlasts a lease') }, async () => {
+  const tenant = 'timer';
+  await client.schedule('jobs', ['done', 'dead', 'failed'].map((key) => ({ tenant, key })));
+  await assert.rejects(client.claim('jobs', { tenant, ttlMs: 3000 }, async ({ claims: [done, dead] }) => {
+    await sleep(4000);
+    done.setDone();
+    failClaim(dead, new Dead());
+    throw new RangeError();
+  }), RangeError);
+  const jobs = await Promise.all(['done', 'dead', 'failed'].map((key) => client.job('jobs', { tenant, key })));
+  assert.deepEqual(jobs.map(({ state, failureCode }) => `${state} ${failureCode}`), ['DONE ', 'DEAD Dead', 'QUEUED RangeError']);
+  await client.claim('jobs', { tenant: 'idle' }, ({ claims, shedding }) => assert.deepEqual([claims, shedding.lanes.length], [[], 1]));
+  await assert.rejects(client.claim('jobs', { size: 0 }, () => {}), /size must be an integer from 1 to 1000, got 0/);
 });

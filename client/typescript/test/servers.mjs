@@ -59,7 +59,7 @@ const [FIRST_PORT, PORTS] = [15_000, 5000];
 let portTurn = Math.floor(Math.random() * PORTS);
 
 /** Holds the UDP port of the same number, so that no other test process picks a port before its program listens. */
-async function freePort() {
+export async function freePort() {
   for (let tries = 0; tries < PORTS; tries++) {
     const port = FIRST_PORT + (portTurn++ % PORTS);
     const marker = createSocket('udp4').bind(port, '127.0.0.1').unref();

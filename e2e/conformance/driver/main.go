@@ -30,6 +30,7 @@ type command struct {
 	Hold                            bool
 	Count, Tenants                  int
 	Pool                            string
+	Rerun                           *bool
 }
 
 var (
@@ -109,8 +110,21 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 		return d.burst(ctx, cmd)
 	case "schedule":
 		_, err := d.client.Schedule(ctx, &admitv1.ScheduleRequest{Pool: d.pool, Entries: []*admitv1.EntrySpec{{
-			Tenant: "acme", Key: cmd.ID, Due: &admitv1.EntrySpec_DueAt{DueAt: timestamppb.New(time.Unix(int64(cmd.At), 0))},
+			Tenant: "acme", Key: cmd.ID, Rerun: cmd.Rerun, Due: &admitv1.EntrySpec_DueAt{DueAt: timestamppb.New(time.Unix(int64(cmd.At), 0))},
 		}}})
+		return err
+	case "bulk":
+		req := &admitv1.ScheduleRequest{Pool: d.pool}
+		for i := range cmd.Count {
+			req.Entries = append(req.Entries, &admitv1.EntrySpec{Tenant: "acme", Key: fmt.Sprint(cmd.ID, i)})
+		}
+		_, err := d.client.Schedule(ctx, req)
+		return err
+	case "run_now":
+		running, err := d.client.RunNow(ctx, d.pool, "acme", cmd.ID)
+		if err == nil {
+			fmt.Println(cmd.ID, map[bool]string{false: "QUEUED", true: "RUNNING"}[running])
+		}
 		return err
 	case "publish":
 		_, err := d.client.Publish(ctx, &admitv1.PublishRequest{Pool: d.pool, Events: []*admitv1.EventSpec{{Type: cmd.Type, Tenant: "acme", Key: cmd.ID}}})
@@ -176,6 +190,7 @@ func jobName(claims ...*client.Claim) string {
 
 func describe(err error) string {
 	var shed *client.ShedError
+	var refused *client.ScheduleError
 	var expired *client.EventsExpiredError
 	switch {
 	case err == nil:
@@ -184,6 +199,12 @@ func describe(err error) string {
 		wait, _ := shed.RetryAfter()
 		reason := strings.TrimPrefix(shed.Shed.GetReason().String(), "REASON_")
 		return fmt.Sprintf("shed %s limit=%s retry=%.0fh lanes=%d", reason, shed.Shed.GetBlocking()[0].GetName(), wait.Hours(), len(shed.Shedding.GetLanes()))
+	case errors.As(err, &refused):
+		var statuses []string
+		for _, r := range refused.Results {
+			statuses = append(statuses, strings.TrimPrefix(r.GetStatus().String(), "STATUS_"))
+		}
+		return strings.Join(statuses, " ") + ": " + err.Error()
 	case errors.As(err, &expired):
 		return fmt.Sprintf("expired offset=%d first=%d", expired.Offset, expired.FirstOffset)
 	case errors.Is(err, client.ErrPermitLost):

@@ -1,6 +1,7 @@
 """Client for admit: rate limits, concurrency limits and fair scheduling."""
 
 from ._async_client import AsyncClient
+from ._claims import Claimed
 from ._client import Client
 from ._errors import (
     AdmitError,
@@ -10,6 +11,7 @@ from ._errors import (
     NothingFound,
     NotStarted,
     RpcError,
+    ScheduleError,
     ShedError,
     Throttled,
 )
@@ -31,6 +33,7 @@ __all__ = [
     "BucketQuota",
     "BucketSettings",
     "Claim",
+    "Claimed",
     "Client",
     "Dead",
     "Entry",
@@ -46,6 +49,7 @@ __all__ = [
     "Quota",
     "Refusal",
     "RpcError",
+    "ScheduleError",
     "ShedError",
     "Throttled",
     "Usage",

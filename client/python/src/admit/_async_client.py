@@ -5,15 +5,16 @@ import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, suppress
 from datetime import datetime
-from typing import Any, Self, Unpack
+from typing import Any, Literal, Self, Unpack
 
-from . import _events, _job, _quota, _schedule, _usage
+from . import _claims, _events, _job, _quota, _schedule, _usage
 from ._cancel import CancelWhenLost
 from ._claim_releases import TaskEvent
 from ._connection import BaseClient
 from ._errors import AdmitError
 from ._options import (
     BlockOptions,
+    ClaimOptions,
     Duration,
     Entry,
     EventSpec,
@@ -74,8 +75,8 @@ class AsyncClient(BaseClient):
         """Add or update a job. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""
         return await _schedule.schedule(self._connection.aio.rpc, pool, dict(options, tenant=tenant, key=key))
 
-    async def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str | AdmitError]:
-        """Schedule up to 1,000 jobs. Returns the status or the error of each, in order."""
+    async def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str]:
+        """Schedule up to 1,000 jobs. Returns their statuses in order, or raises ScheduleError if any is refused."""
         return await _schedule.schedule_many(self._connection.aio.rpc, pool, entries)
 
     async def unschedule(self, pool: str, tenant: str, key: str) -> None:
@@ -83,7 +84,7 @@ class AsyncClient(BaseClient):
         await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
 
     async def job(self, pool: str, tenant: str, key: str) -> _job.Job:
-        """Return the state of the latest job with this key. DONE and CANCELLED need the pool's `finished_jobs`."""
+        """Return the state of the latest job with this key."""
         return await _job.get(self._connection.aio.rpc, pool, tenant, key)
 
     async def wait_for_job(self, pool: str, tenant: str, key: str, *, timeout: Duration | None = None) -> _job.Job:
@@ -97,6 +98,13 @@ class AsyncClient(BaseClient):
     async def redrive(self, pool: str, tenant: str, key: str) -> bool:
         """Queue a dead letter again, and return whether there was one. Needs the admin role."""
         return await _job.redrive(self._connection.aio.rpc, pool, tenant, key)
+
+    async def run_now(self, pool: str, tenant: str, key: str) -> Literal["QUEUED", "RUNNING"]:
+        """Make a delayed, retrying or recurring job due at once. Returns QUEUED, or RUNNING if it was running already.
+
+        Raises RpcError with the reason ENTRY_NOT_FOUND if the job has finished, was cancelled or is dead.
+        """
+        return await _job.run_now(self._connection.aio.rpc, pool, tenant, key)
 
     async def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
         """Return a tenant's plan and limits, and what is left of them. It takes no tokens."""
@@ -176,6 +184,26 @@ class AsyncClient(BaseClient):
         in fair order, under one permit of that pool. It needs exactly one lane in `lanes`, and implies result_decides.
         """
         await _TaskWorker(self._connection.aio, pool, handler, concurrency, size, options, call_pool).run()
+
+    @asynccontextmanager
+    async def claim(
+        self, pool: str, size: int = 100, **options: Unpack[ClaimOptions]
+    ) -> AsyncIterator[_claims.Claimed]:
+        """Claim up to `size` due jobs without waiting, and hold them during an `async with` block.
+
+        Each job is DONE when the block ends, unless you called its `fail`. An exception is the outcome of every job
+        that has neither `fail` nor `set_done`. The block is never cancelled, so have long work `check` its claim.
+        """
+        leases = self._connection.aio
+        claimed = await _claims.claim(leases, pool, size, options)
+        error = None
+        try:
+            yield claimed
+        except BaseException as failure:
+            error = failure
+            raise
+        finally:
+            await asyncio.shield(_claims.release(leases, claimed.claims, error))
 
     async def close(self) -> None:
         """Release any permits granted to cancelled calls, and close the connections. Held permits are lost."""

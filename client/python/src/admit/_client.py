@@ -4,18 +4,20 @@ import atexit
 import functools
 import inspect
 import os
-from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
 from concurrent import futures
+from contextlib import contextmanager
 from datetime import datetime
-from typing import Any, ParamSpec, Self, TypeVar, Unpack
+from typing import Any, Literal, ParamSpec, Self, TypeVar, Unpack
 
-from . import _events, _job, _quota, _schedule, _usage
+from . import _claims, _events, _job, _quota, _schedule, _usage
 from ._claim_releases import ThreadEvent
 from ._connection import BaseClient
 from ._errors import AdmitError
 from ._handler_threads import HandlerThreads
 from ._options import (
     BlockOptions,
+    ClaimOptions,
     Duration,
     Entry,
     EventSpec,
@@ -60,8 +62,8 @@ class Client(BaseClient):
             _schedule.schedule(self._connection.blocking.rpc, pool, dict(options, tenant=tenant, key=key))
         )
 
-    def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str | AdmitError]:
-        """Schedule up to 1,000 jobs. Returns the status or the error of each, in order."""
+    def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str]:
+        """Schedule up to 1,000 jobs. Returns their statuses in order, or raises ScheduleError if any is refused."""
         return run_blocking(_schedule.schedule_many(self._connection.blocking.rpc, pool, entries))
 
     def unschedule(self, pool: str, tenant: str, key: str) -> None:
@@ -69,7 +71,7 @@ class Client(BaseClient):
         run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
 
     def job(self, pool: str, tenant: str, key: str) -> _job.Job:
-        """Return the state of the latest job with this key. DONE and CANCELLED need the pool's `finished_jobs`."""
+        """Return the state of the latest job with this key."""
         return run_blocking(_job.get(self._connection.blocking.rpc, pool, tenant, key))
 
     def wait_for_job(self, pool: str, tenant: str, key: str, *, timeout: Duration | None = None) -> _job.Job:
@@ -83,6 +85,13 @@ class Client(BaseClient):
     def redrive(self, pool: str, tenant: str, key: str) -> bool:
         """Queue a dead letter again, and return whether there was one. Needs the admin role."""
         return run_blocking(_job.redrive(self._connection.blocking.rpc, pool, tenant, key))
+
+    def run_now(self, pool: str, tenant: str, key: str) -> Literal["QUEUED", "RUNNING"]:
+        """Make a delayed, retrying or recurring job due at once. Returns QUEUED, or RUNNING if it was running already.
+
+        Raises RpcError with the reason ENTRY_NOT_FOUND if the job has finished, was cancelled or is dead.
+        """
+        return run_blocking(_job.run_now(self._connection.blocking.rpc, pool, tenant, key))
 
     def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
         """Return a tenant's plan and limits, and what is left of them. It takes no tokens."""
@@ -157,6 +166,24 @@ class Client(BaseClient):
         in fair order, under one permit of that pool. It needs exactly one lane in `lanes`, and implies result_decides.
         """
         _ThreadWorker(self._connection.blocking, pool, handler, concurrency, size, options, call_pool).run()
+
+    @contextmanager
+    def claim(self, pool: str, size: int = 100, **options: Unpack[ClaimOptions]) -> Iterator[_claims.Claimed]:
+        """Claim up to `size` due jobs without waiting, and hold them during a `with` block.
+
+        Each job is DONE when the block ends, unless you called its `fail`. An exception is the outcome of every job
+        that has neither `fail` nor `set_done`.
+        """
+        leases = self._connection.blocking
+        claimed = run_blocking(_claims.claim(leases, pool, size, options))
+        error = None
+        try:
+            yield claimed
+        except BaseException as failure:
+            error = failure
+            raise
+        finally:
+            run_blocking(_claims.release(leases, claimed.claims, error))
 
     def close(self) -> None:
         """Release any permits granted to cancelled calls, and close the connections. Held permits are lost."""

@@ -1,5 +1,6 @@
 """Errors that the client raises, and exceptions that set the outcome of work."""
 
+from collections.abc import Sequence
 from datetime import timedelta
 
 from ._options import Duration, check_type
@@ -8,6 +9,7 @@ from .v1.shedding_pb2 import Reason, Shedding
 
 MAX_RETRY_AFTER = timedelta(days=366).total_seconds()
 _REASONS = {number: name.removeprefix("REASON_") for name, number in Reason.items()}
+_UNSENT = "failed to connect to all addresses"  # gRPC shows only in its message that a call was never sent
 
 
 class AdmitError(Exception):
@@ -27,6 +29,12 @@ class RpcError(AdmitError):
     def transient(self) -> bool:
         """Whether the same call may succeed later."""
         return self.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "ABORTED", "CANCELLED") or self.reason == "OVERLOADED"
+
+    @property
+    def _had_no_effect(self) -> bool:
+        """Whether a call with this transient error is known to have changed nothing."""
+        unsent = self.code == "UNAVAILABLE" and self.message.startswith(_UNSENT)
+        return unsent or self.reason in ("NOT_LEADER", "NO_QUORUM", "SHUTTING_DOWN", "OVERLOADED")
 
     def __str__(self) -> str:
         return f"{self.reason or self.code}: {self.message}"
@@ -59,6 +67,22 @@ class ShedError(AdmitError):
     def __str__(self) -> str:
         names = ", ".join(limit.name for limit in self.limits)
         return f"not admitted: {self.reason}" + (f" ({names})" if names else "")
+
+
+class ScheduleError(AdmitError):
+    """Some jobs of a bulk call were refused, and the others were scheduled.
+
+    `results` has what the call returns for each job, or else its error, in order. `keys` has the jobs' keys.
+    """
+
+    def __init__(self, keys: Sequence[str], results: Sequence[str | AdmitError]) -> None:
+        super().__init__(keys, results)
+        self.keys, self.results = list(keys), list(results)
+
+    def __str__(self) -> str:
+        refused = [i for i, result in enumerate(self.results) if isinstance(result, AdmitError)]
+        key, error = self.keys[refused[0]], self.results[refused[0]]
+        return f"{len(refused)} of {len(self.results)} jobs were refused; the first is {key!r}: {error}"
 
 
 class LeaseLost(AdmitError):

@@ -1,4 +1,4 @@
-"""Following one job to its end, and redriving it."""
+"""Following one job to its end, redriving it and running it now."""
 
 import math
 import time
@@ -10,7 +10,7 @@ from ._options import Duration, check_type, seconds
 from ._rpc import Rpc
 from ._schedule import get_entry
 from .v1 import entry_pb2
-from .v1.due_work_service_pb2 import DeadFilter, RedriveRequest
+from .v1.due_work_service_pb2 import DeadFilter, RedriveRequest, RunNowRequest
 from .v1.finished_pb2 import FinishedJob, ListFinishedRequest
 
 State = Literal["QUEUED", "RUNNING", "DONE", "DEAD", "CANCELLED", "UNKNOWN"]
@@ -72,6 +72,12 @@ async def redrive(rpc: Rpc, pool: str, tenant: str, key: str) -> bool:
         if not page.next_page_token:
             return redriven
         request.page_token = page.next_page_token
+
+
+async def run_now(rpc: Rpc, pool: str, tenant: str, key: str) -> Literal["QUEUED", "RUNNING"]:
+    _check_names(pool=pool, tenant=tenant, key=key)
+    response, _ = await rpc.call(RunNowRequest(pool=pool, tenant=tenant, key=key), repeatable=False)
+    return "RUNNING" if response.running else "QUEUED"
 
 
 def _check_names(**names: str) -> None:

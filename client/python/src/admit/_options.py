@@ -69,7 +69,7 @@ class JobOptions(TypedDict, total=False):
     deadline_in: Duration | None  #: The deadline, counted from the due time.
     lock_key: str | None
     keys: Mapping[str, str] | None
-    ordered: bool  #: Run after earlier ordered jobs with this `lock_key` are done or, by default, dead-lettered.
+    ordered: bool  #: Run after earlier ordered jobs with this `lock_key` are done.
     max_hold: Duration | None
 
 
@@ -78,7 +78,7 @@ class ScheduleOptions(JobOptions, total=False):
     catch_up: str | None  #: After missed runs, run the "OLDEST" 64 (the default) or only the "LATEST".
     cadence: str | None  #: The name of one of the pool's cadences: a repeat interval that adapts to results.
     dedupe: bool  #: Do not run the key again within the pool's done_retention.
-    rerun: bool  #: If the job is running, run it again afterwards.
+    rerun: bool | None  #: False leaves an equal job alone if it is running or dead. Default: True, unless `dedupe`.
 
 
 class Entry(ScheduleOptions):
@@ -88,11 +88,18 @@ class Entry(ScheduleOptions):
     key: str
 
 
-class WorkOptions(TypedDict, total=False):
+class ClaimerOptions(TypedDict, total=False):
     lanes: list[str] | tuple[str, ...] | None
     ttl: Duration | None
     max_hold: Duration | None
     worker_id: str | None  #: The worker's name in admitctl and the web UI. Default: HOST:PID.
+
+
+class ClaimOptions(ClaimerOptions, total=False):
+    held_rows: int | None  #: How many tenants `shedding.held` may list, up to 1,000. Default: 16.
+
+
+class WorkOptions(ClaimerOptions, total=False):
     stop: Event | None  #: Default: SIGINT or SIGTERM, in the main thread, unless the application handles them.
     drain_timeout: Duration | None  #: How long after a stop to ask running handlers to stop. Default: never.
     result_decides: bool  #: A handler that returns is DONE, even after a request to stop. Unfinished work must raise.

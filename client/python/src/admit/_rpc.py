@@ -52,6 +52,7 @@ class Rpc:
         wait: Wait | None = None,
         timeout: float = ATTEMPT_TIMEOUT,
         retry: bool = True,
+        repeatable: bool = True,
         within: float = math.inf,
         since: float = math.inf,
         collect: Callable[[float], Awaitable[tuple[Any, float] | None]] | None = None,
@@ -60,6 +61,8 @@ class Rpc:
 
         Each attempt may take `timeout` longer than its part of `wait`, and the whole call `within` longer than `wait`.
         Retries also end `within` after the first failure.
+
+        A request that is not `repeatable` is retried only if the failed attempt is known to have had no effect.
 
         `since` is when the request began to queue in the client. Failures of other calls from then on count against its
         retry period.
@@ -119,7 +122,7 @@ class Rpc:
                 queued = now - sent > timeout and error.code != "DEADLINE_EXCEEDED"
                 began = now if queued else min(now, max(since, self._failing_since))
                 give_up = min(began, wait_until, called + MAX_WAIT) + min(self.retry_for, within)
-            if not retry or now + delay > give_up:
+            if not retry or not (repeatable or error._had_no_effect) or now + delay > give_up:
                 raise error
             await self.transport.sleep(delay)
             backoff = min(backoff * 2, 1)

@@ -1,10 +1,10 @@
 """Adding, reading and removing jobs."""
 
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from ._errors import AdmitError, RpcError, ShedError
+from ._errors import AdmitError, RpcError, ScheduleError, ShedError
 from ._options import Entry, check_type, for_proto, parse
 from ._rpc import ATTEMPT_TIMEOUT, Rpc
 from .v1.decision_pb2 import Shed
@@ -17,13 +17,28 @@ log = logging.getLogger("admit")
 
 
 async def schedule(rpc: Rpc, pool: str, entry: Mapping[str, Any]) -> str:
-    [result] = await schedule_many(rpc, pool, [entry])
+    [result] = await schedule_each(rpc, pool, [entry])
     if isinstance(result, AdmitError):
         raise result
     return result
 
 
-async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]]) -> list[str | AdmitError]:
+async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]]) -> list[str]:
+    jobs = list(entries)
+    results = await schedule_each(rpc, pool, jobs)
+    return all_accepted([job.get("key", "") for job in jobs], results)
+
+
+def all_accepted(keys: Sequence[str], results: Sequence[str | AdmitError]) -> list[str]:
+    """Return the results of a bulk call, or raise ScheduleError if any of them is an error."""
+    accepted = [result for result in results if isinstance(result, str)]
+    if len(accepted) < len(results):
+        raise ScheduleError(keys, results)
+    return accepted
+
+
+async def schedule_each(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]]) -> list[str | AdmitError]:
+    """Return the status or the error of each job."""
     check_type("pool", pool, str)
     request = ScheduleRequest(pool=pool, entries=[spec(e) for e in entries])
     if not request.entries:

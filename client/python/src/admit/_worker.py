@@ -36,7 +36,7 @@ _OVERDUE = "job %r of tenant %r still runs after a request to stop (%s); %d hand
 log = logging.getLogger("admit")
 
 
-def _process_name() -> str:
+def process_name() -> str:
     """Return HOST:PID, the default worker ID. It is not cached, because a forked child has another PID.
 
     The host name is trimmed, because it can be too long for a worker ID or invalid UTF-8.
@@ -72,7 +72,7 @@ class Worker(ABC):
         self._retry_hung = fields.pop("retry_hung", False)
         self._releases = ClaimReleases(leases, self._new_event)
         self._repeat_warning = RepeatWarning()
-        fields["worker_id"] = fields.get("worker_id") or _process_name()
+        fields["worker_id"] = fields.get("worker_id") or process_name()
         self._call_pool = None if call_pool is None else CallPool(leases, call_pool, fields)
         # The call pool's permits, keyed by the permit token of their batch's first claim.
         self._calls: dict[str, Permit] = {}

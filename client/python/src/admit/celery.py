@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Unpack
 
 import celery
+from redis import RedisError
 
 from ._celery import redis_url as _redis_url
 from ._celery.callers import Callers
@@ -18,6 +19,7 @@ from ._client import Client
 from ._errors import AdmitError
 from ._options import Duration, JobOptions, WorkOptions, check_type, parse, seconds
 from ._renewer import MAX_BATCH
+from ._schedule import all_accepted
 from ._signals import stop_event
 
 __all__ = ["DuplicateTask", "EnqueueOptions", "FairQueue", "Job", "log"]
@@ -65,8 +67,8 @@ class FairQueue:
             raise result
         return result
 
-    def enqueue_many(self, jobs: Iterable[Job]) -> list[str | AdmitError]:
-        """Schedule any number of jobs, 1,000 per call. Returns the key or the error of each, in order.
+    def enqueue_many(self, jobs: Iterable[Job]) -> list[str]:
+        """Schedule any number of jobs, 1,000 per call. Returns their keys, or raises ScheduleError if any is refused.
 
         If the first call fails as a whole, its error is raised instead.
         """
@@ -75,11 +77,12 @@ class FairQueue:
         try:
             for start in range(0, len(prepared), MAX_BATCH):
                 results += self._jobs.add(prepared[start : start + MAX_BATCH])
-        except AdmitError as error:
+        except (AdmitError, RedisError) as error:
             if not results:
                 raise
-            results += [error] * (len(prepared) - len(results))  # raising would hide the jobs that are queued
-        return results
+            failure = error if isinstance(error, AdmitError) else AdmitError(f"Redis failed: {error}")
+            results += [failure] * (len(prepared) - len(results))
+        return all_accepted([job.payload.key for job in prepared], results)
 
     def cancel(self, tenant: str, key: str) -> None:
         """Remove a job in any state, with its arguments. Callers that wait for it get TaskRevokedError.

@@ -5,7 +5,7 @@ import { GRACE_MS, Lease } from '../lease';
 import { Hung, type RepeatWarning } from '../outcome';
 import { now } from '../time';
 import type { HandlerOptions } from '../work-options';
-import type { Claim } from '../worker';
+import type { Claim } from '../claim';
 import type { Envelope } from './dispatch';
 import type { Jobs } from './jobs';
 import type { Payload, StoredJob } from './store';

@@ -4,7 +4,7 @@ import type { Queue } from 'bullmq';
 import { Dead, NotStarted } from '../errors';
 import { HANDED_OVER } from '../keeper';
 import { sleep } from '../time';
-import type { Claim } from '../worker';
+import type { Claim } from '../claim';
 import type { Jobs } from './jobs';
 import type { Payload, Store } from './store';
 

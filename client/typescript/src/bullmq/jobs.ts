@@ -1,7 +1,7 @@
 import type { Client } from '../client';
 import { rejected, RpcError } from '../errors';
 import type * as api from '../generated';
-import { type Entry, schedule } from '../schedule';
+import { type Entry, send } from '../schedule';
 import type { Payload, Store } from './store';
 
 export interface NewJob {
@@ -32,7 +32,9 @@ export class Jobs {
       if (added[i] || (!byKey.has(job.entry.key) && (await this.takeOver(job.payload)))) byKey.set(job.entry.key, job);
     }
     const stored = [...byKey.values()];
-    const { results, shedding } = await schedule(this.client.keeper.cluster, this.pool, stored.map(({ entry }) => entry)).catch(async (error) => {
+    // Two producers of one job ID can both get here. A rerun would find the payload gone, and become a dead letter.
+    const entries = stored.map(({ entry }) => ({ ...entry, rerun: false }));
+    const { results, shedding } = await send(this.client.keeper.cluster, this.pool, entries).catch(async (error) => {
       const maybeScheduled = error instanceof RpcError && error.transient;
       if (!maybeScheduled) await Promise.all(stored.map(({ payload }) => this.store.swap(payload)));
       throw error;

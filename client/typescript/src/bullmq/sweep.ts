@@ -69,10 +69,15 @@ export class Sweeper {
     } while (pageToken);
   }
 
-  private async report({ tenant, key, history }: Entry, signal: AbortSignal): Promise<void> {
-    const { store } = this.jobs;
+  private async report({ tenant, key, category, lockKey, ordered, history }: Entry, signal: AbortSignal): Promise<void> {
+    const { store, client, pool } = this.jobs;
     const payload = await store.get(key);
     if (!payload || (payload.job.tenant ?? tenant) !== tenant || (await this.jobs.entry(tenant, key))?.state !== 'DEAD') return;
+    if (payload.job.done && ordered) {
+      // A dead letter that blocks others cannot be unscheduled. Queue it in its place, for a dispatcher to remove.
+      await client.schedule(pool, { tenant, key, category, lockKey, ordered, rerun: true });
+      return;
+    }
     if (payload.job.done) return this.jobs.remove(tenant, key);
     // While a worker still has the last attempt, the report is left for a later sweep.
     if ((await this.queue.getJobState(key)) === 'active' || !(await store.markReported(key))) return;

@@ -2,6 +2,7 @@ package due
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -214,7 +215,7 @@ func (a *app) sendBatch(
 		req.Entries[i] = e.spec
 	}
 	resp, err := c.Schedule(ctx, req)
-	if err != nil {
+	if err != nil && !errors.As(err, new(*client.ScheduleError)) { // refusals are printed below
 		return nil, nil, inFile(err, batch)
 	}
 	if n := len(resp.GetResults()); n != len(batch) {

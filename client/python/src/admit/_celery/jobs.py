@@ -11,7 +11,6 @@ from celery.utils.time import maybe_iso8601, maybe_make_aware
 from .. import _schedule
 from .._client import Client
 from .._errors import AdmitError, RpcError
-from .._options import Entry
 from .._transport import run_blocking
 from ..v1 import entry_pb2
 from .store import HEADER, Payload, Store
@@ -73,8 +72,10 @@ class Jobs:
                 stored[key] = i
             elif not job.entry.get("dedupe"):
                 results[i] = DuplicateTask(f"task ID {key!r} is in use; choose another, or pass dedupe=True to skip it")
+        # Two producers of one task ID can both get here. A rerun would find the payload gone, and report a failure.
+        entries = [jobs[i].entry | {"rerun": False} for i in stored.values()]
         try:
-            statuses = self.client.schedule_many(self.pool, [cast(Entry, jobs[i].entry) for i in stored.values()])
+            statuses = run_blocking(_schedule.schedule_each(self.client._connection.blocking.rpc, self.pool, entries))
         except RpcError as error:
             if not error.transient:  # after a transient error the jobs may be scheduled, so keep their payloads
                 for i in stored.values():

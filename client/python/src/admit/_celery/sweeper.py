@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from .._errors import Dead, RpcError
+from .._options import JobOptions
 from .._transport import run_blocking
 from ..v1 import entry_pb2, permit_pb2
 from ..v1.due_work_service_pb2 import ListDeadRequest
@@ -58,6 +59,11 @@ class Sweeper:
     def _report(self, entry: entry_pb2.Entry, payload: Payload) -> None:
         outcome = entry.history[-1].outcome if entry.history else permit_pb2.OUTCOME_DEAD
         if payload.tenant not in (None, entry.tenant) or self._jobs.entry(entry.tenant, entry.key) != entry:
+            return
+        if payload.done and entry.ordered:
+            # A dead letter that blocks others cannot be unscheduled. Queue it in its place, for a dispatcher to remove.
+            place: JobOptions = {"category": entry.category, "lock_key": entry.lock_key, "ordered": True}
+            self._jobs.client.schedule(self._jobs.pool, entry.tenant, entry.key, rerun=True, **place)
             return
         if payload.done:
             self._jobs.remove(entry.tenant, payload)

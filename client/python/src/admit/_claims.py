@@ -1,0 +1,57 @@
+"""Claiming due jobs once, for a dispatcher that runs on its own timer."""
+
+import logging
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ._errors import AdmitError, NotStarted
+from ._leases import Leases
+from ._options import ClaimOptions, check_type, for_proto, parse
+from ._permit import Claim
+from ._renewer import MAX_BATCH
+from ._worker import process_name
+from .v1.admission_service_pb2 import NextDueRequest
+from .v1.shedding_pb2 import Shedding
+
+log = logging.getLogger("admit")
+
+
+@dataclass(frozen=True)
+class Claimed:
+    """The result of `claim`."""
+
+    claims: tuple[Claim, ...]  #: In fair order. Empty if no job can start.
+    shedding: Shedding  #: The state of the lanes, and the tenants whose due jobs a limit holds back.
+
+
+async def claim(leases: Leases, pool: str, size: int, options: Mapping[str, Any]) -> Claimed:
+    """Claim jobs without waiting, and start renewing them."""
+    check_type("size", size, int)
+    if not 1 <= size <= MAX_BATCH:
+        raise ValueError(f"size must be from 1 to {MAX_BATCH}, got {size}")
+    request = NextDueRequest(max_items=size, batch=True, **for_proto(parse(ClaimOptions, options, pool=pool)))
+    request.worker_id = request.worker_id or process_name()
+    request.request_id = leases.rpc.ids.for_retries(0)
+    response, sent = await leases.rpc.call(request)
+    claims = [Claim(message, response.shedding, sent) for message in response.claims]
+    await leases.hold(claims)
+    usable, ended = [], []
+    for each in claims:
+        each._result_decides = True
+        if each._usable():
+            usable.append(each)
+        else:
+            ended.append(each)
+    await release(leases, tuple(ended), NotStarted())
+    return Claimed(tuple(usable), response.shedding)
+
+
+async def release(leases: Leases, claims: tuple[Claim, ...], error: BaseException | None) -> None:
+    """Release the claims of a block that raised `error`, if any. A failure is logged, so as not to mask that error."""
+    if not claims:
+        return
+    try:
+        await leases.release(claims, error)
+    except AdmitError as failure:
+        log.warning("releasing claims of pool %s failed: %s", claims[0].pool, failure)

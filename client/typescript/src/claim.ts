@@ -1,0 +1,58 @@
+// Claims, as workers and `Client.claim` receive them.
+import { hostname } from 'node:os';
+import { onFail } from './fail-claim';
+import type * as api from './generated';
+import type { Keeper } from './keeper';
+import { Lease, type Permit } from './lease';
+import { outcomeOf } from './outcome';
+
+/** A due job and the permit to work on it. */
+export interface Claim extends Permit {
+  readonly key: string;
+  readonly category: string;
+  readonly route: string;
+  readonly group: string;
+  readonly dueAt: Date;
+  /** Starts at 1. */
+  readonly attempt: number;
+  /** Later occurrences of this recurring job are also due. */
+  readonly catchUp: boolean;
+  /** The costs as scheduled. */
+  readonly cost: number;
+  readonly costs: Record<string, number>;
+}
+
+/** Returns HOST:PID, the default worker ID. The host name is trimmed, because it can be too long for a worker ID. */
+export const processName = () => `${Buffer.from(hostname()).toString('utf8', 0, 64).replaceAll('\uFFFD', '')}:${process.pid}`;
+
+/** The claims of one handler call. They share a permit of their own pool, or one of the `callPool`. */
+export type Batch = { lease: Lease; claim: Claim }[];
+
+export const leasesOf = (batch: Batch) => batch.map(({ lease }) => lease);
+
+export function reportFailure(keeper: Keeper, { key, attempt }: Pick<Claim, 'key' | 'attempt'>, error: unknown): void {
+  const { outcome } = outcomeOf(error);
+  if (outcome === 'FAILED' || outcome === 'DEAD') keeper.report(`attempt ${attempt} of "${key}" failed`, error);
+}
+
+/** Groups the claims of a NextDue response by permit, and renews those that arrived with little time left. */
+export async function receiveClaims(
+  keeper: Keeper, claims: api.Claim[], shedding: api.Shedding | undefined, sent: number, resultDecides?: boolean,
+): Promise<Batch[]> {
+  const batches = new Map<number | Lease, Batch>();
+  const leases = claims.map(({ permit, batch, dueAt, ...entry }) => {
+    const lease = new Lease(permit!, sent, shedding);
+    lease.claimed = true;
+    lease.resultDecides = resultDecides;
+    const members = batches.get(batch) ?? [];
+    const fail = (error: unknown) => {
+      lease.ownOutcome = outcomeOf(error);
+      reportFailure(keeper, entry, error);
+    };
+    members.push({ lease, claim: Object.assign(lease.permit, entry, { dueAt: dueAt!, cost: entry.cost || 1, [onFail]: fail }) });
+    batches.set(batch || lease, members);
+    return lease;
+  });
+  await keeper.confirm(leases).catch((error) => keeper.report('renewing new claims failed', error));
+  return [...batches.values()];
+}

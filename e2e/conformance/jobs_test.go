@@ -1,0 +1,56 @@
+package conformance
+
+import (
+	"strings"
+	"time"
+)
+
+// An equal Schedule during a run adds one run after it, unless it has rerun: false.
+func scheduleDuringRun(f *fixture) {
+	job := scheduleNow("job")
+	f.do(command{Op: "work", ID: "worker", Concurrency: 2})
+	f.do(job, "job ok", "job#1 started")
+	f.do(job, "job ok")
+	// The free handler gets a later job, so the second run is waiting for the first.
+	other := scheduleNow("other")
+	f.do(other, "other ok", "other#1 started")
+	other.Rerun = new(false)
+	f.do(other, "other ok")
+	f.finish("other#1", "done")
+	f.expectEntry("other", "gone")
+	f.finish("job#1", "done", "job#1 started")
+	f.do(command{Op: "finish", ID: "job#1", Outcome: "done"})
+	f.expectEntry("job", "gone")
+	f.stopWorker()
+}
+
+// A bulk call fails if any job is refused, and its error has every result.
+func refusedJobs(f *fixture) {
+	f.do(command{Op: "bulk", ID: "k", Count: 2}, "k ok")
+	got := strings.ReplaceAll(f.ask(command{Op: "bulk", ID: "k", Count: 4}), "'", `"`)
+	const want = `k UNCHANGED UNCHANGED SHED SHED: 2 of 4 jobs were refused; the first is "k2": `
+	if !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "QUEUE_FULL") {
+		f.t.Errorf("got %s, want %sQUEUE_FULL", got, want)
+	}
+}
+
+// RunNow reports a running job, and is not repeated after a lost response.
+func runNow(f *fixture) {
+	now := command{Op: "run_now", ID: "job"}
+	expectError := func(part string) {
+		f.t.Helper()
+		if got := f.ask(now); !strings.HasPrefix(got, "job error") || !strings.Contains(got, part) {
+			f.t.Fatalf("got %s, want an error with %q", got, part)
+		}
+	}
+	expectError("no such")
+	f.do(command{Op: "schedule", ID: "job", At: time.Now().Add(time.Hour).Unix()}, "job ok")
+	f.proxy.holdNext("RunNow").drop()
+	expectError("connection lost")
+	f.do(now, "job QUEUED", "job ok")
+	f.do(command{Op: "work", ID: "worker", Concurrency: 1}, "job#1 started")
+	f.do(now, "job RUNNING", "job ok")
+	f.finish("job#1", "done")
+	f.expectEntry("job", "gone")
+	f.stopWorker()
+}
