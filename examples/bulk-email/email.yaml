@@ -13,5 +13,4 @@ pools:
     leave_slots: 4  # for login codes
     leave_tokens: {provider: 1}
   categories: {login-code: urgent, newsletter: bulk}
-  retry: {max_attempts: 25, base: 1s, max: 1h}
   limits: {entries_per_tenant: 2000000, dedupe_keys: 2000000}

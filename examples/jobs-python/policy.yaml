@@ -6,7 +6,4 @@ pools:
     defaults: {max_active: 4}  # so that one tenant's slow jobs leave room
   lanes: [{name: urgent}, {name: normal, leave_slots: 1}]  # kept for urgent jobs
   categories: {urgent: urgent}  # a job without a category is normal
-  retry: {max_attempts: 25, base: 1s, max: 1h}  # a failing job is retried for about 10 hours
-  stop_at_dead_letter: true  # ordered jobs wait behind one that failed permanently
   max_hold: 1h  # a job that runs for longer is asked to stop
-  finished_jobs: {}  # for admitctl due finished

@@ -1,10 +1,10 @@
 pools:
 - name: email  # the jobs; its limits and weights count emails
   fairness: {unit: COST}
-  lanes: [{name: urgent}, {name: bulk}]
+  lanes:
+  - {name: urgent, retry: {max_attempts: 100, max: 10s}}  # a failed login code is retried within seconds
+  - {name: bulk}
   categories: {login-code: urgent, notification: bulk}
-  retry: {max_attempts: 25, base: 1s, max: 1h}
-  limits: {new_tenants_per_second: 10000}  # an idle tenant is forgotten, and is new at its next job
   buckets:
   - {name: emails, scope: TENANT, capacity: 100, refill: 5, period: 1s, categories: [notification]}
   tenants:

@@ -7,7 +7,5 @@ with admit.Client() as client:
         for shop in range(1, 101)
         for order in range(1, 6)
     ]
-    for result in client.schedule_many("email", shipped):  # up to 1,000 jobs, with a result for each
-        if isinstance(result, admit.AdmitError):
-            raise result
-    client.schedule("email", "shop-7", "login/42", category="login-code", deadline_in=300, rerun=True)
+    client.schedule_many("email", shipped)  # up to 1,000 jobs; raises ScheduleError if any is refused
+    client.schedule("email", "shop-7", "login/42", category="login-code", deadline_in=300)

@@ -55,8 +55,8 @@ def failure_codes(pool):
 
 
 def save_examples(page, directory):
-    """Save those Python blocks of a page that have a file name in their first line."""
-    for block, name in re.findall(r"```python\n(# (\w+\.py).*?)```", (ROOT / page).read_text(), re.S):
+    """Save those Python and YAML blocks of a page that have a file name in their first line."""
+    for block, name in re.findall(r"```(?:python|yaml)\n(# (\w+\.(?:py|yaml)).*?)```", (ROOT / page).read_text(), re.S):
         (directory / name).write_text(block)
 
 

@@ -73,8 +73,8 @@ def test_asgi_example(start_node, spawn, tmp_path):
 
 
 def test_celery_example(start_node, redis_url, spawn, tmp_path):
-    start_node()
     save_examples("docs/guides/queues.md", tmp_path)
+    start_node("--policy-file", "policy.yaml")
     worker = spawn(sys.executable, "-m", "celery", "-A", "tasks", "worker", "-c1", "--without-mingle")
     spawn(sys.executable, "dispatcher.py")
     run(sys.executable, "producer.py", cwd=tmp_path)

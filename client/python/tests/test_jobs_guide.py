@@ -1,4 +1,4 @@
-"""Follows the jobs guide in Python. A comment shows what its line prints, and a text block what the worker prints."""
+"""Follows the job guides in Python. A comment shows what its line prints, and a text block what the worker prints."""
 
 import re
 import signal
@@ -31,11 +31,12 @@ def work(program: str, lines: int, directory: Path) -> str:
     return log.read_text()
 
 
-def test_jobs_guide(start_node: Callable[[], Process], tmp_path: Path) -> None:
+@pytest.mark.parametrize("page", ["jobs.md", "polling.md"])
+def test_guide(start_node: Callable[[], Process], tmp_path: Path, page: str) -> None:
     start_node()
     setup = worker = ""
     last_run = None
-    for language, block in re.findall(r"```(\w*)\n(.*?)```", (ROOT / "docs/guides/jobs.md").read_text(), re.S):
+    for language, block in re.findall(r"```(\w*)\n(.*?)```", (ROOT / "docs/guides" / page).read_text(), re.S):
         match language:
             case "yaml":
                 (tmp_path / block.split()[1]).write_text(block)

@@ -1,4 +1,4 @@
-// Follows the jobs guide in TypeScript. A comment shows what its line prints, and a text block what the worker prints.
+// Follows the job guides in TypeScript. A comment shows what its line prints, and a text block what the worker prints.
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -10,7 +10,6 @@ const source = fileURLToPath(new URL('..', import.meta.url));
 mkdirSync(join(dir, 'node_modules/@admitd'), { recursive: true });
 symlinkSync(source, join(dir, 'node_modules/@admitd/client'));
 process.env.PATH = `${dirname(process.env.ADMITD)}:${process.env.PATH}`;
-process.env.ADMIT_ADDR = (await startNode()).address;
 
 const evaluate = (program) => ['--input-type=module', '--eval', program];
 
@@ -30,8 +29,9 @@ async function checkWorker(program, expected) {
   assert.equal(output, expected);
 }
 
-test('the jobs guide', { skip: slow('runs the workers of the page') }, async () => {
-  const page = readFileSync(join(source, '../../docs/guides/jobs.md'), 'utf8');
+async function follow(name) {
+  process.env.ADMIT_ADDR = (await startNode()).address;
+  const page = readFileSync(join(source, '../../docs/guides', name), 'utf8');
   let [setup, worker, lastRun] = ['', '', null];
   for (const [, language, block] of page.matchAll(/```(\w*)\n(.*?)```/gs)) {
     if (language === 'yaml') {
@@ -56,4 +56,6 @@ test('the jobs guide', { skip: slow('runs the workers of the page') }, async () 
     }
   }
   assert.equal(lastRun, worker, 'the page shows no output of its last worker');
-});
+}
+
+for (const name of ['jobs.md', 'polling.md']) test(name, { skip: slow('runs the workers of the page') }, () => follow(name));
