@@ -292,7 +292,7 @@ func (a *actor) release(token string, o admitv1.Outcome) {
 
 // schedule makes a few new entries, due now or soon.
 func (a *actor) schedule() {
-	req := &admitv1.ScheduleRequest{Pool: pool}
+	req := &admitv1.ScheduleRequest{Pool: pool, RequestId: a.id()} // without an ID, each try could add a run
 	for range 1 + a.rng.IntN(4) {
 		e := &admitv1.EntrySpec{Tenant: a.tenant(), Key: a.id(), Route: fmt.Sprintf("route-%d", a.rng.IntN(3))}
 		if a.rng.IntN(2) == 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // setAside requires that the table has only rows with these keys and the start of these errors.
@@ -81,6 +82,29 @@ func TestOutboxColumns(t *testing.T) {
 		r := o.relay(args...)
 		if code, out := r.ExitCode(outboxLimit), r.Output(); code != 1 || !strings.Contains(out, want) || strings.Contains(out, "hunter2") {
 			t.Errorf("relay %v exited with %d:\n%s", args, code, out)
+		}
+	}
+}
+
+func TestOutboxRowForARunningJob(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.applyPolicy(outboxPolicy + "- {name: sync, permit_ttl: 1h, events: {}}\n")
+	const insert = `INSERT INTO admit_outbox (pool, tenant, key, rerun)
+		VALUES ('sync', 'acme', 'unset', NULL), ('sync', 'acme', 'on', true), ('sync', 'acme', 'off', false)`
+	o.exec(insert)
+	o.drain(0)
+	claimed, err := o.api.Admission().NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "sync", MaxItems: 3})
+	if len(claimed.GetClaims()) != 3 {
+		t.Fatalf("claimed %v, %v; want 3 jobs", claimed, err)
+	}
+	o.exec(insert)
+	o.exec(`INSERT INTO admit_outbox (pool, event_type, dedupe, rerun, ordered) VALUES ('sync', 'order.paid', false, false, false)`)
+	o.drain(0)
+	got := o.entries("sync")
+	for key, want := range map[string]bool{"unset": true, "on": true, "off": false} {
+		if e := got["acme/"+key]; e == nil || e.GetRerunPending() != want {
+			t.Errorf("job %s is %v, want rerun_pending %t", key, e, want)
 		}
 	}
 }
@@ -156,8 +180,8 @@ func TestOutboxRetriesShedRows(t *testing.T) {
 func TestOutboxHoldsTheSuccessorsOfARejectedRow(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.applyPolicy(outboxPolicy + "- {name: orders, max_active: 4, stop_at_dead_letter: true}\n")
-	for _, pool := range []string{"orders", "jobs"} {
+	o.applyPolicy(outboxPolicy + "- {name: orders, max_active: 4}\n- {name: hooks, max_active: 4, stop_at_dead_letter: false}\n")
+	for _, pool := range []string{"orders", "hooks"} {
 		// The relay, the server's validation and the engine each reject one charge.
 		o.exec(`INSERT INTO admit_outbox (pool, tenant, key, lock_key, ordered, due_in, max_attempts, category) VALUES
 			($1, 'a', 'charge', 'o', true, '1 month', NULL, NULL), ($1, 'b', 'charge', 'o', true, NULL, -1, NULL),
@@ -167,9 +191,9 @@ func TestOutboxHoldsTheSuccessorsOfARejectedRow(t *testing.T) {
 	}
 	o.drain(1)
 	o.requireEntries("orders", "d/ship")
-	o.requireEntries("jobs", "a/ship", "b/ship", "c/ship", "d/ship")
+	o.requireEntries("hooks", "a/ship", "b/ship", "c/ship", "d/ship")
 
-	o.exec(`DELETE FROM admit_outbox WHERE pool = 'jobs' OR tenant = 'b' AND key = 'charge';
+	o.exec(`DELETE FROM admit_outbox WHERE pool = 'hooks' OR tenant = 'b' AND key = 'charge';
 		UPDATE admit_outbox SET due_in = NULL, error = NULL WHERE tenant = 'a';
 		UPDATE admit_outbox SET retry_at = now() WHERE key = 'ship'`)
 	o.drain(3)

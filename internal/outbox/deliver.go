@@ -190,7 +190,7 @@ func (r *relay) settleSchedule(ctx context.Context, s *session, b *batch, resp *
 		case result.GetStatus() == admitv1.ScheduleResult_STATUS_ERROR:
 			o.fail(id, itemText(result.GetError()))
 		case result.GetDead():
-			o.fail(id, deadLetter+" the entry failed earlier, costs too much or is past its deadline, so it will not run; redrive it, or set rerun, a lower cost or a later deadline")
+			o.fail(id, deadLetter+" the entry failed earlier, costs too much or is past its deadline, so it will not run; redrive it, or set a lower cost or a later deadline")
 		case result.GetStatus() != admitv1.ScheduleResult_STATUS_SHED:
 			o.done = append(o.done, id)
 		case result.GetReason() == admitv1.Reason_REASON_NEVER_GRANTABLE:

@@ -104,6 +104,9 @@ func (c *columns) entry() (e *admitv1.EntrySpec, err error) {
 		Tenant: c.tenant.String, Key: c.key.String, Category: c.category.String, Route: c.route.String, Group: c.group.String,
 		MaxAttempts: c.maxAttempts.Int32, Dedupe: c.dedupe.Bool, LockKey: c.lockKey.String, Ordered: c.ordered.Bool,
 	}
+	if c.rerun.Valid && (c.rerun.Bool || !c.eventType.Valid) { // an event's row may have false in every boolean column
+		e.Rerun = proto.Bool(c.rerun.Bool)
+	}
 	if c.cost.Valid {
 		e.Cost = proto.Int64(c.cost.Int64)
 	}

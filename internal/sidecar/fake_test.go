@@ -249,6 +249,10 @@ func (f *fakeNode) Schedule(ctx context.Context, r *admitv1.ScheduleRequest) (*a
 	return &admitv1.ScheduleResponse{Results: []*admitv1.ScheduleResult{{Status: admitv1.ScheduleResult_STATUS_SCHEDULED}}}, f.came(ctx, r)
 }
 
+func (f *fakeNode) RunNow(ctx context.Context, r *admitv1.RunNowRequest) (*admitv1.RunNowResponse, error) {
+	return &admitv1.RunNowResponse{Running: true}, f.came(ctx, r)
+}
+
 func (f *fakeNode) Redrive(ctx context.Context, r *admitv1.RedriveRequest) (*admitv1.RedriveResponse, error) {
 	return &admitv1.RedriveResponse{}, f.came(ctx, r)
 }

@@ -70,7 +70,7 @@ func (m *passedMethod) unary(srv any, ctx context.Context, decode func(any) erro
 	})
 }
 
-// scheduleWithID adds a request ID, so that the sidecar's retries do not repeat a finished job.
+// scheduleWithID adds a request ID, so that the sidecar's retries do not run a job once more.
 func (m *passedMethod) scheduleWithID(ctx context.Context, in *admitv1.ScheduleRequest) (any, error) {
 	withID := proto.CloneOf(in)
 	withID.RequestId = m.up.client.NewRetryID(0)

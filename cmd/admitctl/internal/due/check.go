@@ -41,8 +41,6 @@ func checkEntry(e *admitv1.EntrySpec) error {
 		return errors.New("cadence: is empty; name a cadence or omit the field")
 	case e.GetDedupe() && (e.GetRerun() || recurring):
 		return errors.New("dedupe: cannot be combined with rerun, every or cadence; set only one")
-	case e.GetRerun() && recurring:
-		return errors.New("rerun: cannot be combined with every or cadence; set only one")
 	case e.GetDeadline() != nil && recurring:
 		return errors.New("deadline: cannot be combined with every or cadence; set only one")
 	case e.GetOrdered() && recurring:

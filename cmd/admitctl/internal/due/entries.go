@@ -113,7 +113,7 @@ func (f *entryFile) batches(size int) iter.Seq2[[]namedEntry, error] {
 }
 
 // withDefaults returns a copy of a job whose unset fields are taken from defaults. Costs and keys are merged by
-// name, and the default catch_up applies only to a job with every.
+// name, and the default catch_up applies only to a job with every. Like dedupe and ordered, rerun is true if either sets it so.
 func withDefaults(spec, defaults *admitv1.EntrySpec) *admitv1.EntrySpec {
 	merged := proto.CloneOf(defaults)
 	if spec.GetDeadline() != nil {
@@ -126,6 +126,9 @@ func withDefaults(spec, defaults *admitv1.EntrySpec) *admitv1.EntrySpec {
 		merged.CatchUp = admitv1.CatchUp_CATCH_UP_UNSPECIFIED
 	}
 	proto.Merge(merged, spec)
+	if defaults.GetRerun() {
+		merged.Rerun = defaults.Rerun
+	}
 	return merged
 }
 

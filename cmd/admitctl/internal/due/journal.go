@@ -26,10 +26,15 @@ const (
 	recordSize = len(digest{}) + 1 // a job's digest and its status byte
 )
 
-// digest is a hash of all of a job's fields.
+// digest is a hash of a job's fields. Like the cluster's digest of a request, it treats `rerun: false` as unset, so adding
+// that before resuming a file keeps the journal's records and request IDs valid.
 type digest [16]byte
 
 func digestOf(spec *admitv1.EntrySpec) (digest, error) {
+	if spec.Rerun != nil && !spec.GetRerun() {
+		spec = proto.CloneOf(spec)
+		spec.Rerun = nil
+	}
 	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(spec)
 	sum := sha256.Sum256(encoded)
 	return digest(sum[:]), err

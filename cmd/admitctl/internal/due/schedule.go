@@ -42,6 +42,7 @@ type scheduleFlags struct {
 	resume     bool
 	maxHold    time.Duration
 	catchUp    string
+	rerun      bool
 }
 
 func (a *app) dueScheduleCommand() *cobra.Command {
@@ -57,19 +58,22 @@ JSON Lines, or CSV with a header row. Both use the fields of the API's EntrySpec
   tenant,key,due_at
   acme,welcome-2,2030-01-31 12:00Z
 
+A job runs after every call: if its key is running, it runs once more afterwards,
+and a dead letter is queued again. An equal job that is queued or recurring stays
+unchanged. With --rerun=false, so does one that is running or dead.
+
 With a file, --tenant, --category, --route, --group, --max-attempts, --cost,
---costs (per meter), --lock, --keys (per key), --max-hold, --catch-up and the
-deadline flags set defaults; --dedupe, --rerun and --ordered apply to every line.
-The whole file is checked first, and then sent in order, in batches of 1000. JSON
-Lines can have up to 4 GiB and 10,000,000 jobs; large files need
-temporary space in $TMPDIR. CSV can have up to 64 MiB and 1,000,000 jobs.
+--costs (per meter), --lock, --keys (per key), --max-hold, --catch-up,
+--rerun=false and the deadline flags set defaults; --dedupe, --rerun and --ordered
+apply to every line. The whole file is checked first, and then sent in order, in
+batches of 1000. JSON Lines can have up to 4 GiB and 10,000,000 jobs; large files
+need temporary space in $TMPDIR. CSV can have up to 64 MiB and 1,000,000 jobs.
 
-If a file is only partly accepted, run the command again on the same machine
-within 20 hours: it skips the accepted jobs, unless you pass --restart.
+If any job is refused, the command exits with 3 (shed) or 1. Run it again on the
+same machine within 20 hours: it skips the accepted jobs, unless you pass --restart.
 
-Otherwise, running the command again leaves queued jobs unchanged, but
-schedules finished ones again. To prevent that, pass --dedupe or the same
---request-id both times.
+Otherwise, sending a file again repeats its running, finished and dead jobs. To
+prevent that, pass --dedupe or the same --request-id both times.
 
 A job that is still queued at its deadline is dead-lettered without spending
 a token.
@@ -88,14 +92,14 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	flags.StringVar(&f.spec.Category, "category", "", "work category, which the policy maps to a lane")
 	flags.StringVar(&f.spec.Route, "route", "", "the tenant's sub-queue")
 	flags.StringVar(&f.spec.Group, "group", "", "the run or campaign that the job belongs to")
-	flags.Int32Var(&f.spec.MaxAttempts, "max-attempts", 0, "attempts before the job is dead-lettered (default: the pool's setting)")
+	flags.Int32Var(&f.spec.MaxAttempts, "max-attempts", 0, "attempts before the job is dead-lettered (default: the policy's retry setting)")
 	flags.DurationVar(&f.dueIn, "in", 0, "delay until the job is due (default: due now)")
 	flags.StringVar(&f.dueAt, "at", "", "due time, such as 2030-01-31T12:00:00Z")
 	flags.DurationVar(&f.every, "every", 0, "repeat at this fixed interval from the due time, 1s to 8784h")
 	flags.StringVar(&f.cadence, "cadence", "", "repeat using the pool's cadence with this name")
 	flags.StringVar(&f.catchUp, "catch-up", "", "with --every: which missed runs to make up, OLDEST (up to 64; the default) or LATEST (one)")
 	flags.StringVar(&f.spec.LockKey, "lock", "", "lock key; at most lock_max_active of the tenant's claims and permits can hold it")
-	flags.BoolVar(&f.spec.Ordered, "ordered", false, "with a lock key: run after its earlier ordered jobs have finished or died")
+	flags.BoolVar(&f.spec.Ordered, "ordered", false, "with a lock key: run after its earlier ordered jobs have finished")
 	flags.StringToStringVar(&f.spec.Keys, "keys", nil, "values for the pool's KEY buckets, as `KEY=VALUE,...`")
 	flags.DurationVar(&f.maxHold, "max-hold", 0, "longest time for one attempt, 1s to 366d (default: the pool's max_hold)")
 	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines or CSV file of jobs, or - for stdin")
@@ -110,11 +114,11 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 	flags.DurationVar(&f.deadlineIn, "deadline-in", 0, "deadline as a delay after the due time, 1ms to 8784h (default: none)")
 	flags.StringVar(&f.deadlineAt, "deadline-at", "", "deadline as a time, such as 2030-01-31T12:05:00Z")
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
-	flags.Bool("rerun", true, "if the key is running, let it finish and then run it once more")
+	flags.BoolVar(&f.rerun, "rerun", true, "run the job again if an equal one is running or dead; off with --dedupe")
 	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes creates no duplicates")
 	cli.AllowEmpty(cmd, "route", "group") // "admitctl work" sets ADMIT_ROUTE and ADMIT_GROUP even if they are empty
 	cli.Complete(cmd, "catch-up", "OLDEST", "LATEST")
-	cmd.MarkFlagsMutuallyExclusive("dedupe", "rerun", "every", "cadence")
+	cmd.MarkFlagsMutuallyExclusive("dedupe", "every", "cadence")
 	cmd.MarkFlagsMutuallyExclusive("in", "at", "file")
 	cmd.MarkFlagsMutuallyExclusive("every", "cadence", "file")
 	cmd.MarkFlagsMutuallyExclusive("deadline-in", "deadline-at", "every", "cadence")
@@ -146,6 +150,12 @@ missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 func (f *scheduleFlags) resolve(cmd *cobra.Command) (err error) {
 	if f.format.Time, err = cli.TimeFormat(f.timeZone, f.dateOrder); err != nil {
 		return &cli.UsageError{Problem: err.Error()}
+	}
+	if cmd.Flags().Changed("rerun") {
+		f.spec.Rerun = &f.rerun
+	}
+	if f.spec.GetRerun() && f.spec.GetDedupe() {
+		return &cli.UsageError{Problem: "--dedupe: cannot be combined with --rerun; pass only one"}
 	}
 	if cmd.Flags().Changed("cost") {
 		f.spec.Cost = &f.cost
@@ -223,7 +233,7 @@ func (a *app) sendBatch(
 	}
 	for i, r := range resp.GetResults() {
 		if r.GetDead() {
-			a.Say("%swill not run: the entry is a dead letter or past its deadline; redrive it, or use --rerun or a later deadline", batch[i].where)
+			a.Say("%swill not run: the entry is a dead letter, costs too much or is past its deadline; redrive it, or use a lower cost or a later deadline", batch[i].where)
 		}
 		switch r.GetStatus() {
 		case admitv1.ScheduleResult_STATUS_SHED:

@@ -3,6 +3,7 @@ package due
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -82,6 +83,22 @@ func TestResendAfterALostResponse(t *testing.T) {
 	server.GracefulStop()
 	if node.applied != 2500 {
 		t.Errorf("%d entries applied, want 2500", node.applied)
+	}
+}
+
+// The digests are those that released versions write to their journals.
+func TestDigestsOfRerun(t *testing.T) {
+	for text, encoded := range map[string]string{
+		`{"key":"k"}`:               "\x0a\x01t\x12\x01k",
+		`{"key":"k","rerun":false}`: "\x0a\x01t\x12\x01k",
+		`{"key":"k","rerun":true}`:  "\x0a\x01t\x12\x01k\x60\x01",
+	} {
+		want := sha256.Sum256([]byte(encoded))
+		for batch := range parseFile(text).batches(1) {
+			if got, err := digestOf(batch[0].spec); err != nil || got != digest(want[:]) {
+				t.Errorf("%s: got %x, %v; want %x", text, got, err, want[:len(got)])
+			}
+		}
 	}
 }
 
