@@ -5,7 +5,6 @@ pools:
   max_active: 40
   permit_ttl: 30s
   fairness: {unit: GRANT}
-  retry: {max_attempts: 25, base: 1s, max: 1h}  # a failing job is retried for about 10 hours
   buckets:
   # The provider allows 10 calls in any second.
   - {name: provider, scope: POOL, capacity: 10, period: 1s, sliding: true, charge: PERMIT}

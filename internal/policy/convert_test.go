@@ -19,7 +19,7 @@ func inCurrency(f protoreflect.FieldDescriptor) bool {
 	return f.Name() == "money" || f.Name() == "refill_money"
 }
 
-// fill sets every field of m, down to the leaves, to a value that is not zero.
+// fill sets every field of m, down to the leaves, to a value that is not its default.
 func fill(m protoreflect.Message) {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
@@ -46,7 +46,7 @@ func leaf(newValue func() protoreflect.Value, f protoreflect.FieldDescriptor) pr
 	case protoreflect.EnumKind:
 		return protoreflect.ValueOfEnum(2)
 	case protoreflect.BoolKind:
-		return protoreflect.ValueOfBool(true)
+		return protoreflect.ValueOfBool(!f.HasPresence()) // an optional one defaults to true
 	case protoreflect.StringKind:
 		return protoreflect.ValueOfString("UTC") // also valid as a time zone
 	case protoreflect.Int32Kind:

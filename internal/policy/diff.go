@@ -26,7 +26,7 @@ type Change struct {
 // of lanes, which is their priority, and the order of rules are compared as fields of their own.
 //
 // An explicit default that the cluster does not store, such as `charge: COST`, counts as equal to
-// an absent field.
+// an absent field. The settings that are on by default show their values even where they are absent.
 func Diff(was, is *admitv1.Policy) []Change {
 	changed := map[string]bool{}
 	for _, c := range compare(stored(was), stored(is)) {
@@ -58,9 +58,21 @@ func compare(was, is *admitv1.Policy) []Change {
 	return d.changes
 }
 
+// withDefaultsShown returns a copy of a pool that states the settings that are on by default. A diff then reads
+// "false -> true", where it would otherwise show only that "false" is removed.
+func withDefaultsShown(p *admitv1.Pool) protoreflect.Message {
+	p = proto.CloneOf(p)
+	p.StopAtDeadLetter = cmp.Or(p.StopAtDeadLetter, new(true))
+	p.FinishedJobs = cmp.Or(p.FinishedJobs, &admitv1.FinishedJobs{MaxCount: new(defaultFinishedJobs.MaxCount)})
+	return p.ProtoReflect()
+}
+
 type differ struct{ changes []Change }
 
 func (d *differ) message(at string, was, is protoreflect.Message) {
+	if pool, ok := is.Interface().(*admitv1.Pool); ok {
+		was, is = withDefaultsShown(was.Interface().(*admitv1.Pool)), withDefaultsShown(pool)
+	}
 	fields := is.Descriptor().Fields()
 	for i := range fields.Len() {
 		f := fields.Get(i)

@@ -51,6 +51,7 @@ func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 				e.pool()
 				e.events()
 				e.records()
+				e.jobs()
 				e.buckets()
 				e.plans()
 				e.tenants()

@@ -19,7 +19,6 @@ const (
 // warnings, suggestions fail no check. For an invalid policy it returns the same error as Load.
 func Suggest(name string, data []byte) ([]Problem, error) {
 	return inspect(name, data, func(l *linter) {
-		l.suggestRetries()
 		l.suggestBudgets()
 		l.suggestBatches()
 		// Skip pools with batches. Batched jobs have no costs and wait in the fair queue, so they need neither

@@ -64,6 +64,8 @@ func (e *effects) records() {
 		e.add("", "usage retention shrinks: older days are deleted, which needs --force if there are any")
 	}
 	switch was, is := e.was.FinishedJobs.WithDefaults(), e.is.FinishedJobs.WithDefaults(); {
+	case !was.Enabled && is.Enabled:
+		e.add("", "the last %d finished jobs are now recorded; to record none, set finished_jobs: {max_count: 0}", is.MaxCount)
 	case !was.Enabled:
 	case !is.Enabled:
 		e.add("", "the record of finished jobs is turned off and deleted")

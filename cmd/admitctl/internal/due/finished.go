@@ -20,8 +20,8 @@ func (a *app) dueFinishedCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "finished POOL",
 		Short: "Show how recent jobs ended",
-		Long: `List the jobs that are done, dead or cancelled, newest first. The pool's policy
-needs "finished_jobs". A key has one record, of its latest job.`,
+		Long: `List the jobs that are done, dead or cancelled, newest first. A key has one
+record, of its latest job. A pool keeps 10,000, unless it sets "finished_jobs".`,
 		Example: "  admitctl due finished email --key welcome-1",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -45,7 +45,7 @@ needs "finished_jobs". A key has one record, of its latest job.`,
 		case err != nil:
 			return err
 		case !all.GetRecorded():
-			return fmt.Errorf("pool %q keeps no finished jobs; add `finished_jobs: {}` to the pool in the policy", args[0])
+			return fmt.Errorf("pool %q keeps no finished jobs; apply the policy again, without `finished_jobs: {max_count: 0}`", args[0])
 		}
 		return a.Print(all, func(w io.Writer) { finishedTable(w, all.GetJobs()) })
 	})

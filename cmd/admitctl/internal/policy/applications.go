@@ -58,10 +58,7 @@ var applications = []application{{
     defaults: {max_active: %d}  # so that one tenant's slow jobs leave room
   lanes: [{name: urgent}, {name: normal, leave_slots: %d}]  # kept for urgent jobs
   categories: {urgent: urgent}  # a job without a category is normal
-  retry: {max_attempts: 25, base: 1s, max: 1h}  # a failing job is retried for about 10 hours
-  stop_at_dead_letter: true  # ordered jobs wait behind one that failed permanently
   max_hold: 1h  # a job that runs for longer is asked to stop
-  finished_jobs: {}  # for admitctl due finished
 `, n["slots"], (n["slots"]+1)/2, min(n["slots"]-1, 1))
 	},
 }, {
@@ -79,9 +76,10 @@ var applications = []application{{
   # Report a timeout, a refused connection or a 5xx as FAILED with overloaded, and only a 429 as THROTTLED.
   - {name: per-endpoint, scope: KEY, key: endpoint, concurrent: true, charge: PERMIT, capacity: %d, adaptive: {min: 1}}
   retry: {max_attempts: 12, base: 30s, max: 6h}
+  max_pause: 15m  # the longest Retry-After that a receiver can ask for
+  stop_at_dead_letter: false  # ordered deliveries continue after one that failed permanently
   max_hold: 1m  # a delivery that runs for longer is asked to stop
   events: {}  # for paused endpoints and dead letters
-  finished_jobs: {}  # for admitctl due finished
 `, n["slots"], (n["slots"]+1)/2, max(n["slots"]/8, 1))
 	},
 }}

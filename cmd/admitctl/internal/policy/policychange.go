@@ -113,9 +113,9 @@ func (a *app) policyDiffCommand() *cobra.Command {
 		Use:   "diff FILE",
 		Short: "Compare a policy file with the current policy",
 		Long: `Compare a policy file with the current policy. Shows each changed field and its
-effect: limits that fall below current usage, buckets that slow down, pools and
-lanes that drain, and usage that would be erased. Warns on stderr of each edit
-that a tenant's runtime override hides. Changes nothing.`,
+effect: limits that fall below current usage, buckets that slow down, edits that
+reach existing jobs, pools and lanes that drain, and usage that would be erased.
+Warns on stderr of each edit that a tenant's runtime override hides. Changes nothing.`,
 		Example: "  admitctl policy diff policy.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -242,9 +242,9 @@ no capacity for higher ones, entitlements that exceed capacity, or an
 unreachable threshold. Works offline. Exits with 1 if there are warnings.
 
 Suggestions go to stderr, and do not change the exit code. They cover buckets
-that cut a lane's batches into small ones, retries that stop_at_dead_letter
-gives up within an hour, budgets that look mistyped, and settings for a pool
-without "fairness". To keep the default, state "fairness: {unit: GRANT}".`,
+that cut a lane's batches into small ones, budgets that look mistyped, and
+settings for a pool without "fairness". To keep the default, state
+"fairness: {unit: GRANT}".`,
 		Example: "  admitctl policy lint policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {

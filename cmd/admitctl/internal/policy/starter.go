@@ -211,7 +211,6 @@ pools:
   - {name: urgent}  # for jobs, add account_throttling: true, so that a 429 does not put them behind bulk
   - {name: bulk, leave_tokens: {%s}}  # kept for urgent requests; remove it if you have none
   categories: {urgent: urgent, bulk: bulk}  # a request without a category is bulk
-  retry: {max_attempts: 25, base: 1s, max: 1h}  # a failing job is retried for about 10 hours
   buckets:
   # A period is a little longer than the provider's, because calls do not all take the same time to reach it.
 `, yamlName(pool), strings.Join(reserves, ", "))
