@@ -79,12 +79,11 @@ func (a *app) deadListCommand() *cobra.Command {
 		Use:   "list POOL",
 		Short: "List dead letters",
 		Long: `List dead letters by tenant and key. To retry a job, use "dead
-redrive" or schedule it again with different fields. Otherwise it is deleted
-after the pool's dead_retention. To see its failed attempts, use "due get" or -o
-json.
+redrive" or schedule it again. Otherwise it is deleted after the pool's
+dead_retention. To see its failed attempts, use "due get" or -o json.
 
-With stop_at_dead_letter, STOPS counts the ordered jobs that wait for a job. It
-stays until you redrive or purge it, and a purge lets them run without it.`,
+STOPS counts the ordered jobs that wait for a dead letter. It stays until you
+redrive or purge it, and a purge lets them run without it.`,
 		Example: "  admitctl dead list email --tenant acme --reason EXPIRED -o json",
 		Args:    cobra.ExactArgs(1),
 	}

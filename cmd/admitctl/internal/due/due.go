@@ -19,10 +19,10 @@ func (a *app) dueCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "due",
 		Aliases: []string{"jobs"},
-		Short:   "Schedule, show, list and cancel jobs (alias: jobs)",
+		Short:   "Schedule, show, list, run and cancel jobs (alias: jobs)",
 		Example: "  admitctl due schedule email --tenant acme --key welcome-1 --in 10m",
 	}
-	cmd.AddCommand(a.dueScheduleCommand(), a.dueListCommand(), a.dueGetCommand(), a.dueFinishedCommand(), a.dueCancelCommand())
+	cmd.AddCommand(a.dueScheduleCommand(), a.dueListCommand(), a.dueGetCommand(), a.dueFinishedCommand(), a.dueRunCommand(), a.dueCancelCommand())
 	return cli.Group(cmd)
 }
 

@@ -71,6 +71,8 @@ func freedBy(s *admitv1.Shed, limits []*admitv1.ConsultedLimit) string {
 		return "time or another policy: " + cli.KeysFullText(cli.FullBuckets(limits))
 	case slices.ContainsFunc(s.GetBlocking(), func(l *admitv1.Limit) bool { return l.GetName() == "ordered" }):
 		return "the end of the ordered entries before it"
+	case slices.ContainsFunc(s.GetBlocking(), func(l *admitv1.Limit) bool { return l.GetName() == "same_key" }):
+		text = "the end of that run"
 	case s.GetEarliestExpiry() != nil:
 		text = "a release"
 	case s.GetReason() == admitv1.Reason_REASON_PROVIDER_PAUSED && s.GetPollAfter() != nil:

@@ -53,8 +53,8 @@ func attemptText(w io.Writer, last *admitv1.Attempt) {
 	fmt.Fprintln(w)
 }
 
-// waitsForText prints what blocks a job: a dead letter or earlier ordered job, its lock, or KEY
-// buckets.
+// waitsForText prints what blocks a job: a dead letter or earlier ordered job, another run of its key,
+// its lock, or KEY buckets.
 func waitsForText(w io.Writer, s *admitv1.EntryStanding, shed *admitv1.Shed) {
 	e := s.GetEntry()
 	if e.GetStoppedBy() != "" {
@@ -64,6 +64,8 @@ func waitsForText(w io.Writer, s *admitv1.EntryStanding, shed *admitv1.Shed) {
 	}
 	for _, l := range shed.GetBlocking() {
 		switch {
+		case l.GetName() == "same_key":
+			fmt.Fprintln(w, "waits for: another run of this key, which has not ended")
 		case l.GetName() == "lock_key":
 			fmt.Fprintf(w, "waits for: lock %s\n", e.GetLockKey())
 		case l.GetScope() == admitv1.Limit_SCOPE_KEY:
