@@ -10,15 +10,15 @@ import (
 const pageJobsPolicy = `
 pools:
 - name: jobs
-  finished_jobs: {}
-  stop_at_dead_letter: true
   job_url: https://logs.example/?q={key}
   permit_ttl: 1h
   buckets:
   - {name: provider, scope: POOL, capacity: 1000, refill: 1000, period: 1s}
   lanes: [{name: urgent}, {name: bulk}]
   categories: {otp: urgent, report: bulk}
+- name: done
 - name: tight
+  finished_jobs: {max_count: 0}
   max_active: 1
   permit_ttl: 1h
   limits: {entries: 10, entries_per_tenant: 10, ended_permits: 1}

@@ -16,11 +16,12 @@ chromium, open_url, secured_url, admin, reader, otp = sys.argv[1:]
 
 # Each view, a text that shows that it has loaded, and an administrator's buttons.
 VIEWS = {
-    "queued": ("report-1", ["Cancel job otp-1", "Cancel job report-1"]),
+    "queued?tenant=acme": ("report-1", ["Cancel job otp-1", "Cancel job report-1"]),
     "running": ("running-1", ["Revoke the permit of running-1", "Cancel job running-1"]),
     "dead": ("dead-1", ["Redrive all jobs shown", "Redrive job dead-1"]),
     "tenants": ("callers waiting", []),
     "job?tenant=acme&key=dead-1": ("Dead since", ["Redrive job dead-1", "Cancel job dead-1"]),
+    "job?tenant=later&key=otp-2": ("Due in", ["Run now job otp-2", "Cancel job otp-2"]),
     "?show=acme": (
         "Settings come from",
         [
@@ -37,6 +38,7 @@ def fill(api: Api) -> None:
     api.start("acme", "running-1", "w")
     api.schedule("acme", "otp-1", category="otp")
     api.schedule("acme", "report-1", category="report")
+    api.schedule("later", "otp-2", category="otp", due_in="86400s")
 
 
 def expect_buttons(page: Page, url: str, only: list[str] | None) -> None:
@@ -54,7 +56,7 @@ def roles(page: Page) -> None:
     api = Api(secured_url, admin)
     fill(api)
     page.goto(secured_url)
-    for token, only in ((reader, []), (otp, ["Cancel job otp-1"]), (admin, None)):
+    for token, only in ((reader, []), (otp, ["Cancel job otp-1", "Run now job otp-2", "Cancel job otp-2"]), (admin, None)):
         page.get_by_label("Bearer token").fill(token)
         page.keyboard.press("Enter")
         expect_buttons(page, secured_url, only)

@@ -85,6 +85,41 @@ def redrives_a_run_of_a_recurring_job(page: Page) -> None:
     expect(page.locator(".dead-runs")).to_have_count(0)
 
 
+def runs_now_and_cancels_dead_runs(page: Page) -> None:
+    api.kill("feeds", "poll", "KeyError", every="3600s")
+    page.goto(url + "#jobs/job?tenant=feeds&key=poll")
+    expect(ask(page, "Run now job poll")).to_contain_text("It keeps its schedule.")
+    shoot(page, folder, "run-now")
+    confirm(page, "Job poll is due now.")
+    expect(page.locator(".status")).to_contain_text("it waits for a worker to ask")
+    expect(page.get_by_role("button", name="Run now")).to_have_count(0)
+    (claim,) = api.call("AdmissionService/NextDue", tenant="feeds")["claims"]
+
+    expect(ask(page, "Cancel job poll")).to_contain_text("Its dead runs are removed too.")
+    confirm(page, "Cancelled job poll.")
+    expect(page.locator(".dead-runs")).to_have_count(0)
+    assert api.keys("feeds", "DEAD") == []
+
+    api.schedule("feeds", "poll")
+    page.reload()
+    expect(page.locator(".status")).to_contain_text("another run of this key has not ended")
+    expect(page.locator(".job-limits .blocks")).to_contain_text("the other run of this key ending")
+    shoot(page, folder, "same-key")
+    api.send("AdmissionService/Release", {"token": claim["permit"]["token"]})
+    api.call("DueWorkService/Unschedule", tenant="feeds", key="poll")
+
+
+def shows_job_tabs_for_finished_jobs(page: Page) -> None:
+    page.goto(url + "#tight/finished")
+    expect(page.locator(".list")).to_contain_text("apply the policy again, without finished_jobs: {max_count: 0}")
+    api.schedule("acme", "once", pool="done")
+    api.call("DueWorkService/Unschedule", "done", tenant="acme", key="once")
+    page.goto(url + "#done")
+    page.reload()
+    page.get_by_role("link", name="Finished").click()
+    expect(rows(page)).to_have_text(["once"])
+
+
 def pages_and_goes_back(page: Page) -> None:
     keys = [f"mail-{i}" for i in range(1, 111)]
     api.schedule("bulk", *keys, "mail-", category="report")
@@ -308,6 +343,7 @@ def look(page: Page) -> None:
     page.on("console", lambda line: wrong.append(line.text) if "Content Security Policy" in line.text else None)
     redrives(page)
     redrives_a_run_of_a_recurring_job(page)
+    runs_now_and_cancels_dead_runs(page)
     pages_and_goes_back(page)
     explains_revokes_and_cancels(page)
     shows_a_throttled_job(page)
@@ -317,6 +353,7 @@ def look(page: Page) -> None:
     shows_waits(page)
     redrives_one_page(page)
     finds_a_finished_job(page)
+    shows_job_tabs_for_finished_jobs(page)
     charts_follow_the_period(page)
     expect(page.locator("#trouble")).to_be_hidden()
     assert not wrong, wrong

@@ -88,15 +88,27 @@ export function pauseButton(pool, target, paused) {
   }));
 }
 
-export function cancelButton(pool, { tenant, key, category, every, cadence }) {
+export function cancelButton(pool, { tenant, key, category, every, cadence, died_at }) {
   const method = "DueWorkService/Unschedule";
   return button(method, "Cancel", "job " + key, () => ({
     question: [["Job ", name(key), " of tenant ", name(tenant), " is removed from pool ", name(pool), ". This cannot be undone."],
-      (every || cadence) && "It is a recurring job, and will not run again.",
-      "If it is running, its worker learns of this at its next renewal and keeps the slot until it stops."],
+      (every || cadence) && "It is a recurring job, and will not run again. Its dead runs are removed too.",
+      died_at ? "It is dead, and can then no longer be redriven." : "If it is running, its worker learns of this at its next renewal and keeps the slot until it stops."],
     async run() {
       await write(method, { pool, tenant, key });
       return `Cancelled job ${key}.`;
+    },
+  }), category ?? "");
+}
+
+export function runNowButton(pool, { tenant, key, category, every, cadence }) {
+  const method = "DueWorkService/RunNow";
+  return button(method, "Run now", "job " + key, () => ({
+    question: [["Job ", name(key), " of tenant ", name(tenant), " in pool ", name(pool), " becomes due now. It still waits for its limits and for a worker."],
+      every && "It keeps its schedule.", cadence && "Its cadence continues from this run."],
+    async run() {
+      const { running } = await write(method, { pool, tenant, key });
+      return running ? `Job ${key} is already running.` : `Job ${key} is due now.`;
     },
   }), category ?? "");
 }

@@ -7,7 +7,7 @@ import { tenantLink } from "./shares.js";
 import { jobLink, text, time } from "./rows.js";
 
 export const readFinished = (request) => read("DueWorkService/ListFinished", request);
-export const notRecorded = () => ["To keep finished jobs, add ", h("code", {}, "finished_jobs: {}"), " to the pool’s policy."];
+export const notRecorded = () => ["To keep finished jobs, apply the policy again, without ", h("code", {}, "finished_jobs: {max_count: 0}"), "."];
 
 // The URL is safe to link to, because the policy allows only http and https URLs.
 export const logsLink = (url) => url && h("a", { class: "link", href: url, target: "_blank", rel: "noopener noreferrer" }, "Logs");

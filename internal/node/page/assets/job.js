@@ -6,7 +6,7 @@ import { because, clears, count, number, plural, reason, short, span } from "./w
 import { inPool } from "./route.js";
 import { tenantLink } from "./shares.js";
 import { ahead, limitTable } from "./limits.js";
-import { cancelButton, pauseButton, revokeWorkerButton } from "./actions.js";
+import { cancelButton, pauseButton, revokeWorkerButton, runNowButton } from "./actions.js";
 import { finishedFacts, logsLink, notRecorded, outcomeTag, readFinished } from "./finished.js";
 import { failureCode, jobButtons, jobLink, jobTable, outcome, stateOf, stateTag, text, time } from "./rows.js";
 
@@ -20,7 +20,7 @@ export async function readJob({ pool, tenant, key }, before) {
     if (failure.reason !== "ENTRY_NOT_FOUND") throw failure;
   }
   const finished = await readFinished({ pool, tenant, key });
-  // The dead runs of a recurring job are stored separately, and outlive it.
+  // The dead runs of a recurring job are stored separately, and can outlive it.
   const entry = why?.entry.entry;
   if (entry && !entry.every && !entry.cadence) return { why, finished, deadRuns: [] };
   const deadRuns = before?.deadRuns ?? (await read("DueWorkService/ListDead", { pool, filter: { tenant, key_prefix: key, exact_key: true } })).entries;
@@ -59,6 +59,7 @@ function status(why, entry) {
   const paused = group || reason(why.shed?.reason) === "PAUSED" && because(why.shed.reason) + " ";
   if (entry.stopped_by) return [paused, "It waits for the dead job ", jobLink(entry.tenant, entry.stopped_by), ", until that is redriven or purged."];
   if (waits_for) return [paused, due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
+  if (why.shed?.blocking?.some((l) => l.name === "same_key")) return [paused, due, "It waits, because another run of this key has not ended."];
   if (due) return [paused, due];
   // With jobs ahead, omit when the limit clears: it serves those jobs first, so that is not when this job starts.
   const behind = number(why.entry.ahead) > 0;
@@ -83,7 +84,8 @@ function buttons(pool, why, entry) {
   const { tenant, group } = entry, paused = why.limits?.some((l) => l.limit.name === "paused_group");
   // The API refuses to cancel a dead job while ordered jobs wait behind it.
   const cancellable = stateOf(entry) === "DEAD" && number(entry.successors) === 0;
-  return h("div", { class: "buttons" }, jobButtons(pool, entry), cancellable && cancelButton(pool, entry),
+  const delayed = stateOf(entry) === "QUEUED" && why.entry.due_in !== undefined;
+  return h("div", { class: "buttons" }, delayed && runNowButton(pool, entry), jobButtons(pool, entry), cancellable && cancelButton(pool, entry),
     revokeWorkerButton(pool, entry.worker_id),
     // `paused` comes from the explanation's limits, which only a queued job has.
     group && stateOf(entry) === "QUEUED" && pauseButton(pool, { group: { tenant, group } }, paused));

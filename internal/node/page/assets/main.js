@@ -12,7 +12,7 @@ import { lists, readList } from "./lists.js";
 import { readJob } from "./job.js";
 import { readUsage } from "./usage.js";
 import { dismiss } from "./actions.js";
-import { readUnpolled } from "./workers.js";
+import { checkForFinishedJobs, readUnpolled } from "./workers.js";
 
 const beat = 1000; // the pause between polls, in ms
 const slow = 3; // while there is a leader, slowly changing or expensive data is fetched once in this many polls
@@ -92,6 +92,7 @@ async function lookCloser(closely) {
     const tenants = await read("StatusService/ListTenants", { pool, page_size: 1000 });
     const permits = await read("StatusService/ListPermits", { pool, page_size: 10 });
     const events = await readEvents(pool, seen.policies?.get(pool));
+    if (openPool()) await checkForFinishedJobs(openPool());
     const unpolled = openPool() ? await readUnpolled(openPool()) : [];
     if (pool === seen.pool) Object.assign(seen, { tenants, permits, events, unpolled });
     seen.members = await members();

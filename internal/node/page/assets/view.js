@@ -27,7 +27,7 @@ const jobViews = new Set(["queued", "running", "dead", "finished", "workers", "j
 
 function poolView(pool, seen, act) {
   const { view } = seen.route, detail = view === "job" ? jobView : view === "usage" ? usageView : lists.has(view) && listView;
-  const jobs = usesJobs(pool, seen.policies?.get(pool.pool)) || jobViews.has(view);
+  const jobs = usesJobs(pool) || jobViews.has(view);
   return [
     h("div", { class: "pool-head", "data-key": "name" },
       h("h2", {}, pool.pool, pool.draining && h("span", { class: "tag warn" }, "draining")),

@@ -73,7 +73,7 @@ const why = {
   TENANT_CAP: "The tenant has reached its concurrency limit.",
   LANE_CAP: "The tenant has reached its concurrency limit for this lane.",
   NODE_CAP: "The node has reached its part of the tenant’s concurrency limit.",
-  LOCK_BUSY: "The lock is held.",
+  LOCK_BUSY: "A lock is held, or an earlier job or run has not ended.",
   TENANT_RATE: "The tenant’s bucket has too few tokens.",
   LANE_YIELD: "The lane is yielding to higher lanes.",
   PROVIDER_PAUSED: "The provider returned 429, calls for this key keep failing, or an operator paused the bucket.",
@@ -119,6 +119,7 @@ export function frees(limit) {
   if (["PAUSED", "PROVIDER_PAUSED"].includes(reason(limit.reason))) return "an operator resuming it";
   switch (limit.name) {
     case "ordered": return "the earlier jobs finishing";
+    case "same_key": return "the other run of this key ending";
     case "yield": return "higher lanes catching up";
     case "dedupe_key": return number(limit.holders) > 0 ? "the job finishing" : "nothing: the job is done";
   }

@@ -4,6 +4,7 @@ import { may, read } from "./api.js";
 import { h, table } from "./dom.js";
 import { count, number, plural, seconds, span } from "./words.js";
 import { inPool } from "./route.js";
+import { readFinished } from "./finished.js";
 import { text } from "./rows.js";
 
 const method = "DueWorkService/ListWorkers";
@@ -13,11 +14,17 @@ export const readWorkers = async ({ pool }) => ({ ...await read(method, { pool, 
 // The pools known to use jobs. A pool is never removed, so that its job tabs do not disappear when it has no jobs.
 const jobPools = new Set();
 
-// usesJobs says whether a pool keeps finished jobs, or has been seen with a job or a worker since the page was
-// opened.
-export function usesJobs(pool, policy) {
-  if (number(pool.entries) + number(pool.dead) > 0 || policy?.finished_jobs) jobPools.add(pool.pool);
+// usesJobs says whether a pool has been seen with a job, a finished job or a worker since the page was opened.
+export function usesJobs(pool) {
+  if (number(pool.entries) + number(pool.dead) > 0) jobPools.add(pool.pool);
   return jobPools.has(pool.pool);
+}
+
+// checkForFinishedJobs lets usesJobs know of a pool whose jobs have all finished.
+export async function checkForFinishedJobs(pool) {
+  if (usesJobs(pool)) return;
+  const found = await readFinished({ pool: pool.pool, page_size: 1 }).catch(() => ({}));
+  if (found.jobs?.length > 0) jobPools.add(pool.pool);
 }
 
 // readUnpolled returns the lanes whose jobs no worker polls for. On an error it returns none, because the rest of the UI works
