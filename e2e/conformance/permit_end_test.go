@@ -29,7 +29,6 @@ const (
 	slotFree = "job other"
 	allFree  = "job next other"
 	dueAgain = "job job"
-	replaced = "job job next"
 )
 
 // permitEnds is the table of docs/reference/permits.md.
@@ -45,7 +44,7 @@ var permitEnds = []permitEnd{
 	{"cancel", "ignores", allHeld, "CANCELLED", 1},
 	{"cancel", "throws", allFree, "CANCELLED", 1},
 	{"replace", "finishes", allHeld, "DONE", 2},
-	{"replace", "returns", replaced, "DONE", 2},
+	{"replace", "returns", allHeld, "DONE", 2},
 	{"max_hold", "ignores", slotFree, "DONE", 1},
 	{"max_hold", "finishes", slotFree, "DONE", 1},
 	{"max_hold", "returns", allFree, "DEAD admit.max_hold", 1},
@@ -69,7 +68,7 @@ func (row permitEnd) forWorker(pool string) (r trial, applies bool) {
 		return r, false
 	case pool == "stubs-sidecar" && row.event == "freeze": // the sidecar goes on renewing
 		r.started, r.result = allHeld, "DONE"
-	case pool == "go-batch" && stops && (row.event == "cancel" || row.event == "replace"): // its context is the whole batch's
+	case pool == "go-batch" && stops && row.event == "cancel": // its context is the whole batch's
 		return r, false
 	case takesBatches(pool):
 		if !strings.Contains(row.started, "next") {
@@ -106,7 +105,8 @@ func TestPermitEnds(t *testing.T) {
 	}
 	for name, trials := range groups {
 		t.Run(name, func(t *testing.T) {
-			runTrials(newFleet(t, workerKinds, "tenants: {defaults: {max_active: 1}}"), trials, fleetEvents[name])
+			// A dead letter must not block "next", whose start shows that the lock is free.
+			runTrials(newFleet(t, workerKinds, "stop_at_dead_letter: false, tenants: {defaults: {max_active: 1}}"), trials, fleetEvents[name])
 		})
 	}
 }

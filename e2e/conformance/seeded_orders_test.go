@@ -117,7 +117,7 @@ func (o orders) disturb(random *rand.Rand) {
 		case n < 12:
 			job.cancelled = true
 			o.cancel(o.pool, job.spec)
-		case n < 14 && job.spec.Ordered: // without a lock, a replacement may overlap
+		case n < 14:
 			job.versions++
 			o.replace(o.pool, job.spec)
 		}
