@@ -161,7 +161,8 @@ def test_deliveries(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     retry = f"{{max_attempts: {ATTEMPTS}, base: 200ms, max: 1s}}\n  max_pause: {MAX_PAUSE}s"
-    (tmp_path / "policy.yaml").write_text(edited("policy.yaml", "{max_attempts: 12, base: 30s, max: 6h}", retry))
+    policy = edited("policy.yaml", "{max_attempts: 12, base: 30s, max: 6h}\n  max_pause: 15m", retry)
+    (tmp_path / "policy.yaml").write_text(policy)
     (tmp_path / "worker.py").write_text(edited("worker.py", "TIMEOUT = 10", f"TIMEOUT = {TIMEOUT}"))
     start_node("--policy-file", "policy.yaml")
     monkeypatch.chdir(tmp_path)
