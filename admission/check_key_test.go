@@ -33,7 +33,7 @@ func (c *census) checkEntryKeys(p *pool) {
 		}
 	}
 	for _, e := range all {
-		follows := e.terms().ordered && firsts[lockName{e.flow().tenant, e.terms().lock}] != e
+		follows := e.terms().ordered && firsts[lockName{e.flow().tenant, e.terms().lock}] != e || c.waitsForRun(e)
 		keys := p.keysRead(e.category, e.terms().keys)
 		if p.sweep.Running || e.state == entryClaimed { // it is queued anew
 			keys = e.queue.keys.keys
@@ -48,8 +48,55 @@ func (c *census) checkEntryKeys(p *pool) {
 	for _, t := range p.tenants.Unordered() {
 		c.equal("keyed entries of "+t.id, t.keyedEntries, keyed[t])
 	}
+	c.checkRuns(p)
 	c.checkKeyIndexes(p)
 	c.checkLines(p)
+}
+
+// runs calls visit for every live claim.
+func (c *census) runs(visit func(t *tenant, key string, cancelled bool)) {
+	for _, p := range c.State.permits.live.Items() {
+		if p.row.entry != "" {
+			visit(p.row.flow.tenant, p.row.entry, p.row.cancelled)
+		}
+	}
+	for _, part := range c.State.permits.parts.Items() {
+		visit(c.State.permits.get(part.row.permit).flow.tenant, part.row.entry, part.row.cancelled)
+	}
+}
+
+// waitsForRun reports whether a queued entry must be parked behind a run of its key.
+func (c *census) waitsForRun(e *dueEntry) (waits bool) {
+	if e.state == entryQueued && c.featureLevel.has(oneRunPerKey) {
+		c.runs(func(t *tenant, key string, _ bool) { waits = waits || t == e.flow().tenant && key == e.key })
+	}
+	return waits
+}
+
+// checkRuns checks that an entry is parked exactly while its key runs, and the counts that this relies on.
+func (c *census) checkRuns(p *pool) {
+	others, cancelled := map[*tenant]int64{}, map[runKey]int64{}
+	c.runs(func(t *tenant, key string, isCancelled bool) {
+		if isCancelled {
+			others[t]++
+			cancelled[runKey{t, key}]++
+		}
+	})
+	for at, n := range cancelled {
+		c.equal("cancelled runs of "+at.key, c.due.cancelledRuns.Get(at), n)
+	}
+	c.equal("keys with cancelled runs", c.due.cancelledRuns.Len(), len(cancelled))
+	for _, i := range c.due.entries.Items() {
+		if e := i.row; e.flow().tenant.pool == p && e.state == entryQueued && !e.terms().keyed() {
+			c.equal("entry "+e.key+" is parked behind a run", e.queue.keys.follows, c.waitsForRun(e))
+		}
+		if i.occurrence != 0 {
+			others[i.row.flow().tenant]++
+		}
+	}
+	for _, t := range p.tenants.Unordered() {
+		c.equal("other runs of "+t.id, t.otherRuns, others[t])
+	}
 }
 
 // checkKeyIndexes compares the indexes with those that the ready queues would build.

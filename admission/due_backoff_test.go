@@ -12,7 +12,7 @@ import (
 // One job kills the only worker after 5 s. It starts with 100 other tenants' jobs of 20 s.
 func TestAJobThatKillsItsWorkerDiesAlone(t *testing.T) {
 	testmark.Slow(t, "simulates many crashes")
-	s := tell(t, PoolPolicy{PermitTTL: 30 * time.Second})
+	s := tell(t, PoolPolicy{PermitTTL: 30 * time.Second, Retry: RetryPolicy{MaxAttempts: 5}})
 	s.plan(in(0, "bad", "poison"))
 	for i := range 100 {
 		s.plan(in(0, fmt.Sprint("t", i), "charge"))
@@ -34,7 +34,7 @@ func TestAJobThatKillsItsWorkerDiesAlone(t *testing.T) {
 // policy edit follow each crash.
 func TestAJobThatKillsItsWorkerDiesAloneBehindASidecar(t *testing.T) {
 	const healthy, jobSteps = 10, 4
-	s := tell(t, PoolPolicy{PermitTTL: 30 * time.Second})
+	s := tell(t, PoolPolicy{PermitTTL: 30 * time.Second, Retry: RetryPolicy{MaxAttempts: 5}})
 	s.plan(in(0, "bad", "poison"))
 	for i := range healthy {
 		s.plan(in(0, fmt.Sprint("t", i), "charge"))
@@ -53,7 +53,7 @@ func TestAJobThatKillsItsWorkerDiesAloneBehindASidecar(t *testing.T) {
 			}
 			clear(startedAt)
 			s.restoreFromSnapshot()
-			s.put(PoolPolicy{PermitTTL: 30 * time.Second, MaxActive: int64(100 + step)})
+			s.put(PoolPolicy{PermitTTL: 30 * time.Second, Retry: RetryPolicy{MaxAttempts: 5}, MaxActive: int64(100 + step)})
 		}
 		for _, c := range startedAt[step-jobSteps] {
 			s.release(c.Permit.Token)

@@ -116,7 +116,7 @@ func TestSweepsAreBounded(t *testing.T) {
 	}
 }
 
-// A redriven entry gets all its attempts back and keeps its retry policy, history and first due
+// A redriven entry gets all its attempts back and keeps its history and first due
 // time, but is queued as if it were scheduled now.
 func TestRedrive(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
@@ -124,7 +124,6 @@ func TestRedrive(t *testing.T) {
 	s.release(s.poll(1)[0].Permit.Token, with(OutcomeFailed))
 	s.wait(time.Hour)
 	s.plan(in(0, "a", "younger"))
-	s.put(PoolPolicy{Retry: RetryPolicy{MaxAttempts: 9}})
 	r := s.redrive(Redrive{})
 	want(t, "redriven", *r, DeadResult{Count: 1})
 	want(t, "dead", s.pool().deadLetters.Len(), 0)
@@ -229,8 +228,8 @@ func TestRedriveLooksAtABoundedNumber(t *testing.T) {
 	}
 }
 
-// A redriven occurrence of a recurring entry runs once, for its own boundary, independently of the
-// entry.
+// A redriven occurrence of a recurring entry runs once, for its own boundary, and never beside another
+// run of its key.
 func TestRedriveAnOccurrence(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Hour})
@@ -238,7 +237,9 @@ func TestRedriveAnOccurrence(t *testing.T) {
 	s.wait(time.Hour)
 	s.redrive(Redrive{})
 	claims := s.poll(3)
-	want(t, "claims", fmt.Sprint(keys(claims)), "[k k]")
+	want(t, "claims", fmt.Sprint(keys(claims)), "[k]")
+	s.release(claims[0].Permit.Token)
+	claims = append(claims, s.poll(3)...)
 	want(t, "the next one's boundary", claims[0].DueAt, birth.Add(time.Hour))
 	want(t, "the redriven one's boundary", claims[1].DueAt, birth)
 	want(t, "the redriven one's attempt", claims[1].Attempt, 1)
@@ -246,12 +247,11 @@ func TestRedriveAnOccurrence(t *testing.T) {
 	want(t, "dead", s.pool().deadLetters.Len(), 1)
 	s.redrive(Redrive{})
 	s.release(s.poll(1)[0].Permit.Token)
-	s.release(claims[0].Permit.Token)
 	want(t, "entries when both are done", s.State.due.entries.Len(), 1)
 	want(t, "the next boundary", s.found("a", "k").due, birth.Add(2*time.Hour))
 }
 
-// Unschedule also removes an entry's redriven occurrences, but not its dead letters.
+// Unschedule also removes an entry's redriven occurrences and its dead letters.
 func TestUnscheduleWithRedrivenOccurrences(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Second})
@@ -260,14 +260,15 @@ func TestUnscheduleWithRedrivenOccurrences(t *testing.T) {
 		s.wait(time.Second)
 	}
 	s.redrive(Redrive{Limit: 2})
-	claimed := s.poll(2)[1] // the other claim is the entry itself
+	s.release(s.poll(1)[0].Permit.Token) // the entry itself
+	claimed := s.poll(1)[0]
 	r := s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})[0].(*UnscheduleResult)
 	want(t, "was claimed", r.WasClaimed, true)
 	want(t, "the redriven claim", s.release(claimed.Permit.Token).Result, LeaseCancelled)
-	want(t, "entries", s.State.due.entries.Len(), 1)
-	want(t, "dead", s.pool().deadLetters.Len(), 1)
+	want(t, "entries", s.State.due.entries.Len(), 0)
+	want(t, "dead", s.pool().deadLetters.Len(), 0)
 	again := s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})[0].(*UnscheduleResult)
-	want(t, "again, with the dead alone", again.Err.Reason, EntryNotFound)
+	want(t, "again", again.Err.Reason, EntryNotFound)
 }
 
 // Redriven occurrences count against keptOccurrences, and a new dead letter does not displace them.

@@ -60,7 +60,10 @@ func (x *dueIndex) reviewRuns(t *tenant, key string) {
 		if follows := runs || e.hasPredecessor(); e.state == entryQueued && e.queue.keys.follows != follows {
 			to := e.queue.name()
 			to.keys.follows = follows
-			x.move(e, to)
+			if q := x.move(e, to); follows && e.due <= x.w { // or polls would be told that a job is coming due
+				x.readyNow(q)
+				x.countMore(q, moveCost)
+			}
 		}
 	}
 }

@@ -68,6 +68,19 @@ func (d *dead) exhume(x *life) {
 	d.graves[x.pool] = slices.DeleteFunc(d.graves[x.pool], func(y *life) bool { return x == y })
 }
 
+// keepOne drops the key's other dead occurrences if any run of its job makes up for them.
+func (l *lives) keepOne(h *history, newest *life) {
+	job := l.entries[lifeKey{newest.pool, newest.tenant, newest.key, 0}]
+	if newest.letter == 0 || job == nil || job.rhythm.cadence.Name == "" || !h.featureLevel.has(cancelIsFinal) {
+		return
+	}
+	for _, x := range slices.Clone(l.graves[newest.pool]) {
+		if x != newest && x.tenant == newest.tenant && x.key == newest.key {
+			l.forget(x.lifeKey)
+		}
+	}
+}
+
 // trim drops the oldest dead occurrence of the same key if a new one exceeds a limit on entries.
 func (l *lives) trim(h *history, occurrence *life) {
 	p := h.pools.byName(occurrence.pool)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -48,7 +49,39 @@ type life struct {
 	lane   string
 	seq    uint64 // copied from the state
 	rhythm rhythm
+	spec   EntrySpec
+	// rerun replaces it when its claim ends. loose means that it is such a replacement, and a 429 may have delayed first.
+	rerun *life
+	loose bool
 	fate
+}
+
+// followPolicy takes the retry settings and the cadence that are in force.
+func (x *life) followPolicy(h *history) {
+	if !h.featureLevel.has(jobsFollowPolicy) {
+		return
+	}
+	p := h.pools.byName(x.pool)
+	retry, most := p.lane(x.lane).retry, int32(25)
+	if x.letter != 0 || x.rhythm.recurs() {
+		most = 5
+	}
+	x.most, x.base, x.max = cmp.Or(x.spec.MaxAttempts, retry.MaxAttempts, most), retry.Base, retry.Max
+	if c := p.cadences[x.rhythm.cadence.Name]; c != nil {
+		x.rhythm.cadence = *c
+	}
+}
+
+// startRerun replaces an entry whose claim has ended with its rerun, and reports whether it had one.
+func (x *life) startRerun(h *history) bool {
+	next := x.rerun
+	if next == nil {
+		return false
+	}
+	next.lane, next.latest, next.loose = x.lane, max(next.latest, x.latest), true
+	*x = *next
+	x.followPolicy(h)
+	return true
 }
 
 func (l *lives) see(h *history, e Entry, results []Result) {
@@ -84,6 +117,10 @@ func (l *lives) releases(h *history, e Entry, results []Result) {
 			if op.Outcome == OutcomeThrottled {
 				x.throttled(h)
 			}
+			if x.startRerun(h) {
+				continue
+			}
+			x.followPolicy(h)
 			switch op.Stopped {
 			case StopShutdown, StopUnconfirmed, StopCancelled:
 				x.state, x.attempts = entryQueued, x.attempts-1
@@ -136,10 +173,12 @@ func (l *lives) retry(h *history, x *life, outcome Outcome, at Wall) {
 		occurrence.letter, occurrence.rhythm = x.seq, rhythm{}
 		l.entries[occurrence.lifeKey] = &occurrence
 		l.deadLetter(h, &occurrence)
+		l.keepOne(h, &occurrence)
 		l.trim(h, &occurrence)
 		x.recur(false, at)
 	default:
 		l.deadLetter(h, x)
+		l.keepOne(h, x)
 	}
 }
 
@@ -169,11 +208,14 @@ func (l *lives) expiries(h *history, before map[Token]Instant) {
 	for _, token := range lost {
 		x := l.claims[token]
 		delete(l.claims, token)
-		l.end(h, x, OutcomeExpired, false, h.w.Add(-now.Sub(before[token])))
+		if !x.startRerun(h) {
+			x.followPolicy(h)
+			l.end(h, x, OutcomeExpired, false, h.w.Add(-now.Sub(before[token])))
+		}
 	}
 }
 
-// schedules applies Schedule, Unschedule, Redrive and PurgeDead.
+// schedules applies Schedule, Unschedule, RunNow, Redrive and PurgeDead.
 func (l *lives) schedules(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		switch op := op.(type) {
@@ -181,16 +223,27 @@ func (l *lives) schedules(h *history, e Entry, results []Result) {
 			for k, row := range results[i].(*ScheduleResult).Entries {
 				spec := op.Entries[k]
 				key := lifeKey{pool: op.Pool, tenant: spec.Tenant, key: spec.Key}
-				known := l.entries[key] != nil
-				want(h, "schedule knows the entry", row.Status == ScheduleUnchanged || row.Status == ScheduleReplaced,
-					known && row.Status != ScheduleError)
-				if row.Status == Scheduled || row.Status == ScheduleReplaced {
+				old := l.entries[key]
+				want(h, "schedule knows the entry", row.Status == ScheduleUnchanged || row.Status == ScheduleReplaced || row.Status == ScheduleRerun,
+					old != nil && row.Status != ScheduleError)
+				spared := old != nil && old.state == entryClaimed && h.featureLevel.has(rerunByDefault)
+				if spared && !spec.recurs() && row.Status != ScheduleError {
+					want(h, "schedule of a running entry", row.Status, ScheduleRerun)
+				}
+				switch {
+				case row.Status == ScheduleRerun:
+					old.rerun = h.begun(key, spec)
+				case row.Status == ScheduleReplaced && spared: // back to the fields of the running entry
+					old.rerun = nil
+				case row.Status == Scheduled || row.Status == ScheduleReplaced:
 					l.forget(key)
 					l.entries[key] = h.begun(key, spec)
 				}
 			}
 		case Unschedule:
 			l.unschedule(h, op, results[i].(*UnscheduleResult))
+		case *RunNow:
+			l.runNow(h, op, results[i].(*RunNowResult))
 		case *Redrive:
 			l.redrive(h, l, op, results[i].(*DeadResult))
 		case *PurgeDead:
@@ -199,18 +252,33 @@ func (l *lives) schedules(h *history, e Entry, results []Result) {
 	}
 }
 
-// unschedule removes an entry and its redriven occurrences.
+// unschedule removes an entry and its failed occurrences.
 func (l *lives) unschedule(h *history, op Unschedule, r *UnscheduleResult) {
 	found, claimed := false, false
 	for key, x := range l.entries {
 		same := key.pool == op.Pool && key.tenant == op.Tenant && key.key == op.Key
-		if same && (key.letter == 0 || x.state != entryDead) {
+		if same && (key.letter == 0 || x.state != entryDead || h.featureLevel.has(cancelIsFinal)) {
 			found, claimed = true, claimed || x.state == entryClaimed
 			l.forget(key)
 		}
 	}
 	want(h, "unschedule knows the entry", r.Err == nil, found)
 	want(h, "unschedule knows the claim", r.WasClaimed, claimed)
+}
+
+// runNow makes the queued entries that the operation selects due.
+func (l *lives) runNow(h *history, op *RunNow, r *RunNowResult) {
+	for key, x := range l.entries {
+		selected := key == lifeKey{op.Pool, op.Tenant, op.Key, 0} || op.Key == "" && key.pool == op.Pool && strings.HasPrefix(key.key, op.KeyPrefix) &&
+			cmp.Or(op.Tenant, key.tenant) == key.tenant && cmp.Or(op.Category, x.spec.Category) == x.spec.Category && cmp.Or(op.Group, x.spec.Group) == x.spec.Group
+		if r.Err != nil || !selected || x.state != entryQueued {
+			continue
+		}
+		if x.rhythm.every > 0 && x.rhythm.left == 0 && x.first > h.w {
+			x.rhythm.left, x.rhythm.resume = 1, x.first
+		}
+		x.first, x.soonest, x.latest = min(x.first, h.w), min(x.soonest, h.w), min(x.latest, h.w)
+	}
 }
 
 // forget drops an entry; a claim on it is cancelled.
@@ -226,7 +294,7 @@ func (h *history) begun(key lifeKey, spec EntrySpec) *life {
 	pool := h.poolPolicy(key.pool)
 	retry := pool.Retry
 	x := &life{
-		lifeKey: key, rhythm: rhythmOf(pool, spec),
+		lifeKey: key, spec: spec, rhythm: rhythmOf(pool, spec),
 		state: entryQueued, first: spec.DueAt, most: cmp.Or(spec.MaxAttempts, retry.MaxAttempts, 5),
 		base: cmp.Or(retry.Base, time.Second), max: cmp.Or(retry.Max, time.Hour),
 	}
@@ -252,6 +320,9 @@ func (l *lives) newClaims(h *history, e Entry, results []Result) {
 			}
 			x.state, x.claim, x.worker = entryClaimed, c.Permit.Token, op.(*NextDue).WorkerID
 			x.attempts++
+			x.lane = c.Permit.Lane
+			x.settleFirst(c.DueAt)
+			x.followPolicy(h)
 			want(h, "attempt", c.Attempt, x.attempts)
 			want(h, "first due time", c.DueAt, x.cameDue())
 			catchUp, lost := x.rhythm.claimed(c.DueAt, h.w)
@@ -260,6 +331,13 @@ func (l *lives) newClaims(h *history, e Entry, results []Result) {
 			want(h, "claimed when due", x.soonest <= h.highest, true) // it may have come due before the wall stepped back
 			l.claims[x.claim] = x
 		}
+	}
+}
+
+// settleFirst learns when a rerun is due.
+func (x *life) settleFirst(at Wall) {
+	if x.loose && x.soonest <= at && at <= x.latest {
+		x.first, x.soonest, x.latest, x.loose = at, at, at, false
 	}
 }
 
@@ -278,6 +356,7 @@ func (l *lives) compare(h *history) {
 			h.Fatalf("%s came from nowhere", where)
 		}
 		x.seq, x.lane = e.seq, e.flow().lane.name
+		x.settleFirst(e.first)
 		want(h, where+" state", e.state, x.state)
 		want(h, where+" attempts", e.attempts, x.attempts)
 		want(h, where+" first due", e.first, x.first)

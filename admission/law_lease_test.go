@@ -191,11 +191,11 @@ func (l throttling) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// throttled bounds an entry's delay after a 429: at most max_pause beyond the pause, and at least a
+// throttled bounds an entry's delay after a 429: at most max_pause beyond its retry_after, and at least a
 // second in a pool that has no bucket to slow its workers.
 func (x *life) throttled(h *history) {
 	policy := h.poolPolicy(x.pool)
-	x.latest = max(x.latest, h.w.Add(2*cmp.Or(policy.MaxPause, 15*time.Minute)))
+	x.latest = max(x.latest, h.w.Add(cmp.Or(policy.MaxPause, 24*time.Hour)+cmp.Or(policy.MaxPause, 15*time.Minute)))
 	if len(policy.Buckets) == 0 {
 		x.soonest = max(x.soonest, h.w.Add(time.Second))
 	}

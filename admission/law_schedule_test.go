@@ -57,7 +57,7 @@ func TestRetriedSchedulesRunEachJobOnce(t *testing.T) {
 	})
 }
 
-// A run starts after every Schedule with rerun, and no run is cancelled or overlaps another.
+// A run starts after every Schedule, and no run is cancelled or overlaps another.
 func TestRerunsAreNeitherLostNorConcurrent(t *testing.T) {
 	eachScheduleSeed(t, func(t *testing.T, r *rand.Rand) {
 		s := tell(t, PoolPolicy{PermitTTL: time.Minute, Retry: RetryPolicy{MaxAttempts: 1}})
@@ -67,7 +67,7 @@ func TestRerunsAreNeitherLostNorConcurrent(t *testing.T) {
 			switch step := r.IntN(7); {
 			case step < 2:
 				owed = fmt.Sprint(r.IntN(2))
-				s.plan(EntrySpec{Tenant: "a", Key: "k", Group: owed, Rerun: true})
+				s.plan(EntrySpec{Tenant: "a", Key: "k", Group: owed})
 			case step < 4:
 				claims := s.poll(2)
 				want(t, "a run starts", len(claims) == 1, owed != "" && running == nil)
@@ -141,6 +141,8 @@ type rhythm struct {
 	// current one. lost counts those that are skipped after them.
 	left, lost int64
 	misses     int
+	// resume is the boundary that follows an extra occurrence.
+	resume Wall
 }
 
 func (r *rhythm) recurs() bool { return r.every > 0 || r.cadence.Name != "" }
@@ -177,6 +179,10 @@ func (r *rhythm) claimed(boundary, now Wall) (catchUp bool, lost int64) {
 
 // next ends an occurrence and returns when the next one is due.
 func (r *rhythm) next(first Wall, hit bool, at Wall) Wall {
+	if r.resume != 0 {
+		first, r.resume, r.left = r.resume, 0, 0
+		return first
+	}
 	if r.every > 0 {
 		first = first.Add(r.every)
 		if r.left = max(r.left-1, 0); r.left == 0 {
@@ -201,6 +207,8 @@ type grids struct {
 	grids   map[[3]string]*grid
 	claims  map[Token]*grid
 	missing map[*pool]int64
+	// ranNow has the times of RunNow operations, at which a grid may have an extra occurrence.
+	ranNow []Wall
 }
 
 type grid struct {
@@ -210,6 +218,8 @@ type grid struct {
 	// delivered again.
 	last       Wall
 	came, over bool
+	// rerun means that the entry was scheduled during a claim. The law lives checks what follows.
+	rerun bool
 }
 
 func (l *grids) see(h *history, e Entry, results []Result) {
@@ -224,13 +234,19 @@ func (l *grids) see(h *history, e Entry, results []Result) {
 		}
 	}
 	for i, op := range e.Ops {
+		if _, ok := op.(*RunNow); ok {
+			l.ranNow = append(l.ranNow, h.w)
+		}
 		op, ok := op.(*Schedule)
 		if !ok {
 			continue
 		}
 		for k, row := range results[i].(*ScheduleResult).Entries {
-			if spec := op.Entries[k]; row.Status == Scheduled || row.Status == ScheduleReplaced {
-				l.grids[[3]string{op.Pool, spec.Tenant, spec.Key}] = h.grid(spec)
+			switch key := [3]string{op.Pool, op.Entries[k].Tenant, op.Entries[k].Key}; {
+			case row.Status == ScheduleRerun:
+				l.grids[key] = &grid{rerun: true}
+			case row.Status == Scheduled, row.Status == ScheduleReplaced && !l.grids[key].rerun:
+				l.grids[key] = h.grid(op.Entries[k])
 			}
 		}
 	}
@@ -261,6 +277,10 @@ func (h *history) grid(spec EntrySpec) *grid {
 func (l *grids) claim(h *history, pool string, c Claim) {
 	g := l.grids[[3]string{pool, c.Permit.Tenant, c.Key}]
 	if g.every == 0 {
+		return
+	}
+	early := c.DueAt < g.anchor || g.came && c.DueAt < g.last.Add(g.every)
+	if slices.Contains(l.ranNow, c.DueAt) && (early || c.DueAt.Sub(g.anchor)%g.every != 0) {
 		return
 	}
 	where := "grid of " + c.Key

@@ -17,7 +17,7 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets|history.Moves), history.EntryKeys|history.Keys)
 		s, replica := admission.New(), admission.New()
-		running := orderedRuns{}
+		running, ofKey := orderedRuns{}, keyRuns{}
 		apply := func(e admission.Entry) []admission.Result {
 			results := s.Apply(e)
 			g.Observe(s, e, results)
@@ -30,6 +30,7 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 				if polled, ok := result.(*admission.NextDueResult); ok && !polled.Replayed {
 					checkClaims(t, s, e.Ops[i].(*admission.NextDue).Pool, polled.Claims)
 					running.start(t, s, polled.Claims)
+					ofKey.start(t, s, polled.Claims)
 				}
 			}
 			return results
@@ -129,6 +130,20 @@ func (runs orderedRuns) start(t *rapid.T, s *admission.State, claims []admission
 			t.Fatalf("%s was claimed while %s ran", c.Key, runs[order].Key)
 		}
 		runs[order] = c
+	}
+}
+
+// keyRuns has the last claim of each pool, tenant and key.
+type keyRuns map[[3]string]admission.Token
+
+// start checks that no job starts while another run of its key has a permit, even if that is cancelled or overdue.
+func (runs keyRuns) start(t *rapid.T, s *admission.State, claims []admission.Claim) {
+	for _, c := range claims {
+		key := [3]string{c.Permit.Pool, c.Permit.Tenant, c.Key}
+		if _, _, lane := s.PermitOwner(runs[key]); lane != "" {
+			t.Fatalf("two runs of %s overlap", c.Key)
+		}
+		runs[key] = c.Permit.Token
 	}
 }
 

@@ -109,7 +109,6 @@ func (r *run) schedule(c *call, s scope, o *outcome) {
 		Cadence:     s.expand(c.texts["cadence"]),
 		MaxAttempts: int32(c.number("max_attempts", 0)),
 		Dedupe:      c.flags["dedupe"],
-		Rerun:       c.flags["rerun"],
 		Cost:        c.numbers["cost"],
 		Costs:       c.amounts["costs"],
 		DeadlineAt:  c.times["deadline_at"],
@@ -120,6 +119,9 @@ func (r *run) schedule(c *call, s scope, o *outcome) {
 		MaxHold:     c.durations["max_hold"],
 
 		CatchUpLatest: c.texts["catch_up"] == "LATEST",
+	}
+	if rerun, set := c.flags["rerun"]; set && !spec.Dedupe && spec.Every == 0 && spec.Cadence == "" {
+		spec.NoRerun = !rerun
 	}
 	o.pool = s.expand(c.texts["pool"])
 	op := &admission.Schedule{Pool: o.pool, Entries: []admission.EntrySpec{spec}, RequestID: s.expand(c.texts["request_id"])}

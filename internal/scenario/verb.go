@@ -320,8 +320,8 @@ func checkSchedule(r *reader, c *call, node *yaml.Node) {
 	if every && cadence {
 		r.Fail(node, "every and cadence are mutually exclusive")
 	}
-	if dedupe, rerun := c.flags["dedupe"], c.flags["rerun"]; (dedupe && rerun) || ((dedupe || rerun) && (every || cadence)) {
-		r.Fail(node, "set only one of dedupe, rerun, every and cadence")
+	if c.flags["dedupe"] && (c.flags["rerun"] || every || cadence) {
+		r.Fail(node, "dedupe cannot be combined with rerun, every or cadence")
 	}
 	_, at := c.times["deadline_at"]
 	_, in := c.durations["deadline_in"]

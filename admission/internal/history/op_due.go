@@ -35,8 +35,8 @@ func (g *Generator) withOptions(op *admission.Schedule) *admission.Schedule {
 	op.RequestID = rarely(g, 2, "request_id", "r1", "r2", "r3", "id0", markedID)
 	for i := range op.Entries {
 		if e := &op.Entries[i]; e.Every == 0 && e.Cadence == "" {
-			option := pick(g, "option", "", "rerun", "dedupe")
-			e.Dedupe, e.Rerun = option == "dedupe", option == "rerun"
+			option := pick(g, "option", "", "rerun", "dedupe", "no rerun")
+			e.Dedupe, e.Rerun, e.NoRerun = option == "dedupe", option == "rerun", option == "no rerun" && g.current()
 		}
 	}
 	return op
@@ -168,4 +168,17 @@ func (g *Generator) cancelEntries() *admission.CancelEntries {
 		Pool: g.pool(), Tenant: pick(g, "tenant", "", "a", "b"), Category: pick(g, "category", "", "", categories[0]),
 		Group: pick(g, "group", "", "", Groups[0]), KeyPrefix: pick(g, "key_prefix", "", "k", "k1"), From: admission.CancelCursor{Heads: g.oneIn(2, "heads")},
 	}
+}
+
+// runNow draws a RunNow, mostly of a job that was claimed before, and so may now wait for its next run.
+func (g *Generator) runNow() *admission.RunNow {
+	switch {
+	case g.oneIn(3, "by filter"):
+		f := g.cancelEntries()
+		return &admission.RunNow{Pool: f.Pool, Tenant: f.Tenant, Category: f.Category, Group: f.Group, KeyPrefix: f.KeyPrefix}
+	case len(g.claims) > 0 && !g.oneIn(3, "any key"):
+		c := recent(g, "claim", 4, g.claims)
+		return &admission.RunNow{Pool: c.Permit.Pool, Tenant: c.Permit.Tenant, Key: c.Key}
+	}
+	return &admission.RunNow{Pool: g.pool(), Tenant: g.tenant(), Key: pick(g, "key", entryKeys...)}
 }

@@ -68,6 +68,7 @@ func (n *naive) claim(call *naiveCall, claims []admission.Claim) bool {
 			n.fault("%+v is no due entry that %+v may have", c, call.op)
 			return false
 		}
+		p.followPolicy(e)
 		e.measure(p, n.w)
 		e.attempts++
 		e.claim = &naivePermit{} // it is in no queue any more

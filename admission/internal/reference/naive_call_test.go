@@ -137,7 +137,8 @@ func (n *naive) closeCalls() {
 // mayClaim reports whether a call takes a due entry, limits aside.
 func (n *naive) mayClaim(call *naiveCall, e *naiveEntry) bool {
 	d := call.pool.tenant(e.tenant).demand(e.lane)
-	return e.comes() <= n.w && call.asks(d) && len(n.leftBehind(call, d)) == 0 && !call.pool.groupPaused(e.tenant, e.spec.Group)
+	return e.comes() <= n.w && call.asks(d) && len(n.leftBehind(call, d)) == 0 && !call.pool.groupPaused(e.tenant, e.spec.Group) &&
+		!n.keyRuns(call.pool, e)
 }
 
 // checkLeft faults a call that could have claimed whichever entry is first, with nothing else queued.

@@ -24,12 +24,13 @@ func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, fro
 	if n.startRerun(p, e) {
 		return
 	}
+	p.followPolicy(e)
 	e.note(admission.Attempt{Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker, FailureCode: e.claim.failure})
 	if outcome == admission.OutcomeDead || e.attempts >= e.retry.MaxAttempts {
 		n.bury(p, e, from)
 		return
 	}
-	e.due = from.Add(naiveBackoff(e.retry, e.spec.Key, e.attempts))
+	delay := e.backoff()
 	gone := func(a admission.Attempt) bool {
 		return a.Outcome == admission.OutcomeFailed && a.FailureCode == "sidecar.worker_gone"
 	}
@@ -41,9 +42,9 @@ func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, fro
 		if gone(e.history[len(e.history)-1]) {
 			length = max(length, e.claim.ttl)
 		}
-		e.due = max(e.due, from.Add(naiveJitter(e.tenant+" "+e.spec.Key, e.attempts, 8*min(length, e.retry.Max/8))))
+		delay = max(delay, e.jitter(e.attempts, 8*min(length, e.retry.Max/8)))
 	}
-	e.claim = nil
+	e.claim, e.due = nil, e.after(from, delay)
 	e.waits = e.due > e.first
 }
 
@@ -65,6 +66,11 @@ func (n *naive) bury(p *naivePool, e *naiveEntry, from admission.Wall) {
 	n.deaths++
 	dead.claim, dead.dead, dead.death = nil, true, n.deaths
 	dead.diedAt, dead.buriedAt = n.w, n.t
+	if job := p.entry(e.tenant, e.spec.Key); dead.letter && job != nil && (job.cadence != nil || job.spec.CatchUpLatest) {
+		p.entries = deleteIf(p.entries, func(x *naiveEntry) bool {
+			return x != dead && x.letter && x.dead && x.tenant == e.tenant && x.spec.Key == e.spec.Key
+		})
+	}
 	if dead == e {
 		return
 	}

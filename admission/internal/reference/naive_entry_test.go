@@ -1,8 +1,8 @@
 package reference
 
 import (
-	"hash/fnv"
-	"time"
+	"slices"
+	"strings"
 
 	"github.com/admitd/admit/admission"
 )
@@ -21,14 +21,15 @@ type naiveEntry struct {
 	unstarted  int
 	claim      *naivePermit
 	rerun      *naiveEntry         // replaces it when the claim ends
+	asked      admission.EntrySpec // of a rerun: with the options of its call
 	history    []admission.Attempt // the latest that failed
 	letter     bool                // an occurrence that died
 	occurrence uint64              // its place in line then
 
 	extended admission.Wall // the deadline that a rerun asked for
 
-	throttleDelay time.Duration // the last one that doubled
-	throttled     int           // its 429s in a row
+	doublings int // of its delay after a 429
+	throttled int // its 429s in a row
 
 	dead     bool
 	death    uint64 // its place among the dead
@@ -86,15 +87,22 @@ func (n *naive) schedule(op *admission.Schedule) *admission.ScheduleResult {
 
 func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.ScheduledEntry {
 	old := p.entry(spec.Tenant, spec.Key)
-	rerun, running := spec.Rerun, old != nil && old.claim != nil
-	spec.Rerun = false // an option of the call, not a field of the entry
+	asked, repeats, running := spec, spec.Every > 0 || spec.Cadence != "", old != nil && old.claim != nil
+	rerun := !spec.NoRerun && !spec.Dedupe && !repeats
+	spec.Rerun, spec.NoRerun = false, false // options of the call, not fields of the entry
 	due := spec.DueAt
 	if spec.Relative {
 		due = n.w.Add(spec.DueIn)
 	}
 	deadline := (&naiveEntry{spec: spec, first: due}).deadline()
 	n.doomed = deadline != 0 && deadline <= max(n.w, due)
-	if old != nil && sameSpec(old.spec, spec) {
+	switch pending := running && old.rerun != nil && !spec.Dedupe; {
+	case pending && repeats && sameSpec(old.spec, spec):
+		old.rerun = nil
+		return admission.ScheduledEntry{Status: admission.ScheduleReplaced}
+	case pending && repeats && old.rerun.asked == asked:
+		return admission.ScheduledEntry{Status: admission.ScheduleUnchanged}
+	case !pending && old != nil && sameSpec(old.spec, spec):
 		unchanged := admission.ScheduledEntry{Status: admission.ScheduleUnchanged}
 		switch at := old.deadline(); {
 		case running && !rerun:
@@ -137,10 +145,10 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 			return admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: reason}
 		}
 	}
-	e := &naiveEntry{tenant: spec.Tenant, spec: spec, lane: lane, retry: p.policy.Retry, due: due, cadence: cadence}
-	e.retry.MaxAttempts = orElse(spec.MaxAttempts, e.retry.MaxAttempts)
+	e := &naiveEntry{tenant: spec.Tenant, spec: spec, lane: lane, asked: asked, due: due, cadence: cadence}
+	p.followPolicy(e)
 	e.first = e.due
-	if rerun && running {
+	if running {
 		old.rerun = e
 		return admission.ScheduledEntry{Status: admission.ScheduleRerun}
 	}
@@ -152,6 +160,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		status = admission.ScheduleReplaced
 	}
 	p.entries = append(p.entries, e)
+	n.know(p.tenant(spec.Tenant))
 	n.meet(p, p.tenant(spec.Tenant))
 	return admission.ScheduledEntry{Status: status}
 }
@@ -184,7 +193,7 @@ func (n *naive) noRoom(p *naivePool, tenant, lane string) admission.Reason {
 	case int64(len(p.entries)) >= p.part(lane, p.policy.Limits.Entries),
 		p.entriesOf(tenant) >= p.part(lane, p.policy.Limits.EntriesPerTenant):
 		return admission.QueueFull
-	case n.full(p, tenant, lane):
+	case slices.ContainsFunc(n.closed(p, tenant, lane), func(l naiveLimit) bool { return l.Name == "limits.tenants" }):
 		return admission.Cardinality
 	}
 	return admission.ReasonNone
@@ -205,13 +214,10 @@ func (n *naive) unschedule(op admission.Unschedule) *admission.UnscheduleResult 
 		return &admission.UnscheduleResult{Err: noPool(op.Pool)}
 	}
 	named := deleteIf(p.entries, func(e *naiveEntry) bool {
-		return e.tenant != op.Tenant || e.spec.Key != op.Key || e.letter && e.dead
+		return e.tenant != op.Tenant || e.spec.Key != op.Key
 	})
 	if len(named) == 0 {
-		return &admission.UnscheduleResult{Err: &admission.Error{
-			Reason: admission.EntryNotFound, Field: "key",
-			Meta: []string{"pool", op.Pool, "tenant", op.Tenant, "key", op.Key},
-		}}
+		return &admission.UnscheduleResult{Err: noEntry(op.Pool, op.Tenant, op.Key)}
 	}
 	res := &admission.UnscheduleResult{}
 	for _, e := range named {
@@ -229,6 +235,7 @@ func (n *naive) report(p *naivePool, e *naiveEntry, op *admission.Release) {
 	if n.startRerun(p, e) {
 		return
 	}
+	p.followPolicy(e)
 	switch op.Outcome {
 	case admission.OutcomeThrottled:
 		e.claim, e.waits = nil, e.due > e.first
@@ -250,26 +257,6 @@ func (n *naive) report(p *naivePool, e *naiveEntry, op *admission.Release) {
 			n.drop(p, e)
 		}
 	}
-}
-
-// naiveBackoff is base doubled for each attempt but the first, at most max: half
-// of it fixed, half by a hash of key and attempt.
-func naiveBackoff(retry admission.RetryPolicy, key string, attempt int32) time.Duration {
-	d := retry.Base
-	for range attempt - 1 {
-		if d = min(2*d, retry.Max); d == retry.Max {
-			break
-		}
-	}
-	d = min(d, retry.Max)
-	return d/2 + naiveJitter(key, attempt, d-d/2)
-}
-
-func naiveJitter(key string, attempt int32, most time.Duration) time.Duration {
-	h := fnv.New64a()
-	h.Write([]byte(key))
-	h.Write([]byte{byte(attempt), byte(attempt >> 8), byte(attempt >> 16), byte(attempt >> 24)})
-	return time.Duration(h.Sum64() % uint64(most+1))
 }
 
 // comes is when a queued entry comes due. For one that came back due that is its
@@ -299,4 +286,48 @@ func (p *naivePool) rehome(e *naiveEntry) {
 // dueEntries are the queued entries that are due at a time.
 func (p *naivePool) dueEntries(w admission.Wall) []*naiveEntry {
 	return deleteIf(p.entries, func(e *naiveEntry) bool { return !e.queued() || e.comes() > w })
+}
+
+func noEntry(pool, tenant, key string) *admission.Error {
+	return &admission.Error{Reason: admission.EntryNotFound, Field: "key", Meta: []string{"pool", pool, "tenant", tenant, "key", key}}
+}
+
+// keyRuns reports whether a permit, even a cancelled one, is live for the entry's key.
+func (n *naive) keyRuns(p *naivePool, e *naiveEntry) bool {
+	return slices.ContainsFunc(n.permits, func(run *naivePermit) bool {
+		return run.pool == p && run.tenant == e.tenant && run.entry != nil && run.entry.spec.Key == e.spec.Key
+	}) || slices.ContainsFunc(p.entries, func(x *naiveEntry) bool { // of a batch that is being booked
+		return x.claim != nil && x.tenant == e.tenant && x.spec.Key == e.spec.Key
+	})
+}
+
+// runNow makes the queued entries that it selects due.
+func (n *naive) runNow(op *admission.RunNow) *admission.RunNowResult {
+	p := n.openPool(op.Pool)
+	if p == nil {
+		return &admission.RunNowResult{Err: noPool(op.Pool)}
+	}
+	res := &admission.RunNowResult{}
+	selected := deleteIf(p.entries, func(e *naiveEntry) bool {
+		return orElse(op.Tenant, e.tenant) != e.tenant || orElse(op.Category, e.spec.Category) != e.spec.Category ||
+			orElse(op.Group, e.spec.Group) != e.spec.Group || !strings.HasPrefix(e.spec.Key, op.KeyPrefix)
+	})
+	if op.Key != "" {
+		e := p.entry(op.Tenant, op.Key)
+		if e == nil || e.dead {
+			return &admission.RunNowResult{Err: noEntry(op.Pool, op.Tenant, op.Key)}
+		}
+		selected, res.Running = []*naiveEntry{e}, e.claim != nil
+	}
+	for _, e := range deleteIf(selected, func(e *naiveEntry) bool { return !e.queued() || e.due <= n.w }) {
+		res.Advanced++
+		if e.recurs() && e.spec.Every > 0 && e.left == 0 && e.first > n.w { // an extra occurrence
+			e.left, e.resume = 1, e.first
+		}
+		e.extended = e.deadline()
+		e.due, e.first = n.w, min(e.first, n.w)
+		e.waits = e.due > e.first
+		p.rehome(e)
+	}
+	return res
 }

@@ -252,12 +252,12 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		n.report(p.pool, p.entry, &admission.Release{Outcome: admission.OutcomeThrottled}) // without its delay
 		p.pool.rehome(p.entry)
 	case p.entry != nil && op.Stopped == admission.StopMaxHold:
-		p.entry.throttleDelay, p.entry.throttled, p.failure = 0, 0, "admit.max_hold"
+		p.entry.doublings, p.entry.throttled, p.failure = 0, 0, "admit.max_hold"
 		n.fail(p.pool, p.entry, admission.OutcomeExpired, n.w)
 		p.pool.rehome(p.entry)
 	case p.entry != nil:
 		if op.Outcome != admission.OutcomeThrottled {
-			p.entry.throttleDelay, p.entry.throttled = 0, 0
+			p.entry.doublings, p.entry.throttled = 0, 0
 		} else {
 			n.throttleEntry(p, throttled, op.RetryAfter)
 		}
@@ -283,35 +283,6 @@ func (p *naivePermit) throttled(name string) (found []int) {
 		}
 	}
 	return found
-}
-
-// throttleEntry books the 429 of a claim, which has paused these buckets.
-func (n *naive) throttleEntry(p *naivePermit, paused []int, retryAfter time.Duration) {
-	policy := &p.pool.policy
-	p.entry.throttled++
-	shared := retryAfter != 0 && slices.ContainsFunc(paused, func(i int) bool { return policy.Buckets[i].Scope == admission.ScopePool })
-	switch {
-	case len(paused) == 0:
-		n.delay(p.entry, retryAfter, policy.MaxPause)
-	case !shared || !policy.Lanes[p.pool.rank(p.lane)].AccountThrottling:
-		n.delayBeyondPause(p.entry, retryAfter, policy.MaxPause)
-	}
-}
-
-// delay makes a throttled entry wait when no bucket pauses.
-func (n *naive) delay(e *naiveEntry, retryAfter, maxPause time.Duration) {
-	if retryAfter == admission.Absent {
-		e.throttleDelay = min(orElse(2*e.throttleDelay, time.Second), 24*time.Hour)
-		retryAfter = e.throttleDelay
-	}
-	e.due = max(e.due, n.w.Add(time.Second), n.w.Add(min(retryAfter, maxPause)))
-}
-
-// delayBeyondPause makes an entry wait that has paused a bucket, unless this is its first 429 in a row.
-func (n *naive) delayBeyondPause(e *naiveEntry, retryAfter, maxPause time.Duration) {
-	if e.throttleDelay = min(orElse(2*e.throttleDelay, time.Second), 24*time.Hour); e.throttleDelay > time.Second {
-		e.due = max(e.due, n.w.Add(min(max(retryAfter, 0), maxPause)).Add(min(2*e.throttleDelay, maxPause)))
-	}
 }
 
 // The most permits that one entry expires.
@@ -352,7 +323,7 @@ func (n *naive) lose(due []*naivePermit) {
 			n.remember(p, admission.LeaseLost)
 		}
 		if p.entry != nil && !p.cancelled {
-			p.entry.throttleDelay, p.entry.throttled = 0, 0
+			p.entry.doublings, p.entry.throttled = 0, 0
 			_, p.failure = p.loss()
 			n.fail(p.pool, p.entry, admission.OutcomeExpired, n.w.Add(-now.Sub(p.expires)))
 			p.pool.rehome(p.entry)

@@ -51,7 +51,6 @@ func filled(p admission.PoolPolicy) admission.PoolPolicy {
 		p.Defaults.PreferredActive = new(int64)
 	}
 	p.Defaults.Lane = orElse(p.Defaults.Lane, p.Lanes[len(p.Lanes)-1].Name)
-	p.Retry.MaxAttempts = orElse(p.Retry.MaxAttempts, 5)
 	p.Retry.Base = orElse(p.Retry.Base, time.Second)
 	p.Retry.Max = orElse(p.Retry.Max, time.Hour)
 	p.Limits.Entries = orElse(p.Limits.Entries, 10_000_000)

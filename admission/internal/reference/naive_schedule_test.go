@@ -74,11 +74,11 @@ func (n *naive) startRerun(p *naivePool, e *naiveEntry) bool {
 	if next == nil {
 		return false
 	}
-	next.lane, next.retry = e.lane, p.policy.Retry
+	next.lane = e.lane
 	if lane, err := p.laneOf(e.tenant, next.spec.Category); err == nil {
 		next.lane = lane
 	}
-	next.retry.MaxAttempts = orElse(next.spec.MaxAttempts, next.retry.MaxAttempts)
+	p.followPolicy(next)
 	if e.due > max(n.w, next.due) {
 		next.due, next.first = e.due, e.due
 	}

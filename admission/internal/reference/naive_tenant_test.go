@@ -58,14 +58,18 @@ func (n *naive) meet(p *naivePool, t *naiveTenant) {
 
 // introduce makes a tenant known.
 func (n *naive) introduce(p *naivePool, t *naiveTenant) {
-	if t.known {
-		return
-	}
-	if !p.named(t.id) {
+	if !t.known && !p.named(t.id) {
 		p.newcomers.take(p.newcomerTerms(), n.t, 1)
 	}
-	n.meets++
-	t.known, t.number = true, n.meets
+	n.know(t)
+}
+
+// know is introduce for a job, which does not count as a new tenant.
+func (n *naive) know(t *naiveTenant) {
+	if !t.known {
+		n.meets++
+		t.known, t.number = true, n.meets
+	}
 }
 
 // newcomerTerms are those of the bucket of new tenants.

@@ -61,6 +61,7 @@ func (p *naivePool) byDeadline() []*naiveEntry {
 func (n *naive) buryOverdue(p *naivePool) {
 	for _, e := range p.byDeadline() {
 		if e.deadline() <= n.w {
+			p.followPolicy(e)
 			e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeDeadlineExceeded, EndedAt: e.deadline()})
 			n.bury(p, e, n.w)
 		}
@@ -89,6 +90,7 @@ func (n *naive) nextOversized(p *naivePool) (first *naiveEntry, at admission.Wal
 func (n *naive) buryOversized(p *naivePool) {
 	for e, at := n.nextOversized(p); e != nil && at <= n.w; e, at = n.nextOversized(p) {
 		e.claim = &naivePermit{} // it is in no queue any more
+		p.followPolicy(e)
 		e.measure(p, n.w)
 		e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeNeverGrantable, EndedAt: n.w})
 		n.bury(p, e, n.w)

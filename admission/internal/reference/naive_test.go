@@ -172,6 +172,8 @@ func (n *naive) apply(e admission.Entry, given choices) []admission.Result {
 			results[i] = n.schedule(op)
 		case admission.Unschedule:
 			results[i] = n.unschedule(op)
+		case *admission.RunNow:
+			results[i] = n.runNow(op)
 		case *admission.ReportDemand:
 			results[i] = n.reportDemand(op)
 		case *admission.Redrive:

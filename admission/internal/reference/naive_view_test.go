@@ -185,7 +185,7 @@ func (n *naive) backlog(p *naivePool, lane string) (depth int64, oldest time.Dur
 	}
 	for _, e := range p.dueEntries(n.latest) {
 		if e.lane == lane && !p.groupPaused(e.tenant, e.spec.Group) {
-			add(e.tenant, wantOfEntry(e.spec), e.first, p.batch(lane).Linger == 0)
+			add(e.tenant, wantOfEntry(e.spec), e.first, p.batch(lane).Linger == 0 && !n.keyRuns(p, e))
 		}
 	}
 	asked := admission.Wall(math.MinInt64)

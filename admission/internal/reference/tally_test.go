@@ -60,6 +60,7 @@ func (n tally) Holds(model *naive) {
 				}
 			}
 		}
+		see(slices.ContainsFunc(p.dueEntries(model.w), func(e *naiveEntry) bool { return model.keyRuns(p, e) }), "jobs behind a run of their key")
 		for _, k := range p.keys {
 			see(k.paused(model.t), "paused keys")
 			see(len(k.holders) > 0, "concurrent keys in use")
