@@ -43,7 +43,7 @@ func TestCancelEntriesRemovesExactlyWhatMatches(t *testing.T) {
 		}
 		before, kept := s.due.entries.Len(), names(func(e *dueEntry) bool {
 			t := e.flow().tenant
-			return t.pool.name != "p" || !strings.HasPrefix(e.key, op.KeyPrefix) ||
+			return t.pool.name != "p" || e.state == entryDead && !s.featureLevel.has(cancelIsFinal) || !strings.HasPrefix(e.key, op.KeyPrefix) ||
 				op.Tenant != "" && op.Tenant != t.id || op.Category != "" && op.Category != e.category || op.Group != "" && op.Group != e.queue.group
 		})
 		dry, _ := s.CheckCancel(&op)

@@ -25,8 +25,9 @@ func TestARerunDoesNotOvertakeAShedJob(t *testing.T) {
 	s, again := tell(t, PoolPolicy{Limits: LimitsPolicy{EntriesPerTenant: 1}}), ordered("running")
 	s.plan(again)
 	s.claims("running")
-	again.Rerun = true
-	got := s.plan(ordered("shed"), ordered("running"), again)
+	same := again
+	same.NoRerun = true
+	got := s.plan(ordered("shed"), same, again)
 	want(t, "statuses", [3]ScheduleStatus{got[0].Status, got[1].Status, got[2].Status}, [3]ScheduleStatus{ScheduleShed, ScheduleUnchanged, ScheduleShed})
 }
 
@@ -111,12 +112,12 @@ func TestAChangedJobKeepsItsPlaceWhereOrdersStop(t *testing.T) {
 		for _, key := range []string{"pack", "charge"} {
 			changed := ordered(key)
 			changed.Group = "expedited"
-			want(t, key, s.plan(changed)[0].Status, ScheduleReplaced)
+			want(t, key+" waits for its run", s.plan(changed)[0].Status == ScheduleRerun, running && key == "charge")
 		}
 		s.State = restored(t, s.State)
 		for _, c := range claims {
 			s.claims("")
-			s.release(c.Permit.Token)
+			s.release(c.Permit.Token, with(OutcomeFailed))
 		}
 		for _, key := range []string{"charge", "pack", "ship"} {
 			s.release(s.claims(key)[0].Permit.Token)

@@ -49,34 +49,32 @@ func (s *story) found(tenant, key string) *dueEntry {
 	return s.State.due.entry(s.pools.byName("p").tenant(tenant), key)
 }
 
-// Replacing a claimed entry cancels the claim, whose slot stays taken, and queues the replacement
-// at once.
-func TestReplacingAClaimedEntry(t *testing.T) {
-	s := tell(t, PoolPolicy{MaxActive: 2})
-	s.plan(in(0, "a", "k"))
+// A Schedule never cancels a claim. Its fields apply when that has ended.
+func TestSchedulingAClaimedEntry(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	spec := in(0, "a", "k")
+	s.plan(spec)
 	old := s.poll(1)[0].Permit.Token
-	want(t, "unchanged while claimed", s.status(in(0, "a", "k")).Status, ScheduleUnchanged)
-	changed := in(0, "a", "k")
-	changed.Group = "other"
-	want(t, "changed while claimed", s.status(changed).Status, ScheduleReplaced)
-	next := s.poll(1)
-	want(t, "claims of the new form", len(next), 1)
-	want(t, "its attempt", next[0].Attempt, 1)
-	s.shed("b", PoolCap)
-	r := s.do(&Renew{Tokens: []Token{old}})[0].(*RenewResult)
-	want(t, "renewing the old claim", r.Renewals[0].Result, LeaseCancelled)
-	want(t, "releasing the old claim", s.release(old).Result, LeaseCancelled)
-	want(t, "releasing it again", s.release(old).Result, LeaseAlreadyReleased)
-	want(t, "the new form is still claimed", s.found("a", "k").state, entryClaimed)
-	s.granted("b")
+	spec.NoRerun = true
+	want(t, "equal, without rerun", s.status(spec).Status, ScheduleUnchanged)
+	want(t, "equal", s.status(in(0, "a", "k")).Status, ScheduleRerun)
+	spec.Group = "other"
+	want(t, "changed, without rerun", s.status(spec).Status, ScheduleRerun)
+	want(t, "claims meanwhile", len(s.poll(1)), 0)
+	want(t, "renewing the claim", s.do(&Renew{Tokens: []Token{old}})[0].(*RenewResult).Renewals[0].Result, LeaseRenewed)
+	want(t, "releasing the claim", s.release(old).Result, LeaseReleased)
+	next := s.poll(2)
+	want(t, "the next run", fmt.Sprint(len(next), next[0].Group, next[0].Attempt), "1other1")
 }
 
-// Scheduling a dead entry unchanged leaves it dead; any change queues it again.
+// Scheduling a dead entry unchanged and without rerun leaves it dead; any change queues it again.
 func TestRevivingADeadEntry(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(in(0, "a", "k"))
 	s.release(s.poll(1)[0].Permit.Token, with(OutcomeDead))
-	want(t, "as it was", s.status(in(0, "a", "k")).Status, ScheduleUnchanged)
+	same := in(0, "a", "k")
+	same.NoRerun = true
+	want(t, "as it was", s.status(same).Status, ScheduleUnchanged)
 	want(t, "claims", len(s.poll(1)), 0)
 	changed := in(0, "a", "k")
 	changed.MaxAttempts = 9
@@ -128,22 +126,23 @@ func TestEntriesOfACallAreDecidedEachOnItsOwn(t *testing.T) {
 	want(t, "no such entry", r[2].(*UnscheduleResult).Err.Reason, EntryNotFound)
 }
 
-// An entry moves to the lane that the current policy gives it, and keeps the retry policy that applied when
-// it was scheduled.
-func TestEntriesFollowTheirLaneAndKeepTheirRetries(t *testing.T) {
+// An entry moves to the lane that the current policy gives it, and has that lane's retry settings at each outcome.
+func TestEntriesFollowTheirLaneAndItsRetry(t *testing.T) {
 	policy := PoolPolicy{
 		Lanes: []LanePolicy{{Name: "a"}, {Name: "b"}}, Categories: map[string]string{"x": "a"},
-		Retry: RetryPolicy{MaxAttempts: 2, Base: time.Minute},
+		Retry: RetryPolicy{MaxAttempts: 9, Base: time.Second},
 	}
 	s := tell(t, policy)
 	spec := in(0, "t", "k")
 	spec.Category = "x"
 	s.plan(spec)
-	policy.Categories, policy.Retry = map[string]string{"x": "b"}, RetryPolicy{MaxAttempts: 9, Base: time.Second}
+	policy.Categories = map[string]string{"x": "b"}
 	s.put(policy)
 	want(t, "claims in the old lane", len(s.poll(1, "a")), 0)
 	claim := s.poll(1, "b")[0]
 	want(t, "lane", claim.Permit.Lane, "b")
+	policy.Lanes, policy.Retry.MaxAttempts = []LanePolicy{{Name: "a"}, {Name: "b", Retry: RetryPolicy{Base: time.Minute}}}, 2
+	s.put(policy)
 	s.release(claim.Permit.Token, with(OutcomeFailed))
 	s.wait(30*time.Second - 1)
 	want(t, "claims before half the delay", len(s.poll(1)), 0)
@@ -306,8 +305,8 @@ func TestDeadLettersOfOneEntryAreListedEach(t *testing.T) {
 		t.Errorf("dead letters %v, the last of %v; want the latest %d in order", seen, last.DueAt.Sub(birth), keptOccurrences)
 	}
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})
-	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptOccurrences || h.Entries != 0 {
-		t.Errorf("%d dead and %d entries after it was unscheduled, want only the dead letters", h.Dead, h.Entries)
+	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != 0 || h.Entries != 0 {
+		t.Errorf("%d dead and %d entries after it was unscheduled, want none", h.Dead, h.Entries)
 	}
 }
 
@@ -316,13 +315,13 @@ func TestScheduleReportsWorkThatWillNotRun(t *testing.T) {
 	schedule := func(id string, spec EntrySpec) ScheduledEntry {
 		return s.do(&Schedule{Pool: "p", RequestID: id, Entries: []EntrySpec{spec}})[0].(*ScheduleResult).Entries[0]
 	}
-	job := EntrySpec{Tenant: "a", Key: "job", Relative: true}
+	job := EntrySpec{Tenant: "a", Key: "job", Relative: true, NoRerun: true}
 	want(t, "a new job", schedule("", job), ScheduledEntry{Status: Scheduled})
 	s.release(s.poll(1)[0].Permit.Token, with(OutcomeFailed))
 	for range 2 {
 		want(t, "a job that failed", schedule("first", job), ScheduledEntry{Status: ScheduleUnchanged, dead: true})
 	}
-	late := EntrySpec{Tenant: "a", Key: "late", Relative: true, DeadlineAt: s.w}
+	late := EntrySpec{Tenant: "a", Key: "late", Relative: true, DeadlineAt: s.w, NoRerun: true}
 	want(t, "a past deadline", schedule("second", late), ScheduledEntry{Status: Scheduled, dead: true})
 	want(t, "its retry", schedule("second", late), ScheduledEntry{Status: ScheduleUnchanged, dead: true})
 }

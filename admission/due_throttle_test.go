@@ -129,7 +129,7 @@ func TestAJobThatAlwaysGets429HoldsLowerLanesUntilItsDeadline(t *testing.T) {
 		slots         int64
 		retryAfter    time.Duration
 		without, with int
-	}{{1, Absent, 2241, 0}, {10, Absent, 2260, 1638}, {10, 10 * time.Second, 1780, 180}} {
+	}{{1, Absent, 2222, 0}, {10, Absent, 2242, 1638}, {10, 10 * time.Second, 1688, 180}} {
 		for accountThrottling, calls := range map[bool]int{false: c.without, true: c.with} {
 			s := newSpell(t, accountThrottling, c.slots)
 			s.retryAfter, s.refuses = c.retryAfter, func(_ time.Duration, key string) bool { return key == "code" }
@@ -137,7 +137,7 @@ func TestAJobThatAlwaysGets429HoldsLowerLanesUntilItsDeadline(t *testing.T) {
 			s.run(5 * time.Minute)
 			want(t, "the campaign's calls before the deadline", s.emails, calls)
 			s.run(time.Minute)
-			want(t, "the campaign runs after the deadline", s.emails-calls > 400, true)
+			want(t, "the campaign runs after the deadline", s.emails-calls > 300, true) // its last 429 may pause 10 s of that minute
 		}
 	}
 }

@@ -47,9 +47,7 @@ func TestAJobPastItsMaxHoldLosesItsSlotAndKeepsItsOrder(t *testing.T) {
 }
 
 func TestACancelledJobKeepsItsOrderUntilItsPermitEnds(t *testing.T) {
-	replacement := ordered("charge")
-	replacement.MaxAttempts = 9
-	for _, cancel := range []Op{Unschedule{Pool: "p", Tenant: "a", Key: "charge"}, &Schedule{Pool: "p", Entries: []EntrySpec{replacement}}} {
+	for _, cancel := range []Op{Unschedule{Pool: "p", Tenant: "a", Key: "charge"}, &CancelEntries{Pool: "p", KeyPrefix: "charge", From: CancelCursor{Heads: true}}} {
 		for name, end := range map[string]func(*story, Permit){
 			"release":    func(s *story, p Permit) { s.release(p.Token) },
 			"silence":    func(s *story, _ Permit) { s.wait(3 * time.Second) },

@@ -158,7 +158,7 @@ func refused(h *history, op Op, r Result) bool {
 		return r.Err != nil || (r.Result == LeaseLost || r.Result == LeaseAlreadyReleased) && !r.SettledLate
 	case *ScheduleResult:
 		for _, row := range r.Entries {
-			if row.Status == Scheduled || row.Status == ScheduleReplaced {
+			if row.Status == Scheduled || row.Status == ScheduleReplaced || row.Status == ScheduleRerun {
 				return false
 			}
 		}
@@ -328,7 +328,7 @@ func TestNothingIsStranded(t *testing.T) {
 			t.Fatalf("the open policy was refused: %v", applied.Err)
 		}
 		collection.Scan(s.due.entries, func(i entryItem) bool {
-			if i.row.state == entryQueued {
+			if i.row.state == entryQueued && !s.due.keyRuns(i.row.flow().tenant, i.key) {
 				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.flow().tenant.id)
 			}
 			return true

@@ -20,10 +20,6 @@ func TestReturningTenantIsNotNew(t *testing.T) {
 			d := s.acquire(&Acquire{Pool: "p", Tenant: tenant, Cost: 1, RateOnly: true})
 			want(s, "granted", d.Shed == nil, true)
 		},
-		"entries": func(s *story, tenant string) {
-			s.plan(in(0, tenant, "k"))
-			s.release(s.poll(1)[0].Permit.Token)
-		},
 	} {
 		t.Run(what, func(t *testing.T) {
 			s := tell(t, PoolPolicy{Limits: LimitsPolicy{NewTenantsPerSecond: 3}})
@@ -36,6 +32,14 @@ func TestReturningTenantIsNotNew(t *testing.T) {
 			s.shed("d", Cardinality)
 		})
 	}
+}
+
+func TestJobsAreExemptFromTheRateOfNewTenants(t *testing.T) {
+	s := tell(t, PoolPolicy{Limits: LimitsPolicy{NewTenantsPerSecond: 1}})
+	want(t, "a job", s.status(in(0, "a", "k")).Status, Scheduled)
+	s.granted("b")
+	s.shed("c", Cardinality)
+	want(t, "a job beyond the rate", s.status(in(0, "c", "k")).Status, Scheduled)
 }
 
 // A tenant that returns after evictableFor counts as new again.

@@ -53,7 +53,7 @@ func TestSafe(t *testing.T) {
 func TestEveryRPCIsClassified(t *testing.T) {
 	unsafeWhenEmpty := []protoreflect.Name{
 		"Acquire", "NextDue", "ApplyPolicy", // need a request ID or a revision
-		"Redrive", "PurgeDead", "CancelEntries", "ResetBucket", "CreditBucket", "CorrectUsage", "RevokePermits", "LeaseShare", "LeaseRuleShare", "ShouldRateLimit", // take more on every call
+		"Redrive", "PurgeDead", "CancelEntries", "RunNow", "RunEntriesNow", "ResetBucket", "CreditBucket", "CorrectUsage", "RevokePermits", "LeaseShare", "LeaseRuleShare", "ShouldRateLimit", // take more on every call
 		"Session", "Forward", // carry other calls
 	}
 	var methods []protoreflect.MethodDescriptor

@@ -14,11 +14,11 @@ tests:
   - {next_due: {pool: p, as: c1}}
   - {release: {permit: c1.j, outcome: THROTTLED, retry_after: 30s}}
   - {at: 31s, next_due: {pool: p}, expect: {keys: []}}
-  - {at: 32s, next_due: {pool: p, as: c2}, expect: {attempts: {j: 1}}}
+  - {at: 33s, next_due: {pool: p, as: c2}, expect: {attempts: {j: 1}}}
   - {release: {permit: c2.j, outcome: THROTTLED, retry_after: 30s}}
   - {restore: {}}
   - {at: 65s, next_due: {pool: p}, expect: {keys: []}}
-  - {at: 66s, next_due: {pool: p}, expect: {attempts: {j: 1}, due_at: {j: 0s}}}
+  - {at: 68s, next_due: {pool: p}, expect: {attempts: {j: 1}, due_at: {j: 0s}}}
 
 - name: one bad job never pauses its key
   steps:
@@ -45,7 +45,7 @@ tests:
   - {next_due: {pool: p, as: c}, expect: {keys: [j1]}}
   - {release: {permit: c.j1, outcome: THROTTLED}}
   - {at: 1s, next_due: {pool: p}, expect: {keys: []}}
-  - {at: 2s, next_due: {pool: p}, expect: {keys: [j1]}}
+  - {at: 3s, next_due: {pool: p}, expect: {keys: [j1]}}
 
 - name: going behind does not put off a job's deadline
   steps:

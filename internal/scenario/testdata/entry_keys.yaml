@@ -4,6 +4,7 @@ policy:
   - name: jobs
     permit_ttl: 1h
     retry: {max_attempts: 2, base: 10s, max: 10s}
+    stop_at_dead_letter: false
   - name: mail
     permit_ttl: 1h
     buckets: [{name: per-user, scope: KEY, key: user, capacity: 1, refill: 1, period: 1m}]

@@ -35,7 +35,8 @@ tests:
   - {next_due: {pool: p, as: c}, expect: {keys: [k]}}
   - {at: 2m, release: {permit: c.k, outcome: THROTTLED, bucket: shared, retry_after: 5m}, expect: {ok: true, bucket_ignored: false}}
   - {acquire: {pool: p, tenant: b}, expect: {granted: 1}}
-  - {next_due: {pool: p}, expect: {keys: [], next_due_in: 5m}}
+  - {at: 6m59s, next_due: {pool: p}, expect: {keys: []}}
+  - {at: 8m15s, next_due: {pool: p}, expect: {keys: [k]}}
 
 - name: a grant just after the boundary belongs to the new window
   start: *late

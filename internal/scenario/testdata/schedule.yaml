@@ -39,10 +39,10 @@ tests:
   steps:
   - {at: 0s, schedule: {pool: p, tenant: a, key: k}}
   - {next_due: {pool: p, as: c}, expect: {keys: [k]}}
-  - {schedule: {pool: p, tenant: a, key: k, rerun: true}}
+  - {schedule: {pool: p, tenant: a, key: k}}
   - {release: {permit: c.k, outcome: THROTTLED, retry_after: 10s}, expect: {ok: true}}
   - {at: 9s, state: {pool: p}, expect: {due: 0}}
-  - {at: 10s, next_due: {pool: p}, expect: {keys: [k]}}
+  - {at: 12500ms, next_due: {pool: p}, expect: {keys: [k]}}
 
 - name: a rerun's delay counts from the call, and unschedule drops a pending rerun
   policy: {pools: [{name: p}]}
@@ -56,3 +56,14 @@ tests:
   - {schedule: {pool: p, tenant: a, key: k, rerun: true}}
   - {unschedule: {pool: p, tenant: a, key: k}}
   - {at: 1h, state: {pool: p}, expect: {active: 0, due: 0}}
+
+- name: a call during a run adds one run, unless it opts out
+  policy: {pools: [{name: p}]}
+  steps:
+  - {schedule: {pool: p, tenant: a, key: "k{n}"}, times: 2}
+  - {next_due: {pool: p, max_items: 2, as: c}, expect: {keys: [k1, k2]}}
+  - {schedule: {pool: p, tenant: a, key: k1}}
+  - {schedule: {pool: p, tenant: a, key: k2, rerun: false}}
+  - {release: {permit: c.k1}}
+  - {release: {permit: c.k2}}
+  - {next_due: {pool: p, max_items: 2}, expect: {keys: [k1]}}

@@ -14,7 +14,7 @@ tests:
   - {release: {permit: c.k, outcome: THROTTLED, retry_after: 60s, tenant_only: true}, expect: {ok: true}}
   - {acquire: {pool: api, tenant: b}, expect: {granted: 1}}
   - {at: 59s, next_due: {pool: api}, expect: {claims: {}}}
-  - {at: 60s, next_due: {pool: api}, expect: {attempts: {k: 1}}}
+  - {at: 75s, next_due: {pool: api}, expect: {attempts: {k: 1}}}
 
 - name: naming a POOL bucket is no error and does not pause it
   steps:

@@ -1,4 +1,4 @@
-# A provider's 429 never costs an attempt, whatever buckets the pool has.
+# A provider's 429 never costs an attempt, whatever buckets the pool has. A job's delays include its jitter.
 policy:
   pools:
   - name: two
@@ -36,14 +36,14 @@ tests:
   - {at: 0s, schedule: {pool: none, tenant: a, key: k}}
   - {next_due: {pool: none, as: c}, expect: {claims: {a: 1}}}
   - {release: {permit: c.k, outcome: THROTTLED}, expect: {ok: true}}
-  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 1s}}
-  - {at: 1s, next_due: {pool: none, as: d}, expect: {attempts: {k: 1}}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 1138ms}}
+  - {at: 2s, next_due: {pool: none, as: d}, expect: {attempts: {k: 1}}}
   - {restore: {}}
   - {release: {permit: d.k, outcome: THROTTLED}, expect: {ok: true}}
-  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 2s}}
-  - {at: 3s, next_due: {pool: none, as: e}, expect: {attempts: {k: 1}}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 2100ms}}
+  - {at: 5s, next_due: {pool: none, as: e}, expect: {attempts: {k: 1}}}
   - {release: {permit: e.k, outcome: THROTTLED}, expect: {ok: true}}
-  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 3s}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 2823ms}}
 
 - name: each entry of a batch waits for retry_after, and at least a second
   steps:
@@ -51,9 +51,9 @@ tests:
   - {next_due: {pool: none, max_items: 2, batch: true, as: c}, expect: {claims: {a: 2}}}
   - {release: {permit: c.k1, outcome: THROTTLED, retry_after: 0s}, expect: {ok: true}}
   - {release: {permit: c.k2, outcome: THROTTLED, retry_after: 2s}, expect: {ok: true}}
-  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 1s}}
-  - {at: 1s, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k1: 1}}}
-  - {at: 2s, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k2: 1}}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 1098ms}}
+  - {at: 1250ms, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k1: 1}}}
+  - {at: 2500ms, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k2: 1}}}
 
 - name: the pause doubles in buckets without a period, until a quiet minute
   policy:

@@ -1,4 +1,4 @@
-# In a lane with account_throttling, a job whose 429 pauses a POOL bucket has no delay of its own.
+# In a lane with account_throttling, a job whose 429 pauses a POOL bucket has no delay of its own. A job's delays include its jitter.
 policy:
   pools:
   - name: p
@@ -49,7 +49,7 @@ tests:
   - {release: {permit: a.k, outcome: THROTTLED, retry_after: 1s}}
   - {at: 1s, next_due: {pool: p, as: b}, expect: {keys: [k]}}
   - {release: {permit: b.k, outcome: THROTTLED, retry_after: 1s}}
-  - {at: 2s, next_due: {pool: p}, expect: {claims: {}, next_due_in: 4s}}
+  - {at: 2s, next_due: {pool: p}, expect: {claims: {}, next_due_in: 3026ms}}
 
 - name: a 429 that pauses only a tenant or a key still delays the job
   steps:
@@ -58,7 +58,7 @@ tests:
   - {release: {permit: a.k, outcome: THROTTLED, retry_after: 1s, bucket: own}}
   - {at: 1s, next_due: {pool: p, as: b}, expect: {keys: [k]}}
   - {release: {permit: b.k, outcome: THROTTLED, retry_after: 1s, bucket: domain}}
-  - {at: 2s, next_due: {pool: p}, expect: {claims: {}, next_due_in: 4s}}
+  - {at: 2s, next_due: {pool: p}, expect: {claims: {}, next_due_in: 4954ms}}
 
 - name: a 429 that pauses nothing cannot make a hot loop
   steps:
@@ -67,10 +67,10 @@ tests:
   - {release: {permit: a.k, outcome: THROTTLED, retry_after: 0s}}
   - {next_due: {pool: p, as: b}, expect: {keys: [k]}}
   - {release: {permit: b.k, outcome: THROTTLED, retry_after: 0s}}
-  - {next_due: {pool: p}, expect: {claims: {}, next_due_in: 4s}}
-  - {at: 4s, next_due: {pool: p, as: c}, expect: {keys: [k]}}
+  - {next_due: {pool: p}, expect: {claims: {}, next_due_in: 4954ms}}
+  - {at: 5s, next_due: {pool: p, as: c}, expect: {keys: [k]}}
   - {release: {permit: c.k, outcome: THROTTLED, retry_after: 2s, tenant_only: true}}
-  - {next_due: {pool: p}, expect: {claims: {}, next_due_in: 2s}}
+  - {next_due: {pool: p}, expect: {claims: {}, next_due_in: 2082ms}}
 
 - name: earlier 429s do not lengthen the delay of a call that outlives its window
   steps:
@@ -81,7 +81,7 @@ tests:
   - {release: {permit: b.k, outcome: THROTTLED, retry_after: 1s}}
   - {at: 2s, next_due: {pool: minutely, as: c}, expect: {keys: [k]}}
   - {at: 61s, release: {permit: c.k, outcome: THROTTLED}}
-  - {next_due: {pool: minutely}, expect: {claims: {}, next_due_in: 1s}}
+  - {next_due: {pool: minutely}, expect: {claims: {}, next_due_in: 1044ms}}
 
 - name: an adaptive bucket is paused only with retry_after
   steps:
@@ -92,7 +92,7 @@ tests:
   - {release: {permit: b.k, outcome: THROTTLED, retry_after: 1s}}
   - {at: 2s, next_due: {pool: adaptive, as: c}, expect: {keys: [k]}}
   - {release: {permit: c.k, outcome: THROTTLED}}
-  - {next_due: {pool: adaptive}, expect: {claims: {}, next_due_in: 1s}}
+  - {next_due: {pool: adaptive}, expect: {claims: {}, next_due_in: 1044ms}}
 
 - name: an edit that removes the option starts the job's delay from the beginning
   steps:
@@ -109,4 +109,4 @@ tests:
   - {release: {permit: b.k, outcome: THROTTLED, retry_after: 1s}}
   - {at: 2s, next_due: {pool: adaptive, as: c}, expect: {keys: [k]}}
   - {release: {permit: c.k, outcome: THROTTLED, retry_after: 1s}}
-  - {at: 3s, next_due: {pool: adaptive}, expect: {claims: {}, next_due_in: 4s}}
+  - {at: 3s, next_due: {pool: adaptive}, expect: {claims: {}, next_due_in: 4486ms}}

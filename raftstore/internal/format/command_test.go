@@ -62,6 +62,9 @@ func everyOp() []admission.Op {
 		&admission.CancelEntries{
 			Pool: "mail", Tenant: "t", Category: "c", Group: "g", KeyPrefix: "k", From: admission.CancelCursor{Heads: true, Tenant: 1, Key: "k1", Occurrence: 2},
 		},
+		&admission.RunNow{
+			Pool: "mail", Tenant: "t", Category: "c", Group: "g", KeyPrefix: "k", Key: "k2", From: admission.CancelCursor{Heads: true, Tenant: 1, Key: "k1", Occurrence: 2},
+		},
 		&admission.CorrectUsage{
 			Pool: "mail", Row: admission.UsageKey{Tenant: "t", Category: "c", Keys: "user=2:u7,"}, DayEnd: 7, Cost: -2, Meters: "in=-5,", Budgets: "b,",
 		},
@@ -127,7 +130,7 @@ func fullPolicy() admission.Policy {
 	r.Entries = []admission.EnvoyEntry{{Key: "k", Value: "a*b", Shared: true}}
 	r.Overdraw, r.Replaces, r.DenyWhenFull = true, []string{"f"}, true
 	r.KeepTenantNames = true
-	pool.Lanes[0].AccountThrottling = true
+	pool.Lanes[0].AccountThrottling, pool.Lanes[0].Retry = true, admission.RetryPolicy{MaxAttempts: 4, Base: 5, Max: 6}
 	p.Pools[0].Buckets[0].Sliding = true
 	p.Pools[0].Buckets[0].Concurrent = true
 	p.Pools[0].Buckets[0].AdaptiveMin = 2
@@ -322,7 +325,7 @@ func FuzzDecodeCommand(f *testing.F) {
 func fullSchedule() *admission.Schedule {
 	return &admission.Schedule{Pool: "mail", RequestID: "r", Offset: 128, Digest: 1 << 63, Entries: []admission.EntrySpec{{
 		Tenant: "acme", Key: "k", Category: "otp", Route: "r", Group: "g", DueAt: -5, DueIn: 6,
-		Relative: true, MaxAttempts: 3, Every: 7, Cadence: "c", Dedupe: true, Rerun: true,
+		Relative: true, MaxAttempts: 3, Every: 7, Cadence: "c", Dedupe: true, Rerun: true, NoRerun: true,
 		Cost: 8, Costs: "in=9,", DeadlineAt: 10, DeadlineIn: 11,
 		LockKey: "l", Keys: "user=2:u7,", MaxHold: 12, Ordered: true, CatchUpLatest: true,
 	}}}

@@ -38,12 +38,12 @@ func TestEveryRPCHasARule(t *testing.T) {
 
 func TestEveryRPCAgainstEveryRole(t *testing.T) {
 	const (
-		work       = " Acquire BatchAcquire Renew Release BatchRelease NextDue ReportDemand Schedule Unschedule LeaseShare Publish CommitOffset DeleteConsumer"
+		work       = " Acquire BatchAcquire Renew Release BatchRelease NextDue ReportDemand Schedule Unschedule RunNow LeaseShare Publish CommitOffset DeleteConsumer"
 		tenantRead = " ListEntries GetEntry ListDead ListPausedGroups ListPausedKeys GetTenant ListPermits GetShedding WatchShedding TopShed Explain WatchEvents ListEvents ListConsumers ListFinished GetUsage ListBudgets"
 		poolRead   = " QueueHealth LaneHistory ListTenants ListWorkers GetPool"
 		policyRead = " GetPolicy ListRevisions"
 		members    = " ListMembers ServerReflectionInfo"
-		administer = " Redrive PurgeDead CancelEntries DebugPool ApplyPolicy MovePool PutTenants UpdateTenant SetBillingPeriod ResetBucket CreditBucket CorrectUsage RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
+		administer = " Redrive PurgeDead CancelEntries RunEntriesNow DebugPool ApplyPolicy MovePool PutTenants UpdateTenant SetBillingPeriod ResetBucket CreditBucket CorrectUsage RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
 		envoy      = " ShouldRateLimit GetRules LeaseRuleShare CheckRuleShares"
 		everything = work + tenantRead + poolRead + policyRead + members + administer + envoy + " Session"
 	)

@@ -98,6 +98,9 @@ func TestWhatOnlyTheLeaderDecidesGoesThere(t *testing.T) {
 		"CancelEntries": func(ctx context.Context) (proto.Message, error) {
 			return p.Due.CancelEntries(ctx, &admitv1.CancelEntriesRequest{Pool: "email", Tenant: "nobody"})
 		},
+		"RunEntriesNow": func(ctx context.Context) (proto.Message, error) {
+			return p.Due.RunEntriesNow(ctx, &admitv1.RunEntriesNowRequest{Pool: "email", Tenant: "nobody"})
+		},
 		"ApplyPolicy": func(ctx context.Context) (proto.Message, error) {
 			return p.Policy.ApplyPolicy(ctx, &admitv1.ApplyPolicyRequest{Policy: Policy()})
 		},
