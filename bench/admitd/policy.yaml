@@ -38,9 +38,9 @@ pools:
   limits: {entries: 20000000}
 - {name: spread-10, permit_ttl: 1h}
 - {name: spread-100, permit_ttl: 1h}
-- {name: spread-1000, permit_ttl: 1h, limits: {new_tenants_per_second: 1000000}}
-- {name: spread-10000, permit_ttl: 1h, limits: {new_tenants_per_second: 1000000}}
-- {name: spread-100000, permit_ttl: 1h, limits: {new_tenants_per_second: 1000000, tenants: 200000}}
+- {name: spread-1000, permit_ttl: 1h}
+- {name: spread-10000, permit_ttl: 1h}
+- {name: spread-100000, permit_ttl: 1h, limits: {tenants: 200000}}
 - {name: rows, limits: {tenant_rows: 200000}}
 - name: lent
   buckets:

@@ -98,7 +98,9 @@ func (b *Backlog) Schedule(ctx context.Context, entries int64) error {
 func (b *Backlog) schedule(ctx context.Context, api admitv1.DueWorkServiceClient, from, to int64) error {
 	req := &admitv1.ScheduleRequest{Pool: b.pool}
 	for i := from; i < to; i++ {
-		req.Entries = append(req.Entries, b.entry(i))
+		e := b.entry(i)
+		e.Rerun = new(false) // gRPC may send the call again; see againWithoutLeader
+		req.Entries = append(req.Entries, e)
 	}
 	resp, err := api.Schedule(ctx, req)
 	if err != nil {
