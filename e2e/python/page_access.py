@@ -56,7 +56,8 @@ def roles(page: Page) -> None:
     api = Api(secured_url, admin)
     fill(api)
     page.goto(secured_url)
-    for token, only in ((reader, []), (otp, ["Cancel job otp-1", "Run now job otp-2", "Cancel job otp-2"]), (admin, None)):
+    otp_buttons = ["Cancel job otp-1", "Run now job otp-2", "Cancel job otp-2"]
+    for token, only in ((reader, []), (otp, otp_buttons), (admin, None)):
         page.get_by_label("Bearer token").fill(token)
         page.keyboard.press("Enter")
         expect_buttons(page, secured_url, only)
