@@ -101,7 +101,7 @@ func TestViewsDoNotChange(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			all := h.Shedding(h.t, h.w, SheddingQuery{Pool: p.Name, HeldRows: 1000})
+			all := h.Shedding(h.t, h.w, SheddingQuery{Pool: p.Name, HeldRows: 1000, Unclaimed: true})
 			want(t, "lanes and totals", fmt.Sprint(view.Lanes, view.Totals, view.At, view.Index), fmt.Sprint(all.Lanes, all.Totals, all.At, all.Index))
 			for i, row := range all.Held { // a View does not see what a tenant's other work keeps from a queued entry
 				f := h.pools.byName(p.Name).tenant(row.Tenant).flow(h.pools.byName(p.Name).lane(row.Lane))
@@ -138,6 +138,9 @@ func byName(a, b HeldTenant) int {
 // checkViewParts checks a View's filtered and top lists against its full list.
 func checkViewParts(t *rapid.T, v *View) {
 	all := slices.Collect(v.All(HeldFilter{}))
+	for _, total := range v.Totals {
+		want(t, "rows of "+total.Reason.String(), int64(len(slices.Collect(v.All(HeldFilter{Reason: total.Reason})))), total.Tenants)
+	}
 	held := map[string]int64{}
 	for _, row := range all {
 		held[row.Tenant] += row.Due + row.Waiting

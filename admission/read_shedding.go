@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"hash/fnv"
 	"slices"
 	"strconv"
@@ -19,6 +20,9 @@ type SheddingQuery struct {
 	HeldRows int
 	// Call is the result of the NextDue that the report accompanies, or nil.
 	Call *NextDueResult
+	// Unclaimed also reports, as WorkerWait, the due jobs that nothing holds. Responses to workers leave them out,
+	// because their readers take a held row as a reason to back off. Do not combine it with Call.
+	Unclaimed bool
 }
 
 // Shedding is the status of a pool that accompanies a response.
@@ -70,7 +74,7 @@ func (s *State) Shedding(at Instant, w Wall, q SheddingQuery) Shedding {
 		return Shedding{At: at, Index: s.index, Revision: s.revision}
 	}
 	v := s.shedView(p, at, w)
-	v.call = q.Call
+	v.call, v.unclaimed = q.Call, q.Unclaimed
 	out := Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()}
 	if q.Tenant != "" {
 		out.Held = v.appendRows(nil, p.tenant(q.Tenant))
@@ -98,6 +102,8 @@ type shedView struct {
 	at   Instant
 	w    Wall
 	call *NextDueResult
+	// unclaimed is SheddingQuery.Unclaimed.
+	unclaimed bool
 	// cycled is the set of flows that reached tenant_cycle_limit in the call. It is built on first use.
 	cycled collection.Map[flowKey, bool]
 	// asides caches what is set aside for queued work in the pool's limits (see fair_aside.go), and sums does so
@@ -138,10 +144,13 @@ func oldestAge(list collection.Tree[flowAge], w Wall) time.Duration {
 
 // totals counts the pool's held flows by reason.
 func (v *shedView) totals() []HeldTotal {
-	var n [reasonCount]int64
+	var n [WorkerWait + 1]int64
 	for _, l := range v.pool.lanes {
 		for r, count := range v.laneTotals(l) {
 			n[r] += count.all
+			if v.unclaimed && Reason(r) == ReasonNone {
+				n[WorkerWait] += count.entries
+			}
 		}
 	}
 	var rows []HeldTotal
@@ -236,7 +245,15 @@ func (v *shedView) row(f *flow) (HeldTenant, bool) {
 	if why != ReasonNone && row.Reason == why { // a per-call reason has no retry time
 		row.RetryAfter = v.retryAfter(f)
 	}
+	if v.unclaimed {
+		row.Reason = f.row.totals.orWorkerWait(row.Reason)
+	}
 	return row, row.Reason != ReasonNone
+}
+
+// orWorkerWait returns why, or WorkerWait if there is no reason although the flow has due jobs.
+func (totals *flowTotals) orWorkerWait(why Reason) Reason {
+	return cmp.Or(why, onlyIf(totals.entries, WorkerWait))
 }
 
 // held returns the flow's HeldTenant, without a reason or a retry time.

@@ -41,14 +41,15 @@ type HeldFilter struct {
 	Reason Reason
 }
 
-// View returns a point-in-time view of a pool's held demand. It shares rows with the state, which copies
-// them on its next write.
+// View returns a point-in-time view of a pool's held demand, as with SheddingQuery.Unclaimed. It shares rows with
+// the state, which copies them on its next write.
 func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
 		return nil, s.moves.notServed(pool)
 	}
 	v := s.shedView(p, at, w)
+	v.unclaimed = true
 	view := &View{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
 		pool:     p, w: w, flows: collection.Clone(s.fair.flows), tracks: map[*track]trackView{}, oneTenantBucket: p.buckets.Len(ScopeTenant) == 1,
@@ -101,11 +102,13 @@ func (v *View) All(f HeldFilter) iter.Seq[HeldTenant] {
 			}
 			row := r.held(v.w)
 			view := v.tracks[r.track]
-			row.Reason = view.of(&r.totals)
+			row.Reason = r.totals.orWorkerWait(view.of(&r.totals))
 			if row.Reason == ReasonNone || (f.Reason != ReasonNone && f.Reason != row.Reason) {
 				return true
 			}
-			row.RetryAfter = v.retryAfter(r, &view)
+			if row.Reason != WorkerWait {
+				row.RetryAfter = v.retryAfter(r, &view)
+			}
 			return yield(row)
 		})
 	}

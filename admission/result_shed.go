@@ -42,15 +42,20 @@ const (
 	reasonCount
 )
 
-var reasonNames = [reasonCount]string{
+// WorkerWait is reported for due jobs that no limit holds and no worker has claimed; see SheddingQuery.Unclaimed. It is
+// outside reasonCount, because no decision gives it and no row stores it.
+const WorkerWait = reasonCount
+
+var reasonNames = [WorkerWait + 1]string{
 	"NONE", "NEVER_GRANTABLE", "DUPLICATE", "PAUSED", "BLOCKED", "EXHAUSTED", "QUEUE_FULL", "CARDINALITY",
 	"BATCH_ONLY", "TENANT_CAP", "LANE_CAP", "NODE_CAP", "LOCK_BUSY", "TENANT_RATE", "LANE_YIELD", "PROVIDER_PAUSED",
 	"POOL_CAP", "POOL_RATE", "RECLAIM_WAIT", "CYCLE_CAP", "BATCH_FULL", "KEY_RATE", "FAIR_SHARE", "KEY_CAP", "KEY_PAUSED",
+	"WORKER_WAIT",
 }
 
 // String returns the reason's API name.
 func (r Reason) String() string {
-	if r >= reasonCount {
+	if r > WorkerWait {
 		return "UNKNOWN"
 	}
 	return reasonNames[r]

@@ -238,7 +238,8 @@ def pauses_and_resumes(page: Page) -> None:
     page.go_back()
     expect(tenant).to_be_hidden()
     act(page, "Resume bucket provider", "Resumed bucket provider.")
-    expect(held).to_have_count(0)
+    expect(held).to_contain_text(re.compile("WORKER_WAIT.*on a claim"))
+    expect(page.locator(".reasons [data-key=REASON_WORKER_WAIT]")).to_have_text("WORKER_WAIT")
 
 
 def knows_no_imaginary_tenant(page: Page) -> None:

@@ -137,7 +137,7 @@ func (r *parser) selects(p policy.Pair, e *expectation) string {
 			}
 		}
 	case "reason":
-		for why := admission.ReasonNone + 1; why.String() != "UNKNOWN"; why++ {
+		for why := admission.ReasonNone + 1; why < admission.WorkerWait; why++ {
 			known = append(known, why.String())
 			if why.String() == name {
 				e.of.reason = why

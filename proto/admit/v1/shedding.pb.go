@@ -89,6 +89,9 @@ const (
 	// Queued work waits for a paused value of a concurrent KEY bucket; see ListPausedKeys.
 	// A request for that value is shed as PROVIDER_PAUSED.
 	Reason_REASON_KEY_PAUSED Reason = 24
+	// No limit holds these due jobs: they wait for a worker to claim them. Only GetShedding,
+	// WatchShedding and TopShed report it. Other responses omit such jobs, or give the call's own reason.
+	Reason_REASON_WORKER_WAIT Reason = 25
 )
 
 // Enum value maps for Reason.
@@ -119,6 +122,7 @@ var (
 		22: "REASON_FAIR_SHARE",
 		23: "REASON_KEY_CAP",
 		24: "REASON_KEY_PAUSED",
+		25: "REASON_WORKER_WAIT",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -146,6 +150,7 @@ var (
 		"REASON_FAIR_SHARE":      22,
 		"REASON_KEY_CAP":         23,
 		"REASON_KEY_PAUSED":      24,
+		"REASON_WORKER_WAIT":     25,
 	}
 )
 
@@ -855,7 +860,7 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\v_fair_usage\"N\n" +
 	"\fRefusalCount\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x03R\x05count*\xbf\x04\n" +
+	"\x05count\x18\x02 \x01(\x03R\x05count*\xd7\x04\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16REASON_NEVER_GRANTABLE\x10\x01\x12\x14\n" +
@@ -882,7 +887,8 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x0fREASON_KEY_RATE\x10\x15\x12\x15\n" +
 	"\x11REASON_FAIR_SHARE\x10\x16\x12\x12\n" +
 	"\x0eREASON_KEY_CAP\x10\x17\x12\x15\n" +
-	"\x11REASON_KEY_PAUSED\x10\x18B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x11REASON_KEY_PAUSED\x10\x18\x12\x16\n" +
+	"\x12REASON_WORKER_WAIT\x10\x19B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_shedding_proto_rawDescOnce sync.Once

@@ -1866,7 +1866,8 @@ type PoolHealth struct {
 	Entries int64 `protobuf:"varint,7,opt,name=entries,proto3" json:"entries,omitempty"`
 	// Dead jobs.
 	Dead int64 `protobuf:"varint,8,opt,name=dead,proto3" json:"dead,omitempty"`
-	// For each reason, the number of held rows; see Shedding.held.
+	// For each reason, the number of held rows; see Shedding.held. Jobs that only wait
+	// for a worker count in their lane's `depth` instead.
 	Held []*HeldTotal `protobuf:"bytes,9,rep,name=held,proto3" json:"held,omitempty"`
 	// Missed occurrences of jobs with `every` that were skipped since the pool was created; see
 	// CatchUp.

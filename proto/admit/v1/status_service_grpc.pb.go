@@ -63,19 +63,19 @@ type StatusServiceClient interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED
 	// with RetryInfo (OVERLOADED) if the node is already serving 8 such reads.
 	ListPermits(ctx context.Context, in *ListPermitsRequest, opts ...grpc.CallOption) (*ListPermitsResponse, error)
-	// GetShedding streams a point-in-time view of every held tenant (one whose
-	// work is blocked) in a pool, in chunks of up to 1000 rows, in the order the
-	// tenants were first seen.
+	// GetShedding streams a point-in-time view of every held tenant in a pool, in chunks of up to 1000 rows,
+	// in the order the tenants were first seen. A tenant is held if a limit blocks its work, or if its due jobs
+	// wait for a worker (WORKER_WAIT).
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
 	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(ctx context.Context, in *GetSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[GetSheddingResponse], error)
 	// WatchShedding streams a pool's shedding now, then at most once per interval whenever something changes,
-	// other than a duration, `log_index` or `traffic`.
+	// other than a duration, `log_index` or `traffic`. Like GetShedding, it includes WORKER_WAIT.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(ctx context.Context, in *WatchSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchSheddingResponse], error)
-	// TopShed returns the tenants with the most blocked due jobs and queued requests combined.
+	// TopShed returns the tenants with the most held due jobs and queued requests combined, including WORKER_WAIT.
 	//
 	// Errors: as for GetShedding.
 	TopShed(ctx context.Context, in *TopShedRequest, opts ...grpc.CallOption) (*TopShedResponse, error)
@@ -251,19 +251,19 @@ type StatusServiceServer interface {
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED
 	// with RetryInfo (OVERLOADED) if the node is already serving 8 such reads.
 	ListPermits(context.Context, *ListPermitsRequest) (*ListPermitsResponse, error)
-	// GetShedding streams a point-in-time view of every held tenant (one whose
-	// work is blocked) in a pool, in chunks of up to 1000 rows, in the order the
-	// tenants were first seen.
+	// GetShedding streams a point-in-time view of every held tenant in a pool, in chunks of up to 1000 rows,
+	// in the order the tenants were first seen. A tenant is held if a limit blocks its work, or if its due jobs
+	// wait for a worker (WORKER_WAIT).
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
 	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(*GetSheddingRequest, grpc.ServerStreamingServer[GetSheddingResponse]) error
 	// WatchShedding streams a pool's shedding now, then at most once per interval whenever something changes,
-	// other than a duration, `log_index` or `traffic`.
+	// other than a duration, `log_index` or `traffic`. Like GetShedding, it includes WORKER_WAIT.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(*WatchSheddingRequest, grpc.ServerStreamingServer[WatchSheddingResponse]) error
-	// TopShed returns the tenants with the most blocked due jobs and queued requests combined.
+	// TopShed returns the tenants with the most held due jobs and queued requests combined, including WORKER_WAIT.
 	//
 	// Errors: as for GetShedding.
 	TopShed(context.Context, *TopShedRequest) (*TopShedResponse, error)

@@ -52,7 +52,7 @@ func ReadTopShed(in *admitv1.TopShedRequest) (q sheddingRead, n int, err error) 
 
 func ReadWatchShedding(in *admitv1.WatchSheddingRequest) (q admission.SheddingQuery, interval time.Duration, err error) {
 	c := NewChecker()
-	q = admission.SheddingQuery{Pool: c.name("pool", in.GetPool()), HeldRows: DefaultHeld}
+	q = admission.SheddingQuery{Pool: c.name("pool", in.GetPool()), HeldRows: DefaultHeld, Unclaimed: true}
 	q.Tenant = c.optional(c.identity, "tenant", in.GetTenant())
 	if in.HeldRows != nil {
 		q.HeldRows = int(c.Between("held_rows", int64(in.GetHeldRows()), 0, MaxItems))

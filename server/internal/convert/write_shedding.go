@@ -35,6 +35,7 @@ var Reasons = map[admission.Reason]admitv1.Reason{
 	admission.FairShare:      admitv1.Reason_REASON_FAIR_SHARE,
 	admission.KeyCap:         admitv1.Reason_REASON_KEY_CAP,
 	admission.KeyPaused:      admitv1.Reason_REASON_KEY_PAUSED,
+	admission.WorkerWait:     admitv1.Reason_REASON_WORKER_WAIT,
 }
 
 // written pairs an admission.Shedding, the pool status that accompanies a response, with its API message.

@@ -10,7 +10,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-const numReasons = int(admitv1.Reason_REASON_KEY_PAUSED) + 1
+const numReasons = int(admitv1.Reason_REASON_WORKER_WAIT) + 1
 
 // event is what one decision adds to the counts. It is a refusal if it has a reason.
 type event struct {

@@ -34,10 +34,11 @@ func (a *app) shedCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shed POOL",
 		Short: "Show which tenants are held back or refused, and why",
-		Long: `Show the tenants with the most held work in a pool, and why it is held. Below
-that, show the tenants with the most usage and refusals in the last minute, in all
-lanes. --all shows lanes, totals by reason and every held tenant at one point in
-time. --watch prints updates of the held work until interrupted.`,
+		Long: `Show the tenants with the most held work in a pool, and why it is held. Due jobs
+that no limit holds have the reason WORKER_WAIT. Below that, show the tenants with
+the most usage and refusals in the last minute, in all lanes. --all shows lanes,
+totals by reason and every held tenant at one point in time. --watch prints updates
+of the held work until interrupted.`,
 		Example: "  admitctl shed email --top 5",
 		Args:    cobra.ExactArgs(1),
 	}

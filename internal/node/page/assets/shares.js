@@ -49,7 +49,7 @@ export function compare(pool, seen) {
   return { traffic, total, tenants, partial, crowdedOut, period: seen.period, unit: unit === units.GRANT && total.batched ? units.BATCH : unit };
 }
 
-// mayBeWaiting reports whether a tenant may have waiting work that the list of held tenants omits: jobs that only lack a worker,
+// mayBeWaiting reports whether a tenant may have waiting work that the list of held tenants omits: reported demand,
 // or work beyond the end of a truncated list.
 function mayBeWaiting(status, pool, seen) {
   const unlisted = seen.backlog.length >= mostTenants || (pool.lanes ?? []).some((lane) => number(lane.depth) > 0);

@@ -81,11 +81,14 @@ function held(pool, seen) {
   const rows = seen.held.flatMap((t) => t.held.map((row) => ({ ...row, tenant: t.tenant })));
   const total = heldCount(pool), recent = counts(seen.traffic.get(pool.pool), seen.period);
   const none = recent.refused ? `No waiting work is held, but calls were refused: ${count(recent.refused)} ${during(recent, seen.period)}. See Fair shares.` : "No waiting work is held.";
-  return part("held", "Held tenants", total ? `${count(total)} tenant and lane ${total == 1 ? "pair" : "pairs"}, largest backlog first` : "",
-    h("div", { class: "reasons" }, (pool.held ?? []).map((r) => h("button", {
+  // The pool's totals count only what a limit holds, so this reason has no count.
+  const unclaimed = seen.backlog.flatMap((t) => t.held).find((row) => reason(row.reason) === "WORKER_WAIT");
+  const reasons = [...pool.held ?? [], ...unclaimed ? [{ reason: unclaimed.reason }] : []];
+  return part("held", "Held tenants", total ? `${count(total)} tenant and lane ${total == 1 ? "pair" : "pairs"}${unclaimed ? " at a limit" : ""}, largest backlog first` : "",
+    h("div", { class: "reasons" }, reasons.map((r) => h("button", {
       type: "button", class: "chip", "data-key": r.reason, "aria-pressed": String(seen.route.reason === r.reason), title: because(r.reason),
       onclick: () => go(here({ reason: seen.route.reason === r.reason ? "" : r.reason })),
-    }, reason(r.reason), " ", h("b", {}, count(r.tenants))))),
+    }, reason(r.reason), r.tenants && [" ", h("b", {}, count(r.tenants))]))),
     table("Held tenants", [{ name: "tenant" }, { name: "lane" }, { name: "reason" }, { name: "jobs due", class: "n" }, { name: "callers waiting", class: "n" }, { name: "oldest job", class: "n" }, { name: "clears", class: "n" }],
       rows.slice(0, 100).map((r) => ({
         key: r.tenant + " " + r.lane,

@@ -85,6 +85,7 @@ const why = {
   KEY_RATE: "The bucket for this key has too few tokens.",
   KEY_CAP: "This key has reached its concurrency limit.",
   KEY_PAUSED: "A key is paused, because its calls were throttled or failed.",
+  WORKER_WAIT: "No limit holds these jobs. They wait for a worker to claim them.",
   FAIR_SHARE: "What is left is reserved for tenants that used less.",
 };
 export const because = (name) => why[reason(name)] ?? "";
@@ -95,6 +96,7 @@ export function freedBy(held) {
   switch (reason(held.reason)) {
     case "PAUSED": case "PROVIDER_PAUSED": return "when resumed";
     case "KEY_PAUSED": return "after the pause";
+    case "WORKER_WAIT": return "on a claim";
     case "LANE_YIELD": return "after higher lanes";
     case "LOCK_BUSY": return "after earlier work";
     case "BLOCKED": case "EXHAUSTED": case "BATCH_ONLY": return "on a policy change";
