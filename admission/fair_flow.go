@@ -46,6 +46,9 @@ type flow struct {
 	// aside holds, by source, the asideLine items of the flow's jobs and waiters while a long permit keeps them
 	// out of the fair queue; see fair_step_aside.go.
 	aside [2]*asideSource
+	// servableAt is since when it has had due jobs that no limit of its own holds, or 0. Only reads use it. It is
+	// not stored, so a restore resets it.
+	servableAt Wall
 	// dirty means that it is marked for requeueDirty.
 	dirty bool
 	// skipped means that its due jobs are left out for the rest of a dispatch.

@@ -55,6 +55,7 @@ func (s *scheduler) updateTotals(f *flow) {
 		return
 	}
 	s.writeFlow(f).totals = now
+	f.noteServable(s.w)
 	l := f.lane
 	l.depth += now.depth - was.depth
 	f.track.depth += now.depth - was.depth

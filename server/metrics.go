@@ -45,7 +45,7 @@ func newMetrics(traffic *trafficCounter) *metrics {
 }
 
 func (m *metrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{m.decisions, m.seconds, m.waits, m.traffic.lostCorrections, newTrafficCollector(m.traffic)}
+	return []prometheus.Collector{m.decisions, m.seconds, m.waits, m.traffic.lostCorrections}
 }
 
 // timer measures the decisions of one call.

@@ -118,7 +118,8 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
 	past, envoy, shares := lanehistory.New(store), newEnvoyMetrics(), newShareMetrics()
 	collectors := slices.Concat(decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
-		past.Collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store), usageCollector{store}, workers})
+		past.Collectors(), envoy.collectors(), shares.collectors(),
+		[]prometheus.Collector{calls, overHTTP, newStateCollector(store), usageCollector{store}, workers, newTrafficCollector(traffic, workers.registry)})
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}

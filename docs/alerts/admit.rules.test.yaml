@@ -132,8 +132,38 @@ tests:
     exp_alerts:
     - exp_labels: {job: admit, pool: noisy, severity: ticket}
       exp_annotations:
-        summary: "One tenant has 95% of the usage of pool noisy, far above its weight, while others are refused."
-        cure: "Run admitctl shed noisy to find the tenant. Set fairness.protect, or give the tenant a limit."
+        summary: "One tenant uses far more of pool noisy than its weight, while others are refused or their jobs wait."
+        cure: "Run admitctl shed noisy to find the tenant with the largest SHARE. Give it a limit or a lower lane, or set fairness.protect."
+        runbook: docs/operate/runbook.md#admitnoisyneighbor
+- name: a busy tenant is noisy if the others' jobs keep waiting for most of their share
+  interval: 1m
+  input_series:
+  # Only the busy tenant has traffic, and nothing is refused.
+  - {series: 'admit_top_tenant_usage_ratio{job="admit", instance="a", pool="starved"}', values: '1x30'}
+  - {series: 'admit_top_tenant_weight_ratio{job="admit", instance="a", pool="starved"}', values: '1x30'}
+  - {series: 'admit_other_tenants_refused_ratio{job="admit", instance="a", pool="starved"}', values: '0x30'}
+  - {series: 'admit_other_tenants_starved_ratio{job="admit", instance="a", pool="starved"}', values: '1x30'}
+  # A dispatcher that polls every few minutes leaves most minutes without usage.
+  - {series: 'admit_other_tenants_starved_ratio{job="admit", instance="a", pool="seldom-polled"}', values: '0.9x30'}
+  - {series: 'admit_top_tenant_usage_ratio{job="admit", instance="a", pool="campaign"}', values: '0.99x30'}
+  - {series: 'admit_top_tenant_weight_ratio{job="admit", instance="a", pool="campaign"}', values: '0.02x30'}
+  - {series: 'admit_other_tenants_refused_ratio{job="admit", instance="a", pool="campaign"}', values: '0x30'}
+  - {series: 'admit_other_tenants_starved_ratio{job="admit", instance="a", pool="campaign"}', values: '0x30'}
+  - {series: 'admit_other_tenants_starved_ratio{job="admit", instance="a", pool="nearly-fair"}', values: '0.3x30'}
+  - {series: 'admit_other_tenants_starved_ratio{job="admit", instance="a", pool="burst"}', values: '0x24 1x5'}
+  alert_rule_test:
+  - eval_time: 30m
+    alertname: AdmitNoisyNeighbor
+    exp_alerts:
+    - exp_labels: {job: admit, pool: starved, severity: ticket}
+      exp_annotations:
+        summary: "One tenant uses far more of pool starved than its weight, while others are refused or their jobs wait."
+        cure: "Run admitctl shed starved to find the tenant with the largest SHARE. Give it a limit or a lower lane, or set fairness.protect."
+        runbook: docs/operate/runbook.md#admitnoisyneighbor
+    - exp_labels: {job: admit, pool: seldom-polled, severity: ticket}
+      exp_annotations:
+        summary: "One tenant uses far more of pool seldom-polled than its weight, while others are refused or their jobs wait."
+        cure: "Run admitctl shed seldom-polled to find the tenant with the largest SHARE. Give it a limit or a lower lane, or set fairness.protect."
         runbook: docs/operate/runbook.md#admitnoisyneighbor
 - name: a short restart, a single node and other jobs fire no alerts
   interval: 1m

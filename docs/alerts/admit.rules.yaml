@@ -110,17 +110,19 @@ groups:
       cure: "Run admitctl shed {{ $labels.pool }} --reason {{ $labels.reason }} to list affected tenants. See docs/reference/errors.md for fixes."
       runbook: docs/operate/runbook.md#admitshedratio
   - alert: AdmitNoisyNeighbor
+    # The others get under half of their share by weight. In the first part their requests are refused, and in the second their jobs wait.
     expr: |
       max by (job, pool) (
         admit_top_tenant_usage_ratio
         and (1 - admit_top_tenant_usage_ratio) < (1 - admit_top_tenant_weight_ratio) / 2
         and admit_other_tenants_refused_ratio > 0.1
+        or admit_other_tenants_starved_ratio > 0.5
       )
     for: 10m
     labels: {severity: ticket}
     annotations:
-      summary: "One tenant has {{ $value | humanizePercentage }} of the usage of pool {{ $labels.pool }}, far above its weight, while others are refused."
-      cure: "Run admitctl shed {{ $labels.pool }} to find the tenant. Set fairness.protect, or give the tenant a limit."
+      summary: "One tenant uses far more of pool {{ $labels.pool }} than its weight, while others are refused or their jobs wait."
+      cure: "Run admitctl shed {{ $labels.pool }} to find the tenant with the largest SHARE. Give it a limit or a lower lane, or set fairness.protect."
       runbook: docs/operate/runbook.md#admitnoisyneighbor
   - alert: AdmitProviderRefusing
     # The first part compares each lane's 429s with its grants, since a grant may need no release. Keep its range shorter than "for", or one 429 fires it.
