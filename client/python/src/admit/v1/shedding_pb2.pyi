@@ -37,6 +37,7 @@ class Reason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     REASON_FAIR_SHARE: _ClassVar[Reason]
     REASON_KEY_CAP: _ClassVar[Reason]
     REASON_KEY_PAUSED: _ClassVar[Reason]
+    REASON_WORKER_WAIT: _ClassVar[Reason]
 REASON_UNSPECIFIED: Reason
 REASON_NEVER_GRANTABLE: Reason
 REASON_DUPLICATE: Reason
@@ -62,6 +63,7 @@ REASON_KEY_RATE: Reason
 REASON_FAIR_SHARE: Reason
 REASON_KEY_CAP: Reason
 REASON_KEY_PAUSED: Reason
+REASON_WORKER_WAIT: Reason
 
 class Shedding(_message.Message):
     __slots__ = ("cluster_time", "log_index", "policy_revision", "lanes", "held", "totals", "more", "age", "truncated", "traffic")
