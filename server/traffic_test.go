@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/apitest"
 )
@@ -63,4 +64,24 @@ func TestAScopedCallerSeesOnlyItsOwnTraffic(t *testing.T) {
 		t.Fatalf("got %v", top)
 	}
 	own("TopShed", top.GetTenants()[0])
+}
+
+func TestAScopedCallerSeesOnlyItsOwnUnclaimedJobs(t *testing.T) {
+	store := apitest.StoreWith(t, apitest.TrafficPolicy)
+	store.ApplyOp(&admission.Schedule{Pool: "email", Entries: []admission.EntrySpec{
+		{Tenant: "acme", Key: "k", Cost: 1, Relative: true}, {Tenant: "globex", Key: "k", Cost: 1, Relative: true},
+	}})
+	h := startWith(t, store, Options{Guard: guardByRole{}}, insecure.NewCredentials())
+	ctx := metadata.AppendToOutgoingContext(apitest.Soon(t), "authorization", "Bearer tenant-reader")
+	all := apitest.Succeeds(h.Status.GetShedding(ctx, &admitv1.GetSheddingRequest{Pool: "email"}))(t)
+	watch := apitest.Succeeds(h.Status.WatchShedding(ctx, &admitv1.WatchSheddingRequest{Pool: "email"}))(t)
+	for _, s := range []*admitv1.Shedding{apitest.Succeeds(all.Recv())(t).GetShedding(), apitest.Succeeds(watch.Recv())(t).GetShedding()} {
+		if len(s.Held) != 1 || s.Held[0].Tenant != "acme" || len(s.Totals) != 1 || s.Totals[0].Tenants != 1 {
+			t.Errorf("got %v, want only acme's row and total", s)
+		}
+	}
+	top := apitest.Succeeds(h.Status.TopShed(ctx, &admitv1.TopShedRequest{Pool: "email"}))(t).GetTenants()
+	if len(top) != 1 || top[0].Tenant != "acme" {
+		t.Errorf("got %v, want only acme", top)
+	}
 }
