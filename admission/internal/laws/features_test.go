@@ -271,6 +271,12 @@ func addFailures(w *world, r *rand.Rand) {
 	if r.IntN(2) == 0 { // its workers crash behind a sidecar, which spreads the third attempts
 		w.streams[0].failureCode, w.pool.Retry.MaxAttempts = "sidecar.worker_gone", 3
 	}
+	if r.IntN(2) == 0 {
+		w.lane(pick(r, high, low)).Retry = admission.RetryPolicy{MaxAttempts: 3, Base: 500 * time.Millisecond, Max: 800 * time.Millisecond}
+	}
+	if tenant := w.streams[0].tenant; r.IntN(2) == 0 {
+		w.steps = append(w.steps, step{midRun(r), "run the retries now", func(l *leader) { l.log(&admission.RunNow{Pool: poolName, Tenant: tenant}) }})
+	}
 	w.pool.Events = admission.EventsPolicy{Enabled: true, MaxCount: 10, MaxAge: time.Minute}
 	w.pool.FinishedJobs, w.pool.JobURL = admission.FinishedJobsPolicy{Enabled: true, MaxCount: 10, MaxAge: time.Minute}, "https://logs.example/{key}"
 	w.pool.Usage = admission.UsagePolicy{Enabled: true, Retention: 24 * time.Hour, By: "user,", TimeZone: "Asia/Tokyo", RowsPerDay: 2, Meters: "money,", MetricsTenants: 1}

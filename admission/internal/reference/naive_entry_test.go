@@ -235,7 +235,6 @@ func (n *naive) report(p *naivePool, e *naiveEntry, op *admission.Release) {
 	if n.startRerun(p, e) {
 		return
 	}
-	p.followPolicy(e)
 	switch op.Outcome {
 	case admission.OutcomeThrottled:
 		e.claim, e.waits = nil, e.due > e.first

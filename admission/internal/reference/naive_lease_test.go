@@ -262,6 +262,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 			n.throttleEntry(p, throttled, op.RetryAfter)
 		}
 		p.failure = op.FailureCode
+		p.pool.followPolicy(p.entry)
 		n.report(p.pool, p.entry, op)
 		p.pool.rehome(p.entry)
 	}

@@ -30,6 +30,7 @@ var pinnedDigests = map[reflect.Type]uint64{
 	reflect.TypeFor[admission.RenewResult]():      0xf5e79ada7d6d4a1b,
 	reflect.TypeFor[admission.ReportResult]():     0x588ba801b27afe36,
 	reflect.TypeFor[admission.RevokeResult]():     0x9f4dce7ed48e15ce,
+	reflect.TypeFor[admission.RunNowResult]():     0xa9f7ab3045bde848,
 	reflect.TypeFor[admission.ScheduleResult]():   0xf3f56c5539b8aeaf,
 	reflect.TypeFor[admission.TakeResult]():       0x5b26eb6f8a6533cb,
 	reflect.TypeFor[admission.UnscheduleResult](): 0x5f655e88e48399a3,
