@@ -148,6 +148,7 @@ func (a *admission) NextDue(ctx context.Context, in *admitv1.NextDueRequest) (*a
 	if err != nil {
 		return nil, err
 	}
+	places.claims = true
 	for _, c := range resp.GetClaims() {
 		places.take(ctx, c.GetPermit(), asked, in.GetRequestId() != "")
 	}

@@ -47,7 +47,7 @@ func (t *table) changeRenewal(h *hold, e renewalEvent) {
 	}
 }
 
-// renewalTerms are the two reasons to renew a permit with until_released, which keeps it past a cancel and
+// renewalTerms are the reasons to renew a permit with until_released, which keeps it past a cancel and
 // max_hold. They are independent of renewalState.
 type renewalTerms struct {
 	// untilReleased means that the worker has itself renewed the permit with until_released.
@@ -55,4 +55,7 @@ type renewalTerms struct {
 	// keepLock means that the permit has a lock key, which must outlast a cancel and max_hold because the work may
 	// still run. A worker's Renew without until_released clears it; see table.beginRenew.
 	keepLock bool
+	// keepKey means that the permit is a claim. A cancel then sets keepLock, so that the key's next run waits for this
+	// one. It is cleared as keepLock is.
+	keepKey bool
 }

@@ -37,6 +37,7 @@ type record struct {
 	Recovered     time.Time `json:"recovered,omitzero"`
 	UntilReleased bool      `json:"until_released,omitzero"`
 	KeepLock      bool      `json:"keep_lock,omitzero"`
+	KeepKey       bool      `json:"keep_key,omitzero"`
 	// Release is an encoded ReleaseRequest to deliver. Its record is also Deleted, because the permit is
 	// not renewed any more.
 	Release []byte `json:"release,omitzero"`

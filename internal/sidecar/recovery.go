@@ -67,7 +67,7 @@ func (t *table) restore(j *journal) int {
 		}
 		t.changeRenewal(h, restored)
 		h.ttl, h.born, h.until, h.recoveredAt = r.TTL, r.Born, now.Add(r.TTL), r.Recovered
-		h.terms = renewalTerms{untilReleased: r.UntilReleased, keepLock: r.KeepLock}
+		h.terms = renewalTerms{untilReleased: r.UntilReleased, keepLock: r.KeepLock, keepKey: r.KeepKey}
 		if h.recoveredAt.IsZero() {
 			h.recoveredAt = now
 			t.save(h)
@@ -95,7 +95,7 @@ func (t *table) save(h *hold) {
 	if h.delivery == inUse && h.renewal != finished {
 		t.journal.put(record{
 			Token: h.token, TTL: h.ttl, Born: h.born, PID: h.worker.pid, Recovered: h.recoveredAt,
-			UntilReleased: h.terms.untilReleased, KeepLock: h.terms.keepLock,
+			UntilReleased: h.terms.untilReleased, KeepLock: h.terms.keepLock, KeepKey: h.terms.keepKey,
 		})
 	}
 }

@@ -57,6 +57,8 @@ func newTable(opts Options, m *metrics) *table {
 type permitReservation struct {
 	table *table
 	left  int
+	// claims means that its permits are claims of jobs.
+	claims bool
 }
 
 // reserve reserves room for n permits that a call may be granted. It fails if that would exceed MaxPermits.
@@ -68,7 +70,7 @@ func (t *table) reserve(n int) (*permitReservation, error) {
 		return nil, errManyPermits
 	}
 	t.reserved += n
-	return &permitReservation{t, n}, nil
+	return &permitReservation{table: t, left: n}, nil
 }
 
 // leave releases the unused part of the reservation.
@@ -98,7 +100,7 @@ func (p *permitReservation) take(ctx context.Context, permit *admitv1.Permit, as
 		return
 	}
 	if !known {
-		h.terms.keepLock = permit.GetHasLock()
+		h.terms.keepLock, h.terms.keepKey = permit.GetHasLock(), p.claims
 	}
 	switch {
 	case there:
@@ -123,8 +125,8 @@ func (t *table) beginRenew(in *admitv1.RenewRequest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, token := range in.GetTokens() {
-		if h := t.holds[token]; h != nil && h.terms.keepLock {
-			h.terms.keepLock = false
+		if h := t.holds[token]; h != nil && (h.terms.keepLock || h.terms.keepKey) {
+			h.terms.keepLock, h.terms.keepKey = false, false
 			t.save(h)
 		}
 	}

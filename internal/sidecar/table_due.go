@@ -62,7 +62,13 @@ func (t *table) settle(h *hold, r *admitv1.RenewResult, asked time.Time) string 
 		t.extend(h, r, asked)
 		return "renewed"
 	case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
-		t.lapse(h)
+		if h.terms.keepKey && !h.terms.keepLock {
+			h.terms.keepLock = true
+			t.save(h)
+			t.renewals.Set(h, time.Now())
+		} else {
+			t.lapse(h)
+		}
 		return "cancelled"
 	}
 	t.drop(h)
