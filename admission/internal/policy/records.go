@@ -80,7 +80,7 @@ func (c *checker) records(at string, p *Pool) {
 			c.add(at+".usage.by", "only request keys; remove %q, which is always recorded", name)
 		}
 	}
-	c.between(at+".finished_jobs.max_count", p.FinishedJobs.MaxCount, 1, maxFinished)
+	c.between(at+".finished_jobs.max_count", p.FinishedJobs.MaxCount, 0, maxFinished)
 	c.duration(at+".finished_jobs.max_age", p.FinishedJobs.MaxAge, time.Minute, MaxPeriod)
 	if p.JobURL != "" {
 		c.jobURL(at+".job_url", p.JobURL)

@@ -1157,7 +1157,7 @@ func (x *ReleaseRequest) GetKeepAttempt() bool {
 // ReleaseResponse is the result of a Release.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// RELEASED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. With CANCELLED the job had been unscheduled or replaced: the
+	// RELEASED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. With CANCELLED the job had been cancelled: the
 	// claim is released, but its outcome affects no job.
 	Result LeaseResult `protobuf:"varint,1,opt,name=result,proto3,enum=admit.v1.LeaseResult" json:"result,omitempty"`
 	// The status of the lanes, and the blocked work of the permit's tenant. Unset if the cluster does not remember

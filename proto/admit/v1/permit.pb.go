@@ -34,7 +34,7 @@ const (
 	PermitState_PERMIT_STATE_RELEASED PermitState = 2
 	// It expired, or is no longer known.
 	PermitState_PERMIT_STATE_LOST PermitState = 3
-	// Its job was unscheduled or replaced; it holds its slot until released or expired.
+	// Its job was cancelled; it holds its slot until released or expired.
 	PermitState_PERMIT_STATE_CANCELLED PermitState = 4
 	// It holds no slot, and needs no Release. See AcquireRequest.release_optional.
 	PermitState_PERMIT_STATE_SPENT PermitState = 5
@@ -244,7 +244,7 @@ const (
 	// The permit has expired or is unknown. Stop working, because another worker may have taken over.
 	// Nothing changed, unless ReleaseResponse.settled_late is set.
 	LeaseResult_LEASE_RESULT_LEASE_LOST LeaseResult = 4
-	// Its job had been unscheduled or replaced, or a Renew named a token lease, which cannot be
+	// Its job had been cancelled, or a Renew named a token lease, which cannot be
 	// renewed.
 	LeaseResult_LEASE_RESULT_CANCELLED LeaseResult = 5
 )
@@ -356,7 +356,7 @@ type StopReason int32
 const (
 	// The work was not asked to stop.
 	StopReason_STOP_REASON_UNSPECIFIED StopReason = 0
-	// Its job was unscheduled or replaced.
+	// Its job was cancelled.
 	StopReason_STOP_REASON_CANCELLED StopReason = 1
 	// It has run for its max_hold.
 	StopReason_STOP_REASON_MAX_HOLD StopReason = 2
