@@ -64,13 +64,29 @@ func (s *State) cancelEntries(op *CancelEntries) *CancelResult {
 	}
 	for _, at := range found {
 		at, _ = s.due.entries.Get(at) // removing an ordered predecessor may have replaced the row
-		s.recordCancelled(at.row)
 		res.Cancelled++
-		if s.withdraw(at.row) {
+		if s.cancelMatching(op, at.row) {
 			res.Claimed++
 		}
 	}
 	return res
+}
+
+// cancelMatching cancels a job, its pending rerun or both: they can differ in category and group. It reports whether it
+// cancelled a claim.
+func (s *State) cancelMatching(op *CancelEntries, e *dueEntry) (claimed bool) {
+	if !op.selects(e.category, e.queue.group) {
+		s.due.writeEntry(e).dropRerun()
+		return false
+	}
+	s.recordCancelled(e)
+	r := e.pendingRerun()
+	if r == nil || op.selects(r.spec.Category, r.spec.Group) || !s.featureLevel.has(cancelIsFinal) {
+		return s.withdraw(e)
+	}
+	s.stopEntry(e)
+	s.startRerun(e, r, true, nil) // as after a success, it does not stand in for the cancelled run
+	return true
 }
 
 // CheckCancel is a dry run of CancelEntries that also returns a few of the matching jobs. MaxCancel does not
@@ -82,7 +98,7 @@ func (s *State) CheckCancel(op *CancelEntries) (res CancelResult, examples []Lis
 	}
 	next := s.scanMatching(p, op, func(e *dueEntry) bool {
 		res.Cancelled++
-		if e.state == entryClaimed {
+		if e.state == entryClaimed && op.selects(e.category, e.queue.group) {
 			res.Claimed++
 		}
 		if len(examples) < cancelExamples {
@@ -129,6 +145,13 @@ func (s *State) scanMatching(p *pool, op *CancelEntries, visit func(*dueEntry) b
 }
 
 func (op *CancelEntries) matches(e *dueEntry) bool {
-	inScope := e.state != entryDead || e.flow().lane.pool.featureLevel.has(cancelIsFinal)
-	return inScope && (op.Category == "" || op.Category == e.category) && (op.Group == "" || op.Group == e.queue.group)
+	final := e.flow().lane.pool.featureLevel.has(cancelIsFinal)
+	if r := e.pendingRerun(); final && r != nil && op.selects(r.spec.Category, r.spec.Group) {
+		return true
+	}
+	return (final || e.state != entryDead) && op.selects(e.category, e.queue.group)
+}
+
+func (op *CancelEntries) selects(category, group string) bool {
+	return (op.Category == "" || op.Category == category) && (op.Group == "" || op.Group == group)
 }

@@ -23,7 +23,11 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, how claimEnd) {
 		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
 	}
 	if r := e.pendingRerun(); r != nil {
-		s.startRerun(e, r, outcome == OutcomeDone)
+		var failed *Attempt
+		if outcome == OutcomeFailed || outcome == OutcomeExpired || outcome == OutcomeDead {
+			failed = e.attemptOf(ref.permit, ended)
+		}
+		s.startRerun(e, r, outcome == OutcomeDone, failed)
 		return
 	}
 	if outcome == OutcomeDone && e.recur == nil {
@@ -52,9 +56,15 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, how claimEnd) {
 		e.attempts--
 		s.due.queueAgain(e, e.due)
 	default:
-		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: ref.permit.worker, FailureCode: ended.FailureCode})
+		ended.Outcome = outcome
+		e.noteFailure(*e.attemptOf(ref.permit, ended))
 		s.retry(e, ref.permit, outcome, at, how)
 	}
+}
+
+// attemptOf completes the record of the job's current attempt.
+func (e *dueEntry) attemptOf(by *permitRow, ended Attempt) *Attempt {
+	return &Attempt{Number: e.attempts, Outcome: ended.Outcome, EndedAt: ended.EndedAt, WorkerID: by.worker, FailureCode: ended.FailureCode}
 }
 
 // retry queues a job whose attempt failed at that time, or dead-letters it.
@@ -80,70 +90,10 @@ func (x *dueIndex) queueAgain(e *dueEntry, due Wall) {
 	x.enqueue(e)
 }
 
-// rerun is a Schedule that takes effect when the job's current claim ends.
-type rerun struct {
-	spec EntrySpec
-	due  Wall
-	// cadence is the spec's cadence at the time of the call, or nil. The policy may lose it before the claim ends.
-	cadence *CadencePolicy
-}
-
-// pendingRerun returns the job's rerun, or nil. Only a claimed job has one.
-func (e *dueEntry) pendingRerun() *rerun {
-	if e.extra == nil {
-		return nil
-	}
-	return e.extra.rerun
-}
-
-// setRerun replaces the job's rerun. The row must be writable.
-func (e *dueEntry) setRerun(r rerun) {
-	var next entryExtra
-	if e.extra != nil {
-		next = *e.extra
-	}
-	next.rerun = &r
-	e.extra = &next
-}
-
-// dropRerun removes the job's rerun. The row must be writable.
-func (e *dueEntry) dropRerun() {
-	next := *e.extra
-	next.rerun = nil
-	e.extra = &next
-	if len(next.attempts) == 0 && !next.sentBack {
-		e.extra = extraOf(next.terms)
-	}
-}
-
-// startRerun replaces a job whose claim has ended with its rerun. The rerun was already accepted, so it stays
-// in the old lane if the policy would now reject it.
-func (s *State) startRerun(old *dueEntry, r *rerun, done bool) {
-	f := old.flow()
-	if lane, err := f.tenant.laneFor(r.spec.Category); err == nil {
-		f = f.tenant.flowOn(lane.trackFor(new(r.spec.terms().usage(r.spec.Category))))
-	}
-	recur, err := f.tenant.recurrenceFor(&r.spec)
-	if err != nil {
-		recur = &recurrence{cadence: r.cadence}
-	}
-	due := r.due
-	if old.due > s.w { // THROTTLED delayed the job
-		due = max(due, old.due)
-	}
-	if was := old.terms(); !done && was.ordered && r.spec.Ordered && was.lock == r.spec.LockKey && s.featureLevel.has(rerunKeepsOrder) {
-		s.dropEntry(old) // the rerun is also its retry, so it keeps its place in the order
-		s.queueEntry(f, &r.spec, due, recur, old.seq)
-		return
-	}
-	s.removeEntry(old)
-	s.queueEntry(f, &r.spec, due, recur, 0)
-}
-
 // unclaim undoes a claim. A pending rerun replaces the job, as after any other outcome.
 func (s *State) unclaim(e *dueEntry) {
 	if r := e.pendingRerun(); r != nil {
-		s.startRerun(e, r, false)
+		s.startRerun(e, r, false, nil)
 		return
 	}
 	e = s.due.writeEntry(e)

@@ -47,7 +47,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	old := s.due.entry(t, spec.Key)
 	running := old != nil && old.state == entryClaimed
 	if running && old.pendingRerun() != nil && !spec.Dedupe && s.featureLevel.has(rerunByDefault) {
-		if res, kept := s.keepRecurring(old, spec); kept {
+		if res, kept := s.keepPending(old, spec); kept {
 			return res
 		}
 	} else if old != nil && old.sameAs(spec) {
@@ -76,7 +76,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	}
 	switch {
 	case running && (spec.Rerun || s.featureLevel.has(rerunByDefault)):
-		s.due.writeEntry(old).setRerun(rerun{*spec, spec.due(s.w), p.cadences[spec.Cadence]})
+		s.setPendingRerun(old, spec)
 		return ScheduledEntry{Status: ScheduleRerun, dead: oversized || s.tooLate(spec)}
 	case spec.Dedupe && (old == nil || !old.dedupe) && t.entryDedupeKeysFull(lane):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
@@ -105,6 +105,8 @@ func (s *State) keepEqual(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kep
 		return unchanged, !old.diedQueued() || s.tooLate(spec)
 	case s.due.overdue(old), s.due.oversized(old):
 		return unchanged, false
+	case s.reruns(spec) && spec.DeadlineIn > 0 && spec.deadline(s.w) <= old.due && s.featureLevel.has(rerunByDefault):
+		return unchanged, false // its retry would come too late for this call
 	case s.reruns(spec) && spec.DeadlineIn > 0 && s.due.extendDeadline(old, spec.deadline(s.w)):
 		return ScheduledEntry{Status: ScheduleReplaced}, true
 	}
@@ -112,12 +114,12 @@ func (s *State) keepEqual(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kep
 	return unchanged, true
 }
 
-// keepRecurring is keepEqual for a running job that has a pending rerun. Any spec replaces that rerun, except a recurring
-// one that repeats it, or that goes back to the running job's fields.
-func (s *State) keepRecurring(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kept bool) {
+// keepPending is keepEqual for a running job that has a pending rerun. Any spec replaces that rerun, except one
+// that repeats the running job with NoRerun, and a recurring one that repeats the rerun or goes back to the running job's fields.
+func (s *State) keepPending(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kept bool) {
 	switch {
 	case !spec.recurs():
-		return ScheduledEntry{}, false
+		return ScheduledEntry{Status: ScheduleUnchanged}, spec.NoRerun && old.sameAs(spec)
 	case old.sameAs(spec):
 		s.due.writeEntry(old).dropRerun()
 		return ScheduledEntry{Status: ScheduleReplaced}, true
@@ -126,7 +128,7 @@ func (s *State) keepRecurring(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry,
 }
 
 // queueEntry adds a new job to the index and to its queue. seq is its order of arrival, or 0 to go last.
-func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence, seq uint64) {
+func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence, seq uint64) *dueEntry {
 	if s.featureLevel.has(jobsSkipTenantRate) {
 		s.registerUncounted(f.tenant)
 	}
@@ -141,6 +143,7 @@ func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence
 	e.adoptPolicy()
 	s.due.insertEntry(e)
 	s.due.enqueue(e)
+	return e
 }
 
 // newEntry builds a job from a spec.

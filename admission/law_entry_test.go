@@ -53,6 +53,8 @@ type life struct {
 	// rerun replaces it when its claim ends. loose means that it is such a replacement, and a 429 may have delayed first.
 	rerun *life
 	loose bool
+	// backsOff is the latest end of a rerun's backoff.
+	backsOff Wall
 	fate
 }
 
@@ -72,15 +74,24 @@ func (x *life) followPolicy(h *history) {
 	}
 }
 
-// startRerun replaces an entry whose claim has ended with its rerun, and reports whether it had one.
-func (x *life) startRerun(h *history) bool {
+// startRerun replaces an entry whose claim has ended with its rerun, and reports whether it had one. A rerun
+// inherits the history of a run that failed at that time, and may then wait for a backoff.
+func (x *life) startRerun(h *history, outcome Outcome, at Wall) bool {
 	next := x.rerun
 	if next == nil {
 		return false
 	}
-	next.lane, next.latest, next.loose = x.lane, max(next.latest, x.latest), true
+	next.lane, next.latest, next.loose = x.lane, max(next.latest, x.latest, x.backsOff), true
+	failed := outcome == OutcomeFailed || outcome == OutcomeDead || outcome == OutcomeExpired
+	if failed {
+		x.fail(outcome, at)
+		next.history = x.history
+	}
 	*x = *next
 	x.followPolicy(h)
+	if failed {
+		x.backsOff = at.Add(x.max)
+	}
 	return true
 }
 
@@ -117,7 +128,16 @@ func (l *lives) releases(h *history, e Entry, results []Result) {
 			if op.Outcome == OutcomeThrottled {
 				x.throttled(h)
 			}
-			if x.startRerun(h) {
+			outcome := op.Outcome
+			if op.Stopped == StopMaxHold {
+				outcome = OutcomeExpired
+			} else if op.Stopped != 0 {
+				outcome = OutcomeNotStarted
+			}
+			if x.startRerun(h, outcome, h.w) {
+				if op.Stopped == StopMaxHold {
+					x.history[len(x.history)-1].FailureCode = FailureMaxHold
+				}
 				continue
 			}
 			x.followPolicy(h)
@@ -208,9 +228,9 @@ func (l *lives) expiries(h *history, before map[Token]Instant) {
 	for _, token := range lost {
 		x := l.claims[token]
 		delete(l.claims, token)
-		if !x.startRerun(h) {
+		if at := h.w.Add(-now.Sub(before[token])); !x.startRerun(h, OutcomeExpired, at) {
 			x.followPolicy(h)
-			l.end(h, x, OutcomeExpired, false, h.w.Add(-now.Sub(before[token])))
+			l.end(h, x, OutcomeExpired, false, at)
 		}
 	}
 }
@@ -364,7 +384,7 @@ func (l *lives) compare(h *history) {
 		if !slices.Equal(e.history(), x.history) {
 			h.Errorf("%s: history %v, want %v", where, e.history(), x.history)
 		}
-		if e.state == entryQueued && (e.due < x.soonest || e.due > x.latest) {
+		if e.state == entryQueued && (e.due < x.soonest || e.due > max(x.latest, x.backsOff)) {
 			h.Errorf("%s is due at %d, want between %d and %d", where, e.due, x.soonest, x.latest)
 		}
 		if e.state == entryClaimed {

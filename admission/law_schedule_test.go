@@ -60,7 +60,7 @@ func TestRetriedSchedulesRunEachJobOnce(t *testing.T) {
 // A run starts after every Schedule, and no run is cancelled or overlaps another.
 func TestRerunsAreNeitherLostNorConcurrent(t *testing.T) {
 	eachScheduleSeed(t, func(t *testing.T, r *rand.Rand) {
-		s := tell(t, PoolPolicy{PermitTTL: time.Minute, Retry: RetryPolicy{MaxAttempts: 1}})
+		s := tell(t, PoolPolicy{PermitTTL: time.Minute, Retry: RetryPolicy{MaxAttempts: 1, Base: time.Millisecond, Max: time.Millisecond}})
 		var running []Claim
 		owed := "" // the group of the latest Schedule that no run has followed
 		for range 150 {
@@ -69,6 +69,7 @@ func TestRerunsAreNeitherLostNorConcurrent(t *testing.T) {
 				owed = fmt.Sprint(r.IntN(2))
 				s.plan(EntrySpec{Tenant: "a", Key: "k", Group: owed})
 			case step < 4:
+				s.wait(time.Millisecond) // the backoff after failed runs
 				claims := s.poll(2)
 				want(t, "a run starts", len(claims) == 1, owed != "" && running == nil)
 				if len(claims) > 0 {

@@ -246,7 +246,7 @@ func (im *Image) Digest() uint64 {
 		case FlowRow: // FlowRow and DueEntryRow are hashed under the type names that earlier releases used
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.DemandRow %+v", row), " AskingSince:0 TimedOutAt:0}", "}", 1))
 		case DueEntryRow:
-			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " RerunCadence:{Name: Base:0s Factor:0 Max:0s}}", "}", 1)
+			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " RerunCadence:{Name: Base:0s Factor:0 Max:0s} RerunSeq:0}", "}", 1)
 			text = strings.Replace(text, " Throttled:0}", "}", 1)
 			text = strings.Replace(text, " NoRerun:false", "", 1)
 			text = strings.Replace(text, " OrderSeq:0}", "}", 1)

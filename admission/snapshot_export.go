@@ -111,7 +111,7 @@ func (i entryItem) export() DueEntryRow {
 		row.UnreadKeys, row.QueueKeys = true, keys
 	}
 	if r := e.pendingRerun(); r != nil {
-		row.Rerun, row.RerunDue = r.spec, r.due
+		row.Rerun, row.RerunDue, row.RerunSeq = r.spec, r.due, r.seq
 		if r.cadence != nil {
 			row.RerunCadence = *r.cadence
 		}

@@ -141,7 +141,7 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.SentBack, row.CameDue, nil, e.terms(), row.OrderSeq}
 	}
 	if row.Rerun.Key != "" {
-		e.setRerun(rerun{row.Rerun, row.RerunDue, r.cadence(row.RerunCadence)})
+		e.setRerun(rerun{row.Rerun, row.RerunDue, r.cadence(row.RerunCadence), row.RerunSeq})
 	}
 	e.retry = r.retry(row.Retry)
 	key := queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}}

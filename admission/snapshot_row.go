@@ -338,6 +338,8 @@ type DueEntryRow struct {
 	Throttled uint32
 	// RerunCadence is the cadence that Rerun names, as it was at the time of that call.
 	RerunCadence CadencePolicy
+	// RerunSeq is Rerun's place in the job's order, or 0.
+	RerunSeq uint64
 }
 
 func (PolicyRow) isRow()      {}

@@ -21,16 +21,21 @@ const (
 // fail notes an attempt that failed: the entry comes due again after a backoff
 // counted from a time, or is dead.
 func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, from admission.Wall) {
-	if n.startRerun(p, e) {
+	earlier := int32(len(e.history))
+	e.note(admission.Attempt{Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker, FailureCode: e.claim.failure})
+	if history := e.history; n.startRerun(p, e) {
+		if e.history = history; earlier > 0 {
+			e.due = max(e.due, e.after(from, e.backoff(earlier)))
+			e.waits = e.due > e.first
+		}
 		return
 	}
 	p.followPolicy(e)
-	e.note(admission.Attempt{Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker, FailureCode: e.claim.failure})
 	if outcome == admission.OutcomeDead || e.attempts >= e.retry.MaxAttempts {
 		n.bury(p, e, from)
 		return
 	}
-	delay := e.backoff()
+	delay := e.backoff(e.attempts)
 	gone := func(a admission.Attempt) bool {
 		return a.Outcome == admission.OutcomeFailed && a.FailureCode == "sidecar.worker_gone"
 	}

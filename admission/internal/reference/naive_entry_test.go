@@ -100,7 +100,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 	case pending && repeats && sameSpec(old.spec, spec):
 		old.rerun = nil
 		return admission.ScheduledEntry{Status: admission.ScheduleReplaced}
-	case pending && repeats && old.rerun.asked == asked:
+	case pending && repeats && old.rerun.asked == asked, pending && asked.NoRerun && sameSpec(old.spec, spec):
 		return admission.ScheduledEntry{Status: admission.ScheduleUnchanged}
 	case !pending && old != nil && sameSpec(old.spec, spec):
 		unchanged := admission.ScheduledEntry{Status: admission.ScheduleUnchanged}
@@ -111,7 +111,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		case old.dead && !rerun && (n.doomed || old.failed()):
 			n.doomed = true
 			return unchanged
-		case !old.queued(), at != 0 && at <= n.w, n.oversized(p, old):
+		case !old.queued(), at != 0 && at <= n.w, n.oversized(p, old), rerun && spec.DeadlineIn > 0 && deadline <= old.due:
 		case rerun && spec.DeadlineIn > 0 && at != 0 && deadline > at:
 			old.extended = deadline
 			return admission.ScheduledEntry{Status: admission.ScheduleReplaced}
@@ -232,7 +232,7 @@ func (n *naive) report(p *naivePool, e *naiveEntry, op *admission.Release) {
 	if e.spec.Dedupe && op.Outcome == admission.OutcomeDone {
 		p.finished = append(p.finished, naiveDone{p, e.tenant, e.spec.Key, n.t})
 	}
-	if n.startRerun(p, e) {
+	if failed := op.Outcome == admission.OutcomeFailed || op.Outcome == admission.OutcomeDead; !failed && n.startRerun(p, e) {
 		return
 	}
 	switch op.Outcome {

@@ -24,13 +24,13 @@ func (p *naivePool) followPolicy(e *naiveEntry) {
 }
 
 // backoff is base doubled for each attempt but the first, at most max: half of it fixed, half by a hash.
-func (e *naiveEntry) backoff() time.Duration {
+func (e *naiveEntry) backoff(attempt int32) time.Duration {
 	d := e.retry.Base
-	for i := int32(1); i < e.attempts && d < e.retry.Max; i++ {
+	for i := int32(1); i < attempt && d < e.retry.Max; i++ {
 		d *= 2
 	}
 	d = min(d, e.retry.Max)
-	return d/2 + e.jitter(e.attempts, d-d/2)
+	return d/2 + e.jitter(attempt, d-d/2)
 }
 
 func (e *naiveEntry) jitter(try int32, most time.Duration) time.Duration {

@@ -128,3 +128,10 @@ def test_claim_renews_its_jobs_and_gives_each_its_outcome(client):
     assert [f"{job.state} {job.failure_code}" for job in jobs] == ["DONE ", "DEAD Dead", "QUEUED KeyError"]
     with pytest.raises(ValueError, match="size must be from 1 to 1000, got 0"), client.claim("jobs", 0):
         pass
+
+
+def test_nothing_found_completes_no_job_of_a_claim_block(client):
+    client.schedule("jobs", "unreached", "a")
+    with pytest.raises(admit.NothingFound), client.claim("jobs"):
+        raise admit.NothingFound
+    assert client.job("jobs", "unreached", "a").state == "QUEUED"

@@ -2,6 +2,7 @@
 import { failByKey, hasBatchError } from './batch-error';
 import { checkOptions, is, type Rules } from './check';
 import { type Claim, leasesOf, processName, receiveClaims } from './claim';
+import { NothingFound } from './errors';
 import type { Shedding } from './generated';
 import type { Keeper } from './keeper';
 import { batchRules, type WorkOptions } from './work-options';
@@ -40,6 +41,8 @@ export async function claimOnce(keeper: Keeper, pool: string, options: ClaimOpti
         const value = await work({ claims: usable.map(({ claim }) => claim), shedding: shedding! });
         if (hasBatchError(value)) throw value;
       } catch (error) {
+        // As an outcome it would complete the jobs that the callback never reached.
+        if (error instanceof NothingFound) throw new TypeError('NothingFound left a claim callback; pass it to failClaim for one job', { cause: error });
         if (!hasBatchError(error)) throw error;
         failByKey(usable, error);
       }

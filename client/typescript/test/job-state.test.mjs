@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, Dead, failClaim, RpcError, ScheduleError } from '@admitd/client';
+import { Client, Dead, failClaim, NothingFound, RpcError, ScheduleError } from '@admitd/client';
 import { freePort, slow, startNode } from './servers.mjs';
 
 const node = await startNode([{ name: 'jobs', tenants: { defaults: { max_active: 3 } } }, { name: 'unrecorded', finished_jobs: { max_count: 0 } }]);
@@ -105,4 +105,11 @@ test('claim renews its jobs, and gives each its outcome', { skip: slow('outlasts
   assert.deepEqual(jobs.map(({ state, failureCode }) => `${state} ${failureCode}`), ['DONE ', 'DEAD Dead', 'QUEUED RangeError']);
   await client.claim('jobs', { tenant: 'idle' }, ({ claims, shedding }) => assert.deepEqual([claims, shedding.lanes.length], [[], 1]));
   await assert.rejects(client.claim('jobs', { size: 0 }, () => {}), /size must be an integer from 1 to 1000, got 0/);
+});
+
+test('NothingFound completes no job of a claim callback', async () => {
+  const id = { tenant: 'unreached', key: 'a' };
+  await client.schedule('jobs', id);
+  await assert.rejects(client.claim('jobs', { tenant: id.tenant }, () => Promise.reject(new NothingFound())), /pass it to failClaim/);
+  assert.equal((await client.job('jobs', id)).state, 'QUEUED');
 });

@@ -209,7 +209,7 @@ type EntrySpec struct {
 	// Run only after the tenant's earlier `ordered` jobs with this lock_key have
 	// finished. The order is that of scheduling, whatever the due times and lanes. A
 	// job keeps its place when it is retried, dead, redriven or changed; see also
-	// Pool.stop_at_dead_letter. A rerun goes last if the running claim ends as DONE.
+	// Pool.stop_at_dead_letter. A rerun has the place of its call if the running claim ends as DONE.
 	// Needs a lock_key, and cannot be combined with a recurrence.
 	Ordered bool `protobuf:"varint,19,opt,name=ordered,proto3" json:"ordered,omitempty"`
 	// The longest that each claim can be held, as in AcquireRequest.

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ._errors import AdmitError, NotStarted
+from ._errors import AdmitError, NothingFound, NotStarted
 from ._leases import Leases
 from ._options import ClaimOptions, check_type, for_proto, parse
 from ._permit import Claim
@@ -51,6 +51,8 @@ async def release(leases: Leases, claims: tuple[Claim, ...], error: BaseExceptio
     """Release the claims of a block that raised `error`, if any. A failure is logged, so as not to mask that error."""
     if not claims:
         return
+    if isinstance(error, NothingFound):  # as an outcome it would complete the jobs that the block never reached
+        error = TypeError("NothingFound left a claim block; pass it to one claim's fail")
     try:
         await leases.release(claims, error)
     except AdmitError as failure:

@@ -143,7 +143,9 @@ type EntryRow struct {
 	// its delay. Level 8.
 	Throttled uint32 `protobuf:"varint,63,opt,name=throttled,proto3" json:"throttled,omitempty"`
 	// The cadence that the rerun names, or none. Level 9.
-	RerunCadence  *CadencePolicy `protobuf:"bytes,64,opt,name=rerun_cadence,json=rerunCadence,proto3" json:"rerun_cadence,omitempty"`
+	RerunCadence *CadencePolicy `protobuf:"bytes,64,opt,name=rerun_cadence,json=rerunCadence,proto3" json:"rerun_cadence,omitempty"`
+	// The rerun's place in the job's order, or 0. Level 9.
+	RerunSeq      uint64 `protobuf:"varint,65,opt,name=rerun_seq,json=rerunSeq,proto3" json:"rerun_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -554,6 +556,13 @@ func (x *EntryRow) GetRerunCadence() *CadencePolicy {
 		return x.RerunCadence
 	}
 	return nil
+}
+
+func (x *EntryRow) GetRerunSeq() uint64 {
+	if x != nil {
+		return x.RerunSeq
+	}
+	return 0
 }
 
 // Attempt is a failed attempt at a job.
@@ -2312,7 +2321,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc3\f\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xe0\f\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -2375,7 +2384,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\tsent_back\x18= \x01(\bR\bsentBack\x12\x1b\n" +
 	"\torder_seq\x18> \x01(\x04R\borderSeq\x12\x1c\n" +
 	"\tthrottled\x18? \x01(\rR\tthrottled\x12D\n" +
-	"\rrerun_cadence\x18@ \x01(\v2\x1f.admit.storage.v1.CadencePolicyR\frerunCadence\"\x91\x01\n" +
+	"\rrerun_cadence\x18@ \x01(\v2\x1f.admit.storage.v1.CadencePolicyR\frerunCadence\x12\x1b\n" +
+	"\trerun_seq\x18A \x01(\x04R\brerunSeq\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +

@@ -49,6 +49,13 @@ func (m *EntryRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RerunSeq != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RerunSeq))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.RerunCadence != nil {
 		size, err := m.RerunCadence.MarshalToSizedBufferVT(dAtA[:i])
 		if err != nil {
@@ -2106,6 +2113,9 @@ func (m *EntryRow) SizeVT() (n int) {
 		l = m.RerunCadence.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.RerunSeq != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RerunSeq))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -4010,6 +4020,25 @@ func (m *EntryRow) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 65:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RerunSeq", wireType)
+			}
+			m.RerunSeq = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RerunSeq |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

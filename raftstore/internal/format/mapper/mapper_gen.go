@@ -529,6 +529,7 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.OrderSeq = (*source).OrderSeq
 		admissionDueEntryRow.Throttled = (*source).Throttled
 		admissionDueEntryRow.RerunCadence = pStoragev1CadencePolicyToPolicyCadence((*source).RerunCadence)
+		admissionDueEntryRow.RerunSeq = (*source).RerunSeq
 	}
 	return admissionDueEntryRow
 }
@@ -636,6 +637,7 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.SentBack = source.SentBack
 		target.OrderSeq = source.OrderSeq
 		target.Throttled = source.Throttled
+		target.RerunSeq = source.RerunSeq
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
