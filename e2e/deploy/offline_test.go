@@ -86,7 +86,8 @@ func TestHelmRecoverAndRestore(t *testing.T) {
 	stop()
 	r.start(t, 0)
 	harness.WaitFor(t, patience, "the survivor", func() bool {
-		return r.probe(0, r.pod().Spec.Containers[0].Liveness) == http.StatusOK && r.ctl(t, "health", "--stale").Run() == nil
+		out, _ := r.ctl(t, "health", "--stale").CombinedOutput()
+		return r.probe(0, r.pod().Spec.Containers[0].Liveness) == http.StatusOK && strings.Contains(string(out), "still on its disk")
 	})
 	for command, want := range map[string]string{
 		"due list email --stale":   "stale read: ",

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -73,14 +74,14 @@ func (a *app) checkStale(ctx context.Context, c admitv1.StatusServiceClient) err
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	health, err := c.QueueHealth(ctx, &admitv1.QueueHealthRequest{Stale: true})
-	if err != nil {
+	if err != nil && errinfo.Reason(err) != "NO_QUORUM" {
 		return err
 	}
-	a.SayAge(health.GetAge())
 	if health.GetLogIndex() == 0 {
 		return &cli.CodeError{Code: cli.ExitUnreachable, Err: errors.New("the node has no snapshot and cannot apply its log without a quorum, " +
 			`so there is nothing to back up; to keep its data, stop it and copy its data directory, which "admitd recover" can use`)}
 	}
+	a.SayAge(health.GetAge())
 	return nil
 }
 
