@@ -196,3 +196,13 @@ func StatusOf(err error) *status.Status {
 	}
 	return sent.GRPCStatus()
 }
+
+// IsNoQuorum reports whether a call failed because its node knows no leader.
+func IsNoQuorum(err error) bool {
+	for _, detail := range StatusOf(err).Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.GetReason() == "NO_QUORUM" {
+			return true
+		}
+	}
+	return false
+}

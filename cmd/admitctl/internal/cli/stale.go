@@ -15,7 +15,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -77,7 +76,7 @@ func (r *staleReader) report(resp any, err error) {
 			r.app.Say("stale read: the node's state may be out of date; after a restart without a quorum it shows only its last snapshot, and later changes are still on its disk")
 		})
 	case codes.Unavailable:
-		if errinfo.Reason(err) == "NO_QUORUM" {
+		if IsNoQuorum(err) {
 			r.once.Do(func() {
 				r.app.Say("stale read: the node has no snapshot, and cannot apply its log without a quorum; its data is still on its disk")
 			})

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -74,7 +73,7 @@ func (a *app) checkStale(ctx context.Context, c admitv1.StatusServiceClient) err
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	health, err := c.QueueHealth(ctx, &admitv1.QueueHealthRequest{Stale: true})
-	if err != nil && errinfo.Reason(err) != "NO_QUORUM" {
+	if err != nil && !cli.IsNoQuorum(err) {
 		return err
 	}
 	if health.GetLogIndex() == 0 {

@@ -161,7 +161,7 @@ func (a *app) clusterChange(use, short, long, example, done string,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 			resp, err := change(ctx, c.Cluster(), args[0])
 			if err != nil {
-				if isNoQuorum(err) {
+				if cli.IsNoQuorum(err) {
 					a.Say(noLeaderHint)
 				}
 				return err

@@ -4,22 +4,12 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 )
 
 const noLeaderHint = `a leader needs a majority of the voters: start the stopped nodes or, if a majority is lost for good, see "admitd recover --help"
 if the nodes are running, check the network, and their logs for expired peer certificates`
-
-func isNoQuorum(err error) bool {
-	for _, detail := range cli.StatusOf(err).Details() {
-		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.GetReason() == "NO_QUORUM" {
-			return true
-		}
-	}
-	return false
-}
 
 // redirectOffline makes "cluster recover" and "cluster restore" point the user to admitd, which has
 // those commands. Otherwise admitctl could suggest the closest spelling, "remove".
