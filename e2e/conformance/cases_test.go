@@ -53,6 +53,9 @@ var cases = []testCase{
 	{"shutdown in a poll", singleNode, oneSlot, shutdownInPoll},
 	{"lost responses", singleNode, oneSlot + twoTokens, lostResponses},
 	{"claim outcomes", singleNode, oneSlot + manyTokens + slowRetry, claimOutcomes},
+	{"grouped error", singleNode, oneSlot + manyTokens + slowRetry, groupedError},
+	{"one key in two tenants", singleNode, longLeases + "finished_jobs: {}", oneKeyInTwoTenants},
+	{"costs by meter", singleNode, longLeases + twoMeters, costsByMeter},
 	{"schedule during a run", singleNode, longLeases + "tenants: {defaults: {max_active: 2}}", scheduleDuringRun},
 	{"refused jobs", singleNode, "limits: {entries_per_tenant: 2}", refusedJobs},
 	{"run now", singleNode, oneSlot, runNow},
@@ -207,6 +210,16 @@ func claimOutcomes(f *fixture) {
 	if got := f.entry("tomorrow").GetDueAt().GetSeconds(); got != tomorrow {
 		f.t.Errorf("due at %d, want %d", got, tomorrow)
 	}
+}
+
+// A 429 decides the outcome of a group of errors, wherever it is in the group.
+func groupedError(f *fixture) {
+	f.schedule("job")
+	f.do(command{Op: "work", ID: "worker", Concurrency: 1}, "job#1 started")
+	f.finish("job#1", "grouped")
+	f.stopWorker()
+	f.expectEntry("job", "QUEUED")
+	f.expectDecision("other", "PROVIDER_PAUSED")
 }
 
 func permitOutcomes(f *fixture) {

@@ -28,6 +28,7 @@ type command struct {
 	Count       int    `json:"count,omitempty"`
 	Tenants     int    `json:"tenants,omitempty"`
 	Pool        string `json:"pool,omitempty"`
+	Meter       string `json:"meter,omitempty"`
 	Rerun       *bool  `json:"rerun,omitempty"`
 }
 

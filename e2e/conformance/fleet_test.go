@@ -47,9 +47,9 @@ func newFleet(t *testing.T, pools []string, settings string) *fleet {
 		f.startWorker(pool)
 	}
 	for _, pool := range pools {
-		f.touch(pool, "ready.ignores")
-		f.schedule(pool, &admitv1.EntrySpec{Tenant: "ready", Key: "ready.ignores"})
-		f.awaitResult(pool, "ready", "ready.ignores")
+		f.touch(pool, "ready.finishes")
+		f.schedule(pool, &admitv1.EntrySpec{Tenant: "ready", Key: "ready.finishes"})
+		f.awaitResult(pool, "ready", "ready.finishes")
 	}
 	return f
 }

@@ -33,32 +33,26 @@ const (
 
 // permitEnds is the table of docs/reference/permits.md.
 var permitEnds = []permitEnd{
-	{"outage", "ignores", allHeld, "DONE", 1},
 	{"outage", "finishes", allHeld, "DONE", 1},
-	{"outage", "returns", dueAgain, "DONE", 2},
 	{"outage", "throws", dueAgain, "DONE", 2},
-	{"deploy", "ignores", allHeld, "DONE", 1},
 	{"deploy", "finishes", allHeld, "DONE", 1},
-	{"deploy", "returns", dueAgain, "DONE", 2},
 	{"deploy", "throws", dueAgain, "DONE", 2},
-	{"cancel", "ignores", allHeld, "CANCELLED", 1},
+	{"cancel", "finishes", allHeld, "CANCELLED", 1},
 	{"cancel", "throws", allFree, "CANCELLED", 1},
 	{"replace", "finishes", allHeld, "DONE", 2},
-	{"replace", "returns", allHeld, "DONE", 2},
-	{"max_hold", "ignores", slotFree, "DONE", 1},
+	{"replace", "throws", allHeld, "DONE", 2},
 	{"max_hold", "finishes", slotFree, "DONE", 1},
-	{"max_hold", "returns", allFree, "DEAD admit.max_hold", 1},
 	{"max_hold", "throws", allFree, "DEAD admit.max_hold", 1},
 	{"revoke", "finishes", allFree, "DEAD admit.revoked", 1},
-	{"revoke", "returns", allFree, "DEAD admit.revoked", 1},
-	{"freeze", "ignores", allFree, "DEAD admit.expired", 1},
-	{"freeze", "returns", allFree, "DEAD admit.expired", 1},
+	{"revoke", "throws", allFree, "DEAD admit.revoked", 1},
+	{"freeze", "finishes", allFree, "DEAD admit.expired", 1},
+	{"freeze", "throws", allFree, "DEAD admit.expired", 1},
 }
 
 // forWorker applies the differences between the kinds of worker.
 func (row permitEnd) forWorker(pool string) (r trial, applies bool) {
 	r = trial{row, pool, "DONE"}
-	stops := row.handler == "returns" || row.handler == "throws"
+	stops := row.handler == "throws"
 	switch {
 	case pool == "admitctl" && !stops: // a command that is killed cannot go on
 		return r, false

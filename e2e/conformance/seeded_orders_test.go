@@ -41,10 +41,8 @@ func TestSeededOrders(t *testing.T) {
 	mark.Slow(t, "runs jobs for minutes, through outages and deploys")
 	t.Parallel()
 	random := rand.New(rand.NewPCG(*ordersSeed, 0))
-	// The workers with batches already run ordered jobs with that option.
-	pools := slices.DeleteFunc(slices.Clone(workerKinds), func(kind string) bool {
-		return strings.HasSuffix(kind, "-decides") || strings.HasSuffix(kind, "-calls")
-	})
+	// A worker with a call pool runs ordered jobs as the one with batches does.
+	pools := slices.DeleteFunc(slices.Clone(workerKinds), func(kind string) bool { return strings.HasSuffix(kind, "-calls") })
 	f := newFleet(t, pools, "retry: {max_attempts: 100, base: 1s, max: 1s}")
 	var all []orders
 	for _, pool := range pools {
@@ -78,7 +76,7 @@ func scheduleOrders(f *fleet, pool string, random *rand.Rand) orders {
 	o := orders{f, pool, map[string]*orderedJob{}}
 	var specs []*admitv1.EntrySpec
 	for n := range locks * steps {
-		handler := []string{"ignores", "finishes", "returns", "throws"}[random.IntN(4)]
+		handler := []string{"finishes", "throws"}[random.IntN(2)]
 		e := &admitv1.EntrySpec{Tenant: "acme", Key: fmt.Sprint(n, ".", handler), LockKey: fmt.Sprint("order-", n%locks), Ordered: true}
 		if takesBatches(pool) && n%2 == 0 { // jobs with a lock key are never batched
 			e.LockKey, e.Ordered = "", false

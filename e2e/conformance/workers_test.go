@@ -9,10 +9,10 @@ import (
 
 // workerKinds are the ways to run jobs. Each has a pool with its name. README.md describes them.
 var workerKinds = []string{
-	"go", "go-decides", "go-batch", "go-calls",
-	"python", "python-decides", "python-batch", "python-calls",
-	"asyncio", "asyncio-decides", "asyncio-batch", "asyncio-calls",
-	"typescript", "typescript-decides", "typescript-batch", "typescript-calls",
+	"go", "go-batch", "go-calls",
+	"python", "python-batch", "python-calls",
+	"asyncio", "asyncio-batch", "asyncio-calls",
+	"typescript", "typescript-batch", "typescript-calls",
 	"stubs", "stubs-sidecar",
 	"admitctl", "admitctl-graceful",
 }

@@ -1,6 +1,7 @@
 package middleware
 
 import (
+	"bytes"
 	"crypto/rand"
 	"net/http"
 	"strings"
@@ -40,7 +41,7 @@ var cases = []testCase{
 	{"why-rate", explainsRate},
 	{"why-quota", explainsQuota},
 	{"why-concurrency", explainsConcurrency},
-	{"no-tenant", warnsOfNoTenant},
+	{"no-tenant", noTenantIsAnError},
 	{"frozen", frozenNode},
 	{"killed", killedNode},
 	{"log", logCountsEveryFailedOpen},
@@ -89,6 +90,21 @@ func tenantTypes(f *fixture) {
 		if r := f.fetch(request{path: "/ok", tenant: tenant, tenantType: kind}); r.status != http.StatusInternalServerError {
 			f.t.Errorf("the %s tenant %s got %v; want 500", kind, tenant, r)
 		}
+	}
+}
+
+// Only the explicit value exempts a request, even though the middleware fails open. The log names that value.
+func noTenantIsAnError(f *fixture) {
+	for _, kind := range []string{"none", "empty"} {
+		if r := f.fetch(request{path: "/own", tenant: f.tenant, tenantType: kind}); r.status != http.StatusInternalServerError || r.decided() {
+			f.t.Errorf("the tenant type %s got %v; want 500 without RateLimit headers", kind, r)
+		}
+	}
+	harness.WaitFor(f.t, hangLimit, "the way to exempt in "+f.logFile, func() bool {
+		return bytes.Contains(bytes.ToLower(f.log()), []byte("exempt"))
+	})
+	if r := f.fetch(request{path: "/own"}); r.status != http.StatusCreated || r.decided() {
+		f.t.Errorf("an exempt request got %v; want 201 without RateLimit headers", r)
 	}
 }
 

@@ -1,7 +1,6 @@
 package middleware
 
 import (
-	"bytes"
 	"io"
 	"net/http"
 	"os"
@@ -65,17 +64,6 @@ func oneCallForEachRateOnlyRequest(f *fixture) {
 	if got := f.calls() - before; got != requests {
 		f.t.Errorf("the node had %d calls for %d requests", got, requests)
 	}
-}
-
-func warnsOfNoTenant(f *fixture) {
-	warned := func() bool { return bytes.Contains(f.log(), []byte("no tenant")) }
-	if warned() {
-		f.t.Errorf("the log warns of requests that are explicitly exempt:\n%s", f.log())
-	}
-	if r := f.fetch(request{path: "/ok", tenant: f.tenant, tenantType: "none"}); r.status != http.StatusOK || r.decided() {
-		f.t.Errorf("got %v; want 200 without RateLimit headers", r)
-	}
-	harness.WaitFor(f.t, hangLimit, "a warning in "+f.logFile, warned)
 }
 
 // It follows the outages, whose last requests no later failure reports.

@@ -19,7 +19,8 @@
 // describe the work:
 //
 //	X-Tenant       the tenant; without it the request is exempt, by the explicit value
-//	X-Tenant-Type  if present, the type to convert the tenant to: int, uuid, float, bool, or none for None or undefined
+//	X-Tenant-Type  if present, the type to convert the tenant to: int, uuid, float, bool, none for None or undefined,
+//	               or empty for "". An error of the tenant function becomes 500, and is logged
 //	X-User         if present, the key "user"
 //	X-Wait         if present, the seconds that the request may wait
 //	X-Explain      if present, the refusal hook responds with 402 and the body "KIND LIMIT SECONDS". SECONDS is the

@@ -11,7 +11,6 @@ func init() {
 		command: func(t *testing.T) []string { return []string{harness.Program(t, "e2e/middleware/goapp")} },
 		notApplicable: map[string]string{
 			"tenant-types": "Work.Tenant is a string, which the compiler checks",
-			"no-tenant":    "only the zero Work is exempt, and an empty tenant is a 400",
 		},
 	})
 }

@@ -31,10 +31,10 @@ func (b books) work(ctx context.Context, keys ...string) (stopped []string) {
 	}
 	ended := func(key string) bool {
 		_, err := os.Stat(filepath.Join(b.dir, key))
-		switch style := filepath.Ext(key); {
+		switch {
 		case err == nil:
 			fmt.Fprintln(b.file, "done", key)
-		case style != ".ignores" && ctx.Err() != nil && style != ".finishes":
+		case ctx.Err() != nil && filepath.Ext(key) == ".throws":
 			fmt.Fprintln(b.file, "stop", key)
 			stopped = append(stopped, key)
 		default:

@@ -29,13 +29,14 @@ type command struct {
 	Timeout                         int
 	Hold                            bool
 	Count, Tenants                  int
-	Pool                            string
+	Pool, Meter                     string
 	Rerun                           *bool
 }
 
 var (
 	errFailed = errors.New("failed")
-	outcomes  = map[string]error{"done": nil, "failed": errFailed, "throttled": client.Throttled{RetryAfter: 10 * time.Minute}}
+	throttled = client.Throttled{RetryAfter: 10 * time.Minute}
+	outcomes  = map[string]error{"done": nil, "failed": errFailed, "throttled": throttled, "grouped": errors.Join(errFailed, client.Dead{}, throttled)}
 )
 
 type driver struct {
@@ -106,6 +107,10 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 		p, _ := d.permits.Load(cmd.ID)
 		p.(*client.Permit).SetActualCost(int64(cmd.Count))
 		return nil
+	case "meter":
+		p, _ := d.permits.Load(cmd.ID)
+		p.(*client.Permit).SetActualCosts(client.Amounts{cmd.Meter: int64(cmd.Count)})
+		return nil
 	case "burst":
 		return d.burst(ctx, cmd)
 	case "schedule":
@@ -135,6 +140,16 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 		worker.Handler = func(ctx context.Context, c *client.Claim) error { return d.job(ctx, jobName(c)) }
 	case "batch":
 		worker.BatchHandler = func(ctx context.Context, batch []*client.Claim) error { return d.job(ctx, jobName(batch...)) }
+	case "calls":
+		worker.CallPool, worker.Lanes, worker.BatchSize = cmd.Pool, []string{"default"}, 2
+		worker.BatchHandler = func(ctx context.Context, batch []*client.Claim) error {
+			for _, job := range batch {
+				if job.Tenant == "acme" {
+					job.Fail(client.Dead{})
+				}
+			}
+			return d.job(ctx, jobName(batch...))
+		}
 	}
 	return worker.Run(ctx)
 }

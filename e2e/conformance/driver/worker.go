@@ -6,7 +6,7 @@ import (
 	"log"
 	"log/slog"
 	"os/signal"
-	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -26,8 +26,6 @@ func runWorker(c *client.Client, pool, dir string) {
 	run := w.Run
 	switch pool {
 	case "go":
-		w.Handler = b.handleAndMark
-	case "go-decides":
 		w.Handler, w.ResultDecides = b.handle, true
 	case "go-batch":
 		w.BatchHandler, w.BatchSize, w.ResultDecides = b.handleBatch, 8, true
@@ -75,25 +73,16 @@ func (b books) handle(ctx context.Context, job *client.Claim) error {
 	return nil
 }
 
-func (b books) handleAndMark(ctx context.Context, job *client.Claim) error {
-	err := b.handle(ctx, job)
-	switch filepath.Ext(job.Key) {
-	case ".finishes":
-		job.SetDone()
-	case ".returns":
-		return nil
-	}
-	return err
-}
-
 func (b books) handleBatch(ctx context.Context, batch []*client.Claim) error {
 	var keys []string
 	for _, job := range batch {
 		keys = append(keys, job.Key)
 	}
-	failed := client.BatchError{}
-	for _, key := range b.work(ctx, keys...) {
-		failed[key] = ctx.Err()
+	stopped := b.work(ctx, keys...)
+	for _, job := range batch {
+		if slices.Contains(stopped, job.Key) {
+			job.Fail(ctx.Err())
+		}
 	}
-	return failed
+	return nil
 }

@@ -11,7 +11,6 @@ for run in run.*; do
 done 2>/dev/null
 
 case $ADMIT_KEY in
-*.ignores) trap '' TERM ;;
 *.finishes) trap : TERM ;;
 *.throws) trap 'exit 1' TERM ;;
 esac

@@ -41,6 +41,9 @@ func work(r *http.Request) client.Work {
 	if w.Tenant == "" {
 		return client.Work{}
 	}
+	if r.Header.Get("X-Tenant-Type") != "" { // none or empty
+		w.Tenant = ""
+	}
 	if user := r.Header.Get("X-User"); user != "" {
 		w.Keys = &client.Keys{"user": user}
 	}
