@@ -11,4 +11,4 @@ async function handle(job: Claim): Promise<void> {
 
 const client = new Client();
 process.once('SIGTERM', () => client.close()); // lets running jobs finish
-await client.work('jobs', handle, { concurrency: 8, resultDecides: true });
+await client.work('jobs', handle, { concurrency: 8 });

@@ -36,17 +36,14 @@ export interface PermitOptions extends TakeOptions {
   /** The number of jobs behind this one in your own queue. */
   backlog?: number;
   workerId?: string;
-  /** Work that returns is DONE, even after its signal has aborted. Unfinished work must throw. */
-  resultDecides?: boolean;
 }
 
 export const takeRules: Rules<TakeOptions> = {
   tenant: required(is.string), category: is.string, cost: is.cost, costs: is.costs, keys: is.keys,
   reportLimits: is.boolean, maxWaitMs: is.wait, signal: is.signal,
 };
-export const acquireRules: Rules<Omit<PermitOptions, 'resultDecides'>> = {
+export const permitRules: Rules<PermitOptions> = {
   ...takeRules, ttlMs: is.ms, maxHoldMs: is.ms, lockKey: is.string, dedupeKey: is.string,
   rateOnly: is.boolean, backlog: is.cost, workerId: is.string,
   costIfLost: is.positive, costsIfLost: is.costs, // admit reads a costIfLost of 0 as unset
 };
-export const permitRules: Rules<PermitOptions> = { ...acquireRules, resultDecides: is.boolean };

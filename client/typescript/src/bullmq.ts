@@ -9,7 +9,6 @@ import { check, checkOptions, is, required } from './check';
 import type { Client } from './client';
 import { rejected, ScheduleError, ShedError } from './errors';
 import type { ScheduleResult } from './generated';
-import { RepeatWarning } from './outcome';
 import { checkEntry, sendInParts } from './schedule';
 import { timeOrderedId } from './time';
 import { claimRules, type HandlerOptions, handlerRules, type WorkOptions, workSettings } from './work-options';
@@ -74,7 +73,7 @@ export class FairQueue {
 
   /** Moves due jobs to the queue, keeping at most `concurrency` queued or running. Stops like `Client.work`. */
   async dispatch(options: Omit<WorkOptions, 'drainTimeoutMs' | keyof HandlerOptions> | number): Promise<void> {
-    const settings = { ...workSettings(options, claimRules), resultDecides: true };
+    const settings = workSettings(options, claimRules);
     const stop = new AbortController();
     const sweeping = new Sweeper(this.jobs, this.queue).run(stop.signal);
     try {
@@ -89,9 +88,8 @@ export class FairQueue {
   processor<Data, Result>(process: (job: Job<Data>, claim: Claim, signal?: AbortSignal) => Result, options: HandlerOptions = {}) {
     check('process', process, is.work);
     checkOptions(options, handlerRules);
-    const settings = { ...options, repeatWarning: new RepeatWarning(this.client.keeper) };
     return (job: Job, token?: string, signal?: AbortSignal): Promise<Awaited<Result> | undefined> =>
-      runJob(this.jobs, settings, job, token ?? job.token, (claim) => process(job, claim, signal));
+      runJob(this.jobs, options, job, token ?? job.token, (claim) => process(job, claim, signal));
   }
 
   private prepare(name: string, data: unknown, options: JobOptions): NewJob {

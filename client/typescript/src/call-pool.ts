@@ -78,7 +78,6 @@ export class CallPool {
    */
   async hold(call: Lease, jobs: Lease[], handler: () => Promise<unknown>): Promise<void> {
     let failure: { error: unknown } | undefined;
-    call.resultDecides = true;
     await this.keeper.hold([call], async () => {
       await handler().catch((error) => (failure = { error }));
       call.ownOutcome = outcomeOfCall(failure ? outcomeOf(failure.error) : { outcome: 'DONE' });

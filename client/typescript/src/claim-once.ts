@@ -1,5 +1,4 @@
 // Claims due jobs once, for a dispatcher that runs on its own timer.
-import { failByKey, hasBatchError } from './batch-error';
 import { checkOptions, is, type Rules } from './check';
 import { type Claim, leasesOf, processName, receiveClaims } from './claim';
 import { NothingFound } from './errors';
@@ -30,7 +29,7 @@ export async function claimOnce(keeper: Keeper, pool: string, options: ClaimOpti
   const { size: maxItems = 100, workerId, ...filters } = options;
   const request = { ...filters, pool, maxItems, batch: true, workerId: workerId || processName(), requestId: keeper.cluster.retryId() };
   const [{ claims, shedding }, sent] = await keeper.cluster.call('NextDue', request);
-  const received = (await receiveClaims(keeper, claims, shedding, sent, true)).flat();
+  const received = (await receiveClaims(keeper, claims, shedding, sent)).flat();
   const ended = new Set(received.filter(({ lease }) => !lease.usable));
   const usable = received.filter((member) => !ended.has(member));
   const returning = Promise.all([...ended].map(({ lease }) => keeper.release(lease, { outcome: 'NOT_STARTED' })));
@@ -38,13 +37,11 @@ export async function claimOnce(keeper: Keeper, pool: string, options: ClaimOpti
   try {
     await keeper.hold(leasesOf(usable), async () => {
       try {
-        const value = await work({ claims: usable.map(({ claim }) => claim), shedding: shedding! });
-        if (hasBatchError(value)) throw value;
+        await work({ claims: usable.map(({ claim }) => claim), shedding: shedding! });
       } catch (error) {
         // As an outcome it would complete the jobs that the callback never reached.
         if (error instanceof NothingFound) throw new TypeError('NothingFound left a claim callback; pass it to failClaim for one job', { cause: error });
-        if (!hasBatchError(error)) throw error;
-        failByKey(usable, error);
+        throw error;
       }
       finished = true;
     });

@@ -36,14 +36,11 @@ export function reportFailure(keeper: Keeper, { key, attempt }: Pick<Claim, 'key
 }
 
 /** Groups the claims of a NextDue response by permit, and renews those that arrived with little time left. */
-export async function receiveClaims(
-  keeper: Keeper, claims: api.Claim[], shedding: api.Shedding | undefined, sent: number, resultDecides?: boolean,
-): Promise<Batch[]> {
+export async function receiveClaims(keeper: Keeper, claims: api.Claim[], shedding: api.Shedding | undefined, sent: number): Promise<Batch[]> {
   const batches = new Map<number | Lease, Batch>();
   const leases = claims.map(({ permit, batch, dueAt, ...entry }) => {
     const lease = new Lease(permit!, sent, shedding);
     lease.claimed = true;
-    lease.resultDecides = resultDecides;
     const members = batches.get(batch) ?? [];
     const fail = (error: unknown) => {
       lease.ownOutcome = outcomeOf(error);

@@ -58,13 +58,12 @@ export class Client {
     this.acquirer = new Acquirer(this.keeper);
   }
 
-  /** Waits for a permit, renews it while `work` runs, and releases it with the outcome. */
+  /** Waits for a permit, renews it while `work` runs, and releases it. Work that returns is DONE, so work that stops early must throw. */
   async permit<T>(pool: string, options: PermitOptions, work: (permit: Permit) => T): Promise<Awaited<T>> {
     check('pool', pool, is.string);
     checkOptions(options, permitRules);
     check('work', work, is.work);
     const lease = await this.acquirer.acquire({ pool, settle: options.rateOnly, ...options });
-    lease.resultDecides = options.resultDecides;
     if (!lease.permit.token) return await work(lease.permit);
     return (await this.keeper.hold([lease], () => work(lease.permit))).value;
   }
@@ -170,7 +169,6 @@ export class Client {
     const cause = stopCause(renewal);
     if (!cause) return;
     lease?.stop(cause);
-    void permit.signal?.aborted; // reading `aborted` records that the work has seen the request to stop
     throw cause;
   }
 
@@ -200,13 +198,16 @@ export class Client {
     return new Watch(this.keeper.cluster, pool, options).run(this.watches);
   }
 
-  /** Handles due jobs until `signal` aborts or the client closes. A number is the concurrency. */
+  /**
+   * Handles due jobs until `signal` aborts or the client closes. A number is the concurrency. A job is DONE if its handler returns,
+   * so a handler that stops early must throw.
+   */
   async work(pool: string, handler: (claim: Claim) => unknown, options: WorkOptions | number = {}): Promise<void> {
     check('handler', handler, is.work);
     await this.runWorker(pool, ([claim]) => handler(claim), workSettings(options, workRules));
   }
 
-  /** Like `work`, for lanes with `batch`. The claims of one call share a permit. `setDone`, `failClaim` and BatchError give a job its own outcome. */
+  /** Like `work`, for lanes with `batch`. The claims of one call share a permit. `setDone` and `failClaim` give a job its own outcome. */
   async workBatches(pool: string, handler: (claims: Claim[]) => unknown, options: BatchOptions | number): Promise<void> {
     check('handler', handler, is.work);
     await this.runWorker(pool, (claims) => handler(claims), { ...workSettings(options, batchRules), batch: true });

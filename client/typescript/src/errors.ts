@@ -1,5 +1,5 @@
 import type { status } from '@grpc/grpc-js';
-import { check, checkOptions, either, is } from './check';
+import { checkOptions, is } from './check';
 import type { Denial, Limit, LossReason, PublishResult, Reason, ScheduleResult, Shed, Shedding } from './generated';
 
 /** The base class of the SDK's errors. */
@@ -132,20 +132,3 @@ export class Dead extends AdmitError {}
 
 /** Throw this to report DONE with a miss (nothing was found). A job with a cadence then runs less often. */
 export class NothingFound extends AdmitError {}
-
-const mapByKey = { expected: 'a Map with string keys', test: (v: unknown) => v instanceof Map && [...v.keys()].every(is.string.test) };
-
-/**
- * Throw this from a `workBatches` handler to give jobs their own errors, by key. A job that is not listed, or is listed with
- * null, has succeeded, unless a key is not in the batch or this is thrown in an AggregateError with another kind of error.
- */
-export class BatchError extends AdmitError {
-  readonly errors: ReadonlyMap<string, unknown>;
-
-  constructor(errors: Record<string, unknown> | ReadonlyMap<string, unknown>) {
-    super('jobs of a batch have their own errors');
-    check('errors', errors, either(is.object, mapByKey));
-    const entries = errors instanceof Map ? [...errors] : Object.entries(errors);
-    this.errors = new Map(entries.filter(([, error]) => error !== undefined && error !== null));
-  }
-}

@@ -1,7 +1,7 @@
 export type { PermitOptions, TakeOptions } from './acquire';
 export { Client, type ClientOptions } from './client';
 export {
-  AdmitError, BatchError, Dead, Drained, EventsExpired, LeaseLost, NothingFound, NotStarted, PublishError, RpcError, ScheduleError, ShedError, Throttled,
+  AdmitError, Dead, Drained, EventsExpired, LeaseLost, NothingFound, NotStarted, PublishError, RpcError, ScheduleError, ShedError, Throttled,
 } from './errors';
 export type { AdmitEvent, EventsOptions, EventSpec } from './events';
 export type { Refusal } from './gate/explain';

@@ -21,21 +21,6 @@ export const HANDED_OVER = Symbol('handed over');
 
 const renewalOf = (leases: Lease[]) => ({ tokens: leases.map((lease) => lease.permit.token), untilReleased: true });
 
-/**
- * Whether the lease was released as stopped before finishing. A job that stopped because it was itself cancelled does not count.
- */
-function isUnfinished({ released, cancelled }: Lease): boolean {
-  const reason = released?.outcome.stopReason;
-  return reason === 'CANCELLED' ? !cancelled : reason !== undefined;
-}
-
-/** Appends a hint about setDone. It mutates the error, because callers compare the error with their signal's reason. */
-function adviseSetDone(cause: Error): Error {
-  cause.message += '; work that returns after a request to stop counts as unfinished unless it has called setDone()';
-  Error.captureStackTrace(cause); // the stack repeats the message
-  return cause;
-}
-
 /** Renews and releases leases. */
 export class Keeper {
   /** Not a Map, whose discarded tables would keep released leases in memory until a full garbage collection. */
@@ -82,8 +67,6 @@ export class Keeper {
       return { value, results: [] };
     }
     const results = await this.releaseAll(leases, { outcome: 'DONE' });
-    const seen = leases.find(({ seenStop }) => seenStop);
-    if (seen && leases.some(isUnfinished)) throw adviseSetDone(seen.stopped!);
     if (results.includes('LEASE_LOST')) {
       throw leases.find(({ stopped }) => stopped && !(stopped as LeaseLost).cancelled)?.stopped ?? new LeaseLost();
     }
@@ -92,15 +75,7 @@ export class Keeper {
 
   /** Releases leases that one piece of work held, with its outcome unless a lease has its own. */
   private releaseAll(leases: Lease[], shared: Outcome): Promise<(LeaseResult | undefined)[]> {
-    const seenInBatch = leases.find(({ seenStop }) => seenStop)?.seenStop;
-    return Promise.all(leases.map(async (lease) => {
-      const reported = lease.ownOutcome ?? shared;
-      const outcome = finalOutcome(lease, reported, seenInBatch);
-      const result = await this.release(lease, outcome);
-      const ended = lease.cancelled || result === 'CANCELLED' || result === 'LEASE_LOST';
-      if (reported.outcome === 'DONE' && outcome.stopReason && !ended) lease.onRepeat?.();
-      return result;
-    }));
+    return Promise.all(leases.map((lease) => this.release(lease, finalOutcome(lease, lease.ownOutcome ?? shared))));
   }
 
   /** Ends the renewals, and returns the release. It is recorded, so that a later cost can amend it. */

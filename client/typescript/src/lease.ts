@@ -2,7 +2,6 @@ import { check, is } from './check';
 import { AdmitError, Drained, LeaseLost } from './errors';
 import type * as api from './generated';
 import type { Link } from './list';
-import { StopSignal } from './stop-signal';
 import { now } from './time';
 
 /** A granted request. */
@@ -21,9 +20,12 @@ export interface Grant {
 export interface Permit extends Grant {
   /** Identifies the permit in raw API calls. Keep it secret. */
   readonly token: string;
-  /** Aborts when the work must stop. Its reason is a LeaseLost or Drained or, in middleware, an error named CALLER_LEFT. */
+  /**
+   * Aborts when the work must stop. Work that stops early must throw, as `signal.throwIfAborted()` does. The reason is a LeaseLost
+   * or Drained or, in middleware, an error named CALLER_LEFT.
+   */
   readonly signal: AbortSignal;
-  /** Reports that the work is finished. It is then DONE, even if `signal` aborts or the work throws. */
+  /** Reports that the work is finished. It is then DONE, even if it throws afterwards. */
   setDone(): void;
   /** Replaces the estimated cost when the permit is released. */
   setActualCost(cost: number): void;
@@ -116,12 +118,8 @@ export class Lease {
   onUnchargedCost?: () => void;
   /** Set while the Keeper tracks the lease, to renew it and to time its requests to stop. */
   tracked?: { link: Link<Lease>; timer?: NodeJS.Timeout };
-  /** Overrides the outcome of the work for this lease. It is set by `failClaim`, by a BatchError, and for a call pool's permit. */
+  /** Overrides the outcome of the work for this lease. It is set by `failClaim`, and for a call pool's permit. */
   ownOutcome?: Outcome;
-  /** The resultDecides option. Set it before the work starts. */
-  resultDecides?: boolean;
-  /** Called if work that succeeded is released as stopped, so that its job runs again. */
-  onRepeat?: () => void;
   failureCode = '';
   ttlMs = 0;
   done = false;
@@ -139,7 +137,7 @@ export class Lease {
   /** The work is asked to stop at confirmBy unless a renewal succeeds first, and at holdEnds, when its max_hold is reached. */
   private confirmBy = Infinity;
   private holdEnds = Infinity;
-  private stopSignal?: AbortController | StopSignal;
+  private stopSignal?: AbortController;
 
   constructor(granted: Omit<api.Permit, 'state' | 'atMaxHold' | 'hasLock'> & Extension, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
     const { token, fence, pool, tenant, lane, waitedMs = 0 } = granted;
@@ -185,7 +183,7 @@ export class Lease {
 
   get signal(): AbortSignal {
     if (!this.stopSignal) {
-      this.stopSignal = this.resultDecides ? new AbortController() : new StopSignal();
+      this.stopSignal = new AbortController();
       if (this.stopped) this.stopSignal.abort(this.stopped);
     }
     return this.stopSignal.signal;
@@ -203,10 +201,6 @@ export class Lease {
 
   get cancelled(): boolean {
     return this.stopped instanceof LeaseLost && this.stopped.cancelled;
-  }
-
-  get seenStop(): api.StopReason | undefined {
-    return this.stopSignal instanceof StopSignal && this.stopSignal.seen ? this.requestedStop : undefined;
   }
 
   /** The stopReason for the release, if the work was asked to stop by a LeaseLost or Drained. */

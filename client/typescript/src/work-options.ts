@@ -3,8 +3,6 @@ import { MAX_BATCH } from './claim-releases';
 
 /** How the end of a handler becomes the outcome of its job. */
 export interface HandlerOptions {
-  /** A handler that returns is DONE, even after its signal has aborted. Unfinished work must throw. */
-  resultDecides?: boolean;
   /** Fails a job whose handler still runs 5 s after max_hold. Its retry can overlap that handler. */
   retryHung?: boolean;
 }
@@ -33,12 +31,12 @@ export interface BatchOptions extends WorkOptions {
   batchSize?: number;
   /**
    * A second pool, which limits the provider's calls. The handler then gets up to `batchSize` jobs of any tenants, in fair order, under one permit
-   * of that pool. Keys can repeat in such a call, so report a job's own result with `failClaim`. It needs exactly one lane in `lanes`, and implies `resultDecides`.
+   * of that pool. Keys can repeat in such a call. It needs exactly one lane in `lanes`.
    */
   callPool?: string;
 }
 
-export const handlerRules: Rules<HandlerOptions> = { resultDecides: is.boolean, retryHung: is.boolean };
+export const handlerRules: Rules<HandlerOptions> = { retryHung: is.boolean };
 export const claimRules: Rules<Omit<WorkOptions, keyof HandlerOptions>> = {
   concurrency: is.count, signal: is.signal, drainTimeoutMs: is.timeout,
   lanes: is.strings, tenant: is.string, ttlMs: is.ms, maxHoldMs: is.ms, workerId: is.string,
@@ -59,5 +57,5 @@ export function workSettings(given: BatchOptions | number, rules: typeof claimRu
   if (options.callPool === undefined) return { ...options, concurrency };
   if (options.batchSize === undefined) throw new TypeError('callPool needs batchSize; set it to the most jobs in one call');
   if (options.lanes?.length !== 1) throw new TypeError(`callPool needs exactly one lane, got lanes ${JSON.stringify(options.lanes)}; run a worker for each`);
-  return { ...options, concurrency, resultDecides: true };
+  return { ...options, concurrency };
 }

@@ -1,5 +1,4 @@
 import { offAbort, onAbort } from './abort';
-import { failByKey, hasBatchError } from './batch-error';
 import { CallPool } from './call-pool';
 import { type Batch, type Claim, leasesOf, processName, receiveClaims, reportFailure } from './claim';
 import { MAX_BATCH } from './claim-releases';
@@ -7,7 +6,7 @@ import { ATTEMPT_MS } from './connection';
 import { AdmitError, Drained, type LeaseLost, RpcError } from './errors';
 import type { Keeper } from './keeper';
 import { GRACE_MS, type Lease } from './lease';
-import { Hung, RepeatWarning } from './outcome';
+import { Hung } from './outcome';
 import { now, sleep } from './time';
 import type { Acquirer } from './wait/acquirer';
 import { CALL_MS } from './wait/long-wait';
@@ -25,7 +24,6 @@ export class Worker {
   readonly done: Promise<void>;
   private readonly stopping = new AbortController();
   private readonly workerId: string;
-  private readonly repeatWarning: RepeatWarning;
   private readonly callPool?: CallPool;
   private readonly held = new Set<Lease>();
   /** Abandoned handlers that still run. */
@@ -48,7 +46,6 @@ export class Worker {
     private readonly handler: (claims: Claim[], stopping: AbortSignal) => unknown,
   ) {
     this.workerId = options.workerId || processName();
-    this.repeatWarning = new RepeatWarning(keeper);
     if (options.callPool !== undefined) {
       const { callPool: pool, tenant = options.pool, ttlMs } = options; // by default, a pool's workers are one tenant of the call pool
       this.callPool = new CallPool(keeper, acquirer, { pool, tenant, ttlMs, workerId: this.workerId, signal: this.stopping.signal });
@@ -127,9 +124,7 @@ export class Worker {
       return cluster.call('NextDue', request, { retryForMs: ATTEMPT_MS });
     });
     this.unanswered = undefined;
-    const batches = await receiveClaims(this.keeper, claims, shedding, sent, this.options.resultDecides);
-    for (const { lease, claim } of batches.flat()) lease.onRepeat = () => this.repeatWarning.log(claim.key);
-    return batches;
+    return await receiveClaims(this.keeper, claims, shedding, sent);
   }
 
   /** Runs the handler for a batch and releases it. `call` is the batch's permit from the call pool, if any. */
@@ -167,13 +162,7 @@ export class Worker {
     };
     batch.forEach(({ lease }) => (lease.onGrace = onGrace));
     try {
-      const value = await this.handler(batch.map(({ claim }) => claim), this.stopping.signal);
-      if (hasBatchError(value)) throw value;
-      return value;
-    } catch (error) {
-      if (!(this.options.batch && hasBatchError(error))) throw error;
-      failByKey(batch, error);
-      return undefined;
+      return await this.handler(batch.map(({ claim }) => claim), this.stopping.signal);
     } finally {
       batch.forEach(({ lease }) => (lease.onGrace = undefined));
       clearTimeout(timer);

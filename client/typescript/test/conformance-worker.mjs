@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BatchError, Client } from '../dist/index.js';
+import { Client, failClaim } from '../dist/index.js';
 
 const [pool, directory] = process.argv.slice(2);
 const variant = pool.split('-')[1];
@@ -23,11 +23,7 @@ async function handle({ key, signal, setDone }) {
   note('done');
 }
 
-async function handleBatch(batch) {
-  const errors = new Map();
-  await Promise.all(batch.map((job) => handle(job).catch((error) => errors.set(job.key, error))));
-  if (errors.size) throw new BatchError(errors);
-}
+const handleBatch = (batch) => Promise.all(batch.map((job) => handle(job).catch((error) => failClaim(job, error))));
 
 let slowStart;
 /** The provider's first responses all come together. */
@@ -39,7 +35,7 @@ async function send(jobs) {
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
 const client = new Client();
-const options = { concurrency: 32, drainTimeoutMs: 1000, signal: stop.signal, resultDecides: Boolean(variant) };
+const options = { concurrency: 32, drainTimeoutMs: 1000, signal: stop.signal };
 const campaign = variant?.startsWith('campaign');
 if (campaign) options.concurrency = 1000;
 const calls = { lanes: ['bulk'], callPool: 'calls' };

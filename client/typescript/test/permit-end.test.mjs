@@ -18,30 +18,19 @@ function setUp(renewal) {
   return { releases, errors, keeper, lease: new Lease({ token: 'a', expiresInMs: 60_000 }, now()) };
 }
 
-// Each use of the signal, with the outcome if it comes before and after the request to stop.
-for (const [use, ...outcomes] of [
-  [(signal) => signal, 'DONE', 'DONE'],
-  [(signal) => signal.aborted, 'DONE', 'FAILED'],
-  [(signal) => signal.reason, 'DONE', 'FAILED'],
-  [(signal) => signal.throwIfAborted(), 'DONE', 'FAILED'],
-  [(signal) => signal.addEventListener('abort', () => {}), 'FAILED', 'DONE'],
-  [(signal) => AbortSignal.any([signal]), 'FAILED', 'FAILED'],
-  [(signal) => new Request('http://127.0.0.1/', { signal }), 'FAILED', 'FAILED'],
-]) {
-  test(`seeing a request to stop: ${use}`, async () => {
-    for (const [after, outcome] of outcomes.entries()) {
-      const { keeper, lease, releases } = setUp();
-      const steps = [() => use(lease.permit.signal), () => lease.stop(new Drained())];
-      const threw = await keeper.hold([lease], () => (after ? steps.reverse() : steps).map((step) => step())).then(() => false, () => true);
-      assert.deepEqual([releases[0].outcome, releases[0].stopReason, threw], outcome === 'DONE' ? [outcome, undefined, false] : [outcome, 'SHUTDOWN', true]);
-    }
+test('work that returns after a request to stop is DONE', async () => {
+  const { keeper, lease, releases } = setUp();
+  const { value } = await keeper.hold([lease], () => {
+    lease.stop(new Drained());
+    return lease.permit.signal.aborted;
   });
-}
+  assert.deepEqual([value, releases[0].outcome, releases[0].stopReason], [true, 'DONE', undefined]);
+});
 
 test('max_hold starts the grace period after an earlier request to stop', async () => {
   const { keeper, lease, releases } = setUp({ expiresInMs: 60_000, stopReason: 'CANCELLED', holdLeftMs: 20 });
   const work = () => Promise.all([new Promise((resolve) => (lease.onGrace = resolve)), once(lease.signal, 'abort'), keeper.renew([lease])]);
-  await assert.rejects(keeper.hold([lease], work));
+  await assert.rejects(keeper.hold([lease], () => work().then(() => lease.signal.throwIfAborted())));
   assert.deepEqual([lease.signal.reason.reason, releases[0].stopReason], ['CANCELLED', 'MAX_HOLD']);
 });
 
@@ -56,20 +45,16 @@ test('a late cost that is not charged is reported', async () => {
 });
 
 for (const [reason, cause] of [['CANCELLED', () => new LeaseLost(true)], ['SHUTDOWN', () => new Drained()]]) {
-  for (const look of [(signal) => signal.aborted, (signal) => signal.throwIfAborted()]) {
-    test(`a batch keeps only its unmarked claims after ${reason}: ${look}`, async () => {
-      const { keeper, releases } = setUp();
-      const leases = ['a', 'b', 'c'].map((token) => new Lease({ token, expiresInMs: 60_000 }, now()));
-      let returned = false;
-      const error = await keeper.hold(leases, () => {
-        leases[0].permit.setDone();
-        leases[1].stop(cause());
-        returned = look(leases[1].signal);
-      }).catch((error) => error);
-      assert.deepEqual(releases.map((r) => [r.outcome, r.stopReason]), [['DONE', undefined], ['FAILED', reason], ['FAILED', reason]]);
-      assert.equal(error.stack.includes('setDone()'), returned);
-    });
-  }
+  test(`a batch that throws after ${reason} keeps only its unmarked claims`, async () => {
+    const { keeper, releases } = setUp();
+    const leases = ['a', 'b', 'c'].map((token) => new Lease({ token, expiresInMs: 60_000 }, now()));
+    await assert.rejects(keeper.hold(leases, () => {
+      leases[0].permit.setDone();
+      leases[1].stop(cause());
+      leases[1].signal.throwIfAborted();
+    }));
+    assert.deepEqual(releases.map((r) => [r.outcome, r.stopReason]), [['DONE', undefined], ['FAILED', reason], ['FAILED', undefined]]);
+  });
 }
 
 test('a late cost with a wrong meter is reported', async () => {

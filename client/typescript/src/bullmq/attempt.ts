@@ -2,7 +2,7 @@
 import type { Job } from 'bullmq';
 import { AdmitError, Dead, type LeaseLost, NothingFound, NotStarted, Throttled } from '../errors';
 import { GRACE_MS, Lease } from '../lease';
-import { Hung, type RepeatWarning } from '../outcome';
+import { Hung } from '../outcome';
 import { now } from '../time';
 import type { HandlerOptions } from '../work-options';
 import type { Claim } from '../claim';
@@ -20,8 +20,6 @@ const isNamed = (error: unknown, ...names: string[]) => names.includes((error as
  */
 const WITHDRAW_AGAIN_MS = 10_000;
 
-type Settings = HandlerOptions & { repeatWarning: RepeatWarning };
-
 class OrderedJobMoved extends AdmitError {}
 
 /**
@@ -29,7 +27,7 @@ class OrderedJobMoved extends AdmitError {}
  * an event, and admit decides whether it runs again.
  */
 export async function runJob<T>(
-  jobs: Jobs, settings: Settings, job: Job, token: string | undefined, process: (claim: Claim) => T,
+  jobs: Jobs, settings: HandlerOptions, job: Job, token: string | undefined, process: (claim: Claim) => T,
 ): Promise<Awaited<T> | undefined> {
   const { claim, ticket, dead, data }: Envelope = job.data;
   if (!claim?.token && !dead) throw new AdmitError(`job ${job.id} has no claim; add it with FairQueue.add`);
@@ -61,11 +59,9 @@ class Attempt {
   /** Releases the claim without waiting for the processor. */
   private giveUp?: (error: Hung) => void;
 
-  constructor(private readonly jobs: Jobs, private readonly settings: Settings, private readonly job: Job, claim: NonNullable<Envelope['claim']>) {
+  constructor(private readonly jobs: Jobs, private readonly settings: HandlerOptions, private readonly job: Job, claim: NonNullable<Envelope['claim']>) {
     this.lease = new Lease(claim, now());
     this.lease.claimed = true;
-    this.lease.resultDecides = settings.resultDecides;
-    this.lease.onRepeat = () => settings.repeatWarning.log(claim.key);
     this.claim = Object.assign(this.lease.permit, claim, { dueAt: new Date(claim.dueAt) });
   }
 

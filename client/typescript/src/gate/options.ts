@@ -1,5 +1,5 @@
 // The options that an application passes to middleware, and their validation.
-import { acquireRules, type PermitOptions } from '../acquire';
+import { type PermitOptions, permitRules } from '../acquire';
 import { check, checkOptions, is, required } from '../check';
 import { RpcError } from '../errors';
 import { type TenantId, tenantId } from '../tenant';
@@ -22,7 +22,7 @@ export interface MiddlewareOptions {
 }
 
 /** What one HTTP request asks for. */
-export interface RequestOptions extends Omit<PermitOptions, 'tenant' | 'maxWaitMs' | 'signal' | 'resultDecides'> {
+export interface RequestOptions extends Omit<PermitOptions, 'tenant' | 'maxWaitMs' | 'signal'> {
   /** A string, such as a UUID, or an integer. */
   tenant: TenantId;
   /** How long to wait before responding with 429. Default: 0. */
@@ -40,7 +40,7 @@ const MAX_TEXT = 1024;
 
 const timeout = { expected: '1 to 2147483647 milliseconds', test: (v: unknown) => is.timeout.test(v) && Number(v) >= 1 };
 const description = { expected: 'an object with a tenant, or EXEMPT to exempt the request', test: is.object.test };
-const requestRules = { ...acquireRules, tenant: required(tenantId) };
+const requestRules = { ...permitRules, tenant: required(tenantId) };
 
 export function checkSettings(settings: MiddlewareOptions & { onRefusal?: unknown }): void {
   checkOptions(settings, { rateLimitHeaders: is.boolean, failOpen: is.boolean, timeoutMs: timeout, refundStatus: is.function, settle: is.boolean, onRefusal: is.function });
