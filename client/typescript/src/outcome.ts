@@ -18,7 +18,19 @@ export function membersOf(error: unknown, seen = new Set<unknown>()): unknown[] 
   return error.errors.flatMap((member) => membersOf(member, seen));
 }
 
-export function outcomeOf(error: unknown): Outcome {
+/**
+ * Returns the member of an AggregateError that decides its outcome, or else the error itself. A miss means DONE, so it counts only
+ * if every member is one.
+ */
+export function decidingError(error: unknown): unknown {
+  const members = membersOf(error);
+  const find = (type: typeof Throttled | typeof AdmitError) => members.find((member) => member instanceof type);
+  const onlyMisses = members.every((member) => member instanceof NothingFound);
+  return find(Throttled) ?? find(NotStarted) ?? find(Dead) ?? (onlyMisses ? members[0] : error);
+}
+
+export function outcomeOf(thrown: unknown): Outcome {
+  const error = decidingError(thrown);
   const failureCode = typeName(error);
   if (error instanceof Throttled) return { outcome: 'THROTTLED', retryAfterMs: error.retryAfterMs, bucket: error.bucket, failureCode };
   if (error instanceof NotStarted) return { outcome: 'NOT_STARTED', failureCode };

@@ -16,6 +16,7 @@ const tenant = 'acme';
 test('callers hear of a job once, when it is over', { skip }, async (t) => {
   const { node, fair, queue, serve, told, dead, payloads } = await setUp(t);
   const fail = (error) => Promise.reject(error);
+  const failAll = (error) => fail(new AggregateError([new Error('down'), error]));
   // What each job does on its nth run, how often it runs, and what callers are told.
   const cases = {
     flaky: [(job, n) => (n < 3 ? fail(new Error('down')) : job.attemptsMade), 3, 2],
@@ -25,6 +26,10 @@ test('callers hear of a job once, when it is over', { skip }, async (t) => {
     nothing: [(job, n) => (n > 1 ? 'again' : fail(new NothingFound())), 1, undefined],
     throttled: [(job, n) => (n < 2 ? fail(new Throttled()) : job.attemptsMade), 2, 0],
     rateLimited: [(job, n) => (n < 5 ? queue.rateLimit(200).then(() => fail(Worker.RateLimitError())) : job.attemptsMade), 5, 0],
+    groupedThrottled: [(job, n) => (n < 5 ? failAll(new Throttled({ retryAfterMs: 100 })) : job.attemptsMade), 5, 0],
+    groupedRateLimited: [(job, n) => (n < 5 ? queue.rateLimit(200).then(() => failAll(Worker.RateLimitError())) : job.attemptsMade), 5, 0],
+    groupedPermanent: [() => failAll(new Dead('no such user')), 1, 'failed: no such user'],
+    groupedUnrecoverable: [() => failAll(new UnrecoverableError('card declined')), 1, 'failed: card declined'],
     steps: [async (job, n) => {
       if (job.data.step === 4) return 'all steps';
       await job.updateData({ step: n });
@@ -235,13 +240,16 @@ test('an option that cannot be honoured is refused, with the alternative', { ski
 
 describe('a processor that reaches max_hold', { skip, concurrency: true }, () => {
   const returns = ({ signal }) => signal.aborted || once(signal, 'abort');
-  for (const [options, firstRun, lastAttempt, warnings] of [
-    [{}, returns, 2, 1],
-    [{ resultDecides: true }, returns, 1, 0],
-    [{ retryHung: true }, () => new Promise(() => {}), 2, 0],
+  for (const [ending, options, firstRun, lastAttempt] of [
+    ['returns', {}, returns, 1],
+    ['throws', {}, async (claim) => {
+      await returns(claim);
+      claim.signal.throwIfAborted();
+    }, 2],
+    ['hangs', { retryHung: true }, () => new Promise(() => {}), 2],
   ]) {
-    test(JSON.stringify(options), async (t) => {
-      const { fair, serve, told, errors } = await setUp(t);
+    test(ending, async (t) => {
+      const { fair, serve, told } = await setUp(t);
       await assert.rejects(fair.dispatch({ retryHung: true }), /unknown option "retryHung"/);
       serve(async (job, claim) => {
         if (claim.attempt === 1) await firstRun(claim);
@@ -250,7 +258,7 @@ describe('a processor that reaches max_hold', { skip, concurrency: true }, () =>
       void fair.dispatch(2);
       await fair.add('send', {}, { tenant, jobId: 'job', maxHoldMs: 6000 });
       await until(() => told.callers.job);
-      assert.deepEqual([told.callers.job, errors.filter((error) => error.includes('resultDecides')).length], [[lastAttempt], warnings]);
+      assert.deepEqual(told.callers.job, [lastAttempt]);
     });
   }
 });

@@ -29,7 +29,7 @@ export async function workOnce(t, { method, options, keys, handler = () => {}, r
   await client[method]('jobs', (jobs) => {
     started += [jobs].flat().length;
     if (started === keys.length - due.length) stop.abort();
-    return handler();
+    return handler(jobs);
   }, { ...options, signal: stop.signal });
   return { calls, outcomes: outcomes.sort() };
 }

@@ -1,7 +1,7 @@
 // What a worker reports for errors that are wrapped or grouped.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BatchError, Dead, NothingFound, Throttled } from '@admitd/client';
+import { Dead, failClaim, NothingFound, NotStarted, Throttled } from '@admitd/client';
 import { workOnce } from './fake-cluster.mjs';
 
 /** Handles the jobs a, b and c once, and returns their outcomes and that of the call's permit, p. */
@@ -10,41 +10,40 @@ async function outcomesOf(t, method, options, handler) {
   return outcomes.join(' ');
 }
 
-const [down, deadA] = [new Error('HTTP 503'), new BatchError({ a: new Dead() })];
+const down = new Error('HTTP 503');
 const group = (...errors) => new AggregateError(errors);
-const cycle = group(deadA);
+const cycle = group(new NothingFound());
 cycle.errors.push(cycle);
 
-for (const [name, error, jobs, call] of [
-  ['beside an error', group(deadA, down), 'a:DEAD b:FAILED c:FAILED', 'FAILED'],
-  ['beside a 429', group(down, group(deadA, new Throttled())), 'a:DEAD b:FAILED c:FAILED', 'FAILED'],
-  ['beside a miss', group(deadA, new NothingFound()), 'a:DEAD b:FAILED c:FAILED', 'FAILED'],
-  ['beside an empty group', group(deadA, group()), 'a:DEAD b:FAILED c:FAILED', 'FAILED'],
-  ['beside another', group(deadA, new BatchError({ b: down })), 'a:DEAD b:FAILED c:DONE', 'DONE'],
-  ['beside another with its key', group(new BatchError({ a: new NothingFound() }), new BatchError({ a: down })), 'a:FAILED b:DONE c:DONE', 'DONE'],
-  ['beside one with a wrong key', group(deadA, new BatchError({ x: down })), 'a:DEAD b:FAILED c:FAILED', 'FAILED'],
-  ['with a grouped 429', new BatchError({ a: group(down, new Throttled()) }), 'a:FAILED b:DONE c:DONE', 'DONE'],
-  ['in a cycle', cycle, 'a:DEAD b:FAILED c:FAILED', 'FAILED'],
+for (const [name, error, outcome] of [
+  ['a group with a 429', group(down, new Dead(), new NotStarted(), group(new Throttled())), 'THROTTLED'],
+  ['a group with NotStarted', group(down, new Dead(), new NotStarted()), 'NOT_STARTED'],
+  ['a group with Dead', group(down, new Dead()), 'DEAD'],
+  ['a group with a miss and a failure', group(new NothingFound(), down), 'FAILED'],
+  ['a group with a miss and an empty group', group(new NothingFound(), group()), 'FAILED'],
+  ['a group of misses', group(new NothingFound(), group(new NothingFound())), 'DONE'],
+  ['an empty group', group(), 'FAILED'],
+  ['a group that contains itself', cycle, 'FAILED'],
+  ['an error caused by a miss', new Error('send', { cause: new NothingFound() }), 'FAILED'],
+  ['Dead caused by a 429', new Dead('gave up', { cause: new Throttled() }), 'DEAD'],
 ]) {
-  test(`a BatchError ${name}, thrown or returned`, async (t) => {
-    for (const handler of [() => Promise.reject(error), () => error]) {
-      assert.equal(await outcomesOf(t, 'workBatches', { batchSize: 3 }, handler), jobs);
-      assert.equal(await outcomesOf(t, 'workBatches', { batchSize: 3, lanes: ['bulk'], callPool: 'calls' }, handler), `${jobs} p:${call}`);
-    }
-  });
-}
-
-test('no outcome counts inside a group or a cause, since it may be true of only a part of the work', async (t) => {
-  for (const [error, outcome] of [
-    [group(new Throttled()), 'FAILED'],
-    [group(new Dead()), 'FAILED'],
-    [group(new NothingFound(), down), 'FAILED'],
-    [new Error('send', { cause: new NothingFound() }), 'FAILED'],
-    [new Error('send', { cause: deadA }), 'FAILED'],
-    [new Dead('gave up', { cause: new Throttled() }), 'DEAD'],
-  ]) {
+  test(`${name} is ${outcome}`, async (t) => {
     const handler = () => Promise.reject(error);
     assert.equal(await outcomesOf(t, 'work', {}, handler), `a:${outcome}`);
     assert.equal(await outcomesOf(t, 'workBatches', { batchSize: 3 }, handler), `a:${outcome} b:${outcome} c:${outcome}`);
-  }
+    assert.equal(await outcomesOf(t, 'workBatches', { batchSize: 3 }, ([a]) => failClaim(a, error)), `a:${outcome} b:DONE c:DONE`);
+  });
+}
+
+test('a grouped 429 keeps its delay and bucket, and pauses the call pool', async (t) => {
+  const releases = [];
+  await workOnce(t, {
+    method: 'workBatches', options: { batchSize: 1, lanes: ['bulk'], callPool: 'calls' }, keys: ['a'],
+    handler: () => Promise.reject(group(down, new Throttled({ retryAfterMs: 60_000, bucket: 'provider' }))),
+    respond({ token, outcome, retryAfterMs, bucket }) {
+      releases.push([token, outcome, retryAfterMs, bucket]);
+      return 'RELEASED';
+    },
+  });
+  assert.deepEqual(releases, [['p', 'THROTTLED', 60_000, 'provider'], ['a', 'NOT_STARTED', undefined, undefined]]);
 });

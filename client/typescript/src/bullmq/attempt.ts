@@ -2,7 +2,7 @@
 import type { Job } from 'bullmq';
 import { AdmitError, Dead, type LeaseLost, NothingFound, NotStarted, Throttled } from '../errors';
 import { GRACE_MS, Lease } from '../lease';
-import { Hung } from '../outcome';
+import { decidingError, Hung, membersOf } from '../outcome';
 import { now } from '../time';
 import type { HandlerOptions } from '../work-options';
 import type { Claim } from '../claim';
@@ -11,7 +11,7 @@ import type { Jobs } from './jobs';
 import type { Payload, StoredJob } from './store';
 
 // BullMQ recognizes its special errors by name or message too, so this file need not import their classes.
-const RATE_LIMITED = 'bullmq:rateLimitExceeded';
+const isRateLimit = (error: unknown) => (error as Error | undefined)?.message === 'bullmq:rateLimitExceeded';
 const isNamed = (error: unknown, ...names: string[]) => names.includes((error as Error | undefined)?.name ?? '');
 
 /**
@@ -123,7 +123,7 @@ class Attempt {
       value = await process(this.claim);
     } catch (error) {
       const moved = this.againAt && isNamed(error, 'DelayedError', 'WaitingError');
-      if (!moved && !(error instanceof NothingFound)) throw await this.outcomeOf(error);
+      if (!moved && !(decidingError(error) instanceof NothingFound)) throw await this.outcomeOf(error);
     }
     if (this.againAt) {
       this.lease.checkClock();
@@ -157,9 +157,13 @@ class Attempt {
     return Promise.race([running, hung]).finally(() => clearTimeout(timer));
   }
 
-  private async outcomeOf(error: unknown): Promise<unknown> {
-    if (error instanceof Throttled || error instanceof NotStarted) return error;
-    if ((error as Error | undefined)?.message === RATE_LIMITED) return new Throttled({ retryAfterMs: await this.jobs.store.rateLimitMs() });
+  private async outcomeOf(thrown: unknown): Promise<unknown> {
+    const members = membersOf(thrown);
+    let error = decidingError(thrown);
+    if (error instanceof Throttled) return error;
+    if (members.some(isRateLimit)) return new Throttled({ retryAfterMs: await this.jobs.store.rateLimitMs() });
+    if (error instanceof NotStarted) return error;
+    error = members.find((member) => isNamed(member, 'UnrecoverableError')) ?? error;
     if (isNamed(error, 'DelayedError', 'WaitingError', 'WaitingChildrenError')) {
       error = new Dead(`the processor threw ${(error as Error).name} without calling job.moveToDelayed or job.moveToWait`);
     }
