@@ -77,12 +77,13 @@ export class Client {
     return new Gate(this.keeper, this.acquirer, this.refusals, this.stacked, pool, settings);
   }
 
-  /** Waits for bucket tokens. There is nothing to release. */
+  /** Waits for bucket tokens. There is nothing to release, so the cost is final. To report an actual cost, use `permit` with `rateOnly`. */
   async take(pool: string, options: TakeOptions): Promise<Grant> {
     check('pool', pool, is.string);
     checkOptions(options, takeRules);
     const request = Object.assign({ pool, rateOnly: true, releaseOptional: true }, options);
-    return (await this.acquirer.acquire(request)).permit;
+    const { tenant, lane, fence, shedding, limits } = (await this.acquirer.acquire(request)).permit;
+    return { pool, tenant, lane, fence, shedding, limits };
   }
 
   /** Adds or updates a job. Throws ShedError if admit has no room to store it, or could never grant its cost. */

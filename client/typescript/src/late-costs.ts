@@ -23,8 +23,6 @@ export function wrongName(lease: Lease, { bucket, actualCosts, observed }: Parti
 export class LateCosts {
   /** Counts each lease's cost changes, to detect a change made during a call. */
   private readonly unsent = new Map<Lease, number>();
-  /** The pools already warned about for a cost set on a rate-only grant. */
-  private readonly warnedSpent = new Set<string>();
   /** Rate-limited logs, keyed by message. Each pool has at most two messages. */
   private readonly lossLogs = new Map<string, RequestLog>();
 
@@ -43,16 +41,6 @@ export class LateCosts {
       const retried = this.retries.add(() => this.send(lease, 0));
       if (!retried) this.giveUp(lease, error);
     });
-  }
-
-  /** Marks a grant that has no release. Setting a cost on it then reports an error, once for each pool. */
-  markFinal(lease: Lease): Lease {
-    lease.onUnchargedCost = () => {
-      if (this.warnedSpent.has(lease.permit.pool)) return;
-      this.warnedSpent.add(lease.permit.pool);
-      this.report(lease, 'a rate-only grant has no release; use permit(), or middleware without rateOnly');
-    };
-    return lease;
   }
 
   /** Reports the parts of a release that had no effect: a wrong name, or a refund or costs that came too late. */
@@ -97,11 +85,7 @@ export class LateCosts {
   }
 
   private giveUp(lease: Lease, cause: unknown): void {
-    if (this.unsent.has(lease)) this.report(lease, cause);
+    if (this.unsent.has(lease)) this.onError(new AdmitError(`an actual cost in pool "${lease.permit.pool}" was not charged: ${cause}`));
     this.unsent.delete(lease);
-  }
-
-  private report(lease: Lease, cause: unknown): void {
-    this.onError(new AdmitError(`an actual cost in pool "${lease.permit.pool}" was not charged: ${cause}`));
   }
 }

@@ -114,8 +114,6 @@ export class Lease {
   released?: { at: number; outcome: Outcome; lateCosts: { add(lease: Lease): void } };
   /** Called when a release that was repeated in the background has succeeded. */
   onLateRelease?: () => void;
-  /** Called when the work sets a cost. It is set only if the grant is never released, so that the cost cannot be charged. */
-  onUnchargedCost?: () => void;
   /** Set while the Keeper tracks the lease, to renew it and to time its requests to stop. */
   tracked?: { link: Link<Lease>; timer?: NodeJS.Timeout };
   /** Overrides the outcome of the work for this lease. It is set by `failClaim`, and for a call pool's permit. */
@@ -265,7 +263,6 @@ export class Lease {
     if (this.released && now() - this.released.at > LATE_COSTS_FOR_MS) {
       throw new AdmitError(`${JSON.stringify(cost)} was not charged in pool "${this.permit.pool}"; set it within 10 minutes of the release`);
     }
-    this.onUnchargedCost?.();
     Object.assign(this.usage, cost);
     this.released?.lateCosts.add(this);
   }

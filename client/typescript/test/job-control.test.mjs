@@ -148,11 +148,9 @@ describe('long holds', { concurrency: true, skip: slow('waits for time limits') 
   });
 });
 
-test('a cost after take is reported once for each pool', async (t) => {
-  const errors = [];
-  const client = connect(t, (error) => errors.push(error.message));
-  for (const pool of ['permits', 'permits', 'codes']) (await client.take(pool, { tenant })).setActualCost(500);
-  assert.equal(errors.filter((message) => message.includes('a rate-only grant')).length, 2);
+test('a grant from take has no cost setters', async (t) => {
+  const grant = await connect(t).take('permits', { tenant });
+  assert.deepEqual(Object.keys(grant), ['pool', 'tenant', 'lane', 'fence', 'shedding', 'limits']);
 });
 
 test('hung handlers make room until the worker stops', { timeout: 60_000 }, async (t) => {

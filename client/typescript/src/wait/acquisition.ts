@@ -122,7 +122,7 @@ export class Acquisition {
       if (decision?.permit) {
         const lease = new Lease(decision.permit, sent, shedding, limits);
         lease.spent = this.tokensOnly || decision.permit.state === 'SPENT';
-        if (lease.spent) return request.settle && lease.permit.token ? lease : this.shared.keeper.lateCosts.markFinal(lease);
+        if (lease.spent) return lease;
         await this.shared.keeper.confirm([lease], this.patience.withinMs);
         if (decision.permit.state === 'LIVE' && lease.usable) return lease;
         if (++expired > MAX_EXPIRED_IN_TRANSIT) throw new LeaseLost();
