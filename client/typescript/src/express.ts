@@ -78,5 +78,5 @@ export function admission<Request extends IncomingMessage, Response extends Serv
     response.setHeader('Content-Type', 'application/json');
     response.writeHead(verdict.status).end(verdict.body);
   }
-  return Object.assign(middleware, { stats: gate.stats as Readonly<Required<Stats>> });
+  return Object.assign(middleware, { stats: gate.stats as Readonly<Stats> });
 }

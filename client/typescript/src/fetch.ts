@@ -130,7 +130,7 @@ export function admission<R extends Request = Request, Described extends unknown
     limitedHandlers.add(limited);
     return limited;
   }
-  return Object.assign(limit, { stats: gate.stats as Readonly<Required<Stats>> });
+  return Object.assign(limit, { stats: gate.stats as Readonly<Stats> });
 }
 
 /** The part of Hono's Context that the middleware uses. */
@@ -146,7 +146,7 @@ export interface HonoContext {
 export interface HonoMiddleware<Context> {
   (c: Omit<Context, 'req'> & HonoContext, next: () => Promise<void>): Promise<void>;
   /** Counts the requests that got no decision. */
-  readonly stats: Readonly<Required<Stats>>;
+  readonly stats: Readonly<Stats>;
 }
 
 /**

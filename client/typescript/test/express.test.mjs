@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { Client } from '@admitd/client';
+import { Client, EXEMPT } from '@admitd/client';
 import { admission } from '@admitd/client/express';
 import { TestNode } from '@admitd/client/testing';
 import express from 'express';
@@ -13,7 +13,7 @@ test('Express middleware', async (t) => {
   const client = new Client(node.address, { retryForMs: 0, onError: (error) => errors.push(error) });
   const server = express()
     .set('env', 'test')
-    .use(admission(client, 'api', (req) => (req.path === '/health' ? null : { tenant: req.get('X-Tenant'), lockKey: req.query.lock })))
+    .use(admission(client, 'api', (req) => (req.path === '/health' ? EXEMPT : { tenant: req.get('X-Tenant'), lockKey: req.query.lock })))
     .get('/health', (_, res) => res.end())
     .get('/', (_, res) => res.send(res.locals.permit.tenant))
     .get('/stream', (_, res) => res.write('started'))
@@ -39,14 +39,18 @@ test('Express middleware', async (t) => {
     await until(async () => (await get('/fail')).status === 500);
     await until(admitted);
   });
-  await t.test('responds with 400 to an invalid tenant', async () => assert.equal((await get('/', '')).status, 400));
+  await t.test('responds with 400 to an invalid tenant', async () => assert.equal((await get('/', 'Acme Inc')).status, 400));
+  await t.test('responds with 500 without a tenant', async () => {
+    const response = await get('/', '');
+    assert.deepEqual([response.status, (await response.text()).includes('EXEMPT')], [500, true]);
+  });
   await t.test('says what a tenant name must be, and reports it at a limited rate', async () => {
     for (const tenant of ['Acme Inc', 'a'.repeat(2000)]) assert.match(await (await get('/', tenant)).text(), /: the tenant must be 1 to 128 bytes of letters/);
     for (const length of [1000, 2000]) {
       const response = await get(`/?lock=${'a'.repeat(length)}`);
       assert.deepEqual([response.status, (await response.text()).includes('the tenant must')], [400, false]);
     }
-    assert.deepEqual(errors.map(({ cause, message }) => cause?.reason ?? /no tenant/.exec(message)[0]), ['no tenant', 'INVALID_FIELD']);
+    assert.deepEqual(errors.map(({ cause }) => cause.reason), ['INVALID_FIELD']);
   });
   await t.test('responds with 503 when admit is down', async () => {
     await until(async () => (await get('/stream')).ok);
@@ -70,7 +74,7 @@ test('fail-open has a default timeout, and reports an outage once', async (t) =>
 
   await node.stop();
   for (let i = 0; i < 5; i++) assert.equal(await get(), 'none');
-  assert.deepEqual({ ...limit.stats }, { failedOpen: 5, failedClosed: 0, noTenant: 0, breakerOpen: true });
+  assert.deepEqual({ ...limit.stats }, { failedOpen: 5, failedClosed: 0, breakerOpen: true });
   assert.deepEqual(errors, ['admit is unavailable; served 1 without a decision']);
   const huge = await fetch(`http://127.0.0.1:${server.address().port}`, { headers: { 'X-Tenant': 'a'.repeat(2000) } });
   assert.equal(huge.status, 400);

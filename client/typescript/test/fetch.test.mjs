@@ -104,11 +104,21 @@ test('an exception becomes a 500 with headers, but what a framework throws passe
 
 test('bad tenants', async () => {
   const respond = (options) => admission(client, 'api', () => options)(() => assert.fail())(new Request('http://x/'));
-  for (const tenant of [true, 1.5, NaN, 2 ** 53, undefined, {}]) await assert.rejects(respond({ tenant }), /^TypeError: tenant must be a string or an integer, got/);
-  await assert.rejects(respond(undefined), /or EXEMPT to exempt the request, got undefined/);
+  for (const tenant of [true, 1.5, NaN, 2 ** 53, {}]) await assert.rejects(respond({ tenant }), /^TypeError: tenant must be a string or an integer, got/);
+  await assert.rejects(respond('acme'), /or EXEMPT to exempt the request, got 'acme'/);
   const invalid = await respond({ tenant: 'Acme Inc' });
   assert.equal(invalid.status, 400);
   assert.match((await invalid.json()).message, /the tenant must be 1 to 128 bytes/);
+});
+
+test('a request without a tenant is an error, even with failOpen', async () => {
+  for (const none of [undefined, null, '']) {
+    for (const described of [none, { tenant: none }]) {
+      const limit = admission(client, 'api', async () => described, { failOpen: true });
+      await assert.rejects(limit(() => assert.fail())(new Request('http://x/')), /^TypeError: .*no tenant.*EXEMPT/);
+    }
+  }
+  assert.equal((await admission(client, 'api', () => ({ tenant: 0, rateOnly: true }))(() => new Response())(new Request('http://x/'))).status, 200);
 });
 
 for (const overrideGlobalObjects of [false, true]) { // the second replaces Response for good

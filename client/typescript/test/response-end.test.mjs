@@ -131,9 +131,9 @@ test('the hook also gets a refusal that is remembered in an outage', async (t) =
 test('the last log line is written at close or at exit', async () => {
   const code = `
     const client = new (require('@admitd/client').Client)(process.argv[1], { onError: (error) => console.log(error.message) });
-    const get = require('@admitd/client/fetch').admission(client, 'api', () => null)(() => {});
-    const requests = (length) => Promise.all(Array.from({ length }, () => get({})));
+    const get = require('@admitd/client/fetch').admission(client, 'api', () => ({ tenant: 'a'.repeat(2000) }))(() => {});
+    const requests = (length) => Promise.all(Array.from({ length }, () => get(new Request('http://x/'))));
     requests(3).then(() => client.close()).then(() => requests(4));`;
   const log = await run(process.execPath, ['-e', code, node.address], { cwd: fileURLToPath(new URL('..', import.meta.url)) });
-  assert.deepEqual(log.match(/\d+(?= with no tenant)/g), ['1', '2', '4']);
+  assert.deepEqual(log.match(/\d+(?= with an invalid tenant)/g), ['1', '2', '4']);
 });

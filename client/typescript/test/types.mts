@@ -15,6 +15,8 @@ new Hono<Env>()
   .get('/:id', perOrg, (c) => c.json([c.req.param('id').length, c.get('permit')?.fence, perOrg.stats.failedOpen]));
 // @ts-expect-error A tenant is a string or an integer.
 honoAdmission(client, 'api', () => ({ tenant: true }));
+// @ts-expect-error Only EXEMPT exempts a request.
+honoAdmission(client, 'api', () => null);
 
 const describe = (req: express.Request) => (req.path === '/health' ? EXEMPT : { tenant: 1 });
 express().use(expressAdmission(client, 'api', describe, { onRefusal: (req, res: express.Response, { limit }) => res.status(402).json([req.path, limit]) }));

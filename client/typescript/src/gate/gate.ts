@@ -50,7 +50,7 @@ function badRequest(error: RpcError): Verdict {
 
 /** Decides the requests of one middleware. */
 export class Gate {
-  readonly stats: Required<Stats>;
+  readonly stats: Stats;
   private readonly rateLimitHeaders: boolean;
   private readonly settle: boolean;
   private readonly timeoutMs?: number;
@@ -58,7 +58,7 @@ export class Gate {
   private readonly watch?: SilenceWatch;
   private readonly breaker: Breaker;
   private readonly holdSettings: HoldSettings;
-  private readonly logs: Record<'served' | 'rejected' | 'invalid' | 'noTenant', RequestLog>;
+  private readonly logs: Record<'served' | 'rejected' | 'invalid', RequestLog>;
   private stackedLogged = false;
 
   constructor(
@@ -80,13 +80,11 @@ export class Gate {
       served: new RequestLog(keeper, (n) => `admit is unavailable; served ${n} without a decision`),
       rejected: new RequestLog(keeper, (n) => `admit is unavailable; rejected ${n} without a decision`),
       invalid: new RequestLog(keeper, (n) => `rejected ${n} with an invalid tenant, key or cost for pool "${pool}"`),
-      noTenant: new RequestLog(keeper, (n) => `exempted ${n} with no tenant from pool "${pool}", because describe returned null; authenticate before the limit, or return EXEMPT`),
     };
     const breaker = (this.breaker = new Breaker(keeper.cluster));
     this.stats = {
       failedOpen: 0,
       failedClosed: 0,
-      noTenant: 0,
       get breakerOpen() {
         return breaker.cause !== undefined;
       },
@@ -94,17 +92,13 @@ export class Gate {
   }
 
   /**
-   * Decides a request. Throws for the application's own mistakes, such as an unknown pool. `left` aborts when the HTTP client
-   * disconnects.
+   * Decides a request. Throws for the application's own mistakes, such as an unknown pool or a missing tenant. `left` aborts
+   * when the HTTP client disconnects.
    */
   async decide(request: object, describe: () => Description, left: AbortSignal): Promise<Verdict> {
     try {
       const described = await describe();
-      if (described === null) {
-        this.stats.noTenant++;
-        this.logs.noTenant.add();
-      }
-      if (described === null || described === EXEMPT) return { action: 'serve' };
+      if (described === EXEMPT) return { action: 'serve' };
       left.throwIfAborted();
       return await this.admitStacked(request, toPermitOptions(described as RequestOptions), left);
     } catch (error) {

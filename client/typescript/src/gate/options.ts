@@ -32,14 +32,15 @@ export interface RequestOptions extends Omit<PermitOptions, 'tenant' | 'maxWaitM
 /** Return this from `describe` to serve a request without a limit. */
 export const EXEMPT: symbol = Symbol.for('admit.exempt');
 
-/** The options for a request, or EXEMPT. null also exempts it, but is counted and logged as a likely mistake. */
-export type Description = RequestOptions | typeof EXEMPT | null | Promise<RequestOptions | typeof EXEMPT | null>;
+/** The options for a request, or EXEMPT. A request without a tenant is an error. */
+export type Description = RequestOptions | typeof EXEMPT | Promise<RequestOptions | typeof EXEMPT>;
 
 /** A string length above what admit accepts in any field. */
 const MAX_TEXT = 1024;
 
 const timeout = { expected: '1 to 2147483647 milliseconds', test: (v: unknown) => is.timeout.test(v) && Number(v) >= 1 };
 const description = { expected: 'an object with a tenant, or EXEMPT to exempt the request', test: is.object.test };
+const isMissing = (value: unknown) => value === undefined || value === null || value === '';
 const requestRules = { ...permitRules, tenant: required(tenantId) };
 
 export function checkSettings(settings: MiddlewareOptions & { onRefusal?: unknown }): void {
@@ -48,6 +49,9 @@ export function checkSettings(settings: MiddlewareOptions & { onRefusal?: unknow
 
 /** Validates the result of `describe`. It also rejects a huge request, which could time out and so fail open. */
 export function toPermitOptions(described: RequestOptions): PermitOptions {
+  if (isMissing(is.object.test(described) ? described.tenant : described)) {
+    throw new TypeError('describe returned no tenant; authenticate before the limit, or return EXEMPT to serve the request without a limit');
+  }
   check('the result of describe', described, description);
   checkOptions(described, requestRules);
   const options = { ...described, tenant: String(described.tenant) };

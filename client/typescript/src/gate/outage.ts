@@ -10,8 +10,6 @@ export interface Stats {
   failedOpen: number;
   /** How many were rejected because admit was unavailable or too busy. */
   failedClosed: number;
-  /** How many were served because `describe` returned null instead of EXEMPT. Always set. */
-  noTenant?: number;
   /** Whether the circuit breaker is open, so that requests pass or fail without a call to admit. */
   breakerOpen: boolean;
 }
