@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import express from 'express';
 import { admission } from '../dist/express.js';
-import { Client, EventsExpired, LeaseLost, ScheduleError, ShedError, Throttled } from '../dist/index.js';
+import { Client, Dead, EventsExpired, failClaim, LeaseLost, ScheduleError, ShedError, Throttled } from '../dist/index.js';
 
 const [pool, tenant] = [process.argv[2], 'acme'];
 const client = new Client(undefined, { session: !process.env.DRIVER_UNARY });
@@ -13,17 +13,24 @@ const outcomes = new Map();
 const permits = new Map();
 const finishes = new EventEmitter();
 const failed = new Error('failed');
+const throttled = new Throttled({ retryAfterMs: 600_000 });
+const errors = { failed, throttled, grouped: new AggregateError([failed, new Dead(), throttled]) };
 
 async function job(name, { signal }) {
   console.log(name, 'started');
   signal.onabort = () => console.log(name, 'interrupted');
   if (!outcomes.has(name)) await once(finishes, name);
   signal.onabort = null;
-  if (outcomes.get(name) === 'failed') throw failed;
-  if (outcomes.get(name) === 'throttled') throw new Throttled({ retryAfterMs: 600_000 });
+  const error = errors[outcomes.get(name)];
+  if (error) throw error;
 }
 
 const handle = (claims) => job(claims.map(({ key, attempt }) => `${key}#${attempt}`).sort().join('+'), claims[0]);
+
+function handleCall(claims) {
+  for (const claim of claims) if (claim.tenant === 'acme') failClaim(claim, new Dead());
+  return handle(claims);
+}
 
 async function watch(options) {
   for await (const { key, offset } of client.events(pool, options)) await job(`${key}@${offset}`, new AbortController());
@@ -45,12 +52,14 @@ function call(command) {
     case 'reserve':
       return client.permit(pool, { tenant, workerId: id, cost: 800, costs: { output: 600 }, costIfLost: 50, costsIfLost: { output: 30 } }, (permit) => job(id, permit));
     case 'cost': return Promise.resolve(permits.get(id).setActualCost(command.count));
+    case 'meter': return Promise.resolve(permits.get(id).setActualCosts({ [command.meter]: command.count }));
     case 'burst': return burst(command);
     case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000), rerun: command.rerun });
     case 'bulk': return client.schedule(pool, Array.from({ length: command.count }, (_, i) => ({ tenant, key: id + i })));
     case 'run_now': return client.runNow(pool, { tenant, key: id }).then((state) => console.log(id, state));
     case 'work': return client.work(pool, (claim) => handle([claim]), worker);
     case 'batch': return client.workBatches(pool, handle, worker);
+    case 'calls': return client.workBatches(pool, handleCall, { ...worker, callPool: command.pool, lanes: ['default'], batchSize: 2 });
     case 'publish': return client.publish(pool, { type, tenant, key: id });
     case 'watch': return watch({ types: [type], tenant, fromOffset: from, consumer, signal: stop.signal });
   }

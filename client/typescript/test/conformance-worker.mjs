@@ -7,19 +7,16 @@ import { Client, failClaim } from '../dist/index.js';
 const [pool, directory] = process.argv.slice(2);
 const variant = pool.split('-')[1];
 
-async function handle({ key, signal, setDone }) {
+async function handle({ key, signal }) {
   const note = (event) => appendFileSync(join(directory, 'books'), `${event} ${key}\n`);
-  const style = key.split('.').at(-1);
   note('start');
   while (!existsSync(join(directory, key))) {
     await sleep(500);
-    if (style !== 'ignores' && signal.aborted && style !== 'finishes') {
+    if (signal.aborted && key.endsWith('.throws')) {
       note('stop');
-      if (style === 'throws' || variant) throw signal.reason;
-      return;
+      throw signal.reason;
     }
   }
-  if (style === 'finishes' && !variant) setDone();
   note('done');
 }
 

@@ -6,7 +6,7 @@ import { EXEMPT } from '@admitd/client';
 export const settings = { failOpen: true, timeoutMs: Number(process.env.TIMEOUT_MS ?? 250), refundStatus: (status) => status === 503 };
 export const address = { port: Number(process.env.PORT), host: '127.0.0.1', backlog: 4096 };
 
-const conversions = { int: Number, float: Number, bool: Boolean };
+const conversions = { int: Number, float: Number, bool: Boolean, empty: () => '' };
 
 /** `header` returns a request header by its name. */
 export function describe(header) {
