@@ -84,7 +84,8 @@ type Work struct {
 	MaxHold time.Duration
 	// ReleaseOptional, with Settle, saves the Release call: Do releases the permit only if fn returns an error
 	// or reports usage, such as a cost. The permit is PERMIT_STATE_SPENT. Such work may be granted from leased tokens
-	// (see [WithShares]), which are never refunded. It is ignored with a RequestID, LockKey or DedupeKey.
+	// (see [WithShares]), which are never refunded. It is ignored with a LockKey or DedupeKey. If the permit of a RequestID
+	// was released, a repeat of that ID is charged as a new request.
 	ReleaseOptional bool
 	// ExplainDenial requests the Denial of a Shed, which names the limit that matters most.
 	ExplainDenial bool
@@ -96,9 +97,6 @@ type Work struct {
 	// after a crash. [Client.UpdatePermit] changes them.
 	CostIfLost  int64
 	CostsIfLost *Amounts
-	// ResultDecides makes Do and TryDo treat nil as DONE, even after a request to stop, as in [Worker]. They
-	// then also return no error if an outage delays the release, which continues in the background.
-	ResultDecides bool
 }
 
 func (w *Work) request() *admitv1.AcquireRequest {
@@ -116,8 +114,11 @@ func (w *Work) fill(r *admitv1.AcquireRequest) {
 		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(min(w.MaxWait, 0)),
 		LockKey: w.LockKey, DedupeKey: w.DedupeKey, RateOnly: w.RateOnly, Settle: w.Settle, Backlog: w.Backlog,
 		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits, MaxHold: optionalDuration(w.MaxHold),
-		ReleaseOptional: w.ReleaseOptional && w.RequestID == "", ExplainDenial: w.ExplainDenial, RatePercent: w.RatePercent,
+		ReleaseOptional: w.ReleaseOptional, ExplainDenial: w.ExplainDenial, RatePercent: w.RatePercent,
 		CostIfLost: w.CostIfLost, CostsIfLost: w.CostsIfLost.Map(),
+	}
+	if w.ReleaseOptional && w.RequestID != "" {
+		r.ReportLimits = true // so that a sidecar asks the cluster, which alone recognizes a repeated ID
 	}
 	if !w.IssuedAt.IsZero() {
 		r.IssuedAt = timestamppb.New(w.IssuedAt)

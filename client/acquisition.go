@@ -46,7 +46,7 @@ type acquisition struct {
 // acquire gets a decision, and waits up to total for a grant. With an error it returns the latest denial, if any.
 func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, total time.Duration, d detail, by renewer) (_ Decision, err error) {
 	a := acquisition{client: c, work: *w, detail: d, renewer: by, req: req}
-	if c.shares != nil && share.Eligible(req) {
+	if c.shares != nil && w.RequestID == "" && share.Eligible(req) {
 		a.local = new(c.shares.Try(req))
 		if a.local.Grant != nil {
 			return newDecision(a.local.Grant, time.Now()), nil

@@ -202,9 +202,10 @@ func (c *Client) reconnect() {
 // to cancelled calls, and closes the connection. Permits that are still held are no longer renewed, so wait for every
 // Do and Worker.Run to return first.
 func (c *Client) Close() error {
-	c.awaitLateCosts()
+	awaitZero(&c.amending)
 	c.lifetime.end()
-	c.awaitLateCosts() // the unsent ones now fail, and log that
+	awaitZero(&c.amending) // unsent costs and releases now fail, and must log that before the process exits
+	awaitZero(&c.settling)
 	c.keeper.close()
 	c.orphans.close()
 	if c.shares != nil {

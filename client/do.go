@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/admitd/admit/client/internal/stopctx"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -23,9 +22,12 @@ const maxExpiredRetries = 3
 //
 // The permit is renewed until fn returns. To ask fn to stop, Do cancels its context with
 // cause [ErrPermitLost], or [ErrMaxHold] or [ErrRevoked], which match it.
-// The error from fn sets the outcome and the failure code of the release. Do returns that
-// error, joined with the cause if fn stopped for it or the permit was lost, and with the error
-// of a failed release. RateOnly work without Settle needs no renewal or release.
+// The error from fn sets the outcome and the failure code of the release. nil is DONE even after a request to
+// stop, so fn must return an error if it stops early.
+//
+// Do returns fn's error, joined with the cause if fn stopped for it or the permit was lost, and with the error of a
+// rejected release. A release that an outage delays is no error, and continues in the background. RateOnly work
+// without Settle needs no renewal or release.
 func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p *Permit) error) error {
 	p, err := c.admit(ctx, w)
 	if err != nil {
@@ -52,46 +54,34 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, w *Work, fn func(
 	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
 		return c.runSpent(ctx, p, w.Timeout, fn)
 	}
-	held, letGo := c.holdDuring(ctx, p, w.ResultDecides)
+	held, cancel := context.WithCancelCause(ctx)
+	lease := c.keeper.hold(p, cancel, func() {})
 	err = errPanicked
 	defer func() {
-		letGo()
-		released := c.finishWithin(ctx, p, err, w.Timeout)
-		if errors.Is(released, errBucketIgnored) {
-			c.warnIgnored()
-			released = nil
-		}
-		if w.ResultDecides && unanswered(released) { // the release continues in the background, and the caller must not repeat the work
-			released = nil
-		}
+		p.ending = c.keeper.letGo(lease)
+		cancel(nil)
+		released := c.finishDo(ctx, p, err, w.Timeout)
 		cause := p.ending.cause
 		if (released == nil && !p.stopped(err)) || errors.Is(err, cause) || errors.Is(released, cause) {
 			cause = nil
-		}
-		if err == nil && p.stopped(nil) {
-			cause = errors.Join(cause, errNotMarkedDone)
 		}
 		err = errors.Join(err, cause, released)
 	}()
 	return fn(held, p)
 }
 
-// holdDuring renews a permit until letGo is called, and returns the context for its work.
-func (c *Client) holdDuring(ctx context.Context, p *Permit, resultDecides bool) (_ context.Context, letGo func()) {
-	signal, cancel := context.WithCancelCause(ctx)
-	l := c.keeper.hold(p, cancel, func() {})
-	if resultDecides {
-		return signal, func() {
-			p.ending = c.keeper.letGo(l, false)
-			p.ending.resultDecides = true
-			cancel(nil)
-		}
+// finishDo releases the permit of a Do, and returns only the errors that its caller must see. Any other would make the
+// caller repeat finished work.
+func (c *Client) finishDo(ctx context.Context, p *Permit, outcome error, timeout time.Duration) error {
+	err := c.finishWithin(ctx, p, outcome, timeout)
+	switch {
+	case errors.Is(err, errBucketIgnored):
+		c.warnIgnored()
+		return nil
+	case unanswered(err): // the release continues in the background
+		return nil
 	}
-	detector := stopctx.New(signal)
-	return detector, func() {
-		p.ending = c.keeper.letGo(l, detector.Seen())
-		detector.End(cancel)
-	}
+	return err
 }
 
 // runSpent runs work under a SPENT permit: a grant, usually rate-only, that already counts as DONE. It sends a
@@ -107,12 +97,7 @@ func (c *Client) runSpent(ctx context.Context, p *Permit, timeout time.Duration,
 	if err == nil && (report{}).withUsage(p) == (report{}) {
 		return nil
 	}
-	released := c.finishWithin(ctx, p, err, timeout)
-	if errors.Is(released, errBucketIgnored) {
-		c.warnIgnored()
-		return err
-	}
-	return errors.Join(err, released)
+	return errors.Join(err, c.finishDo(ctx, p, err, timeout))
 }
 
 // tryAdmit returns a usable permit, or a ShedError if there is none after a wait. With any error it also returns the
@@ -131,6 +116,9 @@ func (c *Client) tryAdmit(ctx context.Context, w *Work, wait time.Duration, deta
 			return nil, denial, err
 		case d.Permit != nil && mayWork(d.Permit.State):
 			return d.Permit, nil, nil
+		case d.Permit != nil && w.RequestID != "" && w.ReleaseOptional: // it was refunded, so charge it again
+			w.RequestID, w.IssuedAt = "", time.Time{}
+			continue
 		case d.Permit != nil && w.RequestID != "":
 			return nil, nil, fmt.Errorf("the permit of request %q has ended: %w", w.RequestID, ErrPermitLost)
 		case d.Permit != nil:

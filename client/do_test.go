@@ -302,7 +302,7 @@ func TestDoReleasesAfterAnOutage(t *testing.T) {
 				p.SetActualCost(6)
 				return nil
 			})
-			if without := c.Do(t.Context(), work, nothing); withUsage == nil || without == nil || time.Until(back) < 4*time.Minute {
+			if without := c.Do(t.Context(), work, nothing); withUsage != nil || without != nil || time.Until(back) < 4*time.Minute {
 				t.Errorf("%s: got %v and %v, %v before the outage ends", name, withUsage, without, time.Until(back))
 			}
 			if time.Sleep(10 * time.Minute); settled.Load() != 8 {

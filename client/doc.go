@@ -30,10 +30,8 @@
 // permit, it is [ErrRevoked], at the next renewal. Both match ErrPermitLost.
 //
 // A cancelled context only asks the handler to stop. The client renews the permit, and so holds its
-// lock, until the handler returns or the cluster reports the permit lost. Set ResultDecides in
-// [Worker] or [Work], and return an error for unfinished work. Without it, a handler that has seen
-// the client cancel its context counts as stopped even if it returns nil, unless it calls
-// [Permit.SetDone].
+// lock, until the handler returns or the cluster reports the permit lost. A handler that returns nil has
+// finished, even after a request to stop. One that stops early must return an error, such as ctx.Err().
 //
 // # Handler errors
 //

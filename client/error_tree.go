@@ -22,15 +22,6 @@ func partsOf(err error) []error {
 	return nil
 }
 
-// exactly returns err if it is an E or a pointer to one. It does not look at what err wraps.
-func exactly[E error](err any) (E, bool) {
-	if p, _ := err.(*E); p != nil {
-		return *p, true
-	}
-	e, ok := err.(E)
-	return e, ok
-}
-
 // multiWrapType is the type that fmt.Errorf returns for several %w verbs. Such an error describes one event, as in
 // "nothing was found: no rows". Unlike errors.Join, it is not a group of separate results.
 var multiWrapType = reflect.TypeOf(fmt.Errorf("%w: %w", ErrNothingFound, ErrNothingFound))

@@ -32,7 +32,7 @@ func ExampleClient_Do() {
 	}
 	defer c.Close()
 
-	work := client.Work{Pool: "email", Tenant: "acme", Category: "otp", ResultDecides: true}
+	work := client.Work{Pool: "email", Tenant: "acme", Category: "otp"}
 	err = c.Do(context.Background(), work, func(ctx context.Context, p *client.Permit) error {
 		resp, err := send(ctx, "login-4711")
 		if err != nil {
@@ -62,7 +62,7 @@ func ExampleWorker() {
 	defer stop()
 
 	w := &client.Worker{
-		Client: c, Pool: "email", Concurrency: 20, DrainTimeout: 20 * time.Second, ResultDecides: true,
+		Client: c, Pool: "email", Concurrency: 20, DrainTimeout: 20 * time.Second,
 		Handler: func(ctx context.Context, claim *client.Claim) error {
 			resp, err := send(ctx, claim.Key)
 			if err != nil {
@@ -75,7 +75,6 @@ func ExampleWorker() {
 			case resp.StatusCode >= 400:
 				return client.Dead{Err: errors.New(resp.Status)}
 			}
-			claim.SetDone()
 			return nil
 		},
 	}

@@ -74,12 +74,12 @@ func (k *keeper) hold(p *Permit, onStop func(cause error), onLost func()) *lease
 	return l
 }
 
-// letGo ends the renewals. seen is whether the handler has seen its context end.
-func (k *keeper) letGo(l *lease, seen bool) ending {
+// letGo ends the renewals.
+func (k *keeper) letGo(l *lease) ending {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.leases, l)
-	return l.end(seen)
+	return l.end()
 }
 
 // find returns the lease of a permit token, or nil if the keeper does not renew that permit.
@@ -94,12 +94,10 @@ func (k *keeper) find(token string) *lease {
 	return nil
 }
 
-// noteTold asks the work to stop, and records that the handler knows it. UpdatePermit calls it before it returns
-// cause to the handler.
-func (k *keeper) noteTold(l *lease, cause error) {
+// askToStop passes on a request to stop that came with a renewal by UpdatePermit.
+func (k *keeper) askToStop(l *lease, cause error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	l.told = true
 	l.askToStop(cause)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -14,7 +15,7 @@ import (
 const (
 	// lateCostsFor is the longest that the cluster remembers a permit that has ended.
 	lateCostsFor = 10 * time.Minute
-	// flushWithin bounds each wait of Close for costs that were set after their permit's release.
+	// flushWithin bounds each wait of Close for costs and releases that are sent in the background.
 	flushWithin = 3 * time.Second
 )
 
@@ -132,9 +133,9 @@ func (p *Permit) reportUncharged(cause error) {
 	s.err = fmt.Errorf("an actual cost in pool %q was not charged: %w", p.Pool, cause)
 }
 
-// awaitLateCosts waits, for at most flushWithin, until no cost that was set after a release is being sent.
-func (c *Client) awaitLateCosts() {
-	for giveUp := time.Now().Add(flushWithin); c.amending.Load() > 0 && time.Now().Before(giveUp); {
+// awaitZero waits, for at most flushWithin, until the background calls that it counts have ended.
+func awaitZero(calls *atomic.Int64) {
+	for giveUp := time.Now().Add(flushWithin); calls.Load() > 0 && time.Now().Before(giveUp); {
 		time.Sleep(5 * time.Millisecond)
 	}
 }

@@ -53,13 +53,11 @@ type lease struct {
 
 	// onStop is called for every request to stop that comes from a renewal or a timer. cause is the cause of the
 	// first one.
-	onStop              func(cause error)
-	cause               error
-	pastHold, cancelled bool
+	onStop   func(cause error)
+	cause    error
+	pastHold bool
 	// onLost is called when the state becomes leaseLost.
 	onLost func()
-	// told means that UpdatePermit or LowerCosts has returned a request to stop, so the handler has seen it.
-	told bool
 }
 
 func newLease(mu *sync.Mutex, p *Permit, onStop func(error), onLost func()) *lease {
@@ -104,7 +102,6 @@ func (l *lease) askToStop(cause error) {
 		l.state, l.cause = leaseStopping, cause
 	}
 	l.pastHold = l.pastHold || errors.Is(cause, ErrMaxHold)
-	l.cancelled = l.cancelled || errors.Is(cause, ErrCancelled)
 	l.onStop(cause)
 }
 
@@ -143,23 +140,16 @@ func stopCause(r *admitv1.RenewResult) error {
 
 // ending records the state of a lease at the moment its handler returned.
 type ending struct {
-	// cause is the first request to stop, or nil. seen means that the handler noticed it, and pastHold that the
-	// permit reached its max_hold.
-	cause          error
-	seen, pastHold bool
-	// gone means that the job is cancelled or the permit is lost, so its outcome changes nothing.
-	gone bool
-	// resultDecides means that the handler's result alone shows whether it finished, so seen is ignored. See
-	// Worker.ResultDecides.
-	resultDecides bool
+	// cause is the first request to stop, or nil.
+	cause error
+	// pastHold means that the permit reached its max_hold.
+	pastHold bool
 }
 
-func (l *lease) end(seen bool) ending {
-	e := ending{cause: l.cause, seen: seen || l.told, pastHold: l.pastHold}
-	e.gone = l.cancelled || l.state == leaseLost
+func (l *lease) end() ending {
 	l.state = leaseReturned
 	l.stopTimers()
-	return e
+	return ending{cause: l.cause, pastHold: l.pastHold}
 }
 
 func (e ending) stopReason() admitv1.StopReason {
@@ -174,17 +164,7 @@ func (e ending) stopReason() admitv1.StopReason {
 	return admitv1.StopReason_STOP_REASON_UNCONFIRMED
 }
 
-// errNotMarkedDone explains why a handler that returned nil is not DONE.
-var errNotMarkedDone = errors.New("the work returned after a request to stop, so it counts as unfinished; set ResultDecides, or call SetDone when it has finished")
-
-// stopped reports whether a handler that returned err may have left work undone because it was asked to stop.
+// stopped reports whether a handler that returned err failed after it was asked to stop.
 func (p *Permit) stopped(err error) bool {
-	if p.ending.cause == nil || p.done.Load() {
-		return false
-	}
-	outcome := releaseOf(err).Outcome
-	if p.ending.resultDecides {
-		return outcome == admitv1.Outcome_OUTCOME_FAILED
-	}
-	return p.ending.seen && (outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DONE)
+	return p.ending.cause != nil && !p.done.Load() && releaseOf(err).Outcome == admitv1.Outcome_OUTCOME_FAILED
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/admitd/admit/client"
 )
 
-func TestSetMeterCostKeepsTheOtherMeters(t *testing.T) {
+func TestSettingAMeterKeepsTheOtherMeters(t *testing.T) {
 	f := &fake{}
 	inBubble(t, f, func(t *testing.T, c *client.Client) {
 		var p *client.Permit
@@ -23,7 +23,7 @@ func TestSetMeterCostKeepsTheOtherMeters(t *testing.T) {
 			setters.Wait()
 			return nil
 		})
-		p.SetMeterCost("output", 50)
+		p.SetActualCosts(client.Amounts{"output": 50})
 		if late := p.FlushCosts(t.Context()); err != nil || late != nil {
 			t.Fatal(err, late)
 		}

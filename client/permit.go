@@ -71,7 +71,7 @@ func (p *Permit) live() bool { return p != nil && p.State == admitv1.PermitState
 func (p *Permit) usable() bool { return p.live() && !time.Now().After(p.StopBy()) }
 
 // SetDone records that the work is finished. The permit is then released as DONE, even if the handler
-// has seen a request to stop or returns an error.
+// returns an error.
 func (p *Permit) SetDone() { p.done.Store(true) }
 
 // SetActualCost replaces an estimated cost with the actual one, 0 to 2^53. Do and
@@ -82,23 +82,19 @@ func (p *Permit) SetActualCost(tokens int64) {
 }
 
 // SetActualCosts replaces estimated costs with the actual ones, by meter, each 0 to 2^53.
-// Each call replaces the previous one, and Do and Worker send the result with the release. To keep the other meters,
-// use [Permit.SetMeterCost].
+// Meters that it does not name keep the costs that were set for them. Do and Worker send the result with the release.
 func (p *Permit) SetActualCosts(costs Amounts) {
-	p.actualCosts.Store(optionalAmounts(maps.Clone(costs)))
-	p.amend()
-}
-
-// SetMeterCost is [Permit.SetActualCosts] for one meter. The other meters keep the costs that were set for them.
-func (p *Permit) SetMeterCost(meter string, tokens int64) {
 	for stored := false; !stored; { // other goroutines may set other meters
 		earlier, merged := p.actualCosts.Load(), Amounts{}
 		maps.Copy(merged, earlier.Map())
-		merged[meter] = tokens
-		stored = p.actualCosts.CompareAndSwap(earlier, &merged)
+		maps.Copy(merged, costs)
+		stored = p.actualCosts.CompareAndSwap(earlier, optionalAmounts(merged))
 	}
 	p.amend()
 }
+
+// SetMeterCost is [Permit.SetActualCosts] for one meter.
+func (p *Permit) SetMeterCost(meter string, tokens int64) { p.SetActualCosts(Amounts{meter: tokens}) }
 
 // SetObserved records how many tokens the provider reported as left, by bucket name,
 // clamped to 0 to 2^53. Each call replaces the previous one. Do and Worker send the result with the release, which

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"log"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -31,28 +33,26 @@ func keeping(stop admitv1.StopReason) *fake {
 	return f
 }
 
-func TestOnlyAHandlerThatSawTheRequestHasStopped(t *testing.T) {
+func TestOnlyAHandlerThatFailsHasStopped(t *testing.T) {
 	for name, tc := range map[string]struct {
-		look    func(context.Context, *client.Permit)
-		stopped bool
+		result           error
+		setDone, stopped bool
 	}{
-		"never looks":     {func(context.Context, *client.Permit) {}, false},
-		"looked earlier":  {func(ctx context.Context, _ *client.Permit) { hold(ctx, time.Second); _ = ctx.Err() }, false},
-		"receives":        {func(ctx context.Context, _ *client.Permit) { <-ctx.Done() }, true},
-		"reads Err":       {func(ctx context.Context, _ *client.Permit) { time.Sleep(time.Minute); _ = ctx.Err() }, true},
-		"sets done":       {func(ctx context.Context, p *client.Permit) { <-ctx.Done(); p.SetDone() }, false},
-		"derived":         {waitInDerived(time.Hour), true},
-		"derived earlier": {waitInDerived(time.Second), false},
+		"returns":         {nil, false, false},
+		"fails":           {context.Canceled, false, true},
+		"fails when done": {context.Canceled, true, false},
 	} {
 		f := keeping(0)
 		inBubble(t, f, func(t *testing.T, c *client.Client) {
 			handler := func(ctx context.Context, p *client.Permit) error {
-				tc.look(ctx, p)
-				time.Sleep(time.Minute)
-				return nil
+				<-ctx.Done()
+				if tc.setDone {
+					p.SetDone()
+				}
+				return tc.result
 			}
 			err := c.Do(t.Context(), work, handler)
-			if errors.Is(err, client.ErrMaxHold) != tc.stopped || (err != nil) != tc.stopped || tc.stopped && !strings.Contains(err.Error(), "SetDone") {
+			if errors.Is(err, client.ErrMaxHold) != tc.stopped || !errors.Is(err, tc.result) {
 				t.Errorf("%s: got %v", name, err)
 			}
 			err = middleware.NewLimiter(c, middleware.WithFailOpen()).Do(t.Context(), work, handler)
@@ -69,12 +69,16 @@ func TestOnlyAHandlerThatSawTheRequestHasStopped(t *testing.T) {
 	}
 }
 
-func waitInDerived(d time.Duration) func(context.Context, *client.Permit) {
-	return func(ctx context.Context, _ *client.Permit) {
-		ctx, cancel := context.WithTimeout(ctx, d)
-		defer cancel()
-		<-ctx.Done()
-	}
+func TestAnHTTPHandlerThatReturnsAfterARequestToStopIsDone(t *testing.T) {
+	f := keeping(0)
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		limit := middleware.HTTP(c, func(*http.Request) client.Work { return work })
+		handler := limit(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+		handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil))
+		if got := releasedAs(f); !strings.HasSuffix(got, ":DONE") {
+			t.Errorf("released %s", got)
+		}
+	})
 }
 
 func TestACancelledHandlerIsAbandonedAfterMaxHoldAndStillRenewed(t *testing.T) {

@@ -29,7 +29,7 @@ func (c *Client) UpdatePermit(ctx context.Context, token string, u PermitUpdate)
 	for _, r := range resp.GetResults() {
 		err = stopCause(r)
 		if err != nil && l != nil {
-			c.keeper.noteTold(l, err)
+			c.keeper.askToStop(l, err)
 		}
 	}
 	return err

@@ -48,7 +48,7 @@ func newShares(conn grpc.ClientConnInterface, life *outage.Monitor) *shares {
 func (s *shares) spend(w *Work) bool {
 	var req admitv1.AcquireRequest
 	w.fill(&req)
-	return share.Eligible(&req) && s.Spend(&req)
+	return w.RequestID == "" && share.Eligible(&req) && s.Spend(&req)
 }
 
 func (s *shares) close() {

@@ -52,19 +52,28 @@ func (c *Claim) Fail(err error) {
 	}
 }
 
+// resultOr returns the error from Fail, or else the handler's.
+func (c *Claim) resultOr(handlerErr error) error {
+	if own := c.failure.Load(); own != nil {
+		return *own
+	}
+	return handlerErr
+}
+
 // Worker claims the due jobs of one pool and handles them. Set the exported fields, then call Run once.
 type Worker struct {
 	// Client is the connection. Required.
 	Client *Client
 	// Pool is the pool to claim jobs from. Required.
 	Pool string
-	// Handler processes one claim, and its error sets the outcome. It is called
-	// concurrently and must return when its context ends; context.Cause gives the reason.
+	// Handler processes one claim, and its error sets the outcome. It is called concurrently.
+	// Its context ends to ask it to stop, and context.Cause gives the reason. nil is DONE even
+	// then, so it must return an error if it stops early.
 	// Set either Handler or BatchHandler.
 	Handler func(ctx context.Context, c *Claim) error
 	// BatchHandler is like Handler, but processes all claims that share a permit in a lane
 	// with batches. Other lanes give it one claim per call. Its error applies to every
-	// claim, except for the part that is a [BatchError]. Set BatchSize too.
+	// claim that has no result of its own from [Claim.Fail]. Set BatchSize too.
 	BatchHandler func(ctx context.Context, batch []*Claim) error
 	// Concurrency is the maximum number of claims held at once. 0 means 1, or BatchSize.
 	Concurrency int
@@ -81,17 +90,13 @@ type Worker struct {
 	// DrainTimeout is how long handlers may keep running after Run's context ends. Their
 	// contexts are then cancelled with cause ErrDrained, and stopping spends no attempt. 0 means no limit.
 	DrainTimeout time.Duration
-	// Log receives warnings and errors. nil disables the worker's logging, except for two warnings that recommend
-	// ResultDecides. The Client's own warnings go to slog's default logger.
+	// Log receives warnings and errors. nil disables the worker's logging. The Client's own warnings go
+	// to slog's default logger.
 	Log *slog.Logger
 	// MaxHold is how long a handler may run, 1 s to 366 d. The handler's context then
 	// ends with cause ErrMaxHold, and stopping spends the attempt. The shortest of this, the pool's and
 	// the job's max_hold applies. 0 sets none.
 	MaxHold time.Duration
-	// ResultDecides makes nil mean DONE, even after a request to stop, so unfinished work must return an error. Set it in
-	// new programs. Without it, nil counts as unfinished if the handler has seen its context end and has not called
-	// [Permit.SetDone].
-	ResultDecides bool
 	// RetryHung releases the claims of a handler that still runs 5 s after its max_hold, which spends an attempt and frees
 	// the lock key. The retry, or the next job with that key, can then overlap the hung handler.
 	RetryHung bool
@@ -100,8 +105,7 @@ type Worker struct {
 	BatchSize int
 	// CallPool names a second pool, which limits calls to the provider. BatchHandler then gets up to BatchSize jobs
 	// from any tenants, in fair order, under one permit of that pool. Returning [Throttled] pauses that pool. Jobs of
-	// different tenants can have the same Key, so report a job's own result with [Claim.Fail]. CallPool needs exactly
-	// one lane in Lanes, and implies ResultDecides.
+	// different tenants can have the same Key. CallPool needs exactly one lane in Lanes.
 	CallPool string
 }
 
@@ -129,7 +133,6 @@ func (w *Worker) Run(ctx context.Context) error {
 		})()
 	}
 	r := &run{Worker: w, log: w.Log, handlers: handlers, slots: make(chan struct{}, max(w.Concurrency, w.BatchSize, 1))}
-	r.resultDecides = w.ResultDecides || w.CallPool != ""
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
@@ -146,12 +149,8 @@ type run struct {
 	working  sync.WaitGroup
 	hung     atomic.Int64 // abandoned handlers that still run
 	halt     context.CancelCauseFunc
-	// Each guards a warning that is logged once.
-	advised, warnedOfKey sync.Once
 	// failed is the last poll's request if that poll failed. Repeating its request ID recovers any claims that it made.
 	failed *admitv1.NextDueRequest
-
-	resultDecides bool
 	// backlog is the request for a CallPool permit while jobs are probably waiting for one, and otherwise nil.
 	backlog *Work
 }

@@ -3,10 +3,8 @@ package client_test
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -52,7 +50,8 @@ func TestBatchHandler(t *testing.T) {
 						t.Errorf("got %d claims and cause %v, want 2 and %v", len(batch), cause, tc.cause)
 					}
 					batch[0].SetDone()
-					return client.BatchError{"b": client.Dead{}}
+					batch[1].Fail(client.Dead{})
+					return nil
 				}}
 				if err := w.Run(ctx); err != nil {
 					t.Fatal(err)
@@ -74,10 +73,8 @@ func TestAStoppedBatchKeepsOnlyItsUnmarkedClaims(t *testing.T) {
 		stop admitv1.StopReason
 		err  error
 	}{
-		"returns":           {admitv1.StopReason_STOP_REASON_MAX_HOLD, nil},
-		"fails":             {admitv1.StopReason_STOP_REASON_MAX_HOLD, context.Canceled},
-		"lists one failure": {admitv1.StopReason_STOP_REASON_MAX_HOLD, client.BatchError{"b": errors.New("bounced")}},
-		"sees one cancel":   {admitv1.StopReason_STOP_REASON_CANCELLED, nil},
+		"fails":        {admitv1.StopReason_STOP_REASON_MAX_HOLD, context.Canceled},
+		"is cancelled": {admitv1.StopReason_STOP_REASON_CANCELLED, client.ErrCancelled},
 	} {
 		f := keeping(tc.stop)
 		f.onNextDue = func(context.Context, int, *admitv1.NextDueRequest) (batch []*admitv1.Claim, _ error) {
@@ -89,22 +86,17 @@ func TestAStoppedBatchKeepsOnlyItsUnmarkedClaims(t *testing.T) {
 		inBubble(t, f, func(t *testing.T, c *client.Client) {
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			var log strings.Builder
-			w := client.Worker{Client: c, Pool: "p", Concurrency: 3, Log: slog.New(slog.NewTextHandler(&log, nil))}
+			w := client.Worker{Client: c, Pool: "p", Concurrency: 3}
 			w.BatchHandler = func(ctx context.Context, batch []*client.Claim) error {
 				stop()
 				batch[0].SetDone()
-				if tc.stop == admitv1.StopReason_STOP_REASON_CANCELLED {
-					_ = c.LowerCosts(ctx, batch[1].Token, 1, nil) // only this shows the cancel of a single claim
-				} else {
-					<-ctx.Done()
-				}
+				<-ctx.Done()
 				return tc.err
 			}
 			err := w.Run(ctx)
 			sent := noted(f, &f.releases)
-			if err != nil || len(sent) != 3 || tc.err == nil && !strings.Contains(log.String(), "SetDone") {
-				t.Errorf("%s: got %v after %d releases, and logged %s", name, err, len(sent), &log)
+			if err != nil || len(sent) != 3 {
+				t.Errorf("%s: got %v after %d releases", name, err, len(sent))
 			}
 			for _, r := range sent {
 				marked := r.req.GetToken() == "a"

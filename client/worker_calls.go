@@ -109,7 +109,7 @@ func (r *run) callFor(job *Claim) *Work {
 
 func (r *run) releaseUnstarted(ctx context.Context, jobs []*Claim) {
 	if len(jobs) > 0 {
-		r.reportTogether(ctx, jobs, func(*Claim) error { return NotStarted{Err: errNoCall} })
+		r.reportTogether(ctx, jobs, NotStarted{Err: errNoCall})
 	}
 }
 
@@ -132,41 +132,30 @@ func (r *run) workCall(ctx context.Context, jobs []*Claim, call *Permit, vacate 
 }
 
 // holdCall renews the call's permit, if there is one, until end is called with the handler's result.
-func (t *task) holdCall(ctx context.Context) (end func(handlerResult)) {
+func (t *task) holdCall(ctx context.Context) (end func(result error)) {
 	if t.call == nil {
-		return func(handlerResult) {}
+		return func(error) {}
 	}
 	held := t.Client.keeper.hold(t.call, func(error) {}, func() {})
-	return func(result handlerResult) {
-		t.Client.keeper.letGo(held, false)
-		t.releaseCall(ctx, t.call, result.outcomeOfCall())
-		if result.callThrottled() {
+	return func(result error) {
+		t.Client.keeper.letGo(held)
+		switch releaseOf(result).Outcome {
+		case admitv1.Outcome_OUTCOME_THROTTLED:
+			t.releaseCall(ctx, t.call, result)
 			time.Sleep(throttledHold)
+		case admitv1.Outcome_OUTCOME_DONE:
+			t.releaseCall(ctx, t.call, nil)
+		default:
+			t.releaseCall(ctx, t.call, errCallFailed)
 		}
 	}
 }
 
-// callThrottled reports whether the provider answered the whole call with 429. A 429 for one job concerns only that job.
-func (r handlerResult) callThrottled() bool {
-	return releaseOf(r.rest).Outcome == admitv1.Outcome_OUTCOME_THROTTLED
-}
-
-// outcomeOfCall returns the outcome of the call's permit.
-func (r handlerResult) outcomeOfCall() error {
-	switch {
-	case r.callThrottled():
-		return r.rest
-	case releaseOf(r.rest).Outcome == admitv1.Outcome_OUTCOME_DONE:
-		return nil
-	default:
-		return errCallFailed
+// releaseCallJobs releases the jobs of a call whose handler returned result. A 429 for the whole call has paused the call
+// pool, so its jobs count as not started. A 429 from Claim.Fail concerns only that job.
+func (t *task) releaseCallJobs(ctx context.Context, result error) {
+	if releaseOf(result).Outcome == admitv1.Outcome_OUTCOME_THROTTLED {
+		result = NotStarted{Err: errNoCall}
 	}
-}
-
-// outcomeInCall is like outcomeFor, for a job in a CallPool call.
-func (r handlerResult) outcomeInCall(c *Claim) error {
-	if r.callThrottled() {
-		r.rest = NotStarted{Err: errNoCall}
-	}
-	return r.outcomeFor(c)
+	t.reportTogether(ctx, t.claims, result)
 }

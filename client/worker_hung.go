@@ -116,6 +116,6 @@ func (t *task) abandon(ctx context.Context, cause error) {
 		t.halt(fmt.Errorf("the worker of pool %q stopped: %w (%d); restart the process, and make handlers return when their context ends", t.Pool, errHung, hung))
 	}
 	if t.RetryHung && errors.Is(cause, ErrMaxHold) {
-		t.finish(ctx, handlerResult{rest: errAbandoned})
+		t.finish(ctx, errAbandoned)
 	}
 }

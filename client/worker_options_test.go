@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"log"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/dev/bubble"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -50,51 +51,33 @@ func releasedAs(f *fake) string {
 	return strings.Join(all, " ")
 }
 
-func TestEachJobsResultDecides(t *testing.T) {
+func TestEachJobOfABatchHasItsOwnResult(t *testing.T) {
 	bounced := errors.New("bounced")
 	for name, tc := range map[string]struct {
-		decides      bool
 		drain, takes time.Duration
-		err          error
+		failed       map[string]error
 		want         string
-		advice       int
 	}{
-		"finishes in a deploy": {true, time.Second, 2 * time.Second, nil, "a:DONE b:DONE c:DONE", 0},
-		"stops in a deploy":    {true, time.Second, 2 * time.Second, client.BatchError{"c": bounced}, "a:DONE b:DONE c:SHUTDOWN", 0},
-		"one is cancelled":     {true, 0, 15 * time.Second, client.BatchError{"a": bounced, "b": bounced}, "a:CANCELLED b:FAILED c:DONE", 0},
-		"stops for max_hold":   {true, 0, 36 * time.Second, client.BatchError{"b": bounced, "c": client.Dead{}}, "a:DONE b:MAX_HOLD c:DEAD", 0},
-		"names a wrong key":    {true, 0, time.Second, client.BatchError{"x": bounced, "c": client.Dead{}}, "a:FAILED b:FAILED c:DEAD", 0},
-		"without the option":   {false, time.Second, 2 * time.Second, nil, "a:SHUTDOWN b:SHUTDOWN c:SHUTDOWN", 1},
-		"fails without it":     {false, time.Second, 2 * time.Second, bounced, "a:SHUTDOWN b:SHUTDOWN c:SHUTDOWN", 0},
+		"finishes in a deploy": {time.Second, 2 * time.Second, nil, "a:DONE b:DONE c:DONE"},
+		"stops in a deploy":    {time.Second, 2 * time.Second, map[string]error{"c": bounced}, "a:DONE b:DONE c:SHUTDOWN"},
+		"one is cancelled":     {0, 15 * time.Second, map[string]error{"a": bounced, "b": bounced}, "a:CANCELLED b:FAILED c:DONE"},
+		"stops for max_hold":   {0, 36 * time.Second, map[string]error{"b": bounced, "c": client.Dead{}}, "a:DONE b:MAX_HOLD c:DEAD"},
 	} {
 		f := oneBatch()
 		inBubble(t, f, func(t *testing.T, c *client.Client) {
 			ctx, stop := context.WithCancel(t.Context())
-			var log strings.Builder
-			w := client.Worker{Client: c, Pool: "p", BatchSize: 3, DrainTimeout: tc.drain, ResultDecides: tc.decides, Log: slog.New(slog.NewTextHandler(&log, nil))}
-			w.BatchHandler = func(ctx context.Context, _ []*client.Claim) error {
+			w := client.Worker{Client: c, Pool: "p", BatchSize: 3, DrainTimeout: tc.drain}
+			w.BatchHandler = func(ctx context.Context, batch []*client.Claim) error {
 				stop()
 				hold(ctx, tc.takes)
-				return tc.err
+				for _, job := range batch {
+					job.Fail(tc.failed[job.Key])
+				}
+				return nil
 			}
 			err := w.Run(ctx)
-			if got := releasedAs(f); err != nil || got != tc.want || strings.Count(log.String(), "Worker.ResultDecides") != tc.advice {
-				t.Errorf("%s: released %s, want %s; ended with %v, and logged %s", name, got, tc.want, err, &log)
-			}
-		})
-	}
-}
-
-func TestTheResultOfDoDecides(t *testing.T) {
-	for result, want := range map[error]string{nil: ":DONE", context.Canceled: ":MAX_HOLD"} {
-		f := keeping(0)
-		inBubble(t, f, func(t *testing.T, c *client.Client) {
-			err := c.Do(t.Context(), client.Work{Pool: "p", Tenant: "acme", ResultDecides: true}, func(ctx context.Context, _ *client.Permit) error {
-				<-ctx.Done()
-				return result
-			})
-			if got := releasedAs(f); !errors.Is(err, result) || !strings.HasSuffix(got, want) {
-				t.Errorf("returned %v: released %s, and got %v", result, got, err)
+			if got := releasedAs(f); err != nil || got != tc.want {
+				t.Errorf("%s: released %s, want %s; ended with %v", name, got, tc.want, err)
 			}
 		})
 	}
@@ -104,40 +87,42 @@ func TestFinishedWorkDoesNotFailForADelayedRelease(t *testing.T) {
 	f := &fake{onRelease: func(int, *admitv1.ReleaseRequest) (admitv1.LeaseResult, error) {
 		return 0, refusal(codes.Unavailable, "", 0)
 	}}
-	inBubble(t, f, func(t *testing.T, c *client.Client) {
-		for _, decides := range []bool{false, true} {
-			w := client.Work{Pool: "p", Tenant: "acme", ResultDecides: decides}
-			err := c.Do(t.Context(), w, func(context.Context, *client.Permit) error { return nil })
-			if (err == nil) != decides {
-				t.Errorf("ResultDecides %t: got %v", decides, err)
-			}
+	bubble.Test(t, func(t *testing.T) {
+		n := serve(f)
+		defer n.stop()
+		c := dialled(t, "passthrough:///fake", map[string]*fakeNode{"fake": n})
+		var logged strings.Builder
+		defer log.SetOutput(log.Writer())
+		log.SetOutput(&logged)
+		err := c.Do(t.Context(), work, nothing)
+		_ = c.Close()
+		if err != nil || !strings.Contains(logged.String(), "did not get a permit's release") {
+			t.Errorf("got %v, and Close logged %q", err, &logged)
 		}
 	})
 }
 
 func TestRetryHungReleasesOnce(t *testing.T) {
-	for _, decides := range []bool{false, true} {
-		f := oneBatch()
-		inBubble(t, f, func(t *testing.T, c *client.Client) {
-			ctx, stop := context.WithCancel(t.Context())
-			w := client.Worker{Client: c, Pool: "p", BatchSize: 3, RetryHung: true, ResultDecides: decides}
-			w.BatchHandler = func(_ context.Context, batch []*client.Claim) error {
-				stop()
-				batch[1].SetDone()
-				time.Sleep(time.Hour)
-				return nil
-			}
-			err := w.Run(ctx)
-			const want = "a:MAX_HOLD b:DONE c:MAX_HOLD"
-			if at, got := time.Since(f.began), releasedAs(f); err != nil || at != 40*time.Second || got != want {
-				t.Errorf("ended after %v with %v, and released %s", at, err, got)
-			}
-			time.Sleep(2 * time.Hour)
-			if got, renewals := releasedAs(f), len(noted(f, &f.renews)); got != want || renewals > 4 {
-				t.Errorf("after the handler's return: released %s, with %d renewals", got, renewals)
-			}
-		})
-	}
+	f := oneBatch()
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		ctx, stop := context.WithCancel(t.Context())
+		w := client.Worker{Client: c, Pool: "p", BatchSize: 3, RetryHung: true}
+		w.BatchHandler = func(_ context.Context, batch []*client.Claim) error {
+			stop()
+			batch[1].SetDone()
+			time.Sleep(time.Hour)
+			return nil
+		}
+		err := w.Run(ctx)
+		const want = "a:MAX_HOLD b:DONE c:MAX_HOLD"
+		if at, got := time.Since(f.began), releasedAs(f); err != nil || at != 40*time.Second || got != want {
+			t.Errorf("ended after %v with %v, and released %s", at, err, got)
+		}
+		time.Sleep(2 * time.Hour)
+		if got, renewals := releasedAs(f), len(noted(f, &f.renews)); got != want || renewals > 4 {
+			t.Errorf("after the handler's return: released %s, with %d renewals", got, renewals)
+		}
+	})
 }
 
 func TestASmallBatchDoesNotShrinkTheNext(t *testing.T) {

@@ -1,10 +1,8 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -29,19 +27,19 @@ func (r *run) report(ctx context.Context, c *Claim, err error) {
 // reportTogether is like report for many claims, in one BatchRelease. A claim that gets no response from it is released
 // again on its own, with the usual retries and fallbacks. The other claims are not sent again, because a cost that
 // came too late would count twice in admit_corrections_lost_total.
-func (r *run) reportTogether(ctx context.Context, claims []*Claim, outcome func(*Claim) error) {
+func (r *run) reportTogether(ctx context.Context, claims []*Claim, handlerErr error) {
 	ctx = context.WithoutCancel(ctx)
 	req, reports := &admitv1.BatchReleaseRequest{}, make([]report, len(claims))
 	for i, c := range claims {
-		r.logOutcome(c, outcome(c))
-		reports[i] = r.Client.conclude(ctx, c.Permit, outcome(c)).withUsage(c.Permit)
+		r.logOutcome(c, c.resultOr(handlerErr))
+		reports[i] = r.Client.conclude(ctx, c.Permit, c.resultOr(handlerErr)).withUsage(c.Permit)
 		req.Requests = append(req.Requests, reports[i].request(c.Token))
 	}
 	responses := r.Client.releaseTogether(ctx, req)
 	var releases sync.WaitGroup
 	for i, c := range claims {
 		if responses[c.Token] == nil {
-			releases.Go(func() { r.releaseOrWarn(ctx, c, outcome(c)) })
+			releases.Go(func() { r.releaseOrWarn(ctx, c, c.resultOr(handlerErr)) })
 			continue
 		}
 		err := r.Client.checkReleased(c.Permit, reports[i], responses[c.Token])
@@ -55,14 +53,11 @@ func (r *run) reportTogether(ctx context.Context, claims []*Claim, outcome func(
 }
 
 func (r *run) logOutcome(c *Claim, err error) {
-	stopped, outcome := c.stopped(err), releaseOf(err).Outcome
-	if stopped {
-		r.log.Warn("work stopped", "pool", r.Pool, "attempt", c.Attempt, "cause", c.ending.cause, "error", cmp.Or(err, errNotMarkedDone))
+	outcome := releaseOf(err).Outcome
+	if c.stopped(err) {
+		r.log.Warn("work stopped", "pool", r.Pool, "attempt", c.Attempt, "cause", c.ending.cause, "error", err)
 	} else if outcome == admitv1.Outcome_OUTCOME_FAILED || outcome == admitv1.Outcome_OUTCOME_DEAD {
 		r.log.Warn("work failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
-	}
-	if stopped && outcome == admitv1.Outcome_OUTCOME_DONE && !c.ending.gone {
-		r.advised.Do(r.adviseResultDecides)
 	}
 }
 
@@ -75,12 +70,6 @@ func (r *run) releaseOrWarn(ctx context.Context, c *Claim, outcome error) {
 
 func (r *run) warnUnreleased(c *Claim, err error) {
 	r.log.Warn("releasing a claim failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
-}
-
-// adviseResultDecides logs even without Worker.Log, because nothing else shows that finished work is repeated.
-func (r *run) adviseResultDecides() {
-	cmp.Or(r.Log, slog.Default()).Warn("a job that returned success will run again, because its handler may have seen a request to stop; "+
-		"set Worker.ResultDecides, and return an error for unfinished work", "pool", r.Pool)
 }
 
 // release releases a permit with the outcome for the handler's error. A wrong bucket name is logged and dropped.

@@ -11,7 +11,8 @@ import (
 	"github.com/admitd/admit/client"
 )
 
-// WorkFunc describes a gRPC call. req is nil for a stream. The zero Work exempts the call.
+// WorkFunc describes a gRPC call. req is nil for a stream. Only the zero Work exempts the call, and any other Work
+// without a Tenant fails it with INTERNAL.
 type WorkFunc func(ctx context.Context, fullMethod string, req any) client.Work
 
 // UnaryServerInterceptor fails a denied call with RESOURCE_EXHAUSTED and, if waiting can

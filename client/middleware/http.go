@@ -18,10 +18,12 @@ var httpStatus = map[codes.Code]int{
 }
 
 // HTTP returns middleware that responds to a denied request with 429 and, if waiting can help, Retry-After. work
-// describes each request; the zero Work exempts it. By default the permit's outcome is DONE, whatever the response
-// status, unless the handler panics or sees a request to stop. If a later middleware with the same pool and tenant
-// denies the request, the outcome is NOT_STARTED, which refunds the permit. There is no refund of leased tokens, or of
-// RateOnly work that has a RequestID but not Settle.
+// describes each request. Only the zero Work exempts it, and any other Work without a Tenant gets 500.
+//
+// By default the permit's outcome is DONE, whatever the response status, unless the handler panics. So a handler
+// that stops early fails with panic(http.ErrAbortHandler), or with a status for [WithRefundStatus]. If a later middleware
+// with the same pool and tenant denies the request, the outcome is NOT_STARTED, which refunds the permit. There is no
+// refund of leased tokens.
 //
 // The permit is held until the handler returns, even if the caller has disconnected. It is released earlier if the
 // handler hijacks the connection for an upgrade, or writes the last byte of its Content-Length. The end of the

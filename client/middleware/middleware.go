@@ -106,11 +106,17 @@ type rejection struct {
 	cause      error
 }
 
+var errNoTenant = errors.New("the request's Work.Tenant is empty: reject unknown callers before this limit, or return the zero Work to exempt the request")
+
 // serve either runs the handler, with a nil permit if it needs none or fails open, or returns a rejection.
 func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context.Context, *client.Permit) error) *rejection {
 	if w == (client.Work{}) {
 		_ = handler(ctx, nil) // there is no permit to report an outcome for
 		return nil
+	}
+	if w.Tenant == "" { // checked here, so that it cannot fail open
+		l.errorLog.add(ctx, l.log, errNoTenant, "pool", w.Pool)
+		return rejectionFor(errNoTenant)
 	}
 	if oversized(&w) {
 		return invalid(status.Errorf(codes.InvalidArgument, "the tenant, category or a key is longer than %d bytes", maxTextBytes), len(w.Tenant) > maxTextBytes)

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/client/internal/stopctx"
 	"github.com/admitd/admit/internal/outage"
 )
 
@@ -66,27 +65,13 @@ func (l *limiter) responds(w client.Work) bool {
 // surviveOutage runs a handler with a context that ends with the request, or when the permit is lost. If admit is
 // unavailable when the permit is lost, the handler keeps running.
 func (l *limiter) surviveOutage(request, held context.Context, w client.Work, p *client.Permit, handler func(context.Context, *client.Permit) error) error {
-	signal, cancel := context.WithCancelCause(request)
-	ctx := stopctx.New(signal)
-	defer ctx.End(cancel)
+	ctx, cancel := context.WithCancelCause(request)
+	defer cancel(nil)
 	stopWatching := context.AfterFunc(held, func() {
 		if request.Err() == nil && l.responds(w) {
 			cancel(context.Cause(held))
 		}
 	})
 	defer stopWatching()
-	err := handler(ctx, p)
-	if err == nil {
-		doneUnlessSeen(ctx, p)
-	}
-	return err
-}
-
-// doneUnlessSeen marks the permit of a successful handler as done, unless the handler saw a request to stop. The
-// middleware itself watches the permit's context to relay such requests, which the client would otherwise count as the
-// handler seeing them.
-func doneUnlessSeen(relayed *stopctx.Context, p *client.Permit) {
-	if p != nil && !relayed.Seen() {
-		p.SetDone()
-	}
+	return handler(ctx, p)
 }

@@ -11,8 +11,7 @@ import (
 )
 
 // WithRefundStatus makes [HTTP] refund a request if refund returns true for its response status, such as a 5xx. A
-// panic before the status is written counts as 500. A grant from [client.WithShares] is never refunded, nor is
-// RateOnly work that has a RequestID but not Settle.
+// panic before the status is written counts as 500. A grant from [client.WithShares] is never refunded.
 func WithRefundStatus(refund func(status int) bool) Option {
 	return func(l *limiter) { l.refundStatus = refund }
 }
@@ -114,7 +113,7 @@ func (l *limiter) serveRefundable(ctx context.Context, c *charge, w client.Work,
 	return l.serve(ctx, w, func(ctx context.Context, p *client.Permit) error { return c.outcome(admitted(ctx, p)) })
 }
 
-func onlyTakesTokens(w *client.Work) bool { return w.RateOnly && !w.Settle && w.RequestID == "" }
+func onlyTakesTokens(w *client.Work) bool { return w.RateOnly && !w.Settle }
 
 // outcome returns the handler's error, unless the charge is refunded.
 func (c *charge) outcome(err error) error {

@@ -11,7 +11,6 @@ import (
 	"github.com/felixge/httpsnoop"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/client/internal/stopctx"
 )
 
 var errPanicked = errors.New("the handler panicked")
@@ -20,19 +19,14 @@ var errPanicked = errors.New("the handler panicked")
 // returns once the release is done or has timed out. A separate goroutine holds the permit, so that the handler, and
 // any panic, stays on the server's goroutine.
 func (l *limiter) serveUntilReleased(request context.Context, c *charge, w client.Work, handler func(ctx context.Context, p *client.Permit, release func())) *rejection {
-	signal, cancel := context.WithCancelCause(request)
-	ctx := stopctx.New(signal)
-	defer ctx.End(cancel)
+	ctx, cancel := context.WithCancelCause(request)
+	defer cancel(nil)
 	granted, outcome, served := make(chan *client.Permit), make(chan error, 1), make(chan *rejection)
 	go func() {
 		served <- l.serveRefundable(request, c, w, func(held context.Context, p *client.Permit) error {
 			defer context.AfterFunc(held, func() { cancel(context.Cause(held)) })()
 			granted <- p
-			err := <-outcome
-			if err == nil && !c.refunded() {
-				doneUnlessSeen(ctx, p)
-			}
-			return err
+			return <-outcome
 		})
 	}()
 	select {

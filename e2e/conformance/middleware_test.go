@@ -20,6 +20,7 @@ import (
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/client/middleware"
 	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 func TestGoHTTPMiddleware(t *testing.T) {
@@ -43,7 +44,9 @@ func TestGoHTTPMiddleware(t *testing.T) {
 		{"slot released", d.admin, acme, false, http.StatusOK, 0},
 		{"over the rate", d.admin, acme, true, http.StatusTooManyRequests, 2 * time.Hour},
 		{"never grantable", d.admin, client.Work{Pool: "api", Tenant: "acme", Cost: 3}, true, http.StatusTooManyRequests, 0},
-		{"no tenant", d.admin, client.Work{Pool: "api"}, true, http.StatusBadRequest, 0},
+		{"anonymous", d.admin, client.Work{Pool: "api"}, true, http.StatusInternalServerError, 0},
+		{"anonymous in an outage", down, client.Work{Pool: "api"}, true, http.StatusInternalServerError, 0},
+		{"invalid tenant", d.admin, client.Work{Pool: "api", Tenant: "a b"}, true, http.StatusBadRequest, 0},
 		{"huge tenant", d.admin, client.Work{Pool: "api", Tenant: strings.Repeat("a", 5<<20)}, true, http.StatusBadRequest, 0},
 		{"unknown pool", d.admin, client.Work{Pool: "typo", Tenant: "acme"}, true, http.StatusInternalServerError, 0},
 		{"exempt", down, client.Work{}, false, http.StatusOK, 0},
@@ -103,6 +106,33 @@ func TestGoStackedLimits(t *testing.T) {
 		}
 		if status.Code(err) != codes.ResourceExhausted || left != tc.left {
 			t.Errorf("%s: got %v and %d tokens left; want a refusal and %d", tenant, err, left, tc.left)
+		}
+	}
+}
+
+// A request ID is charged once, refunded like any other request, and charged again if it is repeated after that.
+func TestGoRefundsARequestWithItsOwnID(t *testing.T) {
+	t.Parallel()
+	d := singleNode(t)
+	d.applyPolicy(t, "name: api, buckets: [{name: credit, scope: TENANT, capacity: 10, one_shot: true}]")
+	limit := middleware.HTTP(d.admin, func(r *http.Request) client.Work {
+		return client.Work{Pool: "api", Tenant: "acme", RateOnly: true, RequestID: r.URL.Path[1:]}
+	}, middleware.WithRefundStatus(func(status int) bool { return status == http.StatusServiceUnavailable }))
+	for i, step := range []struct {
+		id     string
+		status int
+		left   int64
+	}{
+		{"a", http.StatusOK, 9}, {"a", http.StatusOK, 9},
+		{"b", http.StatusServiceUnavailable, 9}, {"b", http.StatusServiceUnavailable, 9}, {"b", http.StatusOK, 8},
+	} {
+		resp := httptest.NewRecorder()
+		limit(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(step.status) })).
+			ServeHTTP(resp, httptest.NewRequest(http.MethodGet, "/"+step.id, nil))
+		tenant, err := d.admin.Status().GetTenant(t.Context(), &admitv1.GetTenantRequest{Pool: "api", Tenant: "acme"})
+		check(t, err)
+		if left := tenant.GetTenant().GetBuckets()[0].GetLevel(); resp.Code != step.status || left != step.left {
+			t.Errorf("request %d: got %d and %d tokens left, want %d and %d", i, resp.Code, left, step.status, step.left)
 		}
 	}
 }

@@ -45,15 +45,14 @@ func send(_ context.Context, batch []*client.Claim) error {
 	if err := json.NewDecoder(resp.Body).Decode(&results); err != nil {
 		return err
 	}
-	failed := client.BatchError{}
-	for _, key := range keys {
-		if results[key] == "invalid" {
-			failed[key] = client.Dead{Err: errors.New("invalid address")}
-		} else if results[key] != "sent" {
-			failed[key] = fmt.Errorf("not sent: %s", results[key])
+	for _, job := range batch {
+		if results[job.Key] == "invalid" {
+			job.Fail(client.Dead{Err: errors.New("invalid address")})
+		} else if results[job.Key] != "sent" {
+			job.Fail(fmt.Errorf("not sent: %s", results[job.Key]))
 		}
 	}
-	return failed // the other jobs are DONE
+	return nil // the other jobs are DONE
 }
 
 func main() {
@@ -66,7 +65,7 @@ func main() {
 	defer stop()
 	w := client.Worker{
 		Client: c, Pool: "email", BatchHandler: send, Log: slog.Default(),
-		BatchSize: 100, Concurrency: 1000, ResultDecides: true, // 1,000 jobs at once
+		BatchSize: 100, Concurrency: 1000, // 1,000 jobs at once
 	}
 	if err := w.Run(ctx); err != nil {
 		log.Fatal(err)

@@ -19,7 +19,7 @@ func main() {
 	defer c.Close()
 
 	report := func(tenant string) {
-		work := client.Work{Pool: "reports", Tenant: tenant, ResultDecides: true}
+		work := client.Work{Pool: "reports", Tenant: tenant}
 		err := c.Do(context.Background(), work, func(ctx context.Context, _ *client.Permit) error {
 			time.Sleep(100 * time.Millisecond) // your query; pass it ctx, and return its error
 			return nil

@@ -106,3 +106,19 @@ func TestTakeSpendsLeasedTokensOnce(t *testing.T) {
 		t.Errorf("%d log entries, %v", entries, err)
 	}
 }
+
+// Only the cluster can recognize a repeated ID. Permit.Limits shows that a sidecar would have forwarded the request too.
+func TestWorkWithItsOwnIDTakesNoLeasedTokens(t *testing.T) {
+	t.Parallel()
+	c := dialShares(t, startNode(t, withPolicy(t, leasable)), client.WithShares())
+	defer c.Close()
+	w := check
+	w.Settle, w.ReleaseOptional = true, true
+	for i := range 100 {
+		w.RequestID = strconv.Itoa(i)
+		d, err := c.Acquire(soon(t), w)
+		if err != nil || d.Permit.Token == "" || d.Permit.Limits() == nil {
+			t.Fatalf("request %d: got %+v and %v, want the cluster's grant", i, d, err)
+		}
+	}
+}

@@ -142,9 +142,6 @@ func (x *exchange) takeTurn(first bool) (then step) {
 			return client.NotStarted{}
 		}
 		then, release = x.usePermit(ctx, p)
-		if release == nil && p != nil { // release it as DONE even if ctx has ended
-			p.SetDone()
-		}
 		return release
 	})
 	if granted {

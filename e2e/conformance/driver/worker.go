@@ -26,9 +26,9 @@ func runWorker(c *client.Client, pool, dir string) {
 	run := w.Run
 	switch pool {
 	case "go":
-		w.Handler, w.ResultDecides = b.handle, true
+		w.Handler = b.handle
 	case "go-batch":
-		w.BatchHandler, w.BatchSize, w.ResultDecides = b.handleBatch, 8, true
+		w.BatchHandler, w.BatchSize = b.handleBatch, 8
 	case "go-calls":
 		w.BatchHandler, w.BatchSize, w.Lanes, w.CallPool = b.handleBatch, 1, []string{"bulk"}, "calls"
 	case "go-campaign", "go-campaigncalls", "go-campaignsingles":
@@ -55,7 +55,7 @@ func (b books) setUpCampaign(w *client.Worker) {
 		slowStart()
 		return err
 	}
-	w.Concurrency, w.ResultDecides, w.Lanes = 1000, true, []string{"bulk"}
+	w.Concurrency, w.Lanes = 1000, []string{"bulk"}
 	switch w.Pool {
 	case "go-campaignsingles":
 		w.Handler = func(ctx context.Context, job *client.Claim) error { return send(ctx, []*client.Claim{job}) }

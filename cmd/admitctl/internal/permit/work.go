@@ -83,7 +83,7 @@ other workers can claim their jobs when the permits expire.`,
 		if c.graceful {
 			ignoreRepeatedSIGTERM()
 		}
-		w.Client, w.Pool, w.ResultDecides = conn, args[0], c.graceful
+		w.Client, w.Pool = conn, args[0]
 		w.Handler = func(ctx context.Context, claim *client.Claim) error {
 			one := &child{app: a, argv: args[1:], feedback: c.feedback, graceful: c.graceful, watchdog: watchdog}
 			_, err := one.run(ctx, claim.Permit, claimEnv(claim)...)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -45,32 +44,26 @@ func handleOnce(t *testing.T, w client.Worker, handler func([]*client.Claim) err
 	})
 }
 
-func TestNoErrorOfABatchIsDropped(t *testing.T) {
-	down, deadA := errors.New("HTTP 503"), client.BatchError{"a": client.Dead{}}
+func TestAJobsOwnResultOverridesTheHandlers(t *testing.T) {
+	down := errors.New("HTTP 503")
 	for name, tc := range map[string]struct {
-		err        error
+		own, err   error
 		jobs, call string
 	}{
-		"alone":             {errors.Join(deadA, nil), "a:DEAD b:DONE c:DONE", "DONE"},
-		"with text":         {fmt.Errorf("send: %w", deadA), "a:DEAD b:DONE c:DONE", "DONE"},
-		"with a code":       {client.Failure{Code: "x", Err: deadA}, "a:DEAD b:DONE c:DONE", "DONE"},
-		"joined":            {errors.Join(deadA, down), "a:DEAD b:FAILED c:FAILED", "FAILED"},
-		"empty and joined":  {errors.Join(down, client.BatchError{"a": nil}), "a:FAILED b:FAILED c:FAILED", "FAILED"},
-		"nested":            {fmt.Errorf("send: %w", fmt.Errorf("%w, %w", down, deadA)), "a:DEAD b:FAILED c:FAILED", "FAILED"},
-		"in a legacy group": {legacyGroup{down, deadA}, "a:DEAD b:FAILED c:FAILED", "FAILED"},
-		"two":               {errors.Join(deadA, client.BatchError{"a": nil, "b": down}), "a:DEAD b:FAILED c:DONE", "DONE"},
-		"two for one key":   {errors.Join(client.BatchError{"a": client.ErrNothingFound}, client.BatchError{"a": down}), "a:FAILED b:DONE c:DONE", "DONE"},
-		"beside a 429":      {errors.Join(deadA, client.Throttled{}), "a:DEAD b:THROTTLED c:THROTTLED", "THROTTLED"},
-		"inside a 429":      {&client.Throttled{Err: deadA}, "a:DEAD b:THROTTLED c:THROTTLED", "THROTTLED"},
-		"one job's 429":     {client.BatchError{"a": client.Throttled{}}, "a:THROTTLED b:DONE c:DONE", "DONE"},
-		"inside NotStarted": {client.NotStarted{Err: deadA}, "a:DEAD b:NOT_STARTED c:NOT_STARTED", "FAILED"},
-		"inside Dead":       {client.Dead{Err: client.BatchError{"a": down}}, "a:FAILED b:DEAD c:DEAD", "FAILED"},
-		"a wrong key later": {errors.Join(deadA, client.BatchError{"x": down}), "a:DEAD b:FAILED c:FAILED", "FAILED"},
-		"a wrong key, 429":  {errors.Join(client.BatchError{"x": down}, client.Throttled{}), "a:THROTTLED b:THROTTLED c:THROTTLED", "THROTTLED"},
+		"alone":           {client.Dead{}, nil, "a:DEAD b:DONE c:DONE", "DONE"},
+		"with an error":   {client.Dead{}, down, "a:DEAD b:FAILED c:FAILED", "FAILED"},
+		"with a 429":      {client.Dead{}, &client.Throttled{}, "a:DEAD b:THROTTLED c:THROTTLED", "THROTTLED"},
+		"with a group":    {client.Dead{}, legacyGroup{down, client.Throttled{}}, "a:DEAD b:THROTTLED c:THROTTLED", "THROTTLED"},
+		"one job's 429":   {client.Throttled{}, nil, "a:THROTTLED b:DONE c:DONE", "DONE"},
+		"with NotStarted": {client.Dead{}, client.NotStarted{}, "a:DEAD b:NOT_STARTED c:NOT_STARTED", "FAILED"},
+		"with Dead":       {down, client.Dead{}, "a:FAILED b:DEAD c:DEAD", "FAILED"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			handler := func([]*client.Claim) error { return tc.err }
-			handleOnce(t, client.Worker{ResultDecides: true}, handler, tc.jobs)
+			handler := func(batch []*client.Claim) error {
+				batch[0].Fail(tc.own)
+				return tc.err
+			}
+			handleOnce(t, client.Worker{}, handler, tc.jobs)
 			if tc.call == "THROTTLED" { // the call pool waits, not the jobs
 				tc.jobs = strings.ReplaceAll(tc.jobs, "THROTTLED", "NOT_STARTED")
 			}
@@ -85,15 +78,6 @@ func TestANilErrorDoesNotUndoFail(t *testing.T) {
 		batch[0].Fail(nil)
 		return nil
 	}, "a:DEAD b:DONE c:DONE")
-}
-
-func TestAWrongKeyIsLoggedWithoutResultDecides(t *testing.T) {
-	var log strings.Builder
-	w := client.Worker{Log: slog.New(slog.NewTextHandler(&log, nil))}
-	handleOnce(t, w, func([]*client.Claim) error { return client.BatchError{"x": client.Dead{}} }, "a:DONE b:DONE c:DONE")
-	if got := strings.Count(log.String(), "not in its batch"); got != len(ways) {
-		t.Errorf("%d workers logged %s", len(ways), &log)
-	}
 }
 
 func TestAMissHidesNoError(t *testing.T) {
