@@ -26,4 +26,4 @@ def send(batch: list[admit.Claim]) -> None:
 
 
 with admit.Client() as client:
-    client.work_batches("email", send, size=100, concurrency=10, result_decides=True)  # 10 batches at once
+    client.work_batches("email", send, size=100, concurrency=10)  # 10 batches at once

@@ -12,4 +12,4 @@ def handle(job: admit.Claim) -> None:
 
 
 logging.basicConfig(level=logging.INFO, format="%(message)s")
-admit.Client().work("jobs", handle, concurrency=8, result_decides=True)
+admit.Client().work("jobs", handle, concurrency=8)

@@ -49,7 +49,7 @@ async def main() -> None:
         cookie_jar=aiohttp.DummyCookieJar(),  # tenants must not share cookies
     )
     async with http, admit.AsyncClient() as client:
-        await client.work("webhooks", lambda job: deliver(http, job), concurrency=400, result_decides=True)
+        await client.work("webhooks", lambda job: deliver(http, job), concurrency=400)
 
 
 logging.basicConfig(level=logging.INFO, format="%(message)s")

@@ -3,6 +3,7 @@
 import os
 import signal
 import time
+from contextlib import suppress
 
 import redis
 from celery import Celery
@@ -14,7 +15,6 @@ from admit.celery import FairQueue
 url = os.environ["REDIS_URL"]
 app = Celery(broker=url, backend=url)
 queue = FairQueue(app, admit.Client(retry_for=int(os.environ.get("RETRY_FOR", 15))), "jobs", url)
-deciding = FairQueue(app, admit.Client(), "jobs", url, result_decides=True)
 store = redis.Redis.from_url(url, decode_responses=True)
 
 
@@ -87,7 +87,12 @@ def retries(self, countdown, succeed_after=9, note=""):
 @task(autoretry_for=(Exception,), dont_autoretry_for=(KeyError,), max_retries=6, default_retry_delay=0)
 def auto(self, how):
     ran(self)
-    raise {"error": OSError(), "dead": admit.Dead(), "excluded": KeyError()}[how]
+    raise {
+        "error": OSError(),
+        "dead": admit.Dead(),
+        "grouped": ExceptionGroup("calls", [admit.Dead()]),
+        "excluded": KeyError(),
+    }[how]
 
 
 @task(autoretry_for=(OSError,), default_retry_delay=0)
@@ -110,13 +115,13 @@ def waits(self):
     raise OSError
 
 
-def returns_after_stop(self):
+@task
+def returns_after_stop(self, checks):
     self.request.admit_permit.lost.wait(60)
+    with suppress(Exception):
+        if checks:
+            self.request.admit_permit.check()
     return "sent"
-
-
-inferred = task(returns_after_stop, name="inferred")
-decided = task(returns_after_stop, name="decided", base=deciding.Task)
 
 
 @task

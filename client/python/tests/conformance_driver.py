@@ -54,6 +54,12 @@ def call(client, command, job):
     def handle(*claims):
         return job("+".join(sorted(f"{c.key}#{c.attempt}" for c in claims)), claims[0])
 
+    def handle_call(claims):
+        for claim in claims:
+            if claim.tenant == "acme":
+                claim.fail(admit.Dead())
+        return handle(*claims)
+
     ttl = command.get("ttl")
     match command["op"]:
         case "take":
@@ -78,6 +84,10 @@ def call(client, command, job):
             return client.work(POOL, handle, command["concurrency"], ttl=ttl, stop=stop)
         case "batch":
             return client.work_batches(POOL, lambda claims: handle(*claims), size=command["concurrency"], stop=stop)
+        case "calls":
+            return client.work_batches(
+                POOL, handle_call, size=2, lanes=["default"], call_pool=command["pool"], stop=stop
+            )
         case "publish":
             return client.publish(POOL, command["type"], tenant="acme", key=command["id"])
         case "watch":
@@ -86,7 +96,10 @@ def call(client, command, job):
 
 
 def finished(name):
-    if error := {"failed": Failed(), "throttled": admit.Throttled(600)}.get(outcome := outcomes.get(name)):
+    outcome = outcomes.get(name)
+    if outcome == "grouped":
+        raise ExceptionGroup("the calls failed", [Failed(), admit.Dead(), admit.Throttled(600)])
+    if error := {"failed": Failed(), "throttled": admit.Throttled(600)}.get(outcome):
         raise error
     return outcome == "done"
 
@@ -145,6 +158,9 @@ def read_commands(start):
         elif command["op"] == "cost":
             with report(command["id"]):
                 permits[command["id"]].set_actual_cost(command["count"])
+        elif command["op"] == "meter":
+            with report(command["id"]):
+                permits[command["id"]].set_actual_costs({command["meter"]: command["count"]})
         elif command["op"] == "stop":
             stop.set()
             emit("stopping")

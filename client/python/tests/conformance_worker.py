@@ -22,34 +22,23 @@ def note(event: str, claim: admit.Claim) -> None:
 
 def handle(claim: admit.Claim) -> None:
     note("start", claim)
-    style = claim.key.split(".")[-1]
     while not Path(DIRECTORY, claim.key).exists():
         time.sleep(0.5)
-        if style != "ignores" and claim.lost.is_set() and style != "finishes":
+        if claim.lost.is_set() and claim.key.endswith("throws"):
             note("stop", claim)
-            if style == "throws" or VARIANT:
-                claim.check()
-            return
-    if style == "finishes" and not VARIANT:
-        claim.set_done()
+            claim.check()
     note("done", claim)
 
 
 async def handle_async(claim: admit.Claim) -> None:
     note("start", claim)
-    style = claim.key.split(".")[-1]
     while not Path(DIRECTORY, claim.key).exists():
         try:
             await asyncio.sleep(0.5)
         except asyncio.CancelledError:
-            if style in ("ignores", "finishes"):  # a task cannot overlook its cancellation
-                if not VARIANT:
-                    claim.set_done()
-                continue
-            note("stop", claim)
-            if style == "throws" or VARIANT:
+            if claim.key.endswith("throws"):
+                note("stop", claim)
                 raise
-            return
     note("done", claim)
 
 
@@ -64,7 +53,7 @@ def step_batch(batch: list[admit.Claim]) -> Iterator[float]:
 def ended(claim: admit.Claim) -> bool:
     if Path(DIRECTORY, claim.key).exists():
         note("done", claim)
-    elif claim.lost.is_set() and claim.key.endswith(("returns", "throws")):
+    elif claim.lost.is_set() and claim.key.endswith("throws"):
         note("stop", claim)
         claim.fail(InterruptedError())
     else:
@@ -102,19 +91,19 @@ def work_on_campaign(client):
         return sleep(start_sending(jobs))
 
     if VARIANT == "campaignsingles":
-        return client.work(POOL, send, 1000, result_decides=True)
+        return client.work(POOL, send, 1000)
     call_pool = "calls" if VARIANT == "campaigncalls" else None
-    return client.work_batches(POOL, send, 10, size=100, lanes=["bulk"], call_pool=call_pool, result_decides=True)
+    return client.work_batches(POOL, send, 10, size=100, lanes=["bulk"], call_pool=call_pool)
 
 
 def work(client, single, batch):
     if VARIANT.startswith("campaign"):
         return work_on_campaign(client)
     if VARIANT == "batch":
-        return client.work_batches(POOL, batch, 32, size=8, drain_timeout=1, result_decides=True)
+        return client.work_batches(POOL, batch, 32, size=8, drain_timeout=1)
     if VARIANT == "calls":
         return client.work_batches(POOL, batch, 32, size=1, drain_timeout=1, lanes=["bulk"], call_pool="calls")
-    return client.work(POOL, single, 32, drain_timeout=1, result_decides=bool(VARIANT))
+    return client.work(POOL, single, 32, drain_timeout=1)
 
 
 async def main() -> None:

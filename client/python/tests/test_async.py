@@ -106,7 +106,7 @@ async def test_middleware(node):
         assert await get("single", "acme") == await get("single", "acme") == (200, 0)
         assert await get("tokens", "acme", rate_only=True, cost=10) == (200, 0)
         assert await get("tokens", "acme", rate_only=True) == (429, pytest.approx(3600, abs=60))
-        assert await get("tokens", None) == (200, 0)
+        assert await get("tokens", admit.EXEMPT) == (200, 0)
         assert await get("single", "bad\n", fail_open=True, timeout=60) == (400, 0)
         assert await get("typo", "acme", fail_open=True, timeout=60) == (500, 0)
         node.kill_group()

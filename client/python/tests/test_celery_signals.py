@@ -87,6 +87,7 @@ def test_only_the_last_attempt_is_a_failure(site, short_ttl):
         site.enqueue(site.auto.s("error")): (OSError, 7),  # more than the pool's max_attempts
         site.enqueue(site.auto.s("dead")): (admit.Dead, 1),
         site.enqueue(site.auto.s("excluded")): (KeyError, 1),
+        site.enqueue(site.auto.s("grouped")): (admit.Dead, 1),
         refused: (PermissionError, 0),
     }
     ignored, nothing = site.enqueue(site.fails.s("ignore")), site.enqueue(site.fails.s("nothing"))
@@ -315,12 +316,8 @@ def test_refusals_store_nothing(site):
         site.queue.enqueue("acme", job)
 
 
-def test_a_return_after_a_request_to_stop_is_done_only_with_result_decides(site, tmp_path):
-    with pytest.raises(TypeError, match="pass it to FairQueue"):
-        site.queue.dispatch(result_decides=True)
+def test_a_return_after_a_request_to_stop_is_done_unless_check_raised(site):
     site.start()
-    inferred = site.enqueue(site.inferred.s(), max_hold=6, max_attempts=1)
-    decided = site.deciding.enqueue("acme", site.decided.s(), max_hold=6, max_attempts=1)
-    assert site.outcome(decided) == "sent"
-    assert until(lambda: failure_codes("jobs")) == {inferred: "admit.max_hold"}
-    until(lambda: any("result_decides=True" in log.read_text() for log in tmp_path.glob("*.log")))
+    checked, finished = (site.enqueue(site.returns_after_stop.s(c), max_hold=6, max_attempts=1) for c in (True, False))
+    assert site.outcome(finished) == "sent"
+    assert until(lambda: failure_codes("jobs")) == {checked: "admit.max_hold"}

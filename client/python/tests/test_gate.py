@@ -223,13 +223,23 @@ async def test_a_tenant_of_another_type_is_a_clear_error(admit_node, blocking):
 
 @both_adapters
 @in_event_loop
+async def test_a_request_without_a_tenant_is_an_error(admit_node, blocking):
+    async with limited(admit_node(POLICY), blocking) as (stats, get, _):
+        for tenant in (None, ""):
+            with pytest.raises(ValueError, match=rf"no tenant.*returned {tenant!r}.*admit\.EXEMPT"):
+                await get(tenant)
+        assert stats.failed_open == 0
+
+
+@both_adapters
+@in_event_loop
 async def test_an_outage_keeps_the_reason_and_the_counts(admit_node, caplog, blocking):
     node, seen = admit_node(POLICY), []
     async with limited(node, blocking, cost=2, on_refusal=lambda _, refusal: seen.append(refusal)) as (stats, get, _):
-        assert [(await get(who))[0] for who in ("acme", "acme", None, admit.EXEMPT)] == [200, 429, 200, 200]
+        assert [(await get(who))[0] for who in ("acme", "acme", admit.EXEMPT)] == [200, 429, 200]
         node.stop()
         assert [(await get(who))[0] for who in ("acme", *"abc")] == [429, 200, 200, 200]
     assert [(refusal.limit, refusal.kind, refusal.shared) for refusal in seen] == [("hourly", "rate", False)] * 2
     assert seen[0].resets_in > seen[1].resets_in > 3600
-    logged = [sum(map(int, re.findall(rf"{word} (\d+)", caplog.text))) for word in ("served", "rejected", "None for")]
-    assert logged == [stats.failed_open, stats.failed_closed, stats.no_tenant] == [3, 1, 1]
+    logged = [sum(map(int, re.findall(rf"{word} (\d+)", caplog.text))) for word in ("served", "rejected")]
+    assert logged == [stats.failed_open, stats.failed_closed] == [3, 1]

@@ -1,10 +1,11 @@
-"""result_decides and retry_hung."""
+"""A handler's result after a request to stop, and retry_hung."""
 
 import asyncio
 import threading
 from contextlib import suppress
 
 import pytest
+from fake_cluster import FakeCluster
 from programs import Process, entries, failure_codes, run
 
 import admit
@@ -20,7 +21,6 @@ def schedule(client: admit.Client, keys: str) -> None:
     client.schedule_many("batches", [{"tenant": "acme", "key": key, "max_attempts": 1} for key in keys])
 
 
-@pytest.mark.parametrize("seen", [False, True])
 @pytest.mark.parametrize(
     ("error", "outcome", "stop"),
     [
@@ -31,13 +31,48 @@ def schedule(client: admit.Client, keys: str) -> None:
         (OSError(), pb.OUTCOME_FAILED, pb.STOP_REASON_SHUTDOWN),
     ],
 )
-def test_the_result_decides(seen: bool, error: Exception | None, outcome: int, stop: int | None) -> None:
+def test_the_result_decides(error: Exception | None, outcome: int, stop: int | None) -> None:
     claim = make_claim("job")
-    claim._result_decides = True
     claim._ask_to_stop("DRAINED")
-    claim.lost.seen = seen
-    fields = outcome_fields(claim, error, pb.STOP_REASON_CANCELLED)
+    assert claim.lost.is_set()
+    fields = outcome_fields(claim, error)
     assert (fields["outcome"], fields.get("stop_reason")) == (outcome, stop)
+
+
+def catch_check(claim: admit.Claim, reason: str = "DRAINED") -> None:
+    claim._ask_to_stop(reason)
+    with suppress(Exception):
+        claim.check()
+
+
+@pytest.mark.parametrize("error", [None, admit.NothingFound()])
+def test_a_caught_check_leaves_the_job_unfinished_unless_it_is_marked(error: Exception | None) -> None:
+    claim = make_claim("job")
+    catch_check(claim)
+    fields = outcome_fields(claim, error)
+    assert (fields["outcome"], fields.get("stop_reason")) == (pb.OUTCOME_FAILED, pb.STOP_REASON_SHUTDOWN)
+    claim.set_done()
+    assert outcome_fields(claim, error)["outcome"] == pb.OUTCOME_DONE
+
+
+@pytest.mark.parametrize(
+    ("reason", "fails", "other"),
+    [("DRAINED", False, "FAILED"), ("DRAINED", True, "DONE"), ("CANCELLED", False, "DONE")],
+)
+def test_a_caught_check_in_a_batch(fake_cluster: FakeCluster, reason: str, fails: bool, other: str) -> None:
+    def handler(claims: list[admit.Claim]) -> None:
+        if reason == "DRAINED":
+            claims[1]._ask_to_stop(reason)
+        catch_check(claims[0], reason)
+        if fails:
+            claims[0].fail(InterruptedError())
+
+    assert fake_cluster.work_once("work_batches", handler) == f"a:FAILED b:{other}"
+
+
+def test_a_block_that_catches_check_raises(client: admit.Client) -> None:
+    with pytest.raises(admit.LeaseLost, match="MAX_HOLD"), client.permit("jobs", "acme") as permit:
+        catch_check(permit, "MAX_HOLD")
 
 
 @slow
@@ -51,14 +86,11 @@ def test_a_cancel_concerns_only_its_job(client: admit.Client) -> None:
         claims[2].fail(KeyError())
 
     schedule(client, "abc")
-    client.work_batches("batches", handler, stop=stop, ttl=9, result_decides=True)
+    client.work_batches("batches", handler, stop=stop, ttl=9)
     assert (entries("due", "batches"), failure_codes("batches")) == ({}, {"c": "KeyError"})
 
 
-@pytest.mark.parametrize(("decides", "due", "warnings"), [(True, "", 0), (False, "abc", 1)])
-def test_a_task_that_finishes_after_its_cancellation(
-    client: admit.Client, caplog: pytest.LogCaptureFixture, decides: bool, due: str, warnings: int
-) -> None:
+def test_a_task_that_finishes_after_its_cancellation(client: admit.Client) -> None:
     stop = threading.Event()
 
     async def handler(_: list[admit.Claim]) -> None:
@@ -68,22 +100,21 @@ def test_a_task_that_finishes_after_its_cancellation(
 
     async def main() -> None:
         async with admit.AsyncClient() as worker:
-            await worker.work_batches("batches", handler, stop=stop, drain_timeout=0, result_decides=decides)
+            await worker.work_batches("batches", handler, stop=stop, drain_timeout=0)
 
     schedule(client, "abc")
     asyncio.run(main())
-    assert (set(entries("due", "batches")), failure_codes("batches")) == (set(due), {})
-    assert caplog.text.count("result_decides=True") == warnings
+    assert (set(entries("due", "batches")), failure_codes("batches")) == (set(), {})
 
 
 @slow
 def test_a_block_that_returns_raises_only_if_its_permit_is_lost(node: Process) -> None:
     with admit.Client(retry_for=1) as client:
-        with client.permit("jobs", "acme", max_hold=MAX_HOLD, result_decides=True) as permit:
+        with client.permit("jobs", "acme", max_hold=MAX_HOLD) as permit:
             assert permit.lost.wait(60)
-        with pytest.raises(admit.LeaseLost), client.permit("jobs", "acme", result_decides=True) as permit:
+        with pytest.raises(admit.LeaseLost), client.permit("jobs", "acme") as permit:
             run("admitctl", "permit", "revoke", "jobs", "--fence", str(permit.fence))
-        with client.permit("jobs", "acme", result_decides=True):
+        with client.permit("jobs", "acme"):
             node.kill_group()
 
 

@@ -2,14 +2,12 @@
 
 import asyncio
 import pickle
-import runpy
 import threading
 import time
-from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
 import pytest
-from programs import entries, save_examples
+from programs import entries
 
 import admit
 from admit._late_costs import LateCosts
@@ -27,19 +25,6 @@ def test_a_block_that_finishes_after_max_hold_raises_nothing(client: admit.Clien
         time.sleep(4.2)
 
 
-def test_a_request_to_stop_on_one_claim_keeps_the_whole_batch(client: admit.Client) -> None:
-    stop = threading.Event()
-
-    def handler(claims: list[admit.Claim]) -> None:
-        stop.set()
-        claims[0].lost.wait(60)
-        claims[1].set_done()
-
-    client.schedule_many("batches", [{"tenant": "acme", "key": key, "max_attempts": 1} for key in "abc"])
-    client.work_batches("batches", handler, stop=stop, drain_timeout=0)
-    assert set(entries("due", "batches")) == {"a", "c"}
-
-
 def test_max_hold_counts_after_an_earlier_request_to_stop() -> None:
     claim = make_claim("job")
     claim._ask_to_stop("DRAINED")
@@ -47,7 +32,7 @@ def test_max_hold_counts_after_an_earlier_request_to_stop() -> None:
     claim._renewed(renewal, time.monotonic() - 2)
     with pytest.raises(admit.LeaseLost, match="DRAINED"):
         claim.check()
-    claim._outcome = outcome_fields(claim, None, None)
+    claim._outcome = outcome_fields(claim, None)
     assert claim._outcome["stop_reason"] == pb.STOP_REASON_MAX_HOLD
     assert claim._grace_from <= time.monotonic()
 
@@ -68,26 +53,6 @@ def test_only_the_late_costs_that_fail_are_reported(client: admit.Client, caplog
         permit.set_actual_cost(8)
 
 
-@pytest.mark.parametrize("raises", [False, True])
-def test_seeing_one_cancel_keeps_the_unmarked_claims(
-    client: admit.Client, caplog: pytest.LogCaptureFixture, raises: bool
-) -> None:
-    stop = threading.Event()
-
-    def handler(claims: list[admit.Claim]) -> None:
-        stop.set()
-        claims[0].set_done()
-        client.unschedule("batches", "acme", "b")
-        claims[1].lost.wait(60)
-        if raises:
-            claims[1].check()
-
-    client.schedule_many("batches", [{"tenant": "acme", "key": key} for key in "abc"])
-    client.work_batches("batches", handler, stop=stop, ttl=6)
-    assert set(entries("due", "batches")) == {"c"}
-    assert ("has called set_done()" in caplog.text) != raises
-
-
 def test_a_cancelled_task_keeps_only_the_unmarked_claims(client: admit.Client) -> None:
     stop = threading.Event()
 
@@ -105,35 +70,10 @@ def test_a_cancelled_task_keeps_only_the_unmarked_claims(client: admit.Client) -
     assert set(entries("due", "batches")) == {"b", "c"}
 
 
-def test_a_block_that_counts_as_stopped_is_told_of_set_done(client: admit.Client) -> None:
-    with pytest.raises(admit.LeaseLost, match="set_done"), client.permit("jobs", "acme", max_hold=2) as permit:
-        permit.lost.wait(60)
-
-
-def test_the_thread_recipe_holds_its_claim(client: admit.Client, tmp_path: Path) -> None:
-    stop, states = threading.Event(), []
-
-    def charge(claim: admit.Claim) -> None:
-        stop.set()
-        claim.lost.wait(60)
-        time.sleep(1)  # for a release that must not come
-        states.append(client.job("jobs", "acme", "order").state)
-
-    async def main() -> None:
-        recipe = runpy.run_path(str(tmp_path / "threaded.py"), {"charge": charge})
-        async with admit.AsyncClient() as worker:
-            await worker.work("jobs", recipe["handle"], stop=stop, drain_timeout=0)
-
-    save_examples("docs/reference/permits.md", tmp_path)
-    client.schedule("jobs", "acme", "order")
-    asyncio.run(main())
-    assert (states, entries("due", "jobs")) == (["RUNNING"], {})
-
-
-def test_a_cost_after_take_warns_once_for_each_pool(client: admit.Client, caplog: pytest.LogCaptureFixture) -> None:
-    for pool in ("tokens", "tokens", "jobs"):
-        client.take(pool, "acme").set_actual_cost(500)
-    assert caplog.text.count("a rate-only grant") == 2
+def test_a_grant_from_take_has_no_cost_setters(client: admit.Client) -> None:
+    grant = client.take("tokens", "acme")
+    assert (grant.pool, grant.tenant) == ("tokens", "acme")
+    assert [name for name in dir(grant) if name.startswith("set_")] == []
 
 
 @pytest.mark.parametrize("count", [1, 3])

@@ -20,7 +20,8 @@ RATE_OPTIONS: dict[str, Any] = {**OPTIONS, "rate_only": True}
 QUIET_OPTIONS: dict[str, Any] = {**RATE_OPTIONS, "rate_limit_headers": False}
 LARGE = b"." * (256 << 10)
 CHUNKS = (b"one", b"two")
-_TYPES = {"str": str, "int": int, "uuid": UUID, "float": float, "bool": bool, "none": lambda _: None, "empty": lambda _: ""}
+_TYPES: dict[str, Any] = {"str": str, "int": int, "uuid": UUID, "float": float, "bool": bool}
+_TYPES |= {"none": lambda _: None, "empty": lambda _: ""}
 
 
 def tenant(headers: Any) -> Any:

@@ -19,7 +19,7 @@ from ._events import Event
 from ._job import Job
 from ._limits import BucketLimit
 from ._options import Entry, EventSpec
-from ._permit import Claim, Permit
+from ._permit import Claim, Grant, Permit
 from ._quota import BucketQuota, BucketSettings, Quota
 from ._rejection import Refusal
 from ._tenant import EXEMPT, Exempt
@@ -41,6 +41,7 @@ __all__ = [
     "EventSpec",
     "EventsExpired",
     "Exempt",
+    "Grant",
     "Job",
     "LeaseLost",
     "NotStarted",

@@ -13,11 +13,11 @@ from ._claim_releases import TaskEvent
 from ._connection import BaseClient
 from ._errors import AdmitError
 from ._options import (
-    BlockOptions,
     ClaimOptions,
     Duration,
     Entry,
     EventSpec,
+    PermitOptions,
     PublishOptions,
     ScheduleOptions,
     TakeOptions,
@@ -25,8 +25,9 @@ from ._options import (
     WorkOptions,
     parse,
 )
-from ._permit import Claim, Permit
+from ._permit import Claim, Grant, Permit
 from ._tenant import TenantId
+from ._work_threads import WorkThreads
 from ._worker import Worker
 
 
@@ -34,36 +35,45 @@ class AsyncClient(BaseClient):
     """An asyncio client, for one event loop at a time. Work whose lease is lost is cancelled."""
 
     def permit(
-        self, pool: str, tenant: str, **options: Unpack[BlockOptions]
+        self, pool: str, tenant: str, **options: Unpack[PermitOptions]
     ) -> "_AsyncGeneratorContextManager[Permit]":
         """Hold a permit during an `async with` block or each call of a decorated coroutine function.
 
         Raises ShedError if it is not granted within `wait`, which is unlimited by default.
         """
-        return self._scope(parse(BlockOptions, options, pool=pool, tenant=tenant))
+        return self._scope(parse(PermitOptions, options, pool=pool, tenant=tenant))
 
     @asynccontextmanager
     async def _scope(self, fields: dict[str, Any]) -> AsyncIterator[Permit]:
         leases = self._connection.aio
         permit = await leases.acquire(fields)
-        error = None
+        error, threads = None, WorkThreads()
+
+        async def finish_after_threads() -> None:
+            await threads.wait()
+            await leases.finish(permit, error)
+
         try:
-            with CancelWhenLost([permit]):
+            with CancelWhenLost([permit]), threads:
                 yield permit
+            await threads.wait()
         except BaseException as failure:
             error = failure
             raise
         finally:
             try:
-                await leases.finish(permit, error)
+                if threads.running():  # the block failed, and waiting here would defeat its caller's timeout
+                    leases.rpc.transport.spawn(finish_after_threads)
+                else:
+                    await leases.finish(permit, error)
             except asyncio.CancelledError:  # shielding every release would cost a task each
                 with suppress(AdmitError):
                     await asyncio.shield(leases.release([permit], error))
                 raise
 
-    async def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Permit:
+    async def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Grant:
         """Take bucket tokens without a slot, or raise ShedError if not granted within `wait`. No release is needed."""
-        return await self._connection.aio.acquire(parse(TakeOptions, options, pool=pool, tenant=tenant), rate_only=True)
+        return await self._connection.aio.take(parse(TakeOptions, options, pool=pool, tenant=tenant))
 
     async def lower_costs(
         self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None
@@ -181,7 +191,7 @@ class AsyncClient(BaseClient):
         """Like work, but the handler gets up to `size` claims that share one permit.
 
         `call_pool` names a second pool, which limits the provider's calls. The handler then gets jobs of any tenants,
-        in fair order, under one permit of that pool. It needs exactly one lane in `lanes`, and implies result_decides.
+        in fair order, under one permit of that pool. It needs exactly one lane in `lanes`.
         """
         await _TaskWorker(self._connection.aio, pool, handler, concurrency, size, options, call_pool).run()
 
@@ -196,14 +206,20 @@ class AsyncClient(BaseClient):
         """
         leases = self._connection.aio
         claimed = await _claims.claim(leases, pool, size, options)
-        error = None
+        error, threads = None, WorkThreads()
+
+        async def release_after_threads() -> None:
+            await threads.wait()
+            await _claims.release(leases, claimed.claims, error)
+
         try:
-            yield claimed
+            with threads:
+                yield claimed
         except BaseException as failure:
             error = failure
             raise
         finally:
-            await asyncio.shield(_claims.release(leases, claimed.claims, error))
+            await asyncio.shield(release_after_threads())
 
     async def close(self) -> None:
         """Release any permits granted to cancelled calls, and close the connections. Held permits are lost."""
@@ -236,8 +252,14 @@ class _TaskWorker(Worker):
         await asyncio.wait(self._running, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
 
     async def _invoke(self, argument: Claim | list[Claim], claims: list[Claim]) -> None:
-        with CancelWhenLost(claims):
-            result = self._handler(argument)
-            if not inspect.isawaitable(result):
-                raise TypeError("the handler is not async; use async def, or Client")
-            await result
+        threads = WorkThreads()
+        try:
+            with CancelWhenLost(claims), threads:
+                result = self._handler(argument)
+                if not inspect.isawaitable(result):
+                    raise TypeError("the handler is not async; use async def, or Client")
+                await result
+        finally:
+            while threads.running():
+                with suppress(asyncio.CancelledError):  # a loop that shuts down cancels this task, but not the threads
+                    await threads.wait()

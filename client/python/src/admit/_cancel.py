@@ -54,5 +54,3 @@ class CancelWhenLost:
     def _cancel(self) -> None:
         if self._active and not self._cancelled and all(p._stop_reason for p in self._permits):
             self._cancelled = self._task.cancel()
-            for permit in self._permits:
-                permit.lost.seen = True

@@ -36,15 +36,9 @@ async def claim(leases: Leases, pool: str, size: int, options: Mapping[str, Any]
     response, sent = await leases.rpc.call(request)
     claims = [Claim(message, response.shedding, sent) for message in response.claims]
     await leases.hold(claims)
-    usable, ended = [], []
-    for each in claims:
-        each._result_decides = True
-        if each._usable():
-            usable.append(each)
-        else:
-            ended.append(each)
-    await release(leases, tuple(ended), NotStarted())
-    return Claimed(tuple(usable), response.shedding)
+    ended = tuple(each for each in claims if not each._usable())
+    await release(leases, ended, NotStarted())
+    return Claimed(tuple(each for each in claims if each not in ended), response.shedding)
 
 
 async def release(leases: Leases, claims: tuple[Claim, ...], error: BaseException | None) -> None:

@@ -16,11 +16,11 @@ from ._connection import BaseClient
 from ._errors import AdmitError
 from ._handler_threads import HandlerThreads
 from ._options import (
-    BlockOptions,
     ClaimOptions,
     Duration,
     Entry,
     EventSpec,
+    PermitOptions,
     PublishOptions,
     ScheduleOptions,
     TakeOptions,
@@ -28,7 +28,7 @@ from ._options import (
     WorkOptions,
     parse,
 )
-from ._permit import Claim, Permit
+from ._permit import Claim, Grant, Permit
 from ._tenant import TenantId
 from ._transport import run_blocking
 from ._worker import Worker
@@ -40,17 +40,17 @@ T = TypeVar("T")
 class Client(BaseClient):
     """A blocking client. One can be shared by threads and forked processes."""
 
-    def permit(self, pool: str, tenant: str, **options: Unpack[BlockOptions]) -> "PermitScope":
+    def permit(self, pool: str, tenant: str, **options: Unpack[PermitOptions]) -> "PermitScope":
         """Hold a permit during a `with` block or each call of a decorated function.
 
         Raises ShedError if it is not granted within `wait`, which is unlimited by default.
         """
-        return PermitScope(self, parse(BlockOptions, options, pool=pool, tenant=tenant))
+        return PermitScope(self, parse(PermitOptions, options, pool=pool, tenant=tenant))
 
-    def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Permit:
+    def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Grant:
         """Take bucket tokens without a slot, or raise ShedError if not granted within `wait`. No release is needed."""
         fields = parse(TakeOptions, options, pool=pool, tenant=tenant)
-        return run_blocking(self._connection.blocking.acquire(fields, rate_only=True))
+        return run_blocking(self._connection.blocking.take(fields))
 
     def lower_costs(self, permit: Permit, *, cost: int | None = None, costs: Mapping[str, int] | None = None) -> None:
         """Lower the costs that a live permit has reserved. The difference is refunded to the buckets at once."""
@@ -163,7 +163,7 @@ class Client(BaseClient):
         """Like work, but the handler gets up to `size` claims that share one permit.
 
         `call_pool` names a second pool, which limits the provider's calls. The handler then gets jobs of any tenants,
-        in fair order, under one permit of that pool. It needs exactly one lane in `lanes`, and implies result_decides.
+        in fair order, under one permit of that pool. It needs exactly one lane in `lanes`.
         """
         _ThreadWorker(self._connection.blocking, pool, handler, concurrency, size, options, call_pool).run()
 

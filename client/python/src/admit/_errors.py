@@ -88,14 +88,12 @@ class ScheduleError(AdmitError):
 class LeaseLost(AdmitError):
     """The work must stop. `reason` is EXPIRED, MAX_HOLD, REVOKED, CANCELLED, DRAINED or CLOSED."""
 
-    _advice = ""
-
     def __init__(self, reason: str = "EXPIRED") -> None:
         super().__init__(reason)
         self.reason = reason
 
     def __str__(self) -> str:
-        return f"lease lost: {self.reason}{self._advice}"
+        return f"lease lost: {self.reason}"
 
 
 class Throttled(Exception):

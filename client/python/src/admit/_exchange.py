@@ -6,11 +6,9 @@ import logging
 import math
 import sys
 import time
-import traceback
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator, MutableMapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from contextvars import Context
 from functools import partial
 from http import HTTPStatus
 from typing import Any
@@ -23,6 +21,7 @@ from ._limited_log import flush_logs
 from ._limits import Headers, missing_headers
 from ._permit import Permit
 from ._rejection import Refusal, Rejected
+from ._work_threads import WorkThreads
 
 Message = MutableMapping[str, Any]
 Scope = MutableMapping[str, Any]
@@ -32,7 +31,6 @@ App = Callable[[Scope, Receive, Send], Awaitable[None]]
 OnRefusal = Callable[[Any, Refusal], App | Awaitable[App | None] | None]
 
 _MAX_READ_AHEAD = 64 << 10  # bytes of a waiting request's body to buffer; a disconnect after more than this is not seen
-_THREAD_POLL = 0.02
 
 log = logging.getLogger("admit")
 _releases: set[asyncio.Task[None]] = set()  # the event loop keeps only weak references
@@ -49,7 +47,7 @@ class Hold:
         self.awaits_status = False
         self._cancel: CancelWhenLost | None = None
         self._ended, self._wait_until = False, math.inf
-        self._threads: list[Context] = []
+        self._abandoned: WorkThreads | None = None  # set if the handler failed while its threads were running
         self._release: asyncio.Task[None] | None = None
 
     @contextmanager
@@ -59,13 +57,14 @@ class Hold:
         # When failing open, a permit that expires in an outage does not end its request.
         responds = partial(self.charge.leases.responds, permit.pool, permit.tenant, self._gate.timeout)
         self._cancel = CancelWhenLost([permit], responds if self._gate.fail_open else None)
+        threads = WorkThreads()
         try:
-            with self._cancel:
+            with self._cancel, threads:
                 yield
         except BaseException as error:
             self.charge.error = error
-            if isinstance(error, asyncio.CancelledError):
-                self._threads = _thread_contexts(error)
+            if threads.running():
+                self._abandoned = threads
             raise
 
     def end(self) -> None:
@@ -98,12 +97,12 @@ class Hold:
     async def released(self) -> None:
         """Wait for a release that has started, for at most the gate's `release_within`. It is not cancelled."""
         # Do not wait if the permit was lost: admit may be down, and the HTTP client is waiting for its 503.
-        if self._release and not (self._release.done() or self._threads or self.charge.permit._stop_reason):
+        if self._release and not (self._release.done() or self._abandoned or self.charge.permit._stop_reason):
             await asyncio.wait([self._release], timeout=self._wait_until - time.monotonic())
 
     async def _release_after_threads(self) -> None:
-        while any(map(_is_entered, self._threads)):
-            await asyncio.sleep(_THREAD_POLL)
+        if self._abandoned:
+            await self._abandoned.wait()
         await self.charge.release()
 
 
@@ -258,21 +257,3 @@ def flush_after_lifespan(scope: Scope) -> None:
 def lost(permit: Permit, cause: LeaseLost) -> Rejected:
     log.warning("a request of pool %s was cancelled: %s", permit.pool, cause)
     return Rejected(HTTPStatus.SERVICE_UNAVAILABLE)
-
-
-def _thread_contexts(cancelled: asyncio.CancelledError) -> list[Context]:
-    """Return the contexts of the threads that a cancelled handler was awaiting, such as that of a `def` route.
-
-    Such a thread keeps running. AnyIO and asyncio.to_thread offer no handle for it, but both run it in its own Context,
-    which stays entered until the function returns.
-    """
-    *_, (innermost, _line) = traceback.walk_tb(cancelled.__traceback__)
-    return [value for value in innermost.f_locals.values() if isinstance(value, Context)]
-
-
-def _is_entered(context: Context) -> bool:
-    try:
-        context.run(int)
-    except RuntimeError:
-        return True
-    return False

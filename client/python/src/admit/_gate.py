@@ -31,18 +31,14 @@ from ._tenant import EXEMPT, Exempt, TenantId, tenant_name
 from ._waiting_threads import WaitingThreads
 from ._watchdog import TICK, Ended, Verdict, Waiter, Watchdog
 
-Tenant = TenantId | Exempt | None
-"""What a tenant function returns. None exempts the request like EXEMPT, but is counted and logged."""
+Tenant = TenantId | Exempt
+"""What a tenant function returns."""
 
 _FAIL_OPEN_TIMEOUT = 0.25
 _MAX_REMEMBERED_DELAY = 60.0  # caps Retry-After of a cached refusal, as the policy may have changed since
 _MAX_TEXT = 1024  # more than admit accepts in any field
 # The response states the rule but does not echo the tenant name, which may be an API key.
 _TENANT_RULE = ": the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | ="
-_NO_TENANT = (
-    "requests of pool %s have no tenant and so no limit: the tenant function returned None for %d; "
-    "authenticate before the limit, or return admit.EXEMPT"
-)
 _STACKED = (
     "a request passed two limits of pool %s for the same tenant, so each bucket that they share was charged twice; "
     "unless you mean that, remove the route's limit or the one for every route"
@@ -102,16 +98,17 @@ class Gate:
         self._breaker = Breaker(self.stats)
         self._served_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; served %d without a decision")
         self._rejected_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; rejected %d without a decision")
-        self._no_tenant_log = LimitedLog(logging.WARNING, _NO_TENANT)
         self._invalid_log = LimitedLog(logging.WARNING, "a request is invalid: %.300s; rejected %d")
         self._stacked_logged = threading.Lock()  # taken once, and never released
 
     def applies_to(self, tenant: object) -> bool:
-        """Whether the request must be admitted. A tenant of None is exempt, but is counted and logged."""
-        if tenant is None:
-            self.stats.no_tenant += 1
-            self._no_tenant_log.add(self._pool)
-        return tenant is not None and tenant is not EXEMPT
+        """Whether the request must be admitted. Raises ValueError if it has no tenant."""
+        if tenant is None or tenant == "":
+            raise ValueError(
+                f"a request of pool {self._pool} has no tenant: the tenant function returned {tenant!r}; "
+                "reject unknown callers before the limit, or return admit.EXEMPT to exempt the request"
+            )
+        return tenant is not EXEMPT
 
     def charge(self, permit: Permit) -> Charge:
         return Charge(self._watchdog(self._client._connection).leases, permit, self.rate_only, self._refund_status)

@@ -50,7 +50,7 @@ class LateCosts:
     def warn_spent(self, pool: str) -> None:
         if pool not in self._warned_spent:
             self._warned_spent.add(pool)
-            _warn(f"a rate-only grant of pool {pool} has no release; use permit(), or middleware without rate_only")
+            _warn(f"a rate-only grant of pool {pool} has no release; give the middleware settle=True")
 
     def add(self, permit: Permit) -> None:
         with self._lock:

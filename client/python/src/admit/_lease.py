@@ -4,7 +4,6 @@ import math
 import threading
 import time
 from collections.abc import Callable
-from enum import Enum, auto
 
 from .v1 import permit_pb2 as pb
 from .v1.admission_service_pb2 import ReleaseResponse, RenewResult
@@ -14,43 +13,20 @@ _STOP_REQUESTS = {pb.STOP_REASON_CANCELLED: "CANCELLED", pb.STOP_REASON_MAX_HOLD
 _STOP_REPORTS = {"CANCELLED": pb.STOP_REASON_CANCELLED, "DRAINED": pb.STOP_REASON_SHUTDOWN}
 
 
-class State(Enum):
-    RUNNING = auto()
-    STOPPING = auto()  # asked to stop, and still renewed so that its lock is held until the work has stopped
-    LOST = auto()  # not renewed, because the cluster has reported it ended or cancelled, or the client is closed
-
-
-class StopEvent(threading.Event):
-    """An event that records whether the work saw it set. If it never did, it cannot have stopped early."""
-
-    seen = False
-
-    def is_set(self) -> bool:
-        return self._note(super().is_set())
-
-    def wait(self, timeout: float | None = None) -> bool:
-        return self._note(super().wait(timeout))
-
-    def _note(self, is_set: bool) -> bool:
-        if is_set:
-            self.seen = True
-        return is_set
-
-
 class _LazyEvent:
     """The attribute `lost`, created on first use. An Event costs as much as the rest of a Permit."""
 
-    def __get__(self, lease: "Lease | None", _: object = None) -> StopEvent:
+    def __get__(self, lease: "Lease | None", _: object = None) -> threading.Event:
         attributes = {} if lease is None else vars(lease)
-        event: StopEvent = attributes.setdefault("lost", StopEvent())  # atomic, so all threads get one event
+        event: threading.Event = attributes.setdefault("lost", threading.Event())  # atomic, so threads share one event
         return event
 
 
 class Lease:
     """The lease state of a permit.
 
-    Several threads update it without a lock. That is safe because the state is derived from a stop reason and a loss
-    reason, which are never cleared once set.
+    With a stop reason, the work is asked to stop, and the permit is still renewed so that its lock is held. A loss
+    reason also ends the renewals. Neither is ever cleared, so several threads can set them without a lock.
     """
 
     lost = _LazyEvent()
@@ -64,15 +40,9 @@ class Lease:
     _grace_from = math.inf  # when max_hold or a revocation started the grace period; work that outlasts it is hung
     _on_stop: Callable[[], object] | None = None
 
-    @property
-    def _state(self) -> State:
-        if self._loss_reason:
-            return State.LOST
-        return State.STOPPING if self._stop_reason else State.RUNNING
-
     def _usable(self) -> bool:
         self._check_clock(time.monotonic())
-        return self._state is State.RUNNING
+        return not self._stop_reason
 
     def _check_clock(self, now: float) -> None:
         if now > self._hold_ends:
@@ -116,9 +86,6 @@ class Lease:
             self.lost.set()
             if notify := self._on_stop:
                 notify()
-
-    def _seen_stop(self) -> pb.StopReason | None:
-        return self._requested_stop() if self._stop_reason and self.lost.seen else None
 
     def _requested_stop(self) -> pb.StopReason | None:
         """Return the stop_reason for the release, if the work was asked to stop."""

@@ -14,8 +14,8 @@ from ._late_costs import LateCosts, warn_if_forgotten, warn_ignored
 from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit, limit_headers
 from ._options import check_tokens, check_type, for_proto, named
-from ._outcome import outcome_fields, shared_stop
-from ._permit import Permit
+from ._outcome import outcome_fields, spread_caught_stop
+from ._permit import Grant, Permit
 from ._renewer import Renewer
 from ._wait import MAX_WAIT
 from .v1 import permit_pb2 as pb
@@ -48,11 +48,10 @@ class Leases:
         by one if it has a permit token. With `settle` too, the cluster's grant is a live permit, which must be
         released.
         """
-        wait, result_decides = math.inf, False
+        wait = math.inf
         if len(fields) > 2:  # more than the pool and the tenant
             fields = for_proto(dict(fields))
             wait = fields.pop("wait", wait)
-            result_decides = fields.pop("result_decides", False)
         deadline = time.monotonic() + wait
         for _ in range(1 + _MAX_EXPIRED):
             request = AcquireRequest(**fields)
@@ -64,7 +63,6 @@ class Leases:
             with Acquisition(self.acquisitions, request, within) as acquisition:
                 response, sent = await acquisition.grant(fields, deadline)
                 permit = Permit(response.decision.permit, response.shedding, sent)
-                permit._result_decides = result_decides
                 if response.warning and request.pool not in self._warned:
                     self._warned.add(request.pool)
                     log.warning("%s", response.warning)
@@ -83,6 +81,12 @@ class Leases:
                 return permit
             await self.finish(permit, NotStarted())
         raise LeaseLost
+
+    async def take(self, fields: dict[str, Any]) -> Grant:
+        permit = await self.acquire(fields, rate_only=True)
+        grant = Grant(permit.pool, permit.tenant, permit.lane, permit.fence, permit._shedding)
+        grant.limits = permit.limits
+        return grant
 
     async def lower(self, permit: Permit, cost: int | None, costs: Mapping[str, int] | None) -> None:
         """Renew a permit with lower costs."""
@@ -118,19 +122,14 @@ class Leases:
         self._renewer.add(permits)
 
     async def finish(self, permit: Permit, error: BaseException | None) -> None:
-        """Release a permit after work that raised `error`, if any. A failed release never masks that error."""
+        """Release a permit after work that raised `error`, if any. A failed release is only logged."""
         try:
             await self.release([permit], error)
         except AdmitError as failure:
-            must_raise = error is None and not permit._result_decides
-            if must_raise and not permit._stop_reason:
-                raise
             if permit._stop_reason != "CLOSED":
                 log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
-            if must_raise:
-                raise permit._interruption() from failure
         if error is None and permit._interrupted():
-            raise permit._interruption()
+            raise LeaseLost(permit._stop_reason)
 
     def end_spent(self, permit: Permit) -> None:
         """End a rate-only grant locally: the cluster already counts it as DONE. Costs set later are still sent."""
@@ -154,11 +153,12 @@ class Leases:
     def conclude(self, permits: Sequence[Permit], error: BaseException | None) -> dict[Permit, ReleaseRequest]:
         """End the renewals, and return the releases to deliver."""
         self._renewer.remove(permits)
-        pending, stop = {}, shared_stop(permits)
+        spread_caught_stop(permits)
+        pending = {}
         for permit in permits:
             if permit._owner != os.getpid():
                 continue
-            permit._outcome, permit._released_at = outcome_fields(permit, error, stop), time.monotonic()
+            permit._outcome, permit._released_at = outcome_fields(permit, error), time.monotonic()
             # Set this before reading the costs, so that a cost set concurrently is in the release or amends it.
             permit._send_late_cost = self._late_costs.add
             pending[permit] = permit._release_request()

@@ -52,10 +52,6 @@ class PermitOptions(TakeOptions, total=False):
     costs_if_lost: Mapping[str, int] | None  #: Like `cost_if_lost`, by meter. Replaces `costs`.
 
 
-class BlockOptions(PermitOptions, total=False):
-    result_decides: bool  #: A block that returns is DONE, even after a request to stop. Unfinished work must raise.
-
-
 class JobOptions(TypedDict, total=False):
     category: str | None
     route: str | None  #: A sub-queue. A tenant's routes take turns.
@@ -102,7 +98,6 @@ class ClaimOptions(ClaimerOptions, total=False):
 class WorkOptions(ClaimerOptions, total=False):
     stop: Event | None  #: Default: SIGINT or SIGTERM, in the main thread, unless the application handles them.
     drain_timeout: Duration | None  #: How long after a stop to ask running handlers to stop. Default: never.
-    result_decides: bool  #: A handler that returns is DONE, even after a request to stop. Unfinished work must raise.
     retry_hung: bool  #: Fail a job whose handler still runs 5 s after max_hold. Its retry can overlap that handler.
 
 

@@ -19,14 +19,10 @@ log = logging.getLogger("admit")
 
 @dataclass
 class Stats:
-    """Counts the requests that were served (`failed_open`) or rejected (`failed_closed`) without a decision.
-
-    `no_tenant` counts the requests that were not limited because their tenant was None.
-    """
+    """Counts the requests that were served (`failed_open`) or rejected (`failed_closed`) without a decision."""
 
     failed_open: int = 0
     failed_closed: int = 0
-    no_tenant: int = 0
     _open_breakers: int = field(default=0, init=False, repr=False)
 
     @property

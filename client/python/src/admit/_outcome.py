@@ -1,55 +1,60 @@
 """The outcome that a release reports."""
 
-import logging
 import math
-import threading
 from collections.abc import Sequence
 from datetime import timedelta
-from typing import Any
+from typing import Any, TypeVar
 
-from ._errors import Dead, NothingFound, NotStarted, Throttled
+from ._errors import Dead, LeaseLost, NothingFound, NotStarted, Throttled
 from ._failure import failure_code
 from ._permit import Permit
 from .v1 import permit_pb2 as pb
 
-log = logging.getLogger("admit")
+E = TypeVar("E", bound=BaseException | None)
 
 
 class GivenBack(NotStarted):
     """A worker with a call pool did not start the job, or its call got a 429. This never spends an attempt."""
 
 
-def shared_stop(batch: Sequence[Permit]) -> pb.StopReason | None:
-    """Return the stop request of the batch's first claim on which the handler saw one.
+def deciding_error(error: E) -> E | Exception:
+    """Return the member of an exception group that selects its outcome, or else the error itself."""
+    if isinstance(error, BaseExceptionGroup):
+        members = [deciding_error(member) for member in error.exceptions]
+        outcomes = (each for kind in (Throttled, NotStarted, Dead) for each in members if isinstance(each, kind))
+        return next(outcomes, error)
+    return error
 
-    Without result_decides, that request applies to the whole batch.
+
+def spread_caught_stop(batch: Sequence[Permit]) -> None:
+    """If the handler swallowed one job's `check`, mark the other jobs that were asked to stop as unfinished too.
+
+    The exception may have ended the handler's loop before it reached them. A handler that gave the job a result has
+    dealt with the exception, and is trusted with the other jobs.
     """
-    for permit in batch:
-        stop = permit._seen_stop()
-        if stop:
-            return stop
-    return None
+    undecided = [permit for permit in batch if permit._stop_reason and permit._failure is None and not permit._done]
+    if any(permit._unfinished for permit in undecided):
+        for permit in undecided:
+            permit._unfinished = True
 
 
-def outcome_fields(permit: Permit, error: BaseException | None, batch_stop: pb.StopReason | None) -> dict[str, Any]:
+def outcome_fields(permit: Permit, error: BaseException | None) -> dict[str, Any]:
     """Return the fields of the ReleaseRequest after work that raised `error`."""
     if permit._failure is not None:  # not a truth test: an exception that defines __len__ can be falsy
         error = permit._failure
-    if permit._done and not isinstance(error, NothingFound):
-        error = None
+    error = deciding_error(error)
+    if permit._done:
+        error = error if isinstance(error, NothingFound) else None
+    elif permit._unfinished and isinstance(error, NothingFound | None):
+        error = LeaseLost(permit._stop_reason)
     if permit._refunded:
         error = NotStarted()
-    if permit._result_decides:
-        stop = None if permit._failed_before_stop else permit._requested_stop()
-        trust_success = True
-    else:
-        stop = batch_stop or permit._seen_stop()
-        trust_success = permit._done or not stop
+    stop = None if permit._failed_before_stop else permit._requested_stop()
     fields: dict[str, Any] = {"outcome": pb.OUTCOME_FAILED}
     match error:
-        case None if trust_success:
+        case None:
             return {"outcome": pb.OUTCOME_DONE}
-        case NothingFound() if trust_success:
+        case NothingFound():
             return {"outcome": pb.OUTCOME_DONE, "result": pb.FINDING_MISS}
         case Throttled(retry_after=delay, bucket=bucket):
             fields.update(outcome=pb.OUTCOME_THROTTLED, bucket=bucket)
@@ -64,24 +69,3 @@ def outcome_fields(permit: Permit, error: BaseException | None, batch_stop: pb.S
         case _ if stop:
             fields["stop_reason"] = stop
     return {**fields, "failure_code": failure_code(permit._failure_code, error)}
-
-
-class RepeatWarning:
-    """Suggests result_decides in the log, the first time a job returns success but counts as unfinished."""
-
-    def __init__(self) -> None:
-        self._first = threading.Lock()  # taken once, and never released
-
-    def check(self, key: str, permit: Permit, error: BaseException | None) -> None:
-        """Log the warning if it applies. Call this after the release of work that raised `error`, if any."""
-        succeeded = isinstance(permit._failure or error, NothingFound | None)
-        ended = permit._loss_reason or permit._stop_reason == "CANCELLED"
-        if not succeeded or ended or "stop_reason" not in permit._outcome:
-            return
-        first = self._first.acquire(blocking=False)
-        if first:
-            log.warning(
-                "job %r returned success after a request to stop, so it counts as unfinished and may run again; "
-                "set result_decides=True, and raise an exception when work is unfinished",
-                key,
-            )

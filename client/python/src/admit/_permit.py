@@ -17,20 +17,38 @@ from .v1.admission_service_pb2 import ReleaseRequest
 from .v1.shedding_pb2 import Shedding
 
 _LATE_COSTS_FOR = 600.0  # the longest that the cluster remembers a permit that has ended
-_NOT_MARKED_DONE = "; work that returns after a request to stop counts as unfinished unless it has called set_done()"
 
 
-class Permit(Lease):
-    """A time-limited right to work. The `lost` event is set when the work must stop.
+class Grant:
+    """The result of `take`. It has no release, so its cost is final.
 
     It has the attributes `pool`, `tenant` and `lane`, and `fence`, a fencing token with which a resource can reject an
-    earlier holder. With `report_limits`, `limits` shows what is left in each bucket that the permit charged. A cost can
-    still be set for 10 minutes after the release. After that, its setter raises AdmitError.
+    earlier holder. With `report_limits`, `limits` shows what is left in each bucket that was charged.
+    """
+
+    def __init__(self, pool: str, tenant: str, lane: str, fence: int, shedding: Shedding | bytes) -> None:
+        self.pool, self.tenant, self.lane, self.fence = pool, tenant, lane, fence
+        self.limits: list[BucketLimit] = []
+        self._shedding = shedding
+
+    @property
+    def shedding(self) -> Shedding:
+        """What the pool was shedding when it granted the permit."""
+        if isinstance(shedding := self._shedding, bytes):
+            shedding = self._shedding = Shedding.FromString(shedding)
+        return shedding
+
+
+class Permit(Grant, Lease):
+    """A time-limited right to work, with the attributes of a Grant. The `lost` event is set when the work must stop.
+
+    A cost can still be set for 10 minutes after the release. After that, its setter raises AdmitError.
     """
 
     # Class-level defaults, which make a permit cheaper to create.
     _owner: int | None = None  # the process that renews and releases the permit
-    _done = _refunded = _result_decides = False
+    _done = _refunded = False
+    _unfinished = False  # check() has raised, so a normal return does not mean that the work is finished
     _headers: Sequence[tuple[str, str]] = ()  # the RateLimit headers, in middleware
     _warn_spent: Callable[[str], None] | None = None  # set if the grant is never released, so a cost cannot be sent
     # The release sets these three.
@@ -42,10 +60,8 @@ class Permit(Lease):
     _failure_code = ""
 
     def __init__(self, permit: permit_pb2.Permit, shedding: Shedding | bytes, sent: float) -> None:
-        self.token, self.fence = permit.token, permit.fence
-        self.pool, self.tenant, self.lane = permit.pool, permit.tenant, permit.lane
-        self._shedding = shedding
-        self.limits: list[BucketLimit] = []
+        super().__init__(permit.pool, permit.tenant, permit.lane, permit.fence, shedding)
+        self.token = permit.token
         self._report: dict[str, Any] = {}  # the fields of the ReleaseRequest that the work has set
         state = permit.state
         if state == permit_pb2.PERMIT_STATE_LIVE:
@@ -56,21 +72,10 @@ class Permit(Lease):
         elif state != permit_pb2.PERMIT_STATE_SPENT:
             self._lose("EXPIRED")
 
-    @property
-    def shedding(self) -> Shedding:
-        """What the pool was shedding when it granted the permit."""
-        if isinstance(shedding := self._shedding, bytes):
-            shedding = self._shedding = Shedding.FromString(shedding)
-        return shedding
-
-    @shedding.setter
-    def shedding(self, shedding: Shedding) -> None:
-        self._shedding = shedding
-
     def check(self) -> None:
-        """Raise LeaseLost if the work must stop."""
+        """Raise LeaseLost if the work must stop. Even if you catch that, only `set_done` makes the work DONE."""
         if not self._usable():
-            self.lost.seen = True
+            self._unfinished = True
             raise LeaseLost(self._stop_reason)
 
     def set_done(self) -> None:
@@ -148,15 +153,6 @@ class Permit(Lease):
     def _interrupted(self) -> bool:
         """After the release: whether the work counts as unfinished after a request to stop, or the permit was lost."""
         return bool(self._loss_reason) or "stop_reason" in self._outcome
-
-    def _advice(self) -> str:
-        """After the release, return a hint to call set_done() if that would have made the work DONE, or else ""."""
-        return _NOT_MARKED_DONE if "stop_reason" in self._outcome and not self._result_decides else ""
-
-    def _interruption(self) -> LeaseLost:
-        error = LeaseLost(self._stop_reason)
-        error._advice = self._advice()
-        return error
 
 
 class Claim(Permit):

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable, Sequence
 from operator import methodcaller
 
 from ._errors import AdmitError, RpcError
-from ._lease import State
 from ._permit import Permit
 from ._rpc import ATTEMPT_TIMEOUT, Rpc
 from ._transport import run_blocking
@@ -78,7 +77,7 @@ class Renewer:
                 for permit in held:
                     permit._renew_at = now
             self._update(held, methodcaller("_check_clock", now))
-            due = [p for p in held if p._renew_at <= now and p._state is not State.LOST][:MAX_BATCH]
+            due = [p for p in held if p._renew_at <= now and not p._loss_reason][:MAX_BATCH]
             for permit in due:
                 permit._renew_at = math.inf
             if due:  # in another thread, so that a slow call cannot hide an expiry

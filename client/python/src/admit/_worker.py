@@ -17,7 +17,7 @@ from ._errors import AdmitError, LeaseLost, NothingFound, NotStarted, RpcError, 
 from ._ids import LONGEST_RETRY
 from ._leases import Leases
 from ._options import WorkOptions, check_type, for_proto, parse
-from ._outcome import RepeatWarning
+from ._outcome import deciding_error
 from ._permit import Claim, Permit
 from ._renewer import MAX_BATCH
 from ._signals import stop_event
@@ -68,10 +68,8 @@ class Worker(ABC):
         self._leases, self._handler, self._concurrency, self._size = leases, handler, concurrency, size
         self._stop = fields.pop("stop", None)
         self._drain_timeout = fields.pop("drain_timeout", math.inf)
-        self._result_decides = fields.pop("result_decides", False) or call_pool is not None
         self._retry_hung = fields.pop("retry_hung", False)
         self._releases = ClaimReleases(leases, self._new_event)
-        self._repeat_warning = RepeatWarning()
         fields["worker_id"] = fields.get("worker_id") or process_name()
         self._call_pool = None if call_pool is None else CallPool(leases, call_pool, fields)
         # The call pool's permits, keyed by the permit token of their batch's first claim.
@@ -164,8 +162,6 @@ class Worker(ABC):
         claims = self._handling.pop(first_token, None)
         if claims is None:  # the handler has just returned
             return
-        for claim in claims:
-            claim._result_decides = True  # report the stop request even if the handler never saw it
         release = self._spawn(self._release(claims, LeaseLost("MAX_HOLD")))
         self._running[release] = claims
 
@@ -234,7 +230,6 @@ class Worker(ABC):
             return
         usable = []
         for claim in claims:
-            claim._result_decides = self._result_decides
             if claim._usable():
                 usable.append(claim)
             else:
@@ -244,15 +239,13 @@ class Worker(ABC):
         try:
             if usable:
                 await self._invoke(list(usable) if self._size else usable[0], usable)
-        except (Throttled, NotStarted, NothingFound) as outcome:
-            error = outcome
         except BaseException as failure:
-            error = failure
+            error = deciding_error(failure)
             if isinstance(failure, SystemExit | KeyboardInterrupt):
                 raise
-            log.exception(
-                "job %r of tenant %r failed on attempt %d", usable[0].key, usable[0].tenant, usable[0].attempt
-            )
+            if not isinstance(error, Throttled | NotStarted | NothingFound):
+                first = usable[0]
+                log.exception("job %r of tenant %r failed on attempt %d", first.key, first.tenant, first.attempt)
         finally:
             unreleased = self._handling.pop(claims[0].token, None)
             if pool and call:  # first, so that after a 429 the pause is in force before anything else can start
@@ -263,10 +256,8 @@ class Worker(ABC):
     async def _release(self, claims: list[Claim], error: BaseException | None) -> None:
         await self._releases.release(claims, error)
         for claim in claims:
-            self._repeat_warning.check(claim.key, claim, error)
             if claim._interrupted() and claim._owner and error is None:
-                reason = (claim._stop_reason or "another job of its batch was asked to stop") + claim._advice()
-                log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, reason)
+                log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, claim._stop_reason)
 
     async def _drain(self) -> None:
         limit = time.monotonic() + (_HUNG_DRAIN if len(self._hung) >= self._hung_limit else math.inf)

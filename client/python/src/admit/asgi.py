@@ -1,6 +1,5 @@
 """ASGI middleware that admits HTTP requests, for FastAPI, Starlette, Django and others."""
 
-import logging
 from collections.abc import Awaitable, Callable, MutableMapping
 from typing import Any, Unpack
 
@@ -19,14 +18,12 @@ Scope = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[MutableMapping[str, Any]]]
 Send = Callable[[MutableMapping[str, Any]], Awaitable[None]]
 
-log = logging.getLogger("admit")  # unused here, but part of the released API
-
 
 class AdmitMiddleware:
     """Holds a permit until each response ends, or responds with 429, with Retry-After if a retry can succeed.
 
-    `tenant` returns the request's tenant as a string, an integer or a UUID, or `admit.EXEMPT`. None exempts the
-    request too, but is counted in `stats` and logged.
+    `tenant` returns the request's tenant as a string, an integer or a UUID, or `admit.EXEMPT`. None or an empty
+    string raises ValueError, and the application does not run.
     `request_options` returns options that depend on the request, such as `keys`.
     With `rate_only`, a request takes tokens but no slot. With `settle` too, it keeps a live permit and makes a
     second call, so that even a slow request can be refunded or have its cost corrected.

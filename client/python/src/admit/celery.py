@@ -39,25 +39,19 @@ class Job(EnqueueOptions):
 
 
 class FairQueue:
-    """Schedules the tasks of a Celery app in one admit pool, with their arguments in Redis.
+    """Schedules the tasks of a Celery app in one admit pool, with their arguments in Redis."""
 
-    With `result_decides`, a task that returns is DONE, even after a request to stop. Unfinished work must raise.
-    """
-
-    def __init__(
-        self, app: celery.Celery, client: Client, pool: str, redis_url: str, *, result_decides: bool = False
-    ) -> None:
+    def __init__(self, app: celery.Celery, client: Client, pool: str, redis_url: str) -> None:
         check_type("app", app, celery.Celery)
         check_type("client", client, Client)
         check_type("pool", pool, str)
         check_type("redis_url", redis_url, str)
-        check_type("result_decides", result_decides, bool)
         _redis_url.check(redis_url)
         self._app, self._client, self._pool = app, client, pool
         self._jobs = Jobs(client, pool, Store(pool, lambda: _redis_url.connect(app, redis_url)))
         self._callers = Callers(app)
         self._sweeper = Sweeper(self._jobs, self._callers)
-        self.Task: type = base_task(app, self._jobs, result_decides)
+        self.Task: type = base_task(app, self._jobs)
         """The base class for tasks: `@app.task(base=queue.Task)`."""
 
     def enqueue(self, tenant: str, signature: celery.Signature, **options: Unpack[EnqueueOptions]) -> str:
@@ -106,11 +100,10 @@ class FairQueue:
 
     def dispatch(self, prefetch: int = 4, **options: Unpack[WorkOptions]) -> None:
         """Send jobs to Celery in fair order until stopped. At most `prefetch` wait for a worker."""
-        for name, fix in (("result_decides", "pass it to FairQueue"), ("retry_hung", "give the task a time_limit")):
-            if name in options:
-                raise TypeError(f"{name} is not an option of dispatch, which runs no tasks; {fix}")
+        if "retry_hung" in options:
+            raise TypeError("retry_hung is not an option of dispatch, which runs no tasks; give the task a time_limit")
         with stop_event(options.get("stop")) as stop, self._sweeper.running():
-            options["stop"], options["result_decides"] = stop, True
+            options["stop"] = stop
             dispatcher = Dispatcher(self._app, self._jobs, self._callers, stop)
             self._client.work(self._pool, dispatcher.hand_over, prefetch, **options)
 

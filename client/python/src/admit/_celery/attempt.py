@@ -11,7 +11,7 @@ from redis import RedisError
 
 from .._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, Throttled
 from .._late_releases import OnReleased
-from .._outcome import RepeatWarning
+from .._outcome import deciding_error
 from .._permit import Permit
 from .._transport import run_blocking
 from ..v1 import permit_pb2
@@ -20,7 +20,6 @@ from .jobs import Jobs, NewJob
 from .store import Fate, Payload
 
 log = logging.getLogger("admit")
-_repeat_warning = RepeatWarning()  # a Celery worker is a process
 
 
 class Attempt:
@@ -59,7 +58,7 @@ class Attempt:
         except NothingFound:
             pass
         except Exception as raised:
-            error = raised
+            error = deciding_error(raised)
         except BaseException as stop:
             self._release(stop)
             raise
@@ -96,9 +95,8 @@ class Attempt:
 
     def _complete(self, error: Ignore | None) -> Exception | None:
         released = self._release(None, lambda: self._swap(self._done, None))
-        _repeat_warning.check(self._payload.key, self.permit, None)
         if self.permit._interrupted() or self._cancelled():
-            return self._not_over(self.permit._interruption())
+            return self._not_over(LeaseLost(self.permit._stop_reason))
         self._swap(self._payload, None if released else self._done)
         return error
 
@@ -107,9 +105,8 @@ class Attempt:
             self._release(error)
             return self._not_over(error)
         not_retried: tuple[type[Exception], ...] = (Dead, *getattr(self._task, "dont_autoretry_for", ()))
-        permanent = (
-            self.out_of_retries or isinstance(error, not_retried) or (isinstance(error, Reject) and not error.requeue)
-        )
+        rejected = isinstance(error, Reject) and not error.requeue
+        permanent = self.out_of_retries or rejected or isinstance(error, not_retried)
         report = self._must_report(permanent)
         self._release(Dead(_cause(error)) if permanent else _cause(error))
         if report:  # Celery would run no error callback for its own signals
@@ -172,4 +169,4 @@ def _cause(error: Exception) -> Exception:
         return error
     causes = (error.exc if isinstance(error, Retry) else error.reason, error.__cause__, error.__context__)
     outcomes = Dead | NothingFound | NotStarted | Throttled
-    return next((c for c in causes if isinstance(c, Exception) and not isinstance(c, outcomes)), error)
+    return next((c for c in causes if isinstance(c, Exception) and not isinstance(deciding_error(c), outcomes)), error)

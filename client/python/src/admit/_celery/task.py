@@ -11,6 +11,7 @@ from celery.utils.imports import symbol_by_name
 from celery.worker.state import task_ready
 
 from .._errors import Dead, LeaseLost, NothingFound, NotStarted, Throttled
+from .._outcome import deciding_error
 from .attempt import Attempt
 from .jobs import Jobs, prepare
 from .store import HEADER, Fate, Store
@@ -18,7 +19,7 @@ from .store import HEADER, Fate, Store
 log = logging.getLogger("admit")
 
 
-def base_task(app: celery.Celery, jobs: Jobs, result_decides: bool) -> type:
+def base_task(app: celery.Celery, jobs: Jobs) -> type:
     def running() -> Attempt | None:
         task = app.current_worker_task
         attempt: Attempt | None = task and getattr(task.request, "admit_attempt", None)
@@ -35,7 +36,6 @@ def base_task(app: celery.Celery, jobs: Jobs, result_decides: bool) -> type:
                 return super().__call__(*args, **kwargs)
             request.admit_attempt = None  # tells _Discards that the message reached its task, even if begin raises
             attempt = request.admit_attempt = Attempt.begin(jobs, self, ticket)
-            attempt.permit._result_decides = result_decides
             request.admit_permit = attempt.permit
             return attempt.run(lambda: super(Task, self).__call__(*args, **kwargs))
 
@@ -52,7 +52,7 @@ def base_task(app: celery.Celery, jobs: Jobs, result_decides: bool) -> type:
 
         def retry(self, args: Any = None, kwargs: Any = None, exc: Any = None, *more: Any, **options: Any) -> Any:
             attempt = None if self.request.called_directly else running()
-            if attempt and isinstance(exc, Dead | LeaseLost | NothingFound | NotStarted | Throttled):
+            if attempt and isinstance(deciding_error(exc), Dead | LeaseLost | NothingFound | NotStarted | Throttled):
                 raise exc  # autoretry_for=(Exception,) catches these too
             try:
                 return super().retry(args, kwargs, exc, *more, **options)

@@ -1,0 +1,93 @@
+"""Tracks the threads that asyncio work has started, so that its permit can last until they end."""
+
+import asyncio
+import traceback
+import weakref
+from collections.abc import Callable
+from concurrent.futures import Executor, Future
+from contextvars import Context, ContextVar
+from functools import partial
+from types import SimpleNamespace, TracebackType
+from typing import Any
+
+_POLL = 0.02
+
+_blocks = ContextVar[tuple["WorkThreads", ...]]("admit_work_threads", default=())
+_observed_loops: weakref.WeakSet[asyncio.AbstractEventLoop] = weakref.WeakSet()
+
+
+class WorkThreads:
+    """A context manager that records the executor calls of its block, and of the tasks that the block creates.
+
+    Cancelling `await asyncio.to_thread(transfer)` returns at once, while `transfer` runs on. A release at that point
+    would let the next job with the same lock key overlap it. asyncio has no hook for executor calls, so the running
+    loop's `run_in_executor` is wrapped, once. Calls from outside such a block pass through unchanged.
+    """
+
+    def __init__(self) -> None:
+        self._calls: set[Future[Any]] = set()
+        self._contexts: list[Context] = []
+        self._open = True
+
+    def __enter__(self) -> None:
+        loop: Any = asyncio.get_running_loop()
+        if loop not in _observed_loops:
+            loop.run_in_executor = partial(_run_in_executor, loop.run_in_executor)
+            _observed_loops.add(loop)
+        _blocks.set((*_open_blocks(), self))  # never reset, because a block can end in another task's context
+
+    def __exit__(self, _type: object, error: BaseException | None, trace: TracebackType | None) -> None:
+        self._open = False
+        if isinstance(error, asyncio.CancelledError):
+            # AnyIO, which runs `def` routes, uses no executor and offers no handle for its thread. But the frame that
+            # awaited the thread has its Context, which stays entered until the function returns.
+            *_, (innermost, _line) = traceback.walk_tb(trace)
+            self._contexts = [value for value in innermost.f_locals.values() if isinstance(value, Context)]
+
+    def running(self) -> bool:
+        return bool(self._calls) or any(map(_is_entered, self._contexts))
+
+    async def wait(self) -> None:
+        while self.running():
+            await asyncio.sleep(_POLL)
+
+
+def _open_blocks() -> list[WorkThreads]:
+    return [block for block in _blocks.get() if block._open]
+
+
+def _record(call: Future[Any]) -> Future[Any]:
+    for block in _open_blocks():
+        block._calls.add(call)
+        call.add_done_callback(block._calls.discard)
+    return call
+
+
+def _run_in_executor(original: Any, executor: Executor | None, func: Callable[..., Any], *args: Any) -> Any:
+    """Record the call as a concurrent future. Unlike asyncio's future, that cannot be cancelled while it runs."""
+    if not _open_blocks():
+        return original(executor, func, *args)
+    if executor is not None:
+        return original(SimpleNamespace(submit=lambda *call: _record(executor.submit(*call))), func, *args)
+    call: Future[None] = Future()  # a stand-in, because uvloop hides its default executor
+
+    def run() -> Any:
+        if not call.set_running_or_notify_cancel():
+            return None
+        try:
+            return func(*args)
+        finally:
+            call.set_result(None)
+
+    result = original(None, run)
+    result.add_done_callback(lambda _: call.cancel())
+    _record(call)
+    return result
+
+
+def _is_entered(context: Context) -> bool:
+    try:
+        context.run(int)
+    except RuntimeError:
+        return True
+    return False
