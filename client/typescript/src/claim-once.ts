@@ -4,6 +4,7 @@ import { type Claim, leasesOf, processName, receiveClaims } from './claim';
 import { NothingFound } from './errors';
 import type { Shedding } from './generated';
 import type { Keeper } from './keeper';
+import { decidingError } from './outcome';
 import { batchRules, type WorkOptions } from './work-options';
 
 export interface ClaimOptions extends Pick<WorkOptions, 'lanes' | 'tenant' | 'ttlMs' | 'maxHoldMs' | 'workerId'> {
@@ -40,7 +41,7 @@ export async function claimOnce(keeper: Keeper, pool: string, options: ClaimOpti
         await work({ claims: usable.map(({ claim }) => claim), shedding: shedding! });
       } catch (error) {
         // As an outcome it would complete the jobs that the callback never reached.
-        if (error instanceof NothingFound) throw new TypeError('NothingFound left a claim callback; pass it to failClaim for one job', { cause: error });
+        if (decidingError(error) instanceof NothingFound) throw new TypeError('NothingFound left a claim callback; pass it to failClaim for one job', { cause: error });
         throw error;
       }
       finished = true;

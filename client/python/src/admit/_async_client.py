@@ -67,8 +67,7 @@ class AsyncClient(BaseClient):
                 else:
                     await leases.finish(permit, error)
             except asyncio.CancelledError:  # shielding every release would cost a task each
-                with suppress(AdmitError):
-                    await asyncio.shield(leases.release([permit], error))
+                await asyncio.shield(leases.release_or_log([permit], error))
                 raise
 
     async def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Grant:
@@ -210,13 +209,13 @@ class AsyncClient(BaseClient):
 
         async def release_after_threads() -> None:
             await threads.wait()
-            await _claims.release(leases, claimed.claims, error)
+            await leases.release_or_log(claimed.claims, error)
 
         try:
             with threads:
                 yield claimed
         except BaseException as failure:
-            error = failure
+            error = _claims.block_error(failure)
             raise
         finally:
             await asyncio.shield(release_after_threads())

@@ -77,9 +77,9 @@ class CallPool:
 
     async def give_back(self, jobs: list[Claim], call: Permit | None) -> None:
         """Release jobs whose handler never started, and refund their call."""
-        await self._release(jobs, GivenBack())
+        await self._leases.release_or_log(jobs, GivenBack())
         if call:
-            await self._release([call], NotStarted())
+            await self._leases.release_or_log([call], NotStarted())
 
     async def end(self, call: Permit, error: BaseException | None) -> BaseException | None:
         """Release the permit of a handler that raised `error`, and return the error for its jobs.
@@ -88,16 +88,10 @@ class CallPool:
         waiting in the call pool when the pause ends or an operator lifts it, and so goes before the lower lanes.
         """
         if isinstance(error, Throttled):
-            await self._release([call], error)
+            await self._leases.release_or_log([call], error)
             await self._leases.rpc.transport.sleep(_THROTTLED_HOLD)
             return GivenBack()
         # The handler has started, so report any other error, even NotStarted, as a failure without a refund.
         failed = None if error is None or isinstance(error, NothingFound) else AdmitError("the call failed")
-        await self._release([call], failed)
+        await self._leases.release_or_log([call], failed)
         return error
-
-    async def _release(self, permits: list[Claim] | list[Permit], error: BaseException | None) -> None:
-        try:
-            await self._leases.release(permits, error)
-        except AdmitError as failure:
-            log.warning("releasing permits of pool %s failed: %s", permits[0].pool, failure)

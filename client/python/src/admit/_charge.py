@@ -4,7 +4,6 @@ import logging
 import math
 from collections.abc import Callable
 
-from ._errors import AdmitError
 from ._leases import Leases
 from ._permit import Permit
 
@@ -50,11 +49,7 @@ class Charge:
         return bool(self.permit._report)
 
     async def release(self, within: float = math.inf) -> None:
-        try:
-            await self.leases.release([self.permit], None if self._rate_only else self.error, within=within)
-        except AdmitError as failure:  # it must not fail finished work
-            if self.permit._stop_reason != "CLOSED":
-                log.warning("releasing a permit of pool %s failed: %s", self.permit.pool, failure)
+        await self.leases.release_or_log([self.permit], None if self._rate_only else self.error, within)
 
 
 def body_length(method: str | None, status: int, content_length: str | bytes | None) -> float:

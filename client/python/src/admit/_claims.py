@@ -1,11 +1,10 @@
 """Claiming due jobs once, for a dispatcher that runs on its own timer."""
 
-import logging
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ._errors import AdmitError, NothingFound, NotStarted
+from ._errors import NothingFound, NotStarted
 from ._leases import Leases
 from ._options import ClaimOptions, check_type, for_proto, parse
 from ._permit import Claim
@@ -13,8 +12,6 @@ from ._renewer import MAX_BATCH
 from ._worker import process_name
 from .v1.admission_service_pb2 import NextDueRequest
 from .v1.shedding_pb2 import Shedding
-
-log = logging.getLogger("admit")
 
 
 @dataclass(frozen=True)
@@ -37,17 +34,12 @@ async def claim(leases: Leases, pool: str, size: int, options: Mapping[str, Any]
     claims = [Claim(message, response.shedding, sent) for message in response.claims]
     await leases.hold(claims)
     ended = tuple(each for each in claims if not each._usable())
-    await release(leases, ended, NotStarted())
+    await leases.release_or_log(ended, NotStarted())
     return Claimed(tuple(each for each in claims if each not in ended), response.shedding)
 
 
-async def release(leases: Leases, claims: tuple[Claim, ...], error: BaseException | None) -> None:
-    """Release the claims of a block that raised `error`, if any. A failure is logged, so as not to mask that error."""
-    if not claims:
-        return
-    if isinstance(error, NothingFound):  # as an outcome it would complete the jobs that the block never reached
-        error = TypeError("NothingFound left a claim block; pass it to one claim's fail")
-    try:
-        await leases.release(claims, error)
-    except AdmitError as failure:
-        log.warning("releasing claims of pool %s failed: %s", claims[0].pool, failure)
+def block_error(error: BaseException) -> BaseException:
+    """Return the outcome of a block that raised `error`. NothingFound would complete the jobs that it never reached."""
+    if isinstance(error, NothingFound):
+        return TypeError("NothingFound left a claim block; pass it to one claim's fail")
+    return error

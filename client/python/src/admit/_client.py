@@ -180,10 +180,10 @@ class Client(BaseClient):
         try:
             yield claimed
         except BaseException as failure:
-            error = failure
+            error = _claims.block_error(failure)
             raise
         finally:
-            run_blocking(_claims.release(leases, claimed.claims, error))
+            run_blocking(leases.release_or_log(claimed.claims, error))
 
     def close(self) -> None:
         """Release any permits granted to cancelled calls, and close the connections. Held permits are lost."""

@@ -15,7 +15,7 @@ from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit, limit_headers
 from ._options import check_tokens, check_type, for_proto, named
 from ._outcome import outcome_fields, spread_caught_stop
-from ._permit import Grant, Permit
+from ._permit import Claim, Grant, Permit
 from ._renewer import Renewer
 from ._wait import MAX_WAIT
 from .v1 import permit_pb2 as pb
@@ -122,14 +122,20 @@ class Leases:
         self._renewer.add(permits)
 
     async def finish(self, permit: Permit, error: BaseException | None) -> None:
-        """Release a permit after work that raised `error`, if any. A failed release is only logged."""
-        try:
-            await self.release([permit], error)
-        except AdmitError as failure:
-            if permit._stop_reason != "CLOSED":
-                log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
+        """Release the permit of a block that raised `error`, if any. Raise LeaseLost if its result is lost."""
+        await self.release_or_log([permit], error)
         if error is None and permit._interrupted():
             raise LeaseLost(permit._stop_reason)
+
+    async def release_or_log(
+        self, permits: Sequence[Permit], error: BaseException | None, within: float = math.inf
+    ) -> None:
+        """Like release, but a failure is logged, so that it neither masks `error` nor fails finished work."""
+        try:
+            await self.release(permits, error, within=within)
+        except AdmitError as failure:
+            if permits[0]._stop_reason != "CLOSED" or isinstance(permits[0], Claim):  # its job may run again
+                log.warning("releasing a permit of pool %s failed: %s", permits[0].pool, failure)
 
     def end_spent(self, permit: Permit) -> None:
         """End a rate-only grant locally: the cluster already counts it as DONE. Costs set later are still sent."""
