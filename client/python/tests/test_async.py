@@ -1,11 +1,12 @@
 import asyncio
 import multiprocessing
 import random
+import sys
 from contextlib import suppress
 
 import pytest
 from concurrency import in_event_loop
-from programs import entries, run
+from programs import TESTS, entries, run
 
 import admit
 from admit.asgi import AdmitMiddleware
@@ -88,6 +89,13 @@ async def test_child_of_a_running_loop_gets_a_clear_error(node):
         child.start()
         child.join(30)
         assert child.exitcode == 0
+
+
+@pytest.mark.nightly("gRPC must end its calls within 50 ms, which needs an idle machine")
+@pytest.mark.parametrize("loop", ["asyncio", "uvloop"])
+def test_a_process_pool_in_a_running_loop(node, spawn, loop):
+    process = spawn(sys.executable, TESTS / "forking_pool.py", loop)
+    assert process.wait(120) == 0, process.log.read_text()
 
 
 @in_event_loop

@@ -13,6 +13,7 @@ import admit
 from admit._late_costs import LateCosts
 from admit._limited_log import flush_logs
 from admit._outcome import outcome_fields
+from admit._transport import run_blocking
 from admit.testing import make_claim
 from admit.v1 import permit_pb2 as pb
 from admit.v1.admission_service_pb2 import BatchReleaseResponse, ReleaseResponse, RenewResult
@@ -74,6 +75,15 @@ def test_a_grant_from_take_has_no_cost_setters(client: admit.Client) -> None:
     grant = client.take("tokens", "acme")
     assert (grant.pool, grant.tenant) == ("tokens", "acme")
     assert [name for name in dir(grant) if name.startswith("set_")] == []
+
+
+def test_a_cost_without_a_permit_token_warns_once_for_each_pool(
+    client: admit.Client, caplog: pytest.LogCaptureFixture
+) -> None:
+    for pool in ("tokens", "tokens", "jobs"):  # such a grant is what middleware gets from a sidecar's leased tokens
+        permit = run_blocking(client._connection.blocking.acquire({"pool": pool, "tenant": "acme"}, rate_only=True))
+        permit.set_actual_cost(500)
+    assert caplog.text.count("a rate-only grant") == 2
 
 
 @pytest.mark.parametrize("count", [1, 3])

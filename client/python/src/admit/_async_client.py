@@ -2,7 +2,7 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, suppress
 from datetime import datetime
 from typing import Any, Literal, Self, Unpack
@@ -12,6 +12,7 @@ from ._cancel import CancelWhenLost
 from ._claim_releases import TaskEvent
 from ._connection import BaseClient
 from ._errors import AdmitError
+from ._leases import Leases
 from ._options import (
     ClaimOptions,
     Duration,
@@ -48,11 +49,6 @@ class AsyncClient(BaseClient):
         leases = self._connection.aio
         permit = await leases.acquire(fields)
         error, threads = None, WorkThreads()
-
-        async def finish_after_threads() -> None:
-            await threads.wait()
-            await leases.finish(permit, error)
-
         try:
             with CancelWhenLost([permit]), threads:
                 yield permit
@@ -63,7 +59,7 @@ class AsyncClient(BaseClient):
         finally:
             try:
                 if threads.running():  # the block failed, and waiting here would defeat its caller's timeout
-                    leases.rpc.transport.spawn(finish_after_threads)
+                    leases.rpc.transport.spawn(lambda: _release_after(threads, leases, [permit], error))
                 else:
                     await leases.finish(permit, error)
             except asyncio.CancelledError:  # shielding every release would cost a task each
@@ -206,11 +202,6 @@ class AsyncClient(BaseClient):
         leases = self._connection.aio
         claimed = await _claims.claim(leases, pool, size, options)
         error, threads = None, WorkThreads()
-
-        async def release_after_threads() -> None:
-            await threads.wait()
-            await leases.release_or_log(claimed.claims, error)
-
         try:
             with threads:
                 yield claimed
@@ -218,7 +209,7 @@ class AsyncClient(BaseClient):
             error = _claims.block_error(failure)
             raise
         finally:
-            await asyncio.shield(release_after_threads())
+            await asyncio.shield(_release_after(threads, leases, claimed.claims, error))
 
     async def close(self) -> None:
         """Release any permits granted to cancelled calls, and close the connections. Held permits are lost."""
@@ -229,6 +220,13 @@ class AsyncClient(BaseClient):
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+
+async def _release_after(
+    threads: WorkThreads, leases: Leases, permits: Sequence[Permit], error: BaseException | None
+) -> None:
+    await threads.wait()
+    await leases.release_or_log(permits, error)
 
 
 class _TaskWorker(Worker):

@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 import gc
+import time
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
@@ -15,7 +16,7 @@ from google.protobuf.message import Message
 from ._caller import TaskCaller
 from ._config import Config
 from ._errors import RpcError
-from ._fork import guard
+from ._fork import GRACE, guard
 from ._loop_exit import at_loop_exit
 from ._overflow import Overflow
 from ._transport import GIVE_UP_INTERVAL, HEALTH_CHECK, SERVING, Sender, Transport
@@ -41,7 +42,8 @@ class AsyncTransport(Transport):
 
     def __init__(self, config: Config) -> None:
         super().__init__(config)
-        self._calls: dict[Any, str] = {}  # the unary calls in flight, with their addresses
+        self._calls: dict[Any, str] = {}  # the unary calls in flight, with their addresses, or "" after a fork
+        self._long_calls: weakref.WeakSet[Any] = weakref.WeakSet()  # streams, and unary calls that may wait
         self._closing: set[asyncio.Future[None]] = set()
         self._jobs: set[asyncio.Task[None]] = set()
         self._streams: weakref.WeakSet[_StreamMark] = weakref.WeakSet()
@@ -93,6 +95,7 @@ class AsyncTransport(Transport):
         except BaseException:
             overflow.leave(index)
             raise
+        self._long_calls.add(call)
         # gRPC runs a stream's callbacks again if a write fails after the stream has ended, so `once` keeps the call
         # from being subtracted from the overflow count twice.
         once = [index]
@@ -127,8 +130,10 @@ class AsyncTransport(Transport):
             return await call, await call.trailing_metadata()
         except asyncio.CancelledError:
             task = asyncio.current_task()
-            if call in self._calls or (task and task.cancelling()):
+            if self._calls.get(call) or (task and task.cancelling()):
                 raise
+            if call in self._calls:
+                raise RpcError("CANCELLED", "", "the process forked") from None
             raise RpcError("UNAVAILABLE", "", f"{address} does not respond or has no leader") from None
         finally:
             self._calls.pop(call, None)
@@ -234,6 +239,15 @@ class AsyncTransport(Transport):
         self._loop, self._channels, self._stubs, self._retired = None, {}, {}, {}
         gc.collect()  # grpc.aio stops its polling thread when its last object is freed
         return True
+
+    def end_calls(self) -> None:
+        """End the calls before a fork. gRPC would fail them in the child, and crash it by waking a missing thread."""
+        if self._loop is not asyncio._get_running_loop():  # only the loop's own thread may cancel them
+            return
+        cancelled = [call for call in self._long_calls if call.cancel()]  # their callers retry
+        self._calls.update({call: "" for call in cancelled if call in self._calls})
+        if cancelled or self._calls:
+            time.sleep(GRACE)
 
 
 def run_stopped(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, None]) -> bool:

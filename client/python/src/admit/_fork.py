@@ -5,6 +5,7 @@ shares its parent's poller, and can hang or crash.
 """
 
 import os
+import sys
 import threading
 import time
 import weakref
@@ -12,7 +13,7 @@ from typing import Protocol
 
 import grpc
 
-_GRACE = 0.05  # most calls end by themselves; long polls are cancelled, and retried by their callers
+GRACE = 0.05  # most calls end by themselves; long polls are cancelled, and retried by their callers
 _CANCEL_TIMEOUT = 2.0
 
 
@@ -55,8 +56,13 @@ class ForkGuard:
 
     def _before(self) -> None:
         self._gate.acquire()
+        # Only for multiprocessing: uvloop also forks for every subprocess, which must not interrupt the calls.
+        caller = sys._getframe().f_back
+        if self.child_is_safe and caller and caller.f_code.co_filename.endswith("popen_fork.py"):
+            for channels in self._pollers:
+                getattr(channels, "end_calls", lambda: None)()  # only an event loop's transport has it
         self._idle = self.child_is_safe and all(channels.leave_grpc() for channels in self._pollers)
-        if self._idle and not self._await_calls(_GRACE):
+        if self._idle and not self._await_calls(GRACE):
             for channels in set(self._calls):
                 # Closing blocks until the calls end, and one may be ours if a signal handler forks.
                 closer = threading.Thread(target=channels.leave_grpc, daemon=True)
