@@ -29,6 +29,9 @@ func (s *State) prepareAcquire(a *pendingAcquire, now Instant) bool {
 	if err == nil && op.Costs != "" {
 		err = p.checkMeters(op.Costs)
 	}
+	if err == nil {
+		err = p.checkKeys(op.Category, op.Keys)
+	}
 	if err != nil {
 		a.result.Err = err
 		return false

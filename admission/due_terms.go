@@ -69,6 +69,9 @@ func (p *pool) weighsEntries() bool {
 // checkTerms reports whether a job with the spec's costs can be scheduled. If not, it also returns the result
 // to report for the job.
 func (f *flow) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bool) {
+	if err := f.lane.pool.checkKeys(spec.Category, spec.Keys); err != nil {
+		return ScheduledEntry{Status: ScheduleError, Err: err}, false
+	}
 	t := spec.terms()
 	if !t.costly() {
 		return ScheduledEntry{}, true

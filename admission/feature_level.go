@@ -272,6 +272,10 @@ const (
 	cancelIsFinal
 	// retriesFitJob: a retry's delay respects the job's deadline and its own retry_after, and has jitter by tenant and key.
 	retriesFitJob
+	// refuseMisspeltKeys: a request or job is an error if it lacks the key of one of its KEY buckets, and has one that nothing reads.
+	refuseMisspeltKeys
+	// goneWorkerIsLost: a sidecar's release for a dead worker is settled at the permit's cost_if_lost.
+	goneWorkerIsLost
 
 	ruleCount
 )
@@ -371,6 +375,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	jobsFollowPolicy:   Level9,
 	cancelIsFinal:      Level9,
 	retriesFitJob:      Level9,
+	refuseMisspeltKeys: Level9,
+	goneWorkerIsLost:   Level9,
 }
 
 // has reports whether a rule applies at this level.

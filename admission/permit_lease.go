@@ -81,6 +81,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 		res.BucketIgnored = res.SettledLate && s.permits.endedPermit(op.Token).pool.checkMeters(op.ActualCosts) != nil
 		return res
 	}
+	op = s.ifWorkerGone(p, op)
 	granted, category := ref.asGranted(), s.categoryOf(ref)
 	if op.Outcome == OutcomeThrottled {
 		res.BucketIgnored, res.Err = s.throttle(granted, op)

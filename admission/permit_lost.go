@@ -26,6 +26,18 @@ func (c lossCosts) asRelease() *Release {
 	return &Release{Outcome: OutcomeExpired, ActualCost: cmp.Or(c.cost, Absent), ActualCosts: c.costs, TenantOnly: c != lossCosts{}}
 }
 
+// ifWorkerGone returns the release to apply to a live permit. If a sidecar sent it for a dead worker, who could not report its
+// costs, that is a copy with the costs of a lost permit.
+func (s *State) ifWorkerGone(p *permitRow, op *Release) *Release {
+	reported := op.Outcome != OutcomeFailed || op.FailureCode != failureWorkerGone || op.ActualCost != Absent || op.ActualCosts != ""
+	if reported || p.ifLost == (lossCosts{}) || !s.featureLevel.has(goneWorkerIsLost) {
+		return op
+	}
+	settled, lost := *op, p.ifLost.asRelease()
+	settled.ActualCost, settled.ActualCosts, settled.TenantOnly = lost.ActualCost, lost.ActualCosts, lost.TenantOnly
+	return &settled
+}
+
 func (op *Renew) updatesLoss() bool {
 	return op.CostIfLost != 0 || op.CostsIfLost != "" || op.LedgerKeys != ""
 }

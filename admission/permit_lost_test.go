@@ -77,3 +77,12 @@ func TestLedgerKeysSelectTheRow(t *testing.T) {
 	s.release(lost, settledAt(3), amending, moved)
 	wantCosts("late keys", "x/u=0 y/u=8 ")
 }
+
+func TestASidecarsReleaseForADeadWorkerIsChargedTheEstimate(t *testing.T) {
+	for code, used := range map[string]int64{"sidecar.worker_gone": 10, "Timeout": 100} {
+		s := ledgerStory(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "budget", Scope: ScopeTenant, Capacity: 1000, Calendar: Calendar{Window: WindowDay}}}})
+		op := &Acquire{Pool: "p", Tenant: "a", Cost: 100, CostIfLost: 10}
+		s.release(s.acquire(op).Permit.Token, failedWith(code))
+		want(t, "used after "+code, 1000-s.GrantLevels(0, op)[0].Left, used)
+	}
+}

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -122,7 +123,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	}
 	lane, err := p.tenant(op.Tenant).laneFor(op.Category)
 	if err == nil {
-		err = p.checkMeters(op.Costs)
+		err = cmp.Or(p.checkMeters(op.Costs), p.checkKeys(op.Category, op.Keys))
 	}
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ type index struct {
 	all, common, oneShot selection
 	byCategory           map[string]*selection
 	byName               map[string]*spec
-	meters               map[string]bool
+	meters, keys         map[string]bool
 	fixed, selective     Mask
 	paceable             Mask
 	concurrent           Mask
@@ -60,13 +60,13 @@ func addIndex(set []uint16, index int) []uint16 {
 // reindex rebuilds the index. Call it after replacing the specs, their histories or the rules.
 func (s *Set) reindex() {
 	x := index{
-		byCategory: map[string]*selection{}, byName: map[string]*spec{}, meters: map[string]bool{},
+		byCategory: map[string]*selection{}, byName: map[string]*spec{}, meters: map[string]bool{}, keys: map[string]bool{},
 		paceable: s.maskOf((*spec).paceable),
 		fixed:    s.maskOf((*spec).fixed), selective: s.maskOf(func(b *spec) bool { return b.categories != "" }),
 	}
 	specs := slices.Concat(s.pool, s.tenant, s.keyed)
 	for _, b := range specs {
-		x.byName[b.name], x.meters[b.meter] = b, b.meter != ""
+		x.byName[b.name], x.meters[b.meter], x.keys[b.key] = b, b.meter != "", b.key != ""
 		x.all.add(b)
 		if b.categories == "" {
 			x.common.add(b)
@@ -117,6 +117,12 @@ func (s *Set) NamesCategory(category string) bool { return s.index.byCategory[ca
 
 // HasMeter reports whether any bucket has the meter.
 func (s *Set) HasMeter(meter string) bool { return s.index.meters[meter] }
+
+// HasKey reports whether any KEY bucket reads the key.
+func (s *Set) HasKey(name string) bool { return s.index.keys[name] }
+
+// KeysOf returns the keys that the category's KEY buckets read.
+func (s *Set) KeysOf(category string) packed.Names { return s.index.of(category).keys }
 
 // KeysRead returns the subset of keys that the category's KEY buckets read.
 func (s *Set) KeysRead(category string, keys packed.Keys) packed.Keys {

@@ -72,7 +72,7 @@ func (n *naive) open(op *admission.Acquire) *naiveAsk {
 	}
 	lane, err := p.laneOf(op.Tenant, op.Category)
 	if err == nil {
-		err = p.unknownMeter(op.Costs)
+		err = cmp.Or(p.unknownMeter(op.Costs), p.misspeltKey(op.Category, op.Keys))
 	}
 	if err != nil {
 		ask.res.Err = err

@@ -185,6 +185,11 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		}
 		return &admission.ReleaseResult{Result: admission.LeaseLost}
 	}
+	if gone := *op; op.FailureCode == "sidecar.worker_gone" && op.Outcome == admission.OutcomeFailed && op.ActualCost == admission.Absent &&
+		op.ActualCosts == "" && (p.costIfLost != 0 || p.costsIfLost != "") {
+		gone.ActualCost, gone.ActualCosts, gone.TenantOnly = cmp.Or(p.costIfLost, admission.Absent), p.costsIfLost, true
+		op = &gone
+	}
 	var throttled []int
 	ignored := false
 	tenantOnly := op.TenantOnly

@@ -135,7 +135,8 @@ type AcquireRequest struct {
 	// if the name is missing. A meter that neither a bucket nor the usage ledger has is INVALID_ARGUMENT.
 	Costs map[string]int64 `protobuf:"bytes,16,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Values for the pool's KEY buckets, each 1 to 256 bytes of UTF-8; at most 32. A KEY bucket whose key is missing is
-	// not charged, and a key that no bucket has charges nothing.
+	// not charged, and a key that no bucket has charges nothing. Both together suggest a misspelt name, and are INVALID_ARGUMENT
+	// unless the usage ledger records that key.
 	Keys map[string]string `protobuf:"bytes,17,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Return `limits` with a grant.
 	ReportLimits bool `protobuf:"varint,18,opt,name=report_limits,json=reportLimits,proto3" json:"report_limits,omitempty"`
