@@ -40,7 +40,7 @@ type Sidecar struct {
 	// StateDir stores permits across restarts. If empty, it is derived from Listen.
 	StateDir string `yaml:"state_dir"`
 	// RecoveryTimeout limits how long permits from before a restart are renewed without a
-	// call from their worker. 0 disables recovery.
+	// call from their worker, if its process is unknown. 0 disables recovery.
 	RecoveryTimeout time.Duration `yaml:"recovery_timeout"`
 	// MaxPermits limits the tracked permits, including those that calls in flight may be granted.
 	MaxPermits int `yaml:"max_permits"`
@@ -107,7 +107,7 @@ func bindSidecar(f *pflag.FlagSet, c *Sidecar) {
 	f.DurationVar(&c.Grace, "grace", c.Grace, "time a worker may stay disconnected before its permits are released")
 	f.DurationVar(&c.MaxLifetime, "max-lifetime", c.MaxLifetime, "time after which a permit is no longer renewed; 0s means no limit")
 	f.StringVar(&c.StateDir, "state-dir", c.StateDir, "directory that stores permits across restarts (default: next to the Unix socket, or in the user's cache directory)")
-	f.DurationVar(&c.RecoveryTimeout, "recovery-timeout", c.RecoveryTimeout, "after a restart, time to keep renewing a permit that its worker has not renewed; 0s disables recovery")
+	f.DurationVar(&c.RecoveryTimeout, "recovery-timeout", c.RecoveryTimeout, "after a restart, time to keep renewing a permit that its worker has not renewed, if the worker's process is unknown; 0s disables recovery")
 	f.IntVar(&c.MaxPermits, "max-permits", c.MaxPermits, "maximum number of permits to track")
 	f.IntVar(&c.MaxShares, "max-shares", c.MaxShares, "maximum number of (pool, tenant, category) keys to lease bucket tokens for; 0 disables leasing")
 	f.StringVar(&c.Node, "node", c.Node, "name of this sidecar when leasing bucket tokens (default: hostname plus a random suffix)")

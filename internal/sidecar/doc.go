@@ -7,10 +7,10 @@
 //
 //   - The Acquire, Renew and Release calls of all workers share one stream to the leader. Other
 //     calls are forwarded separately. Idempotent calls are retried.
-//   - A permit is renewed while its worker stays connected, up to a maximum lifetime. A permit with
+//   - A permit is renewed while its worker lives, or stays connected if its process is unknown, up to a maximum lifetime. A permit with
 //     a lock key is renewed even after a cancel or its max_hold, and any claim after a cancel (but see table.beginRenew).
 //   - A release ends the renewals, and is resent until the cluster responds (table_release.go).
-//   - The permits of a disconnected worker are released after a grace period.
+//   - The permits of a worker that has gone are released after a grace period.
 //
 // A permit belongs to the connection that last acquired or renewed it. Permits are saved in a
 // journal (journal.go), from which a restarted sidecar resumes renewing them (recovery.go).

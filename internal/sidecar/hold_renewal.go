@@ -7,7 +7,7 @@ const (
 	// renewing is the state of a new hold.
 	renewing renewalState = iota
 	// recovered means that the hold was restored from the journal, and no connection owns it. It is renewed until its
-	// worker exits, or for RecoveryTimeout.
+	// worker exits, or for RecoveryTimeout if its process is unknown.
 	recovered
 	// aged means that the hold has reached MaxLifetime. Only its worker can still renew the permit.
 	aged

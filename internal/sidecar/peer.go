@@ -32,5 +32,5 @@ func (c *peerConn) RemoteAddr() net.Addr { return c.addr }
 
 // exited reports whether a process is known to have ended. A pid of 0 is unknown.
 func exited(pid int) bool {
-	return pid > 0 && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
+	return pid > 0 && (errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) || zombie(pid))
 }

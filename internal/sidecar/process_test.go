@@ -142,12 +142,11 @@ func active(t *testing.T, status admitv1.StatusServiceClient, pool string) int64
 	return resp.GetPools()[0].GetActive()
 }
 
-// A worker does all that it does through a sidecar on a Unix socket, beside a real node,
+// A worker does all that it does through a sidecar on a loopback port, beside a real node,
 // and what it leaves when it dies is free soon after.
 func TestBesideARealNode(t *testing.T) {
 	n := realNode(t)
-	path := filepath.Join(t.TempDir(), "sock")
-	p, stop := runs(t, n, Config{Listen: "unix:" + path, Options: Options{Grace: 50 * time.Millisecond}})
+	p, _ := runs(t, n, Config{Listen: "127.0.0.1:0", Options: Options{Grace: 50 * time.Millisecond}})
 	eventually(t, "the sidecar to be ready", func() bool {
 		code, _ := fetch(t, "http://"+p.HTTPAddr()+"/readyz")
 		return code == http.StatusOK
@@ -191,10 +190,6 @@ func TestBesideARealNode(t *testing.T) {
 	}
 	if _, metrics := fetch(t, "http://"+p.HTTPAddr()+"/metrics"); !strings.Contains(metrics, `admit_sidecar_returns_total{outcome="FAILED",result="RELEASED"} 1`) {
 		t.Errorf("the metrics are\n%s", metrics)
-	}
-	stop()
-	if _, err := os.Lstat(path); !os.IsNotExist(err) {
-		t.Errorf("the socket is still there: %v", err)
 	}
 }
 

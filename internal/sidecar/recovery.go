@@ -101,14 +101,13 @@ func (t *table) save(h *hold) {
 }
 
 // abandoned reports whether to stop renewing a hold that was restored from the journal. That is so once its worker
-// has exited, or after RecoveryTimeout. The timeout applies even to a live worker, which may never have received
-// the grant, or may have given up on its Release.
+// has exited, or after RecoveryTimeout if the worker's process is unknown.
 func (t *table) abandoned(h *hold) bool {
 	switch {
 	case h.renewal != recovered:
 		return false
-	case time.Since(h.recoveredAt) >= t.opts.RecoveryTimeout:
-		t.journal.log.Warn("no longer renewing a recovered permit: recovery_timeout has passed", "worker_pid", h.worker.pid)
+	case h.worker.pid == 0 && time.Since(h.recoveredAt) >= t.opts.RecoveryTimeout:
+		t.journal.log.Warn("no longer renewing a recovered permit: recovery_timeout has passed")
 		return true
 	}
 	return exited(h.worker.pid)

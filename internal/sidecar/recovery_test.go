@@ -57,7 +57,7 @@ func TestAbandonedRecoveredPermitsExpire(t *testing.T) {
 	}
 	n, dir := realNode(t), t.TempDir()
 	direct, j := calls(t, n.GRPCAddr()), testJournal(t, dir)
-	for _, r := range []record{{PID: dead.Process.Pid}, {PID: os.Getpid(), Recovered: time.Now().Add(-time.Hour)}} {
+	for _, r := range []record{{PID: dead.Process.Pid}, {Recovered: time.Now().Add(-time.Hour)}} {
 		r.TTL = 2 * time.Second
 		resp, err := admitv1.NewAdmissionServiceClient(direct).Acquire(soon(t), &admitv1.AcquireRequest{Pool: "mail", Tenant: "acme", Ttl: durationpb.New(r.TTL)})
 		if err != nil {

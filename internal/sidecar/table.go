@@ -262,15 +262,28 @@ func (t *table) drop(h *hold) {
 	t.journal.delete(h.token)
 }
 
-// leave handles a closed connection by scheduling the release of its worker's permits after the grace period. It
-// does nothing once the table is frozen.
-func (t *table) leave(w *worker) {
+// A dying process closes its connections just before it exits, so the first check for that is soon. The delay then doubles.
+const firstExitCheck, longestExitCheck = 10 * time.Millisecond, time.Second
+
+// leave handles a closed connection. Its permits are released after the grace period, which starts once the worker's process
+// has exited if the sidecar knows that process: gRPC also closes the idle connection of a worker that is busy with a long job.
+func (t *table) leave(w *worker) { t.leaveOnExit(w, firstExitCheck) }
+
+// leaveOnExit checks again after the delay while the process lives. It does nothing once the table is frozen.
+func (t *table) leaveOnExit(w *worker, delay time.Duration) {
+	lives := w.pid > 0 && !exited(w.pid)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.frozen {
 		return
 	}
 	w.gone = true
+	if lives {
+		if len(w.holds) > 0 {
+			time.AfterFunc(delay, func() { t.leaveOnExit(w, min(2*delay, longestExitCheck)) })
+		}
+		return
+	}
 	at := time.Now().Add(t.opts.Grace)
 	for h := range w.holds {
 		t.orphan(h, workerLeft, failedRelease(h.token), at)
