@@ -58,6 +58,8 @@ func (row permitEnd) forWorker(pool string) (r trial, applies bool) {
 		return r, false
 	case pool == "admitctl-graceful" && row.event == "max_hold": // a hung command is killed
 		r.started, r.result = allFree, "DEAD admit.max_hold"
+	case pool == "admitctl-graceful" && (row.event == "outage" || row.event == "deploy"): // a command that was signalled is unfinished
+		r.runs = 2
 	case pool == "stubs-sidecar" && stops && row.event != "deploy": // it never renews, so nothing else asks it to stop
 		return r, false
 	case pool == "stubs-sidecar" && row.event == "freeze": // the sidecar goes on renewing

@@ -77,6 +77,9 @@ func scheduleOrders(f *fleet, pool string, random *rand.Rand) orders {
 	var specs []*admitv1.EntrySpec
 	for n := range locks * steps {
 		handler := []string{"finishes", "throws"}[random.IntN(2)]
+		if pool == "admitctl-graceful" { // a command that was signalled runs again even if it finishes
+			handler = "throws"
+		}
 		e := &admitv1.EntrySpec{Tenant: "acme", Key: fmt.Sprint(n, ".", handler), LockKey: fmt.Sprint("order-", n%locks), Ordered: true}
 		if takesBatches(pool) && n%2 == 0 { // jobs with a lock key are never batched
 			e.LockKey, e.Ordered = "", false

@@ -1,6 +1,7 @@
 package permit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,8 +46,12 @@ type child struct {
 	keep bool
 	// graceful stops the command with SIGTERM instead of killing it.
 	graceful bool
+	// detached runs the command in its own process group, which a Ctrl-C does not reach.
+	detached bool
 	watchdog *watchdog
 
+	// signalled is the last signal that admitctl sent to the command, or 0.
+	signalled atomic.Int32
 	// process is set while the command runs.
 	process atomic.Pointer[os.Process]
 	// starting is held from before the command starts until process is set, because the command may
@@ -77,18 +82,21 @@ func (c *child) command(ctx context.Context, env []string) *exec.Cmd {
 	cmd.Stdin = c.Stdin
 	cmd.Stdout, cmd.Stderr = childOutput(c.Stdout, c.Stderr)
 	cmd.Env = append(os.Environ(), env...)
-	cmd.Cancel = func() error { return killTree(cmd.Process) }
+	cmd.Cancel = func() error {
+		c.signalled.Store(int32(syscall.SIGKILL))
+		return killTree(cmd.Process)
+	}
 	// The command's own children may keep its output open after it exits. Limit the wait for them.
 	cmd.WaitDelay = time.Second
-	if c.graceful {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // keep signals to admitctl's process group from reaching the command
-		cmd.Stdin = nil                                       // a background process group is suspended if it reads from the terminal
+	if c.detached {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		cmd.Stdin = nil // a background process group is suspended if it reads from the terminal
 	}
 	return cmd
 }
 
 // run runs the command, with env added to admitctl's environment. The returned error determines the outcome of the
-// permit. code is the command's exit code, or 128 + n if signal n killed it. If the command could not be started,
+// permit. code is the command's exit code, or 128 + n if signal n killed it or made it exit with 0. If the command could not be started,
 // code is exitNotRun or exitNotFound, or cli.ExitFailure if ctx had ended.
 func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code int, err error) {
 	if ctx.Err() != nil {
@@ -106,7 +114,7 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 	}
 	defer c.watchdog.watch(cmd.Process.Pid)()
 	if c.graceful {
-		wait := stopGracefully(ctx, cmd.Process, c.watchdog)
+		wait := c.stopGracefully(ctx, cmd.Process)
 		defer wait()
 	}
 	if c.overloadedAfter > 0 {
@@ -118,7 +126,6 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 	if err != nil {
 		return code, exitFailure(code, err)
 	}
-	p.SetDone() // the command succeeded, even if it was told to stop meanwhile
 	return code, nil
 }
 
@@ -134,13 +141,13 @@ func (c *child) outcome(state *os.ProcessState, err error) (int, error) {
 	if ws, ok := state.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
 		code = 128 + int(ws.Signal())
 	}
-	switch code {
-	case 0:
+	switch signal := c.signalled.Load(); {
+	case signal != 0: // many programs exit with 0 on SIGTERM
+		return cmp.Or(code, 128+int(signal)), fmt.Errorf("command was stopped: %s", syscall.Signal(signal))
+	case code == 0:
 		return code, nil
-	case exitTempFail:
+	case code == exitTempFail:
 		return code, client.Throttled{Bucket: c.bucket, Err: err}
-	case exitNotRun, exitNotFound:
-		return code, client.NotStarted{Err: err}
 	}
 	return code, fmt.Errorf("command exited with code %d: %w", code, err)
 }

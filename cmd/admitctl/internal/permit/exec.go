@@ -42,16 +42,18 @@ func (a *app) execCommand() *cobra.Command {
 		Long: `Wait for a permit, run the command while renewing the permit, then release it
 and exit with the command's exit code. The exit code sets the outcome:
 
-  0         DONE
-  75        THROTTLED: rate-limited by the provider; pauses or lowers the bucket
-  126, 127  NOT_STARTED: the command is not executable or was not found
-  others    FAILED
+  0       DONE
+  75      THROTTLED: rate-limited by the provider; pauses or lowers the bucket
+  others  FAILED
 
-SIGINT and SIGTERM are forwarded to the command. If the permit is lost, revoked
-or reaches its max_hold, the command is killed, because another worker may have
-taken over. It is also killed if admitctl is. Use --keep for work that is safe
-to run twice. ADMIT_FENCE is set to the permit's fencing token. If no node
-responds, admitctl gives up after --timeout.`,
+A command that cannot be started is refunded, and gives exit code 126 or 127.
+
+SIGINT and SIGTERM are forwarded to the command, which then counts as FAILED;
+its exit code 0 becomes 130 or 143. If the permit is lost, revoked or reaches
+its max_hold, the command is killed, because another worker may have taken over.
+It is also killed if admitctl is. Use --keep for work that is safe to run twice.
+ADMIT_FENCE is set to the permit's fencing token. If no node responds, admitctl
+gives up after --timeout.`,
 		Example: "  admitctl exec email --tenant acme --category newsletter --wait 5m -- ./send-newsletter june",
 		Args:    cobra.MinimumNArgs(2),
 	}
@@ -170,6 +172,7 @@ func (e *execution) passSignals(cancel context.CancelCauseFunc) (stop func()) {
 			select {
 			case s := <-signals:
 				if p := e.running(); p != nil {
+					e.signalled.Store(int32(s.(syscall.Signal)))
 					_ = p.Signal(s) // the process may have just exited
 				} else {
 					cancel(errInterrupted)

@@ -19,11 +19,12 @@ const groupPoll = 200 * time.Millisecond
 //
 // Call wait when the command has exited. After a SIGTERM it waits for the descendants: a shell dies at once, and
 // the program that it started must keep the permit while it cleans up.
-func stopGracefully(ctx context.Context, leader *os.Process, w *watchdog) (wait func()) {
+func (c *child) stopGracefully(ctx context.Context, leader *os.Process) (wait func()) {
 	kill, exited, ended := killswitch.Arm(ctx), make(chan struct{}), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(ended)
-		groups := groupsOf(leader, w)
+		groups := groupsOf(leader, c.watchdog)
+		c.signalled.Store(int32(syscall.SIGTERM))
 		groups.signal(syscall.SIGTERM)
 		select {
 		case <-kill:

@@ -40,11 +40,10 @@ On SIGINT or SIGTERM, admitctl stops claiming and waits for running commands.
 A command must stop when --drain-timeout passes, or when its claim is cancelled,
 reaches its max_hold or cannot be renewed in time.
 
-With --graceful, the command and its children then get SIGTERM. Exit with 0 only
-if the job is finished. A shell script should exec its program, or use
-set -e; trap '' TERM to go on until a step fails. They get SIGKILL when admit
-reports the permit lost, or 5 seconds after max_hold. Without --graceful, they
-get SIGKILL at once.
+The command and its children then get SIGKILL. With --graceful they get SIGTERM,
+and SIGKILL when admit reports the permit lost, or 5 seconds after max_hold.
+Either way the job is unfinished, whatever the exit code. Commands get no
+standard input.
 
 A second SIGINT ends admitctl immediately, and so does a second SIGTERM without
 --graceful. Its commands are killed then, and also if admitctl itself is killed;
@@ -60,7 +59,7 @@ other workers can claim their jobs when the permits expire.`,
 	flags.DurationVar(&w.MaxHold, "max-hold", 0, "longest time for one command, 1s to 366d; a shorter max_hold of the pool or job applies")
 	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in listings (default: HOST:PID)")
 	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "on shutdown, stop the running commands after this time (default: no limit)")
-	flags.BoolVar(&c.graceful, "graceful", false, "stop a command with SIGTERM, and let its exit code decide the outcome")
+	flags.BoolVar(&c.graceful, "graceful", false, "stop a command with SIGTERM, so that it can clean up")
 	c.feedback.add(flags)
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		switch {
@@ -85,7 +84,7 @@ other workers can claim their jobs when the permits expire.`,
 		}
 		w.Client, w.Pool = conn, args[0]
 		w.Handler = func(ctx context.Context, claim *client.Claim) error {
-			one := &child{app: a, argv: args[1:], feedback: c.feedback, graceful: c.graceful, watchdog: watchdog}
+			one := &child{app: a, argv: args[1:], feedback: c.feedback, graceful: c.graceful, detached: true, watchdog: watchdog}
 			_, err := one.run(ctx, claim.Permit, claimEnv(claim)...)
 			return err
 		}
