@@ -25,7 +25,7 @@ func python(args ...string) adapter {
 }
 
 func uvicorn(app string) adapter {
-	return python("uvicorn", app, "--port=$PORT", "--backlog=4096", "--no-access-log")
+	return python("uvicorn", app, "--port=$PORT", "--backlog=4096", "--no-access-log", "--loop=asyncio")
 }
 
 func gunicorn(app string, flags ...string) adapter {
