@@ -123,7 +123,7 @@ def test_worker_outcomes(client):
 def test_job_interrupted_by_drain_is_kept(client):
     client.schedule("jobs", "acme", "slow")
     stop = threading.Event()
-    client.work("jobs", lambda claim: (stop.set(), claim.lost.wait(30)), stop=stop, drain_timeout=0)
+    client.work("jobs", lambda claim: (stop.set(), claim.lost.wait(30), claim.check()), stop=stop, drain_timeout=0)
     assert entries("due", "jobs")["slow"]["state"] == "ENTRY_STATE_QUEUED"
 
 

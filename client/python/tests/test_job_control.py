@@ -123,6 +123,7 @@ def test_max_hold_ends_a_permit_without_extra_renewals(client, monkeypatch, ttl,
     monkeypatch.setattr(Renewer, "_renew", lambda self, permits: renewals.append(renew(self, permits)))
     with pytest.raises(admit.LeaseLost) as lost, client.permit(POOL, "acme", ttl=ttl, max_hold=4) as permit:
         assert permit.lost.wait(60)
+        permit.check()
     assert lost.value.reason == "MAX_HOLD"
     assert 1 <= len(renewals) <= most_renewals
 
