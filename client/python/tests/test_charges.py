@@ -76,7 +76,7 @@ def test_take_has_an_id_and_lets_a_sidecar_grant_it(monkeypatch, address):
     assert [(bool(r.request_id), r.release_optional, r.settle) for r in requests] == [(True, True, False)]
 
 
-def test_a_release_outlasts_an_outage(admit_node, monkeypatch):
+def test_a_release_outlasts_an_outage(admit_node, monkeypatch, caplog):
     node, failed_in = admit_node(POLICY), []
 
     async def send(self, address, request, timeout, send=BlockingTransport.send):
@@ -87,7 +87,8 @@ def test_a_release_outlasts_an_outage(admit_node, monkeypatch):
 
     monkeypatch.setattr(BlockingTransport, "send", send)
     with admit.Client(node.address, session=False) as client:
-        with pytest.raises(admit.RpcError, match="down"), client.permit("api", "acme", cost=10) as permit:
+        with client.permit("api", "acme", cost=10) as permit:
             permit.set_actual_cost(1)
+        assert "down for longer" in caplog.text
         assert charged(client) == 1
     assert failed_in[1].daemon
