@@ -75,6 +75,8 @@ export class Keeper {
 
   /** Releases leases that one piece of work held, with its outcome unless a lease has its own. */
   private releaseAll(leases: Lease[], shared: Outcome): Promise<(LeaseResult | undefined)[]> {
+    // A batch's leases run out together, but the work can end on the first one's signal, before the others' timers fire.
+    if (leases.some(({ stopped }) => stopped)) leases.filter(({ stopped }) => !stopped).forEach((lease) => lease.checkClock());
     return Promise.all(leases.map((lease) => this.release(lease, finalOutcome(lease, lease.ownOutcome ?? shared))));
   }
 
