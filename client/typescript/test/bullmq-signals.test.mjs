@@ -88,7 +88,7 @@ test('a processor that stops after it was abandoned spends its attempt', { skip 
   const signals = [];
   serve((job, claim) => {
     signals.push(claim.signal);
-    return new Promise((resolve) => (claim.signal.onabort = () => setTimeout(resolve, 6000)));
+    return new Promise((_, reject) => (claim.signal.onabort = () => setTimeout(reject, 6000, claim.signal.reason)));
   });
   void fair.dispatch(4);
   await fair.add(name, {}, { tenant, jobId: 'hung', maxHoldMs: 3000, attempts: 2 });
