@@ -59,10 +59,12 @@ for (const [reason, cause] of [['CANCELLED', () => new LeaseLost(true)], ['SHUTD
 
 test('an outage costs no job of a batch an attempt, whichever signal the handler watches', async () => {
   const { keeper, releases } = setUp();
-  const [sent, release] = [now(), keeper.cluster.call];
-  keeper.cluster.call = (method, request) => (method === 'Renew' ? new Promise(() => {}) : release(method, request));
-  const leases = ['a', 'b', 'c'].map((token) => new Lease({ token, expiresInMs: 100 }, sent));
-  await assert.rejects(keeper.hold(leases, () => once(leases[0].signal, 'abort').then(() => leases[0].signal.throwIfAborted())));
+  keeper.renew = async () => {};
+  const leases = ['a', 'b', 'c'].map((token) => new Lease({ token, expiresInMs: 60_000 }, now() - 55_000));
+  await assert.rejects(keeper.hold(leases, () => {
+    leases[0].checkClock(); // as its timer does, before the others fire
+    leases[0].signal.throwIfAborted();
+  }));
   assert.deepEqual(releases.map((r) => r.stopReason), Array(3).fill('UNCONFIRMED'));
 });
 
