@@ -1,5 +1,6 @@
 """admit.django.limit on a view."""
 
+import logging
 import threading
 from typing import Any
 
@@ -15,6 +16,10 @@ import admit
 from admit.django import limit
 
 settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1"])
+# Without DEBUG, Django only mails an uncaught exception to its admins.
+errors = logging.StreamHandler()
+errors.setLevel(logging.ERROR)
+logging.getLogger("django.request").addHandler(errors)
 client = admit.Client()
 after_response = threading.local()
 
