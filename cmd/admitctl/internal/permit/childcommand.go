@@ -50,7 +50,7 @@ type child struct {
 	detached bool
 	watchdog *watchdog
 
-	// signalled is the last signal that admitctl sent to the command, or 0.
+	// signalled is the last catchable signal that admitctl sent to the command, or 0.
 	signalled atomic.Int32
 	// process is set while the command runs.
 	process atomic.Pointer[os.Process]
@@ -82,10 +82,8 @@ func (c *child) command(ctx context.Context, env []string) *exec.Cmd {
 	cmd.Stdin = c.Stdin
 	cmd.Stdout, cmd.Stderr = childOutput(c.Stdout, c.Stderr)
 	cmd.Env = append(os.Environ(), env...)
-	cmd.Cancel = func() error {
-		c.signalled.Store(int32(syscall.SIGKILL))
-		return killTree(cmd.Process)
-	}
+	// SIGKILL cannot be caught, so a command that exits with 0 had finished before it was sent.
+	cmd.Cancel = func() error { return killTree(cmd.Process) }
 	// The command's own children may keep its output open after it exits. Limit the wait for them.
 	cmd.WaitDelay = time.Second
 	if c.detached {
