@@ -1,6 +1,5 @@
 """admit.django.limit on a view."""
 
-import logging
 import threading
 from typing import Any
 
@@ -15,11 +14,14 @@ from django.urls import path
 import admit
 from admit.django import limit
 
-settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1"])
 # Without DEBUG, Django only mails an uncaught exception to its admins.
-errors = logging.StreamHandler()
-errors.setLevel(logging.ERROR)
-logging.getLogger("django.request").addHandler(errors)
+LOGGING = {
+    "version": 1,
+    "disable_existing_loggers": False,
+    "handlers": {"errors": {"class": "logging.StreamHandler", "level": "ERROR"}},
+    "loggers": {"django.request": {"handlers": ["errors"]}},
+}
+settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1"], LOGGING=LOGGING)
 client = admit.Client()
 after_response = threading.local()
 
