@@ -48,7 +48,7 @@ func TestStackedLimitsAreLoggedOnce(t *testing.T) {
 				for i, step := range []struct {
 					second client.Work
 					lines  int
-				}{{client.Work{}, 0}, {otherPool, 0}, {otherTenant, 0}, {work, 1}, {work, 1}} {
+				}{{middleware.Exempt, 0}, {otherPool, 0}, {otherTenant, 0}, {work, 1}, {work, 1}} {
 					send(step.second)
 					if got := strings.Count(logged.String(), "charged twice"); got != step.lines {
 						t.Errorf("after request %d: got %d lines, want %d", i, got, step.lines)

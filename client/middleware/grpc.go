@@ -11,7 +11,7 @@ import (
 	"github.com/admitd/admit/client"
 )
 
-// WorkFunc describes a gRPC call. req is nil for a stream. Only the zero Work exempts the call, and any other Work
+// WorkFunc describes a gRPC call. req is nil for a stream. Only [Exempt] exempts the call, and any other Work
 // without a Tenant fails it with INTERNAL.
 type WorkFunc func(ctx context.Context, fullMethod string, req any) client.Work
 

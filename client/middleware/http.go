@@ -18,7 +18,7 @@ var httpStatus = map[codes.Code]int{
 }
 
 // HTTP returns middleware that responds to a denied request with 429 and, if waiting can help, Retry-After. work
-// describes each request. Only the zero Work exempts it, and any other Work without a Tenant gets 500.
+// describes each request. Only [Exempt] exempts it, and any other Work without a Tenant gets 500.
 //
 // By default the permit's outcome is DONE, whatever the response status, unless the handler panics. So a handler
 // that stops early fails with panic(http.ErrAbortHandler), or with a status for [WithRefundStatus]. If a later middleware
@@ -40,7 +40,7 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			job := work(r)
-			if job != (client.Work{}) && !l.noHeaders {
+			if job != Exempt && !l.noHeaders {
 				job.ReportLimits = true
 			}
 			if job.MaxWait > 0 {

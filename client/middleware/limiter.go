@@ -20,7 +20,7 @@ type Limiter struct{ l *limiter }
 // NewLimiter returns a Limiter, which is safe for concurrent use.
 func NewLimiter(c *client.Client, opts ...Option) *Limiter { return &Limiter{newLimiter(c, opts)} }
 
-// Do runs fn under a permit, like [client.Client.TryDo]. The permit is nil for the zero Work, or if the limiter
+// Do runs fn under a permit, like [client.Client.TryDo]. The permit is nil for [Exempt], or if the limiter
 // has failed open. fn's error only sets the permit's outcome: Do returns nil if fn ran, and otherwise why it
 // did not.
 func (l *Limiter) Do(ctx context.Context, w client.Work, fn func(context.Context, *client.Permit) error) error {

@@ -106,11 +106,15 @@ type rejection struct {
 	cause      error
 }
 
-var errNoTenant = errors.New("the request's Work.Tenant is empty: reject unknown callers before this limit, or return the zero Work to exempt the request")
+// Exempt is the Work of a request that passes without a limit. The zero Work is an error, because a lookup of an
+// unknown caller returns that.
+var Exempt = client.Work{Pool: "(exempt)"}
+
+var errNoTenant = errors.New("the request's Work.Tenant is empty: reject unknown callers before this limit, or return middleware.Exempt to exempt the request")
 
 // serve either runs the handler, with a nil permit if it needs none or fails open, or returns a rejection.
 func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context.Context, *client.Permit) error) *rejection {
-	if w == (client.Work{}) {
+	if w == Exempt {
 		_ = handler(ctx, nil) // there is no permit to report an outcome for
 		return nil
 	}

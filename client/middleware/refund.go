@@ -48,7 +48,7 @@ type chargeKey struct{ target string }
 
 // withCharge adds a limit's charge to those of the request. Exempt work has none.
 func (l *limiter) withCharge(ctx context.Context, target string, w *client.Work) (context.Context, *charge) {
-	if *w == (client.Work{}) {
+	if *w == Exempt {
 		return ctx, nil
 	}
 	c := &charge{limiter: l, pool: w.Pool, tenant: w.Tenant}

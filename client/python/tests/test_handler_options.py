@@ -57,7 +57,7 @@ def test_a_caught_check_leaves_the_job_unfinished_unless_it_is_marked(error: Exc
 
 @pytest.mark.parametrize(
     ("reason", "fails", "other"),
-    [("DRAINED", False, "FAILED"), ("DRAINED", True, "DONE"), ("CANCELLED", False, "DONE")],
+    [("DRAINED", False, "FAILED"), ("DRAINED", True, "DONE"), ("CANCELLED", False, "FAILED")],
 )
 def test_a_caught_check_in_a_batch(fake_cluster: FakeCluster, reason: str, fails: bool, other: str) -> None:
     def handler(claims: list[admit.Claim]) -> None:

@@ -119,6 +119,19 @@ def test_a_block_that_leaves_a_call_running(run: Run, transfer: Transfer, token:
     run(main())
 
 
+def test_a_background_task_does_not_hold_finished_work(run: Run, transfer: Transfer) -> None:
+    async def main() -> None:
+        async with admit.AsyncClient("127.0.0.1:1") as client, asyncio.timeout(10):
+            async with client.permit("jobs", "acme"):
+                background = asyncio.create_task(asyncio.to_thread(transfer.run))
+                await asyncio.to_thread(transfer.started.wait, 60)
+            assert "p" in transfer.cluster.arrived
+            transfer.end.set()
+            await background
+
+    run(main())
+
+
 def test_a_queued_call_is_still_cancelled(run: Run) -> None:
     busy, ran = threading.Event(), threading.Event()
 

@@ -39,7 +39,7 @@ func main() {
 func work(r *http.Request) client.Work {
 	w := client.Work{Pool: "api", Tenant: r.Header.Get("X-Tenant")}
 	if w.Tenant == "" {
-		return client.Work{}
+		return middleware.Exempt
 	}
 	if r.Header.Get("X-Tenant-Type") != "" { // none or empty
 		w.Tenant = ""
@@ -56,7 +56,7 @@ func rateWork(header string) func(*http.Request) client.Work {
 		if tenant := r.Header.Get(header); tenant != "" {
 			return client.Work{Pool: "api", Tenant: tenant, RateOnly: true}
 		}
-		return client.Work{}
+		return middleware.Exempt
 	}
 }
 

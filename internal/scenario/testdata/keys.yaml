@@ -20,10 +20,10 @@ tests:
   - {at: 9999ms, acquire: {pool: api, tenant: a, keys: {user: u1}}, expect: {shed: 1}}
   - {at: 10s, acquire: {pool: api, tenant: a, keys: {user: u1}}, times: 2, expect: {granted: 1}}
 
-- name: a request without the key is not charged, and an unknown key is ignored
+- name: a request without the key is not charged, unless it also has an unknown key
   steps:
   - {acquire: {pool: api, tenant: a, cost: 5}, times: 3, expect: {granted: 3}}
-  - {acquire: {pool: api, tenant: a, keys: {address: 10.0.0.1}}, times: 3, expect: {granted: 3}}
+  - {acquire: {pool: api, tenant: a, keys: {address: 10.0.0.1}}, expect: {error: INVALID_FIELD}}
   - {acquire: {pool: api, tenant: a, cost: 5, keys: {user: u1}}, expect: {reason: NEVER_GRANTABLE}}
 
 - name: a value is any text

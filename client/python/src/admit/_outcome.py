@@ -27,12 +27,12 @@ def deciding_error(error: E) -> E | Exception:
 
 
 def spread_caught_stop(batch: Sequence[Permit]) -> None:
-    """If the handler swallowed one job's `check`, mark the other jobs that were asked to stop as unfinished too.
+    """If the handler swallowed one job's `check`, mark the other jobs as unfinished too.
 
     The exception may have ended the handler's loop before it reached them. A handler that gave the job a result has
     dealt with the exception, and is trusted with the other jobs.
     """
-    undecided = [permit for permit in batch if permit._stop_reason and permit._failure is None and not permit._done]
+    undecided = [permit for permit in batch if permit._failure is None and not permit._done]
     if any(permit._unfinished for permit in undecided):
         for permit in undecided:
             permit._unfinished = True

@@ -7,10 +7,12 @@ from collections.abc import Callable
 from concurrent.futures import Executor, Future
 from contextvars import Context, ContextVar
 from functools import partial
-from types import SimpleNamespace, TracebackType
+from types import TracebackType
 from typing import Any
 
 _POLL = 0.02
+
+_Caller = tuple[asyncio.Task[Any] | None, asyncio.Future[Any]]  # the task that made a call, and the future that it got
 
 _blocks = ContextVar[tuple["WorkThreads", ...]]("admit_work_threads", default=())
 _observed_loops: weakref.WeakSet[asyncio.AbstractEventLoop] = weakref.WeakSet()
@@ -25,7 +27,8 @@ class WorkThreads:
     """
 
     def __init__(self) -> None:
-        self._calls: set[Future[Any]] = set()
+        self._calls: dict[Future[Any], _Caller] = {}
+        self._task: asyncio.Task[Any] | None = None
         self._contexts: list[Context] = []
         self._open = True
 
@@ -34,18 +37,26 @@ class WorkThreads:
         if loop not in _observed_loops:
             loop.run_in_executor = partial(_run_in_executor, loop.run_in_executor)
             _observed_loops.add(loop)
+        self._task = asyncio.current_task()
         _blocks.set((*_open_blocks(), self))  # never reset, because a block can end in another task's context
 
     def __exit__(self, _type: object, error: BaseException | None, trace: TracebackType | None) -> None:
         self._open = False
+        if error is None:  # another task that still awaits its call is meant to outlive the work
+            for call, (task, awaited) in list(self._calls.items()):
+                if task and task is not self._task and not task.done() and not awaited.cancelled():
+                    self._forget(call)
         if isinstance(error, asyncio.CancelledError):
             # AnyIO, which runs `def` routes, uses no executor and offers no handle for its thread. But the frame that
             # awaited the thread has its Context, which stays entered until the function returns.
             *_, (innermost, _line) = traceback.walk_tb(trace)
             self._contexts = [value for value in innermost.f_locals.values() if isinstance(value, Context)]
 
+    def _forget(self, call: Future[Any]) -> None:
+        self._calls.pop(call, None)
+
     def running(self) -> bool:
-        return bool(self._calls) or any(map(_is_entered, self._contexts))
+        return not all(call.done() for call in list(self._calls)) or any(map(_is_entered, self._contexts))
 
     async def wait(self) -> None:
         while self.running():
@@ -56,11 +67,10 @@ def _open_blocks() -> list[WorkThreads]:
     return [block for block in _blocks.get() if block._open]
 
 
-def _record(call: Future[Any]) -> Future[Any]:
+def _record(call: Future[Any], awaited: asyncio.Future[Any]) -> None:
     for block in _open_blocks():
-        block._calls.add(call)
-        call.add_done_callback(block._calls.discard)
-    return call
+        block._calls[call] = asyncio.current_task(), awaited
+        call.add_done_callback(block._forget)
 
 
 def _run_in_executor(original: Any, executor: Executor | None, func: Callable[..., Any], *args: Any) -> Any:
@@ -68,7 +78,10 @@ def _run_in_executor(original: Any, executor: Executor | None, func: Callable[..
     if not _open_blocks():
         return original(executor, func, *args)
     if executor is not None:
-        return original(SimpleNamespace(submit=lambda *call: _record(executor.submit(*call))), func, *args)
+        submitted = executor.submit(func, *args)
+        awaited = asyncio.wrap_future(submitted)
+        _record(submitted, awaited)
+        return awaited
     call: Future[None] = Future()  # a stand-in, because uvloop hides its default executor
 
     def run() -> Any:
@@ -81,7 +94,7 @@ def _run_in_executor(original: Any, executor: Executor | None, func: Callable[..
 
     result = original(None, run)
     result.add_done_callback(lambda _: call.cancel())
-    _record(call)
+    _record(call, result)
     return result
 
 

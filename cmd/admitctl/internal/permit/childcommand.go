@@ -46,7 +46,7 @@ type child struct {
 	keep bool
 	// graceful stops the command with SIGTERM instead of killing it.
 	graceful bool
-	// detached runs the command in its own process group, which a Ctrl-C does not reach.
+	// detached runs the command in its own session, which a Ctrl-C does not reach.
 	detached bool
 	watchdog *watchdog
 
@@ -87,8 +87,12 @@ func (c *child) command(ctx context.Context, env []string) *exec.Cmd {
 	// The command's own children may keep its output open after it exits. Limit the wait for them.
 	cmd.WaitDelay = time.Second
 	if c.detached {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		cmd.Stdin = nil // a background process group is suspended if it reads from the terminal
+		// A session has no terminal, so a prompt fails. A mere process group would be suspended for ever.
+		cmd.SysProcAttr, cmd.Stdin = &syscall.SysProcAttr{Setsid: true}, nil
+		cmd.Cancel = func() error {
+			killGroup(cmd.Process)
+			return os.ErrProcessDone // so that its exit status decides
+		}
 	}
 	return cmd
 }
