@@ -19,6 +19,9 @@ func (r *quotaRun) checkRecords(e Entry, results []Result) {
 		case ApplyPolicy:
 			p := op.Policy.Pools[0]
 			p.Usage = UsagePolicy{Enabled: true, By: "user,", RowsPerDay: int64(len(p.Buckets)) * 2}
+			if i := slices.IndexFunc(p.Buckets, func(b BucketPolicy) bool { return b.Key != "" }); i >= 0 {
+				p.Usage.By = Names(p.Buckets[i].Key + ",") // a key that only the ledger reads would not count as misspelt
+			}
 			p.FinishedJobs = FinishedJobsPolicy{Enabled: true, MaxCount: int64(len(p.Buckets))}
 			op.Policy.Pools = []PoolPolicy{p}
 			e.Ops[i] = op
