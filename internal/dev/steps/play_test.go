@@ -146,7 +146,7 @@ func (r *run) settle(size int) {
 	if op.Keys == "" {
 		return
 	}
-	op.Keys = admission.NewKeys(map[string]string{"user": "other"})
+	op.Keys = admission.NewKeys(map[string]string{"user": "other", "host": "other"})
 	token := r.log("Acquire", op)[0].(*admission.AcquireResult).Decision.Permit.Token
 	r.must(r.log("refund", &admission.Release{Token: token, Outcome: admission.OutcomeDone, RetryAfter: admission.Absent})[0].(*admission.ReleaseResult).Err)
 }

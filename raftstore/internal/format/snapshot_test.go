@@ -219,7 +219,7 @@ func everyRow() []admission.Row {
 			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
 			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
 			RerunSeq: 21, RerunCadence: admission.CadencePolicy{Name: "d", Base: 4, Factor: 5, Max: 6},
-			Track:        "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23, SizeMeter: "m", SizeLeast: 24,
+			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23, SizeMeter: "m", SizeLeast: 24,
 			LockKey: "l", Keys: "user=2:u7,", MaxHold: 25, Ordered: true, CatchUpLatest: true, Follows: true, Repeated: true,
 			UnreadKeys: true, QueueKeys: "user=2:u7,", SentBack: true, OrderSeq: 77, Throttled: 300,
 		},
