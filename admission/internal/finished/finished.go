@@ -158,7 +158,7 @@ type Filter struct {
 }
 
 // List returns up to limit records, newest first. A search for a key alone reads every record, because it is too rare to
-// pay for an index.
+// pay for an index. A tenant's page walks the earlier pages again if the record at Before has gone.
 func (l *Log) List(f Filter, limit int, now logtime.Instant) (jobs []*Job) {
 	from := item{seq: cmp.Or(f.Before, math.MaxUint64)}
 	visit := func(r *record) bool {
