@@ -115,6 +115,25 @@ func TestMemoryRefusesTheLargestTenantUntilItDrains(t *testing.T) {
 	n.expect("SCHEDULED", "email", "", orderedJob("big", "new", "new"))
 }
 
+// A call that is far from the limit is reserved whole, and one that is near it job by job.
+func TestMemoryStopsLargeCallsWhereItStopsSingleJobs(t *testing.T) {
+	single := startSmallNode(t)
+	single.fill(func(id string) *admitv1.EntrySpec { return orderedJob("big", id, id) })
+
+	n := startSmallNode(t)
+	for call := range 10 {
+		var jobs []*admitv1.EntrySpec
+		for i := range 500 {
+			id := fmt.Sprint(call*500 + i)
+			jobs = append(jobs, orderedJob("big", id, id))
+		}
+		n.schedule("email", "", jobs...)
+	}
+	if got, want := n.jobBytes(), single.jobBytes(); got < want*98/100 || got > want*102/100 {
+		t.Errorf("large calls stopped at %d bytes, and single jobs at %d", got, want)
+	}
+}
+
 func TestMemoryStopsManySmallTenantsAndUrgentJobsLast(t *testing.T) {
 	n := startSmallNode(t)
 	for _, c := range []struct {
