@@ -58,7 +58,7 @@ func benchmarkReplay(b *testing.B, format logFormat, millions int) {
 		perMillion, limit := time.Since(began)/time.Duration(millions), replayTarget
 		if format.hasDuration {
 			harness.Figure(b, "a million rows take %.0f s (target %v)", perMillion.Seconds(), replayTarget)
-			limit *= 2 // these formats miss the target, so the limit only catches a regression
+			limit *= 2 // these formats miss the target on a slow processor, so the limit only catches a regression
 		}
 		checkLatency(b, "per-million", perMillion, limit)
 		peak := float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) * 1024 / 1e6 // Linux reports KiB
