@@ -115,21 +115,23 @@ func TestMemoryRefusesTheLargestTenantUntilItDrains(t *testing.T) {
 	n.expect("SCHEDULED", "email", "", orderedJob("big", "new", "new"))
 }
 
-// A call that is far from the limit is reserved whole, and one that is near it job by job.
-func TestMemoryStopsLargeCallsWhereItStopsSingleJobs(t *testing.T) {
+// A call that fits when it arrives is reserved whole, so it can take its tenant past the point where single jobs stop.
+func TestMemoryStopsLargeCallsWithinOneCallOfSingleJobs(t *testing.T) {
+	const callSize = 50
 	single := startSmallNode(t)
-	single.fill(func(id string) *admitv1.EntrySpec { return orderedJob("big", id, id) })
+	accepted := single.fill(func(id string) *admitv1.EntrySpec { return orderedJob("big", id, id) })
 
 	n := startSmallNode(t)
-	for call := range 10 {
+	for call := range 2 * accepted / callSize {
 		var jobs []*admitv1.EntrySpec
-		for i := range 500 {
-			id := fmt.Sprint(call*500 + i)
+		for i := range callSize {
+			id := fmt.Sprint(call*callSize + i)
 			jobs = append(jobs, orderedJob("big", id, id))
 		}
 		n.schedule("email", "", jobs...)
 	}
-	if got, want := n.jobBytes(), single.jobBytes(); got < want*98/100 || got > want*102/100 {
+	got, want := n.jobBytes(), single.jobBytes()
+	if oneCall := want / int64(accepted) * callSize; got < want || got > want+oneCall {
 		t.Errorf("large calls stopped at %d bytes, and single jobs at %d", got, want)
 	}
 }
