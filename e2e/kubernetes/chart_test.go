@@ -141,7 +141,7 @@ func upgradeFromRelease(o operator) {
 		--set image.repository=registry.example.com/admit,image.tag=release --set-file policy.content=policy.yaml`)
 	o.awaitVoters(3)
 	o.underLoad(func() {
-		o.run(upgrade + "--wait --set-string image.tag=1")
+		o.run(upgrade + "--wait --set-string image.tag=1 --set holdFeatureLevel=true")
 		o.run(upgrade + "--wait --set image.tag=release")
 		o.run(upgrade + "--wait --set image.tag=release --set-string quorumCheck.imageTag=1")
 		o.awaitVoters(3)
