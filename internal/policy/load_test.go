@@ -106,6 +106,7 @@ func FuzzLoad(f *testing.F) {
 		}
 		f.Add(data)
 	}
+	f.Add([]byte("pools: ["))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		msg, core, err := policy.Load("f.yaml", data)
 		if err != nil {
@@ -115,7 +116,9 @@ func FuzzLoad(f *testing.F) {
 			}
 			lines := len(yamlBreak.FindAllIndex(data, -1)) + 1
 			for _, p := range file.Problems {
-				if p.Line < 1 || p.Line > lines || p.Column < 1 || p.Message == "" {
+				// The parser puts the end of the file on a new line, even without a final line break.
+				atEnd := p.Line == lines+1 && p.Column == 1 && strings.HasPrefix(p.Message, "not valid YAML")
+				if p.Line < 1 || p.Line > lines && !atEnd || p.Column < 1 || p.Message == "" {
 					t.Errorf("problem %+v has no place in %d lines", p, lines)
 				}
 			}
