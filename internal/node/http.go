@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/admitd/admit/internal/node/page"
+	"github.com/admitd/admit/internal/webui"
 	"github.com/admitd/admit/server"
 )
 
@@ -41,7 +41,7 @@ func (n *Node) serveHTTP(context.Context) error {
 	mux.HandleFunc("GET /healthcheck", n.healthcheck)
 	mux.HandleFunc("/json", n.serveAPI)
 	mux.HandleFunc("/forward-auth/", n.serveForwardAuth)
-	mux.Handle("/", page.Handler())
+	mux.Handle("/", webui.Handler())
 	mux.Handle("/api/", http.StripPrefix("/api", http.HandlerFunc(n.serveAPI)))
 	srv := &http.Server{
 		Handler:           mux,

@@ -14,8 +14,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/admitd/admit/internal/node/page"
 	"github.com/admitd/admit/internal/simulate"
+	"github.com/admitd/admit/internal/webui"
 )
 
 var (
@@ -43,9 +43,9 @@ func Write(w io.Writer, r *simulate.Report) error {
 	}).Parse(layout))
 	return t.Execute(w, document{
 		Report: r,
-		Icon:   template.HTML(page.Asset("icon.svg")),
-		Style:  template.CSS(page.Asset("uplot/uPlot.min.css") + page.Asset("style.css") + style),
-		Script: template.JS("/* uPlot: " + page.Asset("uplot/LICENSE") + " */\n" + page.Asset("uplot/uPlot.iife.min.js") + script),
+		Icon:   template.HTML(webui.Asset("icon.svg")),
+		Style:  template.CSS(webui.Asset("uplot/uPlot.min.css") + webui.Asset("style.css") + style),
+		Script: template.JS("/* uPlot: " + webui.Asset("uplot/LICENSE") + " */\n" + webui.Asset("uplot/uPlot.iife.min.js") + script),
 	})
 }
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/admitd/admit/internal/node/page"
 	"github.com/admitd/admit/internal/simulate"
+	"github.com/admitd/admit/internal/webui"
 )
 
 const markup = `"'></title></script><img src=x>`
@@ -94,7 +94,7 @@ func TestASimulationShowsTheTimeFromDueToDone(t *testing.T) {
 }
 
 func TestThePageCarriesTheLicenceOfUPlot(t *testing.T) {
-	render(t, fullReport(), page.Asset("uplot/LICENSE"))
+	render(t, fullReport(), webui.Asset("uplot/LICENSE"))
 }
 
 func TestAQuietPoolGetsSentences(t *testing.T) {

@@ -1,6 +1,6 @@
-// Package page serves the web UI, whose static files are embedded in the binary. The files contain no
+// Package webui serves the web UI, whose static files are embedded in the binary. The files contain no
 // data. The UI fetches that from the JSON API, with the same authentication as any other caller.
-package page
+package webui
 
 import (
 	"embed"
