@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/billing"
-	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -146,7 +146,7 @@ func setBudgetHeaders(h http.Header, name, left string) {
 func (t *budgetTurn) awaitLines(ctx context.Context, isNew bool) {
 	l := t.plan.limits
 	for _, budget := range l.meters.Budgets {
-		if billing.Quantity(budget.GetMeter()) == provider.MeterMoney && t.plan.bill.Free(t.target) && t.plan.bill.Reservation(t.target)[budget.GetMeter()] == 0 {
+		if billing.Quantity(budget.GetMeter()) == llm.MeterMoney && t.plan.bill.Free(t.target) && t.plan.bill.Reservation(t.target)[budget.GetMeter()] == 0 {
 			continue // a free call takes nothing from a money budget
 		}
 		for lane := l.lane; lane >= 0; lane-- {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/internal/auth/oidc"
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/wildcard"
@@ -166,7 +167,7 @@ func (r *Route) cacheRates() []provider.Unit {
 
 // CheckPrices returns an error if a bucket with one of these meters would refuse a model for which the route has a price.
 func (r *Route) CheckPrices(meters []string) error {
-	if !slices.ContainsFunc(meters, func(meter string) bool { return billing.Quantity(meter) == provider.MeterMoney }) {
+	if !slices.ContainsFunc(meters, func(meter string) bool { return billing.Quantity(meter) == llm.MeterMoney }) {
 		return nil
 	}
 	terms := billing.Terms{Prices: billing.Prices{Tokens: r.Prices}, CacheRates: r.cacheRates()}

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/billing"
-	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -19,7 +19,7 @@ func (w *poolWatcher) warnOfMismatch() {
 		switch prices := &r.terms.Prices; {
 		case r.generic() && slices.ContainsFunc(billing.Quantities, p.counts):
 			r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai, anthropic or gemini")
-		case p.counts(provider.MeterMoney) && len(prices.Tokens)+len(prices.File) == 0:
+		case p.counts(llm.MeterMoney) && len(prices.Tokens)+len(prices.File) == 0:
 			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices or prices_file")
 		case len(prices.Tokens)+len(prices.File) > 0:
 			r.warnOfUnpricedTargets(prices)

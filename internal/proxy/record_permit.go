@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
@@ -25,14 +26,14 @@ type permitRecord struct {
 
 // permitAttrs returns the log attributes that a replay needs. Some values may be empty.
 func (r *record) permitAttrs(c *call) [4]slog.Attr {
-	costs, actual := provider.MeterTotal+"=1", ""
+	costs, actual := llm.MeterTotal+"=1", ""
 	if c.api.Kind != provider.Plain {
 		estimate := r.permit.estimate(c)
 		costs = listCosts(estimate)
 		if r.settled {
 			actual = listCosts(r.permit.bill.AllCosts(r.usage, r.money))
 		} else if r.attempts > 0 { // it is not billed
-			estimate[provider.MeterMoney] = 0
+			estimate[llm.MeterMoney] = 0
 			actual = listCosts(estimate)
 		}
 	}
@@ -52,7 +53,7 @@ func (p permitRecord) estimate(c *call) billing.Costs {
 	maps.Copy(asked, p.work.Costs.Map())
 	lowest := billing.Costs{}
 	for meter, n := range asked {
-		quantity := cmp.Or(billing.Quantity(meter), provider.MeterTotal)
+		quantity := cmp.Or(billing.Quantity(meter), llm.MeterTotal)
 		if other, found := lowest[quantity]; !found || n < other {
 			lowest[quantity] = min(max(costs[quantity], 1), n) // a spent budget would still grant a cost of 0
 		}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client/middleware"
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/billing"
 	"github.com/admitd/admit/internal/proxy/provider"
 	"github.com/admitd/admit/internal/proxy/targets"
@@ -118,7 +119,7 @@ func (r *route) category(h http.Header, path string, call *provider.Call, p *poo
 }
 
 // categoryFor takes the first rule that matches, else the category header, else the model's category, else
-// provider.OtherModels if the call names a model and the pool has that category.
+// llm.OtherModels if the call names a model and the pool has that category.
 func (r *route) categoryFor(h http.Header, path, model string, p *pool) (category string, byModelRule bool) {
 	for _, rule := range r.Categories {
 		hasValue := func(value string) bool { return value != "" && wildcard.Match(rule.Value, value) }
@@ -127,8 +128,8 @@ func (r *route) categoryFor(h http.Header, path, model string, p *pool) (categor
 		}
 	}
 	category = cmp.Or(h.Get(r.CategoryHeader), p.categoryOf(model))
-	if category == "" && model != "" && p.limits[provider.OtherModels] != nil {
-		category = provider.OtherModels
+	if category == "" && model != "" && p.limits[llm.OtherModels] != nil {
+		category = llm.OtherModels
 	}
 	return category, false
 }

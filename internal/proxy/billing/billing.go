@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/provider"
 )
 
@@ -205,11 +206,11 @@ func (b *Bill) costs(u provider.Usage, price int64, recorded []string) Costs {
 	if all == nil {
 		return Costs{NoMeter: 1}
 	}
-	total := max(all[provider.MeterInput]+all[provider.MeterOutput], 1)
+	total := max(all[llm.MeterInput]+all[llm.MeterOutput], 1)
 	if b.terms.CountReserved {
-		total = max(total, all[provider.MeterTokens])
+		total = max(total, all[llm.MeterTokens])
 	}
-	all[provider.MeterTotal], all[provider.MeterMoney], all[meterCacheRead] = total, price, u[provider.CacheRead]
+	all[llm.MeterTotal], all[llm.MeterMoney], all[meterCacheRead] = total, price, u[provider.CacheRead]
 	all[meterCacheWrite] = u[provider.CacheWrite] + u[provider.CacheWriteLong]
 	costs := Costs{}
 	for _, meter := range recorded {

@@ -5,13 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 var (
-	moneyBudget = &admitv1.Bucket{Name: "budget", Scope: admitv1.Bucket_TENANT, Meter: provider.MeterMoney, Window: admitv1.Bucket_MONTH, Capacity: new(int64(50e6))}
-	outputRate  = &admitv1.Bucket{Name: "output", Scope: admitv1.Bucket_POOL, Meter: provider.MeterOutput, Capacity: new(int64(1e6))}
+	moneyBudget = &admitv1.Bucket{Name: "budget", Scope: admitv1.Bucket_TENANT, Meter: llm.MeterMoney, Window: admitv1.Bucket_MONTH, Capacity: new(int64(50e6))}
+	outputRate  = &admitv1.Bucket{Name: "output", Scope: admitv1.Bucket_POOL, Meter: llm.MeterOutput, Capacity: new(int64(1e6))}
 )
 
 // The targets of newBill.
@@ -59,7 +60,7 @@ func TestABudgetReservesOnlyWhatTheCallAsksFor(t *testing.T) {
 		`,"note":"\"cache_control\":{\"ttl\":\"1h\"}"`: input*2 + 1000*10,
 		`,"system":"` + strings.Repeat("four", 179_999) + `"`: 225_000*4 + 1000*15, // the margin reaches the long band
 	} {
-		if got := newBill(t, fields, moneyBudget).Reservation(asAsked)[provider.MeterMoney]; got != want {
+		if got := newBill(t, fields, moneyBudget).Reservation(asAsked)[llm.MeterMoney]; got != want {
 			t.Errorf("%.60s: got %d, want %d", fields, got, want)
 		}
 	}
@@ -68,7 +69,7 @@ func TestABudgetReservesOnlyWhatTheCallAsksFor(t *testing.T) {
 func TestLoweredHasTheRealInputAndAllOfMaxTokens(t *testing.T) {
 	bill := newBill(t, `,"max_tokens":32000,"cache_control":{}`, moneyBudget, outputRate)
 	got := bill.Lowered(asAsked, provider.Usage{provider.CacheRead: 99_000, provider.CacheWrite: 1000})
-	if got[provider.MeterMoney] != 99_000*0.2+1000*2.5+32_000*10 || got[provider.MeterOutput] != 1024 {
+	if got[llm.MeterMoney] != 99_000*0.2+1000*2.5+32_000*10 || got[llm.MeterOutput] != 1024 {
 		t.Errorf("got %v", got)
 	}
 }
@@ -203,7 +204,7 @@ func TestACallThatNamesStoredInputReservesItsModelsLimit(t *testing.T) {
 		`"tools": [{"file_id": {}, "required": ["file_id", "a"]}]`:                    false,
 	} {
 		call := callTo(t, "/v1/responses", `{"model": "m", "max_output_tokens": 1, `+fields+"}")
-		got := billFor(t, call, `, "max_input_tokens": 200000`, Target{}).Reservation(0)[provider.MeterMoney]
+		got := billFor(t, call, `, "max_input_tokens": 200000`, Target{}).Reservation(0)[llm.MeterMoney]
 		if (got == 200_010) != stored || (got < 100) == stored {
 			t.Errorf("%s reserves %d", fields, got)
 		}
@@ -220,7 +221,7 @@ func TestABudgetReservesARegionsSurcharge(t *testing.T) {
 		{`, "regional_endpoint_uplift_multiplier": 2`, "us-east5-aiplatform.googleapis.com", 2002},
 		{`, "provider_specific_entry": {"us": 2}`, "api.anthropic.com", 2002},
 	} {
-		if got := billFor(t, call, c.price, Target{Surcharge: SurchargeAt(c.host)}).Reservation(0)[provider.MeterMoney]; got != c.want {
+		if got := billFor(t, call, c.price, Target{Surcharge: SurchargeAt(c.host)}).Reservation(0)[llm.MeterMoney]; got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -138,7 +139,7 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 
 func TestFastReservesThePriorityPrice(t *testing.T) {
 	call := callTo(t, "/v1/responses", `{"model": "m", "service_tier": "fast", "max_output_tokens": 100}`)
-	if got := billFor(t, call, priorityRates, Target{}).Reservation(0)[provider.MeterMoney]; got != 2+100*20 {
+	if got := billFor(t, call, priorityRates, Target{}).Reservation(0)[llm.MeterMoney]; got != 2+100*20 {
 		t.Errorf("got %d", got)
 	}
 }

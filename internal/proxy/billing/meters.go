@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/admitd/admit/internal/proxy/provider"
+	"github.com/admitd/admit/internal/llm"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -26,14 +26,14 @@ const (
 )
 
 // Quantities are what the proxy can count in a bucket.
-var Quantities = []string{provider.MeterInput, provider.MeterOutput, provider.MeterTokens, provider.MeterTotal, provider.MeterMoney}
+var Quantities = []string{llm.MeterInput, llm.MeterOutput, llm.MeterTokens, llm.MeterTotal, llm.MeterMoney}
 
 // Quantity returns what a meter counts.
 func Quantity(meter string) string { return strings.TrimSuffix(meter, BudgetSuffix) }
 
 // Format prints an amount of a meter, with money in currency units.
 func Format(meter string, n int64) string {
-	if Quantity(meter) == provider.MeterMoney {
+	if Quantity(meter) == llm.MeterMoney {
 		return strconv.FormatFloat(float64(n)/1e6, 'f', -1, 64)
 	}
 	return strconv.FormatInt(n, 10)
@@ -80,7 +80,7 @@ func NewMeters(buckets []*admitv1.Bucket, ledger *admitv1.UsageLedger) *Meters {
 		m.add(b)
 	}
 	if ledger != nil {
-		m.ledger = append([]string{provider.MeterInput, provider.MeterOutput, meterCacheRead, provider.MeterMoney}, ledger.GetMeters()...)
+		m.ledger = append([]string{llm.MeterInput, llm.MeterOutput, meterCacheRead, llm.MeterMoney}, ledger.GetMeters()...)
 	}
 	return m
 }
@@ -94,7 +94,7 @@ func (m *Meters) add(b *admitv1.Bucket) {
 		use.poolRate = min(cmp.Or(use.poolRate, b.GetCapacity()), b.GetCapacity())
 	}
 	if b.GetCharge() != admitv1.Bucket_PERMIT {
-		m.uses[MeterOf(b)], m.money = use, m.money || Quantity(MeterOf(b)) == provider.MeterMoney
+		m.uses[MeterOf(b)], m.money = use, m.money || Quantity(MeterOf(b)) == llm.MeterMoney
 	}
 }
 

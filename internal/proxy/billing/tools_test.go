@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -110,9 +111,9 @@ func TestABudgetReservesEachOfferedTool(t *testing.T) {
 	} {
 		body := `{"model": "m", ` + fields + "}"
 		call := callTo(t, "/v1/responses", body)
-		without := billFor(t, call, "", Target{}).Reservation(0)[provider.MeterMoney]
+		without := billFor(t, call, "", Target{}).Reservation(0)[llm.MeterMoney]
 		call.ReadTools(&provider.Request{Body: []byte(body)}, toolPrices)
-		if got := billFor(t, call, "", Target{}).Reservation(0)[provider.MeterMoney] - without; got != want {
+		if got := billFor(t, call, "", Target{}).Reservation(0)[llm.MeterMoney] - without; got != want {
 			t.Errorf("%s: the tools reserve %d, want %d", fields, got, want)
 		}
 	}
@@ -183,9 +184,9 @@ func TestAFailedResponsePaysForItsTools(t *testing.T) {
 func TestAModelsOwnSearchPriceIsReserved(t *testing.T) {
 	const body, search = `{"model": "m", "tools": [{"type": "web_search"}]}`, `, "search_context_cost_per_query": {"search_context_size_medium": 0.025}`
 	call := callTo(t, "/v1/responses", body)
-	without := billFor(t, call, search, Target{}).Reservation(0)[provider.MeterMoney]
+	without := billFor(t, call, search, Target{}).Reservation(0)[llm.MeterMoney]
 	call.ReadTools(&provider.Request{Body: []byte(body)}, nil)
-	if got := billFor(t, call, search, Target{}).Reservation(0)[provider.MeterMoney] - without; got != 25_000 {
+	if got := billFor(t, call, search, Target{}).Reservation(0)[llm.MeterMoney] - without; got != 25_000 {
 		t.Errorf("the search reserves %d", got)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+
+	"github.com/admitd/admit/internal/llm"
 )
 
 // anthropicAPI describes Anthropic's format, which reports a stream's input in its first event. input_tokens
@@ -50,20 +52,20 @@ type anthropic struct{}
 func (anthropic) Read(req *Request) (Call, error) {
 	c, err := readCall(req)
 	if c.Kind == Counted && bytes.Contains(req.Body, []byte(`"cache_control"`)) {
-		c.Guesses = append(c.Guesses, MeterInput, MeterTokens)
+		c.Guesses = append(c.Guesses, llm.MeterInput, llm.MeterTokens)
 	}
 	return c, err
 }
 
 func (anthropic) Meters(_ *Call, u Usage) map[string]int64 {
 	input := u.AllInput() - u[CacheRead]
-	return map[string]int64{MeterInput: input, MeterOutput: u.AllOutput(), MeterTokens: input + u.AllOutput()}
+	return map[string]int64{llm.MeterInput: input, llm.MeterOutput: u.AllOutput(), llm.MeterTokens: input + u.AllOutput()}
 }
 
 var anthropicHeaders = map[string]string{
-	Requests:    "Anthropic-Ratelimit-Requests-Remaining",
-	MeterInput:  "Anthropic-Ratelimit-Input-Tokens-Remaining",
-	MeterOutput: "Anthropic-Ratelimit-Output-Tokens-Remaining",
+	Requests:        "Anthropic-Ratelimit-Requests-Remaining",
+	llm.MeterInput:  "Anthropic-Ratelimit-Input-Tokens-Remaining",
+	llm.MeterOutput: "Anthropic-Ratelimit-Output-Tokens-Remaining",
 }
 
 func (anthropic) Remaining(h http.Header) map[string]Level { return remaining(h, anthropicHeaders) }

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+
+	"github.com/admitd/admit/internal/llm"
 )
 
 const (
@@ -171,7 +173,7 @@ func (r request) likelyBatchUsage() map[string]Usage {
 }
 
 func (c *Call) estimate(req *Request, r request) {
-	c.Guesses = []string{MeterOutput}
+	c.Guesses = []string{llm.MeterOutput}
 	c.Estimate[Input] = r.tokens(known.prompt...)
 	c.mostInput = c.Estimate[Input] + c.Estimate[Input]*InputMargin/100
 	signs := scanInput(req.Body)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+
+	"github.com/admitd/admit/internal/llm"
 )
 
 // geminiAPI has generateContent and the Interactions API.
@@ -82,7 +84,7 @@ type gemini struct{ generic }
 func (gemini) Read(req *Request) (Call, error) { return readCall(req) }
 
 func (gemini) Meters(_ *Call, u Usage) map[string]int64 {
-	return map[string]int64{MeterInput: u.AllInput(), MeterOutput: u.AllOutput(), MeterTokens: u.AllInput()}
+	return map[string]int64{llm.MeterInput: u.AllInput(), llm.MeterOutput: u.AllOutput(), llm.MeterTokens: u.AllInput()}
 }
 
 func (gemini) Authorize(h http.Header, key string) { h.Set("X-Goog-Api-Key", key) }

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+
+	"github.com/admitd/admit/internal/llm"
 )
 
 // openAIAPI is OpenAI's format, which most other providers and servers use too.
@@ -100,14 +102,14 @@ type openAI struct{ generic }
 
 func (openAI) Read(req *Request) (Call, error) { return readCall(req) }
 
-// Meters charges MeterTokens what OpenAI charged up front, or the real input if the prompt was estimated too low.
+// Meters charges llm.MeterTokens what OpenAI charged up front, or the real input if the prompt was estimated too low.
 // The remaining tokens in the headers cannot correct that during a backlog, when the bucket is empty already.
 func (openAI) Meters(c *Call, u Usage) map[string]int64 {
 	input := u.AllInput()
-	return map[string]int64{MeterInput: input, MeterOutput: u.AllOutput(), MeterTokens: max(c.reserved, input)}
+	return map[string]int64{llm.MeterInput: input, llm.MeterOutput: u.AllOutput(), llm.MeterTokens: max(c.reserved, input)}
 }
 
-var openAIHeaders = map[string]string{Requests: "X-Ratelimit-Remaining-Requests", MeterTokens: "X-Ratelimit-Remaining-Tokens"}
+var openAIHeaders = map[string]string{Requests: "X-Ratelimit-Remaining-Requests", llm.MeterTokens: "X-Ratelimit-Remaining-Tokens"}
 
 func (openAI) Remaining(h http.Header) map[string]Level { return remaining(h, openAIHeaders) }
 

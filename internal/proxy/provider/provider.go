@@ -7,23 +7,9 @@ import (
 	"strings"
 )
 
-// The meters that a policy's buckets can name.
-const (
-	MeterInput  = "input"
-	MeterOutput = "output"
-	// MeterTokens is what the provider counts against a combined token limit.
-	MeterTokens = "tokens"
-	// MeterTotal is MeterInput plus MeterOutput. With a route's count_reserved, it is at least MeterTokens.
-	MeterTotal = "total"
-	// MeterMoney is in millionths of the prices' currency.
-	MeterMoney = "money"
-	// Requests is the key for the limit on requests in the result of Remaining. It corresponds to a
-	// bucket that charges PERMIT, and is not a meter.
-	Requests = "requests"
-)
-
-// OtherModels is the category of the models that have none of their own, if the pool has it.
-const OtherModels = "other"
+// Requests is the key for the limit on requests in the result of Remaining. It corresponds to a
+// bucket that charges PERMIT, and is not a meter.
+const Requests = "requests"
 
 // Provider is one kind of API.
 type Provider interface {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/internal/llm"
 )
 
 func TestOpenAICharge(t *testing.T) {
@@ -30,7 +32,7 @@ func TestOpenAICharge(t *testing.T) {
 		`{"max_tokens": 1e300, "n": 9223372036854775807}`:                            {maxCount * maxChoices, maxCount * maxChoices},
 	} {
 		c, err := openAI{}.Read(&Request{Method: http.MethodPost, Path: "/v1/chat/completions", Body: []byte(body)})
-		if got := (openAI{}).Meters(&c, Usage{})[MeterTokens]; err != nil || got < want[0] || got > want[1] {
+		if got := (openAI{}).Meters(&c, Usage{})[llm.MeterTokens]; err != nil || got < want[0] || got > want[1] {
 			t.Errorf("%.60s: got %d, %v; want %v", body, got, err, want)
 		}
 	}

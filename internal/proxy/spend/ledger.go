@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/proxy/billing"
-	"github.com/admitd/admit/internal/proxy/provider"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -39,13 +39,13 @@ func newTotals() *Totals { return &Totals{Money: "0", Meters: map[string]int64{}
 
 func (t *Totals) add(row *admitv1.UsageRow) {
 	for meter, n := range row.GetMeters() {
-		if meter == provider.MeterMoney {
+		if meter == llm.MeterMoney {
 			t.millionths += n
 		} else {
 			t.Meters[meter] += n
 		}
 	}
-	t.Money, t.Grants = json.Number(billing.Format(provider.MeterMoney, t.millionths)), t.Grants+row.GetGrants()
+	t.Money, t.Grants = json.Number(billing.Format(llm.MeterMoney, t.millionths)), t.Grants+row.GetGrants()
 }
 
 func readLedger(ctx context.Context, c *client.Client, q *Query) (*Spend, error) {

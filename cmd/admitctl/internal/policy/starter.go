@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/admitd/admit/internal/llm"
 	"github.com/admitd/admit/internal/policy"
-	"github.com/admitd/admit/internal/proxy/provider"
 )
 
 // This file generates the policies of "policy init". They are built as text so that they can contain
@@ -25,11 +25,11 @@ type llmLimit struct {
 
 var (
 	rpm  = llmLimit{"rpm", "requests per minute", "requests", "", "1m"}
-	tpm  = llmLimit{"tpm", "tokens per minute", "tokens", provider.MeterTokens, "1m"}
-	itpm = llmLimit{"itpm", "input tokens per minute", "input", provider.MeterInput, "1m"}
-	otpm = llmLimit{"otpm", "output tokens per minute", "output", provider.MeterOutput, "1m"}
+	tpm  = llmLimit{"tpm", "tokens per minute", "tokens", llm.MeterTokens, "1m"}
+	itpm = llmLimit{"itpm", "input tokens per minute", "input", llm.MeterInput, "1m"}
+	otpm = llmLimit{"otpm", "output tokens per minute", "output", llm.MeterOutput, "1m"}
 	rpd  = llmLimit{"rpd", "requests per day", "daily-requests", "", "24h"}
-	tpd  = llmLimit{"tpd", "tokens per day", "daily-tokens", provider.MeterTokens, "24h"}
+	tpd  = llmLimit{"tpd", "tokens per day", "daily-tokens", llm.MeterTokens, "24h"}
 )
 
 // capacity returns the bucket capacity (the burst) for a limit of n. For requests per minute it is one
@@ -110,7 +110,7 @@ func (a *llmAccount) groups() []modelLimits {
 	case len(a.models) == 0:
 		return []modelLimits{{limits: a.shared}}
 	}
-	return append(slices.Clone(a.models), modelLimits{[]string{provider.OtherModels}, a.shared})
+	return append(slices.Clone(a.models), modelLimits{[]string{llm.OtherModels}, a.shared})
 }
 
 func (a *llmAccount) categories() (names []string) {
@@ -134,7 +134,7 @@ pools:
 	if len(a.models) > 0 {
 		unlisted := "a model that is not listed has no limit"
 		if len(a.shared) > 0 {
-			unlisted = "models that are not listed count as " + provider.OtherModels
+			unlisted = "models that are not listed count as " + llm.OtherModels
 		}
 		fmt.Fprintf(&b, "  categories:  # by model; %s\n", unlisted)
 		for _, name := range a.categories() {
@@ -153,11 +153,11 @@ pools:
 	}
 	if a.tokenBudget > 0 {
 		fmt.Fprintf(&b, "  # Input and output tokens, for each tenant.\n  - {name: token-budget, scope: TENANT, capacity: %d, window: MONTH, meter: %s}\n",
-			a.tokenBudget, provider.MeterTotal)
+			a.tokenBudget, llm.MeterTotal)
 	}
 	if a.moneyBudget > 0 {
 		fmt.Fprintf(&b, "  # For each tenant. The proxy's configuration needs the price of each model.\n"+
-			"  - {name: budget, scope: TENANT, money: %s, window: MONTH, meter: %s}\n", policy.Amount(a.moneyBudget, true), provider.MeterMoney)
+			"  - {name: budget, scope: TENANT, money: %s, window: MONTH, meter: %s}\n", policy.Amount(a.moneyBudget, true), llm.MeterMoney)
 	}
 	return b.String() + weightsExample
 }
