@@ -20,7 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/auth/clientfiles"
+	"github.com/admitd/admit/internal/auth/loopback"
 	"github.com/admitd/admit/internal/auth/oidc"
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/node/tracing"
@@ -85,7 +85,7 @@ func dial(cfg *Config) (*client.Client, error) {
 		opts = append(opts, client.WithTLSFiles(cfg.CACert, cfg.Cert, cfg.Key), client.WithTokenFile(cfg.TokenFile))
 	}
 	if cfg.EmbeddedToken != "" {
-		opts = append(opts, client.WithDialOptions(clientfiles.LoopbackToken(cfg.EmbeddedToken)...))
+		opts = append(opts, client.WithDialOptions(loopback.Token(cfg.EmbeddedToken)...))
 	}
 	c, err := client.Dial(strings.Join(cfg.Cluster, ","), opts...)
 	if err != nil {

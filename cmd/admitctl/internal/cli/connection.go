@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/auth/clientfiles"
+	"github.com/admitd/admit/internal/auth/loopback"
 	"github.com/admitd/admit/internal/input"
 )
 
@@ -71,7 +71,7 @@ func (c *connection) security() (opts []client.Option, err error) {
 		case !allLoopback(c.Addr):
 			return nil, &UsageError{"a token needs --ca-cert beyond loopback: without it the token would be sent in plain text"}
 		}
-		return []client.Option{client.WithDialOptions(clientfiles.LoopbackToken(token)...)}, nil
+		return []client.Option{client.WithDialOptions(loopback.Token(token)...)}, nil
 	}
 	if (c.cert == "") != (c.key == "") {
 		return nil, &UsageError{"--cert and --cert-key must be set together"}

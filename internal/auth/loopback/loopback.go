@@ -1,4 +1,5 @@
-package clientfiles
+// Package loopback lets a program authenticate to a node on the same machine without TLS.
+package loopback
 
 import (
 	"context"
@@ -7,9 +8,9 @@ import (
 	"google.golang.org/grpc/credentials/local"
 )
 
-// LoopbackToken returns dial options that send a bearer token without TLS. They refuse any connection that leaves
+// Token returns dial options that send a bearer token without TLS. They refuse any connection that leaves
 // the machine.
-func LoopbackToken(token string) []grpc.DialOption {
+func Token(token string) []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithTransportCredentials(local.NewCredentials()),
 		grpc.WithPerRPCCredentials(plaintextBearer{"authorization": "Bearer " + token}),
