@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
 	"github.com/admitd/admit/internal/buildinfo"
-	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/input"
-	"github.com/admitd/admit/internal/node"
 )
 
 // Exit codes: exitUsage for invalid flags or configuration, and exitFailure for any other error.

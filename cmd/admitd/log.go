@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/node"
+	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
 )
 
 const aboutLog = `Print the Raft log of a stopped node as JSON lines. Each line is one log entry: its

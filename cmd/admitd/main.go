@@ -8,9 +8,9 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
 	"github.com/admitd/admit/internal/logging"
-	"github.com/admitd/admit/internal/node"
 )
 
 func main() { os.Exit(mainCode()) }

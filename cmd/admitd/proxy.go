@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/node"
-	"github.com/admitd/admit/internal/proxy"
-	"github.com/admitd/admit/internal/reload"
+	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
+	"github.com/admitd/admit/cmd/admitd/internal/proxy"
+	"github.com/admitd/admit/cmd/admitd/internal/reload"
 )
 
 const aboutProxy = `Put an HTTP API behind admit, without changing its callers. Each request waits for

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/node"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
 )
 
 const aboutRecover = `Make a stopped node the first node of a new cluster, after a majority of nodes is

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/node"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
 )
 
 const aboutRestore = `Create the first node of a new cluster from a file written by "admitctl cluster backup".

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/sidecar"
+	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/cmd/admitd/internal/sidecar"
 )
 
 const aboutSidecar = `Serve the API to local workers on a Unix socket or a loopback port. The sidecar

@@ -8,8 +8,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/node"
+	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
 )
 
 // welcome returns the startup message: the node's addresses, and example commands that work with

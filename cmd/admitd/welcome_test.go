@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/admitd/admit/internal/node"
+	"github.com/admitd/admit/cmd/admitd/internal/node"
 )
 
 func TestTheLinkSignsIn(t *testing.T) {

@@ -21,7 +21,7 @@ var expectedRemarks = map[string]string{
 // People copy these policies. docs/profiles is left out: its experiments omit limits in order to measure the scheduler.
 func TestLintHasNoRemarkOnTheManualAndTheExamples(t *testing.T) {
 	root, checked := os.DirFS("../.."), 0
-	for _, top := range []string{"README.md", "docs", "examples", "client/python/examples", "internal/node/sample.yaml"} {
+	for _, top := range []string{"README.md", "docs", "examples", "client/python/examples", "cmd/admitd/internal/node/sample.yaml"} {
 		err := fs.WalkDir(root, top, func(name string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil:

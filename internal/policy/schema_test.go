@@ -52,7 +52,7 @@ func TestTheSchemaTellsFilesApart(t *testing.T) {
 	if err != nil || len(good) == 0 {
 		t.Fatalf("no files: %v", err)
 	}
-	for _, file := range append(good, "../node/sample.yaml") {
+	for _, file := range append(good, "../../cmd/admitd/internal/node/sample.yaml") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

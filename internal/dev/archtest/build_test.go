@@ -8,7 +8,7 @@ import (
 
 // Go compiles every method of a generic type in each package that can reach it; see collection.Tree.
 func TestImportersDoNotCompileTheBTreeAgain(t *testing.T) {
-	for _, importer := range []string{"./internal/node", "./client/middleware"} {
+	for _, importer := range []string{"./cmd/admitd/internal/node", "./client/middleware"} {
 		list := exec.Command("go", "list", "-export", "-f", "{{.Export}}", importer)
 		list.Dir = "../../.."
 		archive, err := list.Output()

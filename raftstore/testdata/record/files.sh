@@ -185,7 +185,7 @@ record_journal() {
 	kill -9 "$node"
 	local_call release "$pending" --outcome FAILED --failure-code smtp.550 --timeout 3s || true
 	kill -9 "$sidecar"
-	freeze sidecar/permits.jsonl "internal/sidecar/testdata/permits-$version.jsonl"
+	freeze sidecar/permits.jsonl "cmd/admitd/internal/sidecar/testdata/permits-$version.jsonl"
 }
 
 record_node

@@ -1,0 +1,88 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net"
+	"syscall"
+
+	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/internal/rpc/sockopt"
+	"github.com/admitd/admit/internal/saturation"
+)
+
+const (
+	// spareFiles is the number of file descriptors reserved for the store and the process itself.
+	// The node exits if the Raft log cannot open its next file, so connections must not use them
+	// all.
+	spareFiles = 128
+	// The HTTP port gets an eighth of the open file limit, within these bounds.
+	minHTTPConnections, maxHTTPConnections = 64, 8192
+	// peerConnections is the connection limit of the peer port: a few for each member, plus
+	// unfinished handshakes.
+	peerConnections = 256
+	// fewestConnections is the minimum connection limit of the gRPC port, however low the open file
+	// limit is.
+	fewestConnections = 16
+)
+
+// grpcConnections returns the connection limit of the gRPC port. files is the process's open file
+// limit, and elsewhere is the sum of the other ports' limits. Connections beyond the limit wait
+// until others close.
+func grpcConnections(files, elsewhere uint64) int {
+	others := spareFiles + elsewhere
+	if files < others+fewestConnections {
+		return fewestConnections
+	}
+	return int(min(files-others, math.MaxInt32))
+}
+
+// listen opens all of the node's ports. It is the first step of Start, because a port that is in
+// use is the most likely mistake.
+func (n *Node) listen(context.Context) (err error) {
+	if n.cfg.InsecurePlaintext {
+		// Logged as an error, so that no log level hides it.
+		n.log.Error("insecure_plaintext is set: TLS and authentication are OFF, and anyone who can reach these ports controls the cluster",
+			"grpc_addr", n.cfg.GRPCAddr, "http_addr", n.cfg.HTTPAddr)
+	}
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return fmt.Errorf("read the open file limit: %w", err)
+	}
+	n.httpLimit = int(min(max(files.Cur/8, minHTTPConnections), maxHTTPConnections))
+	elsewhere := uint64(n.httpLimit)
+	if n.cfg.Clustered() {
+		elsewhere += peerConnections
+	}
+	if n.grpcListener, err = n.listenOn("grpc_addr", n.cfg.GRPCAddr, saturation.Connections, grpcConnections(files.Cur, elsewhere)); err != nil {
+		return err
+	}
+	n.httpListener, err = n.listenOn("http_addr", n.cfg.HTTPAddr, saturation.HTTPConnections, n.httpLimit)
+	if err != nil || !n.cfg.Clustered() {
+		return err
+	}
+	n.peerListener, err = n.listenOn("peer_addr", config.WithPeerPort(n.cfg.PeerAddr), saturation.PeerConnections, peerConnections)
+	return err
+}
+
+func (n *Node) listenOn(key, addr string, limit saturation.Limit, connections int) (net.Listener, error) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	options := sockopt.API()
+	if key == "peer_addr" {
+		options = sockopt.Peer()
+	}
+	l = n.limits.Listener(options.Listener(l), limit, connections)
+	n.onStop(func(context.Context) { _ = l.Close() }) // already closed if a server has used it
+	if key == "peer_addr" || n.cfg.Open() {
+		return l, nil
+	}
+	// Check the address that was actually bound, because "localhost" could resolve to any address.
+	if tcp, ok := l.Addr().(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() {
+		return nil, fmt.Errorf("%s: %s is %s, which is not on the loopback interface; use 127.0.0.1", key, addr, l.Addr())
+	}
+	return l, nil
+}

@@ -1,0 +1,108 @@
+package billing
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/cmd/admitd/internal/proxy/provider"
+)
+
+// This file refuses the calls that a budget cannot count, or that could reach other tenants' data. Each error is meant
+// for the caller, and names the setting that the operator can add.
+
+const underBudget = "the pool has a budget in money, and "
+
+// checkPlain refuses a generic API's call under a budget that counts LLM tokens or money.
+func (b *Bill) checkPlain() error {
+	for meter, use := range b.meters.uses {
+		if meter != NoMeter && use.budget != "" {
+			return fmt.Errorf("the budget %s counts %s, which the proxy cannot read without the route's provider; set it to openai, anthropic or gemini", use.budget, Quantity(meter))
+		}
+	}
+	return nil
+}
+
+// checkCounted refuses a call whose model, service tier or hosted tools lack a price.
+func (b *Bill) checkCounted(q *quote, t Target) error {
+	price := q.tokens
+	if price == nil {
+		price = b.terms.Prices.Own(t.Prefix, b.call.BodyModel)
+	}
+	switch {
+	case price == nil:
+		return fmt.Errorf(underBudget+"the proxy's prices lack the model %.128q", q.model)
+	case price.declaredFree():
+		return nil
+	}
+	if err := b.terms.checkCacheRates(q.model, price); err != nil {
+		return err
+	}
+	if _, listed := price[0].Tiers[b.tierIn(price, b.call.Tier)]; !listed && !slices.Contains(standardTiers, b.call.Tier) {
+		return fmt.Errorf(underBudget+"the price of %.128q lacks the service tier %.64q; give the model a whole price with tiers in the proxy's prices", q.model, b.call.Tier)
+	}
+	for _, tool := range b.call.OfferedTools {
+		if _, priced := b.call.ToolPrices[tool.Name]; !priced && !price.covers(tool) {
+			return fmt.Errorf(underBudget+"the proxy's tool_prices lack the hosted tool %s", tool.Name)
+		}
+	}
+	return nil
+}
+
+// CheckCacheRates returns an error if one of the route's own prices lacks a cache rate that its provider bills. A budget
+// in money would refuse that model's calls.
+func (t *Terms) CheckCacheRates() error {
+	for _, model := range slices.Sorted(maps.Keys(t.Prices.Tokens)) {
+		if err := t.checkCacheRates(model, t.Prices.Tokens[model]); err != nil {
+			return fmt.Errorf("prices: %w", err)
+		}
+	}
+	return nil
+}
+
+func (t *Terms) checkCacheRates(model string, p Price) error {
+	// The price file lists the rates that exist. A model without a price for output computes embeddings, which have no cache.
+	if p[0].fromFile || p[0].Rates[provider.Input] == 0 || p[0].Rates[provider.Output] == 0 {
+		return nil
+	}
+	var missing []string
+	for _, unit := range t.CacheRates {
+		if p[0].Assumed[unit] {
+			missing = append(missing, unit.String())
+		}
+	}
+	if missing == nil {
+		return nil
+	}
+	return fmt.Errorf(underBudget+"the price of %.128q lacks %s; add that to the proxy's prices, at the price of input if the model has no cache", model, strings.Join(missing, " and "))
+}
+
+// open finds the entry of call_prices for an uncounted call, and refuses the call if it needs one and has none.
+func (b *Bill) open(q *quote, prefix, path string) error {
+	call, prices, paths := b.call, &b.terms.Prices, pathNames(prefix, path)
+	for _, name := range paths {
+		if _, listed := prices.Calls[call.Method+" "+name]; listed {
+			q.callPattern = call.Method + " " + name
+			return nil
+		}
+	}
+	if call.Reach == provider.WholeAccount && b.terms.Shared {
+		return fmt.Errorf("%.200q reaches beyond one tenant's own data; to forward it, add %.220q to the route's call_prices", path, call.Method+" "+path)
+	}
+	// Callers choose the model, so its price must not open a path that has nothing to do with it.
+	if call.Reach == provider.RunsModel {
+		paths = append([]string{q.model, call.Model()}, paths...)
+	}
+	_, q.callPattern = prices.ofCall(paths...)
+	switch {
+	case call.Reach == provider.OwnObject && q.callPattern == anyName:
+		q.callPattern = ""
+	case call.Reach == provider.UnknownRead && b.terms.Shared && (q.callPattern == "" || q.callPattern == anyName):
+		return fmt.Errorf("the proxy cannot tell whose data %.200q has; to forward it, add that path to the route's call_prices", path)
+	case q.callPattern != "" || call.Reach == provider.OwnObject:
+	case b.terms.RefuseUncounted || (call.Generates() && b.meters.limitsSpending()):
+		return fmt.Errorf("the proxy cannot count calls to %.200q; to forward them, add that path to the route's call_prices", path)
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/admitd/admit/cmd/admitd/internal/proxy/billing"
+	"github.com/admitd/admit/internal/llm"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// warnOfMismatch logs a warning for each part of a pool's policy that does not fit its routes' configuration.
+func (w *poolWatcher) warnOfMismatch() {
+	p, routes := cmp.Or(w.last.Load(), unknownPool), *w.routes.Load()
+	if len(routes) == 0 { // routes are set after the policy's first read
+		return
+	}
+	for _, r := range routes {
+		switch prices := &r.terms.Prices; {
+		case r.generic() && slices.ContainsFunc(billing.Quantities, p.counts):
+			r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai, anthropic or gemini")
+		case p.counts(llm.MeterMoney) && len(prices.Tokens)+len(prices.File) == 0:
+			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices or prices_file")
+		case len(prices.Tokens)+len(prices.File) > 0:
+			r.warnOfUnpricedTargets(prices)
+		}
+		r.warnOfBlockingReplicas(p)
+		switch adaptive := slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return b.GetAdaptive() != nil }); {
+		case adaptive && r.FirstByteTarget == 0 && !r.generic():
+			r.log.Warn("the pool's adaptive limit falls only when the target refuses calls; for a server that queues them, such as vLLM or llama.cpp, set first_byte_target")
+		case !adaptive && r.FirstByteTarget > 0 && p != unknownPool:
+			r.log.Warn("first_byte_target has no effect, because the pool has no adaptive bucket")
+		}
+	}
+	for _, b := range p.buckets {
+		log := w.log.With("pool", w.name, "bucket", b.GetName())
+		reaching := slices.DeleteFunc(slices.Clone(routes), func(r *route) bool { return !r.selectsCategoryOf(b) })
+		if b.GetKey() == "user" && p.records("user") && slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() && !r.fills("user") }) {
+			log.Warn("callers can avoid this KEY bucket, because only the request's body names its user; add the key to the route's keys, with caller: true or required: true", "key", "user")
+		}
+		switch {
+		case len(reaching) == 0:
+			log.Warn("no request reaches this bucket; select one of its categories with categories or category_header")
+		case b.GetKey() != "" && !slices.ContainsFunc(reaching, func(r *route) bool { return r.fills(b.GetKey()) || (!r.generic() && p.records(b.GetKey())) }):
+			log.Warn("no request reaches this KEY bucket; add its key to the route's keys", "key", b.GetKey())
+		}
+	}
+}
+
+// warnOfUnpricedTargets warns about each target model without a price on a route with several models, since it could be
+// billed at another model's price.
+func (r *route) warnOfUnpricedTargets(prices *billing.Prices) {
+	for _, u := range r.upstreams {
+		differs := slices.ContainsFunc(r.upstreams, func(o *upstream) bool { return o.Model != u.Model })
+		if differs && u.Model != "" && prices.Own(u.PricesPrefix, u.Model) == nil {
+			r.log.Warn("the target's model has no price, so budgets reserve that of the caller's name for it; add it to prices", "target", u.index, "model", u.Model)
+		}
+	}
+}
+
+func (r *route) warnOfMissingKey() {
+	if !r.generic() && !r.SuppliesKey() && !r.PassCredentials && r.upstreams[0].url.Scheme == "https" {
+		r.log.Warn("the target gets no API key; set provider_key_file, or pass_credentials to send the callers' own")
+	}
+}
+
+func (r *route) generic() bool { return r.Provider == "generic" }
+
+// selectsCategoryOf reports whether some request on the route could get a category that b applies to, given that
+// callers choose their headers and models.
+func (r *route) selectsCategoryOf(b *admitv1.Bucket) bool {
+	return !hasCategories(b) || r.CategoryHeader != "" || !r.generic() ||
+		slices.ContainsFunc(r.Categories, func(rule CategoryRule) bool { return slices.Contains(b.GetCategories(), rule.Category) })
+}
+
+func (r *route) fills(key string) bool {
+	return slices.ContainsFunc(r.Keys, func(k KeySource) bool { return k.Name == key })
+}
+
+// meters returns the meters of the buckets in the pool's last known policy.
+func (w *poolWatcher) meters() (all []string) {
+	for _, b := range cmp.Or(w.last.Load(), unknownPool).buckets {
+		all = append(all, b.GetMeter())
+	}
+	return all
+}
+
+// counts reports whether a bucket of any category has a meter for the quantity.
+func (p *pool) counts(what string) bool {
+	return slices.ContainsFunc(p.buckets, func(b *admitv1.Bucket) bool { return billing.Quantity(b.GetMeter()) == what })
+}

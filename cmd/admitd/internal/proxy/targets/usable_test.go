@@ -1,0 +1,38 @@
+package targets
+
+import (
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/cmd/admitd/internal/proxy/provider"
+	"github.com/admitd/admit/internal/dev/bubble"
+)
+
+func TestWhichTargetsAreUsable(t *testing.T) {
+	set := NewSet([]Spec{{ID: "up"}, {ID: "dry", Priority: 1}, {ID: "down"}, {ID: "spent"}, {ID: "refuses one tenant"}}, nil)
+	s := set.Search("a", Scope{})
+	set.SetDry(1, true)
+	set.ConnectFailed(2)
+	s.Refused(3, provider.Refusal{LimitSpent: true, Wait: time.Hour}, false, time.Hour)
+	s.Refused(4, provider.Refusal{Wait: time.Hour}, false, time.Hour)
+	if got := s.Usable(); got != 2 {
+		t.Errorf("%d targets are usable, want 2", got)
+	}
+}
+
+func TestADryFallbackGetsOneCallAfterEachBackoff(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		set := NewSet([]Spec{{ID: "up"}, {ID: "dry", Priority: 1}}, nil)
+		set.SetDry(1, true)
+		for range 2 {
+			for _, want := range []int{1, 0, 0} {
+				s := set.Search("a", Scope{})
+				s.CutsRates = true
+				if got := s.Next(t.Context(), 0, func(int) bool { return true }).Target; got != want {
+					t.Errorf("the call went to target %d, want %d", got, want)
+				}
+			}
+			time.Sleep(longestBackoff)
+		}
+	})
+}
