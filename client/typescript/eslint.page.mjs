@@ -1,4 +1,4 @@
-// The rules for the web UI in internal/webui, and the report in internal/simulate/htmlreport.
+// The rules for the web UI in internal/webui, and the report in cmd/admitctl/internal/simulate/htmlreport.
 import js from '@eslint/js';
 import globals from 'globals';
 

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/internal/scenario"
+	"github.com/admitd/admit/cmd/admitctl/internal/scenario"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/admission/internal/history"
-	"github.com/admitd/admit/internal/scenario"
+	"github.com/admitd/admit/cmd/admitctl/internal/scenario"
 	"github.com/admitd/admit/raftstore"
 )
 
@@ -83,7 +83,7 @@ func recordAs(format string, args ...any) { recording.nextName = fmt.Sprintf(for
 
 func TestRecordScenarios(t *testing.T) {
 	defer recordAs("")
-	paths, _ := filepath.Glob("../internal/scenario/testdata/*.yaml")
+	paths, _ := filepath.Glob("../cmd/admitctl/internal/scenario/testdata/*.yaml")
 	for _, path := range paths {
 		data, err := os.ReadFile(path)
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/scenario"
+	"github.com/admitd/admit/cmd/admitctl/internal/scenario"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/internal/outbox"
+	"github.com/admitd/admit/cmd/admitctl/internal/relay"
 )
 
 // Commands returns the package's top-level commands.
@@ -45,11 +45,11 @@ PostgreSQL 14 or later. It is safe to run again.`,
 type tableFlag struct{ name string }
 
 func (f *tableFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.name, "table", outbox.DefaultTable, "outbox table, as `name` or schema.name; case-sensitive")
+	cmd.Flags().StringVar(&f.name, "table", relay.DefaultTable, "outbox table, as `name` or schema.name; case-sensitive")
 }
 
-func (f *tableFlag) parse() (outbox.Table, error) {
-	t, err := outbox.ParseTable(f.name)
+func (f *tableFlag) parse() (relay.Table, error) {
+	t, err := relay.ParseTable(f.name)
 	if err != nil {
 		return t, &cli.UsageError{Problem: "--table: " + err.Error()}
 	}

@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/internal/outbox"
+	"github.com/admitd/admit/cmd/admitctl/internal/relay"
 )
 
 const databaseEnv = "ADMIT_OUTBOX_DATABASE"
 
 type relayFlags struct {
-	outbox.Config
+	relay.Config
 	url   string
 	table tableFlag
 }
@@ -45,7 +45,7 @@ with 3 if shed rows remain. It gives up after failing for --timeout.`,
 			if err := f.parse(); err != nil {
 				return err
 			}
-			return relay(ctx, a, f.Config)
+			return runRelay(ctx, a, f.Config)
 		}),
 	}
 	flags := cmd.Flags()
@@ -65,23 +65,23 @@ func (f *relayFlags) parse() (err error) {
 		return &cli.UsageError{Problem: "no database; set --database or " + databaseEnv}
 	case f.Poll <= 0:
 		return &cli.UsageError{Problem: fmt.Sprintf("--poll is %v, must be more than 0", f.Poll)}
-	case f.Takeover < outbox.MinTakeover || f.Takeover > outbox.MaxTakeover:
-		return &cli.UsageError{Problem: fmt.Sprintf("--takeover is %v, must be %v to %v", f.Takeover, outbox.MinTakeover, outbox.MaxTakeover)}
+	case f.Takeover < relay.MinTakeover || f.Takeover > relay.MaxTakeover:
+		return &cli.UsageError{Problem: fmt.Sprintf("--takeover is %v, must be %v to %v", f.Takeover, relay.MinTakeover, relay.MaxTakeover)}
 	}
-	if f.Database, err = outbox.ParseDatabase(url); err != nil {
+	if f.Database, err = relay.ParseDatabase(url); err != nil {
 		return &cli.UsageError{Problem: "the database URL " + err.Error()}
 	}
 	f.Table, err = f.table.parse()
 	return err
 }
 
-func relay(ctx context.Context, a *cli.App, config outbox.Config) (err error) {
+func runRelay(ctx context.Context, a *cli.App, config relay.Config) (err error) {
 	config.Log, config.DrainTimeout = slog.New(slog.NewTextHandler(a.QueueLog(), nil)), a.Timeout
 	if config.Admit, err = a.Dial(); err != nil {
 		return err
 	}
 	defer config.Admit.Close()
-	totals, err := outbox.Run(ctx, config)
+	totals, err := relay.Run(ctx, config)
 	if err != nil && ctx.Err() == nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/internal/envoy/envoyimport"
+	"github.com/admitd/admit/cmd/admitctl/internal/envoyimport"
 	"github.com/admitd/admit/internal/input"
 )
 

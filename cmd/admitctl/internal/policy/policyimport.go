@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/internal/envoy/envoyimport"
+	"github.com/admitd/admit/cmd/admitctl/internal/envoyimport"
 	"github.com/admitd/admit/internal/policy"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/cmd/admitctl/internal/scenario"
 	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
-	"github.com/admitd/admit/internal/scenario"
 )
 
 func (a *app) policyTestCommand() *cobra.Command {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/admitd/admit/cmd/admitctl/internal/bulk"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/internal/recording"
-	"github.com/admitd/admit/internal/simulate"
+	"github.com/admitd/admit/cmd/admitctl/internal/recording"
+	"github.com/admitd/admit/cmd/admitctl/internal/simulate"
 )
 
 // longestWait is the maximum --max-wait. A workload's max_wait has the same limit.

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/cmd/admitctl/internal/recording"
+	"github.com/admitd/admit/cmd/admitctl/internal/simulate"
 	"github.com/admitd/admit/cmd/admitctl/internal/tenant"
 	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
-	"github.com/admitd/admit/internal/recording"
-	"github.com/admitd/admit/internal/simulate"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

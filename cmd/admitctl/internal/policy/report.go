@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/cmd/admitctl/internal/simulate"
+	"github.com/admitd/admit/cmd/admitctl/internal/simulate/htmlreport"
 	"github.com/admitd/admit/internal/input"
-	"github.com/admitd/admit/internal/simulate"
-	"github.com/admitd/admit/internal/simulate/htmlreport"
 )
 
 // topTenants is the default of --top: how many tenants of each pool a report lists.

@@ -6,9 +6,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/cmd/admitctl/internal/simulate"
 	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
-	"github.com/admitd/admit/internal/simulate"
 )
 
 func (a *app) simulateCommand() *cobra.Command {
