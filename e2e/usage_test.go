@@ -179,7 +179,7 @@ func TestPageUsage(t *testing.T) {
 	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	node, backup := harness.NewNode(t, dir), filepath.Join(dir, "backup")
-	if out, err := exec.Command(harness.Program(t, "internal/dev/sample/backup"), backup).CombinedOutput(); err != nil {
+	if out, err := exec.Command(harness.Program(t, "raftstore/internal/samplebackup"), backup).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	node.RunOffline("restore", backup)

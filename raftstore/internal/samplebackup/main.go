@@ -1,6 +1,6 @@
-// Command backup writes a backup with 90 days of usage by 1,000 tenants, to look at in the web UI.
+// Command samplebackup writes a backup with 90 days of usage by 1,000 tenants, to look at in the web UI.
 //
-//	go run ./internal/dev/sample/backup FILE
+//	go run ./raftstore/internal/samplebackup FILE
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 
 func main() {
 	if len(os.Args) != 2 {
-		log.Fatal("usage: backup FILE")
+		log.Fatal("usage: samplebackup FILE")
 	}
 	var data bytes.Buffer
 	if err := raftstore.WriteBackup(context.Background(), &data, sample.Usage(90, 1000, time.Now(), "").Snapshot(), func() {}); err != nil {
