@@ -213,7 +213,7 @@ func (p *Proxy) startTracing(reg prometheus.Registerer) (stop func(), err error)
 	if err != nil {
 		return nil, fmt.Errorf("traces_endpoint: %w", err)
 	}
-	p.handler.recorder.tracer = spans.Tracer("github.com/admitd/admit/cmd/admitd/internal/proxy")
+	p.handler.recorder.tracer = spans.Tracer("github.com/admitd/admit/internal/proxy") // users filter by this scope
 	return func() {
 		if err := spans.Close(context.Background()); err != nil {
 			p.log.Warn("some traces were lost", "error", err)
