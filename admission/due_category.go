@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/admitd/admit/admission/internal/policy"
 	"github.com/admitd/admit/admission/internal/reserve"
@@ -37,12 +36,8 @@ func (q *poll) choose() *Error {
 	}
 	p, lanes := q.pool, make([]bool, len(q.lanes))
 	for _, category := range q.op.Categories {
-		if !p.workerCategories.Has(category) {
-			return notWorkerCategory(p, category)
-		}
-		if l := p.categories[category]; !q.lanes[l.rank] {
-			return &Error{Reason: InvalidField, Field: "categories", Message: fmt.Sprintf(
-				"category %q is in lane %s, which the call's lanes leave out; with categories, lanes can be omitted", category, l.name)}
+		if err := p.configs.policy.CheckPollCategory(category, q.op.Lanes); err != nil {
+			return &Error{Reason: InvalidField, Field: "categories", Message: err.Error()}
 		}
 		for _, l := range p.lanes { // an earlier policy may have put its jobs in another lane
 			for _, tr := range l.tracksOf(category) {
@@ -64,15 +59,6 @@ func (l *lane) tracksOf(category string) []*track {
 		to++
 	}
 	return l.tracks[from:to]
-}
-
-func notWorkerCategory(p *pool, category string) *Error {
-	known := "none"
-	if p.workerCategories != "" {
-		known = strings.Join(slices.Collect(p.workerCategories.All()), ", ")
-	}
-	return &Error{Reason: InvalidField, Field: "categories", Message: fmt.Sprintf(
-		"workers cannot ask for category %q; add it to worker_categories of pool %s, which lists %s", category, p.name, known)}
 }
 
 // leases yields the poll leases that a poll for any tenant renews in a lane.

@@ -1,7 +1,10 @@
 package policy
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/admitd/admit/admission/internal/packed"
 )
@@ -38,4 +41,16 @@ func BucketCategories(p *Pool) packed.Names {
 		all = slices.AppendSeq(all, p.Buckets[i].Categories.All())
 	}
 	return packed.NewNames(all)
+}
+
+// CheckPollCategory returns an error if a poll of these lanes may not ask for the category. No lanes means all of them.
+func (p *Pool) CheckPollCategory(category string, lanes []string) error {
+	if !p.WorkerCategories.Has(category) {
+		known := cmp.Or(strings.Join(slices.Collect(p.WorkerCategories.All()), ", "), "none")
+		return fmt.Errorf("workers cannot ask for category %q; add it to worker_categories of pool %s, which lists %s", category, p.Name, known)
+	}
+	if lane := p.Categories[category]; len(lanes) > 0 && !slices.Contains(lanes, lane) {
+		return fmt.Errorf("category %q is in lane %s, which the call's lanes leave out; with categories, lanes can be omitted", category, lane)
+	}
+	return nil
 }

@@ -113,13 +113,10 @@ func (r *parser) checkWorkers(node *yaml.Node, g *Workers) {
 // checkWorkerCategories reports the categories for which the engine would refuse the workers' polls.
 func (r *parser) checkWorkerCategories(node *yaml.Node, g *Workers, pool *admission.PoolPolicy) {
 	for _, category := range g.Categories {
-		switch lane := pool.Categories[category]; {
-		case lane == "":
+		if pool.Categories[category] == "" {
 			r.Fail(node, "%s", unknownCategory(category, pool))
-		case !pool.WorkerCategories.Has(category):
-			r.Fail(node, "workers cannot ask for category %q; add it to worker_categories of pool %s", category, pool.Name)
-		case !allows(g.Lanes, lane):
-			r.Fail(node, "category %q is in lane %s, which lanes leaves out; with categories, lanes can be omitted", category, lane)
+		} else if err := pool.CheckPollCategory(category, g.Lanes); err != nil {
+			r.Fail(node, "%v", err)
 		}
 	}
 }
