@@ -222,6 +222,24 @@ func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) 
 	return l.name, nil
 }
 
+// IsDefaultLane reports whether the pool's policy sends any tenant's work without a category to the lane: through its
+// defaults, a plan or an override. It ignores runtime overrides.
+func (s *State) IsDefaultLane(pool, lane string) bool {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return false
+	}
+	for _, configs := range []map[string]*tenantConfig{p.configs.plans, p.configs.overrides} {
+		//unordered: any match gives the same result
+		for _, cfg := range configs {
+			if cfg.lane.name == lane {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // PoolNames returns the pools, including those that are draining.
 func (s *State) PoolNames() []string { return s.poolNames() }
 

@@ -30,6 +30,7 @@ func TestCategoryScopeClaimsOnlyItsCategories(t *testing.T) {
 		"a lane of its own":     {scope: "otp", want: "otp"},
 		"a shared lane":         {scope: "export", code: codes.Unavailable, want: "add export to worker_categories of pool email"},
 		"partly listed":         {scope: "ads news", listed: "ads", code: codes.Unavailable, want: "add news to worker_categories"},
+		"the default lane":      {scope: "ads news", code: codes.Unavailable, want: "add ads, news to"},
 		"a plan's lane":         {scope: "export import", code: codes.Unavailable, want: "add export, import to"},
 		"not its tenant's lane": {scope: "export import", poll: &poll{Tenant: "acme"}, want: "export import"},
 		"shared for its tenant": {scope: "export", poll: &poll{Tenant: "acme"}, code: codes.Unavailable, want: "add export to"},

@@ -72,7 +72,7 @@ func (c *check) claimFilter(st *admission.State, r *admitv1.NextDueRequest) (lan
 		return nil, categories, nil
 	}
 	for _, lane := range lanes {
-		if c.hasForeignCategory(pool, lane) || takesUncategorized(st, pool, r.GetTenant(), lane) {
+		if c.hasForeignCategory(pool, lane) || takesUncategorized(st, pool.Name, r.GetTenant(), lane) {
 			return nil, nil, &DeniedError{UntilPolicyEdit: true, Message: fmt.Sprintf(
 				"lane %s can have jobs outside the categories of this credential; add %s to worker_categories of pool %s",
 				lane, strings.Join(unlisted, ", "), pool.Name)}
@@ -92,17 +92,10 @@ func (c *check) hasForeignCategory(pool *admission.PoolPolicy, lane string) bool
 
 // takesUncategorized reports whether the tenant's jobs without a category go to the lane. Without a tenant it goes by
 // the policy alone, because there can be too many runtime overrides to read for each poll.
-func takesUncategorized(st *admission.State, pool *admission.PoolPolicy, tenant, lane string) bool {
-	if tenant != "" {
-		own, _ := st.LaneOf(pool.Name, tenant, "") // a refused tenant has no lane
-		return own == lane
+func takesUncategorized(st *admission.State, pool, tenant, lane string) bool {
+	if tenant == "" {
+		return st.IsDefaultLane(pool, lane)
 	}
-	for _, plan := range pool.Plans {
-		if plan.Lane == lane {
-			return true
-		}
-	}
-	lowest := len(pool.Lanes) == 0 || pool.Lanes[len(pool.Lanes)-1].Name == lane
-	return pool.Defaults.Lane == lane || (pool.Defaults.Lane == "" && lowest) ||
-		slices.ContainsFunc(pool.Overrides, func(t admission.TenantPolicy) bool { return t.Lane == lane })
+	own, _ := st.LaneOf(pool, tenant, "") // a refused tenant has no lane
+	return own == lane
 }
