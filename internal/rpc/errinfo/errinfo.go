@@ -25,6 +25,9 @@ const (
 	UnknownTenant      = "UNKNOWN_TENANT"
 	InvalidField       = "INVALID_FIELD"
 	PoolMoved          = "POOL_MOVED"
+	NoQuorum           = "NO_QUORUM"
+	OffsetAhead        = "OFFSET_AHEAD"
+	RevisionConflict   = "REVISION_CONFLICT"
 )
 
 // New returns a status with a reason and, unless retryIn is 0, a retry delay.
@@ -41,13 +44,18 @@ func New(code codes.Code, reason, message string, retryIn time.Duration) error {
 }
 
 // Reason returns the reason of a status, or "".
-func Reason(err error) string {
+func Reason(err error) string { return infoOf(err).GetReason() }
+
+// Metadata returns the values that come with the reason of a status, or nil.
+func Metadata(err error) map[string]string { return infoOf(err).GetMetadata() }
+
+func infoOf(err error) *errdetails.ErrorInfo {
 	for _, d := range status.Convert(err).Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok {
-			return info.GetReason()
+			return info
 		}
 	}
-	return ""
+	return nil
 }
 
 // Denied reports whether the cluster rejected the caller's credential for a call.

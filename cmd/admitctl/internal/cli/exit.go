@@ -15,6 +15,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/policy"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 )
 
 // The exit codes, which scripts rely on.
@@ -198,11 +199,4 @@ func StatusOf(err error) *status.Status {
 }
 
 // IsNoQuorum reports whether a call failed because its node knows no leader.
-func IsNoQuorum(err error) bool {
-	for _, detail := range StatusOf(err).Details() {
-		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.GetReason() == "NO_QUORUM" {
-			return true
-		}
-	}
-	return false
-}
+func IsNoQuorum(err error) bool { return errinfo.Reason(err) == errinfo.NoQuorum }

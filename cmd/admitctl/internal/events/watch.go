@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -143,11 +143,10 @@ func explain(err error) error {
 	if expired, ok := errors.AsType[*client.EventsExpiredError](err); ok {
 		return fmt.Errorf("%s. To skip the dropped events, run again with --from start; to retain more, raise events.max_count or events.max_age in the policy (EVENTS_EXPIRED)", expired.Error())
 	}
-	for _, d := range cli.StatusOf(err).Details() {
-		if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetReason() == "OFFSET_AHEAD" {
-			return fmt.Errorf("offset %s is beyond the end of the stream; the next event will be %s. Run again with a lower --from, or with --from start (OFFSET_AHEAD)",
-				info.GetMetadata()["offset"], info.GetMetadata()["next_offset"])
-		}
+	if errinfo.Reason(err) == errinfo.OffsetAhead {
+		offsets := errinfo.Metadata(err)
+		return fmt.Errorf("offset %s is beyond the end of the stream; the next event will be %s. Run again with a lower --from, or with --from start (OFFSET_AHEAD)",
+			offsets["offset"], offsets["next_offset"])
 	}
 	return err
 }

@@ -13,13 +13,13 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/cmd/admitd/internal/reload"
 	"github.com/admitd/admit/internal/policy"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -78,11 +78,8 @@ func (n *Node) followPolicyFile(ctx context.Context, force bool) error {
 
 // isTransient reports whether the cluster had no leader, or another policy was applied first.
 func isTransient(err error) bool {
-	st := status.Convert(err)
-	return st.Code() == codes.Unavailable || st.Code() == codes.Aborted || slices.ContainsFunc(st.Details(), func(detail any) bool {
-		info, ok := detail.(*errdetails.ErrorInfo)
-		return ok && info.GetReason() == "REVISION_CONFLICT"
-	})
+	code := status.Code(err)
+	return code == codes.Unavailable || code == codes.Aborted || errinfo.Reason(err) == errinfo.RevisionConflict
 }
 
 func (n *Node) applyEdit(ctx context.Context, force bool) error {
