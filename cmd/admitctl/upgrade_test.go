@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
-	"github.com/admitd/admit/cmd/admitctl/internal/scenario"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -35,7 +35,7 @@ func (c *mixedCluster) Upgrade(context.Context, *admitv1.UpgradeRequest) (*admit
 }
 
 func TestUpgradeFailsIfAnOldLeaderCanRaiseNothing(t *testing.T) {
-	own := uint32(scenario.FeatureLevel())
+	own := uint32(admission.LatestLevel())
 	for name, tc := range map[string]struct {
 		members       []uint32
 		level, leader uint32

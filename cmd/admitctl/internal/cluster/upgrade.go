@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/cmd/admitctl/internal/scenario"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -53,7 +53,7 @@ backup, so take one first.`,
 
 // latestLevel returns the highest feature level that admitctl or any member supports.
 func latestLevel(resp *admitv1.ListMembersResponse) uint32 {
-	level := uint32(scenario.FeatureLevel())
+	level := uint32(admission.LatestLevel())
 	for _, m := range resp.GetMembers() {
 		level = max(level, m.GetMaxFeatureLevel())
 	}

@@ -74,9 +74,6 @@ type run struct {
 	mismatches []Mismatch
 }
 
-// FeatureLevel returns the level at which scenarios run: the latest of this build.
-func FeatureLevel() admission.FeatureLevel { return admission.LatestLevel() }
-
 // Run runs every test of the file, in order.
 func (f *File) Run() []Result {
 	results := make([]Result, len(f.Tests))
