@@ -1,6 +1,5 @@
 // Claims, as workers and `Client.claim` receive them.
 import { hostname } from 'node:os';
-import { onFail } from './fail-claim';
 import type * as api from './generated';
 import type { Keeper } from './keeper';
 import { Lease, type Permit } from './lease';
@@ -20,6 +19,19 @@ export interface Claim extends Permit {
   /** The costs as scheduled. */
   readonly cost: number;
   readonly costs: Record<string, number>;
+}
+
+/** The key of the function that receives a claim's failure. It is no member of Claim, which applications implement too. */
+export const onFail = Symbol('onFail');
+
+/**
+ * Gives a job the outcome of `error`, whatever its handler returns or throws, and does not affect the rest of its batch.
+ * `setDone` overrides it.
+ */
+export function failClaim(claim: Claim, error: unknown): void {
+  const fail = (claim as { [onFail]?: (error: unknown) => void } | undefined)?.[onFail];
+  if (!fail) throw new TypeError('failClaim needs a claim from work, workBatches or makeClaim; for any other job, throw the error');
+  fail(error);
 }
 
 /** Returns HOST:PID, the default worker ID. The host name is trimmed, because it can be too long for a worker ID. */

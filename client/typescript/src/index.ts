@@ -8,7 +8,7 @@ export type { Refusal } from './gate/explain';
 export { EXEMPT } from './gate/options';
 export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
 export type { Job, JobId } from './job';
-export { failClaim } from './fail-claim';
+export { failClaim } from './claim';
 export type { Grant, Permit } from './lease';
 export type { BillingPeriod, BucketQuota, BucketSettings, Quota, QuotaOptions } from './quota';
 export type { TenantId } from './tenant';

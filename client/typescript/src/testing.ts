@@ -5,12 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { check, either, is } from './check';
+import { type Claim, onFail } from './claim';
 import { Client, type ClientOptions } from './client';
 import { AdmitError } from './errors';
-import { onFail } from './fail-claim';
 import { Lease } from './lease';
 import { now } from './time';
-import type { Claim } from './claim';
 
 const START_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT = 64 << 10;
