@@ -18,6 +18,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // reloadInterval is the longest that a call uses a cached bearer token or client certificate before
@@ -74,7 +76,7 @@ func loadCredentialFiles(paths credentialPaths, onNewCertificate func()) (f *cre
 }
 
 func readToken(path string) (string, error) {
-	data, err := readFile(path, maxTokenBytes)
+	data, err := readFile(path, textfile.MaxTokenBytes)
 	if err != nil {
 		return "", fmt.Errorf("read the token file: %w", err)
 	}
@@ -135,7 +137,7 @@ func (f *credentialFiles) reloadTLS() error {
 		return err
 	}
 	// LoadTLS skips what it cannot parse, which may be the CA that is in use.
-	if pem, _ := readFile(f.paths.ca, maxPEMBytes); bytes.Count(pem, []byte("-----BEGIN")) != bytes.Count(pem, []byte("-----END")) {
+	if pem, _ := readFile(f.paths.ca, textfile.MaxPEMBytes); bytes.Count(pem, []byte("-----BEGIN")) != bytes.Count(pem, []byte("-----END")) {
 		return fmt.Errorf("%s has an incomplete certificate", f.paths.ca)
 	}
 	if len(cfg.Certificates) > 0 && !slices.Equal(cfg.Certificates[0].Certificate[0], f.tls.Certificates[0].Certificate[0]) {

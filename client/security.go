@@ -8,6 +8,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // WithTLS enables TLS. The connection is plaintext without it, unless [WithTLSFiles] or
@@ -27,7 +29,7 @@ func WithToken(token string) Option {
 // empty to omit it. Each file can have up to 4 MiB. The files are read once; use
 // [WithTLSFiles] if they are rotated.
 func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
-	authorities, err := readFile(caFile, maxPEMBytes)
+	authorities, err := readFile(caFile, textfile.MaxPEMBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA certificates: %w", err)
 	}

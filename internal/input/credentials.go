@@ -5,22 +5,17 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-)
 
-// Size limits of credential files. The client package repeats them, to avoid this package's dependencies.
-const (
-	// MaxPEMBytes is many times the size of a system's CA bundle.
-	MaxPEMBytes   = 4 << 20
-	maxTokenBytes = 16 << 10
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // KeyPair reads a PEM certificate chain and its private key.
 func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := ReadFile(certFile, MaxPEMBytes)
+	cert, err := ReadFile(certFile, textfile.MaxPEMBytes)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := ReadFile(keyFile, MaxPEMBytes)
+	key, err := ReadFile(keyFile, textfile.MaxPEMBytes)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -47,7 +42,7 @@ var namedSecret = regexp.MustCompile(`^((?i:export |set |\$env:)|[A-Z0-9_]*(KEY|
 // HeaderValue is like Token, but also accepts a credential with a scheme, such as "Basic YTpi". Errors never
 // quote the credential.
 func HeaderValue(file string) (string, error) {
-	data, err := ReadFile(file, maxTokenBytes)
+	data, err := ReadFile(file, textfile.MaxTokenBytes)
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)
 	}

@@ -29,12 +29,7 @@ func ReadBytes(path string, limit int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }()
-	return textfile.ReadAll(path, f, limit)
+	return textfile.ReadBytes(path, limit)
 }
 
 // IsPipe reports whether a file can be read only once, like a shell's <(command).

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"os"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -15,6 +16,14 @@ import (
 
 // HeadBytes is the most text that Lines returns as a file's head.
 const HeadBytes = 1 << 20
+
+// Size limits of credential files.
+const (
+	// MaxPEMBytes is many times the size of a system's CA bundle.
+	MaxPEMBytes = 4 << 20
+	// MaxTokenBytes is for a file with one bearer token or key.
+	MaxTokenBytes = 16 << 10
+)
 
 func decoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }
 
@@ -50,6 +59,16 @@ func (c crToLF) Read(p []byte) (int, error) {
 		}
 	}
 	return n, err
+}
+
+// ReadBytes returns the bytes of a file without decoding them. It fails if the file exceeds limit bytes.
+func ReadBytes(path string, limit int) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	return ReadAll(path, f, limit)
 }
 
 // ReadAll returns the bytes of r without decoding them. It fails as soon as r exceeds limit bytes; name is what the

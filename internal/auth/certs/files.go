@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // A certificate directory has NAME.crt and NAME.key for each certificate. The CA's NAME is
@@ -149,7 +150,7 @@ func loadAuthority(dir string) (*authority, error) {
 
 // readCerts returns the certificates in a PEM file. It fails if there are none.
 func readCerts(path string) ([]*x509.Certificate, error) {
-	data, err := input.ReadFile(path, input.MaxPEMBytes)
+	data, err := input.ReadFile(path, textfile.MaxPEMBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read certificates: %w", err)
 	}
@@ -171,7 +172,7 @@ func readCerts(path string) ([]*x509.Certificate, error) {
 }
 
 func readKey(path string) (crypto.PrivateKey, error) {
-	data, err := input.ReadFile(path, input.MaxPEMBytes)
+	data, err := input.ReadFile(path, textfile.MaxPEMBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read a key: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // Paths are the values of the settings ca_cert, cert, key and token_file. Each may be empty.
@@ -46,7 +47,7 @@ func (p Paths) checkTLS() error {
 	if err != nil {
 		return err
 	}
-	pem, _ := input.ReadFile(p.CACert, input.MaxPEMBytes) // LoadTLS has just read it
+	pem, _ := input.ReadFile(p.CACert, textfile.MaxPEMBytes) // LoadTLS has just read it
 	if bytes.Count(pem, []byte("-----BEGIN")) != bytes.Count(pem, []byte("-----END")) {
 		return fmt.Errorf("%s has an incomplete certificate; copy the file again", p.CACert)
 	}
