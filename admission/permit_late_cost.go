@@ -71,23 +71,57 @@ func (op *Release) reportsCost() bool {
 	return op.ActualCost != Absent || op.ActualCosts != "" || op.Unbilled
 }
 
-// maxMeters is the most meters that a release can report.
-const maxMeters = 32
+// MaxMeters is the most meters that a release can report.
+const MaxMeters = 32
 
-// withCostsOf returns the amendment with the costs that only the earlier release names. An amendment that newly asks
-// for a refund keeps none, and nothing is kept of the guess that an expiry was charged.
+// CostReport is what a release says about its costs. Unlike a Release, it can hold values that have not been validated,
+// so a sidecar can amend a release that it has not delivered yet.
+type CostReport struct {
+	// Cost is nil if the release has no actual cost.
+	Cost *int64
+	// Meters has the actual costs by meter.
+	Meters map[string]int64
+	// Each of these asks for a refund. The last two are outcomes.
+	Unbilled, NotStarted, Throttled bool
+}
+
+// AmendedBy returns the amendment with the costs that only r names. It keeps none of them if the amendment newly asks
+// for a refund, or if the result would have more than MaxMeters meters.
+func (r CostReport) AmendedBy(amendment CostReport) CostReport {
+	meters := maps.Collect(maps.All(r.Meters))
+	maps.Copy(meters, amendment.Meters)
+	refunds := amendment.Unbilled && !r.Unbilled || amendment.NotStarted && !r.NotStarted || amendment.Throttled && !r.Throttled
+	if refunds || len(meters) > MaxMeters {
+		return amendment
+	}
+	amendment.Meters = meters
+	if amendment.Cost == nil {
+		amendment.Cost, amendment.Unbilled = r.Cost, r.Unbilled
+	}
+	return amendment
+}
+
+func (op *Release) costReport() CostReport {
+	r := CostReport{
+		Meters: maps.Collect(op.ActualCosts.All()), Unbilled: op.Unbilled,
+		NotStarted: op.Outcome == OutcomeNotStarted, Throttled: op.Outcome == OutcomeThrottled,
+	}
+	if op.ActualCost != Absent {
+		r.Cost = new(op.ActualCost)
+	}
+	return r
+}
+
+// withCostsOf returns the amendment with the costs that it keeps of the earlier release. Nothing is kept of the guess
+// that an expiry was charged.
 func (op *Release) withCostsOf(earlier *Release) *Release {
-	costs := maps.Collect(earlier.ActualCosts.All())
-	maps.Insert(costs, op.ActualCosts.All())
-	refunds := op.Unbilled && !earlier.Unbilled ||
-		op.Outcome != earlier.Outcome && (op.Outcome == OutcomeNotStarted || op.Outcome == OutcomeThrottled)
-	if refunds || earlier.Outcome == OutcomeExpired || len(costs) > maxMeters {
+	if earlier.Outcome == OutcomeExpired {
 		return op
 	}
-	merged := *op
-	merged.ActualCosts = NewAmounts(costs)
-	if op.ActualCost == Absent {
-		merged.ActualCost, merged.Unbilled = earlier.ActualCost, earlier.Unbilled
+	costs, merged := earlier.costReport().AmendedBy(op.costReport()), *op
+	merged.ActualCosts, merged.Unbilled = NewAmounts(costs.Meters), costs.Unbilled
+	if costs.Cost != nil {
+		merged.ActualCost = *costs.Cost
 	}
 	return &merged
 }

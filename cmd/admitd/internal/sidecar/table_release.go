@@ -2,9 +2,9 @@ package sidecar
 
 import (
 	"context"
-	"maps"
 	"time"
 
+	engine "github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/rpc/failurecode"
 	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -13,8 +13,6 @@ import (
 const (
 	// maxReleaseBytes is above the size of any valid release, and fits into a line of the journal.
 	maxReleaseBytes = 32 << 10
-	// maxMeters is the most meters that a release can report.
-	maxMeters = 32
 	// deliverAgain is the delay before a worker's release is resent. It is short, because the permit is not being
 	// renewed and may expire.
 	deliverAgain = 200 * time.Millisecond
@@ -99,19 +97,17 @@ func (t *table) beginRelease(w *worker, r *admitv1.ReleaseRequest) delivery {
 // keepCosts adds to an amendment the costs that only the earlier release names, by the rule of ReleaseRequest.amend.
 // The cluster cannot do so, because it may never get the earlier release.
 func keepCosts(amend, earlier *admitv1.ReleaseRequest) {
-	costs := maps.Collect(maps.All(earlier.GetActualCosts()))
-	maps.Copy(costs, amend.GetActualCosts())
 	if amend.GetOutcome() == admitv1.Outcome_OUTCOME_UNSPECIFIED { // which means DONE, and would finish a failed job
 		amend.Outcome, amend.FailureCode, amend.StopReason = earlier.GetOutcome(), earlier.GetFailureCode(), earlier.GetStopReason()
 	}
-	free := amend.GetOutcome() == admitv1.Outcome_OUTCOME_NOT_STARTED || amend.GetOutcome() == admitv1.Outcome_OUTCOME_THROTTLED
-	refunds := amend.GetUnbilled() && !earlier.GetUnbilled() || free && amend.GetOutcome() != earlier.GetOutcome()
-	if refunds || len(costs) > maxMeters {
-		return
-	}
-	amend.ActualCosts = costs
-	if amend.ActualCost == nil {
-		amend.ActualCost, amend.Unbilled = earlier.ActualCost, earlier.GetUnbilled()
+	costs := costReport(earlier).AmendedBy(costReport(amend))
+	amend.ActualCost, amend.ActualCosts, amend.Unbilled = costs.Cost, costs.Meters, costs.Unbilled
+}
+
+func costReport(r *admitv1.ReleaseRequest) engine.CostReport {
+	return engine.CostReport{
+		Cost: r.ActualCost, Meters: r.GetActualCosts(), Unbilled: r.GetUnbilled(),
+		NotStarted: r.GetOutcome() == admitv1.Outcome_OUTCOME_NOT_STARTED, Throttled: r.GetOutcome() == admitv1.Outcome_OUTCOME_THROTTLED,
 	}
 }
 
