@@ -129,6 +129,7 @@ const (
 	MaxWeight           = policy.MaxWeight
 	MaxAttempts         = policy.MaxAttempts
 	MaxItems            = policy.MaxItems
+	MaxUsageKeys        = policy.MaxUsageKeys
 	MinEvery            = policy.MinEvery
 	MaxEnvoyRules       = policy.MaxEnvoyRules
 )

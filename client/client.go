@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/admitd/admit/internal/outage"
-	"github.com/admitd/admit/internal/rpc/codec"
+	"github.com/admitd/admit/internal/rpc/clientcodec"
 	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -175,7 +175,7 @@ func (cfg *config) dialOptions(files *credentialFiles) []grpc.DialOption {
 		grpc.WithIdleTimeout(0), // a sidecar releases the permits of a connection that closes
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(connectionWindow),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient()), grpc.MaxCallRecvMsgSize(maxResponseBytes)),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(clientcodec.New()), grpc.MaxCallRecvMsgSize(maxResponseBytes)),
 	}, files.dialOptions(), cfg.dial)
 	if cfg.traces != nil {
 		dial = append(dial, grpc.WithChainUnaryInterceptor(cfg.traces.unary))

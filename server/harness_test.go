@@ -85,8 +85,8 @@ func tell(t *testing.T, err error) told {
 
 // Package apitest repeats these values for the tests that cannot see them.
 func TestAPITestHasTheServersLimits(t *testing.T) {
-	got := []any{apitest.MaxReceiveBytes, apitest.MaxSessionCalls, apitest.MaxBackups, apitest.EventChunk, apitest.ConnectTimeout, apitest.LeaderTrailer}
-	want := []any{maxReceiveBytes, maxSessionCalls, maxBackups, eventChunk, connectTimeout, leaderTrailer}
+	got := []any{apitest.MaxReceiveBytes, apitest.MaxBackups, apitest.EventChunk, apitest.ConnectTimeout, apitest.LeaderTrailer}
+	want := []any{maxReceiveBytes, maxBackups, eventChunk, connectTimeout, leaderTrailer}
 	if !slices.Equal(got, want) {
 		t.Errorf("package apitest has %v, want %v", got, want)
 	}

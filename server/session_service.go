@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
@@ -16,13 +17,9 @@ import (
 	"github.com/admitd/admit/server/internal/debuglog"
 )
 
-// maxSessionCalls is the limit on a session's open calls that the API documents.
 // maxAnswerBytes is the size at which a response message is sent, well below the 4 MiB that
 // clients accept.
-const (
-	maxSessionCalls = 4096
-	maxAnswerBytes  = 256 << 10
-)
+const maxAnswerBytes = 256 << 10
 
 type sessionService struct {
 	admitv1.UnsafeSessionServiceServer
@@ -150,8 +147,8 @@ func (s *session) admit(req *admitv1.SessionRequest) ([]*sessionCall, error) {
 	switch {
 	case len(in) > convert.MaxItems:
 		check.Count("calls", len(in), convert.MaxItems)
-	case len(abandoned) > maxSessionCalls:
-		check.Count("abandoned", len(abandoned), maxSessionCalls)
+	case len(abandoned) > apilimit.SessionCalls:
+		check.Count("abandoned", len(abandoned), apilimit.SessionCalls)
 	}
 	if err := check.Err(); err != nil {
 		return nil, err
@@ -181,12 +178,12 @@ func (s *session) admit(req *admitv1.SessionRequest) ([]*sessionCall, error) {
 	return calls, nil
 }
 
-// awaitRoom waits until at most maxSessionCalls calls are open. It returns false if the
+// awaitRoom waits until at most apilimit.SessionCalls calls are open. It returns false if the
 // session ends first.
 func (s *session) awaitRoom() bool {
 	for {
 		s.mu.Lock()
-		fits := len(s.open) <= maxSessionCalls
+		fits := len(s.open) <= apilimit.SessionCalls
 		s.mu.Unlock()
 		if fits {
 			return true

@@ -15,7 +15,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
-	"github.com/admitd/admit/internal/rpc/codec"
+	"github.com/admitd/admit/internal/rpc/clientcodec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/apitest"
@@ -157,7 +157,7 @@ func startFullPool(b *testing.B) (*trafficCounter, *grpc.ClientConn) {
 	must(err)
 	go func() { _ = server.Serve(l) }() // until the server stops
 	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient())))
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(clientcodec.New())))
 	must(err)
 	b.Cleanup(func() {
 		must(conn.Close())

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/bench/system"
-	"github.com/admitd/admit/internal/rpc/codec"
+	"github.com/admitd/admit/internal/rpc/clientcodec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -24,7 +24,7 @@ func SessionTokens(at Target) system.Open { return onSession(at, tokenCall(Wide)
 // LentSessionTokens opens callers on one session that do what those of LentTokens do, with
 // the codec of admit's Go client: that is who asks sidecars so.
 func LentSessionTokens(at Target) system.Open {
-	return onSession(at, tokenCall(Lent), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient())))
+	return onSession(at, tokenCall(Lent), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(clientcodec.New())))
 }
 
 // permitCall asks for a permit, or gives back the one that is held.

@@ -7,21 +7,19 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 )
 
-// Limits of the API on the maps in a request.
-const (
-	maxNamed    = 32
-	maxKeyValue = 256
-)
+// maxKeyValue is the API's limit on the bytes of a key's value.
+const maxKeyValue = 256
 
 var requestName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
 // Named returns the pairs of a mapping whose keys name meters, buckets or keys.
 func (r *Reader) Named(node *yaml.Node, what string) []Pair {
 	pairs := r.Pairs(node, what)
-	if len(pairs) > maxNamed {
-		r.Fail(node, "expected at most %d names, got %d", maxNamed, len(pairs))
+	if len(pairs) > apilimit.Named {
+		r.Fail(node, "expected at most %d names, got %d", apilimit.Named, len(pairs))
 	}
 	for _, p := range pairs {
 		if !requestName.MatchString(p.Key.Value) {

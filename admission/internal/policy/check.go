@@ -33,6 +33,7 @@ const (
 	maxLinger           = time.Hour
 	maxShareTTL         = time.Hour
 	minIdleReturn       = 100 * time.Millisecond
+	MaxUsageKeys        = 4 // in usage.by
 	MaxCadences         = 100
 	MinEvery            = time.Second
 	maxRetryBase        = 24 * time.Hour

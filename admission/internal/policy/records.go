@@ -37,7 +37,6 @@ const (
 	day = 24 * time.Hour
 
 	maxRetention      = 3660 * day
-	maxUsageKeys      = 4
 	maxUsageMeters    = 16
 	maxRowsPerDay     = 100_000
 	maxMetricsTenants = 1000
@@ -74,7 +73,7 @@ func (c *checker) records(at string, p *Pool) {
 	c.between(at+".usage.rows_per_day", u.RowsPerDay, 1, maxRowsPerDay)
 	c.between(at+".usage.metrics_tenants", u.MetricsTenants, 1, maxMetricsTenants)
 	c.names(at+".usage.meters", u.Meters, maxUsageMeters)
-	c.names(at+".usage.by", u.By, maxUsageKeys)
+	c.names(at+".usage.by", u.By, MaxUsageKeys)
 	for _, name := range []string{"day", "month", "tenant", "category"} {
 		if u.By.Has(name) {
 			c.add(at+".usage.by", "only request keys; remove %q, which is always recorded", name)

@@ -11,13 +11,11 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/envoy/descriptor"
 	"github.com/admitd/admit/internal/envoy/forwardauth"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 )
 
-// These limit the size of an Envoy request.
-const (
-	MaxDescriptors = 100
-	maxEntries     = 32
-)
+// maxEntries limits the entries of one descriptor.
+const maxEntries = 32
 
 // rateLimitRequest is a parsed Envoy request.
 type rateLimitRequest struct {
@@ -65,8 +63,8 @@ func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (r *rateLimitRequest, probl
 	if in.GetDomain() == "" {
 		problems = append(problems, Problem{Field: "domain"})
 	}
-	if n := len(in.GetDescriptors()); n < 1 || n > MaxDescriptors {
-		problems = append(problems, Problem{"descriptors", n, MaxDescriptors})
+	if n := len(in.GetDescriptors()); n < 1 || n > apilimit.Descriptors {
+		problems = append(problems, Problem{"descriptors", n, apilimit.Descriptors})
 	}
 	if problems != nil {
 		return nil, problems

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/rpc/clientcodec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -17,7 +18,7 @@ import (
 // not, and nothing is left of what was decoded into before.
 func TestCodecsReadOneAnother(t *testing.T) {
 	codecs := map[string]encoding.CodecV2{
-		"server": ForServer(), "client": ForClient(), "gRPC": encoding.GetCodecV2(protocodec.Name),
+		"server": ForServer(), "client": clientcodec.New(), "gRPC": encoding.GetCodecV2(protocodec.Name),
 	}
 	for _, m := range []proto.Message{
 		&admitv1.AcquireRequest{},
@@ -49,7 +50,7 @@ func TestCodecsReadOneAnother(t *testing.T) {
 }
 
 func TestServersRefuseBrokenText(t *testing.T) {
-	data, err := ForClient().Marshal(&admitv1.AcquireRequest{Pool: "\xff"})
+	data, err := clientcodec.New().Marshal(&admitv1.AcquireRequest{Pool: "\xff"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,12 +60,12 @@ func TestServersRefuseBrokenText(t *testing.T) {
 }
 
 func TestClientsRefuseWhatIsCutShort(t *testing.T) {
-	data, err := ForClient().Marshal(&admitv1.AcquireRequest{Pool: "mail"})
+	data, err := clientcodec.New().Marshal(&admitv1.AcquireRequest{Pool: "mail"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	short := data.Materialize()
-	if err := ForClient().Unmarshal(mem.BufferSlice{mem.SliceBuffer(short[:len(short)-1])}, &admitv1.AcquireRequest{}); err == nil {
+	if err := clientcodec.New().Unmarshal(mem.BufferSlice{mem.SliceBuffer(short[:len(short)-1])}, &admitv1.AcquireRequest{}); err == nil {
 		t.Error("half a message was read")
 	}
 }

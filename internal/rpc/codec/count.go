@@ -6,6 +6,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 )
 
 // An empty list item takes two bytes on the wire and up to a few hundred once decoded, so a request of 4 MiB could
@@ -16,7 +19,7 @@ import (
 // no limit of its own here, because an invalid item must not fail the other items of its batch or session.
 const (
 	// maxList limits a list or map of the request itself, unless listLimits allows more.
-	maxList = 1000
+	maxList = apilimit.Items
 	// maxItems limits the items of all lists and maps, at any depth. The most in a valid request are 1,000 lists of
 	// 256 buckets.
 	maxItems = 300_000
@@ -28,13 +31,18 @@ const (
 )
 
 // listLimits has the API's limits on a request's own lists and maps, by field name, where they differ from maxList and
-// mapLimit. An error names these, so that it agrees with the handler's.
+// apilimit.Named. An error names these, so that it agrees with the handler's.
 var listLimits = map[protoreflect.Name]int{
-	"abandoned": 4096, "buckets": 256, "clear": 256, "descriptors": 100, "types": 32, "lanes": 16, "lane_limits": 16, "by": 8,
-	"categories": 64,
+	"abandoned":   apilimit.SessionCalls,
+	"buckets":     apilimit.RuleBuckets,
+	"by":          apilimit.UsageDimensions,
+	"categories":  admission.MaxWorkerCategories,
+	"clear":       admission.MaxTenantKeys,
+	"descriptors": apilimit.Descriptors,
+	"lane_limits": admission.MaxLanes,
+	"lanes":       admission.MaxLanes,
+	"types":       apilimit.EventTypes,
 }
-
-const mapLimit = 32
 
 // counter counts the items of one request, in either encoding.
 type counter struct {
@@ -75,7 +83,7 @@ func (c *counter) result(request protoreflect.MessageDescriptor, lengths []int) 
 	for i, n := range lengths {
 		field, usual := request.Fields().Get(i), maxList
 		if field.IsMap() {
-			usual = mapLimit
+			usual = apilimit.Named
 		}
 		limit := cmp.Or(listLimits[field.Name()], usual)
 		if n > max(limit, maxList) {

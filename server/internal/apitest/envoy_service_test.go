@@ -16,8 +16,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/envoy/ratelimit"
 	"github.com/admitd/admit/internal/policy"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	"github.com/admitd/admit/raftstore"
 )
 
@@ -234,7 +234,7 @@ func TestEnvoysRequestsThatAreNone(t *testing.T) {
 		"no descriptors": {Domain: "edge"},
 		"no entries":     {Domain: "edge", Descriptors: []*rlDescriptor{{}}},
 		"no key":         {Domain: "edge", Descriptors: []*rlDescriptor{entries("", "x")}},
-		"too many":       {Domain: "edge", Descriptors: make([]*rlDescriptor, ratelimit.MaxDescriptors+1)},
+		"too many":       {Domain: "edge", Descriptors: make([]*rlDescriptor, apilimit.Descriptors+1)},
 	} {
 		if _, err := e.ShouldRateLimit(Soon(t), in); status.Code(err) != codes.InvalidArgument {
 			t.Errorf("%s: %v", name, err)

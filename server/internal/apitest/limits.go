@@ -7,7 +7,6 @@ import (
 // These are copies of unexported constants of package server. A test in that package checks that they match.
 const (
 	MaxReceiveBytes = 4 << 20
-	MaxSessionCalls = 4096
 	MaxBackups      = 2
 	EventChunk      = 1000
 	ConnectTimeout  = 10 * time.Second

@@ -19,6 +19,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/dev/bubble"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server"
@@ -247,7 +248,7 @@ func TestASessionHasOnlySoManyCallsOpen(t *testing.T) {
 	Until(t, "the last is", func() bool { return store.inLine() == 1000 })
 	store.serve(t.Context(), 1000)
 	answered(6000)
-	if store.longest != MaxSessionCalls {
+	if store.longest != apilimit.SessionCalls {
 		t.Errorf("%d calls were under way at once", store.longest)
 	}
 }

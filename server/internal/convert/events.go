@@ -9,13 +9,13 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
 
 const (
 	maxEventText   = 256
-	maxEventTypes  = 32
 	reservedPrefix = "admit."
 )
 
@@ -96,7 +96,7 @@ func matchesType(pattern, eventType string) bool {
 
 func (c Checker) eventFilter(pool, tenant string, types []string) EventFilter {
 	f := EventFilter{Pool: c.name("pool", pool), Tenant: c.optional(c.identity, "tenant", tenant), Types: types}
-	if len(types) == 0 || !c.Count("types", len(types), maxEventTypes) {
+	if len(types) == 0 || !c.Count("types", len(types), apilimit.EventTypes) {
 		return f
 	}
 	for i, pattern := range types {

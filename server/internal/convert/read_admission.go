@@ -259,8 +259,8 @@ func ReadNextDue(in *admitv1.NextDueRequest) (raftstore.Request, time.Duration, 
 }
 
 func (c Checker) lanes(field string, lanes []string) []string {
-	if len(lanes) > maxLanes {
-		c.Fail(field, "has %d items, a pool has at most %d lanes", len(lanes), maxLanes)
+	if len(lanes) > admission.MaxLanes {
+		c.Fail(field, "has %d items, a pool has at most %d lanes", len(lanes), admission.MaxLanes)
 		return nil
 	}
 	for i, l := range lanes {
@@ -282,8 +282,8 @@ func (c Checker) categories(field string, categories []string) []string {
 }
 
 func (c Checker) laneLimits(field string, limits map[string]int64) map[string]int64 {
-	if len(limits) > maxLanes {
-		c.Fail(field, "has %d items, a pool has at most %d lanes", len(limits), maxLanes)
+	if len(limits) > admission.MaxLanes {
+		c.Fail(field, "has %d items, a pool has at most %d lanes", len(limits), admission.MaxLanes)
 		return nil
 	}
 	for _, lane := range slices.Sorted(maps.Keys(limits)) {

@@ -5,15 +5,11 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-const (
-	// maxNamed limits the items in a request's maps by meter, bucket or key. It can be small,
-	// because a request names only those that apply to it.
-	maxNamed    = 32
-	maxKeyValue = 256
-)
+const maxKeyValue = 256
 
 // amounts validates a map from meter or bucket names to amounts of bucket tokens.
 func (c Checker) amounts(field string, m map[string]int64) admission.Amounts {
@@ -43,8 +39,8 @@ func (c Checker) keys(field string, m map[string]string) admission.Keys {
 
 // names checks the size and the keys of a map, and returns the valid keys in order.
 func names[V any](c Checker, field string, m map[string]V) []string {
-	if len(m) > maxNamed {
-		c.Fail(field, "has %d items, at most %d are allowed", len(m), maxNamed)
+	if len(m) > apilimit.Named {
+		c.Fail(field, "has %d items, at most %d are allowed", len(m), apilimit.Named)
 		return nil
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool {

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
@@ -47,13 +48,9 @@ func (c Checker) leaseShare(prefix string, in *admitv1alpha1.LeaseShareRequest) 
 	return op
 }
 
-// maxRuleBuckets limits the buckets in a request. It is more than an Envoy rule
-// can name.
-const maxRuleBuckets = 256
-
 func (c Checker) leaseRuleShare(in *admitv1alpha1.LeaseRuleShareRequest) *admission.LeaseShare {
 	op := c.leaseShare("lease.", in.GetLease())
-	if c.Count("buckets", len(in.GetBuckets()), maxRuleBuckets) {
+	if c.Count("buckets", len(in.GetBuckets()), apilimit.RuleBuckets) {
 		for _, name := range in.GetBuckets() {
 			c.name("buckets", name)
 		}

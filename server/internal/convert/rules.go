@@ -9,13 +9,13 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 )
 
 // The limits and defaults of request fields.
 const (
 	MaxCost       = 1 << 53
-	MaxItems      = 1000
-	maxLanes      = 16
+	MaxItems      = apilimit.Items
 	maxName       = 64
 	maxIdentity   = 128
 	maxLabelBytes = 128

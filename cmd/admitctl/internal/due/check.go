@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -22,7 +23,6 @@ const (
 	maxNameBytes = 64
 	maxAttempts  = 1000
 	maxCost      = 1 << 53
-	maxNamed     = 32
 	maxKeyValue  = 256
 	maxDelay     = 366 * 24 * time.Hour
 )
@@ -88,8 +88,8 @@ func checkKeyValue(field, v string) error {
 }
 
 func checkNamed[V any](field string, items map[string]V, checkValue func(field string, v V) error) error {
-	if n := len(items); n > maxNamed {
-		return fmt.Errorf("%s: has %d items, at most %d are allowed", field, n, maxNamed)
+	if n := len(items); n > apilimit.Named {
+		return fmt.Errorf("%s: has %d items, at most %d are allowed", field, n, apilimit.Named)
 	}
 	for _, name := range slices.Sorted(maps.Keys(items)) {
 		if name == "" {

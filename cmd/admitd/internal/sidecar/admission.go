@@ -5,13 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	"github.com/admitd/admit/internal/rpc/trim"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
-
-// maxItems is the maximum number of items, such as permits, in one call.
-const maxItems = 1000
 
 // admission serves AdmissionService by forwarding calls to the cluster, and records in table which worker holds
 // which permit.
@@ -52,7 +50,7 @@ func (a *admission) spend(ctx context.Context, in *admitv1.AcquireRequest, got s
 
 // BatchAcquire implements AdmissionServiceServer.
 func (a *admission) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (resp *admitv1.BatchAcquireResponse, err error) {
-	if len(in.GetRequests()) <= maxItems && slices.ContainsFunc(in.GetRequests(), share.EligibleExactly) {
+	if len(in.GetRequests()) <= apilimit.Items && slices.ContainsFunc(in.GetRequests(), share.EligibleExactly) {
 		resp, err = a.shares.Batch(ctx, in, a.acquireRest)
 	} else {
 		resp, err = a.acquireAll(ctx, in)
@@ -72,7 +70,7 @@ func (a *admission) acquireRest(ctx context.Context, in *admitv1.BatchAcquireReq
 
 // acquireAll sends a batch to the cluster, and tracks the permits that are granted.
 func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
-	places, err := a.table.reserve(min(len(in.GetRequests()), maxItems))
+	places, err := a.table.reserve(min(len(in.GetRequests()), apilimit.Items))
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +136,7 @@ func (a *admission) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRe
 
 // NextDue implements AdmissionServiceServer.
 func (a *admission) NextDue(ctx context.Context, in *admitv1.NextDueRequest) (*admitv1.NextDueResponse, error) {
-	places, err := a.table.reserve(int(min(max(in.GetMaxItems(), 1), maxItems)))
+	places, err := a.table.reserve(int(min(max(in.GetMaxItems(), 1), apilimit.Items)))
 	if err != nil {
 		return nil, err
 	}

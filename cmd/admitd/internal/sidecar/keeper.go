@@ -8,6 +8,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/agenda"
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -47,7 +48,7 @@ func (k *keeper) close(ctx context.Context) {
 	k.stop()
 	k.running.Wait()
 	for {
-		left := k.table.lastDeliveries(maxItems)
+		left := k.table.lastDeliveries(apilimit.Items)
 		if len(left) == 0 {
 			return
 		}
@@ -63,7 +64,7 @@ func (k *keeper) close(ctx context.Context) {
 func (k *keeper) follow(a *agenda.Agenda[*hold], ahead bool, act func(batch []*hold)) {
 	for k.ctx.Err() == nil {
 		k.table.mu.Lock()
-		batch, wait := holdsDue(a, time.Now(), maxItems, ahead)
+		batch, wait := holdsDue(a, time.Now(), apilimit.Items, ahead)
 		k.table.mu.Unlock()
 		if len(batch) > 0 {
 			act(batch)

@@ -14,17 +14,14 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// maxSessionCalls is the API's limit on open calls in a session. No more call results are added to a response
-// message once it has reached maxAnswerBytes.
-const (
-	maxSessionCalls = 4096
-	maxAnswerBytes  = 256 << 10
-)
+// maxAnswerBytes is the size at which a response message takes no more call results.
+const maxAnswerBytes = 256 << 10
 
 // sessions serves SessionService. It handles each call on a stream as if it were a unary call.
 type sessions struct {
@@ -136,9 +133,9 @@ func (s *session) check(req *admitv1.SessionRequest) error {
 		}
 	}
 	in := req.GetCalls()
-	if len(in) > maxItems || len(req.GetAbandoned()) > maxSessionCalls {
+	if len(in) > apilimit.Items || len(req.GetAbandoned()) > apilimit.SessionCalls {
 		return status.Errorf(codes.InvalidArgument, "a message has %d calls and %d cancellations; the limits are %d and %d",
-			len(in), len(req.GetAbandoned()), maxItems, maxSessionCalls)
+			len(in), len(req.GetAbandoned()), apilimit.Items, apilimit.SessionCalls)
 	}
 	clear(s.seen)
 	for i, c := range in {
@@ -183,12 +180,12 @@ func (s *session) begin(calls []*admitv1.SessionCall) error {
 	return nil
 }
 
-// enter waits until the session is below maxSessionCalls, and then counts n more calls. It fails if
+// enter waits until the session is below apilimit.SessionCalls, and then counts n more calls. It fails if
 // the session ends first.
 func (s *session) enter(n int) error {
 	for {
 		s.mu.Lock()
-		free := s.unanswered < maxSessionCalls
+		free := s.unanswered < apilimit.SessionCalls
 		if free {
 			s.unanswered += n
 		}
@@ -345,7 +342,7 @@ func (s *session) take() (resp *admitv1.SessionResponse, over bool) {
 		return &admitv1.SessionResponse{}, false
 	}
 	n := 0
-	for size := 0; n < min(len(s.answers), maxItems) && size < maxAnswerBytes; n++ {
+	for size := 0; n < min(len(s.answers), apilimit.Items) && size < maxAnswerBytes; n++ {
 		size += s.answers[n].SizeVT()
 	}
 	if n == 0 {
@@ -359,7 +356,7 @@ func (s *session) take() (resp *admitv1.SessionResponse, over bool) {
 	return resp, false
 }
 
-// sent stops counting n answered calls against maxSessionCalls.
+// sent stops counting n answered calls against apilimit.SessionCalls.
 func (s *session) sent(n int) {
 	s.mu.Lock()
 	s.unanswered -= n

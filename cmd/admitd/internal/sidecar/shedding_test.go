@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/admitd/admit/internal/rpc/apilimit"
 	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
@@ -49,8 +50,8 @@ func TestABatchOfLocalGrantsFitsADefaultClient(t *testing.T) {
 		m.node.lendsWith(&admitv1.Shedding{Held: held})
 		w.take(t)
 		goes(time.Millisecond)
-		batch, err := w.BatchAcquire(t.Context(), &admitv1.BatchAcquireRequest{Requests: slices.Repeat([]*admitv1.AcquireRequest{someTokens}, maxItems)})
-		if len(batch.GetResults()) != maxItems || !batch.GetResults()[0].GetResponse().GetShedding().GetTruncated() {
+		batch, err := w.BatchAcquire(t.Context(), &admitv1.BatchAcquireRequest{Requests: slices.Repeat([]*admitv1.AcquireRequest{someTokens}, apilimit.Items)})
+		if len(batch.GetResults()) != apilimit.Items || !batch.GetResults()[0].GetResponse().GetShedding().GetTruncated() {
 			t.Errorf("got %d results, %v; want all, truncated", len(batch.GetResults()), err)
 		}
 		if next, err := w.Acquire(t.Context(), someTokens); len(next.GetShedding().GetHeld()) != len(held) {
