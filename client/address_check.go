@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/failover"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -42,11 +43,11 @@ type addressCheck struct {
 	running  sync.WaitGroup
 }
 
-func newAddressCheck(nodes *cluster, client *lifetime) *addressCheck {
-	if nodes == nil || len(nodes.addrs) < 2 {
+func newAddressCheck(nodes *failover.Nodes, client *lifetime) *addressCheck {
+	if nodes == nil || len(nodes.Addrs()) < 2 {
 		return nil
 	}
-	return &addressCheck{addrs: nodes.addrs, client: client, firstWait: newLifetime()}
+	return &addressCheck{addrs: nodes.Addrs(), client: client, firstWait: newLifetime()}
 }
 
 // dialOptions returns the interceptors that apply the check, so that it covers the generated stubs too.
@@ -160,7 +161,7 @@ func (a *addressCheck) compare() *status.Status {
 
 func (a *addressCheck) identify(ctx context.Context, addr string) identity {
 	var trailer metadata.MD
-	ctx = context.WithValue(ctx, pinnedKey{}, pin{addr: addr, await: true})
+	ctx = failover.Pin(ctx, addr)
 	resp, err := a.stub.Check(ctx, &healthv1.HealthCheckRequest{}, grpc.Trailer(&trailer))
 	node := identity{addr: addr, responded: err == nil}
 	if id := trailer.Get(clusterTrailer); len(id) == 1 && resp.GetStatus() == healthv1.HealthCheckResponse_SERVING {

@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/internal/failover"
 )
 
 // call is the state of one RPC across all its attempts. A call on a shared stream (see sessions) usually gets its
@@ -18,14 +20,14 @@ type call struct {
 	deadline time.Time
 	client   *lifetime
 	// health ends an attempt whose node has failed. It is nil if calls cannot move to another node.
-	health *healthChecker
+	health *failover.HealthChecker
 	whole  lazyContext
 
 	// sentAt is when the current attempt began, and timeout is its limit, or 0 for none. connections ends
-	// when the reconnector replaces the connections that the attempt uses.
+	// when the health checker replaces the connections that the attempt uses.
 	sentAt      time.Time
 	timeout     time.Duration
-	connections *lifetime
+	connections context.Context
 	attempt     lazyContext
 }
 
@@ -73,10 +75,10 @@ func (c *call) cancelled() error {
 	return c.client.Err()
 }
 
-func (c *call) beginAttempt(health *healthChecker, timeout time.Duration) {
+func (c *call) beginAttempt(health *failover.HealthChecker, timeout time.Duration) {
 	c.health, c.sentAt, c.timeout = health, time.Now(), timeout
 	if health != nil {
-		c.connections = health.reconnector.connections.Load()
+		c.connections = health.Connections()
 	}
 }
 
@@ -90,7 +92,7 @@ func (c *call) attemptContext() context.Context {
 		c.attempt.wrap(context.WithDeadline(c.attempt.Context, c.sentAt.Add(c.timeout)))
 	}
 	if c.health != nil {
-		c.attempt.wrap(c.health.watch(c.attempt.Context, c.sentAt, c.connections))
+		c.attempt.wrap(c.health.Watch(c.attempt.Context, c.sentAt, c.connections))
 	}
 	return c.attempt.Context
 }
@@ -124,8 +126,8 @@ func (c *call) endAttempt(err error) (silent bool, _ error) {
 	switch {
 	case err == nil:
 		return false, nil
-	case status.Code(err) == codes.Canceled && abandoned(c.attemptContext()):
-		return true, errNodeDown
+	case status.Code(err) == codes.Canceled && failover.Abandoned(c.attemptContext()):
+		return true, failover.ErrNodeDown
 	}
-	return expired(c.attemptContext()) && c.context().Err() == nil, err
+	return failover.Expired(c.attemptContext()) && c.context().Err() == nil, err
 }

@@ -14,6 +14,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/clientcodec"
 	"github.com/admitd/admit/internal/waitlimit"
@@ -23,6 +24,8 @@ import (
 // Client is a connection to admit. It is safe for concurrent use; one is enough
 // for a process.
 type Client struct {
+	failoverHandle
+
 	conn      *grpc.ClientConn
 	admission admitv1.AdmissionServiceClient
 	dueWork   admitv1.DueWorkServiceClient
@@ -31,8 +34,8 @@ type Client struct {
 	policy    admitv1.PolicyServiceClient
 	status    admitv1.StatusServiceClient
 	cluster   admitv1.ClusterServiceClient
-	nodes     *cluster      // nil unless the address lists nodes
-	addresses *addressCheck // nil unless it lists several
+	nodes     *failover.Nodes // nil unless the address lists nodes
+	addresses *addressCheck   // nil unless it lists several
 	retryFor  time.Duration
 	// permits is sessions if that is not nil, and otherwise the generated stub.
 	permits  PermitCalls
@@ -42,10 +45,10 @@ type Client struct {
 	overflow *overflow
 	keeper   *keeper
 	orphans  *orphans
-	settling atomic.Int64     // releases that are repeated in the background
-	amending atomic.Int64     // permits whose costs are being sent after their release
-	health   *healthChecker   // nil if calls cannot move to another node
-	files    *credentialFiles // nil if there are none
+	settling atomic.Int64            // releases that are repeated in the background
+	amending atomic.Int64            // permits whose costs are being sent after their release
+	health   *failover.HealthChecker // nil if calls cannot move to another node
+	files    *credentialFiles        // nil if there are none
 	lifetime *lifetime
 	outage   *outage.Record
 
@@ -53,6 +56,9 @@ type Client struct {
 	// warned has the pools for which an AcquireResponse.warning was logged, so that each pool logs only one.
 	warned *sync.Map
 }
+
+// failoverHandle keeps the name of the embedded field private.
+type failoverHandle = failover.Handle
 
 // lifetime is a context that ends when a client or a connection is closed. A Client holds it by
 // pointer so that Client stays comparable.
@@ -104,10 +110,10 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	for _, o := range opts {
 		o(&cfg)
 	}
-	nodes := clusterOf(addr)
+	nodes := failover.NodesOf(addr)
 	files, err := loadCredentialFiles(cfg.files, func() {
 		if nodes != nil {
-			nodes.reconnect()
+			nodes.Reconnect()
 		}
 	})
 	if err != nil {
@@ -115,10 +121,10 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	}
 	record := new(outage.Record)
 	dial := append(cfg.dialOptions(files), outageInterceptor(&record.Life))
-	more := &overflow{dial: func() (*grpc.ClientConn, error) { return connect(addr, nodes, false, dial) }}
+	more := &overflow{dial: func() (*grpc.ClientConn, error) { return failover.Connect(addr, nodes, false, dial) }}
 	life := newLifetime()
 	addresses := newAddressCheck(nodes, life)
-	conn, err := connect(addr, nodes, true, slices.Concat(dial, addresses.dialOptions(), more.dialOptions()))
+	conn, err := failover.Connect(addr, nodes, true, slices.Concat(dial, addresses.dialOptions(), more.dialOptions()))
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
@@ -145,9 +151,9 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		addresses.stub = healthv1.NewHealthClient(conn)
 	}
 	if nodes != nil && cfg.retryFor > 0 {
-		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: c.lifetime, probes: map[string]*probe{}}
-		c.health.reconnector = newReconnector(dial, c.reconnect)
+		c.health = failover.NewHealthChecker(c.lifetime, nodes, conn, dial, c.reconnect)
 	}
+	c.failoverHandle = failover.NewHandle(failover.Shared{Health: c.health, Outage: record})
 	c.permits = c.admission
 	if cfg.session == allCalls || (cfg.session == concurrentCalls && !cfg.custom) {
 		c.sessions = newSessions(c.lifetime, conn, cfg.session, nodes, cfg.traces)
@@ -183,16 +189,9 @@ func (cfg *config) dialOptions(files *credentialFiles) []grpc.DialOption {
 	return dial
 }
 
-func connect(addr string, nodes *cluster, main bool, dial []grpc.DialOption) (*grpc.ClientConn, error) {
-	if nodes == nil {
-		return grpc.NewClient(addr, dial...)
-	}
-	return grpc.NewClient(scheme+":///"+addr, slices.Concat(dial, nodes.options(main))...)
-}
-
 // reconnect sends further calls over new connections.
 func (c *Client) reconnect() {
-	c.nodes.reconnect()
+	c.nodes.Reconnect()
 	if c.sessions != nil {
 		c.sessions.retire()
 	}

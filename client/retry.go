@@ -12,14 +12,14 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/internal/failover"
 )
 
 const (
 	firstBackoff = 50 * time.Millisecond
 	maxBackoff   = time.Second
-	// tryFor is an attempt's timeout beyond the call's wait. If a leader is silent for longer, it
-	// has probably been replaced, and another node knows the new one.
-	tryFor = 3 * time.Second
+	tryFor       = failover.AttemptTimeout
 	// shortestTry is the least time in which a node on a busy machine can be expected to respond.
 	shortestTry = 50 * time.Millisecond
 )
@@ -113,17 +113,6 @@ func (c *Client) try(ctx context.Context, send func(ctx context.Context) error) 
 	rpc := call{caller: ctx}
 	rpc.beginAttempt(c.health, tryFor)
 	return rpc.endAttempt(send(rpc.attemptContext()))
-}
-
-// tryUntimed implements clientlink.Attempt.
-func (c *Client) tryUntimed(ctx context.Context, send func(ctx context.Context) error) error {
-	rpc := call{caller: ctx}
-	rpc.beginAttempt(c.health, 0)
-	_, err := rpc.endAttempt(send(rpc.attemptContext()))
-	if err != nil && ctx.Err() != nil && c.health != nil {
-		c.health.suspect()
-	}
-	return err
 }
 
 // retriable reports whether a call that failed with err may succeed if it is sent again unchanged,

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/waitlimit"
@@ -47,7 +48,7 @@ type sessions struct {
 	// intercepted means that the caller's interceptors or codec may see the messages, and expect their real types.
 	intercepted bool
 	// nodes is nil if gRPC resolves the target itself.
-	nodes     *cluster
+	nodes     *failover.Nodes
 	addresses *addressCheck
 	traces    *traces
 	life      *outage.Monitor
@@ -70,7 +71,7 @@ type sessions struct {
 	lastID  uint64
 }
 
-func newSessions(client *lifetime, conn grpc.ClientConnInterface, mode sessionMode, nodes *cluster, traces *traces) *sessions {
+func newSessions(client *lifetime, conn grpc.ClientConnInterface, mode sessionMode, nodes *failover.Nodes, traces *traces) *sessions {
 	ctx, cancel := context.WithCancel(context.Background())
 	ss := &sessions{
 		client: client, conn: conn, unary: admitv1.NewAdmissionServiceClient(conn), nodes: nodes, traces: traces,

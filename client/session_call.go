@@ -8,11 +8,12 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/failover"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // quickCall is the longest that a call waits on a session before it creates its own context and timers. Until then,
-// one timer per session serves all calls. It must be less than slowCall, because the call's health check needs those
+// one timer per session serves all calls. It must be less than failover's slowCall, because the call's health check needs those
 // timers.
 const quickCall = 400 * time.Millisecond
 
@@ -78,13 +79,11 @@ func (s *session) wakeSlow() {
 
 // awaitSlow waits for a call's outcome, or gives the call up when its attempt ends.
 func (s *session) awaitSlow(attempt context.Context, p *sessionCall) {
-	if picked, ok := attempt.Value(pickedKey{}).(*pickedNode); ok {
-		picked.stream.Store(&s.node)
-	}
+	s.node.Carry(attempt)
 	for !p.await(attempt) {
 		if err := attempt.Err(); err != nil {
 			s.leave(p, err)
-			if abandoned(attempt) {
+			if failover.Abandoned(attempt) {
 				s.retireIfNodeChanged()
 			}
 			return

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/admitd/admit/internal/failover"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -33,7 +34,7 @@ type session struct {
 	// ping is set if the stream starts with a ping, to find out whether sessions are supported.
 	ping bool
 	// node is the node that the stream is connected to.
-	node pickedNode
+	node failover.PickedNode
 	// wake signals that there is something to send.
 	wake chan struct{}
 
@@ -93,18 +94,18 @@ func (s *session) drop(p *sessionCall, told error) (silent bool) {
 // noteNodeFailure reports a failed call to the leader tracking, and retires the session if calls should now
 // go to another node.
 func (s *session) noteNodeFailure(err error) {
-	addr, nodes := s.node.load(), s.owner.nodes
+	addr, nodes := s.node.Load(), s.owner.nodes
 	if addr == nil || nodes == nil {
 		return
 	}
-	nodes.noteCallResult(*addr, balancer.DoneInfo{Err: err})
+	nodes.NoteCallResult(*addr, balancer.DoneInfo{Err: err})
 	s.retireIfNodeChanged()
 }
 
 // retireIfNodeChanged retires the session if new calls should go to another node.
 func (s *session) retireIfNodeChanged() {
-	addr := s.node.load()
-	if next := s.owner.nodes.next(); addr != nil && next != "" && next != *addr {
+	addr := s.node.Load()
+	if next := s.owner.nodes.Next(); addr != nil && next != "" && next != *addr {
 		s.retire()
 	}
 }
@@ -127,7 +128,7 @@ func (s *session) retireLocked() {
 // run carries calls until the stream breaks, or until the session is retired and all its calls have
 // ended.
 func (s *session) run() {
-	ctx, cancel := context.WithCancel(context.WithValue(s.owner.ctx, pickedKey{}, &s.node))
+	ctx, cancel := context.WithCancel(s.node.Attach(s.owner.ctx))
 	defer cancel()
 	defer time.AfterFunc(maxStreamAge, s.retire).Stop()
 	defer context.AfterFunc(s.owner.client, s.wakeSlow)()
@@ -290,7 +291,7 @@ func (s *session) receive(stream grpc.ClientStream) error {
 		clear(answers)
 		buffer = answers
 		if leader != "" && s.owner.nodes != nil {
-			s.owner.nodes.prefer(leader)
+			s.owner.nodes.Prefer(leader)
 			s.retireIfNodeChanged()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/failover"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -125,10 +126,10 @@ func (r *watcher) run(ctx context.Context) error {
 
 // stream delivers the events of one call. It returns nil if the loop is over.
 func (r *watcher) stream(ctx context.Context) error {
-	var node pickedNode
+	var node failover.PickedNode
 	// The deadline of ctx is not sent: the node could enforce it, and fail the call, just before
 	// ctx ends.
-	call, cancel := context.WithCancel(context.WithValue(context.WithoutCancel(ctx), pickedKey{}, &node))
+	call, cancel := context.WithCancel(node.Attach(context.WithoutCancel(ctx)))
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	silence := time.AfterFunc(tryFor, cancel)
@@ -148,8 +149,8 @@ func (r *watcher) stream(ctx context.Context) error {
 	}
 	switch {
 	case call.Err() != nil && ctx.Err() == nil:
-		if addr := node.load(); addr != nil {
-			r.client.nodes.avoid(*addr)
+		if addr := node.Load(); addr != nil {
+			r.client.nodes.Avoid(*addr)
 		}
 		return status.Error(codes.Unavailable, "no response to WatchEvents")
 	case errors.Is(err, io.EOF):

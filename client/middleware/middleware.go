@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/clientlink"
+	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/outage"
 	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -84,7 +84,7 @@ type hooks struct {
 }
 
 func newLimiter(c *client.Client, opts []Option) *limiter {
-	l := &limiter{client: c, log: slog.Default(), stats: new(Stats), refusals: &clientlink.OutageRecord(c).Refusals, stackedLog: new(sync.Once), hooks: new(hooks)}
+	l := &limiter{client: c, log: slog.Default(), stats: new(Stats), refusals: &failover.Of(c).Outage.Refusals, stackedLog: new(sync.Once), hooks: new(hooks)}
 	l.servedLog, l.rejectedLog, l.errorLog = new(failureLog), new(failureLog), new(failureLog)
 	for _, o := range opts {
 		o(l)
@@ -92,7 +92,7 @@ func newLimiter(c *client.Client, opts []Option) *limiter {
 	if l.failOpen && l.timeout <= 0 {
 		l.timeout = failOpenTimeout
 	}
-	l.breaker.log, l.breaker.stats, l.breaker.life = l.log, l.stats, &clientlink.OutageRecord(c).Life
+	l.breaker.log, l.breaker.stats, l.breaker.life = l.log, l.stats, &failover.Of(c).Outage.Life
 	return l
 }
 

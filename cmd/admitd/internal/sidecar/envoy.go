@@ -9,8 +9,8 @@ import (
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/clientlink"
 	"github.com/admitd/admit/internal/envoy/ratelimit"
+	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/share"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
@@ -84,7 +84,7 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 		}
 	}
 	var resp *ratelimitv3.RateLimitResponse
-	err := clientlink.Attempt(ctx, s.up, func(ctx context.Context) (err error) {
+	err := failover.Of(s.up).Health.Attempt(ctx, func(ctx context.Context) (err error) {
 		resp, err = s.cluster.ShouldRateLimit(ctx, in)
 		return err
 	})

@@ -19,7 +19,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitd/internal/reload"
-	"github.com/admitd/admit/internal/clientlink"
+	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/rpc/codec"
 	"github.com/admitd/admit/internal/rpc/hangup"
 	"github.com/admitd/admit/internal/saturation"
@@ -118,7 +118,7 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	calls := &upstream{client: up, gate: s.gate, retries: m.retries}
 	s.health = newHealthReporter(up, m)
 	s.shares = share.New(up.Conn(), share.Options{
-		MaxKeys: opts.MaxShares, Node: opts.node(), Serving: s.health.deciding, Life: &clientlink.OutageRecord(up).Life,
+		MaxKeys: opts.MaxShares, Node: opts.node(), Serving: s.health.deciding, Life: &failover.Of(up).Outage.Life,
 		Stopping: s.gate.closing, Observer: shareObserver{m}, Log: log,
 	})
 	answers := &admission{up: calls, table: s.table, shares: s.shares}

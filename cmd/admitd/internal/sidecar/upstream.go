@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/clientlink"
+	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/rpc/errinfo"
 	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/rpc/repeat"
@@ -223,7 +223,7 @@ func (u *upstream) send(ctx context.Context, wait time.Duration, again bool, cal
 func (u *upstream) once(ctx context.Context, call func(context.Context) error) (err error) {
 	// Ignore the client's short per-attempt timeout, which is meant for retryable calls.
 	_ = u.retry(ctx, 0, func(context.Context) error {
-		err = clientlink.Attempt(ctx, u.client, func(ctx context.Context) error { return reauthenticate(ctx, call) })
+		err = failover.Of(u.client).Health.Attempt(ctx, func(ctx context.Context) error { return reauthenticate(ctx, call) })
 		if errinfo.Reason(err) == errinfo.Overloaded {
 			return err
 		}

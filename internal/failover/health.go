@@ -1,4 +1,4 @@
-package client
+package failover
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/codes"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
@@ -23,7 +24,12 @@ const (
 	probeTimeout  = 700 * time.Millisecond
 )
 
-var errNodeDown = status.Error(codes.Unavailable, "the node does not respond or has no leader")
+// AttemptTimeout is an attempt's timeout beyond the call's wait. If a leader is silent for longer, it has probably been
+// replaced, and another node knows the new one.
+const AttemptTimeout = 3 * time.Second
+
+// ErrNodeDown is the error of an attempt that was ended because its node had failed.
+var ErrNodeDown = status.Error(codes.Unavailable, "the node does not respond or has no leader")
 
 // pinnedKey is the context key of a call's pin.
 type pinnedKey struct{}
@@ -34,6 +40,11 @@ type pin struct {
 	await bool
 }
 
+// Pin returns a context whose call goes to addr, and waits for that node's connection.
+func Pin(ctx context.Context, addr string) context.Context {
+	return context.WithValue(ctx, pinnedKey{}, pin{addr: addr, await: true})
+}
+
 func (p pin) pick(ready map[string]balancer.SubConn) (balancer.PickResult, error) {
 	switch {
 	case ready[p.addr] != nil:
@@ -41,13 +52,13 @@ func (p pin) pick(ready map[string]balancer.SubConn) (balancer.PickResult, error
 	case p.await:
 		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 	}
-	return balancer.PickResult{}, errNodeDown
+	return balancer.PickResult{}, ErrNodeDown
 }
 
-// healthChecker distinguishes a call that is slow because it is queued from one whose node has failed. It checks a
+// HealthChecker distinguishes a call that is slow because it is queued from one whose node has failed. It checks a
 // node when a call to it is slow or has timed out (see also suspect), and all calls share one check.
-type healthChecker struct {
-	nodes *cluster
+type HealthChecker struct {
+	nodes *Nodes
 	stub  healthv1.HealthClient
 	ctx   context.Context // ends when the client is closed
 
@@ -58,6 +69,35 @@ type healthChecker struct {
 	probes map[string]*probe // the latest for each address
 }
 
+// NewHealthChecker returns a checker of the nodes behind conn, which works until ctx ends. It tests a frozen node's
+// address with connections of its own, made with dial, and calls reconnect if the client's must be replaced.
+func NewHealthChecker(ctx context.Context, nodes *Nodes, conn grpc.ClientConnInterface, dial []grpc.DialOption, reconnect func()) *HealthChecker {
+	return &HealthChecker{
+		nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: ctx, reconnector: newReconnector(dial, reconnect), probes: map[string]*probe{},
+	}
+}
+
+// Connections returns a context that ends when the current connections are replaced.
+func (h *HealthChecker) Connections() context.Context { return h.reconnector.connections.Load() }
+
+// Attempt makes a call once, without a timeout, and ends it with ErrNodeDown if its node fails while another one is
+// serving. A nil checker only makes the call.
+func (h *HealthChecker) Attempt(ctx context.Context, send func(ctx context.Context) error) error {
+	if h == nil {
+		return send(ctx)
+	}
+	attempt, stop := h.Watch(ctx, time.Now(), h.Connections())
+	err := send(attempt)
+	if status.Code(err) == codes.Canceled && Abandoned(attempt) {
+		err = ErrNodeDown
+	}
+	stop()
+	if err != nil && ctx.Err() != nil {
+		h.suspect()
+	}
+	return err
+}
+
 // probe is one health check. serving and down are set when done is closed. A node that responds with an error other
 // than UNAVAILABLE or DEADLINE_EXCEEDED, for example because it is overloaded, is neither.
 type probe struct {
@@ -66,19 +106,19 @@ type probe struct {
 	serving, down bool
 }
 
-// watch returns a context for one attempt of a call. Once the call is slow, it ends with errNodeDown if the call's
+// Watch returns a context for one attempt of a call. Once the call is slow, it ends with ErrNodeDown if the call's
 // node fails while another one is serving, or if its connections are replaced. The caller must call stop.
-func (h *healthChecker) watch(ctx context.Context, sentAt time.Time, connections *lifetime) (attempt context.Context, stop func()) {
-	node := new(pickedNode)
-	attempt, cancel := context.WithCancelCause(context.WithValue(ctx, pickedKey{}, node))
+func (h *HealthChecker) Watch(ctx context.Context, sentAt time.Time, connections context.Context) (attempt context.Context, stop func()) {
+	node := new(PickedNode)
+	attempt, cancel := context.WithCancelCause(node.Attach(ctx))
 	timer := time.AfterFunc(slowCall-time.Since(sentAt), func() {
-		defer context.AfterFunc(connections, func() { cancel(errNodeDown) })()
+		defer context.AfterFunc(connections, func() { cancel(ErrNodeDown) })()
 		if h.awaitFailure(attempt, node) {
-			cancel(errNodeDown)
+			cancel(ErrNodeDown)
 		}
 	})
 	return attempt, func() {
-		if addr := node.load(); timer.Stop() && addr != nil && expired(ctx) {
+		if addr := node.Load(); timer.Stop() && addr != nil && Expired(ctx) {
 			h.check(*addr) // the call timed out before it could count as slow
 		}
 		cancel(nil)
@@ -87,31 +127,32 @@ func (h *healthChecker) watch(ctx context.Context, sentAt time.Time, connections
 
 // suspect health-checks the current node for a while after a caller has cancelled a call to it. Envoy cancels its
 // calls to a sidecar before they count as slow (see slowCall), so a failed node would otherwise not be checked.
-func (h *healthChecker) suspect() {
+func (h *HealthChecker) suspect() {
 	if h.suspecting.Swap(true) {
 		return
 	}
 	go func() {
 		defer h.suspecting.Store(false)
-		ctx, cancel := context.WithTimeout(h.ctx, tryFor)
+		ctx, cancel := context.WithTimeout(h.ctx, AttemptTimeout)
 		defer cancel()
-		h.awaitFailure(ctx, new(pickedNode))
+		h.awaitFailure(ctx, new(PickedNode))
 	}()
 }
 
-// expired reports whether a deadline has passed. gRPC can notice that before the context's timer fires.
-func expired(ctx context.Context) bool {
+// Expired reports whether a deadline has passed. gRPC can notice that before the context's timer fires.
+func Expired(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
 	return (ok && !time.Now().Before(deadline)) || errors.Is(ctx.Err(), context.DeadlineExceeded)
 }
 
-func abandoned(attempt context.Context) bool { return errors.Is(context.Cause(attempt), errNodeDown) }
+// Abandoned reports whether a HealthChecker has ended the attempt.
+func Abandoned(attempt context.Context) bool { return errors.Is(context.Cause(attempt), ErrNodeDown) }
 
 // awaitFailure reports true once the node is down and calls go to another, or false when ctx ends.
-func (h *healthChecker) awaitFailure(ctx context.Context, node *pickedNode) bool {
-	for next := time.Now(); sleep(ctx, time.Until(next)) == nil; {
-		addr := h.nodes.next()
-		if picked := node.load(); picked != nil {
+func (h *HealthChecker) awaitFailure(ctx context.Context, node *PickedNode) bool {
+	for next := time.Now(); elapses(ctx, time.Until(next)); {
+		addr := h.nodes.Next()
+		if picked := node.Load(); picked != nil {
 			addr = *picked
 		}
 		others := slices.DeleteFunc(h.nodes.connected(), func(a string) bool { return a == addr })
@@ -135,7 +176,7 @@ func (h *healthChecker) awaitFailure(ctx context.Context, node *pickedNode) bool
 }
 
 // check returns the node's current probe, and starts one if there is none.
-func (h *healthChecker) check(addr string) *probe {
+func (h *HealthChecker) check(addr string) *probe {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := time.Now()
@@ -176,5 +217,15 @@ func (p *probe) wait(ctx context.Context) *probe {
 		return p
 	case <-ctx.Done():
 		return &probe{}
+	}
+}
+
+// elapses waits for d, and reports false if ctx ends first.
+func elapses(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }

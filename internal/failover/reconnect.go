@@ -1,4 +1,4 @@
-package client
+package failover
 
 import (
 	"context"
@@ -26,12 +26,23 @@ type reconnector struct {
 	dial    []grpc.DialOption
 	replace func()
 	// connections is a context that ends when the current connections are replaced.
-	connections atomic.Pointer[lifetime]
+	connections atomic.Pointer[generation]
+}
+
+// generation is a context that lasts as long as one set of connections.
+type generation struct {
+	context.Context
+	end context.CancelFunc
+}
+
+func newGeneration() *generation {
+	ctx, end := context.WithCancel(context.Background())
+	return &generation{ctx, end}
 }
 
 func newReconnector(dial []grpc.DialOption, replace func()) *reconnector {
 	r := &reconnector{dial: dial, replace: replace}
-	r.connections.Store(newLifetime())
+	r.connections.Store(newGeneration())
 	return r
 }
 
@@ -43,7 +54,7 @@ func (r *reconnector) replaceIfFrozen(ctx context.Context, addr string, current 
 		return
 	}
 	_, err := checkHealth(ctx, current, addr)
-	if status.Code(err) == codes.DeadlineExceeded && r.connections.CompareAndSwap(suspect, newLifetime()) {
+	if status.Code(err) == codes.DeadlineExceeded && r.connections.CompareAndSwap(suspect, newGeneration()) {
 		r.replace()
 		suspect.end()
 	}
@@ -55,7 +66,7 @@ func (r *reconnector) servesNewConnection(ctx context.Context, addr string) bool
 	var attempts sync.WaitGroup
 	for i := range time.Duration(newConnections) {
 		attempts.Go(func() {
-			if sleep(trying, i*newConnectionEvery) != nil {
+			if !elapses(trying, i*newConnectionEvery) {
 				return
 			}
 			conn, err := grpc.NewClient("passthrough:///"+addr, r.dial...)

@@ -1,6 +1,7 @@
-package client
+package failover
 
 import (
+	"context"
 	"maps"
 	"net"
 	"slices"
@@ -8,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/attributes"
 	"google.golang.org/grpc/balancer"
@@ -16,11 +16,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/status"
-)
 
-// A client connects to each configured node, and to any that a response named as leader. Calls go
-// to the last known leader. If it is unreachable they go to the next node, since any node forwards
-// to the leader.
+	"github.com/admitd/admit/internal/rpc/errinfo"
+)
 
 const (
 	// leaderTrailer carries the leader's address in the response to a forwarded call.
@@ -37,9 +35,9 @@ func init() {
 	balancer.Register(base.NewBalancerBuilder(policy, pickerBuilder{}, base.Config{}))
 }
 
-// cluster is the set of nodes that a client knows, and its best guess of the leader. The gRPC
+// Nodes is the set of nodes that a client knows, and its best guess of the leader. The gRPC
 // resolvers get their addresses from it, and the pickers ask it where to send each call.
-type cluster struct {
+type Nodes struct {
 	addrs []string
 	// ready holds the connected nodes by address. It is atomic because gRPC may build a picker,
 	// which sets it, while mu is held.
@@ -58,35 +56,41 @@ type cluster struct {
 	resolvers  map[*nodeResolver]resolver.ClientConn
 }
 
-// clusterOf parses addr as one host:port, or several separated by commas. It returns nil for any
+// NodesOf parses addr as one host:port, or several separated by commas. It returns nil for any
 // other gRPC target, such as a Unix socket.
-func clusterOf(addr string) *cluster {
+func NodesOf(addr string) *Nodes {
 	if strings.HasPrefix(addr, "unix:") {
 		return nil
 	}
-	c := &cluster{resolvers: map[*nodeResolver]resolver.ClientConn{}}
+	n := &Nodes{resolvers: map[*nodeResolver]resolver.ClientConn{}}
 	for a := range strings.SplitSeq(addr, ",") {
 		a = strings.TrimSpace(a)
 		if _, port, err := net.SplitHostPort(a); err != nil || port == "" || strings.Contains(a, "/") {
 			return nil
 		}
-		c.addrs = append(c.addrs, a)
+		n.addrs = append(n.addrs, a)
 	}
-	return c
+	return n
 }
 
-// options returns the dial options that route calls to the leader. main is true for the client's
-// primary connection, and false for an extra connection for long calls (see overflow).
-func (c *cluster) options(main bool) []grpc.DialOption {
-	return []grpc.DialOption{
-		grpc.WithResolvers(&nodeResolver{c, main}),
-		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"` + policy + `": {}}]}`),
+// Addrs returns the configured addresses, which the caller must not change.
+func (n *Nodes) Addrs() []string { return n.addrs }
+
+// Connect returns a connection to addr that routes calls to the leader. nodes is NodesOf(addr); if that is nil, addr is
+// dialled unchanged. main is true for the client's primary connection, and false for an extra one for long calls.
+func Connect(addr string, nodes *Nodes, main bool, dial []grpc.DialOption) (*grpc.ClientConn, error) {
+	if nodes == nil {
+		return grpc.NewClient(addr, dial...)
 	}
+	return grpc.NewClient(scheme+":///"+addr, slices.Concat(dial, []grpc.DialOption{
+		grpc.WithResolvers(&nodeResolver{nodes, main}),
+		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"` + policy + `": {}}]}`),
+	})...)
 }
 
 // nodeResolver gives one connection the addresses of the cluster.
 type nodeResolver struct {
-	*cluster
+	*Nodes
 	main bool
 }
 
@@ -127,60 +131,60 @@ func (r *nodeResolver) stateLocked() (state resolver.State) {
 }
 
 // updateLocked sends the current addresses to every gRPC connection.
-func (c *cluster) updateLocked() {
-	for r, cc := range c.resolvers {
+func (n *Nodes) updateLocked() {
+	for r, cc := range n.resolvers {
 		_ = cc.UpdateState(r.stateLocked()) // if gRPC rejects an address, that node gets no calls
 	}
 }
 
-// prefer records addr as the leader, and connects to it if it is new.
-func (c *cluster) prefer(addr string) {
+// Prefer records addr as the leader, and connects to it if it is new.
+func (n *Nodes) Prefer(addr string) {
 	if _, _, err := net.SplitHostPort(addr); err != nil {
 		return
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.leader = addr
-	if slices.Contains(c.addrs, addr) || slices.Contains(c.hinted, addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.leader = addr
+	if slices.Contains(n.addrs, addr) || slices.Contains(n.hinted, addr) {
 		return
 	}
-	c.hinted = append(c.hinted, addr)
-	c.hinted = c.hinted[max(0, len(c.hinted)-maxHinted):]
-	c.updateLocked()
+	n.hinted = append(n.hinted, addr)
+	n.hinted = n.hinted[max(0, len(n.hinted)-maxHinted):]
+	n.updateLocked()
 }
 
-// avoid records that a call to addr failed, so that the next call tries another node.
-func (c *cluster) avoid(addr string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.leader == addr {
-		c.leader = ""
+// Avoid records that a call to addr failed, so that the next call tries another node.
+func (n *Nodes) Avoid(addr string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.leader == addr {
+		n.leader = ""
 	}
-	all := slices.Concat(c.addrs, c.hinted)
-	c.turn = (slices.Index(all, addr) + 1) % len(all)
+	all := slices.Concat(n.addrs, n.hinted)
+	n.turn = (slices.Index(all, addr) + 1) % len(all)
 }
 
 // moveTo sends the calls that would go to a failed node to another.
-func (c *cluster) moveTo(failed, other string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.leader == failed {
-		c.leader = ""
+func (n *Nodes) moveTo(failed, other string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.leader == failed {
+		n.leader = ""
 	}
-	c.turn = max(slices.Index(slices.Concat(c.addrs, c.hinted), other), 0)
+	n.turn = max(slices.Index(slices.Concat(n.addrs, n.hinted), other), 0)
 }
 
-// reconnect replaces all connections. Each old one closes when its calls have ended.
-func (c *cluster) reconnect() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.generation++
-	c.updateLocked()
+// Reconnect replaces all connections. Each old one closes when its calls have ended.
+func (n *Nodes) Reconnect() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.generation++
+	n.updateLocked()
 }
 
 // connected returns the addresses that have a connection.
-func (c *cluster) connected() []string {
-	ready := c.ready.Load()
+func (n *Nodes) connected() []string {
+	ready := n.ready.Load()
 	if ready == nil {
 		return nil
 	}
@@ -188,29 +192,29 @@ func (c *cluster) connected() []string {
 }
 
 // choose returns the connected address to call: the leader if possible, or else the first connected one at or after
-// index c.turn. It returns "" if there is none.
-func (c *cluster) choose(ready map[string]balancer.SubConn) string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if ready[c.leader] != nil {
-		return c.leader
+// index n.turn. It returns "" if there is none.
+func (n *Nodes) choose(ready map[string]balancer.SubConn) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if ready[n.leader] != nil {
+		return n.leader
 	}
-	all := slices.Concat(c.addrs, c.hinted)
+	all := slices.Concat(n.addrs, n.hinted)
 	for i := range all {
-		if a := all[(c.turn+i)%len(all)]; ready[a] != nil {
+		if a := all[(n.turn+i)%len(all)]; ready[a] != nil {
 			return a
 		}
 	}
 	return ""
 }
 
-// next returns the address that the next call goes to, or "".
-func (c *cluster) next() string {
-	ready := c.ready.Load()
+// Next returns the address that the next call goes to, or "".
+func (n *Nodes) Next() string {
+	ready := n.ready.Load()
 	if ready == nil {
 		return ""
 	}
-	return c.choose(*ready)
+	return n.choose(*ready)
 }
 
 // pickerBuilder builds a new picker whenever the set of connected nodes changes.
@@ -227,38 +231,50 @@ func (pickerBuilder) Build(info base.PickerBuildInfo) balancer.Picker {
 	if from == nil {
 		return base.NewErrPicker(balancer.ErrNoSubConnAvailable)
 	}
-	p.cluster = from.cluster
+	p.nodes = from.Nodes
 	if from.main {
-		p.cluster.ready.Store(&p.ready)
+		p.nodes.ready.Store(&p.ready)
 	}
 	return p
 }
 
-// pickedKey is the context key of a call's pickedNode.
+// pickedKey is the context key of a call's PickedNode.
 type pickedKey struct{}
 
-// pickedNode is where the picker notes which node a call or stream went to.
-type pickedNode struct {
+// PickedNode is where the picker notes which node a call or stream went to.
+type PickedNode struct {
 	addr atomic.Pointer[string]
-	// stream is the pickedNode of the shared stream (see session) that carries the call. It is linked rather than
+	// stream is the PickedNode of the shared stream (a session) that carries the call. It is linked rather than
 	// copied, because the stream's node may not have been picked yet.
-	stream atomic.Pointer[pickedNode]
+	stream atomic.Pointer[PickedNode]
 }
 
-// load returns the node's address, or nil if none has been picked.
-func (p *pickedNode) load() *string {
+// Attach returns a context whose call notes its node in p.
+func (p *PickedNode) Attach(ctx context.Context) context.Context {
+	return context.WithValue(ctx, pickedKey{}, p)
+}
+
+// Carry records that p's stream carries the call with this context.
+func (p *PickedNode) Carry(call context.Context) {
+	if picked, ok := call.Value(pickedKey{}).(*PickedNode); ok {
+		picked.stream.Store(p)
+	}
+}
+
+// Load returns the node's address, or nil if none has been picked.
+func (p *PickedNode) Load() *string {
 	if addr := p.addr.Load(); addr != nil {
 		return addr
 	}
 	if stream := p.stream.Load(); stream != nil {
-		return stream.load()
+		return stream.Load()
 	}
 	return nil
 }
 
 type picker struct {
-	cluster *cluster
-	ready   map[string]balancer.SubConn
+	nodes *Nodes
+	ready map[string]balancer.SubConn
 }
 
 // Pick implements balancer.Picker.
@@ -266,33 +282,30 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	if pinned, ok := info.Ctx.Value(pinnedKey{}).(pin); ok {
 		return pinned.pick(p.ready)
 	}
-	addr := p.cluster.choose(p.ready)
+	addr := p.nodes.choose(p.ready)
 	if addr == "" {
 		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 	}
-	if picked, ok := info.Ctx.Value(pickedKey{}).(*pickedNode); ok {
+	if picked, ok := info.Ctx.Value(pickedKey{}).(*PickedNode); ok {
 		picked.addr.Store(&addr)
 	}
-	return balancer.PickResult{SubConn: p.ready[addr], Done: func(end balancer.DoneInfo) { p.cluster.noteCallResult(addr, end) }}, nil
+	return balancer.PickResult{SubConn: p.ready[addr], Done: func(end balancer.DoneInfo) { p.nodes.NoteCallResult(addr, end) }}, nil
 }
 
-// noteCallResult updates the guess of the leader from the trailer or error of a finished call to addr.
-func (c *cluster) noteCallResult(addr string, end balancer.DoneInfo) {
+// NoteCallResult updates the guess of the leader from the trailer or error of a finished call to addr.
+func (n *Nodes) NoteCallResult(addr string, end balancer.DoneInfo) {
 	if hint := end.Trailer.Get(leaderTrailer); len(hint) == 1 && end.Err == nil {
-		c.prefer(hint[0])
+		n.Prefer(hint[0])
 		return
 	}
-	st := status.Convert(end.Err)
-	if st.Code() != codes.Unavailable && st.Code() != codes.DeadlineExceeded {
+	if code := status.Code(end.Err); code != codes.Unavailable && code != codes.DeadlineExceeded {
 		return
 	}
-	for _, d := range st.Details() {
-		if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetReason() == "NOT_LEADER" {
-			if leader := info.GetMetadata()["leader_addr"]; leader != "" && leader != addr {
-				c.prefer(leader)
-				return
-			}
+	if errinfo.Reason(end.Err) == errinfo.NotLeader {
+		if leader := errinfo.Metadata(end.Err)["leader_addr"]; leader != "" && leader != addr {
+			n.Prefer(leader)
+			return
 		}
 	}
-	c.avoid(addr)
+	n.Avoid(addr)
 }
