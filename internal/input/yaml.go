@@ -2,10 +2,8 @@ package input
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -60,65 +58,22 @@ func Document(data []byte) (*yaml.Node, error) {
 	return root, nil
 }
 
-func parse(data []byte) (root *yaml.Node, err error) {
+func parse(data []byte) (root *yaml.Node, _ error) {
 	if isJSON(data) {
 		return parseJSON(data)
 	}
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	for {
-		var doc yaml.Node
-		switch err := dec.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return root, nil
+	for doc, err := range Documents(data) {
+		switch {
 		case err != nil:
-			return nil, YAMLError(data, err)
+			return nil, err
 		case doc.Content[0].Tag == "!!null" && doc.Content[0].Value == "": // only --- and comments
 		case root != nil:
-			return nil, errorAt(&doc, "expected the end of the file, got another document")
+			return nil, errorAt(doc, "expected the end of the file, got another document")
 		default:
 			root = doc.Content[0]
 		}
 	}
-}
-
-// unfinished matches the parser's names for what lacks its end: a bracket, a quote or the colon after a key.
-var unfinished = regexp.MustCompile(`flow (sequence|mapping)|quoted scalar|simple key`)
-
-// YAMLError converts the YAML parser's error about data.
-func YAMLError(data []byte, err error) *SyntaxError {
-	e, ok := errors.AsType[*yaml.LoadError](err)
-	if !ok {
-		return &SyntaxError{1, 1, "not valid YAML: " + err.Error()}
-	}
-	at, message := e.Mark, "not valid YAML: "+e.Message
-	switch {
-	case e.Stage == yaml.ReaderStage: // an invalid byte has only an offset
-		before := data[:min(at.Index, len(data))]
-		at.Line = 1 + bytes.Count(before, []byte("\n"))
-		at.Column = 1 + utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])
-	case e.Message == "found character that cannot start any token": // show it, because it may be a tab
-		if line := []rune(lineAt(data, at.Line)); 0 < at.Column && at.Column <= len(line) {
-			message += fmt.Sprintf(": %q", line[at.Column-1])
-		}
-	case strings.Contains(lineAt(data, at.Line-1), ":\u00a0"): // invisible, and the parser fails only on the next line
-		before, _, _ := strings.Cut(lineAt(data, at.Line-1), ":\u00a0")
-		return &SyntaxError{at.Line - 1, utf8.RuneCountInString(before) + 2, "not valid YAML: expected a space after the colon, got a non-breaking space"}
-	case unfinished.MatchString(e.ContextMsg) && e.ContextMark.Line < at.Line: // the parser may notice it much later
-		message += fmt.Sprintf(" on line %d, %s that starts here", at.Line, e.ContextMsg)
-		at = e.ContextMark
-	}
-	return &SyntaxError{max(at.Line, 1), max(at.Column, 1), message}
-}
-
-// lineAt returns the line with the number n, or "".
-func lineAt(data []byte, n int) string {
-	for line := range bytes.Lines(data) {
-		n--
-		if n == 0 {
-			return string(line)
-		}
-	}
-	return ""
+	return root, nil
 }
 
 // expander expands YAML aliases. It counts the values and bytes that they add, to

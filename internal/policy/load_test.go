@@ -116,9 +116,7 @@ func FuzzLoad(f *testing.F) {
 			}
 			lines := len(yamlBreak.FindAllIndex(data, -1)) + 1
 			for _, p := range file.Problems {
-				// The parser puts the end of the file on a new line, even without a final line break.
-				atEnd := p.Line == lines+1 && p.Column == 1 && strings.HasPrefix(p.Message, "not valid YAML")
-				if p.Line < 1 || p.Line > lines && !atEnd || p.Column < 1 || p.Message == "" {
+				if p.Line < 1 || p.Line > lines || p.Column < 1 || p.Message == "" {
 					t.Errorf("problem %+v has no place in %d lines", p, lines)
 				}
 			}

@@ -2,9 +2,7 @@ package envoyimport
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,17 +29,14 @@ func (r *reader) documents(name, text string, read func(*yaml.Node)) {
 	if r.stopped {
 		return
 	}
-	for dec := yaml.NewDecoder(strings.NewReader(text)); !r.stopped; {
-		var doc yaml.Node
-		if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
-			return
-		} else if err != nil {
-			e := input.YAMLError([]byte(text), err)
-			r.fail(filePosition{name, e.Line, e.Column}, "%.200s", e.Message)
-			return
-		}
-		if root := r.resolve(doc.Content[0]); !isNull(root) {
+	for doc, err := range input.Documents([]byte(text)) {
+		if err != nil {
+			r.fail(filePosition{name, err.Line, err.Column}, "%.200s", err.Message)
+		} else if root := r.resolve(doc.Content[0]); !isNull(root) {
 			read(root)
+		}
+		if r.stopped {
+			return
 		}
 	}
 }
