@@ -1,7 +1,6 @@
 package conformance
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -126,38 +125,9 @@ func (o orders) audit() {
 	for key := range o.jobs {
 		o.awaitResult(o.pool, "acme", key)
 	}
-	holders, successes, counts := map[string]string{}, map[string]int{}, map[string]int{}
-	for _, e := range o.books(o.pool) {
-		job := o.jobs[e.key]
-		if job == nil {
-			continue
-		}
-		counts[e.event]++
-		lock := cmp.Or(job.spec.LockKey, e.key)
-		switch {
-		case e.event == "done":
-			successes[e.key]++
-		case e.event == "stop":
-		case holders[lock] != "":
-			o.t.Errorf("%s: %s started while %s ran", o.pool, e.key, holders[lock])
-		case successes[e.key] >= job.versions && o.pool == "admitctl-graceful" && counts["signalled at its end"] < 2:
-			// A signal can land between the script's last line and its exit, and a signalled command runs again.
-			counts["signalled at its end"]++
-		case successes[e.key] >= job.versions:
-			o.t.Errorf("%s: %s ran again after it had succeeded", o.pool, e.key)
-		}
-		delete(holders, lock)
-		if e.event == "start" {
-			holders[lock] = e.key
-		}
-	}
-	for key, job := range o.jobs {
-		counts["replaced"] += job.versions - 1
-		if job.cancelled {
-			counts["cancelled"]++
-		} else if successes[key] == 0 {
-			o.t.Errorf("%s: %s never succeeded", o.pool, key)
-		}
+	counts, violations := auditBooks(o.jobs, o.books(o.pool))
+	for _, violation := range violations {
+		o.t.Errorf("%s: %s", o.pool, violation)
 	}
 	harness.Figure(o.t, "%s, seed %d: %v", o.pool, *ordersSeed, counts)
 }

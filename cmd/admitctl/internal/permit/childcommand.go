@@ -115,20 +115,26 @@ func (c *child) run(ctx context.Context, p *client.Permit, env ...string) (code 
 		return code, client.NotStarted{Err: exitFailure(code, err)}
 	}
 	defer c.watchdog.watch(cmd.Process.Pid)()
+	awaitStop := func() {}
 	if c.graceful {
-		wait := c.stopGracefully(ctx, cmd.Process)
-		defer wait()
+		awaitStop = c.stopGracefully(ctx, cmd.Process)
 	}
-	if c.overloadedAfter > 0 {
-		defer time.AfterFunc(c.overloadedAfter, p.SetOverloaded).Stop()
-	}
-	err = cmd.Wait()
-	c.process.Store(nil)
+	err = c.wait(cmd, p)
+	awaitStop()
 	code, err = c.outcome(cmd.ProcessState, err)
 	if err != nil {
 		return code, exitFailure(code, err)
 	}
 	return code, nil
+}
+
+// wait waits for the command to exit, and marks the permit as overloaded if that takes too long.
+func (c *child) wait(cmd *exec.Cmd, p *client.Permit) error {
+	if c.overloadedAfter > 0 {
+		defer time.AfterFunc(c.overloadedAfter, p.SetOverloaded).Stop()
+	}
+	defer c.process.Store(nil)
+	return cmd.Wait()
 }
 
 // exitFailure wraps err with the failure code "exit.N", where N is the exit code.

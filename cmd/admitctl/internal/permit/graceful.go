@@ -17,13 +17,20 @@ const groupPoll = 200 * time.Millisecond
 // stopGracefully sends SIGTERM to a command and its descendants when ctx ends, and SIGKILL when the client reports
 // that the permit is lost or the command is hung; see package killswitch.
 //
-// Call wait when the command has exited. After a SIGTERM it waits for the descendants: a shell dies at once, and
-// the program that it started must keep the permit while it cleans up.
+// A command that has already exited gets no signal, so its exit code decides. One that exits between that check and the
+// signal counts as signalled: admitctl cannot tell it from one that exits with 0 because of the signal.
+//
+// Call wait when the command has exited, and before reading c.signalled. After a SIGTERM it waits for the descendants:
+// a shell dies at once, and the program that it started must keep the permit while it cleans up.
 func (c *child) stopGracefully(ctx context.Context, leader *os.Process) (wait func()) {
 	kill, exited, ended := killswitch.Arm(ctx), make(chan struct{}), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(ended)
 		groups := groupsOf(leader, c.watchdog)
+		if hasExited(leader) { // checked after groupsOf, which reads all of /proc
+			groups.forget()
+			return
+		}
 		c.signalled.Store(int32(syscall.SIGTERM))
 		groups.signal(syscall.SIGTERM)
 		select {

@@ -1,6 +1,7 @@
 package permit
 
 import (
+	"errors"
 	"os"
 	"syscall"
 
@@ -30,6 +31,14 @@ func (g *processGroups) signal(s syscall.Signal) {
 	for group := range g.unwatch {
 		_ = syscall.Kill(-group, s) // the group may already be gone
 	}
+}
+
+// forget unregisters the groups from the watchdog, and leaves them running.
+func (g *processGroups) forget() {
+	for _, unwatch := range g.unwatch {
+		unwatch()
+	}
+	clear(g.unwatch)
 }
 
 // refresh adds the process groups that the command's descendants have started, if /proc is available, and drops the
@@ -66,4 +75,14 @@ func runningProcesses() map[int]procfs.ProcStat {
 		}
 	}
 	return running
+}
+
+// hasExited reports whether a child process has ended. Without /proc, it knows that only once the child was waited for.
+func hasExited(child *os.Process) bool {
+	var stat procfs.ProcStat
+	if p, err := procfs.NewProc(child.Pid); err == nil {
+		stat, _ = p.Stat() // fails if the child was waited for meanwhile
+	}
+	zombie := stat.State == "Z" && stat.NumThreads <= 1 // the state is only that of the main thread
+	return zombie || errors.Is(child.Signal(syscall.Signal(0)), os.ErrProcessDone)
 }
