@@ -1,6 +1,6 @@
 // Package archtest enforces the repository's architecture. Its tests fail when
 //
-//   - a package imports something that its layer does not allow (layers.go);
+//   - a package imports from a higher layer (layers.go);
 //   - a file is too long, a package has no package comment, or generated code
 //     is not next to its source (layout.go);
 //   - a log key is not a snake_case string literal (logkeys.go);

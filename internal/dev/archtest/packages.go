@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"slices"
 	"strings"
 )
 
@@ -25,52 +24,12 @@ type goPackage struct {
 	TestImports    []string
 	XTestImports   []string
 	Deps           []string
-
-	// testDeps is what the package's test binary is linked from.
-	testDeps []string
 }
 
-// ours converts an import path to the notation of the layers table, such as "./server",
-// and reports whether the package belongs to this module.
-func ours(importPath string) (string, bool) {
-	if below, ok := strings.CutPrefix(importPath, modulePath+"/"); ok {
-		return "./" + below, true
-	}
-	return importPath, false
-}
-
-// listModule returns every package of the module at root, with the dependencies of its
-// test binary.
-func listModule(root string) ([]goPackage, error) {
-	listed, err := goList(root, "-test", "./...")
-	if err != nil {
-		return nil, err
-	}
-	binaries := make(map[string][]string)
-	var pkgs []goPackage
-	for _, p := range listed {
-		if tested, ok := strings.CutSuffix(p.ImportPath, ".test"); ok {
-			binaries[tested] = plainPaths(p.Deps)
-		} else if !strings.Contains(p.ImportPath, " [") {
-			pkgs = append(pkgs, p)
-		}
-	}
-	for i, p := range pkgs {
-		pkgs[i].testDeps = binaries[p.ImportPath]
-	}
-	return pkgs, nil
-}
-
-// plainPaths strips the suffix that go list gives to packages recompiled for a test: "p
-// [q.test]" becomes "p".
-func plainPaths(paths []string) []string {
-	plain := make([]string, 0, len(paths))
-	for _, p := range paths {
-		p, _, _ = strings.Cut(p, " [")
-		plain = append(plain, p)
-	}
-	slices.Sort(plain)
-	return slices.Compact(plain)
+// matches reports whether a package's name matches a pattern. One that ends in "/..." also matches everything below it.
+func matches(pattern, name string) bool {
+	root, below := strings.CutSuffix(pattern, "/...")
+	return name == root || (below && strings.HasPrefix(name, root+"/"))
 }
 
 // goList runs go list in dir and returns the packages that it names.

@@ -19,7 +19,7 @@ var pureImports = map[string]bool{
 }
 
 // impureImports gives the reasons for forbidding some packages, for use in the error message.
-var impureImports = []ban{
+var impureImports = []struct{ pkg, why string }{
 	{pkg: "context", why: "nothing in the core waits, so nothing can be called off"},
 	{pkg: "sync/...", why: "one goroutine at a time is in the core; the lock is the store's"},
 	{pkg: "os/...", why: "what the core knows of the world came in with an entry"},
@@ -33,7 +33,7 @@ var impureImports = []ban{
 	{pkg: "unsafe", why: "addresses differ between replicas"},
 	{pkg: "reflect", why: "it reaches what the other rules could not see"},
 	{pkg: "google.golang.org/...", why: "API, storage and core evolve apart; whoever stands between converts"},
-	{pkg: modulePath + "/...", why: coreWhy},
+	{pkg: modulePath + "/...", why: "the core has no friends: what it needs of the world comes in with a log entry"},
 }
 
 // checkImports allows only pureImports and the engine's internal packages.
