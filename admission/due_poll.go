@@ -227,10 +227,27 @@ func (q *poll) held(tr *track, why Reason) bool {
 	return f.row != nil && f.row.totals.jobs && f.row.totals.held == why
 }
 
-// anyPoll returns a synthetic poll that accepts every job of the pool, for use by read-only methods.
-func (p *pool) anyPoll() *poll {
-	lanes, _ := p.lanesNamed(nil)
-	return &poll{op: &NextDue{Batch: true}, pool: p, lanes: lanes, ignoresRoom: true}
+// readerPoll returns the poll that a read assumes when it examines jobs, because the polls that wait are not in the state.
+// Jobs that it does not claim reserve capacity only while a poll lease shows that a worker waits for them.
+//
+// A read about the whole pool passes nil. That poll sees every job and claims none.
+//
+// A read about one flow's job gets the poll that the job's worker would send: for the flow's lane, its worker category if it
+// has one, and its tenant if a worker asks for that tenant. For example, an email job is not behind an export whose
+// workers are down, although a poll for the whole lane would claim the export first.
+func (p *pool) readerPoll(f *flow, now Instant) *poll {
+	q := &poll{op: &NextDue{Batch: true}, pool: p, ignoresRoom: true, observes: f == nil}
+	if f != nil {
+		q.op.Lanes = []string{f.lane.name}
+		if category := f.track.workerCategory(); category != "" {
+			q.op.Categories = []string{category}
+		}
+		if f.row.lease.HasWorker(f.active, now) {
+			q.tenant = f.tenant
+		}
+	}
+	q.lanes, _ = p.lanesNamed(q.op.Lanes)
+	return q
 }
 
 func (q *poll) full() bool { return len(q.result.Claims) >= q.op.MaxItems }

@@ -27,9 +27,8 @@ type Reservation struct {
 // explain runs the check for the work at a source's position, and returns what is set aside ahead of it.
 func (c *limitCheck) explain(src source) *Reservation {
 	var polls []*poll
-	if src == fromJobs { // check the job as a poll for its lane would
-		polls = append(polls, c.pool.anyPoll())
-		polls[0].lanes, _ = c.pool.lanesNamed([]string{c.flow.lane.name})
+	if src == fromJobs {
+		polls = append(polls, c.pool.readerPoll(c.flow, c.now))
 	}
 	c.findAhead(polls)
 	c.run()

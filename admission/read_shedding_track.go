@@ -112,9 +112,7 @@ func (v *shedView) findHeld() {
 		return
 	}
 	var awaited []awaitedBuckets
-	all := p.anyPoll()
-	all.observes = true
-	v.s.walk(p, []*poll{all}, &setAsides{}, v.at, func(h head) bool {
+	v.s.walk(p, []*poll{p.readerPoll(nil, v.at)}, &setAsides{}, v.at, func(h head) bool {
 		why := h.reason(v.at)
 		if own, _ := v.searchTrack(h.Flow.track); h.aside {
 			h.keeps, h.keepsBelow = limit.Mask{}, h.keeps

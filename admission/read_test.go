@@ -105,6 +105,48 @@ func TestExplainNamesReservingWaiter(t *testing.T) {
 	want(t, "its retry after", e.Shed.RetryAfter, time.Second)
 }
 
+// A job is behind another one only if the same poll would claim that, or a worker waits for it.
+func TestExplainNamesOnlyJobsThatAWorkerRuns(t *testing.T) {
+	exports := func(op *NextDue) { op.Categories = []string{"export"} }
+	emails := func(op *NextDue) { op.Categories = []string{"email"} }
+	wholeLane := func(*NextDue) {}
+	onlyAcme := func(op *NextDue) { op.Tenant = "acme" }
+	for name, c := range map[string]struct {
+		category string // of acme's job
+		polls    []func(*NextDue)
+		behind   bool
+	}{
+		"no workers":                       {"email", nil, false},
+		"workers for its category":         {"email", []func(*NextDue){emails}, false},
+		"workers for its tenant":           {"export", []func(*NextDue){onlyAcme}, false},
+		"workers for both categories":      {"email", []func(*NextDue){emails, exports}, true},
+		"workers for the lane":             {"email", []func(*NextDue){wholeLane}, true},
+		"workers for the tenant and lane":  {"export", []func(*NextDue){wholeLane, onlyAcme}, true},
+		"the same category":                {"export", nil, true},
+		"a category that has no own polls": {"report", nil, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := twoKinds()
+			p.Buckets = []BucketPolicy{{Name: "rate", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}
+			s := tell(t, p)
+			s.granted("z")
+			s.scheduleKind("first", "export", 1)
+			s.scheduleKind("acme", c.category, 1)
+			for _, narrow := range c.polls {
+				s.claimFor(1, narrow)
+			}
+			e := s.explain(ExplainQuery{Request: Acquire{Tenant: "acme"}, Key: c.category + "0"})
+			want(t, "reason", e.Shed.Reason, PoolRate)
+			want(t, "names the export", e.Reserved != nil && e.Reserved.Tenant == "first", c.behind)
+			if c.behind {
+				want(t, "retry after", e.Shed.RetryAfter, Absent)
+			} else {
+				want(t, "retry after", e.Shed.RetryAfter, time.Second)
+			}
+		})
+	}
+}
+
 // Explain names the tenant's own earlier work, and what it keeps of which limit.
 func TestExplainNamesOwnSetAsides(t *testing.T) {
 	tokens := func(n int64) Amounts { return NewAmounts(map[string]int64{"input": n}) }

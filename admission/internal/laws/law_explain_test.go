@@ -96,9 +96,7 @@ func (r *run) checkExplanation(s *stream, e *admission.Explanation) error {
 		ahead = append(ahead, first.Tenant)
 	}
 	for _, tenant := range ahead {
-		// Explain checks a job as a poll for its whole lane would, so it also sees the jobs that no worker runs.
-		_, err := r.state.GetJob(poolName, tenant, "dead1")
-		if err != nil && !r.world.anyStream(func(o *stream) bool { return o.tenant == tenant && len(r.queue[o]) > 0 }) {
+		if !r.world.anyStream(func(o *stream) bool { return o.tenant == tenant && len(r.queue[o]) > 0 }) {
 			return fmt.Errorf("explain puts %s ahead, which has nothing queued", tenant)
 		}
 	}
