@@ -1,6 +1,7 @@
 package admission_test
 
 import (
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -9,7 +10,8 @@ import (
 	"github.com/admitd/admit/admission/internal/history"
 )
 
-// With shared calls and worker categories, all derived state is correct after each log entry, and a restored state goes on alike.
+// With shared calls and worker categories, all derived state is correct after each log entry, a View agrees with
+// Shedding, and a restored state goes on alike.
 func TestSharedCallsInAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, s := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets), history.SharedCalls|history.Kinds), admission.New()
@@ -17,6 +19,7 @@ func TestSharedCallsInAnyHistory(t *testing.T) {
 		apply := func(e admission.Entry) {
 			g.Observe(s, e, s.Apply(e))
 			admission.Check(t, s)
+			checkViewTimes(t, s)
 			if twin == nil {
 				return
 			}
@@ -33,4 +36,24 @@ func TestSharedCallsInAnyHistory(t *testing.T) {
 			"restore":      func(t *rapid.T) { twin = admission.RestoredCopy(t, s) },
 		})
 	})
+}
+
+// checkViewTimes checks that each retry time in a View is the one that Shedding reports.
+func checkViewTimes(t *rapid.T, s *admission.State) {
+	at, wall := s.Now()
+	for _, pool := range history.Pools {
+		view, err := s.View(at, wall, pool)
+		if err != nil {
+			continue
+		}
+		for row := range view.All(admission.HeldFilter{}) {
+			if row.RetryAfter == admission.Absent {
+				continue
+			}
+			held := s.Shedding(at, wall, admission.SheddingQuery{Pool: pool, Tenant: row.Tenant, Unclaimed: true}).Held
+			if !slices.Contains(held, row) {
+				t.Fatalf("a View has the row %+v, but Shedding has %+v", row, held)
+			}
+		}
+	}
 }

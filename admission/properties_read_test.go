@@ -103,13 +103,6 @@ func TestViewsDoNotChange(t *testing.T) {
 			}
 			all := h.Shedding(h.t, h.w, SheddingQuery{Pool: p.Name, HeldRows: 1000, Unclaimed: true})
 			want(t, "lanes and totals", fmt.Sprint(view.Lanes, view.Totals, view.At, view.Index), fmt.Sprint(all.Lanes, all.Totals, all.At, all.Index))
-			for i, row := range all.Held {
-				if viewMissesSetAside(t, h.State, h.t, h.w, p.Name, row) {
-					for seen := range view.All(HeldFilter{Tenant: row.Tenant, Lane: row.Lane}) {
-						all.Held[i].RetryAfter = seen.RetryAfter
-					}
-				}
-			}
 			shots = append(shots, shot{view, all.Held})
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "entries since") {
@@ -128,22 +121,6 @@ func TestViewsDoNotChange(t *testing.T) {
 			checkViewParts(t, s.View)
 		}
 	})
-}
-
-// viewMissesSetAside reports whether a row's job is behind a set-aside that a View cannot see: one for the tenant's other
-// work, or one that will still block the job when the tenant has its tokens.
-func viewMissesSetAside(t *rapid.T, s *State, now Instant, w Wall, pool string, row HeldTenant) bool {
-	p := s.pools.byName(pool)
-	f := p.tenant(row.Tenant).flow(p.lane(row.Lane))
-	state := f.row.sources[fromJobs].state
-	if state != heldFor(TenantRate) || row.RetryAfter != Absent || f.ring.empty() {
-		return state.queued() && f.behindOwnWork(fromJobs, nil, now)
-	}
-	e, err := s.Explain(now, w, &ExplainQuery{Request: Acquire{Pool: pool, Tenant: row.Tenant}, Key: f.firstJob().key})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return e.Reserved != nil && e.Reserved.Before
 }
 
 func byName(a, b HeldTenant) int {

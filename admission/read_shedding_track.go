@@ -164,14 +164,18 @@ func (h *head) reason(now Instant) (why Reason) {
 	return why
 }
 
-// checkHeld runs the limit check for one held flow. It computes the pool's set-asides on the first call, and reuses
-// them for the report's other rows.
-func (v *shedView) checkHeld(c *limitCheck) {
+// allAsides returns what is set aside in the pool's limits. It computes that once for all rows of a report.
+func (v *shedView) allAsides() *setAsides {
 	if v.asides == nil {
 		v.asides = new(v.s.asidesBefore(v.pool, rank{turn: math.MaxInt}, nil, v.at))
 	}
+	return v.asides
+}
+
+// checkHeld runs the limit check for one held flow.
+func (v *shedView) checkHeld(c *limitCheck) {
 	c.rank, c.sums = c.flow.rankOf(&c.need), &v.sums
-	c.asides = v.asides.before(c.rank)
+	c.asides = v.allAsides().before(c.rank)
 	// Ignore the set-asides of the flow's own fair queue, so that the retry time is that of the queue's next claim,
 	// whichever tenant gets it.
 	c.asides.ignored = c.flow.class(c.rank.class())

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"container/heap"
 	"iter"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/reserve"
 )
 
 // A View is an immutable, point-in-time view of a pool's shedding. Any goroutine may read it while the
@@ -21,9 +23,8 @@ type View struct {
 	w      Wall
 	flows  collection.Tree[flowItem]
 	tracks map[*track]trackView
-	// oneTenantBucket means that the pool has exactly one TENANT bucket. Once that bucket has tokens, no other TENANT
-	// bucket can block the jobs that wait for it.
-	oneTenantBucket bool
+	// tenantBuckets counts the pool's TENANT buckets.
+	tenantBuckets int
 	// lingering are the tracks whose jobs wait for a shared call to fill, and not for a worker.
 	lingering []*track
 }
@@ -31,8 +32,10 @@ type View struct {
 // trackView is a View's copy of one track's status.
 type trackView struct {
 	trackReasons
+	// rank is that of the track's lane.
+	rank int
 	// readyAt is when the pool has tokens for one job, by class. It is Never if time alone is not enough, or if the
-	// time depends on the job.
+	// time depends on the job or on other queued work.
 	readyAt [classCount]Instant
 }
 
@@ -54,7 +57,7 @@ func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 	v.unclaimed = true
 	view := &View{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
-		pool:     p, w: w, flows: collection.Clone(s.fair.flows), tracks: map[*track]trackView{}, oneTenantBucket: p.buckets.Len(ScopeTenant) == 1,
+		pool:     p, w: w, flows: collection.Clone(s.fair.flows), tracks: map[*track]trackView{}, tenantBuckets: p.buckets.Len(ScopeTenant),
 	}
 	view.lingering = slices.DeleteFunc(slices.Clone(p.tracks), v.awaitsWorker)
 	s.version++
@@ -65,21 +68,27 @@ func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 }
 
 func (v *shedView) trackView(tr *track) trackView {
-	l, view := tr.lane, trackView{trackReasons: v.reasonsOf(tr)}
+	l, view := tr.lane, trackView{trackReasons: v.reasonsOf(tr), rank: tr.lane.rank}
 	alike := !l.pool.weighsJobs() && !l.pool.protected.Any() // otherwise the time depends on the job
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
-		if alike && !l.yielding && !l.stopped() && l.slotFor(k) && !v.behind(l, k) {
+		if alike && !l.yielding && !l.stopped() && l.slotFor(k) && !v.behindSetAside(tr, k) {
 			view.readyAt[k] = tr.oneItemAt(v.at)
 		}
 	}
 	return view
 }
 
-// behind reports whether the jobs of a lane's class may be waiting behind work that has tokens set aside.
-func (v *shedView) behind(l *lane, k classKind) bool {
-	awaited := func(up *lane) bool { return up.awaited(v.at) }
-	return v.pool.waiting > 0 || slices.ContainsFunc(v.pool.lanes[:l.rank], awaited) || (k == borrowing && l.queued[entitled] > 0 && awaited(l))
+// behindSetAside reports whether tokens or slots are set aside for work that may be ahead of the jobs in a track's class.
+// As in checkHeld, the jobs of that fair queue do not count. It has only a few heads, so the loop ends early.
+func (v *shedView) behindSetAside(tr *track, k classKind) bool {
+	ahead := v.allAsides().ahead
+	for i := 0; i < len(ahead) && ahead[i].turn <= tr.lane.turn(k); i++ {
+		if h := &ahead[i]; !h.jobs() || h.Flow.track != tr || h.class() != k {
+			return true
+		}
+	}
+	return false
 }
 
 // oneItemAt returns when the POOL buckets will have the tokens for the smallest work of the track.
@@ -94,42 +103,96 @@ func (tr *track) oneItemAt(now Instant) Instant {
 }
 
 // All returns the held rows that match the filter, ordered by when their tenant was registered and then by
-// lane name. RetryAfter is Absent more often than in State.Shedding, for example for a row with waiters.
+// lane name. RetryAfter is the same as in State.Shedding, or Absent: for example for a row with waiters, or one that may be
+// behind a set-aside.
 func (v *View) All(f HeldFilter) iter.Seq[HeldTenant] {
 	return func(yield func(HeldTenant) bool) {
-		collection.Scan(v.flows, func(i flowItem) bool {
-			r := i.row
-			if r.tenant.pool != v.pool || !r.totals.wants ||
-				(f.Tenant != "" && f.Tenant != r.tenant.id) || (f.Lane != "" && f.Lane != r.lane.name) {
-				return true
+		for rows := range v.byTenant(f.Tenant) {
+			first := v.firstOwnAside(rows)
+			for _, r := range rows {
+				if f.Lane != "" && f.Lane != r.lane.name {
+					continue
+				}
+				row := v.held(r, first)
+				if row.Reason != ReasonNone && (f.Reason == ReasonNone || f.Reason == row.Reason) && !yield(row) {
+					return
+				}
 			}
-			row := r.held(v.w)
-			view := v.tracks[r.track]
-			row.Reason = view.of(&r.totals)
-			if !slices.Contains(v.lingering, r.track) {
-				row.Reason = r.totals.orWorkerWait(row.Reason)
-			}
-			if row.Reason == ReasonNone || (f.Reason != ReasonNone && f.Reason != row.Reason) {
-				return true
-			}
-			if row.Reason != WorkerWait {
-				row.RetryAfter = v.retryAfter(r, &view)
-			}
-			return yield(row)
-		})
+		}
 	}
 }
 
+// byTenant yields each tenant's flows that have demand, or only those of one tenant if id is set. It reuses the slice.
+func (v *View) byTenant(id string) iter.Seq[[]*flowRow] {
+	return func(yield func([]*flowRow) bool) {
+		var rows []*flowRow
+		more := true
+		collection.Scan(v.flows, func(i flowItem) bool {
+			r := i.row
+			if r.tenant.pool != v.pool || !r.totals.wants || (id != "" && id != r.tenant.id) {
+				return true
+			}
+			if len(rows) > 0 && rows[0].tenant != r.tenant {
+				more = yield(rows)
+				rows = rows[:0]
+			}
+			rows = append(rows, r)
+			return more
+		})
+		if more && len(rows) > 0 {
+			yield(rows)
+		}
+	}
+}
+
+// firstOwnAside returns the place of a tenant's first work that may reserve its TENANT tokens (see fair_aside_own.go) or one
+// of its slots (see fair_aside_cap.go). A row does not record when its waiters arrived, so they count as first in their lane.
+func (v *View) firstOwnAside(rows []*flowRow) reserve.Place {
+	first := reserve.Place{Rank: math.MaxInt}
+	for _, r := range rows {
+		passedOver := r.sources[fromJobs].tokensDue != 0 || r.sources[fromWaiters].tokensDue != 0
+		if v.tenantBuckets == 0 && !passedOver {
+			continue
+		}
+		at := v.jobPlace(r)
+		if r.totals.waiting > 0 {
+			at.Arrival = 0
+		}
+		if (r.totals.jobs || r.totals.waiting > 0) && at.Compare(first) < 0 {
+			first = at
+		}
+	}
+	return first
+}
+
+// jobPlace returns the place of a flow's first job among its tenant's work.
+func (v *View) jobPlace(r *flowRow) reserve.Place {
+	return reserve.Place{Rank: v.tracks[r.track].rank, Arrival: r.jobArrival}
+}
+
+// held returns a flow's row, whose Reason is ReasonNone if it is not held. first is the result of firstOwnAside.
+func (v *View) held(r *flowRow, first reserve.Place) HeldTenant {
+	row, view := r.held(v.w), v.tracks[r.track]
+	row.Reason = view.of(&r.totals)
+	if !slices.Contains(v.lingering, r.track) {
+		row.Reason = r.totals.orWorkerWait(row.Reason)
+	}
+	if row.Reason != WorkerWait && v.jobPlace(r).Compare(first) <= 0 {
+		row.RetryAfter = v.retryAfter(r, &view)
+	}
+	return row
+}
+
 // retryAfter returns the time until the flow's next job could be served, or Absent if the row alone does not determine
-// it.
+// it. The job must not be behind its tenant's other work.
 func (v *View) retryAfter(r *flowRow, view *trackView) time.Duration {
 	at, readyAt := r.sources[fromJobs], logtime.Never
 	switch {
 	case r.totals.waiting > 0:
 	case at.state.queued():
 		readyAt = view.readyAt[at.state.class()]
-	case at.state == heldFor(TenantRate) && at.wakeAt != 0 && v.oneTenantBucket: // the flow's class at that time is unknown, so assume the later one
-		readyAt = max(at.wakeAt, view.readyAt[entitled], view.readyAt[borrowing])
+	case at.state == heldFor(TenantRate) && at.wakeAt != 0 && v.tenantBuckets == 1: // another one might still block it then
+		readyAt = max(at.wakeAt, view.readyAt[entitled], view.readyAt[borrowing]) // its class at that time is unknown
 	}
 	if readyAt <= v.At {
 		return Absent
