@@ -7,13 +7,15 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 // This file has the laws of Schedule and of recurring entries. They are based on what producers and
 // workers observe.
 
 func eachScheduleSeed(t *testing.T, test func(*testing.T, *rand.Rand)) {
-	for seed := range uint64(10) {
+	for seed := range seeds.Range(10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

@@ -5,12 +5,14 @@ import (
 	"unsafe"
 
 	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 func TestAnEndedPermitKeepsEveryField(t *testing.T) {
 	var table permitTable
-	for seed := range 500 {
-		token, settled := rapid.Make[Token]().Example(seed), rapid.Make[Settlement]().Example(seed)
+	for seed := range seeds.Range(500) {
+		token, settled := rapid.Make[Token]().Example(int(seed)), rapid.Make[Settlement]().Example(int(seed))
 		for _, s := range []Settlement{settled, settled, {}} {
 			e := table.newEnded(token, s)
 			want(t, "the token", e.token(), token)

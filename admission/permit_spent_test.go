@@ -7,6 +7,7 @@ import (
 	"time"
 
 	testmark "github.com/admitd/admit/internal/dev/mark"
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 func webRequest(tenant string) *Acquire {
@@ -50,7 +51,7 @@ func TestASpentGrantIsSettledLikeALivePermit(t *testing.T) {
 		want(t, "no permit is live", s.permits.live.Len() == 0, optional)
 		return seen
 	}
-	for seed := range uint64(20) {
+	for seed := range seeds.Range(20) {
 		want(t, "levels", fmt.Sprint(run(seed, true)), fmt.Sprint(run(seed, false)))
 	}
 }

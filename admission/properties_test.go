@@ -5,6 +5,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/policy"
 	"github.com/admitd/admit/admission/internal/reserve"
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 // These tests check properties of random histories. -v logs a tally of what they tried, and
@@ -36,7 +38,7 @@ func TestHistories(t *testing.T) {
 	n.Report(t)
 }
 
-// A plain run draws the same histories each time, so that it fails for a change
+// A plain run draws the same histories each time, from RAPID_SEED or else 1, so that it fails for a change
 // and not by chance. A run with -rapid.checks draws new ones.
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -45,7 +47,7 @@ func TestMain(m *testing.M) {
 		chosen = chosen || f.Name == "rapid.seed" || f.Name == "rapid.checks"
 	})
 	if !chosen {
-		if err := flag.Set("rapid.seed", "1"); err != nil {
+		if err := flag.Set("rapid.seed", strconv.FormatUint(seeds.First(), 10)); err != nil {
 			panic(err)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 func TestMapReleasesMemory(t *testing.T) {
@@ -53,7 +55,7 @@ func (i *item) Before(o *item) bool { return i.key < o.key }
 func (i *item) SetIndex(index int)  { i.index = index }
 
 func TestHeapItemsKnowTheirIndex(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 1))
+	random := rand.New(rand.NewPCG(seeds.First(), 1))
 	var h Heap[*item]
 	for range 2000 {
 		switch op := random.IntN(4); {

@@ -3,6 +3,8 @@ package fairqueue
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 // flow is the smallest owner of a tag.
@@ -54,7 +56,7 @@ func always(*flow) bool { return true }
 
 // In every interval, two queued flows get amounts by weight that differ by at most one grant of each.
 func TestPairwiseBound(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range seeds.Range(200) {
 		random, s := rand.New(rand.NewPCG(seed, 1)), newServer()
 		flows := make([]*flow, 2+random.IntN(5))
 		for i := range flows {

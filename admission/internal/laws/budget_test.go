@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/seeds"
 	"github.com/admitd/admit/internal/simleader"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestSpentBudgetSurvivesUnforcedApplies(t *testing.T) {
 	const size = 10
 	var accepted, refused int
-	for seed := range uint64(1500) {
+	for seed := range seeds.Range(1500) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		budget := drawBudget(r, size)
 		for !budget.OneShot && budget.Calendar.Window == 0 {

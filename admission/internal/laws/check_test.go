@@ -13,12 +13,12 @@ import (
 	"testing"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 var (
 	casesFlag = flag.Int("cases", 0, "how many cases of each law to check (default: a few, or one with -seed)")
-	seedFlag  = flag.Uint64("seed", 0, "the seed of the first case (default: 1, or random with -cases)")
-	firstFlag = flag.Uint64("first", 1, "the seed of the first case of a plain run")
+	seedFlag  = flag.Uint64("seed", 0, "the seed of the first case (default: RAPID_SEED or else 1, or random with -cases)")
 	showFlag  = flag.Int("show", 3, "how many failures of each law to print")
 	kindFlag  = flag.String("kind", "", "print only the failures whose kind matches this regular expression")
 )
@@ -77,7 +77,7 @@ func pick[T any](r interface{ IntN(int) int }, choices ...T) T { return choices[
 // checkLaw runs a law on consecutive seeds. cases is their number in a plain run.
 func checkLaw(t *testing.T, cases int, l law) {
 	t.Parallel()
-	first := cmp.Or(*seedFlag, *firstFlag)
+	first := cmp.Or(*seedFlag, seeds.First())
 	switch {
 	case *casesFlag > 0 && *seedFlag == 0:
 		first, cases = rand.Uint64N(1e12)+1, *casesFlag

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 // spanCount counts a sliding scarce bucket as a provider would: from the times of the grants, and without asking
@@ -155,7 +156,7 @@ func TestSlidingRetryTimesUseTheLimit(t *testing.T) {
 				b.Key = "user"
 			}
 			l := newLeader(newTrial(1, nil), admission.PoolPolicy{Name: poolName, Buckets: []admission.BucketPolicy{b}})
-			s, random := &stream{tenant: "ann", user: "ann", cost: 1, rateOnly: true}, rand.New(rand.NewPCG(1, 0))
+			s, random := &stream{tenant: "ann", user: "ann", cost: 1, rateOnly: true}, rand.New(rand.NewPCG(seeds.First(), 0))
 			ask := func() (shed *admission.Shed) {
 				l.acquire(s.request(""), func(result *admission.AcquireResult) { shed = result.Decision.Shed })
 				return shed

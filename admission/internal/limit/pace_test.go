@@ -7,6 +7,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/internal/dev/seeds"
 )
 
 func pacedFixture(capacity int64, period time.Duration) *fixture {
@@ -43,7 +44,7 @@ func TestPacingDoesNotProlongADebt(t *testing.T) {
 
 // ReadyAt is the first instant with that many tokens, also where a token's share of the period is a fraction.
 func TestPacedReadyAtIsExact(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 0))
+	random := rand.New(rand.NewPCG(seeds.First(), 0))
 	for range 300 {
 		capacity, period := 1+random.Int64N(1<<random.IntN(40)), time.Second+time.Duration(random.Int64N(1000))
 		f := pacedFixture(capacity, period)

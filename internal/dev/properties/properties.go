@@ -7,28 +7,17 @@ import (
 	"go/token"
 	"io/fs"
 	"path"
-	"strconv"
 	"strings"
 )
 
 const (
 	enginePkg    = "admission"
 	referencePkg = "admission/internal/reference"
-	lawsPkg      = "admission/internal/laws"
 )
 
 // property is a test that checks random histories.
 type property struct {
 	pkg, test string
-}
-
-// flags returns the flags that make the test check its usual number of histories, starting at seed.
-func (p property) flags(seed uint64) []string {
-	first := strconv.FormatUint(seed, 10)
-	if p.pkg == lawsPkg {
-		return []string{"-first=" + first}
-	}
-	return []string{"-rapid.nofailfile", "-rapid.seed=" + first}
 }
 
 // findProperties returns the property tests of the engine and of the packages below it.
@@ -47,7 +36,7 @@ func findProperties(module fs.FS) ([]property, error) {
 			return err
 		}
 		for _, decl := range file.Decls {
-			if test, ok := decl.(*ast.FuncDecl); ok && strings.HasPrefix(test.Name.Name, "Test") && isRandom(test) {
+			if test, ok := decl.(*ast.FuncDecl); ok && isTest(test.Name.Name) && isRandom(test) {
 				found = append(found, property{path.Dir(name), test.Name.Name})
 			}
 		}
@@ -59,15 +48,17 @@ func findProperties(module fs.FS) ([]property, error) {
 	return found, nil
 }
 
-// isRandom reports whether a test checks random histories, itself or through withHistory or checkLaw.
+func isTest(name string) bool { return strings.HasPrefix(name, "Test") && name != "TestMain" }
+
+// isRandom reports whether a test draws random inputs: with rapid, from package seeds, or through a helper that does.
 func isRandom(test *ast.FuncDecl) (random bool) {
 	ast.Inspect(test, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
 			from, ok := n.X.(*ast.Ident)
-			random = random || (ok && from.Name == "rapid" && n.Sel.Name == "Check")
+			random = random || (ok && (from.Name == "seeds" || from.Name == "rapid" && n.Sel.Name == "Check"))
 		case *ast.Ident:
-			random = random || n.Name == "withHistory" || n.Name == "checkLaw"
+			random = random || n.Name == "withHistory" || n.Name == "checkLaw" || n.Name == "eachScheduleSeed"
 		}
 		return true
 	})

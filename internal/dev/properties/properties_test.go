@@ -7,6 +7,8 @@ import (
 	"testing"
 )
 
+const lawsPkg = "admission/internal/laws"
+
 var twoProperties = []property{{enginePkg, "TestA"}, {lawsPkg, "TestB"}}
 
 func TestEveryPropertyRunsNightly(t *testing.T) {
@@ -15,11 +17,14 @@ func TestEveryPropertyRunsNightly(t *testing.T) {
 		t.Fatal(err)
 	}
 	for p, want := range map[property]bool{
-		{enginePkg, "TestHistories"}:                 true, // rapid.Check
-		{enginePkg, "TestRefusalsLeaveNoTrace"}:      true, // withHistory
-		{lawsPkg, "TestPriority"}:                    true, // checkLaw
-		{referencePkg, "TestAgree"}:                  true,
-		{enginePkg, "TestTalliesWantEveryOperation"}: false,
+		{enginePkg, "TestHistories"}:                        true, // rapid.Check
+		{enginePkg, "TestRefusalsLeaveNoTrace"}:             true, // withHistory
+		{lawsPkg, "TestPriority"}:                           true, // checkLaw
+		{lawsPkg, "TestSpentBudgetSurvivesUnforcedApplies"}: true, // seeds.Range
+		{enginePkg, "TestRetriedSchedulesRunEachJobOnce"}:   true, // eachScheduleSeed
+		{enginePkg, "TestMain"}:                             false,
+		{referencePkg, "TestAgree"}:                         true,
+		{enginePkg, "TestTalliesWantEveryOperation"}:        false,
 	} {
 		if got := slices.Contains(found, p); got != want {
 			t.Errorf("found %v: %t, want %t", p, got, want)

@@ -80,9 +80,10 @@ func (r *runner) run(j job) {
 		return
 	}
 	binary := filepath.Join(r.binDir, filepath.Base(j.pkg)+".test")
-	cmd := exec.Command(binary, append(j.flags(j.seed), "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")...)
+	cmd := exec.Command(binary, "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")
 	cmd.Dir = j.pkg
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "ADMIT_NIGHTLY=1", "GOGC=400") // the heaps are small
+	seed := "RAPID_SEED=" + strconv.FormatUint(j.seed, 10)
+	cmd.Env = append(os.Environ(), seed, "RAPID_NOFAILFILE=true", "GOMAXPROCS=1", "ADMIT_NIGHTLY=1", "GOGC=400") // the heaps are small
 	out, err := cmd.CombinedOutput()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,7 +92,7 @@ func (r *runner) run(j job) {
 	}
 	if err != nil {
 		r.failed = append(r.failed, j.test)
-		fmt.Printf("go test ./%s -run '^%s$' %s: %v\n%s\n", j.pkg, j.test, strings.Join(j.flags(j.seed), " "), err, head(string(out), 120))
+		fmt.Printf("%s go test ./%s -run '^%s$': %v\n%s\n", seed, j.pkg, j.test, err, head(string(out), 120))
 		return
 	}
 	r.done++
