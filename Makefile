@@ -12,7 +12,7 @@ SDKS = $(call installed,python,python3 -c 'import ensurepip; import tomllib',Pyt
 # $(call each-sdk,TARGET) makes a target of each SDK, and goes on after a failure.
 each-sdk = +@code=0; for sdk in $(SDKS); do $(MAKE) -C client/$$sdk $(1) || code=1; done; exit $$code
 
-.PHONY: help build test lint generate docs dist test-go test-sdks sdks generate-check api-check
+.PHONY: help build test lint generate docs freeze dist test-go test-sdks sdks generate-check api-check
 
 help:
 	@awk -F ':.*## ' '/^[a-z]+:.*## / {printf "make %-10s%s\n", $$1, $$2}' Makefile
@@ -71,5 +71,9 @@ docs: build sdks ## build the manual, its references and the OpenAPI file into s
 	$(MAKE) -C client/python docs-deps
 	$(PYTHON_TOOL) tools/docs/build_site.py
 
+freeze: $(if $(BIN),,build) ## record what this release decides and stores, for later versions' tests (BIN=DIR uses built programs)
+	raftstore/testdata/record/freeze.sh $(or $(BIN),bin)
+
 dist: sdks ## build a release's archives, chart and packages into dist/ (TARGETS=host for this machine only)
+	go test -count=1 ./internal/dev/frozen
 	$(PYTHON_TOOL) tools/dist/build_dist.py $(or $(TARGETS),all)

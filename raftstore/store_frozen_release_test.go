@@ -1,34 +1,27 @@
 package raftstore
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/internal/dev/frozen"
 )
 
-var recordListings = flag.Bool("record", false, "write the missing listings of frozen directories and backups")
-
-// recordedAt has a row for each level whose files testdata/record/files.sh wrote, with the time that it printed.
-var recordedAt = map[admission.FeatureLevel]time.Time{
-	admission.Level8: time.Date(2027, 1, 4, 18, 51, 11, 0, time.UTC),
-}
+// These tests open the files that `make freeze` wrote; see testdata/record/README.md.
 
 func TestFrozenReleaseDirectoriesOpen(t *testing.T) {
 	t.Parallel()
-	for level, now := range recordedAt {
+	for _, release := range frozen.Releases(t) {
 		for _, kind := range []string{"datadir", "upgraded-datadir", "proxy-datadir"} {
-			name := fmt.Sprintf("level%d-%s", level, kind)
+			name := fmt.Sprintf("level%d-%s", release.Level, kind)
 			t.Run(name, func(t *testing.T) {
 				dir := unpack(t, filepath.Join("testdata", name+".tar.zst"))
-				n := startNode(t, Config{Dir: dir}, clock.NewManual(now))
-				wantListing(t, name, n.releaseContents())
+				n := startNode(t, Config{Dir: dir}, clock.NewManual(release.RecordedAt))
+				n.wantListing(release, name)
 			})
 		}
 	}
@@ -36,36 +29,35 @@ func TestFrozenReleaseDirectoriesOpen(t *testing.T) {
 
 func TestFrozenReleaseBackupsRestore(t *testing.T) {
 	t.Parallel()
-	for level, now := range recordedAt {
-		name := fmt.Sprintf("level%d-backup", level)
+	for _, release := range frozen.Releases(t) {
+		name := fmt.Sprintf("level%d-backup", release.Level)
 		t.Run(name, func(t *testing.T) {
-			cfg := SeedConfig{Dir: t.TempDir(), Now: now}
-			_, err := Restore(t.Context(), cfg, filepath.Join("internal", "format", "testdata", fmt.Sprint("level", level), name+".bin"))
+			cfg := SeedConfig{Dir: t.TempDir(), Now: release.RecordedAt}
+			_, err := Restore(t.Context(), cfg, filepath.Join("internal", "format", "testdata", fmt.Sprint("level", release.Level), name+".bin"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			n := startNode(t, Config{Dir: cfg.Dir}, clock.NewManual(now))
-			wantListing(t, name, n.releaseContents())
+			n := startNode(t, Config{Dir: cfg.Dir}, clock.NewManual(release.RecordedAt))
+			n.wantListing(release, name)
 		})
 	}
 }
 
-// wantListing is wantFrozen, but with -record it first writes a listing that does not exist yet.
-func wantListing(t *testing.T, name, got string) {
-	t.Helper()
-	path := filepath.Join("testdata", name+".txt")
-	_, err := os.Stat(path)
-	if *recordListings && os.IsNotExist(err) {
-		err = os.WriteFile(path, []byte(got), 0o644)
+// wantListing compares the node's contents with the listing of that name. A release's listings never change, so what a
+// later level stores gets a function of its own.
+func (n *node) wantListing(release frozen.Release, name string) {
+	n.t.Helper()
+	got := n.level8Contents()
+	if release.Level >= 9 {
+		got += n.level9Contents()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantFrozen(t, name, got)
+	// A listing has the level at which it was written, and a node raises it.
+	got = strings.Replace(got, fmt.Sprintf("feature level %d,", admission.LatestLevel()), fmt.Sprintf("feature level %d,", release.Level), 1)
+	release.WantListing(n.t, filepath.Join("testdata", name+".txt"), got)
 }
 
-// releaseContents adds job settings, runtime overrides, paused groups and each job's 429s to level 7's listing.
-func (n *node) releaseContents() string {
+// level8Contents adds job settings, runtime overrides, paused groups and each job's 429s to level 7's listing.
+func (n *node) level8Contents() string {
 	n.t.Helper()
 	var b strings.Builder
 	b.WriteString(n.level7Contents())
@@ -93,6 +85,29 @@ func (n *node) releaseContents() string {
 				if e := explained.Job; e != nil && e.Throttles > 0 {
 					fmt.Fprintf(&b, "job %s/%s/%s was throttled %d times\n", pool.Name, job.Tenant, job.Key, e.Throttles)
 				}
+			}
+		}
+	})
+	return b.String()
+}
+
+// level9Contents lists the secret, worker categories, the lanes' retries and shared calls, and the jobs' settings.
+func (n *node) level9Contents() string {
+	n.t.Helper()
+	var b strings.Builder
+	image := n.Image()
+	n.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		fmt.Fprintf(&b, "secret %q\n", st.Secret())
+		for _, pool := range servedPools(st) {
+			fmt.Fprintf(&b, "pool %s: worker_categories %q\n", pool.Name, pool.WorkerCategories)
+			for _, lane := range pool.Lanes {
+				fmt.Fprintf(&b, "lane %s/%s: shared %t, %d attempts after %s to %s\n",
+					pool.Name, lane.Name, lane.Batch.Shared, lane.Retry.MaxAttempts, lane.Retry.Base, lane.Retry.Max)
+			}
+			jobs, _ := image.ListJobs(admission.ListFilter{Pool: pool.Name}, 0, 0, 100)
+			for _, job := range jobs {
+				fmt.Fprintf(&b, "job %s/%s/%s: category %q, cadence %q, max_attempts %d, fence %d\n",
+					pool.Name, job.Tenant, job.Key, job.Category, job.Cadence, job.MaxAttempts, job.Fence)
 			}
 		}
 	})

@@ -20,7 +20,7 @@ import (
 )
 
 // The released binaries wrote the files that these tests open. Never regenerate them:
-// see internal/format/testdata/level*/README.md.
+// see testdata/record/README.md.
 
 // afterRecording is a fixed time after the last entry in every frozen file of levels 1 and 2.
 var afterRecording = time.Date(2026, 12, 26, 9, 0, 0, 0, time.UTC)

@@ -21,10 +21,10 @@ import (
 var record = flag.String("record", "", "freeze the log entries in this `file`; see raftstore/testdata/record/logs.sh")
 
 const (
-	// checkpointEvery is the number of commands between checkpoints. The last command has one too.
-	checkpointEvery = 40
+	// checkpointEvery is the number of commands between checkpoints. The middle and the last command have one too.
+	checkpointEvery = 100
 	// logsPerTest limits the logs from one table-driven test.
-	logsPerTest = 3
+	logsPerTest = 2
 	// upgradedLogs is about how many of the previous level's logs get an upgrade.
 	upgradedLogs = 25
 )
@@ -37,10 +37,10 @@ func TestRecordLogs(t *testing.T) {
 	latest := admission.LatestLevel()
 	sets := readRecordedSets(t, *record)
 	sets["upgrades"] = upgradeHalfway(t, latest-1, latest)
-	for set, logs := range sets {
+	for _, set := range []string{"directed", "scenarios", "random", "node", "upgrades"} {
 		var data, text []byte
 		kept := map[string]int{}
-		for _, log := range logs {
+		for _, log := range sets[set] {
 			name := log.name
 			if kept[name] > 0 {
 				log.name = fmt.Sprintf("%s.%d", name, kept[name]+1)
@@ -55,6 +55,9 @@ func TestRecordLogs(t *testing.T) {
 				encoded = protowire.AppendBytes(encoded, command)
 			}
 			data, text = protowire.AppendBytes(data, encoded), append(text, checkpoints...)
+		}
+		if len(data) == 0 {
+			t.Fatalf("%s has no log of level %d for the set %s", *record, latest, set)
 		}
 		encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
 		if err != nil {

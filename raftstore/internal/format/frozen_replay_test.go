@@ -13,11 +13,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/dev/frozen"
 	"github.com/admitd/admit/internal/dev/mark"
 )
-
-// lastFrozenLevel is the feature level of the last release.
-const lastFrozenLevel = admission.Level8
 
 // frozenSets returns the paths, without extension, of the sets of logs in a release's directory under testdata.
 func frozenSets(t *testing.T, dir string) (bases []string) {
@@ -34,10 +32,11 @@ func frozenSets(t *testing.T, dir string) (bases []string) {
 
 // TestFrozenLogsReplay replays logs recorded with each release. A failure means that
 // stored data now replays differently: gate the change on the feature level.
-// See README.md in each release's directory.
+// See raftstore/testdata/record/README.md.
 func TestFrozenLogsReplay(t *testing.T) {
 	mark.Slow(t, "replays every release's logs")
-	for level := admission.Level1; level <= lastFrozenLevel; level++ {
+	releases := frozen.Releases(t)
+	for level := 1; level <= releases[len(releases)-1].Level; level++ {
 		dir := fmt.Sprint("level", level)
 		for _, base := range frozenSets(t, dir) {
 			for _, log := range readFrozenLogs(t, base) {

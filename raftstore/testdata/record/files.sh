@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
-# Has a release's programs write its data directories, snapshots, backup, tokens file and sidecar's journal.
-# Run it while VERSION is that of the release.
-#
-#   raftstore/testdata/record/files.sh LEVEL BIN_DIR
+# Has a release's programs write its data directories, snapshots, backup, tokens file and sidecar's journal, and notes
+# the facts that the tests need. freeze.sh runs it.
 # shellcheck source=raftstore/testdata/record/lib.sh
 . "$(dirname "$0")/lib.sh"
-version=$(cat "$root/VERSION")
-format=raftstore/internal/format/testdata/level$level
 export ADMIT_ADDR=$ip:31000
 http=$ip:31001
 
@@ -16,6 +12,7 @@ start_node() {
 	await curl -fsS "http://$http/readyz"
 }
 stop() { kill "$1" && wait "$1"; }
+crash() { kill -9 "$1" && ! wait "$1"; }
 api() { curl -sS --fail-with-body -H 'content-type: application/json' -d "$2" "http://$http/api/admit.v1.AdmissionService/$1"; }
 
 # claim POOL TENANT [JOBS] prints the permit token of the tenant's next job or batch.
@@ -47,7 +44,7 @@ workload() {
 		job "$key" --lock "$key" && claim jobs "$tenant"
 	done
 	job moved --in 3h
-	job rerun --rerun
+	job rerun
 	admitctl due cancel jobs --tenant "$tenant" --key cancelled
 	job kept-attempt --group import
 	for _ in 1 2 3 4; do
@@ -80,6 +77,39 @@ workload() {
 	done
 }
 
+# categories_workload TENANT leaves a shared call, a layered override, and jobs that wait for another run of their key.
+categories_workload() {
+	local tenant=$1 key
+	job() { admitctl due schedule kinds --tenant "$tenant" --category export --key "$@"; }
+	claim_category() {
+		api NextDue "{\"pool\": \"kinds\", \"categories\": [\"$1\"], \"maxItems\": ${2:-1}, \"batch\": true, \"maxWait\": \"10s\"}" |
+			jq -er '.claims[0].permit.token'
+	}
+
+	admitctl due schedule kinds --tenant "$tenant" --category import --key unpolled
+	job retrying && admitctl release "$(claim_category export)" --outcome FAILED
+	job dead-cancelled && admitctl release "$(claim_category export)" --outcome DEAD
+	admitctl due cancel kinds --tenant "$tenant" --key dead-cancelled
+	job once && claim_category export
+	job once --rerun=false
+	job gains-cadence && claim_category export
+	job gains-cadence --cadence slow
+	job in-order --lock order --ordered && claim_category export
+	job in-order --lock order --ordered --cost 2
+	job overlapping && claim_category export
+	admitctl due cancel kinds --tenant "$tenant" --key overlapping
+	job overlapping
+	job advanced --every 6h --in 6h
+	admitctl due run kinds --tenant "$tenant" --key advanced
+	claim_category export
+
+	for key in "$tenant" "friend-$tenant" "partner-$tenant"; do
+		admitctl due schedule kinds --tenant "$key" --category push --key hello
+	done
+	claim_category push 3
+	admitctl tenant set kinds "$tenant" --weight 5
+}
+
 # A node takes a snapshot after 64 MiB of log. The same jobs over and over compress well.
 force_snapshot() {
 	local name
@@ -93,12 +123,16 @@ force_snapshot() {
 
 record_node() {
 	start_node node
+	admitctl cluster status -o json | jq -e ".feature_level == $level" ||
+		{ echo "the programs in $bin do not have feature level $level; build them from the release" >&2 && return 1; }
 	admitctl policy apply "$here/policy.yaml"
 	workload acme
+	categories_workload acme
 	force_snapshot
 	sed 's/base: 1h, factor: 2/base: 2h, factor: 3/; s/max_attempts: 3/max_attempts: 4/' "$here/policy.yaml" >edited.yaml
 	admitctl policy apply edited.yaml
 	workload beta
+	categories_workload beta
 	admitctl cluster backup backup.bin
 	stop "$node"
 	freeze_dir node datadir
@@ -115,6 +149,7 @@ record_upgraded_node() {
 	admitctl cluster upgrade
 	admitctl policy apply --force "$here/policy.yaml"
 	workload acme
+	categories_workload acme
 	stop "$node"
 	freeze_dir upgraded upgraded-datadir
 }
@@ -132,7 +167,7 @@ record_proxy() {
 	END
 	await curl -sS "http://$ip:31002"
 	admitctl policy init openai --pool llm --rpm 10 --tpm 200000 --budget 50 >llm.yaml
-	echo 'prices: {gpt-4o: {input: 2.50, output: 10}}' >proxy.yaml
+	echo 'prices: {gpt-4o: {input: 2.50, cache_read: 1.25, output: 10}}' >proxy.yaml
 	admitd proxy --config proxy.yaml --data proxy --target "http://$ip:31002" --provider openai --pool llm --policy-file llm.yaml \
 		--tenant-header X-Tenant --listen "$ip:31003" --grpc-addr "$ADMIT_ADDR" --http-addr "$http" >proxy.log 2>&1 &
 	local proxy=$! call
@@ -161,10 +196,10 @@ record_tokens() {
 	freeze tokens "internal/auth/tokens/testdata/tokens-$version.txt"
 }
 
-# The journal has a permit that was recovered after a crash, a released one, one that its worker renews, and a release
-# that is pending because the node is down.
+# The journal has a permit that was recovered after a crash, a released one, one that its worker renews, a claim, and a
+# release that is pending because the node is down.
 record_journal() {
-	local sidecar pending socket=unix:$work/sidecar.sock
+	local sidecar socket=unix:$work/sidecar.sock
 	local_call() { admitctl --addr "$socket" "$@"; }
 	start_sidecar() {
 		admitd sidecar --listen "$socket" --http-addr '' --upstream "$ADMIT_ADDR" --state-dir sidecar --grace 10m >>sidecar.log 2>&1 &
@@ -176,16 +211,27 @@ record_journal() {
 	start_sidecar
 	admitctl --addr "$socket" exec jobs --tenant acme --ttl 1h --lock recovered -- sleep 30 &
 	await grep -q token sidecar/permits.jsonl
-	kill -9 "$sidecar"
+	crash "$sidecar"
 	start_sidecar
 	local_call release "$(local_call acquire jobs --tenant acme)"
-	pending=$(local_call acquire jobs --tenant acme --ttl 30m)
+	local_call acquire jobs --tenant acme --ttl 30m >pending.txt
+	admitctl due schedule jobs --tenant acme --key claimed
+	admitctl --addr "$socket" work jobs --ttl 20m -- sleep 20 &
+	await grep -q keep_key sidecar/permits.jsonl
 	admitctl --addr "$socket" exec jobs --tenant acme --ttl 15s -- sleep 20 &
-	await grep -q until_released sidecar/permits.jsonl
-	kill -9 "$node"
-	local_call release "$pending" --outcome FAILED --failure-code smtp.550 --timeout 3s || true
-	kill -9 "$sidecar"
+	await grep -q '"ttl":15000000000.*until_released' sidecar/permits.jsonl
+	crash "$node"
+	local_call release "$(cat pending.txt)" --outcome FAILED --failure-code smtp.550 --timeout 3s || true
+	crash "$sidecar"
 	freeze sidecar/permits.jsonl "cmd/admitd/internal/sidecar/testdata/permits-$version.jsonl"
+}
+
+# record_facts writes the file that package internal/dev/frozen reads.
+record_facts() {
+	jq -n --arg version "$version" --arg token "$(head -n 1 token.txt)" --arg permit "$(cat pending.txt)" \
+		--arg time "$(date -u +%FT%TZ)" --argjson fence "$(sed -n 's/.*first fence[^0-9]*\([0-9]*\).*/\1/p' restore.txt)" \
+		'{version: $version, recorded_at: $time, first_fence: $fence, webhook_token: $token, pending_permit: $permit}' >facts.json
+	freeze facts.json "raftstore/testdata/level$level-facts.json"
 }
 
 record_node
@@ -193,7 +239,4 @@ record_upgraded_node
 record_proxy
 record_tokens
 record_journal
-printf '\nValues for the tests:\n'
-echo "time:             $(date -u +%FT%TZ)"
-echo "token of webhook: $(head -n 1 token.txt)"
-grep 'first fence' restore.txt
+record_facts

@@ -1,8 +1,6 @@
 #!/usr/bin/env bash
 # Kills three nodes of a release under load, one of them lagging, and archives their data directories together with
-# acknowledged.txt, which has the key of every job whose Schedule succeeded.
-#
-#   raftstore/testdata/record/killed.sh LEVEL BIN_DIR
+# acknowledged.txt, which has the key of every job whose Schedule succeeded. freeze.sh runs it.
 # shellcheck source=raftstore/testdata/record/lib.sh
 . "$(dirname "$0")/lib.sh"
 export ADMIT_ADDR=$ip:31011,$ip:31012

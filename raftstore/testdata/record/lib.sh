@@ -1,14 +1,12 @@
 # shellcheck shell=bash
-# What files.sh and killed.sh share. Their arguments are a feature level and the directory with that release's programs.
+# What files.sh and killed.sh share. freeze.sh exports the variables.
 set -euo pipefail
-level=${1:?usage: $0 LEVEL BIN_DIR}
-PATH=$(cd "${2:?usage: $0 LEVEL BIN_DIR}" && pwd):$PATH
-here=$(cd "$(dirname "$0")" && pwd)
-root=$(cd "$here/../../.." && pwd)
+: "${root:?run make freeze}" "${here:?}" "${bin:?}" "${level:?}" "${version:?}" "${format:?}"
+PATH=$bin:$PATH
 work=$(mktemp -d)
 trap '{ jobs -p | xargs -r kill -9; wait; } 2>/dev/null; rm -rf "$work"' EXIT
 cd "$work"
-export no_proxy='*'
+export no_proxy='*' TZ=UTC
 
 # Members dial the peer addresses in their data directories, so those should be ones that nothing else listens on.
 # shellcheck disable=SC2034 # the scripts use it
@@ -26,11 +24,8 @@ await() {
 	return 1
 }
 
-# freeze copies a file to a path in the repository, where none may exist yet.
-freeze() {
-	[ ! -e "$root/$2" ] || { echo "$2 exists, and frozen files must not change" >&2 && return 1; }
-	install -D -m 644 "$1" "$root/$2"
-}
+# freeze copies a file to a path in the repository. The path must match one in frozen_files of freeze.sh.
+freeze() { install -D -m 644 "$1" "$root/$2"; }
 
 # freeze_dir archives a directory as raftstore/testdata/levelLEVEL-NAME.tar.zst.
 freeze_dir() {

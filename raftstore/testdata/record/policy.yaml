@@ -19,6 +19,18 @@ pools:
   - {name: urgent, account_throttling: true}
   - {name: bulk, batch: {size: 3}}
   categories: {otp: urgent, newsletter: bulk}
+- name: kinds
+  permit_ttl: 24h
+  buckets: [{name: calls, scope: POOL, capacity: 100, refill: 100, period: 1s, charge: PERMIT}]
+  lanes:
+  - {name: single, retry: {max_attempts: 7, base: 3h, max: 6h}}
+  - {name: shared, batch: {size: 3, shared: true}}
+  categories: {export: single, import: single, push: shared}
+  worker_categories: [export, import, push]
+  cadences: [{name: slow, base: 4h, factor: 2, max: 8h}]
+  tenants:
+    defaults: {max_active: 20}
+    overrides: [{id: acme, weight: 2, max_active: 15}, {id: beta, weight: 2, max_active: 15}]
 - name: api
   permit_ttl: 24h
   usage: {}

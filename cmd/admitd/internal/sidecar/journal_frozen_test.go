@@ -1,16 +1,20 @@
 package sidecar
 
 import (
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/dev/frozen"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -51,15 +55,34 @@ func TestFrozenJournalDeliversPendingReleases(t *testing.T) {
 }
 
 // See record_journal in raftstore/testdata/record/files.sh.
-func TestFrozenJournalOf050(t *testing.T) {
-	at := func(nanos int) time.Time { return time.Date(2027, 1, 4, 18, 44, 8, nanos, time.UTC) }
-	wantFrozenPermits(t, "permits-0.5.0.jsonl", []record{
-		{Token: "AQAAAAAAAAAAAAcAAAABpyDZ6pnzH_k", TTL: time.Hour, Born: at(150118787), PID: 23287, Recovered: at(388127016), KeepLock: true},
-		{Token: "AQAAAAAAAAAAAAwAAAABFpoV3T6CkRc", TTL: 15 * time.Second, Born: at(614304870), PID: 23342, UntilReleased: true},
-	})
-	wantFrozenReleases(t, "permits-0.5.0.jsonl", []*admitv1.ReleaseRequest{
-		{Token: "AQAAAAAAAAAAAAsAAAABvwhS-CZ5Luc", Outcome: admitv1.Outcome_OUTCOME_FAILED, FailureCode: "smtp.550"},
-	})
+func TestFrozenReleaseJournalLoads(t *testing.T) {
+	for _, release := range frozen.Releases(t) {
+		t.Run(release.Version, func(t *testing.T) {
+			base := "permits-" + release.Version
+			dir := copyFrozenJournal(t, base+".jsonl")
+			// Opening a journal rewrites it, so the second round reads today's form.
+			for range 2 {
+				release.WantListing(t, filepath.Join("testdata", base+".listing"), listPermits(loadPermits(t, dir)))
+			}
+			pending := &admitv1.ReleaseRequest{Token: release.PendingPermit, Outcome: admitv1.Outcome_OUTCOME_FAILED, FailureCode: "smtp.550"}
+			wantFrozenReleases(t, base+".jsonl", []*admitv1.ReleaseRequest{pending})
+		})
+	}
+}
+
+// listPermits prints each field that is set, so that a new field leaves the listings of earlier releases as they are.
+func listPermits(permits map[string]record) string {
+	var b strings.Builder
+	for _, token := range slices.Sorted(maps.Keys(permits)) {
+		var set []string
+		for field, value := range reflect.ValueOf(permits[token]).Fields() {
+			if !value.IsZero() {
+				set = append(set, fmt.Sprintf("%s %v", field.Name, value))
+			}
+		}
+		fmt.Fprintln(&b, strings.Join(set, ", "))
+	}
+	return b.String()
 }
 
 // wantFrozenReleases compares the releases that a sidecar delivers after it has loaded a frozen journal.
@@ -97,21 +120,27 @@ func wantFrozenPermits(t *testing.T, name string, permits []record) {
 	dir := copyFrozenJournal(t, name)
 	// Opening a journal rewrites it.
 	for _, form := range []string{"released", "rewritten"} {
-		j := testJournal(t, dir)
-		got := map[string]record{}
-		for token, r := range j.live {
-			if len(r.Release) == 0 {
-				got[token] = r
-			}
-		}
-		if !reflect.DeepEqual(got, want) {
+		if got := loadPermits(t, dir); !reflect.DeepEqual(got, want) {
 			t.Errorf("the %s journal has %+v, want %+v", form, got, want)
 		}
-		err := j.close()
-		if err != nil {
-			t.Fatal(err)
+	}
+}
+
+// loadPermits opens and closes a journal, and returns its records other than the pending releases.
+func loadPermits(t *testing.T, dir string) map[string]record {
+	t.Helper()
+	j := testJournal(t, dir)
+	permits := map[string]record{}
+	for token, r := range j.live {
+		if len(r.Release) == 0 {
+			permits[token] = r
 		}
 	}
+	err := j.close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return permits
 }
 
 // copyFrozenJournal returns a new state directory with a journal from testdata.
