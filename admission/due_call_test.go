@@ -230,9 +230,3 @@ func TestRefusedRecipientDelaysOthersBriefly(t *testing.T) {
 	}
 	want(t, "sent in 20 s", sent, 99)
 }
-
-func TestSharedCallsNeedLevel9(t *testing.T) {
-	p := calling()
-	p.Name = "p"
-	want(t, "refused", Level8.Check(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}}) != nil, true)
-}

@@ -43,12 +43,12 @@ func TestCancelEntriesRemovesExactlyWhatMatches(t *testing.T) {
 		}
 		// selected counts how many of a job's runs match: the job itself, and its pending rerun.
 		selected := func(e *dueJob) (matching, runs int) {
-			t, final := e.flow().tenant, s.featureLevel.has(cancelIsFinal)
+			t := e.flow().tenant
 			specs := []JobSpec{{Category: e.category, Group: e.queue.group}}
-			if r := e.pendingRerun(); r != nil && final {
+			if r := e.pendingRerun(); r != nil {
 				specs = append(specs, r.spec)
 			}
-			if t.pool.name != "p" || e.state == jobDead && !final || !strings.HasPrefix(e.key, op.KeyPrefix) || op.Tenant != "" && op.Tenant != t.id {
+			if t.pool.name != "p" || !strings.HasPrefix(e.key, op.KeyPrefix) || op.Tenant != "" && op.Tenant != t.id {
 				return 0, len(specs)
 			}
 			for _, spec := range specs {

@@ -16,14 +16,6 @@ import (
 // lease (see due_lease.go) on its tracks instead of on their lane. So jobs whose workers wait have capacity set aside
 // in their turn, while jobs whose workers are down have no lease, hold nobody up and save no turns.
 
-// RequiredLevel implements GatedOp.
-func (n *NextDue) RequiredLevel() (FeatureLevel, string) {
-	if len(n.Categories) > 0 {
-		return Level9, "categories"
-	}
-	return 0, ""
-}
-
 // selects reports whether the call asks for the track's category.
 func (n *NextDue) selects(tr *track) bool {
 	return len(n.Categories) == 0 || slices.Contains(n.Categories, tr.category)

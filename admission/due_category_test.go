@@ -108,11 +108,3 @@ func TestEachKindLingersSeparately(t *testing.T) {
 	s.wait(wait)
 	want(t, "afterwards", keysIn(s.do(exports)[0].(*NextDueResult)), "export0 export1")
 }
-
-func TestCategoriesNeedLevel9(t *testing.T) {
-	for _, op := range []Op{&NextDue{Categories: []string{"email"}}, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{twoKinds()}}}} {
-		if Level8.Check(op) == nil || Level9.Check(op) != nil {
-			t.Errorf("%T is not gated on level 9", op)
-		}
-	}
-}

@@ -13,9 +13,6 @@ type RunNow struct {
 
 func (*RunNow) isOp() {}
 
-// RequiredLevel implements GatedOp.
-func (*RunNow) RequiredLevel() (FeatureLevel, string) { return Level9, "RunNow" }
-
 // RunNowResult is the result of RunNow.
 type RunNowResult struct {
 	// Advanced counts the jobs that were not due before.

@@ -7,16 +7,6 @@ import (
 
 // This file applies Schedule and Unschedule, which add, replace and remove jobs.
 
-// RequiredLevel implements GatedOp.
-func (op *Schedule) RequiredLevel() (FeatureLevel, string) {
-	for i := range op.Jobs {
-		if op.Jobs[i].NoRerun {
-			return ruleLevels[rerunByDefault], "rerun: false"
-		}
-	}
-	return 0, ""
-}
-
 // reruns reports whether a spec that equals a running or dead job starts another run.
 func (c *counters) reruns(spec *JobSpec) bool {
 	return spec.Rerun || (c.featureLevel.has(rerunByDefault) && !spec.NoRerun && !spec.Dedupe && !spec.recurs())

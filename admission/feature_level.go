@@ -8,19 +8,20 @@ type FeatureLevel uint32
 
 // The feature levels. CHANGELOG.md lists what each one changes.
 const (
-	Level1 FeatureLevel = 1
-	Level2 FeatureLevel = 2
-	Level3 FeatureLevel = 3
-	Level4 FeatureLevel = 4
-	Level5 FeatureLevel = 5
-	Level6 FeatureLevel = 6
-	Level7 FeatureLevel = 7
-	Level8 FeatureLevel = 8
-	Level9 FeatureLevel = 9
+	Level1  FeatureLevel = 1
+	Level2  FeatureLevel = 2
+	Level3  FeatureLevel = 3
+	Level4  FeatureLevel = 4
+	Level5  FeatureLevel = 5
+	Level6  FeatureLevel = 6
+	Level7  FeatureLevel = 7
+	Level8  FeatureLevel = 8
+	Level9  FeatureLevel = 9
+	Level10 FeatureLevel = 10
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level9 }
+func LatestLevel() FeatureLevel { return Level10 }
 
 // FloorLevel returns the lowest feature level at which this version serves requests: that of the previous release.
 //

@@ -25,6 +25,7 @@ func migrations() []func(*State) {
 			s.parkOverlappingRuns()
 			s.layerStoredOverrides()
 		},
+		Level10: nil,
 	}
 }
 
@@ -39,8 +40,7 @@ func NewAt(level FeatureLevel) *State {
 // FeatureLevel returns the feature level in force.
 func (s *State) FeatureLevel() FeatureLevel { return s.featureLevel }
 
-// Secret returns the cluster's secret, or "" below Level9. No decision depends on it. A restored backup and a moved
-// pool keep it.
+// Secret returns the cluster's secret. No decision depends on it. A restored backup and a moved pool keep it.
 func (s *State) Secret() string { return s.secret }
 
 func (s *State) upgrade(op Upgrade) *UpgradeResult {

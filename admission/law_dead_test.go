@@ -69,9 +69,9 @@ func (d *dead) exhume(x *life) {
 }
 
 // keepOne drops the key's other dead occurrences if any run of its job makes up for them.
-func (l *lives) keepOne(h *history, newest *life) {
+func (l *lives) keepOne(newest *life) {
 	job := l.entries[lifeKey{newest.pool, newest.tenant, newest.key, 0}]
-	if newest.letter == 0 || job == nil || job.rhythm.cadence.Name == "" || !h.featureLevel.has(cancelIsFinal) {
+	if newest.letter == 0 || job == nil || job.rhythm.cadence.Name == "" {
 		return
 	}
 	for _, x := range slices.Clone(l.graves[newest.pool]) {

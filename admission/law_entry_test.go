@@ -60,9 +60,6 @@ type life struct {
 
 // followPolicy takes the retry settings and the cadence that are in force.
 func (x *life) followPolicy(h *history) {
-	if !h.featureLevel.has(jobsFollowPolicy) {
-		return
-	}
 	p := h.pools.byName(x.pool)
 	retry, most := p.lane(x.lane).retry, int32(25)
 	if x.letter != 0 || x.rhythm.recurs() {
@@ -193,12 +190,12 @@ func (l *lives) retry(h *history, x *life, outcome Outcome, at Wall) {
 		occurrence.letter, occurrence.rhythm = x.seq, rhythm{}
 		l.entries[occurrence.lifeKey] = &occurrence
 		l.deadLetter(h, &occurrence)
-		l.keepOne(h, &occurrence)
+		l.keepOne(&occurrence)
 		l.trim(h, &occurrence)
 		x.recur(false, at)
 	default:
 		l.deadLetter(h, x)
-		l.keepOne(h, x)
+		l.keepOne(x)
 	}
 }
 
@@ -246,7 +243,7 @@ func (l *lives) schedules(h *history, e Entry, results []Result) {
 				old := l.entries[key]
 				want(h, "schedule knows the entry", row.Status == ScheduleUnchanged || row.Status == ScheduleReplaced || row.Status == ScheduleRerun,
 					old != nil && row.Status != ScheduleError)
-				spared := old != nil && old.state == jobClaimed && h.featureLevel.has(rerunByDefault)
+				spared := old != nil && old.state == jobClaimed
 				if spared && !spec.recurs() && row.Status != ScheduleError {
 					want(h, "schedule of a running entry", row.Status, ScheduleRerun)
 				}
@@ -276,8 +273,7 @@ func (l *lives) schedules(h *history, e Entry, results []Result) {
 func (l *lives) unschedule(h *history, op Unschedule, r *UnscheduleResult) {
 	found, claimed := false, false
 	for key, x := range l.entries {
-		same := key.pool == op.Pool && key.tenant == op.Tenant && key.key == op.Key
-		if same && (key.letter == 0 || x.state != jobDead || h.featureLevel.has(cancelIsFinal)) {
+		if key.pool == op.Pool && key.tenant == op.Tenant && key.key == op.Key {
 			found, claimed = true, claimed || x.state == jobClaimed
 			l.forget(key)
 		}

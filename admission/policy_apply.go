@@ -27,22 +27,6 @@ func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	return res
 }
 
-// RequiredLevel implements GatedOp.
-func (op ApplyPolicy) RequiredLevel() (FeatureLevel, string) {
-	for i := range op.Policy.Pools {
-		if slices.ContainsFunc(op.Policy.Pools[i].Lanes, func(l LanePolicy) bool { return l.Retry != RetryPolicy{} }) {
-			return Level9, "a lane's retry"
-		}
-		if slices.ContainsFunc(op.Policy.Pools[i].Lanes, func(l LanePolicy) bool { return l.Batch.Shared }) {
-			return Level9, "batch.shared"
-		}
-		if op.Policy.Pools[i].WorkerCategories != "" {
-			return Level9, "worker_categories"
-		}
-	}
-	return 0, ""
-}
-
 // CheckPolicy returns the result that an ApplyPolicy would have, without changing the state.
 func (s *State) CheckPolicy(op ApplyPolicy) *PolicyResult {
 	if err := s.featureLevel.Check(op); err != nil {

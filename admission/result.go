@@ -16,7 +16,7 @@ type PolicyResult struct {
 	// Erased lists the usage that a forced policy erases or, with Err, that an unforced one would. It is
 	// empty below Level3.
 	Erased []ErasedUsage
-	// Deleted lists the other stored data that a forced policy deletes. It is empty below Level9.
+	// Deleted lists the other stored data that a forced policy deletes.
 	Deleted []DeletedData
 }
 

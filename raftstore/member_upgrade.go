@@ -83,14 +83,10 @@ func (t *term) raiseWhenSupported(ctx context.Context) {
 	}
 }
 
-// upgradeTo returns the operation to log for a level. Every cluster reaches level 9 through one, so it carries the
-// cluster's secret. Earlier releases would refuse that field.
+// upgradeTo returns the operation to log for a level. Every cluster reaches its level through one, so it carries a
+// secret for a cluster that has none yet.
 func upgradeTo(level admission.FeatureLevel) admission.Upgrade {
-	op := admission.Upgrade{Level: level}
-	if level >= admission.Level9 {
-		op.Secret = rand.Text()
-	}
-	return op
+	return admission.Upgrade{Level: level, Secret: rand.Text()}
 }
 
 func isUpgrade(r Request) bool {

@@ -27,11 +27,6 @@ func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleReque
 	if err != nil {
 		return nil, err
 	}
-	if s.store.FeatureLevel() < admission.Level9 { // not to rerun is the default there, and the log cannot say it
-		for i := range op.Jobs {
-			op.Jobs[i].NoRerun = false
-		}
-	}
 	answer, res, err := do[*admission.ScheduleResult](ctx, s.store, op)
 	if err != nil {
 		return nil, err

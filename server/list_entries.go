@@ -26,7 +26,7 @@ func (s *dueWorkService) ListEntries(ctx context.Context, in *admitv1.ListEntrie
 		return nil, failed
 	}
 	header := image.Header()
-	if l.After.Began == 0 && header.FeatureLevel >= admission.Level9 { // a node of an earlier release would refuse the token
+	if l.After.Began == 0 {
 		l.After.Began = header.Index
 	}
 	out := convert.WriteEntries(header.Index, l, rows)

@@ -137,7 +137,6 @@ func TestHelmKeepsBackupsForAnEmptyValue(t *testing.T) {
 	}
 }
 
-// The previous release refuses an unknown key in its file, but ignores the variable.
 func TestHelmHoldsTheFeatureLevelWithAVariable(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]bool{"true": true, "false": false} {
@@ -151,11 +150,10 @@ func TestHelmHoldsTheFeatureLevelWithAVariable(t *testing.T) {
 func TestHelmRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{
-		"config.hold_feature_level=true": "set holdFeatureLevel instead",
-		"replicas=2":                     "replicas",
-		"replica=5":                      "replica",
-		"image.repository=":              "image.repository is required",
-		"config.data=/tmp":               "config.data is set by the chart",
+		"replicas=2":        "replicas",
+		"replica=5":         "replica",
+		"image.repository=": "image.repository is required",
+		"config.data=/tmp":  "config.data is set by the chart",
 
 		"config.log_levl=debug":            "log_levl",
 		"config.backup_interval=hourly":    "backup_interval",

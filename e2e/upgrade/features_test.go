@@ -23,6 +23,7 @@ func (c *cluster) checkFeatures() {
 		c.checkPlans(v)
 		c.checkBilling(v)
 		c.checkThrottledJob(v)
+		c.checkSharedCall(v)
 	}
 	c.checkGoClient()
 }
@@ -149,6 +150,29 @@ func (c *cluster) checkThrottledJob(v version) {
 			c.t.Errorf("the claim of a job with a lock key lacks has_lock: %v", permit)
 		}
 		c.mustAdmitctl(v, "release", permit.GetToken(), "--outcome", outcome)
+	}
+}
+
+// checkSharedCall runs two tenants' delayed jobs now, claims them by category in one call, and repeats one that is running.
+func (c *cluster) checkSharedCall(v version) {
+	c.t.Helper()
+	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
+	job := " --category push --key " + client.NewRequestID()
+	run("tenant set kinds acme --weight 5") // layered over the policy's override
+	run("due schedule kinds --in 1h --tenant acme" + job)
+	run("due schedule kinds --in 1h --tenant beta" + job)
+	run("due run kinds --all --category push")
+	poll := &admitv1.NextDueRequest{Pool: "kinds", Categories: []string{"push"}, Batch: true, MaxItems: 2, MaxWait: durationpb.New(30 * time.Second)}
+	resp, err := c.api.Admission().NextDue(c.t.Context(), poll)
+	if err != nil || len(resp.GetClaims()) != 2 {
+		c.t.Fatalf("claim both tenants' jobs: %v, %v", resp, err)
+	}
+	run("due schedule kinds --in 1h --rerun=false --tenant acme" + job)
+	for _, claim := range resp.GetClaims() {
+		run("release " + claim.GetPermit().GetToken())
+	}
+	if out := run("due list kinds"); strings.Contains(out, "acme") {
+		c.t.Errorf("%s admitctl due list: the job runs again despite --rerun=false:\n%s", v.name, out)
 	}
 }
 

@@ -135,9 +135,6 @@ func NewWith(t *rapid.T, allowed, required Features) *Generator {
 // Uses reports whether this history may use any of the features.
 func (g *Generator) Uses(f Features) bool { return g.features&f != 0 }
 
-// current reports whether the history began at the latest level, so that it may use what only that level has.
-func (g *Generator) current() bool { return g.level == admission.LatestLevel() }
-
 // First returns the log entry that sets the feature level and the policy of an empty state.
 func (g *Generator) First(p admission.Policy) admission.Entry {
 	const wall = 1_000_000 * admission.Wall(time.Second)

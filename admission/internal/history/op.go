@@ -51,7 +51,7 @@ func (g *Generator) op() admission.Op {
 			return op
 		}
 	}
-	if kind == "Schedule" && g.current() && g.oneIn(6, "run now") {
+	if kind == "Schedule" && g.oneIn(6, "run now") {
 		return g.runNow()
 	}
 	if kind == "Renew" && g.sometimes(Holds, 4, "revoke") {

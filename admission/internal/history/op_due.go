@@ -36,7 +36,7 @@ func (g *Generator) withOptions(op *admission.Schedule) *admission.Schedule {
 	for i := range op.Jobs {
 		if e := &op.Jobs[i]; e.Every == 0 && e.Cadence == "" {
 			option := pick(g, "option", "", "rerun", "dedupe", "no rerun")
-			e.Dedupe, e.Rerun, e.NoRerun = option == "dedupe", option == "rerun", option == "no rerun" && g.current()
+			e.Dedupe, e.Rerun, e.NoRerun = option == "dedupe", option == "rerun", option == "no rerun"
 		}
 	}
 	return op

@@ -299,7 +299,7 @@ func (g *Generator) lanePolicy(p *admission.PoolPolicy, name string) admission.L
 		l.Yield = y
 	}
 	l.AccountThrottling = g.oneIn(2, "account_throttling")
-	if g.current() && g.oneIn(3, "own retry") {
+	if g.oneIn(3, "own retry") {
 		l.Retry = admission.RetryPolicy{
 			MaxAttempts: int32(g.number("max_attempts", 0, 3)), Base: pick(g, "base", 0, 50*time.Millisecond, 4*time.Second), Max: pick(g, "max", 0, 8*time.Second),
 		}

@@ -58,3 +58,10 @@ pools:
   buckets: [{name: provider, scope: POOL, capacity: 100, refill: 100, period: 1s}]
   envoy: # so that both versions store keep_tenant_names
     rules: [{name: customer, match: {customer: "*"}, tenant: "{customer}", keep_tenant_names: true, buckets: [provider]}]
+- name: kinds
+  permit_ttl: 1h
+  lanes: [{name: shared, batch: {size: 2, shared: true}, retry: {max_attempts: 7}}]
+  categories: {push: shared}
+  worker_categories: [push]
+  tenants:
+    overrides: [{id: acme, max_active: 5}]

@@ -39,9 +39,6 @@ func SharedDomain(pool *admitv1.Pool) *Domain {
 	if err != nil || (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, known) != nil || !proto.Equal(pool, known) {
 		return nil
 	}
-	for _, rule := range known.GetEnvoy().GetRules() {
-		rule.KeepTenantNames = new(rule.GetKeepTenantNames()) // every node states true, but 0.5.0 omits false
-	}
 	p, violations := policy.FromProto(&admitv1.Policy{Pools: []*admitv1.Pool{known}})
 	if len(violations) > 0 {
 		return nil

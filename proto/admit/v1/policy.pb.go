@@ -1481,7 +1481,7 @@ type Batch struct {
 	// then a call that belongs to no tenant: it takes one of the pool's slots,
 	// and one token of each POOL bucket with `charge: PERMIT`. Each job has its
 	// own permit, cost and keys, and does not count toward its tenant's
-	// max_active. `linger` counts the jobs of all tenants. Needs feature level 9.
+	// max_active. `linger` counts the jobs of all tenants.
 	Shared        bool `protobuf:"varint,4,opt,name=shared,proto3" json:"shared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -120,7 +120,7 @@ type ApplyPolicyResponse struct {
 	Decided *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
 	// The usage that the policy erases, by bucket.
 	Erased []*ErasedUsage `protobuf:"bytes,5,rep,name=erased,proto3" json:"erased,omitempty"`
-	// The other stored data that the policy deletes. Empty below feature level 9.
+	// The other stored data that the policy deletes.
 	Deleted       []*DeletedData `protobuf:"bytes,6,rep,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -969,7 +969,7 @@ type GetPoolResponse struct {
 	// The cluster's feature level.
 	FeatureLevel uint32 `protobuf:"varint,5,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	// With `with_secret`: a key that the pool's proxies share, to bind a provider's IDs
-	// to tenants. It never changes. It is empty below feature level 9, and unless the
+	// to tenants. It never changes. It is empty unless the
 	// caller is an administrator or a dispatcher for all tenants.
 	Secret        []byte `protobuf:"bytes,6,opt,name=secret,proto3" json:"secret,omitempty"`
 	unknownFields protoimpl.UnknownFields

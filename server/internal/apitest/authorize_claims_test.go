@@ -19,7 +19,6 @@ func TestCategoryScopeClaimsOnlyItsCategories(t *testing.T) {
 	for name, c := range map[string]struct {
 		scope, listed string // the credential's categories, and the pool's worker_categories
 		poll          *poll
-		level8        bool
 		code          codes.Code
 		want          string // the claimed keys, or a part of the error
 	}{
@@ -35,15 +34,9 @@ func TestCategoryScopeClaimsOnlyItsCategories(t *testing.T) {
 		"not its tenant's lane": {scope: "export import", poll: &poll{Tenant: "acme"}, want: "export import"},
 		"shared for its tenant": {scope: "export", poll: &poll{Tenant: "acme"}, code: codes.Unavailable, want: "add export to"},
 		"its tenant's lane":     {scope: "ads news", poll: &poll{Tenant: "acme"}, code: codes.Unavailable, want: "add ads, news to"},
-		"level 8":               {scope: "ads", level8: true, want: "ads job news"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := startGuarded(t)
-			if c.level8 {
-				g.store.mu.Lock()
-				g.store.State = admission.NewAt(admission.Level8)
-				g.store.mu.Unlock()
-			}
 			pool := admission.PoolPolicy{
 				Name: "email", Lanes: []admission.LanePolicy{{Name: "high"}, {Name: "middle"}, {Name: "low"}},
 				Categories:       map[string]string{"otp": "high", "export": "middle", "import": "middle", "ads": "low", "news": "low"},

@@ -58,9 +58,6 @@ func (c *check) claimFilter(st *admission.State, r *admitv1.NextDueRequest) (lan
 	case len(r.GetLanes()) > 0:
 		lanes = r.GetLanes()
 	}
-	if st.FeatureLevel() < admission.Level9 {
-		return lanes, nil, nil
-	}
 	policy, _, _ := st.Policy()
 	i := slices.IndexFunc(policy.Pools, func(p admission.PoolPolicy) bool { return p.Name == r.GetPool() })
 	if i < 0 { // the pool is draining, and only the engine still knows its worker_categories

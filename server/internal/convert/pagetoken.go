@@ -36,17 +36,15 @@ const (
 type entryKey struct {
 	Due admission.Wall
 	Seq uint64
-	// Began is the log index of the listing's first page, or 0. It keeps a caller from continuing an older listing,
-	// which would lack the jobs that were added since.
+	// Began is the log index of the listing's first page. It keeps a caller from continuing an older listing, which
+	// would lack the jobs that were added since.
 	Began uint64
 }
 
 func entryToken(f admission.ListFilter, k entryKey) string {
 	key := binary.BigEndian.AppendUint64(nil, uint64(k.Due))
 	key = binary.BigEndian.AppendUint64(key, k.Seq)
-	if k.Began != 0 {
-		key = binary.BigEndian.AppendUint64(key, k.Began)
-	}
+	key = binary.BigEndian.AppendUint64(key, k.Began)
 	return sealPage(entryKind, entryScope(f), key)
 }
 
@@ -55,18 +53,14 @@ func (c Checker) entryPage(field, token string, f admission.ListFilter) entryKey
 		return entryKey{}
 	}
 	key, ok := openPage(entryKind, entryScope(f), token)
-	var began uint64
-	if len(key) == 24 {
-		began = binary.BigEndian.Uint64(key[16:])
-	}
-	if !ok || (len(key) != 16 && began == 0) {
+	if !ok || len(key) != 24 {
 		c.Fail(field, invalidPage)
 		return entryKey{}
 	}
 	return entryKey{
 		Due:   admission.Wall(binary.BigEndian.Uint64(key)),
 		Seq:   binary.BigEndian.Uint64(key[8:]),
-		Began: began,
+		Began: binary.BigEndian.Uint64(key[16:]),
 	}
 }
 

@@ -44,7 +44,7 @@ func WritePool(p admission.Policy, name string) *admitv1.Pool {
 func WriteRules(p admission.Policy, domain string) *admitv1.Pool {
 	out := writePoolWhere(p, func(pool admission.PoolPolicy) bool { return pool.EnvoyDomain() == domain })
 	for _, rule := range out.GetEnvoy().GetRules() {
-		// State the default, so that a sidecar of either release charges the same tenant during an upgrade.
+		// State the default, because a sidecar of 0.6.0 reads an absent value as false.
 		rule.KeepTenantNames = new(rule.KeepTenantNames == nil)
 	}
 	return out

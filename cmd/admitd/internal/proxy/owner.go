@@ -90,7 +90,7 @@ func (c *call) untag(tagged string) (id string, ok bool) {
 func (c *call) notOwned(field, id string) *refusal {
 	if slices.ContainsFunc(c.group, func(r *route) bool { return len(*r.pool.secret.Load()) == 0 }) {
 		return refuse(http.StatusServiceUnavailable, "UNAVAILABLE",
-			"the proxy cannot check who owns %s %.128q until it has reached a cluster at feature level 9", field, id).retrySoon()
+			"the proxy cannot check who owns %s %.128q until it has reached the cluster", field, id).retrySoon()
 	}
 	return refuse(http.StatusNotFound, "NOT_FOUND", "%s %.128q was not found; use an ID that this proxy returned to your tenant", field, id)
 }

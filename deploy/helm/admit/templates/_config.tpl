@@ -40,7 +40,6 @@ policy_file: /etc/admit/policy/policy.yaml
 {{- range $key := concat (keys (fromYaml $managed)) (list "grpc_advertise" "peer_advertise" "backup_dir") -}}
 {{- if hasKey $.Values.config $key }}{{ fail (printf "config.%s is set by the chart; remove it" $key) }}{{ end -}}
 {{- end -}}
-{{- if hasKey .Values.config "hold_feature_level" }}{{ fail "config.hold_feature_level would stop the previous release from starting; set holdFeatureLevel instead" }}{{ end -}}
 {{ $managed }}
 {{- with .Values.config }}
 {{ toYaml . }}
