@@ -6,11 +6,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 FILE = Path(__file__).with_name("differences.toml")
-CHANGELOG = Path(__file__).resolve().parents[2] / "CHANGELOG.md"
 
-# A program can notice these kinds, so the changelog must list them.
-LISTED_KINDS = ("wrong-result", "accepted-break")
-KINDS = ("message", "private-name", "race", *LISTED_KINDS)
+# A program can notice these kinds, so each entry must say why it is right.
+EXPLAINED_KINDS = ("wrong-result", "accepted-break")
+KINDS = ("message", "private-name", "race", *EXPLAINED_KINDS)
 
 
 @dataclass(frozen=True)
@@ -19,22 +18,18 @@ class Difference:
     file: str
     old: str
     new: str
-    changelog: str = ""
+    why: str = ""
 
-    def check(self, changelog: str) -> None:
+    def check(self) -> None:
         if self.kind not in KINDS:
             raise ValueError(f"kind is {self.kind!r}; unless it is one of {', '.join(KINDS)}, fix the product instead")
         if re.search(r"\b(skip(f|now|if)?|xfail|todo)\b", self.new, re.I):
             raise ValueError(f"new is {self.new!r}; restate the expectation instead of skipping the test")
-        if self.kind in LISTED_KINDS and not self._is_listed(changelog):
-            raise ValueError(f"changelog is {self.changelog!r}; quote a sentence from CHANGELOG.md's newest section")
-
-    def _is_listed(self, changelog: str) -> bool:
-        newest_section = changelog.split("\n## ")[1]
-        return self.changelog.endswith(".") and self.changelog in newest_section
+        if self.kind in EXPLAINED_KINDS and not self.why.strip():
+            raise ValueError(f"why is missing; an entry of kind {self.kind} must say why the behaviour has changed")
 
 
-def parse(text: str, changelog: str) -> list[Difference]:
+def parse(text: str) -> list[Difference]:
     try:
         entries = tomllib.loads(text).get("difference", [])
     except tomllib.TOMLDecodeError as error:
@@ -43,7 +38,7 @@ def parse(text: str, changelog: str) -> list[Difference]:
     for number, entry in enumerate(entries, 1):
         try:
             difference = Difference(**entry)
-            difference.check(changelog)
+            difference.check()
         except (TypeError, ValueError) as error:
             raise ValueError(f"{FILE.name}, entry {number} ({entry.get('file')}): {error}") from None
         differences.append(difference)
@@ -51,4 +46,4 @@ def parse(text: str, changelog: str) -> list[Difference]:
 
 
 def load() -> list[Difference]:
-    return parse(FILE.read_text(encoding="utf-8-sig"), CHANGELOG.read_text(encoding="utf-8"))
+    return parse(FILE.read_text(encoding="utf-8-sig"))

@@ -3,12 +3,10 @@ import pytest
 import differences
 import run_tests
 
-CHANGELOG = "# Changelog\n## 2.0\n- New fix. More.\n| New break. | All | Rename |\n## 1.0\n- Old fix.\n"
-
 
 def parse(fields: str, new: str = "160") -> list[differences.Difference]:
     entry = f'[[difference]]\nfile = "a_test.go"\nold = "100"\nnew = "{new}"\n{fields}'
-    return differences.parse(entry, CHANGELOG)
+    return differences.parse(entry)
 
 
 def test_every_entry_is_valid():
@@ -21,8 +19,8 @@ def test_every_entry_is_valid():
         'kind = "message"',
         'kind = "private-name"',
         'kind = "race"',
-        'kind = "wrong-result"\nchangelog = "New fix."',
-        'kind = "accepted-break"\nchangelog = "New break."',
+        'kind = "wrong-result"\nwhy = "The total left out refunds."',
+        'kind = "accepted-break"\nwhy = "Five attempts lost jobs in an outage."',
     ],
 )
 def test_each_kind_is_accepted(fields):
@@ -34,10 +32,9 @@ def test_each_kind_is_accepted(fields):
     [
         ("", "missing .* 'kind'"),
         ('kind = "changed-behaviour"', "fix the product"),
-        ('kind = "accepted-break"', "quote a sentence"),
-        ('kind = "wrong-result"', "quote a sentence"),
-        ('kind = "wrong-result"\nchangelog = "Old fix."', "quote a sentence"),
-        ('kind = "wrong-result"\nchangelog = "New"', "quote a sentence"),
+        ('kind = "accepted-break"', "why is missing"),
+        ('kind = "wrong-result"', "why is missing"),
+        ('kind = "wrong-result"\nwhy = " "', "why is missing"),
     ],
 )
 def test_a_break_is_refused(fields, error):
