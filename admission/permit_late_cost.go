@@ -88,7 +88,8 @@ type CostReport struct {
 // AmendedBy returns the amendment with the costs that only r names. It keeps none of them if the amendment newly asks
 // for a refund, or if the result would have more than MaxMeters meters.
 func (r CostReport) AmendedBy(amendment CostReport) CostReport {
-	meters := maps.Collect(maps.All(r.Meters))
+	meters := map[string]int64{}
+	maps.Copy(meters, r.Meters)
 	maps.Copy(meters, amendment.Meters)
 	refunds := amendment.Unbilled && !r.Unbilled || amendment.NotStarted && !r.NotStarted || amendment.Throttled && !r.Throttled
 	if refunds || len(meters) > MaxMeters {
