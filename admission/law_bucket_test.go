@@ -25,7 +25,6 @@ type rates struct {
 	permits map[Token]paid
 	policy  Policy
 	rows    map[string][]TenantPolicy // by pool
-	level   FeatureLevel
 }
 
 // paid is a grant and the buckets that were charged its cost. They get the refund, even if their
@@ -58,8 +57,6 @@ func (r *rates) see(h *history, e Entry, results []Result) {
 	}
 	for i, op := range e.Ops {
 		switch op := op.(type) {
-		case Upgrade:
-			r.adoptLevel(op.Level)
 		case ApplyPolicy:
 			if results[i].(*PolicyResult).Changed {
 				r.policy = op.Policy
@@ -174,27 +171,12 @@ func (r *rates) adoptRows(op *PutTenants) {
 	}
 }
 
-// adoptLevel records an upgrade. The layerOverrides rule converts the runtime overrides, so that no settings change.
-func (r *rates) adoptLevel(level FeatureLevel) {
-	converts := level.has(layerOverrides) && !r.level.has(layerOverrides)
-	if r.level = max(r.level, level); !converts {
-		return
-	}
-	for _, p := range r.policy.Pools {
-		for i, row := range r.rows[p.Name] {
-			if at := slices.IndexFunc(p.Overrides, func(o TenantPolicy) bool { return o.ID == row.ID }); at >= 0 && !setsOnlyPlan(&row) {
-				r.rows[p.Name][i] = p.Difference(row, p.Overrides[at])
-			}
-		}
-	}
-}
-
 // adoptPolicy updates the histories to the current bucket settings, and drops those of removed
 // buckets.
 func (r *rates) adoptPolicy(now Instant) {
 	kept := map[string]bool{}
 	for i := range r.policy.Pools {
-		p := withRows(r.level, &r.policy.Pools[i], r.rows[r.policy.Pools[i].Name])
+		p := withRows(&r.policy.Pools[i], r.rows[r.policy.Pools[i].Name])
 		for _, b := range p.Buckets {
 			for _, tenant := range tenantNames {
 				key := bucketKey(p.Name, b, tenant)

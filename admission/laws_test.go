@@ -37,27 +37,24 @@ func (h *history) poolPolicy(pool string) *PoolPolicy {
 		}
 		return true
 	})
-	return withRows(h.featureLevel, h.effectivePolicy(p), rows)
+	return withRows(h.effectivePolicy(p), rows)
 }
 
 // withRows returns the pool with these runtime overrides layered over its own, without the
-// bucket settings that do not fit its buckets. Without the layerOverrides rule, one that sets more
-// than a plan replaces the pool's.
-func withRows(level FeatureLevel, p *PoolPolicy, rows []TenantPolicy) *PoolPolicy {
+// bucket settings that do not fit its buckets.
+func withRows(p *PoolPolicy, rows []TenantPolicy) *PoolPolicy {
 	q := *p
 	q.Overrides = slices.DeleteFunc(slices.Clone(p.Overrides), func(o TenantPolicy) bool {
 		return slices.ContainsFunc(rows, func(r TenantPolicy) bool { return r.ID == o.ID })
 	})
 	for _, r := range rows {
 		i := slices.IndexFunc(p.Overrides, func(o TenantPolicy) bool { return o.ID == r.ID })
-		if i >= 0 && (level.has(layerOverrides) || setsOnlyPlan(&r)) {
-			r = p.Layer(r, p.Overrides[i])
+		if i >= 0 {
+			r = layered(p, r, p.Overrides[i])
 		}
 		r.Buckets = maps.Clone(r.Buckets)
 		for _, b := range p.Buckets {
-			o, own := r.Buckets[b.Name]
-			if numbers := o.Capacity != 0 && o.Refill != 0 && o.Period != 0; own &&
-				(b.OneShot && (o.Refill != 0 || o.Period != 0) || b.Blocked && !numbers && !o.Blocked) {
+			if o, own := r.Buckets[b.Name]; own && misfits(o, b) {
 				delete(r.Buckets, b.Name)
 			}
 		}

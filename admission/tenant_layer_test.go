@@ -89,17 +89,25 @@ func TestUpgradeKeepsEveryTenantsSettings(t *testing.T) {
 		}
 		inPolicy, row := tenants.Draw(t, "policy"), tenants.Draw(t, "row")
 		apply(inPolicy)
-		do(&PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: row}}})
+		put := do(&PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: row}}}).(*PutTenantsResult)
 		before := share()
 		do(Upgrade{Level: Level9})
 		s = restored(t, s)
 		if after := share(); !reflect.DeepEqual(before, after) {
 			t.Fatalf("the settings changed from %+v to %+v", before, after)
 		}
-		if row.Weight == inPolicy.Weight {
-			inPolicy.Weight = 7
-			apply(inPolicy)
-			want(t, "an edit of a field in which both agreed", share().Weight, 7)
+		if put.Err != nil || setsOnlyPlan(&row) { // there was nothing to convert
+			return
+		}
+
+		// A later edit of the policy's override applies to the fields in which the two overrides agreed.
+		edited := tenants.Draw(t, "edited policy")
+		apply(edited)
+		got := share()
+		s = NewAt(LatestLevel())
+		apply(fieldsOf(row).minus(fieldsOf(inPolicy)).over(fieldsOf(edited)).tenant("a"))
+		if wanted := share(); !reflect.DeepEqual(got, wanted) {
+			t.Fatalf("after an edit the settings are %+v, want %+v", got, wanted)
 		}
 	})
 }
