@@ -510,9 +510,7 @@ type TenantStatus struct {
 	// Its runtime override layered over the policy's: the settings that win over its plan. Unset if it has none.
 	Own *Tenant `protobuf:"bytes,11,opt,name=own,proto3" json:"own,omitempty"`
 	// Queued requests.
-	Waiting int64 `protobuf:"varint,12,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// Always false.
-	FullOverride  bool `protobuf:"varint,13,opt,name=full_override,json=fullOverride,proto3" json:"full_override,omitempty"`
+	Waiting       int64 `protobuf:"varint,12,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -629,13 +627,6 @@ func (x *TenantStatus) GetWaiting() int64 {
 		return x.Waiting
 	}
 	return 0
-}
-
-func (x *TenantStatus) GetFullOverride() bool {
-	if x != nil {
-		return x.FullOverride
-	}
-	return false
 }
 
 // ListPermitsRequest selects a page.
@@ -2555,7 +2546,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\atenants\x18\x01 \x03(\v2\x16.admit.v1.TenantStatusR\atenants\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xbd\x04\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xad\x04\n" +
 	"\fTenantStatus\x12&\n" +
 	"\x05share\x18\x01 \x01(\v2\x10.admit.v1.TenantR\x05share\x125\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x1d.admit.v1.TenantStatus.SourceR\x06source\x12\x16\n" +
@@ -2569,14 +2560,13 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x12more_paused_groups\x18\n" +
 	" \x01(\x03R\x10morePausedGroups\x12\"\n" +
 	"\x03own\x18\v \x01(\v2\x10.admit.v1.TenantR\x03own\x12\x18\n" +
-	"\awaiting\x18\f \x01(\x03R\awaiting\x12#\n" +
-	"\rfull_override\x18\r \x01(\bR\ffullOverride\"W\n" +
+	"\awaiting\x18\f \x01(\x03R\awaiting\"W\n" +
 	"\x06Source\x12\x16\n" +
 	"\x12SOURCE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSOURCE_DEFAULT\x10\x01\x12\x11\n" +
 	"\rSOURCE_POLICY\x10\x02\x12\x0e\n" +
 	"\n" +
-	"SOURCE_PUT\x10\x03\"\x92\x01\n" +
+	"SOURCE_PUT\x10\x03J\x04\b\r\x10\x0eR\rfull_override\"\x92\x01\n" +
 	"\x12ListPermitsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1b\n" +

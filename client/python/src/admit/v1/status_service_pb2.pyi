@@ -85,7 +85,7 @@ class ListTenantsResponse(_message.Message):
     def __init__(self, tenants: _Optional[_Iterable[_Union[TenantStatus, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class TenantStatus(_message.Message):
-    __slots__ = ("share", "source", "paused", "active", "debt", "entries", "buckets", "unknown", "paused_groups", "more_paused_groups", "own", "waiting", "full_override")
+    __slots__ = ("share", "source", "paused", "active", "debt", "entries", "buckets", "unknown", "paused_groups", "more_paused_groups", "own", "waiting")
     class Source(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         SOURCE_UNSPECIFIED: _ClassVar[TenantStatus.Source]
@@ -108,7 +108,6 @@ class TenantStatus(_message.Message):
     MORE_PAUSED_GROUPS_FIELD_NUMBER: _ClassVar[int]
     OWN_FIELD_NUMBER: _ClassVar[int]
     WAITING_FIELD_NUMBER: _ClassVar[int]
-    FULL_OVERRIDE_FIELD_NUMBER: _ClassVar[int]
     share: _policy_pb2.Tenant
     source: TenantStatus.Source
     paused: bool
@@ -121,8 +120,7 @@ class TenantStatus(_message.Message):
     more_paused_groups: int
     own: _policy_pb2.Tenant
     waiting: int
-    full_override: bool
-    def __init__(self, share: _Optional[_Union[_policy_pb2.Tenant, _Mapping]] = ..., source: _Optional[_Union[TenantStatus.Source, str]] = ..., paused: _Optional[bool] = ..., active: _Optional[int] = ..., debt: _Optional[int] = ..., entries: _Optional[int] = ..., buckets: _Optional[_Iterable[_Union[BucketHealth, _Mapping]]] = ..., unknown: _Optional[bool] = ..., paused_groups: _Optional[_Iterable[_Union[_entry_pb2.PausedGroup, _Mapping]]] = ..., more_paused_groups: _Optional[int] = ..., own: _Optional[_Union[_policy_pb2.Tenant, _Mapping]] = ..., waiting: _Optional[int] = ..., full_override: _Optional[bool] = ...) -> None: ...
+    def __init__(self, share: _Optional[_Union[_policy_pb2.Tenant, _Mapping]] = ..., source: _Optional[_Union[TenantStatus.Source, str]] = ..., paused: _Optional[bool] = ..., active: _Optional[int] = ..., debt: _Optional[int] = ..., entries: _Optional[int] = ..., buckets: _Optional[_Iterable[_Union[BucketHealth, _Mapping]]] = ..., unknown: _Optional[bool] = ..., paused_groups: _Optional[_Iterable[_Union[_entry_pb2.PausedGroup, _Mapping]]] = ..., more_paused_groups: _Optional[int] = ..., own: _Optional[_Union[_policy_pb2.Tenant, _Mapping]] = ..., waiting: _Optional[int] = ...) -> None: ...
 
 class ListPermitsRequest(_message.Message):
     __slots__ = ("pool", "tenant", "page_size", "page_token", "stale")
