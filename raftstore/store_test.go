@@ -12,6 +12,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/internal/dev/smallwal"
 )
 
 func TestMain(m *testing.M) {
@@ -21,6 +22,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "4"); err != nil {
 		panic(err)
 	}
+	smallwal.Use()
 	// After a fatal error raft may never complete a pending future. admitd exits then;
 	// without one, Close waits for this goroutine.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/admitd/admit/raftstore.(*Store).await.func1"))

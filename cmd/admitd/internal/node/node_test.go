@@ -21,10 +21,14 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/cmd/admitd/internal/config"
+	"github.com/admitd/admit/internal/dev/smallwal"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	smallwal.Use()
+	goleak.VerifyTestMain(m)
+}
 
 // testConfig is a node on free ports with its data in a directory of the test.
 func testConfig(t *testing.T) config.Config {

@@ -23,10 +23,14 @@ import (
 	"github.com/admitd/admit/cmd/admitd/internal/node"
 	"github.com/admitd/admit/cmd/admitd/internal/proxy"
 	"github.com/admitd/admit/internal/dev/mark"
+	"github.com/admitd/admit/internal/dev/smallwal"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	smallwal.Use()
+	goleak.VerifyTestMain(m)
+}
 
 // patience only catches hangs.
 const patience = time.Minute

@@ -29,12 +29,16 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/dev/bubble"
+	"github.com/admitd/admit/internal/dev/smallwal"
 	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	smallwal.Use()
+	goleak.VerifyTestMain(m)
+}
 
 // fakeNode is a cluster of one node that grants everything, and remembers. Hooks may
 // hold calls or have them fail before they are decided.
