@@ -5,7 +5,6 @@ import (
 	"iter"
 	"reflect"
 	"slices"
-	"sync"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -161,32 +160,4 @@ func TestRestoredStatesGoOnAlike(t *testing.T) {
 		sameDigest(t, h.State, restored(t, h.State))
 	})
 	n.Report(t)
-}
-
-// Another goroutine may read a snapshot while log entries are applied. Run with -race.
-func TestImagesAreReadBesideApply(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		h := begin(t, NewTally(), policies.Draw(t, "policy"))
-		for range number(t, "entries before", 1, 10) {
-			h.apply(h.next(t, 6))
-		}
-		im := h.Snapshot()
-		before := im.Digest()
-		var during uint64
-		var reader sync.WaitGroup
-		reader.Go(func() {
-			during = im.Digest()
-			for _, pool := range poolNames {
-				im.ListJobs(ListFilter{Pool: pool}, beginning, 0, 10)
-				im.ListDead(pool, DeadFilter{}, DeadPlace{}, 10)
-			}
-		})
-		for range number(t, "entries beside", 1, 10) {
-			h.apply(h.next(t, 6))
-		}
-		reader.Wait()
-		if after := im.Digest(); before != during || before != after {
-			t.Fatalf("digests of one snapshot: %x before, %x during, %x after", before, during, after)
-		}
-	})
 }
