@@ -20,8 +20,9 @@ test('a wait keeps its place over several calls', async (t) => {
   const [client, order] = [connect(t, node.address), []];
   const { nextCall } = LongWait.prototype;
   const calls = t.mock.method(LongWait.prototype, 'nextCall', function () {
-    if (this.until === Infinity) this.callMs = 100;
-    return nextCall.call(this);
+    const wait = nextCall.call(this);
+    if (wait.totalWaitMs) wait.maxWaitMs = 100; // instead of 10 s
+    return wait;
   });
   const severalCalls = (from = calls.mock.callCount()) => until(() => calls.mock.callCount() > from + 2);
   await whileFull(t, async () => {
