@@ -11,6 +11,9 @@ import (
 	"github.com/admitd/admit/internal/dev/mark"
 )
 
+// quickJVM leaves out the optimizing compiler, which takes most of a short run's CPU time.
+const quickJVM = "MAVEN_OPTS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+
 func TestJavaExample(t *testing.T) {
 	mark.Slow(t, "builds the example with Maven")
 	t.Parallel()
@@ -20,7 +23,7 @@ func TestJavaExample(t *testing.T) {
 	example := blocks(readPage(t, "docs/guides/grpc.md"))[0].commands(t)[0]
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", example.text)
 	cmd.Dir = harness.Root(t)
-	cmd.Env = append(os.Environ(), "ADMIT_ADDR="+harness.StartNode(t, harness.Folder(t)).Addr())
+	cmd.Env = append(os.Environ(), quickJVM, "ADMIT_ADDR="+harness.StartNode(t, harness.Folder(t)).Addr())
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), strings.Join(example.want, "\n")) {
 		t.Errorf("%s: %v\n%s\nwant %q", example.text, err, out, example.want)
 	}

@@ -35,7 +35,7 @@ func newSleepJobs(t *testing.T, api *client.Client, ttl time.Duration) *sleepJob
 
 func (j *sleepJobs) startWorker(dir, command, addr string) *harness.Process {
 	cmd := exec.Command("sh", "-c", "exec "+command)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "ADMIT_ADDR="+addr)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), quickJVM, "ADMIT_ADDR="+addr)
 	return harness.StartProcess(j.t, j.log, cmd)
 }
 
