@@ -1,7 +1,6 @@
 # Tools are pinned in tools/go.mod and built on first use, so Go is the only requirement.
-TOOL := go tool -modfile=tools/go.mod
 # Building buf takes minutes. Set BUF to an installed buf of the pinned version to skip that.
-BUF ?= $(TOOL) buf
+BUF ?= $(shell tools/go-tool.sh buf)
 # The scripts in tools/ run in the Python SDK's environment.
 PYTHON_TOOL := client/python/.venv/bin/python -B
 
@@ -12,7 +11,7 @@ SDKS = $(call installed,python,python3 -c 'import ensurepip; import tomllib',Pyt
 # $(call each-sdk,TARGET) makes a target of each SDK, and goes on after a failure.
 each-sdk = +@code=0; for sdk in $(SDKS); do $(MAKE) -C client/$$sdk $(1) || code=1; done; exit $$code
 
-.PHONY: help build test lint generate docs freeze dist test-go test-sdks sdks generate-check api-check
+.PHONY: help build test lint generate docs freeze dist test-go test-sdks sdks generators generate-check api-check
 
 help:
 	@awk -F ':.*## ' '/^[a-z]+:.*## / {printf "make %-10s%s\n", $$1, $$2}' Makefile
@@ -23,11 +22,15 @@ build: ## build admitd and admitctl into bin/
 
 # The SDKs install their dependencies while Go compiles. The compiler is faster with less garbage collection.
 test: export GOGC ?= 400
-test: build ## run the short tests of the programs and SDKs
+test: build ## run the short tests of the programs and SDKs (DIR=server runs all tests of one folder)
+ifdef DIR
+	@.ci/test $(DIR)
+else
 	@. tools/test-env.sh && $(MAKE) --no-print-directory --keep-going -j2 test-go test-sdks
 	@[ "$$CI" = true ] || echo "Slow and end-to-end tests are skipped, and so are those that lack a program such as Redis. .ci/run runs them all."
+endif
 
-# Most of a first run is compilation, so .ci/run alone tests e2e/, bench/ and the clock's build tag, and `make lint` runs vet.
+# Most of a first run is compilation, so only DIR tests e2e/, bench/ and the clock's build tag, and `make lint` runs vet.
 # -count=1 runs a test afresh. The test cache cannot see into the programs that a test starts.
 test-go:
 	go test -short -count=1 -vet=off -exec 'env -u GOGC' -p 3 $$(go list ./... | grep -v '/admit/e2e')
@@ -40,7 +43,7 @@ sdks:
 
 lint: ## run the linters and type checkers
 	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
-	staticcheck=$$($(TOOL) -n staticcheck) && for module in . bench; do \
+	staticcheck=$$(tools/go-tool.sh staticcheck) && for module in . bench; do \
 		(cd $$module && go vet ./... && "$$staticcheck" ./...) || exit 1; done
 	go mod tidy -diff && go mod tidy -C tools -diff
 	$(BUF) lint
@@ -49,12 +52,16 @@ lint: ## run the linters and type checkers
 # MAPPERS is the generated code that copies fields to and from the storage messages.
 MAPPERS := raftstore/internal/format/mapper/mapper_gen.go
 
-generate: ## regenerate the protobuf code, the storage mappers and the policy schema
+# buf.gen.yaml and the mappers' go:generate line run these from bin/tools/.
+generators:
+	@for tool in protoc-gen-go protoc-gen-go-grpc protoc-gen-go-vtproto goverter; do tools/go-tool.sh $$tool >/dev/null || exit 1; done
+
+generate: generators ## regenerate the protobuf code, the storage mappers and the policy schema
 	$(BUF) generate
 	go generate ./$(dir $(MAPPERS)) ./internal/policy
 	$(call each-sdk,generate)
 
-generate-check:
+generate-check: generators
 	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && \
 	$(BUF) generate --output "$$out" && diff -r -q --exclude='*.proto' "$$out/proto" proto
 	@old=$$(mktemp) && cp $(MAPPERS) "$$old" && trap 'cp "$$old" $(MAPPERS); rm "$$old"' EXIT && \

@@ -5,7 +5,7 @@ set -euo pipefail
 
 release=${1:?usage: tools/compat/go-breaks.sh RELEASE_DIR}
 module=$(go list -m)
-apidiff=$(go tool -modfile=tools/go.mod -n apidiff)
+apidiff=$(tools/go-tool.sh apidiff)
 api=$(mktemp)
 trap 'rm -f "$api"' EXIT
 

@@ -1,5 +1,5 @@
 // Package mark lets a test say why a run leaves it out. A test without a mark is part of every run,
-// except that make test leaves out e2e/ and bench/.
+// except that make test leaves out e2e/ and bench/. With DIR=FOLDER it runs what .ci/run does.
 //
 //	Mark          make test  .ci/run  .ci/nightly
 //	Slow          skipped    runs     runs

@@ -14,7 +14,7 @@ import (
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
 )
 
-//go:generate go tool -modfile=../../../../tools/go.mod goverter gen .
+//go:generate ../../../../bin/tools/goverter gen .
 //go:generate go run ./realias ../../../../admission mapper_gen.go
 
 // Mappers declares the generated functions. Nothing implements it.
