@@ -60,12 +60,20 @@ func (x *dueIndex) reviewRuns(t *tenant, key string) {
 		if follows := runs || e.hasPredecessor(); e.state == jobQueued && e.queue.keys.follows != follows {
 			to := e.queue.name()
 			to.keys.follows = follows
-			if q := x.move(e, to); follows && e.due <= x.w { // or polls would be told that a job is coming due
+			q := x.move(e, to)
+			if follows && e.due <= x.w && x.canBeReady(q) { // or polls would be told that a job is coming due
 				x.readyNow(q)
 				x.countMore(q, moveCost)
 			}
 		}
 	}
+}
+
+// canBeReady reports whether a queue has a retry, or a first job whose position has been reached. A due job is not enough: one
+// that fails after the wall clock has stepped back is due before its position, and waits for the latter.
+func (x *dueIndex) canBeReady(q *queue) bool {
+	first, ok := x.firstQueued(q)
+	return q.retries > 0 || ok && first.at.first <= x.w
 }
 
 // parkOverlappingRuns parks the jobs that the oneRunPerKey rule finds queued beside a run of their key.

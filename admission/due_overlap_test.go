@@ -62,6 +62,23 @@ func TestRedrivenOccurrencesRunOneAtATime(t *testing.T) {
 	want(t, "runs at the end", len(s.poll(10)), 0)
 }
 
+func TestARunBeginsBesideARetryFromAfterAStepBack(t *testing.T) {
+	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 2, Base: time.Second, Max: time.Second}})
+	s.plan(JobSpec{Tenant: "a", Key: "k", Relative: true, Every: time.Hour})
+	s.release(s.poll(1)[0].Permit.Token, with(OutcomeDead))
+	s.wait(time.Hour)
+	second := s.poll(1)[0]
+	s.passes(0, -time.Minute)
+	s.release(second.Permit.Token, with(OutcomeFailed))
+	s.wait(10 * time.Second)
+	s.redrive(Redrive{})
+	redriven := s.poll(10)
+	want(t, "runs at once", len(redriven), 1)
+	s.release(redriven[0].Permit.Token)
+	s.wait(time.Minute)
+	want(t, "the retry", s.poll(1)[0].Attempt, 2)
+}
+
 // Level 8 queues a job beside the cancelled run that it replaces.
 func TestUpgradeParksAJobBesideARunOfItsKey(t *testing.T) {
 	s := tellAt(t, Level8, PoolPolicy{})
