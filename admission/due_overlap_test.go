@@ -79,6 +79,18 @@ func TestARunBeginsBesideARetryFromAfterAStepBack(t *testing.T) {
 	want(t, "the retry", s.poll(1)[0].Attempt, 2)
 }
 
+// Tokens do not help a job while another run holds its key.
+func TestAJobBehindARunHasNoRetryAfter(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "rate", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}})
+	s.plan(in(0, "a", "k"))
+	old := s.poll(1)[0]
+	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})
+	s.plan(in(0, "a", "k"))
+	s.wantRetryTimes("a", Absent)
+	s.release(old.Permit.Token)
+	s.wantRetryTimes("a", time.Second)
+}
+
 // Level 8 queues a job beside the cancelled run that it replaces.
 func TestUpgradeParksAJobBesideARunOfItsKey(t *testing.T) {
 	s := tellAt(t, Level8, PoolPolicy{})

@@ -302,7 +302,7 @@ func (v *shedView) reason(f *flow) Reason {
 
 // retryAfter returns the time until the flow could get its next grant, or Absent.
 func (v *shedView) retryAfter(f *flow) time.Duration {
-	if f.row.totals.held == Paused {
+	if f.row.totals.held == Paused || f.row.sources[fromJobs].state == heldFor(LockBusy) { // time ends neither
 		return Absent
 	}
 	n := need{Usage: f.headUsage(fromJobs), seq: f.row.jobArrival}
