@@ -52,21 +52,21 @@ func fieldsOf(t TenantPolicy) overrideFields {
 	return fields
 }
 
-// over returns the settings that apply when own is layered over under. They have no masks.
-func (own overrideFields) over(under overrideFields) overrideFields {
+// over returns the settings that apply when f is layered over under. They have no masks.
+func (f overrideFields) over(under overrideFields) overrideFields {
 	all := maps.Clone(under)
-	maps.Copy(all, own)
+	maps.Copy(all, f)
 	maps.DeleteFunc(all, func(_ overrideField, value any) bool { return value == nil })
 	return all
 }
 
-// minus returns the fewest fields that give whole when they are layered over under.
-func (whole overrideFields) minus(under overrideFields) overrideFields {
-	own := maps.Clone(whole)
+// minus returns the fewest fields that give f when they are layered over under.
+func (f overrideFields) minus(under overrideFields) overrideFields {
+	own := maps.Clone(f)
 	for field, value := range under {
-		if _, set := whole[field]; !set {
+		if _, set := f[field]; !set {
 			own[field] = nil
-		} else if whole[field] == value {
+		} else if f[field] == value {
 			delete(own, field)
 		}
 	}
@@ -74,20 +74,20 @@ func (whole overrideFields) minus(under overrideFields) overrideFields {
 }
 
 // tenant encodes settings that have no masks. A blocked bucket has no numbers.
-func (all overrideFields) tenant(id string) TenantPolicy {
-	number := func(name, key string) int64 { n, _ := all[overrideField{name, key}].(int64); return n }
-	text := func(name string) string { s, _ := all[overrideField{name: name}].(string); return s }
+func (f overrideFields) tenant(id string) TenantPolicy {
+	number := func(name, key string) int64 { n, _ := f[overrideField{name, key}].(int64); return n }
+	text := func(name string) string { s, _ := f[overrideField{name: name}].(string); return s }
 	t := TenantPolicy{
 		ID: id, Plan: text("plan"), Lane: text("lane"), Weight: number("weight", ""), MaxActive: number("max_active", ""),
 		LaneMaxActive: map[string]int64{}, Buckets: map[string]BucketOverride{},
 	}
-	for field := range all {
+	for field := range f {
 		switch key := field.key; {
 		case field.name == "preferred_active":
 			t.PreferredActive = new(number(field.name, ""))
 		case field.name == "lane_max_active":
 			t.LaneMaxActive[key] = number(field.name, key)
-		case all[overrideField{"blocked", key}] != nil:
+		case f[overrideField{"blocked", key}] != nil:
 			t.Buckets[key] = BucketOverride{Blocked: true}
 		case key != "":
 			t.Buckets[key] = BucketOverride{Capacity: number("capacity", key), Refill: number("refill", key), Period: time.Duration(number("period", key))}
