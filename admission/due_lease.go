@@ -34,12 +34,16 @@ func (f *flow) leased(now Instant) bool { return f.track.awaited(now) || f.row.l
 
 // hasWorker reports whether a worker is expected to poll for the flow's jobs; see reserve.Lease.HasWorker.
 func (f *flow) hasWorker(now Instant) bool {
-	running := f.lane.claims
-	if f.lane.pool.workerCategories != "" { // the lane's other jobs may run on workers that cannot run these
-		running = f.track.running
+	return f.lane.pool.move == NotMoving && (f.track.hasWorker(now) || f.row.lease.HasWorker(f.active, now))
+}
+
+// hasWorker reports whether a worker that names no tenant is expected to poll for the track's jobs.
+func (tr *track) hasWorker(now Instant) bool {
+	running := tr.lane.claims
+	if tr.lane.pool.workerCategories != "" { // the lane's other jobs may run on workers that cannot run these
+		running = tr.running
 	}
-	return f.lane.pool.move == NotMoving &&
-		(f.lane.lease.HasWorker(running, now) || f.track.categoryLease.HasWorker(running, now) || f.row.lease.HasWorker(f.active, now))
+	return tr.lane.lease.HasWorker(running, now) || tr.categoryLease.HasWorker(running, now)
 }
 
 // limitSavedTurns bounds how far the tag (see fair_tag.go) of jobs with a poll lease may lag behind the tag that

@@ -242,7 +242,7 @@ func (p *pool) readerPoll(f *flow, now Instant) *poll {
 		if category := f.track.workerCategory(); category != "" {
 			q.op.Categories = []string{category}
 		}
-		if f.row.lease.HasWorker(f.active, now) {
+		if f.row != nil && f.row.lease.HasWorker(f.active, now) {
 			q.tenant = f.tenant
 		}
 	}

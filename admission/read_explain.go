@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/fairqueue"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
@@ -175,7 +176,8 @@ func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *lim
 	c := s.newLimitCheck(f, n, e.At)
 	c.full = true
 	e.describe(f)
-	e.Line = s.lineOf(f, f.seqOf(src))
+	ownWorkers := src == fromJobs && c.pool.readerPoll(f, e.At).tenant != nil && !f.track.hasWorker(e.At)
+	e.Line = s.lineOf(f, f.seqOf(src), ownWorkers)
 	if f.row != nil && src != fromJobs {
 		e.Line.Own = s.waiters.ownAhead(f, n.seq)
 	}
@@ -211,8 +213,9 @@ func (f *flow) seqOf(src source) uint64 {
 	return math.MaxUint64
 }
 
-// lineOf returns what is ahead of the flow in its track. seq breaks ties between equal tags.
-func (s *State) lineOf(f *flow, seq uint64) LineState {
+// lineOf returns what is ahead of the flow in its track. seq breaks ties between equal tags. ownWorkers means that all
+// known workers name a tenant, so another tenant's jobs go first only if a poll lease of their own pins them.
+func (s *State) lineOf(f *flow, seq uint64, ownWorkers bool) LineState {
 	k := f.kind()
 	at := LineState{Tag: f.tagIn(k), Floor: f.class(k).Floor()}
 	for of := entitled; of <= k; of++ {
@@ -220,12 +223,16 @@ func (s *State) lineOf(f *flow, seq uint64) LineState {
 		first := []position(nil)
 		for src := range queuedSources {
 			end := position{Tag: c.Shared(at.Tag), Seq: seq}
-			before := int64(c.Len(src))
-			if of == k {
-				before = c.Rank(src, at.Tag, seq)
+			index, hasOwn := src, true
+			if src == fromJobs && ownWorkers {
+				index, hasOwn = fairqueue.Pinned, f.row.lease.Pins()
 			}
-			first = append(first, c.firstOthers(src, before, f)...)
-			if of == k && f.row != nil && f.row.sources[src].state == queuedAs(k) && f.front(src).Before(end) {
+			before := int64(c.Len(index))
+			if of == k {
+				before = c.Rank(index, at.Tag, seq)
+			}
+			first = append(first, c.firstOthers(index, before, f)...)
+			if of == k && hasOwn && f.row != nil && f.row.sources[src].state == queuedAs(k) && f.front(src).Before(end) {
 				before-- // exclude the flow itself
 			}
 			if src == fromJobs {

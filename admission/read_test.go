@@ -105,6 +105,27 @@ func TestExplainNamesReservingWaiter(t *testing.T) {
 	want(t, "its retry after", e.Shed.RetryAfter, time.Second)
 }
 
+// A worker that names a tenant does not wait for the jobs of tenants that have none.
+func TestExplainCountsOnlyTenantsWithAWorkerAsAhead(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "rate", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}})
+	s.granted("z")
+	for _, tenant := range []string{"idle", "served", "acme"} {
+		s.scheduleKind(tenant, "", 1)
+	}
+	aheadAfterPollFor := func(tenant string) string {
+		s.claimFor(1, func(op *NextDue) { op.Tenant = tenant })
+		line := s.explain(ExplainQuery{Request: Acquire{Tenant: "acme"}, Key: "0"}).Line
+		text := fmt.Sprint(line.Due)
+		for _, a := range line.First {
+			text += " " + a.Tenant
+		}
+		return text
+	}
+	want(t, "with its own worker", aheadAfterPollFor("acme"), "0")
+	want(t, "with another tenant's worker", aheadAfterPollFor("served"), "1 served")
+	want(t, "with a worker for all tenants", aheadAfterPollFor(""), "2 idle served")
+}
+
 // A job is behind another one only if the same poll would claim that, or a worker waits for it.
 func TestExplainNamesOnlyJobsThatAWorkerRuns(t *testing.T) {
 	exports := func(op *NextDue) { op.Categories = []string{"export"} }
