@@ -35,8 +35,11 @@ type trackView struct {
 	// rank is that of the track's lane.
 	rank int
 	// readyAt is when the pool has tokens for one job, by class. It is Never if time alone is not enough, or if the
-	// time depends on the job or on other queued work.
+	// time depends on the job.
 	readyAt [classCount]Instant
+	// contested means that other work has tokens or slots set aside, so readyAt holds only for the rows that lead it.
+	contested [classCount]bool
+	leading   [classCount][]*flowRow
 }
 
 // HeldFilter selects held rows. Empty fields select all.
@@ -72,23 +75,35 @@ func (v *shedView) trackView(tr *track) trackView {
 	alike := !l.pool.weighsJobs() && !l.pool.protected.Any() // otherwise the time depends on the job
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
-		if alike && !l.yielding && !l.stopped() && l.slotFor(k) && !v.behindSetAside(tr, k) {
+		if alike && !l.yielding && !l.stopped() && l.slotFor(k) {
 			view.readyAt[k] = tr.oneItemAt(v.at)
+			view.leading[k], view.contested[k] = v.rowsBeforeSetAside(tr, k)
 		}
 	}
 	return view
 }
 
-// behindSetAside reports whether tokens or slots are set aside for work that may be ahead of the jobs in a track's class.
-// As in checkHeld, the jobs of that fair queue do not count. It has only a few heads, so the loop ends early.
-func (v *shedView) behindSetAside(tr *track, k classKind) bool {
+// rowsBeforeSetAside reports whether tokens or slots are set aside for work that may be ahead of the jobs in a track's
+// class, and returns the rows that are known to go before it. As in checkHeld, the jobs of that fair queue do not count as
+// such work. It has only a few heads, so the loop ends early.
+func (v *shedView) rowsBeforeSetAside(tr *track, k classKind) (leading []*flowRow, found bool) {
 	ahead := v.allAsides().ahead
 	for i := 0; i < len(ahead) && ahead[i].turn <= tr.lane.turn(k); i++ {
-		if h := &ahead[i]; !h.jobs() || h.Flow.track != tr || h.class() != k {
-			return true
+		h := &ahead[i]
+		if !h.jobs() || h.Flow.track != tr || h.class() != k {
+			return leading, true
 		}
+		leading = append(leading, h.Flow.row)
 	}
-	return false
+	return nil, false
+}
+
+// readyFor returns when the pool has tokens for a row's job in a class, or Never if other work may get them.
+func (t *trackView) readyFor(r *flowRow, k classKind) Instant {
+	if t.contested[k] && !slices.Contains(t.leading[k], r) {
+		return logtime.Never
+	}
+	return t.readyAt[k]
 }
 
 // oneItemAt returns when the POOL buckets will have the tokens for the smallest work of the track.
@@ -190,9 +205,9 @@ func (v *View) retryAfter(r *flowRow, view *trackView) time.Duration {
 	switch {
 	case r.totals.waiting > 0:
 	case at.state.queued():
-		readyAt = view.readyAt[at.state.class()]
+		readyAt = view.readyFor(r, at.state.class())
 	case at.state == heldFor(TenantRate) && at.wakeAt != 0 && v.tenantBuckets == 1: // another one might still block it then
-		readyAt = max(at.wakeAt, view.readyAt[entitled], view.readyAt[borrowing]) // its class at that time is unknown
+		readyAt = max(at.wakeAt, view.readyFor(r, entitled), view.readyFor(r, borrowing)) // its class at that time is unknown
 	}
 	if readyAt <= v.At {
 		return Absent

@@ -33,6 +33,7 @@ func TestViewHasNoRetryAfterBehindAnotherCategory(t *testing.T) {
 	s.wantRetryTimes("acme", time.Second)
 	s.claimKind(1, "export")
 	s.wantRetryTimes("acme", Absent)
+	s.wantRetryTimes("first", time.Second)
 }
 
 // A tenant's next token is not a job's if it is set aside for the tenant's job of another category.

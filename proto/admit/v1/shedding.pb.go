@@ -411,7 +411,7 @@ type HeldTenant struct {
 	// How long the oldest due job or queued request has waited. 0 if there is none.
 	OldestAge *durationpb.Duration `protobuf:"bytes,6,opt,name=oldest_age,json=oldestAge,proto3" json:"oldest_age,omitempty"`
 	// The minimum delay until one more could be served, without competition.
-	// Unset if waiting alone is not enough.
+	// Unset if waiting alone is not enough, or if other queued work may get the tokens first.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,7,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// The paused group with the oldest due job of this demand, whatever `reason` is.
 	// Empty if no paused group has one. ListPausedGroups returns all groups.
