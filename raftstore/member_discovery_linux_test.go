@@ -68,7 +68,7 @@ func (c *testCluster) startBehindName(ips ...string) {
 	}
 }
 
-func TestNodesBootstrapAndMoveBehindOneName(t *testing.T) {
+func TestNodesBootstrapAndMoveBehindOneNameWithoutRaceDetector(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 3, 3)
 	c.startBehindName("127.0.7.1", "127.0.7.2", "127.0.7.3")
@@ -88,7 +88,7 @@ func TestNodesBootstrapAndMoveBehindOneName(t *testing.T) {
 	c.agree()
 }
 
-func TestNameWithHostsForTwoClustersBootstrapsNone(t *testing.T) {
+func TestNameWithHostsForTwoClustersBootstrapsNoneWithoutRaceDetector(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 4, 2)
 	c.startBehindName("127.0.9.1", "127.0.9.2", "127.0.9.3", "127.0.9.4")
