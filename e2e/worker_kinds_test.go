@@ -14,20 +14,21 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// Each worker appends its job's category to a file, and holds the job for 200 ms. It has room for every slot.
+// Each worker appends its job's category to a file, and holds the job for 600 ms, which is long beside its own delays on a
+// busy machine: while a worker is between polls, the other one gets its slots. It has room for every slot.
 const (
 	pythonExporter = `
 import sys, time, admit
 def export(claim):
     with open(sys.argv[2], "a") as books:
         books.write(f"python:{claim.category}\n")
-    time.sleep(0.2)
+    time.sleep(0.6)
 admit.Client().work(sys.argv[1], export, 20, categories=["export"])`
 	nodeMailer = `
 const { Client } = require('./client/typescript');
 new Client().work(process.argv[1], async (claim) => {
   require('node:fs').appendFileSync(process.argv[2], 'node:' + claim.category + '\n');
-  await require('node:timers/promises').setTimeout(200);
+  await require('node:timers/promises').setTimeout(600);
 }, { concurrency: 20, categories: ['email'] });`
 )
 
