@@ -23,8 +23,8 @@ build: ## build admitd and admitctl into bin/
 # The SDKs install their dependencies while Go compiles. The compiler is faster with less garbage collection.
 test: export GOGC ?= 400
 test: build ## run the short tests of the programs and SDKs (DIR=server runs all tests of one folder)
-ifdef DIR
-	@.ci/test $(DIR)
+ifeq ($(origin DIR),command line)
+	@SDKS="$(SDKS)" .ci/test $(DIR)
 else
 	@. tools/test-env.sh && $(MAKE) --no-print-directory --keep-going -j2 test-go test-sdks
 	@[ "$$CI" = true ] || echo "Slow and end-to-end tests are skipped, and so are those that lack a program such as Redis. .ci/run runs them all."
