@@ -68,7 +68,7 @@ func (r EnvoyRule) equal(s EnvoyRule) bool {
 func (l Lane) equal(m Lane) bool {
 	yields := (l.Yield == nil && m.Yield == nil) || (l.Yield != nil && m.Yield != nil && *l.Yield == *m.Yield)
 	return yields && l.Name == m.Name && l.LeaveSlots == m.LeaveSlots && l.TenantCycleLimit == m.TenantCycleLimit && l.Batch == m.Batch &&
-		maps.Equal(l.LeaveTokens, m.LeaveTokens) && l.AccountThrottling == m.AccountThrottling && l.Retry == m.Retry
+		maps.Equal(l.LeaveTokens, m.LeaveTokens) && l.AccountThrottling == m.AccountThrottling && l.Retry == m.Retry && l.MinShare == m.MinShare
 }
 
 // TenantsEqual is Equal for tenants.
@@ -79,12 +79,15 @@ func TenantsEqual(t, u Tenant) bool {
 		maps.Equal(t.LaneMaxActive, u.LaneMaxActive) && maps.Equal(t.Buckets, u.Buckets)
 }
 
-// String returns the text that state digests hash. It omits the last three fields while they are all unset, so that
+// String returns the text that state digests hash. It omits the last four fields while they are all unset, so that
 // older digests do not change.
 func (b Bucket) String() string {
 	type fields Bucket
-	text := strings.TrimSuffix(strings.TrimSuffix(fmt.Sprintf("%+v", fields(b)), "}"), " AdaptiveMin:0")
-	return strings.TrimSuffix(strings.TrimSuffix(text, " Concurrent:false"), " Sliding:false") + "}"
+	text := fmt.Sprintf("%+v", fields(b))
+	for _, unset := range []string{"}", " AllTenants:false", " AdaptiveMin:0", " Concurrent:false", " Sliding:false"} {
+		text = strings.TrimSuffix(text, unset)
+	}
+	return text + "}"
 }
 
 // Describe writes a canonical text for digests: equal policies produce the same text.
@@ -111,7 +114,8 @@ func Describe(w io.Writer, p Policy) {
 			}
 			fmt.Fprintf(w, "%t %+v ", l.Yield != nil, yield)
 			l.Yield = nil
-			text := strings.Replace(fmt.Sprintf("%+v", l), fmt.Sprintf(" Retry:%+v}", Retry{}), "}", 1)
+			text := strings.Replace(fmt.Sprintf("%+v", l), " MinShare:0}", "}", 1)
+			text = strings.Replace(text, fmt.Sprintf(" Retry:%+v}", Retry{}), "}", 1)
 			text = strings.Replace(text, " Shared:false}", "}", 1)
 			fmt.Fprintln(w, strings.Replace(text, " AccountThrottling:false}", "}", 1))
 		}

@@ -158,6 +158,8 @@ type Bucket struct {
 	Concurrent bool
 	// AdaptiveMin, unless 0, lets a concurrent bucket learn its limit, between this and Capacity.
 	AdaptiveMin int64
+	// AllTenants gives each value of a KEY bucket one bucket for all tenants, instead of one per tenant.
+	AllTenants bool
 }
 
 // TokenShare configures leased tokens: how many of a bucket's tokens clients, sidecars and nodes may lease, and on what
@@ -185,7 +187,7 @@ const (
 	OnLossSafe
 )
 
-// Lane is a strict priority class.
+// Lane is a priority class. Priority is strict, except for MinShare.
 type Lane struct {
 	Name             string
 	LeaveSlots       int64
@@ -199,6 +201,8 @@ type Lane struct {
 	AccountThrottling bool
 	// Retry overrides the fields that it sets in the pool's Retry; see Pool.RetryIn.
 	Retry Retry
+	// MinShare, unless 0, is the percentage of whatever is scarce that the lane gets ahead of higher lanes.
+	MinShare int64
 }
 
 // Batch is how many of one tenant's jobs may share a permit.
