@@ -151,6 +151,7 @@ func (c *converter) bucket(path string, b *admitv1.Bucket) admission.BucketPolic
 		Meter:      b.GetMeter(),
 		Categories: c.names(path+".categories", "category", b.GetCategories()),
 		Key:        b.GetKey(),
+		AllTenants: b.GetAllTenants(),
 		Calendar:   c.calendar(path, b),
 	}
 	out.Scope = scopeFromProto(b.GetScope())
@@ -249,6 +250,7 @@ func lane(_ string, l *admitv1.Lane) admission.LanePolicy {
 		Batch:             batch(l.GetBatch()),
 		AccountThrottling: l.GetAccountThrottling(),
 		Retry:             retry(l.GetRetry()),
+		MinShare:          positive(l.MinShare),
 	}
 }
 

@@ -108,6 +108,7 @@ func bucketMessage(b admission.BucketPolicy) *admitv1.Bucket {
 		Meter:      b.Meter,
 		Categories: slices.Collect(b.Categories.All()),
 		Key:        b.Key,
+		AllTenants: b.AllTenants,
 		Window:     admitv1.Bucket_Window(b.Calendar.Window),
 		TimeZone:   b.Calendar.TimeZone,
 	}
@@ -153,6 +154,7 @@ func laneMessage(l admission.LanePolicy) *admitv1.Lane {
 		Batch:             batchMessage(l.Batch),
 		AccountThrottling: l.AccountThrottling,
 		Retry:             retryMessage(l.Retry),
+		MinShare:          optional(l.MinShare),
 	}
 }
 

@@ -86,7 +86,7 @@ const (
 	Bucket_POOL Bucket_Scope = 1
 	// One bucket per tenant, for fair use.
 	Bucket_TENANT Bucket_Scope = 2
-	// One bucket per tenant and value of `key`, such as a user or an address.
+	// One bucket per tenant and value of `key`, such as a user or an address. See also `all_tenants`.
 	Bucket_KEY Bucket_Scope = 3
 )
 
@@ -1093,7 +1093,10 @@ type Bucket struct {
 	// of `capacity`, which counts millionths of a unit. Responses report millionths.
 	Money string `protobuf:"bytes,18,opt,name=money,proto3" json:"money,omitempty"`
 	// `refill` in currency units, as `money` is for `capacity`.
-	RefillMoney   string `protobuf:"bytes,19,opt,name=refill_money,json=refillMoney,proto3" json:"refill_money,omitempty"`
+	RefillMoney string `protobuf:"bytes,19,opt,name=refill_money,json=refillMoney,proto3" json:"refill_money,omitempty"`
+	// With scope KEY: each value has one bucket for all tenants, such as a limit for each host that you crawl.
+	// Not with `window`, `adaptive`, an Envoy rule, or an override for a tenant or plan.
+	AllTenants    bool `protobuf:"varint,20,opt,name=all_tenants,json=allTenants,proto3" json:"all_tenants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1261,6 +1264,13 @@ func (x *Bucket) GetRefillMoney() string {
 	return ""
 }
 
+func (x *Bucket) GetAllTenants() bool {
+	if x != nil {
+		return x.AllTenants
+	}
+	return false
+}
+
 // TokenShare lets a holder (a client, sidecar or node) lease bucket tokens for one
 // tenant and grant rate_only and Envoy requests locally. Leased tokens are deducted
 // immediately and do not refill until spent or returned, so spent and leased tokens
@@ -1348,7 +1358,7 @@ func (x *TokenShare) GetSafe() int64 {
 	return 0
 }
 
-// Lane is a strict priority class.
+// Lane is a priority class. A higher lane goes first, except for a lower lane's `min_share`.
 type Lane struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lane name. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
@@ -1372,7 +1382,11 @@ type Lane struct {
 	// jobs a deadline: one that always gets 429 keeps pausing this lane and lower lanes.
 	AccountThrottling bool `protobuf:"varint,7,opt,name=account_throttling,json=accountThrottling,proto3" json:"account_throttling,omitempty"`
 	// Retry settings for this lane's jobs. Each field that is unset is the pool's.
-	Retry         *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
+	Retry *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
+	// The percentage of scarce slots, workers or POOL tokens that this lane gets while higher lanes are busy, 1 to
+	// 99. The lanes' shares must total less than 100. Not allowed on the highest lane, nor with `leave_tokens` on
+	// this lane or a higher one. Unset means strict priority.
+	MinShare      *int64 `protobuf:"varint,9,opt,name=min_share,json=minShare,proto3,oneof" json:"min_share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1461,6 +1475,13 @@ func (x *Lane) GetRetry() *Retry {
 		return x.Retry
 	}
 	return nil
+}
+
+func (x *Lane) GetMinShare() int64 {
+	if x != nil && x.MinShare != nil {
+		return *x.MinShare
+	}
+	return 0
 }
 
 // Batch groups a tenant's due jobs under one permit. A batch uses one slot,
@@ -2426,7 +2447,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"EnvoyEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x16\n" +
-	"\x06shared\x18\x03 \x01(\bR\x06shared\"\xeb\x06\n" +
+	"\x06shared\x18\x03 \x01(\bR\x06shared\"\x8c\a\n" +
 	"\x06Bucket\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x16.admit.v1.Bucket.ScopeR\x05scope\x12\x1f\n" +
@@ -2451,7 +2472,9 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"concurrent\x12.\n" +
 	"\badaptive\x18\x11 \x01(\v2\x12.admit.v1.AdaptiveR\badaptive\x12\x14\n" +
 	"\x05money\x18\x12 \x01(\tR\x05money\x12!\n" +
-	"\frefill_money\x18\x13 \x01(\tR\vrefillMoney\"=\n" +
+	"\frefill_money\x18\x13 \x01(\tR\vrefillMoney\x12\x1f\n" +
+	"\vall_tenants\x18\x14 \x01(\bR\n" +
+	"allTenants\"=\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04POOL\x10\x01\x12\n" +
@@ -2488,7 +2511,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x04OPEN\x10\x02\x12\b\n" +
 	"\x04SAFE\x10\x03B\x06\n" +
 	"\x04_maxB\a\n" +
-	"\x05_safe\"\xad\x03\n" +
+	"\x05_safe\"\xdd\x03\n" +
 	"\x04Lane\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vleave_slots\x18\x02 \x01(\x03R\n" +
@@ -2498,11 +2521,14 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x05yield\x18\x05 \x01(\v2\x0f.admit.v1.YieldR\x05yield\x12%\n" +
 	"\x05batch\x18\x06 \x01(\v2\x0f.admit.v1.BatchR\x05batch\x12-\n" +
 	"\x12account_throttling\x18\a \x01(\bR\x11accountThrottling\x12%\n" +
-	"\x05retry\x18\b \x01(\v2\x0f.admit.v1.RetryR\x05retry\x1a>\n" +
+	"\x05retry\x18\b \x01(\v2\x0f.admit.v1.RetryR\x05retry\x12 \n" +
+	"\tmin_share\x18\t \x01(\x03H\x01R\bminShare\x88\x01\x01\x1a>\n" +
 	"\x10LeaveTokensEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x15\n" +
-	"\x13_tenant_cycle_limit\"\x88\x01\n" +
+	"\x13_tenant_cycle_limitB\f\n" +
+	"\n" +
+	"_min_share\"\x88\x01\n" +
 	"\x05Batch\x12\x17\n" +
 	"\x04size\x18\x01 \x01(\x03H\x00R\x04size\x88\x01\x01\x12\x12\n" +
 	"\x04only\x18\x02 \x01(\bR\x04only\x121\n" +

@@ -138,6 +138,7 @@ func fullPolicy() admission.Policy {
 	p.Pools[0].Buckets[0].Sliding = true
 	p.Pools[0].Buckets[0].Concurrent = true
 	p.Pools[0].Buckets[0].AdaptiveMin = 2
+	b.AllTenants, pool.Lanes[0].MinShare = true, 10
 	pool.Usage = admission.UsagePolicy{Enabled: true, Retention: 1, By: "model,", TimeZone: "UTC", RowsPerDay: 2, Meters: "in,", MetricsTenants: 3}
 	pool.FinishedJobs, pool.JobURL = admission.FinishedJobsPolicy{Enabled: true, MaxCount: 1, MaxAge: 2}, "https://logs.example/{key}"
 	pool.StopAtDeadLetter = true

@@ -731,7 +731,9 @@ type BucketPolicy struct {
 	// Whether its tokens return when their permit ends. Level 4.
 	Concurrent bool `protobuf:"varint,15,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
 	// The lowest limit if it is adaptive, or 0. Level 4.
-	AdaptiveMin   int64 `protobuf:"varint,16,opt,name=adaptive_min,json=adaptiveMin,proto3" json:"adaptive_min,omitempty"`
+	AdaptiveMin int64 `protobuf:"varint,16,opt,name=adaptive_min,json=adaptiveMin,proto3" json:"adaptive_min,omitempty"`
+	// Whether all tenants use the same bucket for each value of the key. Level 10.
+	AllTenants    bool `protobuf:"varint,17,opt,name=all_tenants,json=allTenants,proto3" json:"all_tenants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -878,6 +880,13 @@ func (x *BucketPolicy) GetAdaptiveMin() int64 {
 	return 0
 }
 
+func (x *BucketPolicy) GetAllTenants() bool {
+	if x != nil {
+		return x.AllTenants
+	}
+	return false
+}
+
 // TokenShare is the terms on which clients, sidecars and nodes may lease a
 // bucket's tokens.
 type TokenShare struct {
@@ -962,7 +971,7 @@ func (x *TokenShare) GetSafe() int64 {
 	return 0
 }
 
-// LanePolicy is a strict priority class.
+// LanePolicy is a priority class.
 type LanePolicy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lane's name.
@@ -981,7 +990,9 @@ type LanePolicy struct {
 	// Whether a job whose 429 pauses a POOL bucket gets no delay of its own. Level 8.
 	AccountThrottling bool `protobuf:"varint,7,opt,name=account_throttling,json=accountThrottling,proto3" json:"account_throttling,omitempty"`
 	// The retry settings that replace the pool's. Absent means none. Level 9.
-	Retry         *RetryPolicy `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
+	Retry *RetryPolicy `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
+	// The percentage of whatever is scarce that it gets ahead of higher lanes, or 0. Level 10.
+	MinShare      int64 `protobuf:"varint,9,opt,name=min_share,json=minShare,proto3" json:"min_share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1070,6 +1081,13 @@ func (x *LanePolicy) GetRetry() *RetryPolicy {
 		return x.Retry
 	}
 	return nil
+}
+
+func (x *LanePolicy) GetMinShare() int64 {
+	if x != nil {
+		return x.MinShare
+	}
+	return 0
 }
 
 // BatchPolicy says how many jobs of one tenant may share a permit.
@@ -1757,7 +1775,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x03R\x04base\x12\x16\n" +
 	"\x06factor\x18\x03 \x01(\x03R\x06factor\x12\x10\n" +
-	"\x03max\x18\x04 \x01(\x03R\x03max\"\xe9\x03\n" +
+	"\x03max\x18\x04 \x01(\x03R\x03max\"\x8a\x04\n" +
 	"\fBucketPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\rR\x05scope\x12\x1a\n" +
@@ -1780,7 +1798,9 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"concurrent\x18\x0f \x01(\bR\n" +
 	"concurrent\x12!\n" +
-	"\fadaptive_min\x18\x10 \x01(\x03R\vadaptiveMin\"~\n" +
+	"\fadaptive_min\x18\x10 \x01(\x03R\vadaptiveMin\x12\x1f\n" +
+	"\vall_tenants\x18\x11 \x01(\bR\n" +
+	"allTenants\"~\n" +
 	"\n" +
 	"TokenShare\x12\x10\n" +
 	"\x03max\x18\x01 \x01(\x03R\x03max\x12\x10\n" +
@@ -1788,7 +1808,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\vidle_return\x18\x03 \x01(\x03R\n" +
 	"idleReturn\x12\x17\n" +
 	"\aon_loss\x18\x04 \x01(\rR\x06onLoss\x12\x12\n" +
-	"\x04safe\x18\x05 \x01(\x03R\x04safe\"\xcf\x03\n" +
+	"\x04safe\x18\x05 \x01(\x03R\x04safe\"\xec\x03\n" +
 	"\n" +
 	"LanePolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
@@ -1799,7 +1819,8 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x05yield\x18\x05 \x01(\v2\x1d.admit.storage.v1.YieldPolicyR\x05yield\x123\n" +
 	"\x05batch\x18\x06 \x01(\v2\x1d.admit.storage.v1.BatchPolicyR\x05batch\x12-\n" +
 	"\x12account_throttling\x18\a \x01(\bR\x11accountThrottling\x123\n" +
-	"\x05retry\x18\b \x01(\v2\x1d.admit.storage.v1.RetryPolicyR\x05retry\x1a>\n" +
+	"\x05retry\x18\b \x01(\v2\x1d.admit.storage.v1.RetryPolicyR\x05retry\x12\x1b\n" +
+	"\tmin_share\x18\t \x01(\x03R\bminShare\x1a>\n" +
 	"\x10LeaveTokensEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"e\n" +

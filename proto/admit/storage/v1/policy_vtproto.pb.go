@@ -735,6 +735,18 @@ func (m *BucketPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.AllTenants {
+		i--
+		if m.AllTenants {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.AdaptiveMin != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AdaptiveMin))
 		i--
@@ -950,6 +962,11 @@ func (m *LanePolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.MinShare != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.MinShare))
+		i--
+		dAtA[i] = 0x48
 	}
 	if m.Retry != nil {
 		size, err := m.Retry.MarshalToSizedBufferVT(dAtA[:i])
@@ -1842,6 +1859,9 @@ func (m *BucketPolicy) SizeVT() (n int) {
 	if m.AdaptiveMin != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.AdaptiveMin))
 	}
+	if m.AllTenants {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1909,6 +1929,9 @@ func (m *LanePolicy) SizeVT() (n int) {
 	if m.Retry != nil {
 		l = m.Retry.SizeVT()
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.MinShare != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.MinShare))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4520,6 +4543,26 @@ func (m *BucketPolicy) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 17:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AllTenants", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.AllTenants = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -5028,6 +5071,25 @@ func (m *LanePolicy) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field MinShare", wireType)
+			}
+			m.MinShare = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.MinShare |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

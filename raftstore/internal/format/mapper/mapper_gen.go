@@ -791,6 +791,7 @@ func LanePolicyToStorage(source admission.LanePolicy) *v1.LanePolicy {
 	storagev1LanePolicy.Batch = batchOrNil(source.Batch)
 	storagev1LanePolicy.AccountThrottling = source.AccountThrottling
 	storagev1LanePolicy.Retry = retryOrNil(source.Retry)
+	storagev1LanePolicy.MinShare = source.MinShare
 	return &storagev1LanePolicy
 }
 func LayerRowFromStorage(source *v1.LayerRow) admission.LayerRow {
@@ -2557,6 +2558,7 @@ func pStoragev1BucketPolicyToPolicyBucket(source *v1.BucketPolicy) admission.Buc
 		policyBucket.Sliding = (*source).Sliding
 		policyBucket.Concurrent = (*source).Concurrent
 		policyBucket.AdaptiveMin = (*source).AdaptiveMin
+		policyBucket.AllTenants = (*source).AllTenants
 	}
 	return policyBucket
 }
@@ -2823,6 +2825,7 @@ func pStoragev1LanePolicyToPolicyLane(source *v1.LanePolicy) admission.LanePolic
 		policyLane.Yield = pStoragev1YieldPolicyToPPolicyYield((*source).Yield)
 		policyLane.AccountThrottling = (*source).AccountThrottling
 		policyLane.Retry = pStoragev1RetryPolicyToPolicyRetry((*source).Retry)
+		policyLane.MinShare = (*source).MinShare
 	}
 	return policyLane
 }
@@ -3160,6 +3163,7 @@ func policyBucketToPStoragev1BucketPolicy(source admission.BucketPolicy) *v1.Buc
 	storagev1BucketPolicy.Sliding = source.Sliding
 	storagev1BucketPolicy.Concurrent = source.Concurrent
 	storagev1BucketPolicy.AdaptiveMin = source.AdaptiveMin
+	storagev1BucketPolicy.AllTenants = source.AllTenants
 	return &storagev1BucketPolicy
 }
 func policyEnvoyEntryToPStoragev1EnvoyEntry(source admission.EnvoyEntry) *v1.EnvoyEntry {

@@ -143,7 +143,7 @@ class EnvoyEntry(_message.Message):
     def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ..., shared: _Optional[bool] = ...) -> None: ...
 
 class Bucket(_message.Message):
-    __slots__ = ("name", "scope", "capacity", "refill", "period", "charge", "blocked", "one_shot", "share", "meter", "categories", "key", "window", "time_zone", "sliding", "concurrent", "adaptive", "money", "refill_money")
+    __slots__ = ("name", "scope", "capacity", "refill", "period", "charge", "blocked", "one_shot", "share", "meter", "categories", "key", "window", "time_zone", "sliding", "concurrent", "adaptive", "money", "refill_money", "all_tenants")
     class Scope(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         SCOPE_UNSPECIFIED: _ClassVar[Bucket.Scope]
@@ -195,6 +195,7 @@ class Bucket(_message.Message):
     ADAPTIVE_FIELD_NUMBER: _ClassVar[int]
     MONEY_FIELD_NUMBER: _ClassVar[int]
     REFILL_MONEY_FIELD_NUMBER: _ClassVar[int]
+    ALL_TENANTS_FIELD_NUMBER: _ClassVar[int]
     name: str
     scope: Bucket.Scope
     capacity: int
@@ -214,7 +215,8 @@ class Bucket(_message.Message):
     adaptive: _adaptive_pb2.Adaptive
     money: str
     refill_money: str
-    def __init__(self, name: _Optional[str] = ..., scope: _Optional[_Union[Bucket.Scope, str]] = ..., capacity: _Optional[int] = ..., refill: _Optional[int] = ..., period: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., charge: _Optional[_Union[Bucket.Charge, str]] = ..., blocked: _Optional[bool] = ..., one_shot: _Optional[bool] = ..., share: _Optional[_Union[TokenShare, _Mapping]] = ..., meter: _Optional[str] = ..., categories: _Optional[_Iterable[str]] = ..., key: _Optional[str] = ..., window: _Optional[_Union[Bucket.Window, str]] = ..., time_zone: _Optional[str] = ..., sliding: _Optional[bool] = ..., concurrent: _Optional[bool] = ..., adaptive: _Optional[_Union[_adaptive_pb2.Adaptive, _Mapping]] = ..., money: _Optional[str] = ..., refill_money: _Optional[str] = ...) -> None: ...
+    all_tenants: bool
+    def __init__(self, name: _Optional[str] = ..., scope: _Optional[_Union[Bucket.Scope, str]] = ..., capacity: _Optional[int] = ..., refill: _Optional[int] = ..., period: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., charge: _Optional[_Union[Bucket.Charge, str]] = ..., blocked: _Optional[bool] = ..., one_shot: _Optional[bool] = ..., share: _Optional[_Union[TokenShare, _Mapping]] = ..., meter: _Optional[str] = ..., categories: _Optional[_Iterable[str]] = ..., key: _Optional[str] = ..., window: _Optional[_Union[Bucket.Window, str]] = ..., time_zone: _Optional[str] = ..., sliding: _Optional[bool] = ..., concurrent: _Optional[bool] = ..., adaptive: _Optional[_Union[_adaptive_pb2.Adaptive, _Mapping]] = ..., money: _Optional[str] = ..., refill_money: _Optional[str] = ..., all_tenants: _Optional[bool] = ...) -> None: ...
 
 class TokenShare(_message.Message):
     __slots__ = ("max", "ttl", "idle_return", "on_loss", "safe")
@@ -241,7 +243,7 @@ class TokenShare(_message.Message):
     def __init__(self, max: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., idle_return: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., on_loss: _Optional[_Union[TokenShare.OnLoss, str]] = ..., safe: _Optional[int] = ...) -> None: ...
 
 class Lane(_message.Message):
-    __slots__ = ("name", "leave_slots", "leave_tokens", "tenant_cycle_limit", "batch", "account_throttling", "retry")
+    __slots__ = ("name", "leave_slots", "leave_tokens", "tenant_cycle_limit", "batch", "account_throttling", "retry", "min_share")
     class LeaveTokensEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -257,6 +259,7 @@ class Lane(_message.Message):
     BATCH_FIELD_NUMBER: _ClassVar[int]
     ACCOUNT_THROTTLING_FIELD_NUMBER: _ClassVar[int]
     RETRY_FIELD_NUMBER: _ClassVar[int]
+    MIN_SHARE_FIELD_NUMBER: _ClassVar[int]
     name: str
     leave_slots: int
     leave_tokens: _containers.ScalarMap[str, int]
@@ -264,7 +267,8 @@ class Lane(_message.Message):
     batch: Batch
     account_throttling: bool
     retry: Retry
-    def __init__(self, name: _Optional[str] = ..., leave_slots: _Optional[int] = ..., leave_tokens: _Optional[_Mapping[str, int]] = ..., tenant_cycle_limit: _Optional[int] = ..., batch: _Optional[_Union[Batch, _Mapping]] = ..., account_throttling: _Optional[bool] = ..., retry: _Optional[_Union[Retry, _Mapping]] = ..., **kwargs) -> None: ...
+    min_share: int
+    def __init__(self, name: _Optional[str] = ..., leave_slots: _Optional[int] = ..., leave_tokens: _Optional[_Mapping[str, int]] = ..., tenant_cycle_limit: _Optional[int] = ..., batch: _Optional[_Union[Batch, _Mapping]] = ..., account_throttling: _Optional[bool] = ..., retry: _Optional[_Union[Retry, _Mapping]] = ..., min_share: _Optional[int] = ..., **kwargs) -> None: ...
 
 class Batch(_message.Message):
     __slots__ = ("size", "only", "linger", "shared")
