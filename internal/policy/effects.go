@@ -54,6 +54,7 @@ func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 				e.jobs()
 				e.tenantNames()
 				e.buckets()
+				e.minShares()
 				e.plans()
 				e.tenants()
 				e.oversized()
@@ -126,17 +127,66 @@ func (e *effects) buckets() {
 	for _, b := range e.is.Buckets {
 		was, ok := bucketNamed(e.was, b.Name, b.Scope)
 		if !ok {
-			e.add("", "bucket %s is new: %s", b.Name, describeLimit(b))
+			e.add("", "bucket %s is new: %s%s", b.Name, describeLimit(b), sharedBy(b))
 			continue
 		}
 		e.slows("", was, b)
 		e.reach(was, b)
+		e.allTenants(was, b)
 	}
 	for _, b := range e.was.Buckets {
 		if _, ok := bucketNamed(e.is, b.Name, b.Scope); !ok {
 			e.add("", "bucket %s is removed: its limit no longer applies", b.Name)
 		}
 	}
+}
+
+func sharedBy(b admission.BucketPolicy) string {
+	if b.AllTenants {
+		return " for each " + b.Key + ", across all tenants"
+	}
+	return ""
+}
+
+// allTenants adds an effect if a KEY bucket's all_tenants setting changes.
+func (e *effects) allTenants(was, is admission.BucketPolicy) {
+	afresh := "every value starts full and unpaused"
+	if is.Concurrent {
+		afresh = "live permits are counted again, and pauses end"
+	}
+	switch {
+	case is.AllTenants && !was.AllTenants:
+		e.add("", "bucket %s now limits each %s across all tenants: %s; runtime overrides of its capacity stop applying", is.Name, is.Key, afresh)
+	case was.AllTenants && !is.AllTenants:
+		e.add("", "bucket %s now limits each %s per tenant, so tenants together can exceed it: %s", is.Name, is.Key, afresh)
+	}
+}
+
+// minShares adds an effect for each lane whose min_share changes. A lane that is removed loses its share while it drains.
+func (e *effects) minShares() {
+	for _, l := range e.is.Lanes {
+		switch was := minShareOf(e.was, l.Name); {
+		case l.MinShare == 0 || l.MinShare == was:
+		case was == 0:
+			e.add("", "lane %s gets %d%% of scarce slots or tokens while it has work: higher lanes lose that much", l.Name, l.MinShare)
+		default:
+			e.add("", "lane %s gets %d%% of scarce slots or tokens while it has work, was %d%%", l.Name, l.MinShare, was)
+		}
+	}
+	for _, l := range e.was.Lanes {
+		onTop := len(e.is.Lanes) > 0 && e.is.Lanes[0].Name == l.Name
+		if l.MinShare > 0 && minShareOf(e.is, l.Name) == 0 && !onTop {
+			e.add("", "lane %s loses its min_share of %d%%: a backlog in higher lanes can stop it", l.Name, l.MinShare)
+		}
+	}
+}
+
+// minShareOf returns a lane's min_share, or 0 if the pool has no such lane.
+func minShareOf(p *admission.PoolPolicy, lane string) int64 {
+	if i := slices.IndexFunc(p.Lanes, func(l admission.LanePolicy) bool { return l.Name == lane }); i >= 0 {
+		return p.Lanes[i].MinShare
+	}
+	return 0
 }
 
 // reach adds an effect if a bucket's meter, categories, key, window or sliding setting changes, or if a concurrent

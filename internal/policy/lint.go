@@ -147,6 +147,9 @@ func (l *linter) lanes() {
 		if lane.Yield != nil {
 			l.yields(at+".yield", i, lane.Yield)
 		}
+		if lane.MinShare > 0 {
+			l.minShare(at+".min_share", i, slots)
+		}
 	}
 }
 
@@ -157,15 +160,41 @@ func (l *linter) leaves(at string, rank int, slots int64, tokens map[string]int6
 	if l.slotsBind() && slots == 0 && !l.written(at+".leave_slots") {
 		all = append(all, "slots (leave_slots)")
 	}
+	mayLeaveTokens := !slices.ContainsFunc(l.pool.Lanes[rank:], func(lane admission.LanePolicy) bool { return lane.MinShare > 0 })
 	for _, b := range l.pool.Buckets {
-		contested := l.charges(b, l.pool.Lanes[rank:rank+1]) && l.charges(b, l.pool.Lanes[:rank]) && !lingerForToken(l.pool.Lanes[:rank], b)
-		if b.Scope == admission.ScopePool && tokens[b.Name] == 0 && contested && b.AdaptiveMin == 0 && b.Capacity != 1 { // a single token cannot be reserved
+		reservable := mayLeaveTokens && b.AdaptiveMin == 0 && b.Capacity != 1 // a single token cannot be reserved
+		if reservable && tokens[b.Name] == 0 && l.contested(b, rank) && !lingerForToken(l.pool.Lanes[:rank], b) {
 			all = append(all, fmt.Sprintf("tokens of bucket %s (leave_tokens)", b.Name))
 		}
 	}
 	if len(all) > 0 {
 		l.say(at, fmt.Sprintf("lane %q reserves nothing for higher lanes: it may take all %s", lane, strings.Join(all, " and all ")))
 	}
+}
+
+// minShare warns of the settings with which a lane's min_share costs higher lanes more than the share, or does not hold.
+// slots is how many the lane leaves free.
+func (l *linter) minShare(at string, rank int, slots int64) {
+	lane := &l.pool.Lanes[rank]
+	if lane.Yield != nil {
+		l.say(at, fmt.Sprintf("lane %q gets nothing while it yields, which is when it needs its share; remove yield or min_share", lane.Name))
+	}
+	for _, b := range l.pool.Buckets {
+		switch {
+		case !l.contested(b, rank):
+		case b.Concurrent && !b.PerPermit:
+			l.say(at, fmt.Sprintf("higher lanes can lose far more than %d%% while tokens of concurrent bucket %q are set aside for a large job of lane %q; "+
+				"give the bucket charge: PERMIT, or remove min_share", lane.MinShare, b.Name, lane.Name))
+		case b.Sliding && slots == 0 && l.slotsBind() && l.pool.MaxActive > 1:
+			l.say(at, fmt.Sprintf("higher lanes can lose far more than %d%% if long jobs of lane %q fill the slots while sliding bucket %q is scarce; "+
+				"set leave_slots on this lane", lane.MinShare, lane.Name, b.Name))
+		}
+	}
+}
+
+// contested reports whether b is a POOL bucket that both the lane at index rank and a higher lane charge.
+func (l *linter) contested(b admission.BucketPolicy, rank int) bool {
+	return b.Scope == admission.ScopePool && l.charges(b, l.pool.Lanes[rank:rank+1]) && l.charges(b, l.pool.Lanes[:rank])
 }
 
 // charges reports whether the bucket applies to any work in these lanes.

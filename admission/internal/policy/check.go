@@ -30,6 +30,7 @@ const (
 	MaxWeight           = 1_000_000
 	MaxAttempts         = 1000
 	MaxItems            = 1000
+	maxMinShare         = 99 // percent
 	maxLinger           = time.Hour
 	maxShareTTL         = time.Hour
 	minIdleReturn       = 100 * time.Millisecond
@@ -204,7 +205,38 @@ func (c *checker) lanes(at string, p *Pool) {
 		if l.Yield != nil {
 			c.yield(at+".yield", i, l.Yield)
 		}
+		if l.MinShare != 0 {
+			c.minShare(at+".min_share", p.Lanes[:i], l)
+		}
 	}
+}
+
+// minShare checks the share of lane l, which is below the lanes in above.
+func (c *checker) minShare(at string, above []Lane, l *Lane) {
+	taken := int64(0)
+	for i := range above {
+		if inRange(above[i].MinShare, 1, maxMinShare) {
+			taken += above[i].MinShare
+		}
+	}
+	reserving := l
+	if i := slices.IndexFunc(above, Lane.leavesTokens); i >= 0 {
+		reserving = &above[i]
+	}
+	switch {
+	case len(above) == 0:
+		c.add(at, "no min_share on the highest lane, which already goes first")
+	case !inRange(l.MinShare, 1, maxMinShare):
+		c.add(at, "a percentage from 1 to %d", maxMinShare)
+	case taken+l.MinShare > maxMinShare:
+		c.add(at, "shares that total at most %d, so that the highest lane gets some, found %d", maxMinShare, taken+l.MinShare)
+	case reserving.leavesTokens():
+		c.add(at, "no leave_tokens on this lane or a higher one, found it on lane %q; remove one of the two settings", reserving.Name)
+	}
+}
+
+func (l Lane) leavesTokens() bool {
+	return slices.ContainsFunc(collection.SortedKeys(l.LeaveTokens), func(name string) bool { return l.LeaveTokens[name] > 0 })
 }
 
 func (c *checker) yield(at string, rank int, y *Yield) {

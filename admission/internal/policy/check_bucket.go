@@ -116,6 +116,9 @@ func (c *checker) quotas(at string, p *Pool) {
 		at, b := fmt.Sprintf("%s.buckets[%d]", at, i), &p.Buckets[i]
 		c.selection(at, p, b)
 		c.key(at, b)
+		if b.AllTenants {
+			c.allTenants(at+".all_tenants", b)
+		}
 		if b.Share != (TokenShare{}) {
 			switch {
 			case b.Concurrent:
@@ -174,6 +177,18 @@ func (c *checker) key(at string, b *Bucket) {
 	}
 }
 
+// allTenants checks the kind of a bucket that has all_tenants. keyCapacity refuses its overrides, and envoyQuota its rules.
+func (c *checker) allTenants(at string, b *Bucket) {
+	switch {
+	case b.Scope != ScopeKey:
+		c.ifValid(b.validScope()).add(at, "no all_tenants unless scope is KEY; for one bucket that all tenants share, use scope POOL")
+	case b.Calendar.Window != 0:
+		c.add(at, "no all_tenants on a bucket with a window; use sliding or refill instead")
+	case b.AdaptiveMin != 0:
+		c.add(at, "no all_tenants on an adaptive bucket; remove adaptive to give each value a fixed limit")
+	}
+}
+
 // concurrent checks the numbers of a concurrent bucket.
 func (c *checker) concurrent(at string, b *Bucket) {
 	if b.Refill != 0 || b.Period != 0 || b.Sliding || b.OneShot || b.Blocked || b.Calendar != (Calendar{}) {
@@ -219,6 +234,8 @@ func (c *checker) envoyQuota(field string, r *EnvoyRule, b *Bucket) {
 	switch {
 	case b.Concurrent:
 		c.add(field, "a bucket that is not concurrent, since Envoy does not report when a request ends, found %q", b.Name)
+	case b.AllTenants:
+		c.ifValid(b.Scope == ScopeKey).add(field, "a bucket without all_tenants, since a rule's keys already belong to no tenant, found %q", b.Name)
 	case r.Overdraw && b.Scope != ScopeKey:
 		c.ifValid(b.validScope()).add(field, "a KEY bucket, since the rule has overdraw, found %q", b.Name)
 	case b.Categories != "" && !b.Categories.Has(r.Category):

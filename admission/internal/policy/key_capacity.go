@@ -48,6 +48,8 @@ func OnlyCapacity(o BucketOverride) bool { return o == BucketOverride{Capacity: 
 func (c *checker) keyCapacity(at string, p *Pool, b *Bucket, t *Tenant, name string) {
 	_, value, single := SplitKey(name)
 	switch {
+	case b.AllTenants:
+		c.add(at, "no override of bucket %s, since it has all_tenants; to limit one tenant further, add a KEY bucket without all_tenants", b.Name)
 	case (b.Calendar.Window == 0 && !b.Sliding && !b.Concurrent) || b.AdaptiveMin != 0:
 		c.add(at, "a KEY bucket that has a window, is sliding, or is concurrent and not adaptive; bucket %s has the same settings for all keys", b.Name)
 	case slices.ContainsFunc(p.Envoy, func(r EnvoyRule) bool { return slices.Contains(r.Buckets, b.Name) }):
