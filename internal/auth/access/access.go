@@ -34,7 +34,7 @@ func (s Scope) Allows(name string) bool { return len(s) == 0 || slices.Contains(
 type Permissions struct {
 	Role                       Role
 	Pools, Tenants, Categories Scope
-	// PoolFeedback lets a worker's releases pause and drain POOL buckets.
+	// PoolFeedback lets a worker's releases pause and drain POOL buckets, and KEY buckets with all_tenants.
 	PoolFeedback bool
 }
 

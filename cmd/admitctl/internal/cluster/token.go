@@ -64,7 +64,7 @@ which are otherwise refused.`,
 	flags.StringArrayVar((*[]string)(&p.Pools), "pool", nil, "limit the credential to this `pool`; repeatable")
 	flags.StringArrayVar((*[]string)(&p.Tenants), "tenant", nil, "limit the credential to this `tenant`; repeatable")
 	flags.StringArrayVar((*[]string)(&p.Categories), "category", nil, "limit the credential to this `category`; repeatable")
-	flags.BoolVar(&p.PoolFeedback, "pool-feedback", false, "let a worker's releases pause and drain POOL buckets, which all tenants share")
+	flags.BoolVar(&p.PoolFeedback, "pool-feedback", false, "let a worker's releases pause and drain shared buckets: POOL, and KEY with all_tenants")
 	flags.StringVar(&expires, "expires", "", "`lifetime` such as 90d or 12h, or an RFC 3339 time (default: never)")
 	flags.BoolVar(&entry.Certificate, "certificate", false, "register the client certificate NAME instead of creating a token")
 	var roles []string
