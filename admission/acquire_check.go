@@ -69,7 +69,7 @@ func (c *limitCheck) begin(s *State, f *flow, n need, now Instant) {
 // of it. Jobs that the given polls ask for count as such work.
 func (c *limitCheck) findAhead(polls []*poll) {
 	c.rank.turn, c.rank.Flow = c.flow.lane.turn(c.flow.kind()), c.flow
-	for _, l := range c.pool.lanes[:c.flow.lane.rank+1] {
+	for _, l := range c.pool.order[:c.flow.lane.place+1] {
 		if l.hasHeads(polls, c.now) { // most pools have none, and the exact rank then does not matter
 			c.rank = c.flow.rankOf(&c.need)
 			c.asides = c.state.asidesBefore(c.pool, c.rank, polls, c.now)

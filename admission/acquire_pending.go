@@ -108,7 +108,7 @@ func (pq *pendingQueue) resolve() {
 func (q *pendingQueues) first(k classKind) *pendingQueue {
 	for len(*q) > 0 {
 		pq := (*q)[0]
-		if len(pq.flow.lane.tracks) > 1 { // a grant in another track may have registered its tenant
+		if l := pq.flow.lane; len(l.tracks) > 1 || l.pool.sharing != nil { // a grant in another track or lane may have registered its tenant
 			pq.resolve()
 		}
 		if !pq.updateKey() {

@@ -77,12 +77,12 @@ func (s *State) pendingQueuesOf(at Instant, ops []*Acquire) (queues []*pendingQu
 }
 
 // predictable reports whether Surplus can predict the pool: it has no rollout, uses neither shadow mode nor fairness.protect,
-// has no KEY bucket, no worker_categories and no bucket with a meter or categories, and has no permit that expires by
-// that instant.
+// has no min_share, no KEY bucket, no worker_categories and no bucket with a meter or categories, and has no permit that
+// expires by that instant.
 func (s *State) predictable(p *pool, at Instant) bool {
 	first, ok := p.expiries.Min()
 	uniform := p.buckets.Meters() == "" && p.bucketCategories == "" && p.workerCategories == "" && p.buckets.Len(ScopeKey) == 0 && !p.fairness.Protect
-	return !p.shadow && !p.rollsOut() && uniform && (!ok || first.at > at.Add(-s.leaseOffset))
+	return !p.shadow && p.sharing == nil && !p.rollsOut() && uniform && (!ok || first.at > at.Add(-s.leaseOffset))
 }
 
 // usageTotal is the combined usage of several Acquires. slotCost is the cost of those that take a slot.

@@ -48,6 +48,9 @@ func (s *State) Apply(e Entry) []Result {
 	}
 	s.dropIdleFlows(len(e.Ops))
 	s.takeSteps(endOfEntry)
+	for _, p := range s.pools.list {
+		p.updateShares(s.t)
+	}
 	s.memory.settle()
 	s.memory.sampleCaller(&e)
 	return results
@@ -229,6 +232,7 @@ func (s *State) decide(ops []Op, results []Result) {
 	}
 	s.fair.requeueDirty()
 	for _, p := range s.pools.list {
+		p.updateShares(s.t) // whether or not a dispatch follows, so that a refused request leaves no trace
 		if p.waiting > 0 || p.yields {
 			s.batchFor(p)
 		}

@@ -61,7 +61,7 @@ func (all *busyPeriods) dropRemoved(buckets *limit.Set) {
 	*all = slices.DeleteFunc(*all, func(r BusyPeriodRow) bool { return !buckets.Has(ScopePool, r.Bucket) })
 }
 
-// inTheWay is like Bucket.InTheWay for the work of a turn (one class of one lane; see lane.turn). It treats all
+// inTheWay is like Bucket.InTheWay for the work of a turn (one class of one lane; see lane.strictTurn). It treats all
 // permits of earlier turns as one long permit, granted at the start of their busy period.
 func (all busyPeriods) inTheWay(b *limit.Bucket, turn int, leave int64) Instant {
 	granted, held := b.InTheWay(leave), b.HeldBefore(turn)
@@ -80,17 +80,17 @@ func (all busyPeriods) inTheWay(b *limit.Bucket, turn int, leave int64) Instant 
 }
 
 func (f *flow) inTheWay(b *limit.Bucket, leave int64) Instant {
-	return f.lane.pool.busyPeriods.inTheWay(b, f.lane.turn(f.kind()), leave)
+	return f.lane.pool.busyPeriods.inTheWay(b, f.lane.strictTurn(f.kind()), leave)
 }
 
 func (p *permitRow) turn() int {
 	if p.borrowed {
-		return p.flow.lane.turn(borrowing)
+		return p.flow.lane.strictTurn(borrowing)
 	}
-	return p.flow.lane.turn(entitled)
+	return p.flow.lane.strictTurn(entitled)
 }
 
-// turnAtReturn returns the turn (see lane.turn) under which a permit's end is recorded. A borrowed permit counts as
+// turnAtReturn returns the turn (see lane.strictTurn) under which a permit's end is recorded. A borrowed permit counts as
 // entitled if its tenant is below preferred_active now, so that a tenant that never stops running causes no break in the
 // busy period.
-func (p *permitRow) turnAtReturn() int { return min(p.turn(), p.flow.lane.turn(p.flow.kind())) }
+func (p *permitRow) turnAtReturn() int { return min(p.turn(), p.flow.lane.strictTurn(p.flow.kind())) }

@@ -10,7 +10,7 @@ import "github.com/admitd/admit/admission/internal/logtime"
 func (s *State) walk(p *pool, polls []*poll, a *setAsides, now Instant, visit func(head) bool) (last head) {
 	var sums *ownSums
 	var room [4]headAt
-	for _, l := range p.lanes {
+	for _, l := range p.order {
 		if !l.hasHeads(polls, now) {
 			continue
 		}

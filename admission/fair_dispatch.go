@@ -6,7 +6,7 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// dispatch serves one pool's pending Acquires, waiters and polled jobs in a single order: lanes by rank, within a
+// dispatch serves one pool's pending Acquires, waiters and polled jobs in a single order: lanes as in pool.order, within a
 // lane the tenants below their preferred_active before the others (see classKind), and within each of those
 // classes the lowest tag (see fair_tag.go).
 //
@@ -16,8 +16,8 @@ type dispatch struct {
 	s     *State
 	pool  *pool
 	polls []*poll
-	// ordered counts the lanes whose pending Acquires have been put in order.
-	ordered int
+	// ordered marks, by rank, the lanes whose pending Acquires have been put in order.
+	ordered [2 * MaxLanes]bool
 	// served counts the waiters that were granted, and parked what has been spent of parkLimit.
 	served, parked int
 	// parkRuns counts what each tenant has spent of parkRunLimit since its last claim.
@@ -46,18 +46,30 @@ func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, poll
 	for _, q := range polls {
 		q.notePassed()
 	}
-	s.fair.polls = polls
-	for d.pass() || d.fillLeftRoom() {
-		d.shedExhausted(p)
-		d.parkHeld()
-	}
-	s.fair.polls = nil
-	d.s.fair.passed.clear()
-	d.s.fair.requeueDirty() // the skipped flows
+	changed := d.serveAll() || len(polls) > 0
 	for _, q := range polls {
 		s.finishPoll(q)
 		s.renewLeases(q, q.nextLease)
 	}
+	// A new order may free a waiter. If nothing has changed, the order must stay: the leader need not log a refusal.
+	d.polls = nil
+	for p.sharing != nil && changed && s.noteScarcity(p) {
+		changed = d.serveAll()
+	}
+}
+
+// serveAll makes passes until one changes nothing, and reports whether any did.
+func (d *dispatch) serveAll() (changed bool) {
+	d.s.fair.polls = d.polls
+	for d.pass() || d.fillLeftRoom() {
+		changed = true
+		d.shedExhausted(d.pool)
+		d.parkHeld()
+	}
+	d.s.fair.polls = nil
+	d.s.fair.passed.clear()
+	d.s.fair.requeueDirty() // the skipped flows
+	return changed
 }
 
 // prepare runs before the first pass. It decides which lanes yield to higher ones (see fair_yield.go), groups the
@@ -76,7 +88,8 @@ func (d *dispatch) prepare(acquires []*pendingAcquire) {
 // unblock work that the pass has already gone by, so the next pass starts from the top.
 func (d *dispatch) pass() bool {
 	d.beginPass()
-	for _, l := range d.pool.lanes {
+	d.pool.updateShares(d.s.t)
+	for _, l := range d.pool.order {
 		pending := d.orderPending(l)
 		if !pending && !l.hasHeads(d.polls, d.s.t) {
 			continue
@@ -98,9 +111,9 @@ func (d *dispatch) beginPass() {
 
 // orderPending sorts a lane's pending Acquires when a pass first reaches it, and reports whether any are left.
 func (d *dispatch) orderPending(l *lane) bool {
-	if l.rank == d.ordered {
+	if !d.ordered[l.rank] {
 		d.pool.pending[l.rank].init()
-		d.ordered++
+		d.ordered[l.rank] = true
 	}
 	return len(d.pool.pending[l.rank]) > 0
 }

@@ -88,6 +88,9 @@ func (h *head) leaves() bool { return h.misfit || h.stepsAside }
 // given rank.
 func (h *head) backlogBefore(at rank) int64 {
 	f := h.Flow
+	if at.Flow != nil && at.Flow.lane.rank < f.lane.rank { // an owed lane goes before a higher one for one grant at a time
+		return 1
+	}
 	due := f.track.dueDepth + h.unqueued
 	if h.deferred > 0 {
 		due = h.deferred

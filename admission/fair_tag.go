@@ -18,7 +18,10 @@ const (
 )
 
 // turn returns the index of a lane's class in the order in which a dispatch serves them.
-func (l *lane) turn(k classKind) int { return l.rank*int(classCount) + int(k) }
+func (l *lane) turn(k classKind) int { return l.place*int(classCount) + int(k) }
+
+// strictTurn is turn as if no lane had a min_share. Unlike turn, it changes only with the policy, so it may be stored.
+func (l *lane) strictTurn(k classKind) int { return l.rank*int(classCount) + int(k) }
 
 // class is the fair queue of one class of tenants in a track.
 type class struct {

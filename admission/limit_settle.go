@@ -142,6 +142,7 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 	if b.Scope() == ScopePool && s.tenantOnly(op) {
 		actual = min(actual, b.Charge())
 	}
+	p.flow.lane.countTokens(b, actual-b.Charge())
 	if actual > b.Charge() {
 		p.flow.tenant.markCharged()
 	}

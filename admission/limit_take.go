@@ -252,8 +252,10 @@ func (k *takeCheck) charge(part *TakePart) {
 		k.s.register(t)
 	}
 	defer k.s.emitBudgets(k.s.watchBudgets(t, part.Category, ""))
+	l, _ := t.laneOf(part)
 	for b := range k.s.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
 		b.Take(b.Charge())
+		l.shareTokens(&b)
 	}
 	t.markCharged()
 	t.touch("")

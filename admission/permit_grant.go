@@ -114,13 +114,17 @@ func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 // hold the epoch; see Token.
 const fenceBits = 48
 
-// takeTokens charges every bucket that applies to the usage.
+// takeTokens charges every bucket that applies to the usage, and counts the grant towards the lanes' min_share.
 func (s *State) takeTokens(f *flow, u *limit.Usage) {
 	f.tenant.markCharged()
 	f.tenant.touch(u.Keys)
 	for b := range s.writeBuckets(f.tenant).Buckets(limit.AllScopes, u) {
 		b.Take(b.Charge())
 		s.noteUse(f, &b, b.Charge(), true)
+		f.lane.shareTokens(&b)
+	}
+	if u.TakesPoolSlot() {
+		f.lane.shareSlot(s.t)
 	}
 }
 

@@ -184,6 +184,7 @@ func (s *State) configurePool(p *pool) {
 	}
 	s.resetHeldKeys(p, "")
 	p.configureBuckets(cfg, s.moment())
+	p.configureShares(cfg, true)
 	s.fair.forgetLacked(p)
 	s.fair.forgetTokensDue(p)
 	p.configureProtection(s.t)
@@ -232,7 +233,7 @@ func (p *pool) configureLanes(cfg *PoolPolicy) {
 			l = newLane(p, lc.Name)
 		}
 		l.rank, leaveSlots[rank], l.cycleLimit, l.batch = rank, lc.LeaveSlots, lc.TenantCycleLimit, lc.Batch
-		l.accountThrottling, l.retry = lc.AccountThrottling, new(cfg.RetryIn(&lc))
+		l.place, l.accountThrottling, l.retry = rank, lc.AccountThrottling, new(cfg.RetryIn(&lc))
 		l.setYield(lc.Yield)
 		p.yields = p.yields || l.yield != nil
 		l.leaveTokens = l.leaveTokens[:0]
@@ -254,7 +255,7 @@ func (p *pool) configureLanes(cfg *PoolPolicy) {
 		}
 		p.buckets.ReorderLanes(oldRanks)
 	}
-	p.lanes, p.caps = lanes, slots.OfPool(cfg.MaxActive, leaveSlots)
+	p.lanes, p.order, p.caps = lanes, slices.Clone(lanes), slots.OfPool(cfg.MaxActive, leaveSlots)
 	p.categories = make(map[string]*lane, len(cfg.Categories))
 	for _, category := range collection.SortedKeys(cfg.Categories) {
 		p.categories[category] = p.lane(cfg.Categories[category])

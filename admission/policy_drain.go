@@ -221,6 +221,7 @@ func inUse(p *pool, kind, name string, n use) *Error {
 // drainingLane returns a removed lane's policy with leave_slots and leave_tokens lowered to fit the pool's current
 // capacities. A lane that can never be served would never drain.
 func drainingLane(l LanePolicy, p *PoolPolicy) LanePolicy {
+	l.MinShare = 0 // the new policy may give that share to another lane
 	l.LeaveSlots = max(0, min(l.LeaveSlots, p.MaxActive-1))
 	leave := map[string]int64{}
 	for _, b := range p.Buckets {

@@ -96,6 +96,7 @@ func (s *State) editPool(p *pool) {
 	if e.poolBuckets {
 		s.fair.forgetLacked(p)
 	}
+	p.configureShares(cfg, e.poolBuckets)
 	p.configureProtection(s.t)
 	s.configureRecords(p, cfg)
 	p.noteRemovedNames(names)

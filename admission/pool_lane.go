@@ -5,14 +5,15 @@ import (
 	"github.com/admitd/admit/admission/internal/reserve"
 )
 
-// lane is a strict priority class of a pool. The pointer is stable across policy changes, but its rank can
-// change.
+// lane is a priority class of a pool. The pointer is stable across policy changes, but its rank can change.
 type lane struct {
 	pool        *pool
 	name        string
 	rank        int
-	leaveTokens []int64 // for each POOL bucket
-	cycleLimit  int64   // tenant_cycle_limit, or 0 for no limit
+	place       int       // its index in pool.order
+	minShare    *minShare // nil without a min_share
+	leaveTokens []int64   // for each POOL bucket
+	cycleLimit  int64     // tenant_cycle_limit, or 0 for no limit
 	batch       BatchPolicy
 	paused      bool
 	draining    bool  // see poolConfig.draining

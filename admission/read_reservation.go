@@ -18,6 +18,8 @@ type Reservation struct {
 	TokensIn time.Duration
 	// Before reports whether the work is ahead of the subject of the query, and blocks it.
 	Before bool
+	// MinShare is the min_share of Lane if the work is ahead of a higher lane because its own is owed that share. Otherwise it is 0.
+	MinShare int64
 	// Limit and Scope name the bucket or the cap, and Amount is how much of it is set aside.
 	Limit  string
 	Scope  Scope
@@ -42,6 +44,9 @@ func (c *limitCheck) reservation() *Reservation {
 	for _, find := range []func() *Reservation{c.ownTokensAhead, c.ownSlotAhead, c.poolAhead} {
 		if r := find(); r != nil {
 			r.Before = true
+			if l := c.pool.lane(r.Lane); l.owed() && l.rank > c.flow.lane.rank {
+				r.MinShare = l.minShare.percent
+			}
 			return r
 		}
 	}

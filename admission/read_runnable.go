@@ -50,8 +50,24 @@ func (s *State) Runnable(at Instant, pool string) []LaneJobs {
 			flows, refilled := l.flowsWithDueWork(r.now)
 			r.startFlows(&jobs[l.rank], flows, refilled, runnableSteps)
 		}
+		if l.mayStartJobs() && l.needsShareWorker(&jobs[l.rank]) {
+			flows, refilled := l.flowsWithDueWork(r.now)
+			s.simulateNextTurn(p, at).startFlows(&jobs[l.rank], flows, refilled, runnableSteps)
+		}
 	}
 	return jobs
+}
+
+// needsShareWorker reports whether a lane with a min_share, in which no job could start at once, would get a turn for one
+// more worker. Higher lanes take whatever is free, so an autoscaler would otherwise never give the lane its workers.
+func (l *lane) needsShareWorker(jobs *LaneJobs) bool {
+	return l.minShare != nil && jobs.Startable == 0 && (jobs.Running == 0 || l.owed())
+}
+
+func (s *State) simulateNextTurn(p *pool, at Instant) *simulatedGrants {
+	r := s.simulateGrants(p, at)
+	r.nextTurn = true
+	return r
 }
 
 func (s *State) simulateGrants(p *pool, at Instant) *simulatedGrants {
@@ -123,7 +139,7 @@ func (l *lane) flowsWithDueWork(now Instant) (flows []*flow, refilled map[*flow]
 
 // simulatedGrants simulates grants: it tallies the slots, locks and tokens that the jobs counted so far would take.
 type simulatedGrants struct {
-	// nextTurn looks for one job that lacks only what other worker categories compete for; see RunnableByCategory. keys
+	// nextTurn looks for one job that lacks only what its rivals compete for; see poolHasRival. keys
 	// are those of the job that is being examined.
 	nextTurn    bool
 	keys        Keys

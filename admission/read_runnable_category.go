@@ -35,7 +35,7 @@ func (s *State) RunnableByCategory(at Instant, pool string) (all []CategoryJobs)
 	for _, l := range p.lanes {
 		var flows []*flow
 		var refilled map[*flow][]*queue
-		if now := max(at, s.t); l.mayStartJobs() && (l.slotFree() || p.workerCategories != "") {
+		if now := max(at, s.t); l.mayStartJobs() && (l.slotFree() || p.workerCategories != "" || l.minShare != nil) {
 			flows, refilled = l.flowsWithDueWork(now)
 		}
 		byCategory := map[string][]*flow{}
@@ -50,10 +50,8 @@ func (s *State) RunnableByCategory(at Instant, pool string) (all []CategoryJobs)
 				}
 				steps := runnableSteps * len(own) / len(flows)
 				simulations[jobs.Category].startFlows(&jobs.LaneJobs, own, refilled, steps)
-				if jobs.Running+jobs.Startable == 0 && own[0].poolHasRival(anyTrack) {
-					r := s.simulateGrants(p, at)
-					r.nextTurn = true
-					r.startFlows(&jobs.LaneJobs, own, refilled, steps)
+				if (jobs.Running+jobs.Startable == 0 || l.needsShareWorker(&jobs.LaneJobs)) && own[0].poolHasRival(anyTrack) {
+					s.simulateNextTurn(p, at).startFlows(&jobs.LaneJobs, own, refilled, steps)
 				}
 			}
 			all = append(all, jobs)
@@ -106,10 +104,11 @@ func (f *flow) tenantHasRival(matches func(*track) bool) bool {
 	})
 }
 
-// poolHasRival is tenantHasRival for all tenants.
+// poolHasRival is tenantHasRival for all tenants. For a lane with a min_share, higher lanes are rivals too.
 func (f *flow) poolHasRival(matches func(*track) bool) bool {
 	return slices.ContainsFunc(f.lane.pool.tracks, func(tr *track) bool {
-		return tr.running+tr.demand > 0 && tr.workerCategory() != f.track.workerCategory() && matches(tr)
+		rival := tr.workerCategory() != f.track.workerCategory() || (f.lane.minShare != nil && tr.lane.rank < f.lane.rank)
+		return tr.running+tr.demand > 0 && rival && matches(tr)
 	})
 }
 

@@ -21,7 +21,10 @@ func (f *flow) grantsElsewhere() int32 {
 }
 
 // passedOver reports whether other lanes and classes got more grants during the flow's wait than its queue had turns.
-func (f *flow) passedOver() bool { return f.grantsElsewhere()-f.grantsAtWait > 0 }
+// That is no fault in a lane with a min_share, whose policy says how little it may get.
+func (f *flow) passedOver() bool {
+	return f.lane.minShare == nil && f.grantsElsewhere()-f.grantsAtWait > 0
+}
 
 // noteGranted counts a grant in class k, once its permit is counted. by is the poll that got it, or nil. It ends the
 // waits of all the tenant's flows, so that a tenant that is served never hides those behind it.

@@ -285,6 +285,7 @@ func (im *Image) Digest() uint64 {
 		case PoolRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Edition:0 Removed:false", "", 1)
 			text = strings.Replace(text, " Deletions:[]", "", 1)
+			text = strings.Replace(text, " MinShares:[]", "", 1)
 			text = strings.Replace(text, " RemovedKeys:[] RemovedMeters:[]", "", 1)
 			text = strings.Replace(text, " RequeueFrom:0}", "}", 1)
 			text = strings.ReplaceAll(text, " ShortCallAt:0}", "}")

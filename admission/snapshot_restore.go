@@ -189,6 +189,9 @@ func (p *pool) restore(row PoolRow, at limit.Moment) error {
 	for i, front := range row.ClassFronts {
 		p.lanes[i/perLane].fronts[i%perLane/perClass][i%perClass].FrontRow = front
 	}
+	if err := p.restoreShares(row.MinShares); err != nil {
+		return err
+	}
 	return p.newTenants.Restore(row.NewTenants)
 }
 
@@ -271,6 +274,7 @@ func (r *restorer) buildIndexes() error {
 			return fmt.Errorf("pool %q: no tenant has one of its earlier editions", p.name)
 		}
 		r.s.countReserved(p)
+		p.orderLanes()
 		if p.usage.Enabled() {
 			p.usage.EndRestore()
 		}

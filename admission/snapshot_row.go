@@ -60,6 +60,8 @@ type PoolRow struct {
 	Deletions []TenantDeletion
 	// RemovedKeys and RemovedMeters are the names that earlier policies read and the current one does not, oldest first.
 	RemovedKeys, RemovedMeters []string
+	// MinShares are the accounts of the lanes with a min_share, by rank.
+	MinShares []MinShareRow
 }
 
 // SweepRow is the progress of a scan of jobs. A pool's or a tenant's scan requeues them after a change of its settings;

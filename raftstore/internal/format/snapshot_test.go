@@ -206,7 +206,10 @@ func everyRow() []admission.Row {
 			}},
 			Keyed: []admission.ChargeRow{charge}, Fronts: fronts, ClassFronts: fronts,
 			RolloutFrom: "t", SealedAt: 1, RequeueFrom: 2, Edition: 3, Removed: true, RemovedKeys: []string{"ip"}, RemovedMeters: []string{"in"},
-			Deletions:   []admission.TenantDeletion{{Tenant: "t", Usage: true, Stopped: true, Table: 1, Index: 2, Position: 3}},
+			Deletions: []admission.TenantDeletion{{Tenant: "t", Usage: true, Stopped: true, Table: 1, Index: 2, Position: 3}},
+			MinShares: []admission.MinShareRow{{
+				Lane: "l", Queued: true, SlotCredit: -1, SlotRate: -2, Since: 3, Buckets: []admission.TokenCreditRow{{Credit: -4, Scarce: true, Wanted: true}},
+			}},
 			BusyPeriods: []admission.BusyPeriodRow{{Bucket: "b", Turn: 1, Since: 2, Returned: 3}},
 			Sweep:       admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
 			Calendars:   []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3, Bucket: "b", OriginalEnd: 4}},

@@ -1163,6 +1163,8 @@ type PoolRow struct {
 	RemovedKeys []string `protobuf:"bytes,46,rep,name=removed_keys,json=removedKeys,proto3" json:"removed_keys,omitempty"`
 	// Likewise, the meters. Level 10.
 	RemovedMeters []string `protobuf:"bytes,47,rep,name=removed_meters,json=removedMeters,proto3" json:"removed_meters,omitempty"`
+	// The accounts of the lanes with a `min_share`, by rank. Level 10.
+	MinShares     []*MinShareRow `protobuf:"bytes,48,rep,name=min_shares,json=minShares,proto3" json:"min_shares,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1372,6 +1374,169 @@ func (x *PoolRow) GetRemovedMeters() []string {
 	return nil
 }
 
+func (x *PoolRow) GetMinShares() []*MinShareRow {
+	if x != nil {
+		return x.MinShares
+	}
+	return nil
+}
+
+// MinShareRow is the account of a lane with a `min_share`. Amounts are in percent: a token, or a
+// slot for a microsecond, is 100.
+type MinShareRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The lane's name.
+	Lane string `protobuf:"bytes,1,opt,name=lane,proto3" json:"lane,omitempty"`
+	// Whether the lane has had queued work that could use its share, from `since` on.
+	Queued bool `protobuf:"varint,2,opt,name=queued,proto3" json:"queued,omitempty"`
+	// The credit of slot time at `since`. It is negative for a debt.
+	SlotCredit int64 `protobuf:"zigzag64,3,opt,name=slot_credit,json=slotCredit,proto3" json:"slot_credit,omitempty"`
+	// The change of that credit in each microsecond after `since`.
+	SlotRate int64 `protobuf:"zigzag64,4,opt,name=slot_rate,json=slotRate,proto3" json:"slot_rate,omitempty"`
+	// The cluster time of `slot_credit`.
+	Since int64 `protobuf:"varint,5,opt,name=since,proto3" json:"since,omitempty"`
+	// One item for each POOL bucket.
+	Buckets       []*TokenCreditRow `protobuf:"bytes,6,rep,name=buckets,proto3" json:"buckets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MinShareRow) Reset() {
+	*x = MinShareRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MinShareRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MinShareRow) ProtoMessage() {}
+
+func (x *MinShareRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MinShareRow.ProtoReflect.Descriptor instead.
+func (*MinShareRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *MinShareRow) GetLane() string {
+	if x != nil {
+		return x.Lane
+	}
+	return ""
+}
+
+func (x *MinShareRow) GetQueued() bool {
+	if x != nil {
+		return x.Queued
+	}
+	return false
+}
+
+func (x *MinShareRow) GetSlotCredit() int64 {
+	if x != nil {
+		return x.SlotCredit
+	}
+	return 0
+}
+
+func (x *MinShareRow) GetSlotRate() int64 {
+	if x != nil {
+		return x.SlotRate
+	}
+	return 0
+}
+
+func (x *MinShareRow) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *MinShareRow) GetBuckets() []*TokenCreditRow {
+	if x != nil {
+		return x.Buckets
+	}
+	return nil
+}
+
+// TokenCreditRow is the part of a MinShareRow for one POOL bucket.
+type TokenCreditRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The credit of tokens. It is negative for a debt.
+	Credit int64 `protobuf:"zigzag64,1,opt,name=credit,proto3" json:"credit,omitempty"`
+	// Whether any lane's queued work lacks the bucket.
+	Scarce bool `protobuf:"varint,2,opt,name=scarce,proto3" json:"scarce,omitempty"`
+	// Whether it is scarce, and this lane's queued work needs it and lacks no slot.
+	Wanted        bool `protobuf:"varint,3,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TokenCreditRow) Reset() {
+	*x = TokenCreditRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TokenCreditRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TokenCreditRow) ProtoMessage() {}
+
+func (x *TokenCreditRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TokenCreditRow.ProtoReflect.Descriptor instead.
+func (*TokenCreditRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *TokenCreditRow) GetCredit() int64 {
+	if x != nil {
+		return x.Credit
+	}
+	return 0
+}
+
+func (x *TokenCreditRow) GetScarce() bool {
+	if x != nil {
+		return x.Scarce
+	}
+	return false
+}
+
+func (x *TokenCreditRow) GetWanted() bool {
+	if x != nil {
+		return x.Wanted
+	}
+	return false
+}
+
 // TenantDeletion is the progress of a tenant's deletion; see admission/tenant_delete.go.
 type TenantDeletion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1393,7 +1558,7 @@ type TenantDeletion struct {
 
 func (x *TenantDeletion) Reset() {
 	*x = TenantDeletion{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1570,7 @@ func (x *TenantDeletion) String() string {
 func (*TenantDeletion) ProtoMessage() {}
 
 func (x *TenantDeletion) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1583,7 @@ func (x *TenantDeletion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantDeletion.ProtoReflect.Descriptor instead.
 func (*TenantDeletion) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TenantDeletion) GetTenant() string {
@@ -1483,7 +1648,7 @@ type EditionRow struct {
 
 func (x *EditionRow) Reset() {
 	*x = EditionRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1660,7 @@ func (x *EditionRow) String() string {
 func (*EditionRow) ProtoMessage() {}
 
 func (x *EditionRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1673,7 @@ func (x *EditionRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditionRow.ProtoReflect.Descriptor instead.
 func (*EditionRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EditionRow) GetPool() string {
@@ -1566,7 +1731,7 @@ type BusyPeriodRow struct {
 
 func (x *BusyPeriodRow) Reset() {
 	*x = BusyPeriodRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1743,7 @@ func (x *BusyPeriodRow) String() string {
 func (*BusyPeriodRow) ProtoMessage() {}
 
 func (x *BusyPeriodRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1756,7 @@ func (x *BusyPeriodRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BusyPeriodRow.ProtoReflect.Descriptor instead.
 func (*BusyPeriodRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BusyPeriodRow) GetBucket() string {
@@ -1651,7 +1816,7 @@ type PollLeaseRow struct {
 
 func (x *PollLeaseRow) Reset() {
 	*x = PollLeaseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1663,7 +1828,7 @@ func (x *PollLeaseRow) String() string {
 func (*PollLeaseRow) ProtoMessage() {}
 
 func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1676,7 +1841,7 @@ func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
 func (*PollLeaseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PollLeaseRow) GetRenewed() int64 {
@@ -1770,7 +1935,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1782,7 +1947,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,7 +1960,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1909,7 +2074,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1921,7 +2086,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1934,7 +2099,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -2080,7 +2245,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2092,7 +2257,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2105,7 +2270,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2282,7 +2447,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2294,7 +2459,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2307,7 +2472,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2394,7 +2559,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2406,7 +2571,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2419,7 +2584,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2575,7 +2740,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2587,7 +2752,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2600,7 +2765,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2640,7 +2805,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2652,7 +2817,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2665,7 +2830,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2741,7 +2906,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2753,7 +2918,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2766,7 +2931,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2849,7 +3014,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2861,7 +3026,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2874,7 +3039,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2980,7 +3145,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_by\x18\x04 \x01(\tR\tappliedBy\"T\n" +
 	"\x06PutRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x126\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"\x9d\b\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"\xdb\b\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -3008,7 +3173,21 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aremoved\x18) \x01(\bR\aremoved\x12>\n" +
 	"\tdeletions\x18- \x03(\v2 .admit.storage.v1.TenantDeletionR\tdeletions\x12!\n" +
 	"\fremoved_keys\x18. \x03(\tR\vremovedKeys\x12%\n" +
-	"\x0eremoved_meters\x18/ \x03(\tR\rremovedMeters\"\xa0\x01\n" +
+	"\x0eremoved_meters\x18/ \x03(\tR\rremovedMeters\x12<\n" +
+	"\n" +
+	"min_shares\x180 \x03(\v2\x1d.admit.storage.v1.MinShareRowR\tminShares\"\xc9\x01\n" +
+	"\vMinShareRow\x12\x12\n" +
+	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x16\n" +
+	"\x06queued\x18\x02 \x01(\bR\x06queued\x12\x1f\n" +
+	"\vslot_credit\x18\x03 \x01(\x12R\n" +
+	"slotCredit\x12\x1b\n" +
+	"\tslot_rate\x18\x04 \x01(\x12R\bslotRate\x12\x14\n" +
+	"\x05since\x18\x05 \x01(\x03R\x05since\x12:\n" +
+	"\abuckets\x18\x06 \x03(\v2 .admit.storage.v1.TokenCreditRowR\abuckets\"X\n" +
+	"\x0eTokenCreditRow\x12\x16\n" +
+	"\x06credit\x18\x01 \x01(\x12R\x06credit\x12\x16\n" +
+	"\x06scarce\x18\x02 \x01(\bR\x06scarce\x12\x16\n" +
+	"\x06wanted\x18\x03 \x01(\bR\x06wanted\"\xa0\x01\n" +
 	"\x0eTenantDeletion\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x14\n" +
 	"\x05usage\x18\x02 \x01(\bR\x05usage\x12\x18\n" +
@@ -3160,7 +3339,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*MemoryRow)(nil),      // 1: admit.storage.v1.MemoryRow
@@ -3171,110 +3350,114 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*RevisionRow)(nil),    // 6: admit.storage.v1.RevisionRow
 	(*PutRow)(nil),         // 7: admit.storage.v1.PutRow
 	(*PoolRow)(nil),        // 8: admit.storage.v1.PoolRow
-	(*TenantDeletion)(nil), // 9: admit.storage.v1.TenantDeletion
-	(*EditionRow)(nil),     // 10: admit.storage.v1.EditionRow
-	(*BusyPeriodRow)(nil),  // 11: admit.storage.v1.BusyPeriodRow
-	(*PollLeaseRow)(nil),   // 12: admit.storage.v1.PollLeaseRow
-	(*LaneRow)(nil),        // 13: admit.storage.v1.LaneRow
-	(*TenantRow)(nil),      // 14: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 15: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 16: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 17: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 18: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 19: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 20: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 21: admit.storage.v1.FrontRow
-	(*ClockRow)(nil),       // 22: admit.storage.v1.ClockRow
-	(*KeyRow)(nil),         // 23: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 24: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 25: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 26: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 27: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 28: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 29: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 30: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 31: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 32: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 33: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 34: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 35: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 36: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 37: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 38: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 39: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 40: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 41: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 42: admit.storage.v1.TenantPolicy
-	(*BucketRow)(nil),      // 43: admit.storage.v1.BucketRow
-	(*ChargeRow)(nil),      // 44: admit.storage.v1.ChargeRow
-	(*SweepRow)(nil),       // 45: admit.storage.v1.SweepRow
-	(*PoolPolicy)(nil),     // 46: admit.storage.v1.PoolPolicy
-	(*BillingPeriod)(nil),  // 47: admit.storage.v1.BillingPeriod
-	(*ParkingRow)(nil),     // 48: admit.storage.v1.ParkingRow
-	(*Calendar)(nil),       // 49: admit.storage.v1.Calendar
+	(*MinShareRow)(nil),    // 9: admit.storage.v1.MinShareRow
+	(*TokenCreditRow)(nil), // 10: admit.storage.v1.TokenCreditRow
+	(*TenantDeletion)(nil), // 11: admit.storage.v1.TenantDeletion
+	(*EditionRow)(nil),     // 12: admit.storage.v1.EditionRow
+	(*BusyPeriodRow)(nil),  // 13: admit.storage.v1.BusyPeriodRow
+	(*PollLeaseRow)(nil),   // 14: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 15: admit.storage.v1.LaneRow
+	(*TenantRow)(nil),      // 16: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 17: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 18: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 19: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 20: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 21: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 22: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 23: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 24: admit.storage.v1.ClockRow
+	(*KeyRow)(nil),         // 25: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 26: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 27: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 28: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 29: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 30: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 31: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 32: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 33: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 34: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 35: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 36: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 37: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 38: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 39: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 40: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 41: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 42: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 43: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 44: admit.storage.v1.TenantPolicy
+	(*BucketRow)(nil),      // 45: admit.storage.v1.BucketRow
+	(*ChargeRow)(nil),      // 46: admit.storage.v1.ChargeRow
+	(*SweepRow)(nil),       // 47: admit.storage.v1.SweepRow
+	(*PoolPolicy)(nil),     // 48: admit.storage.v1.PoolPolicy
+	(*BillingPeriod)(nil),  // 49: admit.storage.v1.BillingPeriod
+	(*ParkingRow)(nil),     // 50: admit.storage.v1.ParkingRow
+	(*Calendar)(nil),       // 51: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	24, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	1,  // 1: admit.storage.v1.SnapshotHeader.memory:type_name -> admit.storage.v1.MemoryRow
 	4,  // 2: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	6,  // 3: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	8,  // 4: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
-	10, // 5: admit.storage.v1.Row.edition:type_name -> admit.storage.v1.EditionRow
+	12, // 5: admit.storage.v1.Row.edition:type_name -> admit.storage.v1.EditionRow
 	7,  // 6: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	14, // 7: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	23, // 8: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	15, // 9: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	17, // 10: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	24, // 11: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	25, // 12: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	26, // 13: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	27, // 14: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	28, // 15: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	29, // 16: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	30, // 17: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	18, // 18: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	31, // 19: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	32, // 20: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	33, // 21: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	34, // 22: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	35, // 23: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	36, // 24: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	37, // 25: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	38, // 26: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	39, // 27: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	40, // 28: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	41, // 29: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	41, // 30: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	16, // 7: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	25, // 8: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	17, // 9: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	19, // 10: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	26, // 11: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	27, // 12: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	28, // 13: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	29, // 14: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	30, // 15: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	31, // 16: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	32, // 17: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	20, // 18: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	33, // 19: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	34, // 20: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	35, // 21: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	36, // 22: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	37, // 23: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	38, // 24: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	39, // 25: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	40, // 26: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	41, // 27: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	42, // 28: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	43, // 29: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	43, // 30: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
 	5,  // 31: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
-	41, // 32: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	42, // 33: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	13, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	43, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	44, // 36: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	43, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	44, // 38: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	19, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	20, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	21, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	45, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	21, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	11, // 44: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
-	9,  // 45: admit.storage.v1.PoolRow.deletions:type_name -> admit.storage.v1.TenantDeletion
-	46, // 46: admit.storage.v1.EditionRow.policy:type_name -> admit.storage.v1.PoolPolicy
-	12, // 47: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	43, // 48: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	47, // 49: admit.storage.v1.TenantRow.periods:type_name -> admit.storage.v1.BillingPeriod
-	45, // 50: admit.storage.v1.TenantRow.sweep:type_name -> admit.storage.v1.SweepRow
-	16, // 51: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	12, // 52: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	48, // 53: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	49, // 54: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	12, // 55: admit.storage.v1.TrackRow.category_lease:type_name -> admit.storage.v1.PollLeaseRow
-	56, // [56:56] is the sub-list for method output_type
-	56, // [56:56] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	43, // 32: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	44, // 33: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	15, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	45, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	46, // 36: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	45, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	46, // 38: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	21, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	22, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	23, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	47, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	23, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	13, // 44: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
+	11, // 45: admit.storage.v1.PoolRow.deletions:type_name -> admit.storage.v1.TenantDeletion
+	9,  // 46: admit.storage.v1.PoolRow.min_shares:type_name -> admit.storage.v1.MinShareRow
+	10, // 47: admit.storage.v1.MinShareRow.buckets:type_name -> admit.storage.v1.TokenCreditRow
+	48, // 48: admit.storage.v1.EditionRow.policy:type_name -> admit.storage.v1.PoolPolicy
+	14, // 49: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	45, // 50: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	49, // 51: admit.storage.v1.TenantRow.periods:type_name -> admit.storage.v1.BillingPeriod
+	47, // 52: admit.storage.v1.TenantRow.sweep:type_name -> admit.storage.v1.SweepRow
+	18, // 53: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	14, // 54: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	50, // 55: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	51, // 56: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	14, // 57: admit.storage.v1.TrackRow.category_lease:type_name -> admit.storage.v1.PollLeaseRow
+	58, // [58:58] is the sub-list for method output_type
+	58, // [58:58] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3323,7 +3506,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

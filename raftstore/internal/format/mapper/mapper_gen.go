@@ -1323,6 +1323,12 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 		}
 		admissionPoolRow.RemovedKeys = (*source).RemovedKeys
 		admissionPoolRow.RemovedMeters = (*source).RemovedMeters
+		if (*source).MinShares != nil {
+			admissionPoolRow.MinShares = make([]admission.MinShareRow, len((*source).MinShares))
+			for q := 0; q < len((*source).MinShares); q++ {
+				admissionPoolRow.MinShares[q] = pStoragev1MinShareRowToAdmissionMinShareRow((*source).MinShares[q])
+			}
+		}
 	}
 	return admissionPoolRow
 }
@@ -1391,6 +1397,12 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 	}
 	storagev1PoolRow.RemovedKeys = source.RemovedKeys
 	storagev1PoolRow.RemovedMeters = source.RemovedMeters
+	if source.MinShares != nil {
+		storagev1PoolRow.MinShares = make([]*v1.MinShareRow, len(source.MinShares))
+		for q := 0; q < len(source.MinShares); q++ {
+			storagev1PoolRow.MinShares[q] = admissionMinShareRowToPStoragev1MinShareRow(source.MinShares[q])
+		}
+	}
 	return &storagev1PoolRow
 }
 func PublishFromStorage(source *v1.Publish) *admission.Publish {
@@ -2240,6 +2252,21 @@ func admissionFrontRowToPStoragev1FrontRow(source admission.FrontRow) *v1.FrontR
 	storagev1FrontRow.Later = source.Later
 	return &storagev1FrontRow
 }
+func admissionMinShareRowToPStoragev1MinShareRow(source admission.MinShareRow) *v1.MinShareRow {
+	var storagev1MinShareRow v1.MinShareRow
+	storagev1MinShareRow.Lane = source.Lane
+	storagev1MinShareRow.Queued = source.Queued
+	storagev1MinShareRow.SlotCredit = source.SlotCredit
+	storagev1MinShareRow.SlotRate = source.SlotRate
+	storagev1MinShareRow.Since = logtimeInstantToInt64(source.Since)
+	if source.Buckets != nil {
+		storagev1MinShareRow.Buckets = make([]*v1.TokenCreditRow, len(source.Buckets))
+		for i := 0; i < len(source.Buckets); i++ {
+			storagev1MinShareRow.Buckets[i] = admissionTokenCreditRowToPStoragev1TokenCreditRow(source.Buckets[i])
+		}
+	}
+	return &storagev1MinShareRow
+}
 func admissionNodeToPStoragev1Node(source admission.Node) *v1.Node {
 	var storagev1Node v1.Node
 	storagev1Node.Id = source.ID
@@ -2283,6 +2310,13 @@ func admissionTenantPutToPStoragev1TenantPut(source admission.TenantPut) *v1.Ten
 	storagev1TenantPut.Tenant = policyTenantToPStoragev1TenantPolicy(source.Tenant)
 	storagev1TenantPut.Remove = source.Remove
 	return &storagev1TenantPut
+}
+func admissionTokenCreditRowToPStoragev1TokenCreditRow(source admission.TokenCreditRow) *v1.TokenCreditRow {
+	var storagev1TokenCreditRow v1.TokenCreditRow
+	storagev1TokenCreditRow.Credit = source.Credit
+	storagev1TokenCreditRow.Scarce = source.Scarce
+	storagev1TokenCreditRow.Wanted = source.Wanted
+	return &storagev1TokenCreditRow
 }
 func admissionTokenToPStoragev1Token(source admission.Token) *v1.Token {
 	var storagev1Token v1.Token
@@ -2866,6 +2900,23 @@ func pStoragev1MeterTotalToUsageMeter(source *v1.MeterTotal) admission.MeterTota
 	}
 	return usageMeter
 }
+func pStoragev1MinShareRowToAdmissionMinShareRow(source *v1.MinShareRow) admission.MinShareRow {
+	var admissionMinShareRow admission.MinShareRow
+	if source != nil {
+		admissionMinShareRow.Lane = (*source).Lane
+		admissionMinShareRow.Queued = (*source).Queued
+		admissionMinShareRow.SlotCredit = (*source).SlotCredit
+		admissionMinShareRow.SlotRate = (*source).SlotRate
+		admissionMinShareRow.Since = admission.Instant((*source).Since)
+		if (*source).Buckets != nil {
+			admissionMinShareRow.Buckets = make([]admission.TokenCreditRow, len((*source).Buckets))
+			for i := 0; i < len((*source).Buckets); i++ {
+				admissionMinShareRow.Buckets[i] = pStoragev1TokenCreditRowToAdmissionTokenCreditRow((*source).Buckets[i])
+			}
+		}
+	}
+	return admissionMinShareRow
+}
 func pStoragev1NodeToAdmissionNode(source *v1.Node) admission.Node {
 	var admissionNode admission.Node
 	if source != nil {
@@ -3016,6 +3067,15 @@ func pStoragev1TenantPutToAdmissionTenantPut(source *v1.TenantPut) admission.Ten
 		admissionTenantPut.Remove = (*source).Remove
 	}
 	return admissionTenantPut
+}
+func pStoragev1TokenCreditRowToAdmissionTokenCreditRow(source *v1.TokenCreditRow) admission.TokenCreditRow {
+	var admissionTokenCreditRow admission.TokenCreditRow
+	if source != nil {
+		admissionTokenCreditRow.Credit = (*source).Credit
+		admissionTokenCreditRow.Scarce = (*source).Scarce
+		admissionTokenCreditRow.Wanted = (*source).Wanted
+	}
+	return admissionTokenCreditRow
 }
 func pStoragev1TokenShareToPolicyTokenShare(source *v1.TokenShare) admission.TokenShare {
 	var policyTokenShare admission.TokenShare
