@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -84,20 +85,26 @@ func (l *lane) isOwed() bool {
 	return short >= 100 || (short > 0 && m.slotCredit > 0)
 }
 
-// orderLanes puts the owed lanes first, and reports whether that changed the order.
+// orderLanes puts the owed lanes first, and reports whether that changed the order. Among them, the most slot credit goes
+// first. By rank, a higher one would keep taking the slot that a lower one has just released, and that lane cannot catch
+// up with more slots later.
 func (p *pool) orderLanes() (changed bool) {
+	p.order = p.order[:0]
 	for _, l := range p.sharing {
 		l.minShare.owed = l.isOwed()
-	}
-	place := 0
-	for _, owed := range [...]bool{true, false} {
-		for _, l := range p.lanes {
-			if l.owed() == owed {
-				changed = changed || l.place != place
-				l.place, p.order[place] = place, l
-				place++
-			}
+		if l.owed() {
+			p.order = append(p.order, l)
 		}
+	}
+	slices.SortStableFunc(p.order, func(a, b *lane) int { return cmp.Compare(b.minShare.slotCredit, a.minShare.slotCredit) })
+	for _, l := range p.lanes {
+		if !l.owed() {
+			p.order = append(p.order, l)
+		}
+	}
+	for place, l := range p.order {
+		changed = changed || l.place != place
+		l.place = place
 	}
 	return changed
 }
