@@ -15,6 +15,13 @@ func hostBucket(settings string) string {
 	return "buckets: [{name: host, scope: KEY, key: host, capacity: 5, " + settings + "}]"
 }
 
+// twoBuckets returns two buckets with all_tenants. The first has the key host.
+func twoBuckets(firstCategories, second string) string {
+	const common = "scope: KEY, all_tenants: true, capacity: 5, refill: 5, period: 1s"
+	return fmt.Sprintf("categories: {a: default, b: default}, buckets: [{name: first, key: host, categories: [%s], %s}, {name: second, %s, %[2]s}]",
+		firstCategories, common, second)
+}
+
 func poolFile(settings string) []byte { return fmt.Appendf(nil, "pools: [{name: p, %s}]", settings) }
 
 func TestRefusedUsesOfAllTenantsAndMinShare(t *testing.T) {
@@ -23,7 +30,13 @@ func TestRefusedUsesOfAllTenantsAndMinShare(t *testing.T) {
 	for settings, want := range map[string]string{ // an empty text means valid
 		sliding: "",
 		hostBucket("all_tenants: true, refill: 5, period: 1s"):                                  "",
-		hostBucket("all_tenants: true, concurrent: true"):                                       "",
+		hostBucket("all_tenants: true, concurrent: true"):                                       "buckets[0].all_tenants: expected charge: PERMIT",
+		twoBuckets("", "key: host"):                                                             "",
+		twoBuckets("a", "key: ip, categories: [b]"):                                             "",
+		twoBuckets("a, b", "key: ip, categories: [b]"):                                          `buckets[1].all_tenants: expected one key for all_tenants in each category, found "ip" here and "host" in bucket first`,
+		twoBuckets("", "key: ip, categories: [b]"):                                              "buckets[1].all_tenants: expected one key",
+		twoBuckets("a", "key: ip"):                                                              "buckets[1].all_tenants: expected one key",
+		hostBucket("all_tenants: true, concurrent: true, charge: PERMIT"):                       "",
 		hostBucket("all_tenants: true, window: MINUTE"):                                         "buckets[0].all_tenants: expected no all_tenants on a bucket with a window",
 		hostBucket("all_tenants: true, concurrent: true, adaptive: {}"):                         "buckets[0].all_tenants: expected no all_tenants on an adaptive bucket",
 		"buckets: [{name: b, scope: TENANT, all_tenants: true, capacity: 1, concurrent: true}]": "buckets[0].all_tenants: expected no all_tenants unless scope is KEY",

@@ -117,7 +117,7 @@ func (c *checker) quotas(at string, p *Pool) {
 		c.selection(at, p, b)
 		c.key(at, b)
 		if b.AllTenants {
-			c.allTenants(at+".all_tenants", b)
+			c.allTenants(at+".all_tenants", b, p.Buckets[:i])
 		}
 		if b.Share != (TokenShare{}) {
 			switch {
@@ -177,8 +177,11 @@ func (c *checker) key(at string, b *Bucket) {
 	}
 }
 
-// allTenants checks the kind of a bucket that has all_tenants. keyCapacity refuses its overrides, and envoyQuota its rules.
-func (c *checker) allTenants(at string, b *Bucket) {
+// allTenants checks a bucket that has all_tenants, and compares it with the pool's earlier ones. keyCapacity refuses its
+// overrides, and envoyQuota its rules.
+func (c *checker) allTenants(at string, b *Bucket, earlier []Bucket) {
+	// Work waits in the queue of one shared value. With two, a busy value would delay the other and waste its tokens.
+	other := slices.IndexFunc(earlier, func(e Bucket) bool { return e.AllTenants && e.Scope == ScopeKey && e.Key != b.Key && e.overlaps(b) })
 	switch {
 	case b.Scope != ScopeKey:
 		c.ifValid(b.validScope()).add(at, "no all_tenants unless scope is KEY; for one bucket that all tenants share, use scope POOL")
@@ -186,7 +189,17 @@ func (c *checker) allTenants(at string, b *Bucket) {
 		c.add(at, "no all_tenants on a bucket with a window; use sliding or refill instead")
 	case b.AdaptiveMin != 0:
 		c.add(at, "no all_tenants on an adaptive bucket; remove adaptive to give each value a fixed limit")
+	case b.Concurrent && !b.PerPermit:
+		c.add(at, "charge: PERMIT on a concurrent bucket with all_tenants, since large work would hold up every tenant")
+	case other >= 0:
+		c.add(at, "one key for all_tenants in each category, found %q here and %q in bucket %s; give the buckets separate categories, or remove all_tenants from one",
+			b.Key, earlier[other].Key, earlier[other].Name)
 	}
+}
+
+// overlaps reports whether both buckets apply to some category.
+func (b *Bucket) overlaps(other *Bucket) bool {
+	return b.Categories == "" || other.Categories == "" || slices.ContainsFunc(slices.Collect(b.Categories.All()), other.Categories.Has)
 }
 
 // concurrent checks the numbers of a concurrent bucket.
