@@ -214,7 +214,7 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	var c limitCheck
 	c.begin(s, a.flow, op.need(), at)
 	c.evaluate()
-	if c.asides.stale || t.pool.leaseEnded(at) || (c.reason == ReasonNone && t.mayEnter(a.flow.lane, at) && a.hasRoom(at)) {
+	if c.asides.stale || t.pool.leaseEnded(at) || t.pool.values.nextTimer() <= at || (c.reason == ReasonNone && t.mayEnter(a.flow.lane, at) && a.hasRoom(at)) {
 		return a.result
 	}
 	c.checkTables(a)

@@ -9,8 +9,10 @@ import (
 // is therefore parked in a "cap line": a FIFO list for its flow and key, stored in pool.capLines. When a permit
 // ends, each affected line is checked from the front, usually no further than its first waiter.
 
-// inCapLine reports whether the work is parked on a concurrent KEY bucket, because p.key is full or paused.
-func (p parking) inCapLine() bool { return Reason(p.Reason) == KeyCap || Reason(p.Reason) == KeyPaused }
+// inCapLine reports whether the work is parked on its tenant's concurrent KEY bucket, because p.key is full or paused.
+func (p parking) inCapLine() bool {
+	return (Reason(p.Reason) == KeyCap || Reason(p.Reason) == KeyPaused) && !p.onValue()
+}
 
 // capLine returns the search key for the start of the parked waiter's line in pool.capLines.
 func (w *waiter) capLine() keyWaiter {

@@ -176,6 +176,9 @@ func (f *flow) lockBusy(n *need, sums *ownSums, now Instant) bool {
 	if t.keyedJobs > 0 {
 		room -= sums.lock(f, n, now)
 	}
+	if f.lockKeptByKeeper(n, now) {
+		room--
+	}
 	l := t.pool.locks.Get(lockName{t, n.lock})
 	if l == nil {
 		return room <= 0
@@ -196,11 +199,14 @@ func (f *flow) lockBusy(n *need, sums *ownSums, now Instant) bool {
 	return room <= 0
 }
 
-// lockKeptForJobs reports whether a waiter's lock has room, but that room is set aside for jobs ahead of
+// lockKeptForJobs reports whether a waiter's lock has room, but that room is set aside for jobs or a keeper ahead of
 // the waiter.
 func (f *flow) lockKeptForJobs(n *need, sums *ownSums, now Instant) bool {
 	t := f.tenant
-	return n.lock != "" && t.keyedJobs > 0 && t.lockHolders(n.lock) < t.pool.lockMax && sums.lock(f, n, now) > 0 && f.lockBusy(n, sums, now)
+	if n.lock == "" || (t.keyedJobs == 0 && t.keepers == 0) || t.lockHolders(n.lock) >= t.pool.lockMax {
+		return false
+	}
+	return (sums.lock(f, n, now) > 0 || f.lockKeptByKeeper(n, now)) && f.lockBusy(n, sums, now)
 }
 
 // lockHolders returns how much of the capacity of the tenant's lock is used by live permits.

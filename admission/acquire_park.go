@@ -28,10 +28,12 @@ func (setAsideRule) parking(wl *waitList, w *waiter, now Instant) parking {
 
 func (wl *waitList) parkingWith(w *waiter, sums *ownSums, now Instant) (to parking) {
 	f, need, keysAt := w.flow, w.need(), Instant(0)
-	var forRefund, line parking
+	var forRefund, line, value parking
 	for b := range f.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
 		switch n, leave := b.Charge(), f.lane.leave(&b); {
 		case n == 0:
+		case b.AllTenants():
+			value = cmp.Or(value, f.valueParking(&need, &b))
 		case parksOn(&b, leave, false) && b.AwaitsRefund(n, leave):
 			forRefund = f.lane.pool.parkingOn(&b, n, leave, w.seq)
 			forRefund.until = logtime.Never
@@ -58,6 +60,10 @@ func (wl *waitList) parkingWith(w *waiter, sums *ownSums, now Instant) (to parki
 	if !to.parked() && f.lockKeptForJobs(&need, sums, now) {
 		to.until, to.Reason = now.Add(reserve.RecheckAfter), uint8(LockBusy)
 	}
+	if !to.parked() && value.parked() {
+		to = value
+		to.until = logtime.Never
+	}
 	return to
 }
 
@@ -83,12 +89,18 @@ func (s *State) parkWaiter(w *waiter) {
 
 // park moves a waiter out of its queue, or back to its original position if to is zero.
 func (wl *waitList) park(w *waiter, to parking) {
+	was, ticketed := w.row.parking, w.row.ticket.Key != ""
 	wl.deactivate(w)
 	if w.row.parked() && (w.Keys != "" || w.lock != nil) && w.flow.lane.pool.agesByKey() {
 		wl.writeWaiter(w).freedAt = wl.t
 	}
 	wl.writeWaiter(w).parking = to
 	wl.activate(w)
+	if !w.queued && !w.row.ticket.Missed && w.flow.lane.pool.misses(was, to, ticketed, !to.parked()) {
+		wl.deactivate(w)
+		wl.writeWaiter(w).ticket.Missed = true
+		wl.activate(w)
+	}
 }
 
 // countParked adds a parked waiter to the indexes if n is 1, and removes it if n is -1.
@@ -96,6 +108,15 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 	f, at := w.flow, w.row.parking
 	f.parked += n
 	setOrDelete(f.lane.pool.parked, deadline{at.until, w}, n > 0)
+	w.work().indexKeeper(int(n))
+	if at.onValue() {
+		w.work().indexInLine(int(n))
+		if at.reason() == KeyCap {
+			f.inCapLines += n
+		}
+		wl.fair.markDirty(f)
+		return
+	}
 	if at.inCapLine() {
 		wl.countInCapLine(w, n)
 	} else if n < 0 || at.Bucket == "" || !wl.featureLevel.has(wakeByBucket) {

@@ -59,6 +59,7 @@ type waiterRow struct {
 	// is attached. Both are on the lease clock, which stops while there is no leader; see counters.lease.
 	until, detachedUntil Instant
 	parking              parking
+	ticket               TicketRow
 	// freedAt is when a key or a lock last stopped blocking the waiter, or 0; see pool.agesByKey. It is also
 	// set when a parked waiter with keys or a lock is parked anew.
 	freedAt Instant
@@ -195,6 +196,7 @@ func (wl *waitList) enqueue(w *waiter) {
 	w.queued = true
 	wl.queues.Set(w.queueKey())
 	w.indexKeys(true)
+	w.work().indexInLine(1)
 	f, k := w.flow, w.source()-fromWaiters
 	f.queued[k]++
 	if f.queued[k] == 1 || w.seq < f.firstQueued[k].seq {
@@ -207,6 +209,10 @@ func (wl *waitList) dequeue(w *waiter) {
 	w.queued = false
 	wl.queues.Delete(w.queueKey())
 	w.indexKeys(false)
+	if w.row.ticket.Key != "" {
+		w.work().indexInLine(-1)
+		wl.writeWaiter(w).ticket = w.row.ticket.ended()
+	}
 	f, k := w.flow, w.source()-fromWaiters
 	f.queued[k]--
 	if f.queued[k] == 0 {

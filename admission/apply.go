@@ -49,6 +49,9 @@ func (s *State) Apply(e Entry) []Result {
 	s.dropIdleFlows(len(e.Ops))
 	s.takeSteps(endOfEntry)
 	for _, p := range s.pools.list {
+		p.values.settle(s.t)
+	}
+	for _, p := range s.pools.list {
 		p.updateShares(s.t)
 	}
 	s.memory.settle()

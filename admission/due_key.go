@@ -109,6 +109,14 @@ func (q *queue) indexKeys(add bool) {
 	}
 	f, at := q.route.flow, q.row.parking
 	p := f.lane.pool
+	if at.onValue() || q.row.ticket != (TicketRow{}) {
+		n := -1
+		if add {
+			n = 1
+		}
+		q.work().indexInLine(n)
+		q.work().indexKeeper(n)
+	}
 	if at.onKey() {
 		setOrDelete(p.keyLines, q.keyLineItem(at), add)
 	}
@@ -173,6 +181,7 @@ func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 	} else if f.lockBusy(&n, sums, now) {
 		wait("", LockBusy, 0, now.Add(reserve.RecheckAfter))
 	}
+	var value parking
 	for b := range f.buckets(now).Buckets(limit.KeyScope, &n.Usage) {
 		switch cost, least := b.Charge(), q.size.leastIn(&b); {
 		case cost == 0:
@@ -185,13 +194,17 @@ func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 		case parksOn(&b, 0, true): // parkFirst moves the job to a queue of its size
 		case f.lane.pool.keysFull(&b):
 			wait(b.Key(), Cardinality, 0, now.Add(reserve.RecheckAfter))
+		case b.AllTenants():
+			if !b.TooSmall(cost, 0) {
+				value = cmp.Or(value, f.valueParking(&n, &b))
+			}
 		default:
 			if aside := sums.tokens(f, &n, &b, cost, now); !b.Gives(cost, aside) {
 				wait(b.Key(), f.lane.pool.lineReason(&b), 0, max(b.ReadyAt(cost, 0), min(b.ReadyAt(cost, aside), now.Add(reserve.RecheckAfter))))
 			}
 		}
 	}
-	return to
+	return cmp.Or(to, value)
 }
 
 // keyReason returns why a lock or a KEY bucket refuses the flow's first job, or ReasonNone.
@@ -227,6 +240,10 @@ func (x *dueIndex) parkOnKey(q *queue) bool {
 func (x *dueIndex) joinLine(q *queue, to parking) bool {
 	if !to.parked() {
 		return false
+	}
+	if to.onValue() {
+		x.park(q, to)
+		return true
 	}
 	own := q.keyLineItem(to)
 	front := own
@@ -264,6 +281,7 @@ func (x *dueIndex) afterClaim(q *queue) {
 	q.indexKeys(false)
 	x.seq++
 	x.writeQueue(q).arrival = x.seq
+	q.row.ticket = TicketRow{}
 	q.indexKeys(true)
 	x.parkOnKey(q)
 }
@@ -277,6 +295,7 @@ func (q *queue) signalKeys() {
 }
 
 func (t *tenant) signalKeys(keys Keys) {
+	t.pool.values.signal(keys)
 	for name, value := range keys.All() {
 		t.signal(keyID{name, value})
 		t.signal(keyID{name: name})

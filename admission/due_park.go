@@ -82,6 +82,7 @@ func (q *queue) parked() bool { return q.row != nil && (q.row.parking.parked() |
 // park parks a ready queue, or puts it back into service if to is zero.
 func (x *dueIndex) park(q *queue, to parking) {
 	was := q.row.parking
+	missed := to.parked() && q.route.flow.lane.pool.misses(was, to, q.row.ticket.Key != "", false)
 	if stays := was.onKey() && to.onKey() && q.keyLineItem(was) == q.keyLineItem(to); to.parked() && !stays {
 		defer q.signalKeys() // the queues behind it may not share its new reason to wait
 	}
@@ -89,7 +90,8 @@ func (x *dueIndex) park(q *queue, to parking) {
 	x.countDue(q, -n)
 	x.retract(q)
 	x.writeQueue(q).parking = to
-	if was.onKey() && q.route.flow.lane.pool.agesByKey() {
+	q.row.ticket.Missed = q.row.ticket.Missed || missed
+	if (was.onKey() || was.onValue()) && q.route.flow.lane.pool.agesByKey() {
 		q.row.freedAt = x.t
 	}
 	x.offer(q)

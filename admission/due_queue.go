@@ -47,6 +47,7 @@ type queueRow struct {
 	// countedTo is the position up to which jobs are counted as due.
 	countedTo place
 	parking   parking
+	ticket    TicketRow
 	// arrival is the queue's order of arrival among the work that waits for the same lock or keys. Each claim
 	// moves it to the back.
 	arrival uint64

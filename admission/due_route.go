@@ -91,6 +91,9 @@ func (x *dueIndex) offer(q *queue) {
 func (x *dueIndex) retract(q *queue) {
 	r := q.route
 	q.indexKeys(false)
+	if q.row.ticket.Key != "" {
+		x.writeQueue(q).ticket = q.row.ticket.ended()
+	}
 	if q.paused() {
 		r.flow.pausedQueues.Remove(q.at)
 		return
@@ -139,7 +142,7 @@ func (x *dueIndex) movedHead(q *queue, to queueKey) {
 	if q.owner != nil {
 		q.owner.ready(q.row.paused).Fix(q.sibling)
 	}
-	if q.row.parking.onKey() { // its new first job may need less
+	if q.row.parking.onKey() || q.row.parking.onValue() { // its new first job may need less
 		q.signalKeys()
 	}
 	x.noteHeadDue(q)

@@ -65,7 +65,7 @@ func (s *State) examine(h *head, ahead *setAsides, sums *ownSums, now Instant) {
 
 // mayParkOnKey reports whether a waiter of tenant t has keys, or a lock that the tenant's jobs may want too.
 func (w *waiter) mayParkOnKey(t *tenant) bool {
-	return w.Keys != "" || (w.lock != nil && t.keyedJobs > 0)
+	return w.Keys != "" || (w.lock != nil && (t.keyedJobs > 0 || t.keepers > 0))
 }
 
 // findBlockers records which of the pool's limits refuse the head. It returns the buckets in which the head's cost could be

@@ -35,13 +35,13 @@ type ownHead struct {
 func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) int64 {
 	var kept reserve.Kept
 	f.scanOwnTokens(n, b, now, func(h ownHead) { kept = kept.With(reserve.SetAside{Amount: h.amount}) })
-	return kept.Of(b)
+	return kept.With(reserve.SetAside{Amount: f.tokensKeptByKeeper(n, b, now)}).Of(b)
 }
 
 // scanOwnTokens calls visit for the work that ownAside counts.
 func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(ownHead)) {
 	t := f.tenant
-	if t.jobs+t.waiting == 0 || !t.pool.featureLevel.has(orderWithinTenant) {
+	if t.jobs+t.waiting == 0 || b.AllTenants() || !t.pool.featureLevel.has(orderWithinTenant) {
 		return
 	}
 	key, own := keyIn(&n.Usage, b), f.placeIn(n, b)

@@ -108,14 +108,14 @@ func (t *tenant) ample(b *limit.Bucket, n int64) bool {
 	if set := t.pool.buckets; b.Scope() == ScopeTenant && set.HasConcurrent() && set.Paceable().Overlaps(t.pool.narrow) {
 		return false
 	}
-	heads := min(int64(len(t.flows))*int64(queuedSources), t.jobs+t.waiting)
+	heads := min(int64(len(t.flows))*int64(queuedSources)+int64(min(t.keepers, 1)), t.jobs+t.waiting)
 	return b.Gives(n, mulDiv(heads, t.highestCharge(), 1, 2*MaxTokens))
 }
 
 // tokens is the cached form of flow.ownAside. It may return 0 if the bucket can give asked tokens despite all set-asides.
 func (o *ownSums) tokens(f *flow, n *need, b *limit.Bucket, asked int64, now Instant) int64 {
 	switch {
-	case f.tenant.ample(b, asked) || !f.lane.pool.featureLevel.has(orderWithinTenant):
+	case b.AllTenants() || f.tenant.ample(b, asked) || !f.lane.pool.featureLevel.has(orderWithinTenant):
 		return 0
 	case o.scans(f.tenant) || (b.Scope() == ScopeTenant && o.of(f.tenant, now).scansFirst(b)):
 		return f.ownAside(n, b, now)
@@ -150,7 +150,7 @@ func (s *tenantSums) keptTokens(f *flow, n *need, b *limit.Bucket, now Instant) 
 			kept = kept.With(reserve.SetAside{Amount: f.keptTokens(fromJobs, &u, b, f.lane, now)})
 		}
 	}
-	return kept.Of(b)
+	return kept.With(reserve.SetAside{Amount: f.tokensKeptByKeeper(n, b, now)}).Of(b)
 }
 
 // sumTokens builds the ledgers of all buckets of a key in one pass, in which each head visits only its own buckets.
@@ -220,7 +220,7 @@ func (s *tenantSums) keptLock(f *flow, n *need, now Instant) int64 {
 
 // slots is the cached form of flow.capAside.
 func (o *ownSums) slots(f *flow, n *need, rank int, now Instant) int64 {
-	if o.scans(f.tenant) {
+	if o.scans(f.tenant) || f.slotKeptByKeeper(n, rank, now) {
 		return f.capAside(n, rank, now)
 	}
 	return o.of(f.tenant, now).keptSlots(f, n, rank, now)

@@ -20,6 +20,9 @@ type dispatch struct {
 	ordered [2 * MaxLanes]bool
 	// served counts the waiters that were granted, and parked what has been spent of parkLimit.
 	served, parked int
+	// tickets counts what has been spent of ticketLimit. acquires means that the log entry has new Acquires.
+	tickets  int
+	acquires bool
 	// parkRuns counts what each tenant has spent of parkRunLimit since its last claim.
 	parkRuns map[*tenant]int
 	// steppedAside counts this dispatch's calls of stepAside; see fair_step_aside.go.
@@ -41,7 +44,7 @@ type dispatch struct {
 const serveLimit = 250
 
 func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, polls []*poll) {
-	d := dispatch{s: s, pool: p, polls: polls}
+	d := dispatch{s: s, pool: p, polls: polls, acquires: len(acquires) > 0}
 	d.prepare(acquires)
 	for _, q := range polls {
 		q.notePassed()
@@ -61,10 +64,13 @@ func (setAsideRule) dispatch(s *State, p *pool, acquires []*pendingAcquire, poll
 // serveAll makes passes until one changes nothing, and reports whether any did.
 func (d *dispatch) serveAll() (changed bool) {
 	d.s.fair.polls = d.polls
-	for d.pass() || d.fillLeftRoom() {
+	for d.pass() || d.fillLeftRoom() || d.issueTickets() {
 		changed = true
 		d.shedExhausted(d.pool)
 		d.parkHeld()
+		if d.issueTickets() {
+			d.parkHeld()
+		}
 	}
 	d.s.fair.polls = nil
 	d.s.fair.passed.clear()
@@ -79,6 +85,9 @@ func (d *dispatch) prepare(acquires []*pendingAcquire) {
 	d.s.updateYields(d.pool, acquires)
 	d.pool.groupPending(acquires, d.s.seq)
 	d.parkHeld()
+	for again := true; again && d.issueTickets(); again = d.acquires { // an Acquire is refused while a line has a ticket to issue
+		d.parkHeld()
+	}
 	for d.parkMisfit() {
 		d.parkHeld()
 	}
@@ -230,6 +239,7 @@ func (d *dispatch) serveWaiter(at position) {
 	d.s.fair.notePassedOver(f)
 	d.s.fair.setTokensDue(f, at.Source, 0)
 	d.s.fair.endRepeatedWait(f)
+	w.work().chargeTicket()
 	result := d.s.endWait(w, Decision{})
 	d.s.recordGrant(d.s.grant(f, grantSpec{requestTerms: w.requestTerms}), w.requestID, w.digest, &result.Decision)
 	d.reorderPending(f.tenant)

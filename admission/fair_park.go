@@ -16,7 +16,7 @@ import (
 // parking is why a waiter or a queue of jobs is parked. The zero value means that it is not.
 type parking struct {
 	// until is when the work is checked again. A queue of jobs has one only while it is in the line for a
-	// key. For work in such a line, key is the keyID.name of that key, which is empty for a lock.
+	// tenant's key. For work in such a line or in a valueLine, key is the keyID.name of that key, which is empty for a lock.
 	until Instant
 	key   string
 	ParkingRow
@@ -151,6 +151,7 @@ func (s *State) wakeAll(p *pool) {
 		s.wake(key)
 	}
 	s.waiters.unparkAll(p)
+	p.values.signalAll()
 	if first, ok := p.keyLines.Min(); ok {
 		s.due.checkLines(p, first, func(keyedQueue) bool { return true })
 	}

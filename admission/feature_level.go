@@ -330,6 +330,8 @@ const (
 	claimsStateAttempts
 	// prepaidCharges: State.Prepay deducts what earlier grants took for the same work.
 	prepaidCharges
+	// missedKeepsLock: work that found its lock busy when its key had tokens keeps the lock until it has them again.
+	missedKeepsLock
 
 	ruleCount
 )
@@ -461,6 +463,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	rememberCancelledDone: Level10,
 	claimsStateAttempts:   Level10,
 	prepaidCharges:        Level10,
+	missedKeepsLock:       Level10,
 }
 
 // has reports whether a rule applies at this level.

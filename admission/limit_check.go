@@ -21,17 +21,20 @@ func (c *limitCheck) leave(b *limit.Bucket, n int64) int64 {
 	switch {
 	case b.Scope() == ScopePool:
 		return c.asides.leave(c.rank, b, n, c.need.noWait)
-	case !c.contested(b):
+	case !c.contested(b) || b.AllTenants():
 		return 0
 	}
 	return c.sums.tokens(c.flow, &c.need, b, maxAsked, c.now) // maxAsked, not n, to get the exact sum
 }
 
 // contested reports whether some of a bucket's tokens may be set aside for queued work. That is never so for the
-// KEY bucket of a Take, because its keys belong to no tenant, and so no queued work needs them.
+// KEY bucket of a Take, unless it has all_tenants: its keys belong to no tenant, and so no queued work needs them.
 func (c *limitCheck) contested(b *limit.Bucket) bool {
 	if b.Scope() == ScopePool {
 		return c.asides.buckets.Has(b)
+	}
+	if b.AllTenants() {
+		return c.pool.values.lineOf(b) != nil
 	}
 	return c.flow.tenant.jobs+c.flow.tenant.waiting > 0 && (c.part == nil || b.Scope() != ScopeKey)
 }
@@ -95,6 +98,9 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 func (c *limitCheck) behindAside(b *limit.Bucket, asked int64) bool {
 	if b.Scope() == ScopePool {
 		return c.asides.holdBack(c.rank, b, asked, c.need.noWait)
+	}
+	if b.AllTenants() {
+		return c.flow.behindOnValue(&c.need, b, asked)
 	}
 	aside := c.sums.tokens(c.flow, &c.need, b, asked, c.now)
 	return aside > 0 && c.contested(b) && b.Shortage(asked, aside) != limit.None

@@ -83,6 +83,7 @@ func (op *CreditBucket) checkScope(b *limit.Bucket) *Error {
 
 // noteCredited schedules a recheck of the tenant's work after one of its TENANT or KEY buckets has gained tokens.
 func (s *State) noteCredited(t *tenant, b *limit.Bucket, key string) {
+	t.pool.values.markChanged(t.pool.values.lineOf(b))
 	if b.Scope() == ScopePool || !t.registered() {
 		return
 	}

@@ -89,6 +89,7 @@ func (s *State) resumeKey(t *tenant, bucket, value string) (found bool) {
 	if b.ResumeKey() {
 		s.emitKeyResumed(t, &b, CauseOperator)
 	}
+	t.pool.values.markChanged(t.pool.values.lineOf(&b))
 	if keys := NewKeys(map[string]string{b.Key(): value}); t.registered() {
 		s.fair.markTenantDirty(t)
 		s.waiters.unparkRefunded(t, keys)

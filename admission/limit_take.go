@@ -297,6 +297,7 @@ func (s *State) creditTake(op *Take) {
 		t := p.tenant(part.Tenant)
 		for b := range s.writeBuckets(t).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
 			b.Credit(b.Charge())
+			p.values.markChanged(p.values.lineOf(&b))
 		}
 		if t.registered() && t.charged(part, s.t) {
 			s.fair.markTenantDirty(t)

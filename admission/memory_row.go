@@ -32,6 +32,8 @@ const (
 	lastQueueBytes = 352
 	queueBytes     = 800
 	routeBytes     = 224
+	// valueLineBytes is a queue's part of the line for a value, of which it may be the only member.
+	valueLineBytes = 1200
 
 	permitRowBytes = 560
 	partBytes      = 160

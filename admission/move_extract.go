@@ -80,6 +80,8 @@ func (f *poolFilter) keep(row Row) (Row, bool) {
 		return row, f.has(r.Pool)
 	case KeyRow:
 		return row, f.has(r.Pool)
+	case TurnRow:
+		return row, f.has(r.Pool)
 	case LayerRow:
 		return row, f.has(r.Pool)
 	case EndedRow:

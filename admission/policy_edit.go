@@ -193,6 +193,9 @@ func (s *State) requeueEdited(p *pool, e *poolEdit, totals bool) {
 	if e.buckets {
 		s.indexWaiterCosts(p)
 	}
+	if e.buckets || e.ranks {
+		p.values.signalAll()
+	}
 	if e.locks || e.ranks {
 		s.waiters.reorderLocks(p)
 	}

@@ -155,6 +155,9 @@ type poolFlows struct {
 	// touched lists the buckets whose parked work must be checked again. It is empty between log entries; see
 	// fair_wake.go.
 	touched []bucketOwner
+	// values has the work that waits for all_tenants buckets. For keepers, see fair_missed.go.
+	values  valueLines
+	keepers collection.Tree[keeper]
 }
 
 // poolWaiters indexes and counts a pool's queued Acquires.
@@ -229,7 +232,8 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		poolFlows: poolFlows{
 			wanting: collection.NewTree(wantKeyLess), wakeups: collection.NewTree(wakeupLess), waiterWakeups: collection.NewTree(wakeupLess),
 			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(flowTimerLess),
-			leases: collection.NewTree(flowTimerLess), parkedByNeed: collection.NewLines(parkedKeyLess, parkedKey.line, parkedLineLess),
+			leases: collection.NewTree(flowTimerLess), values: newValueLines(), keepers: collection.NewTree(keeperLess),
+			parkedByNeed: collection.NewLines(parkedKeyLess, parkedKey.line, parkedLineLess),
 		},
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByKey: collection.NewTree(keyWaiterLess),

@@ -48,6 +48,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	if first, found := q.pool.keyTimers.Min(); found {
 		soonest = min(soonest, first.at)
 	}
+	soonest = min(soonest, q.pool.values.nextTimer())
 	for _, l := range q.pool.lanes {
 		if ends := q.callLingersUntil(l, s.w); ends > s.w && q.wants(l) {
 			soonest = min(soonest, at.Add(max(ends.Sub(w), 0)))

@@ -69,6 +69,7 @@ type poolImage struct {
 	name    string
 	num     uint32
 	buckets limit.Snapshot
+	turns   collection.Tree[TurnRow]
 	seen    idempotency.Snapshot
 	events  *eventlog.Snapshot // nil if events were never enabled
 	// usage and finished are nil unless the policy enables them.
@@ -82,7 +83,7 @@ type poolImage struct {
 
 func (p *pool) image() poolImage {
 	im := poolImage{
-		name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), seen: p.seen.Snapshot(),
+		name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), turns: collection.Clone(p.values.rows), seen: p.seen.Snapshot(),
 		ordered: collection.Clone(p.ordered), named: collection.Clone(p.named), deadLetters: collection.Clone(p.deadLetters),
 	}
 	if p.events.Exists() {
@@ -145,7 +146,7 @@ func (s *State) Snapshot() *Image {
 func (im *Image) Header() Header { return im.header }
 
 // Rows returns the image's rows in the order that Restore needs: the policy, earlier revisions, pools, editions, runtime
-// overrides, keys, tenants, paused groups, flows, queues, jobs, permits, batch parts, refund layers, waiters,
+// overrides, keys, turns, tenants, paused groups, flows, queues, jobs, permits, batch parts, refund layers, waiters,
 // ended permits, request IDs, done dedupe keys and receipts, and last the event streams, the usage ledgers and the
 // finished jobs. The order within each kind is deterministic too.
 func (im *Image) Rows() iter.Seq[Row] {
@@ -167,7 +168,7 @@ func (im *Image) Len() int64 {
 	n := 1 + len(im.revisions) + len(im.pools) + len(im.editions) + im.overrides.Len() + im.tenants.Len() + im.pausedGroups.Len() + im.flows.Len() +
 		im.dueQueues.Len() + im.jobs.Len() + im.permits.Len() + im.parts.Len() + im.waiters.Len() + im.ended.Len() + im.dones.Len()
 	for _, p := range im.perPool {
-		n += p.buckets.Len() + p.seen.Len() + p.countRecords()
+		n += p.buckets.Len() + p.turns.Len() + p.seen.Len() + p.countRecords()
 		if p.events != nil {
 			n += 1 + p.events.Len()
 		}
@@ -184,6 +185,7 @@ func (im *Image) rowsWith(job func(jobItem) Row) iter.Seq[Row] {
 			all(im.editions, yield) &&
 			exportAll(im.overrides, yield, (*overrideRow).export) &&
 			exportPools(im.perPool, yield, (*poolImage).exportKeys) &&
+			exportPools(im.perPool, yield, (*poolImage).exportTurns) &&
 			exportAll(im.tenants, yield, tenantItem.export) &&
 			exportAll(im.pausedGroups, yield, pausedGroup.export) &&
 			exportAll(im.flows, yield, flowItem.export) &&
@@ -273,6 +275,7 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, strings.Replace(text, " Repeated:false", "", 1))
 		case QueueRow, WaiterRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Value: ReviewAt:0}", "}", 1)
+			text = strings.Replace(text, fmt.Sprintf(" Ticket:%+v}", TicketRow{}), "}", 1)
 			text = strings.Replace(text, " Lags:false}", "}", 1)
 			text = strings.Replace(text, " Prepaid:}", "}", 1)
 			text = strings.Replace(text, " ReleaseOptional:false RatePercent:0 CostIfLost:0 CostsIfLost:}", "}", 1)

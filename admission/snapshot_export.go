@@ -95,7 +95,7 @@ func (im *Image) exportQueue(i queueItem) QueueRow {
 		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.name,
 		SizeMeter: q.size.meter, SizeLeast: q.size.least, Parking: q.parking.ParkingRow,
 		LockKey: q.keys.lock, Keys: q.keys.keys, Follows: q.keys.follows, Arrival: q.arrival, RecheckAt: q.parking.until, ParkedOn: q.parking.key,
-		FreedAt: q.freedAt, Since: q.since, Lags: q.paused != groupPaused,
+		FreedAt: q.freedAt, Since: q.since, Lags: q.paused != groupPaused, Ticket: q.ticket,
 	}
 }
 
@@ -170,7 +170,7 @@ func (r *waiterRow) export() WaiterRow {
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
 		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
 		MaxHold: r.maxHold, ParkedOn: r.parking.key, FreedAt: r.freedAt, Since: r.since, ReleaseOptional: r.releaseOptional, RatePercent: r.RatePercent,
-		CostIfLost: r.ifLost.cost, CostsIfLost: r.ifLost.costs, Prepaid: r.Prepaid,
+		CostIfLost: r.ifLost.cost, CostsIfLost: r.ifLost.costs, Prepaid: r.Prepaid, Ticket: r.ticket,
 	}
 }
 

@@ -38,6 +38,7 @@ func (s *State) Fork(minFence int64) ForkSummary {
 	s.fair.endRounds()
 	for _, p := range s.pools.list {
 		s.due.deliverSignals(p)
+		p.values.settle(s.t)
 		dead := int64(p.deadLetters.Len())
 		res.DeadLetters += dead
 		res.Jobs += p.jobs - dead

@@ -81,6 +81,8 @@ func (r *restorer) add(row Row) error {
 		return r.addPutRow(row)
 	case KeyRow:
 		return r.inPool(row.Pool, func(p *pool) error { return p.buckets.RestoreKey(limit.KeyRow(row)) })
+	case TurnRow:
+		return r.inPool(row.Pool, func(p *pool) error { return p.values.restore(row) })
 	case TenantRow:
 		return r.addTenant(row)
 	case FlowRow:
@@ -274,6 +276,7 @@ func (r *restorer) buildIndexes() error {
 			return fmt.Errorf("pool %q: no tenant has one of its earlier editions", p.name)
 		}
 		r.s.countReserved(p)
+		p.values.endRestore()
 		p.orderLanes()
 		if p.usage.Enabled() {
 			p.usage.EndRestore()

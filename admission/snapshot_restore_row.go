@@ -133,7 +133,7 @@ func (r *restorer) addQueue(row QueueRow) error {
 	q := r.s.due.queueOf(queueName{f, row.Route, row.Group, jobSize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}})
 	q.row = &queueRow{
 		queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}, parking: parking{row.RecheckAt, row.ParkedOn, row.Parking}, arrival: row.Arrival,
-		freedAt: row.FreedAt, since: row.Since, paused: q.inPausedGroup() != row.Lags,
+		freedAt: row.FreedAt, since: row.Since, paused: q.inPausedGroup() != row.Lags, ticket: row.Ticket,
 	}
 	r.s.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
@@ -280,7 +280,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 	}
 	r.s.insertWaiter(w, &waiterRow{
 		waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{until: row.ParkedUntil, key: row.ParkedOn, ParkingRow: row.Parking},
-		freedAt: row.FreedAt, since: row.Since,
+		freedAt: row.FreedAt, since: row.Since, ticket: row.Ticket,
 	})
 	return nil
 }

@@ -91,7 +91,7 @@ type PollLeaseRow struct {
 // QueueRow.ParkedOn).
 type ParkingRow struct {
 	Bucket string
-	// Shared means that the bucket is a POOL bucket.
+	// Shared means that the bucket is a POOL bucket or, without a Bucket, that the work is in the line for a value.
 	Shared bool
 	// Need is the level at which the work is woken, and Seq breaks ties.
 	Need   int64
@@ -283,7 +283,8 @@ type QueueRow struct {
 	// Since is when the queue's first job began to wait, or 0 below Level5.
 	Since Instant
 	// Lags means that the latest pause or resume of its group has yet to reach the queue.
-	Lags bool
+	Lags   bool
+	Ticket TicketRow
 }
 
 // PausedGroupRow is a paused group, which need not have jobs.

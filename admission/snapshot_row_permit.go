@@ -118,6 +118,7 @@ type WaiterRow struct {
 	CostIfLost      int64
 	CostsIfLost     Amounts
 	Prepaid         Amounts
+	Ticket          TicketRow
 }
 
 // DoneRow is an Acquire's dedupe key whose permit was released as DONE. Finished dedupe jobs are ReceiptRows.

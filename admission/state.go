@@ -167,7 +167,7 @@ func (s *State) deadline(p *pool) Instant {
 	if p.waiting == 0 {
 		return at
 	}
-	return min(at, s.waitersChangeAt(p))
+	return min(at, p.values.nextTimer(), s.waitersChangeAt(p))
 }
 
 // Due returns the next wall time at which a job comes due that is not counted as due yet, a batch stops waiting to

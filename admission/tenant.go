@@ -39,7 +39,9 @@ type tenant struct {
 	shares collection.Tree[expiry]
 	// keyedJobs counts the tenant's jobs with a lock key or keys.
 	keyedJobs int64
-	holdings  holdings
+	// keepers counts its work in pool.keepers.
+	keepers  int
+	holdings holdings
 	// requeuing is set during requeueDirty, once all of the tenant's flows are marked dirty.
 	requeuing bool
 }

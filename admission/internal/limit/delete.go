@@ -18,10 +18,15 @@ func (s *Set) DeleteKeyValues(tenant string, from uint64, budget *collection.Bud
 		if b.keys.counts.Held(tenant) == 0 {
 			continue
 		}
-		own := func(row keyRow) bool { return keyTenant(row.name) == tenant }
+		own := func(row keyRow) bool { return payerOf(b.keys.payers, row.name) == tenant }
 		found, rest, _ := collection.Select(b.keys.rows, keyRow{hash: from}, budget, 2*collection.RowCost, own)
 		for _, row := range found {
-			b.keys.delete(row)
+			if b.allTenants { // the other tenants' usage must stay
+				b.keys.uncount(row.name)
+				b.keys.count(row.name, "")
+			} else {
+				b.keys.delete(row)
+			}
 		}
 		if b.keys.counts.Held(tenant) == 0 {
 			return 0

@@ -20,7 +20,7 @@ import (
 type ownKey struct{ bucket, value string }
 
 func (s *spec) takesOwnCapacity() bool {
-	return s.rules.KeyCapacities && (s.calendar != nil || s.sliding || (s.concurrent && s.adaptiveMin == 0))
+	return s.rules.KeyCapacities && !s.allTenants && (s.calendar != nil || s.sliding || (s.concurrent && s.adaptiveMin == 0))
 }
 
 // keySpecs returns the specs for those overrides that suit a KEY bucket, or nil.
@@ -53,7 +53,8 @@ func (n Numbers) keySpec(of *spec, value string) *spec {
 // loadTenantKey is loadKey for a key of the view's tenant, with the capacity that applies to it.
 func (b *Bucket) loadTenantKey(v *View, value string) {
 	b.spec = v.numbers.keySpec(b.spec, value)
-	b.loadKey(keyName(v.tenant, value))
+	b.loadKey(b.spec.rowName(v.tenant, value))
+	b.key.user = v.tenant
 	if b.state.excess > 0 && b.spec.takesOwnCapacity() { // the excess may have been recorded under a lower capacity
 		b.state.countExcess(b.spec)
 	}

@@ -31,6 +31,8 @@ type keyTable struct {
 	excess collection.Tree[keyExcess]
 	// counts has the number of rows by tenant.
 	counts occupancy.Table
+	// payers has the tenant that each row of an all_tenants bucket counts for; see key_payer.go.
+	payers collection.Tree[keyPayer]
 }
 
 // keyRow is the compact form of a state. Its name comes from keyName.
@@ -59,6 +61,8 @@ type keyRef struct {
 	hash    uint64
 	checkAt logtime.Instant
 	stored  bool
+	// user is the tenant whose view loaded the row, if any.
+	user string
 }
 
 const (
@@ -116,7 +120,7 @@ func (b *Bucket) loadKey(name string) {
 }
 
 func (b *Bucket) loadRow(row *keyRow, stored bool) {
-	b.key, b.state = keyRef{row.name, row.hash, row.checkAt, stored}, row.state(b.spec)
+	b.key, b.state = keyRef{row.name, row.hash, row.checkAt, stored, keyTenant(row.name)}, row.state(b.spec)
 	b.state.loadLog(b.spec.keys.logs, row)
 	b.state.loadPause(b.spec.keys.pauses, row.name)
 	b.state.loadLearned(b.spec.keys.limits, row.name)
@@ -140,7 +144,7 @@ func (b *Bucket) NewKey() (rows int64, isNew bool) {
 
 // AcceptsKeys reports whether a KEY bucket has room for n more rows of this value's tenant.
 func (b *Bucket) AcceptsKeys(n int64, l occupancy.Limit) bool {
-	return b.spec.keys.counts.Accepts(keyTenant(b.key.name), n, l)
+	return b.spec.keys.counts.Accepts(b.key.user, n, l)
 }
 
 func (t *keyTable) store(b *Bucket) {
@@ -162,7 +166,7 @@ func (t *keyTable) store(b *Bucket) {
 	row := keyRow{hash: b.key.hash, name: b.key.name, checkAt: b.key.checkAt}
 	row.setState(&b.state)
 	if _, replaced := t.rows.Set(row); !replaced {
-		t.count(row.name, 1)
+		t.count(row.name, b.key.user)
 	}
 }
 
@@ -170,7 +174,7 @@ func (t *keyTable) store(b *Bucket) {
 func (t *keyTable) remove(key *keyRef) {
 	key.stored = false
 	t.rows.Delete(keyRow{hash: key.hash, name: key.name})
-	t.count(key.name, -1)
+	t.uncount(key.name)
 	if check := (keyCheck{key.checkAt, key.hash}); t.rowsOf(check) == nil {
 		t.checks.Delete(check)
 	}
@@ -220,7 +224,7 @@ func (s *spec) recheck(row *keyRow, now logtime.Instant) {
 	b.store()
 	if !b.key.stored {
 		s.keys.rows.Delete(*row)
-		s.keys.count(row.name, -1)
+		s.keys.uncount(row.name)
 	}
 }
 
@@ -240,10 +244,10 @@ func (s *Set) MostKeys() (rows int64) {
 	return rows
 }
 
-// addKeyed adds a KEY bucket, with the rows of its predecessor if that reads the same request key, and both or
-// neither are concurrent.
+// addKeyed adds a KEY bucket, with the rows of its predecessor if that reads the same request key, and they agree in
+// concurrent and all_tenants.
 func (s *Set) addKeyed(next, was *spec, b *policy.Bucket, now logtime.Instant) {
-	if was != nil && (was.key != next.key || was.concurrent != next.concurrent) {
+	if was != nil && (was.key != next.key || was.concurrent != next.concurrent || was.allTenants != next.allTenants) {
 		was = nil
 	}
 	next.index, next.history = len(s.keyed), s.historyOf(next, was)
@@ -252,6 +256,7 @@ func (s *Set) addKeyed(next, was *spec, b *policy.Bucket, now logtime.Instant) {
 		next.keys = &keyTable{
 			rows: collection.NewTree(keyRowLess), checks: collection.NewTree(keyCheckLess), logs: collection.NewTree(keyLogLess),
 			pauses: collection.NewTree(keyPauseLess), limits: collection.NewTree(keyLimitLess), excess: collection.NewTree(keyExcessLess),
+			payers: collection.NewTree(keyPayerLess),
 		}
 		return
 	}

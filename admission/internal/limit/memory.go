@@ -10,6 +10,7 @@ import (
 const (
 	stateBytes = 128
 	keyBytes   = 144
+	payerBytes = 64
 	// logBytes is a sliding bucket's log without its records, and learnedBytes an adaptive.State with its index.
 	logBytes, recordBytes = 112, 36
 	learnedBytes          = 288
@@ -30,9 +31,13 @@ func (s *spec) extraBytes() (bytes int64) {
 	return bytes
 }
 
-// count adds n rows with that name to the tenant's count.
-func (t *keyTable) count(name string, n int64) {
-	t.counts.Charge(keyTenant(name), n, keyBytes+occupancy.TextBytes(name))
+// rowBytes returns the size of a key's row that counts for the tenant payer.
+func rowBytes(name, payer string) int64 {
+	bytes := keyBytes + occupancy.TextBytes(name)
+	if payer != keyTenant(name) {
+		bytes += payerBytes + occupancy.TextBytes(payer)
+	}
+	return bytes
 }
 
 // KeyBytes returns the size of the rows of all KEY buckets.
@@ -51,7 +56,7 @@ func (b *Bucket) NewKeyBytes() int64 {
 	if _, isNew := b.NewKey(); !isNew {
 		return 0
 	}
-	return keyBytes + occupancy.TextBytes(b.key.name) + b.spec.extraBytes()
+	return rowBytes(b.key.name, b.key.user) + b.spec.extraBytes()
 }
 
 // AccountBytes returns the size of one tenant's Account.

@@ -76,7 +76,7 @@ func (v View) CloseRefund(u *Usage, g Generation, fence int64) {
 	for _, i := range sel.keyed {
 		s := v.set.keyed[i]
 		if value, ok := u.Keys.Get(s.key); ok {
-			name := keyName(v.tenant, value)
+			name := s.rowName(v.tenant, value)
 			s.keys.setLayered(name, s.mergeLayer(s.keyID(name), s.keys.layered.Get(name), fence))
 		}
 	}

@@ -110,6 +110,7 @@ func (r CalendarRow) String() string {
 
 // KeyRow is the stored state of the KEY bucket of one tenant and value.
 type KeyRow struct {
+	// In an all_tenants bucket, Tenant is the one that the row counts for, or is empty.
 	Pool, Bucket, Tenant, Value string
 	// Used and At are as in BucketRow. Rem is its Rem, or with a calendar its Window.
 	Used, Rem int64
@@ -266,6 +267,7 @@ type keySnapshot struct {
 	pauses collection.Tree[keyPause]
 	limits collection.Tree[keyLimit]
 	excess collection.Tree[keyExcess]
+	payers collection.Tree[keyPayer]
 }
 
 // Snapshot returns a view whose rows name the pool. It copies no rows.
@@ -274,7 +276,7 @@ func (s *Set) Snapshot(pool string) Snapshot {
 	for _, b := range s.keyed {
 		snap.keys = append(snap.keys, keySnapshot{
 			b.name, collection.Clone(b.keys.rows), collection.Clone(b.keys.logs), collection.Clone(b.keys.pauses), collection.Clone(b.keys.limits),
-			collection.Clone(b.keys.excess),
+			collection.Clone(b.keys.excess), collection.Clone(b.keys.payers),
 		})
 	}
 	return snap
@@ -294,7 +296,8 @@ func (s Snapshot) Keys(yield func(KeyRow) bool) {
 	more := true
 	for i := 0; i < len(s.keys) && more; i++ {
 		collection.Scan(s.keys[i].rows, func(r keyRow) bool {
-			tenant, value, _ := strings.Cut(r.name, keySeparator)
+			_, value, _ := strings.Cut(r.name, keySeparator)
+			tenant := payerOf(s.keys[i].payers, r.name)
 			var st state
 			st.loadLog(s.keys[i].logs, &r)
 			st.loadPause(s.keys[i].pauses, r.name)
@@ -327,7 +330,7 @@ func (s *Set) RestoreKey(r KeyRow) error {
 	if b == nil {
 		return fmt.Errorf("unknown KEY bucket %q", r.Bucket)
 	}
-	name := keyName(r.Tenant, r.Value)
+	name := b.rowName(r.Tenant, r.Value)
 	hash := hashKey(name)
 	st := state{used: r.Used}
 	if err := st.unpackLog(r.Log); err != nil {
@@ -341,14 +344,14 @@ func (s *Set) RestoreKey(r KeyRow) error {
 	}
 	b.keys.rows.Load(keyRow{hash: hash, name: name, used: r.Used, rem: r.Rem, at: r.At, checkAt: r.CheckAt})
 	b.keys.checks.Set(keyCheck{r.CheckAt, hash})
-	b.keys.count(name, 1)
+	b.keys.count(name, r.Tenant)
 	return nil
 }
 
 // RestoreLayer adds a row of Snapshot.Layers. For a TENANT bucket the view must be the tenant's.
 func (v View) RestoreLayer(r LayerRow) error {
 	tokens := amount{r.Tokens, r.Fraction}
-	if r.KeyTenant != "" {
+	if r.KeyTenant != "" || r.KeyValue != "" {
 		s, name := specNamed(v.set.keyed, r.Bucket), keyName(r.KeyTenant, r.KeyValue)
 		if s == nil {
 			return fmt.Errorf("unknown KEY bucket %q", r.Bucket)

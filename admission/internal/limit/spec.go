@@ -89,6 +89,8 @@ type spec struct {
 	chargeTerms
 	// key names the request key that selects a KEY bucket.
 	key string
+	// allTenants means that all tenants share each value's row.
+	allTenants bool
 	// history records which grants the bucket charged. It is shared with the copies of this spec that tenant
 	// overrides make.
 	history *chargeHistory
@@ -111,7 +113,7 @@ type spec struct {
 func newSpec(b *policy.Bucket) *spec {
 	s := &spec{
 		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
-		blocked: b.Blocked, oneShot: b.OneShot, sliding: b.Sliding, key: b.Key, adaptiveMin: b.AdaptiveMin,
+		blocked: b.Blocked, oneShot: b.OneShot, sliding: b.Sliding, key: b.Key, allTenants: b.AllTenants, adaptiveMin: b.AdaptiveMin,
 		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories}, reserved: &reservations{},
 	}
 	if b.Concurrent {

@@ -72,6 +72,8 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_Demand{Demand: demandRowToStorage(r)}}, nil
 	case admission.EditionRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Edition{Edition: mapper.EditionRowToStorage(r)}}, nil
+	case admission.TurnRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Turn{Turn: mapper.TurnRowToStorage(r)}}, nil
 	case admission.PausedGroupRow:
 		return &storagev1.Row{Kind: &storagev1.Row_PausedGroup{PausedGroup: mapper.PausedGroupRowToStorage(r)}}, nil
 	case admission.QueueRow:
@@ -138,6 +140,8 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.JobRow) (admission.Ro
 		return demandRowFromStorage(k.Demand)
 	case *storagev1.Row_Edition:
 		return mapper.EditionRowFromStorage(k.Edition), nil
+	case *storagev1.Row_Turn:
+		return mapper.TurnRowFromStorage(k.Turn), nil
 	case *storagev1.Row_PausedGroup:
 		return mapper.PausedGroupRowFromStorage(k.PausedGroup), nil
 	case *storagev1.Row_Queue:

@@ -323,6 +323,7 @@ type Row struct {
 	//	*Row_Put
 	//	*Row_Tenant
 	//	*Row_Key
+	//	*Row_Turn
 	//	*Row_Demand
 	//	*Row_Queue
 	//	*Row_Entry
@@ -443,6 +444,15 @@ func (x *Row) GetKey() *KeyRow {
 	if x != nil {
 		if x, ok := x.Kind.(*Row_Key); ok {
 			return x.Key
+		}
+	}
+	return nil
+}
+
+func (x *Row) GetTurn() *TurnRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Turn); ok {
+			return x.Turn
 		}
 	}
 	return nil
@@ -667,6 +677,11 @@ type Row_Key struct {
 	Key *KeyRow `protobuf:"bytes,14,opt,name=key,proto3,oneof"`
 }
 
+type Row_Turn struct {
+	// A part of the line for one value of an all_tenants bucket. Level 10.
+	Turn *TurnRow `protobuf:"bytes,41,opt,name=turn,proto3,oneof"`
+}
+
 type Row_Demand struct {
 	// A tenant's queued work and fair-queueing state in a lane.
 	Demand *DemandRow `protobuf:"bytes,4,opt,name=demand,proto3,oneof"`
@@ -780,6 +795,8 @@ func (*Row_Put) isRow_Kind() {}
 func (*Row_Tenant) isRow_Kind() {}
 
 func (*Row_Key) isRow_Kind() {}
+
+func (*Row_Turn) isRow_Kind() {}
 
 func (*Row_Demand) isRow_Kind() {}
 
@@ -2552,7 +2569,9 @@ type QueueRow struct {
 	// When its first job began to wait, in cluster time. Level 5.
 	Since int64 `protobuf:"varint,19,opt,name=since,proto3" json:"since,omitempty"`
 	// Whether the latest pause or resume of its group has yet to reach it. Level 9.
-	Lags          bool `protobuf:"varint,20,opt,name=lags,proto3" json:"lags,omitempty"`
+	Lags bool `protobuf:"varint,20,opt,name=lags,proto3" json:"lags,omitempty"`
+	// What it has from its turn at a key. Level 10.
+	Ticket        *TicketRow `protobuf:"bytes,21,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2725,6 +2744,13 @@ func (x *QueueRow) GetLags() bool {
 		return x.Lags
 	}
 	return false
+}
+
+func (x *QueueRow) GetTicket() *TicketRow {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
 }
 
 // PausedGroupRow is a group that is paused.
@@ -3091,7 +3117,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06budget\x18\x01 \x01(\x03R\x06budget\x12\x1c\n" +
 	"\tinherited\x18\x02 \x01(\x03R\tinherited\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xed\v\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\x9e\f\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -3099,7 +3125,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aedition\x18( \x01(\v2\x1c.admit.storage.v1.EditionRowH\x00R\aedition\x12,\n" +
 	"\x03put\x18\x14 \x01(\v2\x18.admit.storage.v1.PutRowH\x00R\x03put\x125\n" +
 	"\x06tenant\x18\x03 \x01(\v2\x1b.admit.storage.v1.TenantRowH\x00R\x06tenant\x12,\n" +
-	"\x03key\x18\x0e \x01(\v2\x18.admit.storage.v1.KeyRowH\x00R\x03key\x125\n" +
+	"\x03key\x18\x0e \x01(\v2\x18.admit.storage.v1.KeyRowH\x00R\x03key\x12/\n" +
+	"\x04turn\x18) \x01(\v2\x19.admit.storage.v1.TurnRowH\x00R\x04turn\x125\n" +
 	"\x06demand\x18\x04 \x01(\v2\x1b.admit.storage.v1.DemandRowH\x00R\x06demand\x122\n" +
 	"\x05queue\x18\x05 \x01(\v2\x1a.admit.storage.v1.QueueRowH\x00R\x05queue\x122\n" +
 	"\x05entry\x18\x06 \x01(\v2\x1a.admit.storage.v1.EntryRowH\x00R\x05entry\x125\n" +
@@ -3274,7 +3301,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +
 	"\awake_at\x18\x03 \x01(\x03R\x06wakeAt\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\x03R\x03key\"\xa0\x04\n" +
+	"\x03key\x18\x04 \x01(\x03R\x03key\"\xd5\x04\n" +
 	"\bQueueRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x14\n" +
@@ -3300,7 +3327,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\tparked_on\x18\x11 \x01(\tR\bparkedOn\x12\x19\n" +
 	"\bfreed_at\x18\x12 \x01(\x03R\afreedAt\x12\x14\n" +
 	"\x05since\x18\x13 \x01(\x03R\x05since\x12\x12\n" +
-	"\x04lags\x18\x14 \x01(\bR\x04lags\">\n" +
+	"\x04lags\x18\x14 \x01(\bR\x04lags\x123\n" +
+	"\x06ticket\x18\x15 \x01(\v2\x1b.admit.storage.v1.TicketRowR\x06ticket\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"\xc9\x01\n" +
@@ -3367,32 +3395,34 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*FrontRow)(nil),       // 23: admit.storage.v1.FrontRow
 	(*ClockRow)(nil),       // 24: admit.storage.v1.ClockRow
 	(*KeyRow)(nil),         // 25: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 26: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 27: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 28: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 29: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 30: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 31: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 32: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 33: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 34: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 35: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 36: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 37: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 38: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 39: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 40: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 41: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 42: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 43: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 44: admit.storage.v1.TenantPolicy
-	(*BucketRow)(nil),      // 45: admit.storage.v1.BucketRow
-	(*ChargeRow)(nil),      // 46: admit.storage.v1.ChargeRow
-	(*SweepRow)(nil),       // 47: admit.storage.v1.SweepRow
-	(*PoolPolicy)(nil),     // 48: admit.storage.v1.PoolPolicy
-	(*BillingPeriod)(nil),  // 49: admit.storage.v1.BillingPeriod
-	(*ParkingRow)(nil),     // 50: admit.storage.v1.ParkingRow
-	(*Calendar)(nil),       // 51: admit.storage.v1.Calendar
+	(*TurnRow)(nil),        // 26: admit.storage.v1.TurnRow
+	(*EntryRow)(nil),       // 27: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 28: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 29: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 30: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 31: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 32: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 33: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 34: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 35: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 36: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 37: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 38: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 39: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 40: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 41: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 42: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 43: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 44: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 45: admit.storage.v1.TenantPolicy
+	(*BucketRow)(nil),      // 46: admit.storage.v1.BucketRow
+	(*ChargeRow)(nil),      // 47: admit.storage.v1.ChargeRow
+	(*SweepRow)(nil),       // 48: admit.storage.v1.SweepRow
+	(*PoolPolicy)(nil),     // 49: admit.storage.v1.PoolPolicy
+	(*BillingPeriod)(nil),  // 50: admit.storage.v1.BillingPeriod
+	(*ParkingRow)(nil),     // 51: admit.storage.v1.ParkingRow
+	(*TicketRow)(nil),      // 52: admit.storage.v1.TicketRow
+	(*Calendar)(nil),       // 53: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	24, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
@@ -3404,60 +3434,62 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	7,  // 6: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
 	16, // 7: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
 	25, // 8: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	17, // 9: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	19, // 10: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	26, // 11: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	27, // 12: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	28, // 13: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	29, // 14: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	30, // 15: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	31, // 16: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	32, // 17: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	20, // 18: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	33, // 19: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	34, // 20: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	35, // 21: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	36, // 22: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	37, // 23: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	38, // 24: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	39, // 25: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	40, // 26: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	41, // 27: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	42, // 28: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	43, // 29: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	43, // 30: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	5,  // 31: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
-	43, // 32: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	44, // 33: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	15, // 34: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	45, // 35: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	46, // 36: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	45, // 37: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	46, // 38: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	21, // 39: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	22, // 40: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	23, // 41: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	47, // 42: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	23, // 43: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	13, // 44: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
-	11, // 45: admit.storage.v1.PoolRow.deletions:type_name -> admit.storage.v1.TenantDeletion
-	9,  // 46: admit.storage.v1.PoolRow.min_shares:type_name -> admit.storage.v1.MinShareRow
-	10, // 47: admit.storage.v1.MinShareRow.buckets:type_name -> admit.storage.v1.TokenCreditRow
-	48, // 48: admit.storage.v1.EditionRow.policy:type_name -> admit.storage.v1.PoolPolicy
-	14, // 49: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	45, // 50: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	49, // 51: admit.storage.v1.TenantRow.periods:type_name -> admit.storage.v1.BillingPeriod
-	47, // 52: admit.storage.v1.TenantRow.sweep:type_name -> admit.storage.v1.SweepRow
-	18, // 53: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	14, // 54: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	50, // 55: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	51, // 56: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	14, // 57: admit.storage.v1.TrackRow.category_lease:type_name -> admit.storage.v1.PollLeaseRow
-	58, // [58:58] is the sub-list for method output_type
-	58, // [58:58] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	26, // 9: admit.storage.v1.Row.turn:type_name -> admit.storage.v1.TurnRow
+	17, // 10: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	19, // 11: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	27, // 12: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	28, // 13: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	29, // 14: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	30, // 15: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	31, // 16: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	32, // 17: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	33, // 18: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	20, // 19: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	34, // 20: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	35, // 21: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	36, // 22: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	37, // 23: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	38, // 24: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	39, // 25: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	40, // 26: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	41, // 27: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	42, // 28: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	43, // 29: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	44, // 30: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	44, // 31: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	5,  // 32: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
+	44, // 33: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	45, // 34: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	15, // 35: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	46, // 36: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	47, // 37: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	46, // 38: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	47, // 39: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	21, // 40: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	22, // 41: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	23, // 42: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	48, // 43: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	23, // 44: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	13, // 45: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
+	11, // 46: admit.storage.v1.PoolRow.deletions:type_name -> admit.storage.v1.TenantDeletion
+	9,  // 47: admit.storage.v1.PoolRow.min_shares:type_name -> admit.storage.v1.MinShareRow
+	10, // 48: admit.storage.v1.MinShareRow.buckets:type_name -> admit.storage.v1.TokenCreditRow
+	49, // 49: admit.storage.v1.EditionRow.policy:type_name -> admit.storage.v1.PoolPolicy
+	14, // 50: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	46, // 51: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	50, // 52: admit.storage.v1.TenantRow.periods:type_name -> admit.storage.v1.BillingPeriod
+	48, // 53: admit.storage.v1.TenantRow.sweep:type_name -> admit.storage.v1.SweepRow
+	18, // 54: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	14, // 55: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	51, // 56: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	52, // 57: admit.storage.v1.QueueRow.ticket:type_name -> admit.storage.v1.TicketRow
+	53, // 58: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	14, // 59: admit.storage.v1.TrackRow.category_lease:type_name -> admit.storage.v1.PollLeaseRow
+	60, // [60:60] is the sub-list for method output_type
+	60, // [60:60] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3479,6 +3511,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_Put)(nil),
 		(*Row_Tenant)(nil),
 		(*Row_Key)(nil),
+		(*Row_Turn)(nil),
 		(*Row_Demand)(nil),
 		(*Row_Queue)(nil),
 		(*Row_Entry)(nil),

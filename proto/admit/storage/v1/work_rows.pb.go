@@ -1240,7 +1240,9 @@ type WaiterRow struct {
 	// cost_if_lost by meter, as packed admission.Amounts. Level 6.
 	CostsIfLost string `protobuf:"bytes,38,opt,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty"`
 	// As in Acquire. Level 10.
-	Prepaid       string `protobuf:"bytes,39,opt,name=prepaid,proto3" json:"prepaid,omitempty"`
+	Prepaid string `protobuf:"bytes,39,opt,name=prepaid,proto3" json:"prepaid,omitempty"`
+	// What it has from its turn at a key. Level 10.
+	Ticket        *TicketRow `protobuf:"bytes,40,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1497,6 +1499,13 @@ func (x *WaiterRow) GetPrepaid() string {
 		return x.Prepaid
 	}
 	return ""
+}
+
+func (x *WaiterRow) GetTicket() *TicketRow {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
 }
 
 // DoneRow is the dedupe key of completed work.
@@ -2407,6 +2416,190 @@ func (x *ClockRow) GetSeq() uint64 {
 	return 0
 }
 
+// TicketRow is what a waiter or a queue of jobs has from its turn at a key; see
+// admission/fair_value_ticket.go.
+type TicketRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The request key whose line has given it a ticket, or empty.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The tokens that the ticket holds, by bucket, as packed admission.Amounts.
+	Kept string `protobuf:"bytes,2,opt,name=kept,proto3" json:"kept,omitempty"`
+	// When the hold ends, in cluster time, or 0 if the ticket never had one.
+	Until int64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	// Whether the work could not use its turn; see admission/fair_missed.go.
+	Missed        bool `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TicketRow) Reset() {
+	*x = TicketRow{}
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TicketRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TicketRow) ProtoMessage() {}
+
+func (x *TicketRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TicketRow.ProtoReflect.Descriptor instead.
+func (*TicketRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *TicketRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TicketRow) GetKept() string {
+	if x != nil {
+		return x.Kept
+	}
+	return ""
+}
+
+func (x *TicketRow) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *TicketRow) GetMissed() bool {
+	if x != nil {
+		return x.Missed
+	}
+	return false
+}
+
+// TurnRow is the stored part of the line for one value of an all_tenants bucket; see
+// admission/fair_value.go.
+type TurnRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The name of the request key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Its value.
+	Value string `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	// The lane, or empty in the row that has the line's timer.
+	Lane string `protobuf:"bytes,4,opt,name=lane,proto3" json:"lane,omitempty"`
+	// The tenant, or empty in the row that has the lane's floor and last seq.
+	Tenant string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The tenant's place in the line. The lowest goes next.
+	Tag int64 `protobuf:"varint,6,opt,name=tag,proto3" json:"tag,omitempty"`
+	// Breaks ties between tags.
+	Seq uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	// When the line is checked again, in cluster time.
+	At            int64 `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TurnRow) Reset() {
+	*x = TurnRow{}
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TurnRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TurnRow) ProtoMessage() {}
+
+func (x *TurnRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TurnRow.ProtoReflect.Descriptor instead.
+func (*TurnRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *TurnRow) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *TurnRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TurnRow) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *TurnRow) GetLane() string {
+	if x != nil {
+		return x.Lane
+	}
+	return ""
+}
+
+func (x *TurnRow) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *TurnRow) GetTag() int64 {
+	if x != nil {
+		return x.Tag
+	}
+	return 0
+}
+
+func (x *TurnRow) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *TurnRow) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
 var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
@@ -2539,7 +2732,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
 	"\x06letter\x18\x06 \x01(\x04R\x06letter\x12\x18\n" +
-	"\areceipt\x18\a \x01(\bR\areceipt\"\x98\a\n" +
+	"\areceipt\x18\a \x01(\bR\areceipt\"\xcd\a\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2576,7 +2769,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\fcost_if_lost\x18% \x01(\x03R\n" +
 	"costIfLost\x12\"\n" +
 	"\rcosts_if_lost\x18& \x01(\tR\vcostsIfLost\x12\x18\n" +
-	"\aprepaid\x18' \x01(\tR\aprepaid\"i\n" +
+	"\aprepaid\x18' \x01(\tR\aprepaid\x123\n" +
+	"\x06ticket\x18( \x01(\v2\x1b.admit.storage.v1.TicketRowR\x06ticket\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -2669,7 +2863,21 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\trepair_at\x18\x04 \x01(\x03R\brepairAt\x120\n" +
 	"\x05sweep\x18\x05 \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12\x14\n" +
 	"\x05since\x18\x06 \x01(\x03R\x05since\x12\x10\n" +
-	"\x03seq\x18\a \x01(\x04R\x03seqB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x03seq\x18\a \x01(\x04R\x03seq\"_\n" +
+	"\tTicketRow\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04kept\x18\x02 \x01(\tR\x04kept\x12\x14\n" +
+	"\x05until\x18\x03 \x01(\x03R\x05until\x12\x16\n" +
+	"\x06missed\x18\x04 \x01(\bR\x06missed\"\xa5\x01\n" +
+	"\aTurnRow\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\tR\x05value\x12\x12\n" +
+	"\x04lane\x18\x04 \x01(\tR\x04lane\x12\x16\n" +
+	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x10\n" +
+	"\x03tag\x18\x06 \x01(\x03R\x03tag\x12\x10\n" +
+	"\x03seq\x18\a \x01(\x04R\x03seq\x12\x0e\n" +
+	"\x02at\x18\b \x01(\x03R\x02atB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_work_rows_proto_rawDescOnce sync.Once
@@ -2683,7 +2891,7 @@ func file_admit_storage_v1_work_rows_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_work_rows_proto_rawDescData
 }
 
-var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*EntryRow)(nil),      // 0: admit.storage.v1.EntryRow
 	(*Attempt)(nil),       // 1: admit.storage.v1.Attempt
@@ -2698,31 +2906,34 @@ var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*ParkingRow)(nil),    // 10: admit.storage.v1.ParkingRow
 	(*SweepRow)(nil),      // 11: admit.storage.v1.SweepRow
 	(*ClockRow)(nil),      // 12: admit.storage.v1.ClockRow
-	(*RetryPolicy)(nil),   // 13: admit.storage.v1.RetryPolicy
-	(*CadencePolicy)(nil), // 14: admit.storage.v1.CadencePolicy
-	(*EntrySpec)(nil),     // 15: admit.storage.v1.EntrySpec
-	(*Token)(nil),         // 16: admit.storage.v1.Token
-	(*WaiterKey)(nil),     // 17: admit.storage.v1.WaiterKey
+	(*TicketRow)(nil),     // 13: admit.storage.v1.TicketRow
+	(*TurnRow)(nil),       // 14: admit.storage.v1.TurnRow
+	(*RetryPolicy)(nil),   // 15: admit.storage.v1.RetryPolicy
+	(*CadencePolicy)(nil), // 16: admit.storage.v1.CadencePolicy
+	(*EntrySpec)(nil),     // 17: admit.storage.v1.EntrySpec
+	(*Token)(nil),         // 18: admit.storage.v1.Token
+	(*WaiterKey)(nil),     // 19: admit.storage.v1.WaiterKey
 }
 var file_admit_storage_v1_work_rows_proto_depIdxs = []int32{
-	13, // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
+	15, // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
 	1,  // 1: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
-	14, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
-	15, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
-	14, // 4: admit.storage.v1.EntryRow.rerun_cadence:type_name -> admit.storage.v1.CadencePolicy
-	16, // 5: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
-	16, // 6: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
-	17, // 7: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
+	16, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
+	17, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
+	16, // 4: admit.storage.v1.EntryRow.rerun_cadence:type_name -> admit.storage.v1.CadencePolicy
+	18, // 5: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
+	18, // 6: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
+	19, // 7: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
 	10, // 8: admit.storage.v1.WaiterRow.parking:type_name -> admit.storage.v1.ParkingRow
-	16, // 9: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
-	8,  // 10: admit.storage.v1.EndedRow.settlement:type_name -> admit.storage.v1.Settlement
-	16, // 11: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
-	11, // 12: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	13, // 9: admit.storage.v1.WaiterRow.ticket:type_name -> admit.storage.v1.TicketRow
+	18, // 10: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
+	8,  // 11: admit.storage.v1.EndedRow.settlement:type_name -> admit.storage.v1.Settlement
+	18, // 12: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
+	11, // 13: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_work_rows_proto_init() }
@@ -2739,7 +2950,7 @@ func file_admit_storage_v1_work_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_work_rows_proto_rawDesc), len(file_admit_storage_v1_work_rows_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -120,6 +120,8 @@ type Mappers interface {
 	EditionRowFromStorage(*storagev1.EditionRow) admission.EditionRow
 	PausedGroupRowToStorage(admission.PausedGroupRow) *storagev1.PausedGroupRow
 	PausedGroupRowFromStorage(*storagev1.PausedGroupRow) admission.PausedGroupRow
+	TurnRowToStorage(admission.TurnRow) *storagev1.TurnRow
+	TurnRowFromStorage(*storagev1.TurnRow) admission.TurnRow
 	QueueRowToStorage(admission.QueueRow) *storagev1.QueueRow
 	QueueRowFromStorage(*storagev1.QueueRow) admission.QueueRow
 	PermitRowToStorage(admission.PermitRow) *storagev1.PermitRow

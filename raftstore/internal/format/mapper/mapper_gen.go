@@ -1524,6 +1524,7 @@ func QueueRowFromStorage(source *v1.QueueRow) admission.QueueRow {
 		admissionQueueRow.FreedAt = admission.Instant((*source).FreedAt)
 		admissionQueueRow.Since = admission.Instant((*source).Since)
 		admissionQueueRow.Lags = (*source).Lags
+		admissionQueueRow.Ticket = pStoragev1TicketRowToAdmissionTicketRow((*source).Ticket)
 	}
 	return admissionQueueRow
 }
@@ -1549,6 +1550,7 @@ func QueueRowToStorage(source admission.QueueRow) *v1.QueueRow {
 	storagev1QueueRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
 	storagev1QueueRow.Since = logtimeInstantToInt64(source.Since)
 	storagev1QueueRow.Lags = source.Lags
+	storagev1QueueRow.Ticket = admissionTicketRowToPStoragev1TicketRow(source.Ticket)
 	return &storagev1QueueRow
 }
 func ReceiptRowFromStorage(source *v1.ReceiptRow) admission.ReceiptRow {
@@ -2027,6 +2029,32 @@ func TermStartToStorage(source admission.TermStart) *v1.TermStart {
 	storagev1TermStart.Gap = timeDurationToInt64(source.Gap)
 	return &storagev1TermStart
 }
+func TurnRowFromStorage(source *v1.TurnRow) admission.TurnRow {
+	var admissionTurnRow admission.TurnRow
+	if source != nil {
+		admissionTurnRow.Pool = (*source).Pool
+		admissionTurnRow.Key = (*source).Key
+		admissionTurnRow.Value = (*source).Value
+		admissionTurnRow.Lane = (*source).Lane
+		admissionTurnRow.Tenant = (*source).Tenant
+		admissionTurnRow.Tag = (*source).Tag
+		admissionTurnRow.Seq = (*source).Seq
+		admissionTurnRow.At = admission.Instant((*source).At)
+	}
+	return admissionTurnRow
+}
+func TurnRowToStorage(source admission.TurnRow) *v1.TurnRow {
+	var storagev1TurnRow v1.TurnRow
+	storagev1TurnRow.Pool = source.Pool
+	storagev1TurnRow.Key = source.Key
+	storagev1TurnRow.Value = source.Value
+	storagev1TurnRow.Lane = source.Lane
+	storagev1TurnRow.Tenant = source.Tenant
+	storagev1TurnRow.Tag = source.Tag
+	storagev1TurnRow.Seq = source.Seq
+	storagev1TurnRow.At = logtimeInstantToInt64(source.At)
+	return &storagev1TurnRow
+}
 func UnscheduleFromStorage(source *v1.Unschedule) admission.Unschedule {
 	var admissionUnschedule admission.Unschedule
 	if source != nil {
@@ -2158,6 +2186,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.CostIfLost = (*source).CostIfLost
 		admissionWaiterRow.CostsIfLost = admission.Amounts((*source).CostsIfLost)
 		admissionWaiterRow.Prepaid = admission.Amounts((*source).Prepaid)
+		admissionWaiterRow.Ticket = pStoragev1TicketRowToAdmissionTicketRow((*source).Ticket)
 	}
 	return admissionWaiterRow
 }
@@ -2195,6 +2224,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.CostIfLost = source.CostIfLost
 	storagev1WaiterRow.CostsIfLost = packedAmountsToString(source.CostsIfLost)
 	storagev1WaiterRow.Prepaid = packedAmountsToString(source.Prepaid)
+	storagev1WaiterRow.Ticket = admissionTicketRowToPStoragev1TicketRow(source.Ticket)
 	return &storagev1WaiterRow
 }
 func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.SignalRunRow {
@@ -2310,6 +2340,14 @@ func admissionTenantPutToPStoragev1TenantPut(source admission.TenantPut) *v1.Ten
 	storagev1TenantPut.Tenant = policyTenantToPStoragev1TenantPolicy(source.Tenant)
 	storagev1TenantPut.Remove = source.Remove
 	return &storagev1TenantPut
+}
+func admissionTicketRowToPStoragev1TicketRow(source admission.TicketRow) *v1.TicketRow {
+	var storagev1TicketRow v1.TicketRow
+	storagev1TicketRow.Key = source.Key
+	storagev1TicketRow.Kept = packedAmountsToString(source.Kept)
+	storagev1TicketRow.Until = logtimeInstantToInt64(source.Until)
+	storagev1TicketRow.Missed = source.Missed
+	return &storagev1TicketRow
 }
 func admissionTokenCreditRowToPStoragev1TokenCreditRow(source admission.TokenCreditRow) *v1.TokenCreditRow {
 	var storagev1TokenCreditRow v1.TokenCreditRow
@@ -3067,6 +3105,16 @@ func pStoragev1TenantPutToAdmissionTenantPut(source *v1.TenantPut) admission.Ten
 		admissionTenantPut.Remove = (*source).Remove
 	}
 	return admissionTenantPut
+}
+func pStoragev1TicketRowToAdmissionTicketRow(source *v1.TicketRow) admission.TicketRow {
+	var admissionTicketRow admission.TicketRow
+	if source != nil {
+		admissionTicketRow.Key = (*source).Key
+		admissionTicketRow.Kept = admission.Amounts((*source).Kept)
+		admissionTicketRow.Until = admission.Instant((*source).Until)
+		admissionTicketRow.Missed = (*source).Missed
+	}
+	return admissionTicketRow
 }
 func pStoragev1TokenCreditRowToAdmissionTokenCreditRow(source *v1.TokenCreditRow) admission.TokenCreditRow {
 	var admissionTokenCreditRow admission.TokenCreditRow

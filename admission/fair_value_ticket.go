@@ -1,0 +1,235 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/reserve"
+)
+
+// This file issues tickets to the work in the line for a value; see fair_value.go.
+//
+// Work with a ticket may still lack a slot or a worker, so the ticket "holds" its tokens: the line leaves them in the bucket. The
+// hold lasts as long as the bucket takes to fill, and costs the tenant its turn. So a ticket that is never used takes no
+// more from the others than a grant would. After the hold, the work may still take any tokens that the bucket has.
+//
+// Work that visibly cannot go, for example because its tenant is at its cap, gets a ticket without a hold, and the line goes
+// on at once. Its tenant pays for the turn only at the grant. If the tokens are gone by then, see fair_missed.go.
+
+// ticketLimit bounds the tickets and ended holds of one dispatch; the rest carries over.
+const ticketLimit = 2000
+
+// firstWork returns the work that gets the line's next ticket, if any.
+func (v *valueLines) firstWork(l *valueLine) (t *turn, first keyedWork, ok bool) {
+	in := l.firstWaiting()
+	if in == nil {
+		return nil, first, false
+	}
+	t, _ = collection.AtOrAfter(v.waiting, &turn{turnID: turnID{in: in}})
+	for _, seat := range t.seats {
+		if !seat.waits() {
+			continue
+		}
+		own, _ := collection.AtOrAfter(v.parked, lineWork{line: l.num, flow: seat.flow.num, source: seat.source})
+		if !ok || own.seq < first.seq {
+			first, ok = own.keyedWork, true
+		}
+	}
+	return t, first, ok
+}
+
+// firstHold returns the line's hold that ends first. Its time is Never if there is none.
+func (v *valueLines) firstHold(l *valueLine) lineWork {
+	if first, ok := collection.AtOrAfter(v.holds, lineWork{line: l.num}); ok && first.line == l.num {
+		return first
+	}
+	return lineWork{until: logtime.Never}
+}
+
+// eachBucket visits the value's buckets that could give the work its tokens. A policy edit can leave none.
+func (l *valueLine) eachBucket(w keyedWork, now Instant, visit func(*limit.Bucket)) {
+	for b := range w.flow().buckets(now).Buckets(limit.KeyScope, new(w.usage())) {
+		if b.AllTenants() && b.Key() == l.name && b.Charge() > 0 && !b.TooSmall(b.Charge(), 0) {
+			visit(&b)
+		}
+	}
+}
+
+// tokensAt returns when the value's buckets have the work's tokens, beyond those that earlier tickets hold.
+func (l *valueLine) tokensAt(w keyedWork, now Instant) Instant {
+	at := now
+	l.eachBucket(w, now, func(b *limit.Bucket) {
+		switch kept := l.kept(b, w.flow().lane.rank); {
+		case b.Shortage(0, 0) == limit.Blocked: // the work must leave the line, to be reported as blocked
+		case b.TooSmall(b.Charge(), kept):
+			at = logtime.Never
+		case !b.Gives(b.Charge(), kept):
+			at = max(at, b.ReadyAt(b.Charge(), kept), now+1)
+		}
+	})
+	return at
+}
+
+// updateTimers computes the timers of the lines that have changed.
+func (v *valueLines) updateTimers(now Instant) {
+	for _, l := range v.changed {
+		at := v.firstHold(l).until
+		if _, w, ok := v.firstWork(l); ok {
+			at = min(at, l.tokensAt(w, now))
+		}
+		v.setTimer(l, at)
+		l.changed = false
+	}
+	clear(v.changed)
+	v.changed = v.changed[:0]
+}
+
+// issueTickets lets each line whose timer is due issue tickets, until one has a hold. It reports whether any did. A line
+// thus usually sees one grant before its next ticket, which lets a heavy tenant have several turns in a row.
+func (d *dispatch) issueTickets() (issued bool) {
+	v := &d.pool.values
+	if len(v.byValue) == 0 || (len(d.polls) == 0 && d.pool.waiting == 0 && !d.acquires) { // nobody could use a ticket
+		return false
+	}
+	v.updateTimers(d.s.t)
+	var due []*valueLine
+	collection.Scan(v.timers, func(l *valueLine) bool {
+		if l.at > d.s.t || d.tickets >= ticketLimit {
+			return false
+		}
+		d.tickets++
+		due = append(due, l)
+		return true
+	})
+	for _, l := range due {
+		d.endHolds(l)
+		issued = d.issueFrom(l) || issued
+		v.markChanged(l)
+	}
+	return issued
+}
+
+// endHolds ends the line's holds whose time is over.
+func (d *dispatch) endHolds(l *valueLine) {
+	v := &d.pool.values
+	for first := v.firstHold(l); first.until <= d.s.t && d.tickets < ticketLimit; first = v.firstHold(l) {
+		d.tickets++
+		ticket := first.ticket()
+		ticket.Kept = ""
+		d.s.setTicket(first.keyedWork, ticket)
+	}
+}
+
+func (d *dispatch) issueFrom(l *valueLine) (issued bool) {
+	for {
+		t, w, ok := d.pool.values.firstWork(l)
+		if !ok || l.tokensAt(w, d.s.t) > d.s.t {
+			return issued
+		}
+		issued = true
+		if d.issue(t, w) || d.tickets >= ticketLimit {
+			return true
+		}
+		d.tickets++
+	}
+}
+
+// issue returns a turn's first work to its flow, and reports whether its ticket has a hold.
+func (d *dispatch) issue(t *turn, w keyedWork) (holds bool) {
+	v, f, line := &d.pool.values, w.flow(), t.in.line
+	defer d.requeue(f.tenant)
+	if t.tag-t.in.floor > 0 {
+		t.in.floor = t.tag
+		v.store(t)
+	}
+	d.s.unpark(w)
+	ticket := TicketRow{Key: line.name, Missed: w.ticket().Missed}
+	d.s.setTicket(w, ticket)
+	d.s.parkIfRefused(w)
+	if w.ticket().Key == "" { // it waits for its lock or another key now
+		return false
+	}
+	tokens, hold := map[string]int64{}, time.Duration(0)
+	line.eachBucket(w, d.s.t, func(b *limit.Bucket) {
+		tokens[b.Name()], hold = b.Charge(), max(hold, fillTime(b))
+	})
+	switch why, _ := d.pool.reservation().ownHold(f, w.source(), nil, d.s.t); {
+	case why != ReasonNone || !f.accumulates(w.source(), new(w.usage()), d.s.t):
+		hold = 0
+	case w.queue == nil || f.expectsWorker(d.polls, d.s.t):
+	case ticket.Missed: // a long poll that is never logged may be waiting for it
+		hold = min(hold, reserve.RecheckAfter)
+	default:
+		hold = 0
+	}
+	ticket.Missed = hold == 0
+	if hold > 0 {
+		ticket.Kept, ticket.Until = NewAmounts(tokens), d.s.t.Add(hold)
+		v.charge(t, w)
+	}
+	d.s.setTicket(w, ticket)
+	return hold > 0
+}
+
+// fillTime returns how long an empty bucket takes to fill. A concurrent bucket has no such time.
+func fillTime(b *limit.Bucket) time.Duration {
+	if b.Rate() == 0 {
+		return reserve.RecheckAfter
+	}
+	return time.Duration(max(mulDiv(int64(b.Numbers().Period), b.Capacity(), b.Rate(), int64(MaxPeriod)), 1))
+}
+
+// expectsWorker reports whether a worker polls for the flow's jobs, or is expected to.
+func (f *flow) expectsWorker(polls []*poll, now Instant) bool {
+	for _, q := range polls {
+		if q.requests(f.lane) && q.mayServe(f) {
+			return true
+		}
+	}
+	return f.leased(now) || f.hasWorker(now)
+}
+
+// chargeTicket runs before a grant to the work. If its ticket never had a hold, its tenant pays for the turn now.
+func (w keyedWork) chargeTicket() {
+	if ticket := w.ticket(); ticket.Key != "" && ticket.Until == 0 {
+		v := &w.flow().lane.pool.values
+		v.charge(v.turnFor(w, ticket.Key), w)
+	}
+}
+
+// unpark returns work from its line to its flow. A waiter may then have to wait for its lock.
+func (s *State) unpark(w keyedWork) {
+	if w.queue != nil {
+		s.due.park(w.queue, parking{})
+	} else {
+		s.waiters.park(w.waiter, parking{})
+	}
+}
+
+// parkIfRefused parks work that its lock or one of its tenant's keys refuses, which ends its ticket.
+func (s *State) parkIfRefused(w keyedWork) {
+	if w.queue != nil {
+		s.due.parkOnKey(w.queue)
+	} else if s.waiters.parkingOf(w.waiter, s.t).parked() {
+		s.waiters.park(w.waiter, s.waiters.parkingOf(w.waiter, s.t))
+	}
+}
+
+// setTicket replaces the ticket of work that is in its flow's queue. It ignores a waiter that waits for its lock.
+func (s *State) setTicket(w keyedWork, to TicketRow) {
+	if w.waiter != nil && !w.waiter.queued {
+		return
+	}
+	w.indexInLine(-1)
+	if w.queue != nil {
+		s.due.writeQueue(w.queue).ticket = to
+	} else {
+		s.waiters.writeWaiter(w.waiter).ticket = to
+	}
+	w.indexInLine(1)
+}
+
+// ended returns what remains of a ticket when its work leaves its flow's queue.
+func (c TicketRow) ended() TicketRow { return TicketRow{Missed: c.Missed} }

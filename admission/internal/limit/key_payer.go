@@ -1,0 +1,48 @@
+package limit
+
+import "github.com/admitd/admit/admission/internal/collection"
+
+// The rows of an all_tenants bucket belong to no tenant. Each still counts for the tenant that added it, its payer, so
+// that no tenant can fill limits.keys or the memory for the others.
+
+// keyPayer is a row's payer, if that is not the tenant in the row's name.
+type keyPayer struct{ name, tenant string }
+
+func keyPayerLess(a, b keyPayer) bool { return a.name < b.name }
+
+// AllTenants reports whether this is a KEY bucket whose values all tenants share.
+func (b *Bucket) AllTenants() bool { return b.spec.allTenants }
+
+// rowName returns the name of the row that a tenant uses for a value.
+func (s *spec) rowName(tenant, value string) string {
+	if s.allTenants {
+		tenant = ""
+	}
+	return keyName(tenant, value)
+}
+
+func payerOf(payers collection.Tree[keyPayer], name string) string {
+	if payers.Len() > 0 {
+		if found, ok := payers.Get(keyPayer{name: name}); ok {
+			return found.tenant
+		}
+	}
+	return keyTenant(name)
+}
+
+// count adds a row to a tenant's count.
+func (t *keyTable) count(name, payer string) {
+	t.counts.Charge(payer, 1, rowBytes(name, payer))
+	if payer != keyTenant(name) {
+		t.payers.Set(keyPayer{name, payer})
+	}
+}
+
+// uncount undoes count.
+func (t *keyTable) uncount(name string) {
+	payer := payerOf(t.payers, name)
+	t.counts.Charge(payer, -1, rowBytes(name, payer))
+	if payer != keyTenant(name) {
+		t.payers.Delete(keyPayer{name: name})
+	}
+}
